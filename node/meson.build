@@ -41,6 +41,7 @@ wire_lib = static_library('wire', wire_sources, include_directories: include, li
 # Pure: no file of this room knows of a node.
 rules_names = [
   'rules/access_scope.c',
+  'rules/admin_list.c',
   'rules/chunk.c',
   'rules/electorate.c',
   'rules/frames.c',
@@ -75,6 +76,7 @@ core_names = [
   'core/state/action.c',
   'core/state/body_store.c',
   'core/state/disk.c',
+  'core/state/load.c',
   'core/state/op_name.c',
   'core/state/operation.c',
   'core/state/pace.c',
@@ -189,7 +191,10 @@ core_names = [
   'core/ask/raw_file.c',
   'core/ask/raw_put.c',
   'core/ask/raw_walk.c',
+  'core/outbox/outbox.c',
   'core/losses/losses.c',
+  'core/admin_log/admin_log.c',
+  'core/admin_log/own_changes.c',
   'core/delegate/backlog.c',
   'core/delegate/calls.c',
   'core/delegate/conflicts.c',
@@ -310,6 +315,7 @@ core_names = [
   'core/report/report_ring.c',
   'core/report/report_stat.c',
   'core/report/report_tolerance.c',
+  'core/report/report_top.c',
   'core/boot.c',
   'core/core.c',
   ]
@@ -396,6 +402,7 @@ node_sources = files(
   'libtoystore.c',
   'requests.c',
   'node.c',
+  'node_load.c',
   'secret_file.c',
   )
 toystored_sources = files('host_watch.c', 'sd_notify.c', 'toystored.c')

@@ -4,6 +4,7 @@
 #include "host_watch.h"
 #include "sd_notify.h"
 #include "options.h"
+#include "node_load.h"
 #include "process.h"
 #include "release.h"
 
@@ -205,6 +206,7 @@ static int run(const struct toystore_config *config, const struct options_more *
     int created = create_node(config, more, &watch, error, sizeof error);
     if (created != 0)
         return created == HOST_NOT_YET ? 0 : fail(error, 1);
+    node_load_set_server(running, NULL);
     int status = more->secret_file
                      ? toystore_secret_file(running, more->secret_file, error, sizeof error)
                      : 0;

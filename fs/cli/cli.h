@@ -106,6 +106,11 @@ int run_disks(struct cli *cli);
 int run_du(struct cli *cli);
 /* du_physical.c: */
 int du_physical(struct cli *cli, const char *directory);
+/* log.c: */
+int run_log(struct cli *cli);
+/* top.c: */
+int run_top(struct cli *cli);
+const char *top_usage_problem(const struct cli *cli); /* or NULL */
 /* losses.c: */
 int run_losses(struct cli *cli);
 const char *losses_usage_problem(const struct cli *cli); /* or NULL */

@@ -166,6 +166,8 @@ static const char *broken_rule(const struct cli *cli, const struct command *comm
         return "--acknowledge takes no KEY";
     if (command->run == run_ring && cli->plan != has_operand)
         return cli->plan ? "--plan needs a CHANGE" : "a CHANGE needs --plan";
+    if (command->run == run_top)
+        return top_usage_problem(cli);
     if (command->run == run_class)
         return class_usage_problem(cli);
     if (command->run == run_mirror)

@@ -34,6 +34,7 @@ ssize_t download_send(struct exchange *exchange, char *to, size_t room)
     size_t size = min_size(exchange->piece.size - exchange->sent, room);
     memcpy(to, exchange->piece.blob->data + exchange->sent, size);
     exchange->sent += size;
+    metrics_note_bytes(exchange, size, 0);
     return (ssize_t)size;
 }
 

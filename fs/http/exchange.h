@@ -7,6 +7,7 @@
 #define TOYSTORE_FS_HTTP_EXCHANGE_H
 
 #include <microhttpd.h>
+#include <netinet/in.h>
 
 #include "base/buf.h"
 #include "base/list.h"
@@ -37,6 +38,7 @@ struct exchange {
     char *host; /* from an absolute request target, else from the header Host; may be NULL */
     bool tree;  /* requested below HTTP_TREE; that prefix is removed from `path` */
     uint64_t began_ns;
+    char client[INET6_ADDRSTRLEN]; /* its address */
 
     struct buf body;    /* received, but not consumed yet */
     uint64_t body_size; /* as announced; UINT64_MAX: unknown */
@@ -162,5 +164,7 @@ void control_serve(struct exchange *exchange);
 /* ---- metrics.c ---- */
 void metrics_serve(struct exchange *exchange);
 void metrics_note(const struct exchange *exchange); /* records the duration and the outcome */
+/* Counts bytes of the response's and of the request's body as they are transferred. */
+void metrics_note_bytes(const struct exchange *exchange, size_t sent, size_t received);
 
 #endif

@@ -10,6 +10,7 @@
 #include "options.h"
 #include "secret/secrets.h"
 
+#include <arpa/inet.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -162,6 +163,21 @@ static enum http_method method_of(const char *word)
     return HTTP_OTHER;
 }
 
+/* Writes the client's address as text. An IPv4 client of an IPv6 socket gets its IPv4 address. */
+static void client_address(struct MHD_Connection *connection, char ret[INET6_ADDRSTRLEN])
+{
+    const void *address =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
+    const struct sockaddr_in *v4 = address;
+    const struct sockaddr_in6 *v6 = address;
+    if (v4->sin_family == AF_INET)
+        inet_ntop(AF_INET, &v4->sin_addr, ret, INET6_ADDRSTRLEN);
+    else if (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr))
+        inet_ntop(AF_INET, &v6->sin6_addr.s6_addr[12], ret, INET6_ADDRSTRLEN);
+    else
+        inet_ntop(AF_INET6, &v6->sin6_addr, ret, INET6_ADDRSTRLEN);
+}
+
 static struct exchange *exchange_new(struct http *http, struct MHD_Connection *connection,
                                      const char *url, const char *method)
 {
@@ -175,6 +191,7 @@ static struct exchange *exchange_new(struct http *http, struct MHD_Connection *c
                                   .began_ns = toystore_now_ns(),
                                   .body_size = UINT64_MAX};
     list_push_back(&http->exchanges, &exchange->link);
+    client_address(connection, exchange->client);
     listener_set_busy(connection, true);
     const char *host = exchange_header(exchange, "Host");
     if (absolute || host)
@@ -281,6 +298,7 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
         if (exchange->body.size < PIECE_MAX || exchange->response) {
             if (exchange->response == NULL)
                 buf_append(&exchange->body, upload, *upload_size);
+            metrics_note_bytes(exchange, 0, *upload_size);
             *upload_size = 0;
             if (exchange->streams)
                 upload_body(exchange);
@@ -337,6 +355,7 @@ void reply_text(struct exchange *exchange, unsigned status, const char *type, st
         void *memory;
     } data = {.bytes = text.data}; /* is copied */
     exchange->status = status;
+    metrics_note_bytes(exchange, exchange->method == HTTP_HEAD ? 0 : text.size, 0);
     exchange->response =
         MHD_create_response_from_buffer(text.size, data.memory, MHD_RESPMEM_MUST_COPY);
     add_common_headers(exchange, type);

@@ -1,6 +1,7 @@
 /* metrics: the node's metrics for Prometheus: as OpenMetrics if the client accepts it, otherwise in
  * the older text format, which differs in the names of counters. */
 #include "http/metrics.h"
+#include "node_load.h"
 
 #include "http/cluster.h"
 #include "http/headers.h"
@@ -80,6 +81,16 @@ void durations_note(struct durations *durations, uint64_t began_ns, unsigned sta
 void metrics_note(const struct exchange *exchange)
 {
     durations_note(&times[exchange->method], exchange->began_ns, exchange->status);
+    node_load_count(
+        http_node(exchange->http), LOAD_HTTP, exchange->client,
+        (struct load_sample){.end = exchange->status >= 500 ? LOAD_FAILED : LOAD_SUCCEEDED,
+                             .took_us = (toystore_now_ns() - exchange->began_ns) / 1000});
+}
+
+void metrics_note_bytes(const struct exchange *exchange, size_t sent, size_t received)
+{
+    node_load_count(http_node(exchange->http), LOAD_HTTP, exchange->client,
+                    (struct load_sample){.read_bytes = sent, .written_bytes = received});
 }
 
 /* Appends a histogram's sum at full precision, because a rate is the difference of two sums. */

@@ -19,6 +19,7 @@
 #include "mount/supervision.h"
 
 #include "host.h"
+#include "node_load.h"
 #include "process.h"
 #include "secret/secrets.h"
 
@@ -241,6 +242,7 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
     result = s3_server_start(mount->node, &mount->options.more, &mount->s3, error, error_size);
     if (result < 0)
         return result;
+    node_load_set_server(mount->node, mount->mountpoint);
     toystore_ask_always(mount->node, mount->options.ask_always);
     result = toystore_start(mount->node);
     char refusal[400] = "";

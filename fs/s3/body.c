@@ -39,7 +39,7 @@ void s3_input_fail(struct s3_exchange *exchange, enum s3_error error)
 void s3_input_take(struct s3_exchange *exchange, struct slice bytes)
 {
     struct s3_input *input = &exchange->input;
-    exchange->received += bytes.size;
+    s3_metrics_note_bytes(exchange, 0, bytes.size);
     if (is_discarding(exchange)) {
         input->discarded += bytes.size;
         return;

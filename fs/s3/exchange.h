@@ -144,6 +144,8 @@ void s3_output_deliver(struct s3_exchange *exchange);
 void s3_output_after_spaces(struct s3_exchange *exchange, struct slice document);
 
 /* ---- metrics.c ---- */
+/* Counts bytes of the response's and of the request's body as they are transferred. */
+void s3_metrics_note_bytes(struct s3_exchange *exchange, size_t sent, size_t received);
 void s3_metrics_register(void);
 void s3_metrics_note(const struct s3_exchange *exchange);
 

@@ -1,6 +1,7 @@
 /* The S3 requests of this process, for the metrics page of --http. An operation appears after its
  * first request. */
 #include "http/metrics.h"
+#include "node_load.h"
 #include "s3/exchange.h"
 
 #include <inttypes.h>
@@ -13,6 +14,19 @@ static struct {
 } operations[OPERATIONS];
 static uint64_t received_bytes, sent_bytes, failures;
 
+static void count_load(const struct s3_exchange *exchange, struct load_sample sample)
+{
+    const char *key = exchange->request.identity.name;
+    node_load_count(exchange->server->node, LOAD_S3, key != NULL ? key : "(anonymous)", sample);
+}
+
+void s3_metrics_note_bytes(struct s3_exchange *exchange, size_t sent, size_t received)
+{
+    exchange->sent += sent;
+    exchange->received += received;
+    count_load(exchange, (struct load_sample){.read_bytes = sent, .written_bytes = received});
+}
+
 void s3_metrics_note(const struct s3_exchange *exchange)
 {
     enum s3_operation operation = exchange->request.operation;
@@ -20,7 +34,11 @@ void s3_metrics_note(const struct s3_exchange *exchange)
     assert(status < STATUS_END);
     durations_note(&operations[operation].durations, exchange->began_ns, status);
     operations[operation].by_status[status]++;
-    failures += exchange->output.failed && status != 501;
+    bool failed = exchange->output.failed && status != 501;
+    failures += failed;
+    count_load(exchange,
+               (struct load_sample){.end = failed ? LOAD_FAILED : LOAD_SUCCEEDED,
+                                    .took_us = (toystore_now_ns() - exchange->began_ns) / 1000});
     received_bytes += exchange->received;
     sent_bytes += exchange->sent;
 }

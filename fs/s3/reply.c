@@ -79,7 +79,7 @@ struct MHD_Response *s3_output_copy(struct s3_exchange *exchange, struct slice b
         const uint8_t *bytes;
         void *memory;
     } data = {.bytes = body.data};
-    exchange->sent += exchange->request.method == S3_HEAD ? 0 : body.size;
+    s3_metrics_note_bytes(exchange, exchange->request.method == S3_HEAD ? 0 : body.size, 0);
     return MHD_create_response_from_buffer(body.size, data.memory, MHD_RESPMEM_MUST_COPY);
 }
 

@@ -40,7 +40,7 @@ static ssize_t output_on_pull(void *arg, uint64_t offset, char *to, size_t room)
     }
     memcpy(to, output->unsent.data, size);
     output->unsent = slice_of(output->unsent.data + size, output->unsent.size - size);
-    exchange->sent += size;
+    s3_metrics_note_bytes(exchange, size, 0);
     if (s3_output_is_due(exchange))
         s3_exchange_schedule(exchange);
     return (ssize_t)size;

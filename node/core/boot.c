@@ -10,6 +10,7 @@
 #include "core/coord/lead.h"
 #include "core/core.h"
 #include "core/lease/grant.h"
+#include "core/admin_log/admin_log.h"
 #include "core/losses/losses.h"
 #include "core/version/negotiate.h"
 #include "core/members/identity.h"
@@ -355,6 +356,8 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         grants_restore(core);
     else if (slice_equal(key, slice_str(META_LOSSES)))
         losses_restore(core, value);
+    else if (slice_equal(key, slice_str(META_ADMIN_LOG)))
+        admin_log_restore(core, value);
     else if (slice_equal(key, slice_str(META_LOST_DATA)))
         lost_data_restore(core, value);
     else if (slice_equal(key, slice_str(META_CONVERT)))

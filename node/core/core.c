@@ -2,6 +2,7 @@
  *
  * enters from: io/driver.c or the simulator; leaves to: every module of this room. */
 #include "core/core.h"
+#include "core/admin_log/admin_log.h"
 #include "core/ask/ask.h"
 #include "core/check/check.h"
 #include "core/collect/collect.h"
@@ -43,6 +44,7 @@
 #include "core/report/report_cluster.h"
 #include "core/retire/in_use.h"
 #include "core/retire/retire.h"
+#include "core/state/load.h"
 #include "core/state/state.h"
 #include "core/swim/swim.h"
 #include "core/view/holders.h"
@@ -81,7 +83,9 @@ struct core *core_new(const struct core_config *config)
     core->syncs = syncs_new();
     core->coord = coord_new(core);
     core->asks = asks_new();
-    core->losses = losses_new();
+    core->load = load_new();
+    core->losses = losses_new(core);
+    core->admin_log = admin_log_new(core);
     core->delegations = delegations_new();
     core->hints = hints_new(core);
     core->entropy = entropy_new();
@@ -139,6 +143,7 @@ void core_free(struct core *core)
     hints_end(core->hints);
     hints_free(core->hints);
     delegations_free(core->delegations);
+    admin_log_free(core->admin_log);
     losses_free(core->losses);
     asks_free(core->asks);
     coord_free(core->coord);
@@ -155,6 +160,7 @@ void core_free(struct core *core)
     views_free(core->views);
     rpc_free(core->rpc);
     members_free(core->members);
+    load_free(core->load);
     disk_free(core);
     heap_free(&core->timers);
     free(core->nonces);
@@ -274,6 +280,7 @@ static void on_event(struct core *core, const struct core_event *event)
     case EVENT_CLOSED:
         rpc_on_closed(core, event->conn, event->status);
         history_on_closed(core);
+        admin_log_on_closed(core);
         break;
     case EVENT_FRAME:
         rpc_on_frame(core, event->conn, event->bytes);
@@ -490,6 +497,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_BARRIER] = history_handle_barrier,
     [METHOD_DURABLE] = replica_handle,
     [METHOD_CHANGE] = move_handle_change,
+    [METHOD_LOG] = admin_log_handle,
     [METHOD_CALL] = client_handle,
     [METHOD_COORDINATE_GET] = client_handle,
     [METHOD_COORDINATE_PUT] = client_handle,
@@ -503,8 +511,28 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_MISSING] = survey_handle,
 };
 
-static void dispatch(struct core *core, const struct rpc_request *request)
+/* Methods that read or write data, as opposed to the periodic ones of an idle cluster. */
+static bool is_load(enum wire_method method)
 {
+    static const bool methods[METHOD_COUNT] = {
+        [METHOD_GET] = true,      [METHOD_PART] = true,       [METHOD_LEASE] = true,
+        [METHOD_WATCH] = true,    [METHOD_HEAD] = true,       [METHOD_BODY] = true,
+        [METHOD_FETCH] = true,    [METHOD_LIST] = true,       [METHOD_LEASE_LIST] = true,
+        [METHOD_SUM] = true,      [METHOD_SCAN] = true,       [METHOD_PREPARE] = true,
+        [METHOD_PUT] = true,      [METHOD_PUT_TELL] = true,   [METHOD_DELTA] = true,
+        [METHOD_HINT_PUT] = true, [METHOD_TRANSFER] = true,   [METHOD_LINK] = true,
+        [METHOD_SYNC] = true};
+    return method < METHOD_COUNT && methods[method];
+}
+
+static void dispatch(struct core *core, const struct rpc_request *received)
+{
+    struct rpc_request timed = *received, *request = &timed;
+    if (!timed.origin.is_load && is_load(timed.method)) { /* not again if it was parked */
+        timed.origin.is_load = true;
+        timed.origin.size = (uint32_t)timed.params.size;
+        timed.origin.began_us = core->now_us;
+    }
     handler *serve = request->method < METHOD_COUNT ? handlers[request->method] : NULL;
     if (needs_store(request->method) && !core->config.storing)
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "this member stores nothing");
@@ -573,6 +601,7 @@ static void on_view_changed(struct core *core)
     hints_view_changed(core);
     entropy_view_changed(core);
     history_on_view_changed(core);
+    admin_log_on_view_changed(core);
 }
 
 static void on_damaged(struct core *core, struct slice key)

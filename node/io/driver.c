@@ -5,6 +5,7 @@
  * A turn: everything that arrived since the last one has gone through core_step; now the actions
  * are carried out, the commits among them in one store write, whose results are events again,
  * until nothing is left; then each connection's frames leave in one write, and the loop waits. */
+#include "core/admin_log/admin_log.h"
 #include "io/driver_priv.h"
 
 #include <stdarg.h>
@@ -409,6 +410,7 @@ int driver_new(const struct driver_options *options, struct driver **ret_driver,
     driver->options.core.start = driver->ledger.start.pairs;
     driver->options.core.start_count = driver->ledger.start.pair_count;
     driver->core = core_new(&driver->options.core);
+    admin_log_record_own_changes(driver->core);
     *ret_driver = driver;
     return 0;
 

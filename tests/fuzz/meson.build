@@ -2,6 +2,7 @@
 # CC=clang and -Dc_args=-fsanitize=fuzzer-no-link each is a libFuzzer program. FUZZ_SECONDS says how
 # long each runs.
 fuzz_targets = {
+  'admin_list': [rules_lib],
   'acl': [fs_lib],
   'client': [wire_lib],
   'core': [core_lib],

@@ -5,6 +5,7 @@ scenario_lib = static_library('scenario', 'cluster.c', 'mounted.c', 'rule.c',
                               link_with: [fs_lib, core_lib, store_lib], dependencies: cmocka)
 # Stories of a few whole nodes on virtual time: one line each.
 foreach name : [
+  'admin_log',
   'bodies',
   'busy',
   'change',
@@ -24,6 +25,7 @@ foreach name : [
   'incomplete',
   'level',
   'list',
+  'load',
   'move',
   'orphans',
   'past',

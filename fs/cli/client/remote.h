@@ -58,6 +58,10 @@ bool remote_drain(struct remote *remote, const char *path, enum toystore_status 
 bool remote_change(struct remote *remote, const char *what, const char *member, bool force,
                    bool accept_loss, enum toystore_status *ret_status, char **ret_message);
 
+/* Log: returns the node's answer, or STOPPING if the connection is lost. */
+struct log_request;
+enum toystore_status remote_log(struct remote *remote, const struct log_request *request);
+
 /* Moves bytes and fires timers until *finished. False: the connection is lost. */
 bool remote_run(struct remote *remote, const bool *finished);
 /* Like one round of remote_run(), for a caller that also waits for the two descriptors in `others`:

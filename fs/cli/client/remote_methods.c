@@ -101,6 +101,31 @@ bool remote_change(struct remote *remote, const char *what, const char *member, 
     return call_and_wait(remote, METHOD_CHANGE, &params, change_on_reply, ret_status, ret_message);
 }
 
+static void log_on_reply(struct pending *pending, const struct frame *frame)
+{
+    struct method_call *call = pending->done_arg;
+    struct log_reply reply;
+    call->finished = true;
+    if (frame->failed)
+        call->status = frame->error_status;
+    else if (log_reply_decode(frame->result, &reply))
+        call->status = (enum toystore_status)reply.status;
+    else
+        call->status = TOYSTORE_INVALID;
+}
+
+enum toystore_status remote_log(struct remote *remote, const struct log_request *request)
+{
+    struct buf params = {0};
+    enum toystore_status status;
+    char *text;
+    if (*remote_error(remote) != '\0')
+        return TOYSTORE_STOPPING;
+    log_request_encode(&params, request);
+    bool alive = call_and_wait(remote, METHOD_LOG, &params, log_on_reply, &status, &text);
+    return alive ? status : TOYSTORE_STOPPING;
+}
+
 static void hello_on_reply(struct pending *pending, const struct frame *frame)
 {
     struct method_call *call = pending->done_arg;

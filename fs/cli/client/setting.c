@@ -12,12 +12,21 @@ static void setting_on_written(void *arg, const struct toystore_result *result)
 
 bool setting_update(struct cli *cli, const char *key, setting_edit_fn *edit, void *arg)
 {
+    return setting_update_logged(cli, NULL, key, edit, arg);
+}
+
+bool setting_update_logged(struct cli *cli, struct logged_change *logged, const char *key,
+                           setting_edit_fn *edit, void *arg)
+{
     enum toystore_status status = TOYSTORE_CONFLICT;
     for (unsigned tries = 0; status == TOYSTORE_CONFLICT && tries < SETTING_TRIES_MAX; tries++) {
         struct toystore_op version;
         struct buf value = {0};
-        if (!edit(cli, arg, &version, &value))
+        if (!edit(cli, arg, &version, &value)) {
+            change_log_end(cli->remote, logged, EXIT_NO);
             return false;
+        }
+        change_log_begin(cli->remote, logged);
         struct toystore_request put = {.type = TOYSTORE_PUT,
                                        .key = cli_key(key),
                                        .condition = TOYSTORE_IF_MATCH,
@@ -30,11 +39,11 @@ bool setting_update(struct cli *cli, const char *key, setting_edit_fn *edit, voi
         bool alive = remote_call(cli->remote, &put, setting_on_written, &status);
         buf_free(&value);
         if (!alive) {
-            cli->exit_status = cli_finish_put(cli, false);
+            cli->exit_status = change_log_end(cli->remote, logged, cli_finish_put(cli, false));
             return false;
         }
     }
     cli_explain(cli, status, NULL);
-    cli->exit_status = cli_exit_of(status);
+    cli->exit_status = change_log_end(cli->remote, logged, cli_exit_of(status));
     return status == TOYSTORE_OK;
 }

@@ -140,8 +140,14 @@ static bool edit_settings(struct cli *cli, void *arg, struct toystore_op *ret_ve
 
 int settings_change(struct cli *cli, settings_change_fn *change, void *arg)
 {
+    return settings_change_logged(cli, NULL, change, arg);
+}
+
+int settings_change_logged(struct cli *cli, struct logged_change *logged, settings_change_fn *change,
+                           void *arg)
+{
     struct settings_edit edit = {change, arg, cluster_allows(cli, PROTOCOL_SEALS)};
-    if (setting_update(cli, KEY_HISTORY, edit_settings, &edit) && edit.sealed)
+    if (setting_update_logged(cli, logged, KEY_HISTORY, edit_settings, &edit) && edit.sealed)
         json_decref(settings_announce(cli)); /* a node that misses this reads them within 10 s */
     return cli->exit_status;
 }
@@ -202,7 +208,8 @@ int config_history_change(struct cli *cli, const char *word)
     }
     if (on && !cluster_must_allow(cli, PROTOCOL_PAST, "cannot turn history on"))
         return cli->exit_status;
-    int status = settings_change(cli, on ? turn_on : turn_off, first);
+    struct logged_change logged = change_describe("setting", "set history to %s", word);
+    int status = settings_change_logged(cli, &logged, on ? turn_on : turn_off, first);
     if (status == EXIT_DONE && first[0] != '\0')
         fprintf(stderr, "toystore: the first automatic snapshot is taken at %s UTC\n", first);
     return status;
@@ -246,7 +253,8 @@ int config_retention_change(struct cli *cli, const char *word)
     }
     if (!cluster_must_allow(cli, PROTOCOL_SEALS, "cannot change the retention"))
         return cli->exit_status;
-    return settings_change(cli, set_schedule, &schedule);
+    struct logged_change logged = change_describe("setting", "set retention to %s", word);
+    return settings_change_logged(cli, &logged, set_schedule, &schedule);
 }
 
 /* ---- config history-limit ---- */
@@ -281,5 +289,6 @@ int config_limit_change(struct cli *cli, const char *word)
     }
     if (!cluster_must_allow(cli, PROTOCOL_SEALS, "cannot limit the space of snapshots"))
         return cli->exit_status;
-    return settings_change(cli, set_limit, &bytes);
+    struct logged_change logged = change_describe("setting", "set history-limit to %s", word);
+    return settings_change_logged(cli, &logged, set_limit, &bytes);
 }

@@ -4,6 +4,7 @@
 #define TOYSTORE_CLI_CLIENT_SNAPSHOT_SETTINGS_H
 
 #include "cli/cli.h"
+#include "cli/client/change_log.h"
 #include "rules/history_edit.h"
 #include "wire/messages.h"
 
@@ -23,6 +24,9 @@ typedef bool settings_change_fn(struct cli *cli, struct stored_settings *stored,
 /* Reads the history settings, applies `change`, writes them back and notifies the storage nodes.
  * Starts again after a conflict. Returns the exit status. */
 int settings_change(struct cli *cli, settings_change_fn *change, void *arg);
+/* Like settings_change(), and adds `logged` to the log of administrative changes. */
+int settings_change_logged(struct cli *cli, struct logged_change *logged, settings_change_fn *change,
+                           void *arg);
 /* Makes all storage nodes read the history settings again. Returns an array with an object for each
  * node: name, answered, purged_serial and remains; or NULL, without a message. */
 json_t *settings_announce(struct cli *cli);

@@ -1,6 +1,7 @@
 /* change: enters from toystore.c, leaves to a node by remote.h and to the terminal by watch.h. */
 #include "change.h"
 
+#include "cli/client/change_log.h"
 #include "cli/watch.h"
 #include "verdict/fields.h"
 
@@ -82,8 +83,8 @@ static bool send_change(struct remote *remote, const char *what, const char *mem
     }
 }
 
-static int ask(struct remote *remote, const char *node, const char *what, const char *member,
-               const struct change_options *options)
+static int ask_unlogged(struct remote *remote, const char *node, const char *what,
+                        const char *member, const struct change_options *options)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *message = NULL;
@@ -104,6 +105,41 @@ static int ask(struct remote *remote, const char *node, const char *what, const 
         fprintf(stderr, "toystore: %s: %s\n", node, toystore_status_meaning(status));
     free(message);
     return result;
+}
+
+static json_t *ask_report(struct remote *remote, const char *what)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *text = NULL;
+    bool alive = remote_report(remote, what, slice_str(""), &status, &text);
+    json_t *root = alive && status == TOYSTORE_OK ? json_loads(text, 0, NULL) : NULL;
+    free(text);
+    return root;
+}
+
+static struct logged_change describe(struct remote *remote, const char *node, const char *what,
+                                     const char *member, const struct change_options *options)
+{
+    if (strcmp(what, "copies") == 0)
+        return change_describe("setting", "set copies to %s", member);
+    if (strcmp(what, "remove") == 0)
+        return change_describe("membership", "asked to remove %s%s%s", member,
+                               options->force ? " with --force" : "",
+                               options->accept_loss ? ", accepting loss" : "");
+    json_t *members = ask_report(remote, "members"); /* the node itself comes first */
+    const char *name = field_text(json_array_get(members, 0), "name");
+    struct logged_change logged =
+        change_describe("membership", "asked %s to %s the ring", name[0] ? name : node, what);
+    json_decref(members);
+    return logged;
+}
+
+static int ask(struct remote *remote, const char *node, const char *what, const char *member,
+               const struct change_options *options)
+{
+    struct logged_change logged = describe(remote, node, what, member, options);
+    change_log_begin(remote, &logged);
+    return change_log_end(remote, &logged, ask_unlogged(remote, node, what, member, options));
 }
 
 static bool has_left(const struct health *health)
@@ -159,16 +195,6 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
     }
     watch_end(&watch);
     return status;
-}
-
-static json_t *ask_report(struct remote *remote, const char *what)
-{
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *text = NULL;
-    bool alive = remote_report(remote, what, slice_str(""), &status, &text);
-    json_t *root = alive && status == TOYSTORE_OK ? json_loads(text, 0, NULL) : NULL;
-    free(text);
-    return root;
 }
 
 /* Who leaves gives away what it has, which needs the others. */

@@ -215,6 +215,21 @@ static int apply_snapshots(struct cli *cli, const struct class_edit *edit)
     return status;
 }
 
+static struct logged_change describe_edit(const struct class_edit *edit)
+{
+    const char *path = edit->path[0] ? edit->path : "/";
+    char settings[100] = "";
+    size_t used = 0;
+    if (edit->removes)
+        return change_describe("class", "removed the class of %s", path);
+    for (size_t i = 0; i < CLASS_SETTINGS; i++)
+        if (edit->settings[i] != CLASS_INHERITED)
+            used += (size_t)snprintf(settings + used, sizeof settings - used, "%s %s %s",
+                                     used > 0 ? "," : " to", class_words[i][0],
+                                     class_words[i][edit->settings[i]]);
+    return change_describe("class", "set the class of %s%s", path, settings);
+}
+
 static int change(struct cli *cli, struct class_edit *edit)
 {
     unsigned stripe = 0;
@@ -236,7 +251,8 @@ static int change(struct cli *cli, struct class_edit *edit)
     int status = turns_off ? EXIT_DONE : apply_snapshots(cli, edit);
     if (status != EXIT_DONE)
         return status;
-    setting_update(cli, CLASS_LIST_KEY, edit_list, edit);
+    struct logged_change logged = describe_edit(edit);
+    setting_update_logged(cli, &logged, CLASS_LIST_KEY, edit_list, edit);
     return turns_off && cli->exit_status == EXIT_DONE ? apply_snapshots(cli, edit)
                                                       : cli->exit_status;
 }

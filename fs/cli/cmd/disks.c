@@ -3,6 +3,7 @@
 #include "cli/backup/progress.h"
 #include "cli/cli.h"
 #include "cli/parse/size.h"
+#include "cli/client/change_log.h"
 #include "cli/render.h"
 
 #include <jansson.h>
@@ -313,7 +314,11 @@ static int start_drain(struct remote *remote, const json_t *member, const char *
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *body = NULL;
+    struct logged_change logged =
+        change_describe("disk", "began to drain %s on %s", path, text(member, "name"));
+    change_log_begin(remote, &logged);
     bool alive = remote_drain(remote, path, &status, &body);
+    change_log_end(remote, &logged, alive ? cli_exit_of(status) : EXIT_INDETERMINATE);
     json_t *report = alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
     const char *why = NULL;
     if (!alive)

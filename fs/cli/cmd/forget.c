@@ -301,7 +301,9 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         return say_no_old_version(cli, forget, false);
     if (sealed && forget->deleted_count > 0)
         sleep(RECLAIM_S);
-    int status = settings_change(cli, enter, forget);
+    struct logged_change logged =
+        change_describe("snapshot", "removed the old versions of %s from snapshots", cli->argv[1]);
+    int status = settings_change_logged(cli, &logged, enter, forget);
     if (status != EXIT_DONE)
         return status;
     if (!sealed) {

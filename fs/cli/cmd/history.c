@@ -176,8 +176,11 @@ int run_history(struct cli *cli)
         fputs("toystore: --forget needs a path, and --acknowledge takes none\n", stderr);
         return EXIT_USAGE;
     }
-    if (cli->acknowledge)
-        return settings_change(cli, acknowledge, NULL);
+    if (cli->acknowledge) {
+        struct logged_change logged =
+            change_describe("snapshot", "acknowledged the warnings about snapshots");
+        return settings_change_logged(cli, &logged, acknowledge, NULL);
+    }
     if (cli->forget && cluster_allows(cli, PROTOCOL_SEALS)) /* also with history off */
         return run_forget(cli);
     json_t *report = snapshots_fetch(cli);

@@ -1,5 +1,6 @@
 /* The command key: adds, lists and revokes the access keys of the S3 endpoint. All keys are in one
  * record, which is changed by a conditional put. A secret key is printed only by `key add`. */
+#include "cli/client/change_log.h"
 #include "cli/client/lookup.h"
 #include "cli/parse/key_pair.h"
 #include "s3/auth/access_keys.h"
@@ -80,7 +81,8 @@ typedef const char *change_fn(struct s3_access_keys *keys, const struct s3_acces
 
 /* Reads the access keys, applies `change` to them and writes them back. Starts again if another
  * command changed the record meanwhile. Returns the exit status. */
-static int record_change(struct cli *cli, change_fn *change, const struct s3_access_key *key)
+static int record_change(struct cli *cli, change_fn *change, const struct s3_access_key *key,
+                         struct logged_change *logged)
 {
     struct record record;
     unsigned tries = 0;
@@ -91,16 +93,18 @@ static int record_change(struct cli *cli, change_fn *change, const struct s3_acc
             cli_complain(key->name, refusal);
             status = EXIT_NO;
         }
+        if (status == EXIT_DONE) /* not earlier: a refused word may be a mistyped secret */
+            change_log_begin(cli->remote, logged);
         if (status == EXIT_DONE && !record_write(cli, &record))
             status = cli_finish_put(cli, false);
         s3_access_keys_free(&record.keys);
         if (status != EXIT_DONE)
-            return status;
+            return change_log_end(cli->remote, logged, status);
     } while (record.status == TOYSTORE_CONFLICT && ++tries < TRIES_MAX);
     if (record.status != TOYSTORE_OK)
         fprintf(stderr, "toystore: %s: cannot change the access keys: %s; see toystore key ls\n",
                 key->name, toystore_status_meaning(record.status));
-    return cli_exit_of(record.status);
+    return change_log_end(cli->remote, logged, cli_exit_of(record.status));
 }
 
 /* Returns the index of the access key whose name or ID is `word`, or keys->count if there is none.
@@ -182,7 +186,9 @@ static const char *remove_from(struct s3_access_keys *keys, const struct s3_acce
 
 static int remove_key(struct cli *cli)
 {
-    int status = record_change(cli, remove_from, &(struct s3_access_key){.name = cli->argv[2]});
+    struct logged_change logged = change_describe("key", "revoked the S3 key %s", cli->argv[2]);
+    int status =
+        record_change(cli, remove_from, &(struct s3_access_key){.name = cli->argv[2]}, &logged);
     if (status == EXIT_DONE && cli->json)
         print_json(json_pack("{s:s}", "removed", cli->argv[2]));
     return status;
@@ -280,7 +286,10 @@ static int add_key(struct cli *cli)
         cli_complain("key add", problem);
         return EXIT_USAGE;
     }
-    int status = record_change(cli, add_to, &key);
+    struct logged_change logged = change_describe(
+        "key", "%s the %s S3 key %s for %s", cli->import ? "imported" : "added",
+        key.read_only ? "read-only" : "read-write", key.name, key.below[0] ? key.below : "/");
+    int status = record_change(cli, add_to, &key, &logged);
     if (status == EXIT_DONE)
         print_added(cli, &key);
     if (status == EXIT_DONE && cli->secret.below)

@@ -1,7 +1,9 @@
 /* toystore losses: lists the losses of acknowledged data, or acknowledges those up to a number. A
  * loss that arrives or grows after a listing has a higher number than any in that listing. */
 #include "cli/cli.h"
+#include "cli/client/change_log.h"
 #include "cli/client/loss_record.h"
+#include "cli/printable.h"
 
 #include "base/json.h"
 #include "base/utc.h"
@@ -39,13 +41,10 @@ static uint64_t count_unlisted(const struct loss *loss)
     return loss->count - min_u64(listed, loss->count);
 }
 
-/* Prints a line in which names from other machines can neither begin a line nor control the
- * terminal. */
 static void print_line(const char *indent, const char *text)
 {
     fputs(indent, stdout);
-    for (; *text != '\0'; text++)
-        putchar((unsigned char)*text < ' ' || *text == '\x7f' ? '?' : *text);
+    printable_put(slice_str(text), 0);
     putchar('\n');
 }
 
@@ -152,7 +151,12 @@ static int acknowledge_losses(struct cli *cli, struct loss_list *record,
 {
     uint64_t number = 0;
     parse_number(cli->argv[1], &number);
+    struct logged_change logged =
+        change_describe("loss", "acknowledged the losses up to %s", cli->argv[1]);
+    change_log_begin(cli->remote, &logged);
     enum toystore_status status = loss_record_acknowledge(cli->remote, number, record);
+    change_log_end(cli->remote, &logged,
+                   status == TOYSTORE_STOPPING ? EXIT_INDETERMINATE : cli_exit_of(status));
     if (status == TOYSTORE_NOT_FOUND) {
         fprintf(stderr, "toystore: there is no loss %s; list them with toystore losses\n",
                 cli->argv[1]);

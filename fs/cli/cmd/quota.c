@@ -293,6 +293,17 @@ static bool cluster_has_quotas(struct cli *cli)
     return false;
 }
 
+static struct logged_change describe_quota(const char *path, unsigned long long bytes,
+                                           unsigned long long files)
+{
+    if (bytes == 0)
+        return change_describe("quota", "removed the quota of %s", path);
+    if (files == 0)
+        return change_describe("quota", "set the quota of %s to %llu bytes", path, bytes);
+    return change_describe("quota", "set the quota of %s to %llu bytes and %llu files", path, bytes,
+                           files);
+}
+
 int quota_change(struct cli *cli, const char *path, uint64_t bytes, uint64_t files)
 {
     struct directory directory;
@@ -304,7 +315,9 @@ int quota_change(struct cli *cli, const char *path, uint64_t bytes, uint64_t fil
                                     .path = slice_str(path),
                                     .bytes = bytes,
                                     .files = files};
-        setting_update(cli, KEY_QUOTAS, edit_list, &(struct quota_edit){path, &directory, &wanted});
+        struct logged_change logged = describe_quota(path[0] ? path : "/", bytes, files);
+        setting_update_logged(cli, &logged, KEY_QUOTAS, edit_list,
+                              &(struct quota_edit){path, &directory, &wanted});
     } else {
         cli->exit_status = lookup_fail(cli, path, &directory.lookup);
     }

@@ -257,13 +257,16 @@ int run_snapshot(struct cli *cli)
 {
     char text[SNAPSHOT_TEXT_SIZE];
     uint64_t time_us;
+    struct logged_change logged = change_describe("snapshot", "%s the snapshot %s",
+                                                  cli->release ? "released" : "took", cli->argv[1]);
     if (cli->release)
-        return settings_change(cli, release_name, NULL);
+        return settings_change_logged(cli, &logged, release_name, NULL);
     if (!history_name_is_valid(slice_str(cli->argv[1]))) {
         fputs("toystore: invalid name: " HISTORY_NAME_RULE "\n", stderr);
         return EXIT_USAGE;
     }
-    int status = take_named(cli, &time_us, text);
+    change_log_begin(cli->remote, &logged);
+    int status = change_log_end(cli->remote, &logged, take_named(cli, &time_us, text));
     if (status == EXIT_DONE)
         printf("%s%s\n", text, isatty(STDOUT_FILENO) ? " UTC" : "");
     return status;

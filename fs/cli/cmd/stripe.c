@@ -1,5 +1,6 @@
 /* toystore config stripe: shows and sets the number of data shards of erasure coding. The node that
  * is asked keeps the request only in memory, so it is repeated until a layout has the stripe. */
+#include "cli/client/change_log.h"
 #include "cli/cmd/class.h"
 
 #include "wire/messages.h"
@@ -117,8 +118,11 @@ int config_stripe_change(struct cli *cli, const char *word)
         return cli_complain("stripe", "a node or mount is too old for erasure coding; upgrade the "
                                       "members that toystore status -v lists under "
                                       "protocol_waits_for");
+    struct logged_change logged = change_describe("setting", "asked for stripe %s", word);
     for (unsigned asks = 0; asks < ASKS_MAX; asks++) {
-        int status = stripe_ask(cli, word);
+        if (asks == 0) /* the later requests repeat this one */
+            change_log_begin(cli->remote, &logged);
+        int status = change_log_end(cli->remote, &logged, stripe_ask(cli, word));
         if (status != EXIT_DONE)
             return status;
         if (!stripe_read(cli, &stripe))

@@ -7,6 +7,7 @@
 #include "mount/snapshot_fs.h"
 
 #include "base/buf.h"
+#include "node_load.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>
@@ -27,6 +28,24 @@ static void mark_replied(struct request *request)
     if (request->timer)
         request->ops->face.cancel(request->ops->face.arg, request->timer);
     request->timer = 0;
+}
+
+/* Counts a request that is being answered, for `toystore top`. The wait for a lock is no latency,
+ * and only the cluster's errors are failures. */
+static void count_load(const struct request *request, const struct fs_answer *answer)
+{
+    const struct ops *ops = request->ops;
+    bool failed = answer->error == -EIO || answer->error == -ETIMEDOUT ||
+                  answer->error == -ENOSPC || answer->error == -EHOSTUNREACH;
+    struct load_sample sample = {.end = failed ? LOAD_FAILED : LOAD_SUCCEEDED};
+    if (!request->waits)
+        sample.took_us = (ops->face.now_ns(ops->face.arg) - request->begun_ns) / 1000;
+    if (answer->error == 0 && request->reply == REPLY_WRITE)
+        sample.written_bytes = answer->size;
+    for (size_t i = 0; answer->error == 0 && request->reply == REPLY_READ && i < answer->iov_count;
+         i++)
+        sample.read_bytes += answer->iov[i].iov_len;
+    node_load_count(ops->node, LOAD_MOUNT, "", sample);
 }
 
 static void caller_check_schedule(struct request *request);
@@ -101,6 +120,7 @@ void ops_sweep(struct ops *ops)
             break;
         if (request->waits)
             continue;
+        count_load(request, &(struct fs_answer){.error = -ETIMEDOUT});
         fuse_reply_err(request->req, ETIMEDOUT);
         mark_replied(request);
     }
@@ -349,6 +369,7 @@ static void request_end(struct request *request, const struct fs_answer *answer)
     if (request->req == NULL) {
         undo_answer(request, answer);
     } else {
+        count_load(request, answer);
         if (reply(request, answer) == -ENOENT)
             undo_answer(request, answer);
         mark_replied(request);

@@ -524,7 +524,7 @@ static void refuse_all(struct session *session)
 
 void session_free(struct session *session)
 {
-    session->node = NULL;
+    session->node = session->ops.node = NULL;
     if (session->fuse && !session->unmounted)
         refuse_all(session);
     if (session->pages)

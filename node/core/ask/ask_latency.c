@@ -1,6 +1,7 @@
 /* ask_latency: latency histograms and failure counts of the requests that entered at this node
  * since it started. */
 #include "core/ask/ask_priv.h"
+#include "core/state/load.h"
 
 static const char *const kind_names[ASK_KINDS] = {"get", "put", "list", "sync"};
 static const uint64_t bounds_us[ASK_BOUNDS] = {250,     1000,    2500,    5000,   10000,
@@ -9,7 +10,7 @@ static const uint64_t bounds_us[ASK_BOUNDS] = {250,     1000,    2500,    5000, 
 
 struct timed {
     ask_done_fn *done;
-    uint64_t handle, began_us;
+    uint64_t handle, began_us, written_bytes;
     enum ask_kind kind;
 };
 
@@ -45,35 +46,19 @@ static enum ask_kind kind_of(enum toystore_request_type type)
     }
 }
 
-/* Returns true if `status` means that the request failed for lack of replicas or resources. The
- * caller's own errors, and statuses that ask it to retry, do not count. */
-static bool has_failed(enum toystore_status status)
-{
-    switch (status) {
-    case TOYSTORE_NOT_APPLIED:
-    case TOYSTORE_INDETERMINATE:
-    case TOYSTORE_UNAVAILABLE:
-    case TOYSTORE_TIMEOUT:
-    case TOYSTORE_BUSY:
-    case TOYSTORE_NO_SPACE:
-    case TOYSTORE_UNKNOWN:
-    case TOYSTORE_IO:
-        return true;
-    default:
-        return false;
-    }
-}
-
 static void request_on_done(struct core *core, uint64_t handle,
                             const struct toystore_result *result)
 {
     struct asks *asks = core->asks;
     struct timed timed = *(struct timed *)pool_get(&asks->timed, handle);
     struct ask_times *times = &asks->times[timed.kind];
-    uint64_t took_us = core->now_us - timed.began_us;
+    struct load_sample sample =
+        load_sample_of_result(core, timed.began_us, timed.written_bytes, result);
+    uint64_t took_us = sample.took_us;
+    load_count(core, LOAD_PROGRAM, "", sample);
     pool_delete(&asks->timed, handle);
     times->count++;
-    times->failed += has_failed(result->status);
+    times->failed += sample.end == LOAD_FAILED;
     times->sum_us += took_us;
     for (size_t i = 0; i < ASK_BOUNDS; i++)
         times->within[i] += took_us <= bounds_us[i];
@@ -87,7 +72,7 @@ void ask_any(struct core *core, const struct toystore_request *request,
     pool_handle own = 0;
     struct timed *timed = kind < ASK_KINDS ? pool_new(&core->asks->timed, &own) : NULL;
     if (timed) {
-        *timed = (struct timed){done_fn, handle, core->now_us, kind};
+        *timed = (struct timed){done_fn, handle, core->now_us, request->value.size, kind};
         done_fn = request_on_done;
         handle = own;
     }

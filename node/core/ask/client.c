@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "core/retire/commands.h"
+#include "core/state/load.h"
 #include "rules/access_scope.h"
 #include "wire/client.h"
 
@@ -20,6 +21,8 @@ struct client {
     struct rpc_origin origin;
     enum wire_method method;
     struct command_publication publication;
+    uint64_t began_us, written_bytes;
+    char host[HOST_SIZE_MAX];
 };
 
 /* ---- the reply ---- */
@@ -110,6 +113,8 @@ static void done(struct core *core, uint64_t handle, const struct toystore_resul
     struct client *client = pool_get(&core->asks->clients, handle);
     if (result->status == TOYSTORE_OK)
         commands_on_published(core, &client->publication);
+    load_count(core, client->method == METHOD_CALL ? LOAD_COMMAND : LOAD_RPC, client->host,
+               load_sample_of_result(core, client->began_us, client->written_bytes, result));
     reply(core, client, result);
     pool_delete(&core->asks->clients, handle);
 }
@@ -243,6 +248,9 @@ void client_handle(struct core *core, const struct rpc_request *request)
         client->handle = handle;
         client->origin = request->origin;
         client->method = request->method;
+        client->began_us = core->now_us;
+        client->written_bytes = raw.request.value.size;
+        snprintf(client->host, sizeof client->host, "%s", rpc_conn_host(core, request->origin.conn));
         client->publication = commands_on_request(core, request, &raw.request);
         if (!snapshot)
             ask_any(core, &raw.request, &request->session, done, handle);

@@ -203,6 +203,7 @@ struct space {
     } shortages[SPACE_POOLS];
     uint64_t survey_began_us, survey_ended_us;
     uint64_t expiring; /* by the update under way, for lack of space */
+    uint64_t limiting; /* snapshots that the running update expires for the limit */
 };
 void space_tick(struct core *core);
 /* Estimates the bytes that all nodes together keep for snapshots, without replication, if this node

@@ -4,6 +4,7 @@
  *
  * The counters of retained items only say whether expiry might help. Before anything expires, a
  * survey measures what it would really free, and the disks are measured again. */
+#include "core/admin_log/admin_log.h"
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
 #include "core/replica/retained.h"
@@ -189,6 +190,7 @@ static bool expire_edit(struct core *core, uint64_t handle, struct history_setti
     while (is_over_limit(core, settings, retained_surveyed_bytes) &&
            history_expire_oldest(settings, false))
         continue;
+    space->limiting = before - settings->snapshot_count;
     /* A file system that is in both pools takes one step, not two. */
     space->expiring = expire_for(core, settings, SPACE_METADATA);
     if (space->expiring == 0)
@@ -210,7 +212,11 @@ static void space_on_updated(struct core *core, uint64_t handle, enum toystore_s
         core_log(core, LOG_WARNING,
                  "the disk is almost full: %llu of the oldest snapshots were expired early",
                  (unsigned long long)space->expiring);
-    space->expiring = 0;
+    if (status == TOYSTORE_OK) {
+        admin_log_on_expiry(core, EXPIRY_FOR_LIMIT, space->limiting);
+        admin_log_on_expiry(core, EXPIRY_FOR_SPACE, space->expiring);
+    }
+    space->expiring = space->limiting = 0;
     space->busy = false;
     space->next_us = core->now_us + STEP_S * SECOND_US;
 }

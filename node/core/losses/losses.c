@@ -1,6 +1,5 @@
-/* losses: see losses.h. A delivery reads the record, merges the pending losses into it, and puts it
- * durably, conditional on the version that it read. It is repeated until nothing is pending. The
- * ids of the losses make a repetition after an unknown outcome harmless.
+/* losses: see losses.h. An outbox delivers the pending losses. Their ids make a repetition after an
+ * unknown outcome harmless.
  *
  * Nothing is sent while there is no loss, and no report is requested. */
 #include "core/losses/losses.h"
@@ -8,8 +7,8 @@
 #include "base/json.h"
 #include "core/ask/ask_priv.h"
 #include "core/members/members.h"
+#include "core/outbox/outbox.h"
 #include "core/view/view.h"
-#include "rules/delegation.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -18,7 +17,6 @@
 enum {
     GATHER_MS = 20, /* before a delivery, so that the losses of one event are listed together */
     RETRY_MS = 500, /* and up to as long again, because replicas report the same loss at once */
-    DEADLINE_MS = 5000,
     FRESH_MS = 1000,
     READS_MAX = 256
 };
@@ -32,11 +30,9 @@ struct record_read {
 struct losses {
     struct loss_list pending;
     struct loss_list sent; /* `pending` when the running put was made */
-    bool is_saved;         /* the store has `pending`, or is being given it */
     uint64_t made;         /* losses of this process, for their ids */
     uint64_t of_mount;
-    enum { DELIVERY_IDLE, DELIVERY_WAITING, DELIVERY_RUNNING } delivery;
-    struct timer timer, save;
+    struct outbox outbox;
 
     struct loss_list recorded;
     uint64_t reads_begun, recorded_serial; /* 0: `recorded` is unknown */
@@ -44,13 +40,6 @@ struct losses {
     struct timer refresh;
     struct pool reads;
 };
-
-struct losses *losses_new(void)
-{
-    struct losses *losses = base_alloc(sizeof *losses);
-    pool_init(&losses->reads, sizeof(struct record_read), READS_MAX);
-    return losses;
-}
 
 void losses_free(struct losses *losses)
 {
@@ -137,18 +126,18 @@ void losses_read(struct core *core, const struct toystore_request *request, ask_
                    "too few replicas answer; see toystore status");
 }
 
-static void read_record(struct core *core, ask_done_fn *done)
+static void read_record(struct core *core, ask_done_fn *done, uint64_t handle)
 {
     struct toystore_request get = {.type = TOYSTORE_GET,
                                    .key = slice_to_public(slice_str(KEY_LOSSES)),
-                                   .deadline_ms = DEADLINE_MS};
-    losses_read(core, &get, done, 0);
+                                   .deadline_ms = OUTBOX_DEADLINE_MS};
+    losses_read(core, &get, done, handle);
 }
 
 static void refresh_on_timer(struct core *core, struct timer *timer)
 {
     (void)timer;
-    read_record(core, NULL);
+    read_record(core, NULL, 0);
 }
 
 void losses_report(struct core *core, struct json *json)
@@ -161,125 +150,63 @@ void losses_report(struct core *core, struct json *json)
         timer_set(core, &losses->refresh, core->now_us, refresh_on_timer);
 }
 
-/* ---- the pending losses in the store ---- */
-
-static void save_on_committed(struct core *core, const struct core_event *event,
-                              struct resume resume)
-{
-    (void)resume;
-    if (event->status < 0)
-        core->losses->is_saved = false; /* the next delivery tries again */
-}
+/* ---- delivery ---- */
 
 void losses_save(struct core *core)
 {
-    struct losses *losses = core->losses;
-    struct batch batch = {0};
-    struct buf value = {0};
-    if (losses->is_saved || !core->config.storing || !core->started || core->clean_marked)
-        return;
-    losses->is_saved = true;
-    if (losses->pending.count == 0) {
-        batch_remove(&batch, TOYSTORE_META, slice_str(META_LOSSES));
-    } else {
-        loss_list_encode(&losses->pending, &value);
-        batch_put_blob(&batch, TOYSTORE_META, slice_str(META_LOSSES), buf_take(&value));
-    }
-    disk_commit(core, &batch, true, resume_to(save_on_committed, 0, 0));
+    outbox_save(core, &core->losses->outbox);
 }
 
-static void save_on_timer(struct core *core, struct timer *timer)
+static bool has_pending(const struct core *core)
 {
-    (void)timer;
-    losses_save(core);
+    return core->losses->pending.count > 0;
 }
 
-/* ---- delivery ---- */
-
-static void delivery_on_timer(struct core *core, struct timer *timer);
-
-static void deliver_after(struct core *core, uint64_t ms)
+static void encode_pending(struct core *core, struct buf *out)
 {
-    core->losses->delivery = DELIVERY_WAITING;
-    timer_set_after_ms(core, &core->losses->timer, ms, delivery_on_timer);
+    if (has_pending(core))
+        loss_list_encode(&core->losses->pending, out);
 }
 
-static void delivery_end(struct core *core, bool is_delivered)
+/* The record is put even if it has the losses already, because it may not be durable yet. */
+static void merge_pending(struct core *core, const struct toystore_result *result, struct buf *out)
 {
     struct losses *losses = core->losses;
-    if (is_delivered) {
-        loss_list_subtract(&losses->pending, &losses->sent);
-        losses->is_saved = false;
-        losses_save(core);
-    }
-    losses->delivery = DELIVERY_IDLE;
-    if (losses->pending.count > 0)
-        deliver_after(core, RETRY_MS + prng_below(&core->prng, RETRY_MS));
-}
-
-/* The losses stop being pending only now, so that this node warns of them without a gap. */
-static void delivery_on_reread(struct core *core, uint64_t handle,
-                               const struct toystore_result *result)
-{
-    (void)handle;
-    delivery_end(core, result->status == TOYSTORE_OK);
-}
-
-static void delivery_on_put(struct core *core, uint64_t handle,
-                            const struct toystore_result *result)
-{
-    (void)handle;
-    if (result->status == TOYSTORE_OK)
-        read_record(core, delivery_on_reread);
-    else
-        delivery_end(core, false);
-}
-
-/* Puts the record even if it has the losses already, because it may not be durable yet. */
-static void delivery_on_read(struct core *core, uint64_t handle,
-                             const struct toystore_result *result)
-{
-    struct losses *losses = core->losses;
-    struct buf value = {0};
-    (void)handle;
-    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
-        delivery_end(core, false);
-        return;
-    }
     struct loss_list *record = base_alloc(sizeof *record);
     list_of_result(result, record);
     loss_list_merge(record, &losses->pending);
-    loss_list_encode(record, &value);
+    loss_list_encode(record, out);
     loss_list_clear(record);
     free(record);
-    struct toystore_version version = {.kind = TOYSTORE_INTERNAL,
-                                       .value = slice_to_public(buf_slice(&value))};
-    struct toystore_request put =
-        put_of_version(slice_str(KEY_LOSSES), &version,
-                       result->status == TOYSTORE_OK ? &result->versions->op : NULL);
-    put.durable = true;
-    put.deadline_ms = DEADLINE_MS;
     loss_list_clear(&losses->sent);
     loss_list_merge(&losses->sent, &losses->pending);
-    ask_put(core, &put, NULL, delivery_on_put, 0);
-    buf_free(&value);
 }
 
-static void delivery_on_timer(struct core *core, struct timer *timer)
+static void losses_on_delivered(struct core *core)
 {
-    (void)timer;
-    losses_save(core);
-    core->losses->delivery = DELIVERY_RUNNING;
-    read_record(core, delivery_on_read);
+    loss_list_subtract(&core->losses->pending, &core->losses->sent);
 }
 
-static void note_pending(struct core *core)
+static const struct outbox_kind losses_kind = {
+    .id = OUTBOX_LOSSES,
+    .key = KEY_LOSSES,
+    .meta_key = META_LOSSES,
+    .gather_ms = GATHER_MS,
+    .again_ms = RETRY_MS,
+    .retry_ms = RETRY_MS,
+    .rereads = true, /* so that this node warns of the losses without a gap */
+    .encode = encode_pending,
+    .has_pending = has_pending,
+    .read = read_record,
+    .merge = merge_pending,
+    .delivered = losses_on_delivered};
+
+struct losses *losses_new(struct core *core)
 {
-    struct losses *losses = core->losses;
-    losses->is_saved = false;
-    timer_set(core, &losses->save, core->now_us, save_on_timer);
-    if (losses->delivery == DELIVERY_IDLE)
-        deliver_after(core, GATHER_MS);
+    struct losses *losses = base_alloc(sizeof *losses);
+    pool_init(&losses->reads, sizeof(struct record_read), READS_MAX);
+    outbox_init(core, &losses->outbox, &losses_kind);
+    return losses;
 }
 
 /* ---- new losses ---- */
@@ -295,7 +222,7 @@ void losses_keep(struct core *core, enum loss_cause cause, struct slice path, co
     snprintf(like.reason, sizeof like.reason, "%s", reason);
     loss_list_add(&losses->pending, &like, path);
     losses->of_mount += loss_is_of_mount(cause);
-    note_pending(core);
+    outbox_changed(core, &core->losses->outbox);
 }
 
 void losses_add(struct core *core, enum loss_cause cause, struct slice path, const char *format,
@@ -314,11 +241,11 @@ void losses_add(struct core *core, enum loss_cause cause, struct slice path, con
 void losses_adopt(struct core *core, const struct loss_list *list)
 {
     if (loss_list_merge(&core->losses->pending, list))
-        note_pending(core);
+        outbox_changed(core, &core->losses->outbox);
 }
 
 void losses_restore(struct core *core, struct slice value)
 {
     loss_list_decode(value, &core->losses->pending);
-    note_pending(core);
+    outbox_changed(core, &core->losses->outbox);
 }

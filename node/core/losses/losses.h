@@ -11,7 +11,7 @@
 
 #define META_LOSSES "losses"
 
-struct losses *losses_new(void);
+struct losses *losses_new(struct core *core);
 void losses_free(struct losses *losses);
 /* Restores the pending losses at startup, from the value of META_LOSSES. */
 void losses_restore(struct core *core, struct slice value);

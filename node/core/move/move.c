@@ -1,6 +1,7 @@
 /* move: the life of a cluster seen from one member: founding it or being taken in, then following
  * its layouts (PROTOCOL 7). One timer looks at what is due; events only make it come sooner.
  * Enters from boot (start), view (something changed) and swim (members); leaves to move_*.c. */
+#include "core/admin_log/admin_log.h"
 #include "core/history/history.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
@@ -62,6 +63,7 @@ static void found_cluster(struct core *core)
     protocol_activate(core, first_protocol(core)); /* on the disk before the layout is */
     core_log(core, LOG_INFO, "creating a new cluster");
     history_found(core);
+    admin_log_on_founded(core, layout);
     view_found(core, layout);
 }
 

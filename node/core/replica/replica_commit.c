@@ -8,6 +8,7 @@
 #include "core/replica/unsettled.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
+#include "rules/admin_list.h"
 #include "rules/loss_list.h"
 #include "rules/key.h"
 #include "rules/listing.h"
@@ -140,7 +141,8 @@ static enum batch_need need_of(const struct replica_op *op, struct slice record)
 {
     const struct version *version = &op->work.record.reg.version;
     if (slice_equal(op->work.key, slice_str(KEY_HISTORY)) ||
-        slice_equal(op->work.key, slice_str(KEY_LOSSES)))
+        slice_equal(op->work.key, slice_str(KEY_LOSSES)) ||
+        slice_equal(op->work.key, slice_str(KEY_ADMIN_LOG)))
         return BATCH_ESSENTIAL;
     if (op->depth != REPLICA_DECODED)
         return op->before.size > 0 && record.size <= op->before.size + REWRITE_GROWTH_MAX

@@ -16,6 +16,7 @@
 #include "core/report/paths.h"
 #include "core/report/report.h"
 #include "core/view/view.h"
+#include "rules/admin_list.h"
 #include "rules/delegation.h"
 #include "rules/key.h"
 
@@ -189,11 +190,13 @@ static bool is_of_same_file(struct slice part, struct slice other)
     return slice_equal(key_parent(part), key_parent(other));
 }
 
-/* Locks and registrations of mounts hold no data, and the record of losses reports itself. */
+/* Locks and registrations of mounts hold no data. The record of losses and the log of
+ * administrative changes report their own loss. */
 static bool holds_data(struct slice key)
 {
     return !key_has_prefix(key, KEY_LOCKS) && !key_has_prefix(key, KEY_DELEGATORS) &&
-           !key_has_prefix(key, KEY_LAYOUTS) && !slice_equal(key, slice_str(KEY_LOSSES));
+           !key_has_prefix(key, KEY_LAYOUTS) && !slice_equal(key, slice_str(KEY_LOSSES)) &&
+           !slice_equal(key, slice_str(KEY_ADMIN_LOG));
 }
 
 static void examine_next(struct core *core)

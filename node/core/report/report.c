@@ -22,6 +22,8 @@
 #include "core/report/member_versions.h"
 #include "core/report/paths.h"
 #include "core/report/report_cluster.h"
+#include "core/report/report_top.h"
+#include "core/state/load.h"
 #include "core/delegate/delegate.h"
 #include "core/report/health.h"
 #include "core/retire/retire.h"
@@ -53,6 +55,7 @@ struct reports *reports_new(void)
     pool_init(&reports->surveys, sizeof(struct rpc_origin), REPORTS_MAX);
     report_cluster_init(&reports->collections);
     member_versions_init(&reports->version_queries);
+    report_top_init(&reports->tops);
     return reports;
 }
 
@@ -77,6 +80,7 @@ void reports_free(struct reports *reports)
     clear(&reports->version_queries, member_versions_clear);
     pool_free(&reports->drains);
     pool_free(&reports->surveys);
+    pool_free(&reports->tops);
     free(reports);
 }
 
@@ -352,6 +356,12 @@ static void report_locate(struct core *core, struct json *json, struct slice key
 
 /* ---- the doors ---- */
 
+/* A node that is limited to an older protocol version answers like that release. */
+static bool counts_load(const struct core *core)
+{
+    return core->protocol.speaks >= PROTOCOL_COMPLETE_LOG;
+}
+
 bool report_make(struct core *core, struct slice what, struct slice argument, struct buf *out)
 {
     struct json json = {.out = out};
@@ -367,6 +377,8 @@ bool report_make(struct core *core, struct slice what, struct slice argument, st
         report_status(core, &json, NULL);
     else if (slice_equal(what, slice_str("metrics")))
         report_metrics(core, &json);
+    else if (slice_equal(what, slice_str("load")) && counts_load(core))
+        load_report(core, &json);
     else if (slice_equal(what, slice_str("disks")))
         report_disks(core, &json);
     else if (slice_equal(what, slice_str("moments")))
@@ -464,6 +476,10 @@ void report_handle(struct core *core, const struct rpc_request *request)
     if (slice_equal(ask.what, slice_str("members")) &&
         slice_equal(ask.argument, slice_str("versions")) && core->started) {
         member_versions_handle(core, &request->origin);
+        return;
+    }
+    if (slice_equal(ask.what, slice_str("top")) && counts_load(core)) {
+        report_top_handle(core, &request->origin);
         return;
     }
     if (slice_equal(ask.what, slice_str("moments")) && core->started) {

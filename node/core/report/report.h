@@ -21,6 +21,7 @@ struct reports {
     struct pool surveys;               /* likewise (report_tolerance.c) */
     struct pool collections;           /* of report_cluster.c */
     struct pool version_queries;       /* of member_versions.c */
+    struct pool tops;                  /* of report_top.c */
     struct secret_ids secrets;
 };
 struct reports *reports_new(void);

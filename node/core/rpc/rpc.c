@@ -4,6 +4,7 @@
  * leaves to: rpc_peer.c, rpc_serve.c, and back to the callers. */
 #include "core/members/members.h"
 #include "core/rpc/rpc_priv.h"
+#include "core/state/load.h"
 
 #include <stdlib.h>
 
@@ -354,8 +355,20 @@ static struct inbound *answer_begin(struct core *core, const struct rpc_origin *
     return origin->notify ? NULL : inbound;
 }
 
+static void count_load(struct core *core, const struct rpc_origin *origin, bool has_failed,
+                       size_t reply_size)
+{
+    if (origin->is_load)
+        load_count(core, LOAD_NODE, "",
+                   (struct load_sample){.read_bytes = reply_size,
+                                        .written_bytes = origin->size,
+                                        .end = has_failed ? LOAD_FAILED : LOAD_SUCCEEDED,
+                                        .took_us = core->now_us - origin->began_us});
+}
+
 void rpc_reply(struct core *core, const struct rpc_origin *origin, struct buf *result)
 {
+    count_load(core, origin, false, result->size);
     if (origin->conn == 0) {
         answer_local(core, origin, TOYSTORE_OK, buf_take(result));
         return;
@@ -376,6 +389,7 @@ void rpc_fail(struct core *core, const struct rpc_origin *origin, enum toystore_
               const char *message)
 {
     assert(status != TOYSTORE_OK);
+    count_load(core, origin, status != TOYSTORE_UNKNOWN, 0); /* a delta that lacks its base */
     if (origin->conn == 0) {
         answer_local(core, origin, status, NULL);
         return;

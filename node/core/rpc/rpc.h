@@ -73,6 +73,9 @@ struct rpc_origin {
     uint64_t conn; /* 0: this node itself, id names the pending call */
     uint32_t id;
     bool notify; /* no answer is wanted; rpc_reply then drops it */
+    bool is_load; /* it reads or writes data, and its reply is counted (state/load.h) */
+    uint32_t size;
+    uint64_t began_us;
 };
 
 struct rpc_request {
@@ -87,6 +90,8 @@ struct rpc_request {
 
 /* Returns true if the inbound connection of an rpc_origin is still open. */
 bool rpc_conn_is_open(const struct core *core, uint64_t conn);
+/* Returns the address of the connection's caller, or "" if the connection is closed. */
+const char *rpc_conn_host(const struct core *core, uint64_t conn);
 /* Returns true if an open inbound connection has named this session in its Hello. */
 bool rpc_session_is_connected(const struct core *core, const struct session *session);
 

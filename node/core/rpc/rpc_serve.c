@@ -222,6 +222,12 @@ bool rpc_conn_is_open(const struct core *core, uint64_t conn)
     return map_get(&core->rpc->inbounds, slice_u64(&conn)) != NULL;
 }
 
+const char *rpc_conn_host(const struct core *core, uint64_t conn)
+{
+    const struct inbound *inbound = map_get(&core->rpc->inbounds, slice_u64(&conn));
+    return inbound != NULL ? inbound->from.host : "";
+}
+
 bool rpc_session_is_connected(const struct core *core, const struct session *session)
 {
     MAP_EACH(entry, &core->rpc->inbounds)

@@ -73,6 +73,8 @@ struct protocol {
     struct timer again;
 };
 
+enum outbox_id { OUTBOX_LOSSES, OUTBOX_ADMIN_LOG, OUTBOX_COUNT };
+
 struct core {
     const struct core_hooks *hooks;
     struct core_config config;
@@ -125,7 +127,10 @@ struct core {
     struct syncs *syncs;
     struct coord *coord;
     struct asks *asks;
+    struct load *load;
+    struct outbox *outboxes[OUTBOX_COUNT]; /* owned by the next two */
     struct losses *losses;
+    struct admin_log *admin_log;
     struct hints *hints;
     struct entropy *entropy;
     struct lead *lead;

@@ -10,10 +10,12 @@ cli_tests = [
   'completion',
   'disks_command',
   'du',
+  'log',
   'quota',
   'ring_plan',
   'status_bars',
   'status_verdict',
+  'top',
   'trouble_members',
 ]
 foreach name : cli_tests

@@ -1,4 +1,5 @@
 /* toystore receive: reads the sender's messages (stream.h), and takes the steps in receiver.h. */
+#include "cli/client/change_log.h"
 #include "cli/backup/passes.h"
 #include "cli/mirror/link.h"
 #include "cli/mirror/overwrite_option.h"
@@ -203,7 +204,11 @@ static void promote(struct receiver *receiver)
         receiver_require_cut(receiver, true);
     note_remove(run, NOTE_JOURNAL); /* of a run that was killed just after its confirmation */
     run->name.epoch += run->name.epoch < MIRROR_EPOCH_MAX;
+    struct logged_change logged = change_describe("mirror", "promoted %s with the cut of %s",
+                                                  *run->directory ? run->directory : "/", time);
+    change_log_begin(run->cli->remote, &logged);
     cut_confirm(run, &receiver->cut, CUT_SENT);
+    change_log_end(run->cli->remote, &logged, EXIT_DONE);
     printf("%s is now the source, with the cut that was confirmed at %s UTC\n",
            *run->directory ? run->directory : "/", time);
     fflush(stdout); /* the search can take long, and the failover does not wait for it */

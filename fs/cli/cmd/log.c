@@ -1,0 +1,181 @@
+/* toystore log: lists the administrative changes, the oldest first, and says for which times the
+ * list may be incomplete. */
+#include "cli/cli.h"
+#include "cli/printable.h"
+
+#include "base/json.h"
+#include "base/utc.h"
+#include "rules/admin_list.h"
+#include "wire/messages.h"
+
+#include <stdio.h>
+
+enum { DEADLINE_MS = 10000, ORIGIN_SIZE = 4 * ADMIN_WORD_MAX, ORIGIN_WIDTH_MAX = 40 };
+
+struct log {
+    enum toystore_status status;
+    struct buf value;
+    struct admin_list list;
+    bool is_corrupt;
+    bool admits_older; /* older members or commands may be at work now */
+};
+
+static void log_on_read(void *arg, const struct toystore_result *result)
+{
+    struct log *log = arg;
+    log->is_corrupt = result->status == TOYSTORE_IO; /* its only copy */
+    log->status =
+        result->status == TOYSTORE_NOT_FOUND || log->is_corrupt ? TOYSTORE_OK : result->status;
+    if (result->status != TOYSTORE_OK || result->version_count == 0)
+        return;
+    buf_append(&log->value, result->versions[0].value.data, result->versions[0].value.size);
+    log->is_corrupt = !admin_list_decode(buf_slice(&log->value), &log->list);
+}
+
+/* ---- what may be missing ---- */
+
+/* Returns the number of the last entry that was made while older releases were admitted, or 0. */
+static uint64_t last_mixed_number(const struct admin_list *list)
+{
+    for (size_t i = list->count; i > 0; i--)
+        if (list->entries[i - 1].flags & ADMIN_MIXED_RELEASES)
+            return list->entries[i - 1].number;
+    return 0;
+}
+
+/* Returns true if the log was begun after the cluster, and still has its first entry. */
+static bool begins_late(const struct admin_list *list)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (list->entries[i].flags & ADMIN_CREATES_CLUSTER)
+            return false;
+    return list->count == list->last_number;
+}
+
+/* Writes why changes may be missing, or "" if none is. */
+static void describe_gaps(const struct log *log, char *ret, size_t size)
+{
+    uint64_t mixed = last_mixed_number(&log->list);
+    if (log->is_corrupt)
+        snprintf(ret, size, "the log is corrupt; the next change begins a new one");
+    else if (log->admits_older)
+        snprintf(ret, size,
+                 "the cluster still admits an older release, and changes that are made with its "
+                 "commands or through its nodes are missing; see \"Upgrade\" in the manual");
+    else if (mixed != 0)
+        snprintf(ret, size,
+                 "changes before entry %llu may be missing, because an older release recorded none",
+                 (unsigned long long)mixed + 1);
+    else if (begins_late(&log->list))
+        snprintf(ret, size,
+                 "changes before entry 1 are missing: an older release recorded none, or the "
+                 "earlier log was lost");
+    else
+        ret[0] = '\0';
+}
+
+/* ---- output ---- */
+
+static bool is_of_command(const struct admin_entry *entry)
+{
+    return entry->address.size > 0;
+}
+
+static void format_origin(const struct admin_entry *entry, char ret[ORIGIN_SIZE])
+{
+    if (is_of_command(entry))
+        snprintf(ret, ORIGIN_SIZE, "%.*s@%.*s (%.*s)", (int)entry->user.size,
+                 (const char *)entry->user.data, (int)entry->machine.size,
+                 (const char *)entry->machine.data, (int)entry->address.size,
+                 (const char *)entry->address.data);
+    else
+        snprintf(ret, ORIGIN_SIZE, "node %.*s", (int)entry->node.size,
+                 (const char *)entry->node.data);
+}
+
+static void print_text(const struct admin_list *list)
+{
+    char time[UTC_TEXT_SIZE], origin[ORIGIN_SIZE];
+    int number_width = snprintf(NULL, 0, "%llu", (unsigned long long)list->last_number);
+    size_t origin_width = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        format_origin(&list->entries[i], origin);
+        origin_width = max_size(origin_width, min_size(strlen(origin), ORIGIN_WIDTH_MAX));
+    }
+    for (size_t i = 0; i < list->count; i++) {
+        const struct admin_entry *entry = &list->entries[i];
+        utc_text(entry->time_us, true, time);
+        format_origin(entry, origin);
+        printf("%*llu  %s  ", number_width, (unsigned long long)entry->number, time);
+        printable_put(slice_str(origin), origin_width + 2);
+        printable_put(entry->topic, strlen("membership  "));
+        printable_put(entry->text, 0);
+        puts(entry->flags & ADMIN_OUTCOME_UNKNOWN ? " (outcome unknown)" : "");
+    }
+}
+
+static void add_entry(struct json *json, const struct admin_entry *entry)
+{
+    char time[UTC_TEXT_SIZE];
+    utc_text(entry->time_us, true, time);
+    json_open(json, NULL, '{');
+    json_u64(json, "number", entry->number);
+    json_text(json, "time", time);
+    json_u64(json, "us", entry->time_us);
+    json_text(json, "origin", is_of_command(entry) ? "command" : "node");
+    if (is_of_command(entry)) {
+        json_bytes(json, "user", entry->user);
+        json_bytes(json, "machine", entry->machine);
+        json_bytes(json, "address", entry->address);
+    }
+    json_bytes(json, "node", entry->node);
+    json_bytes(json, "topic", entry->topic);
+    json_bytes(json, "change", entry->text);
+    json_text(json, "outcome", entry->flags & ADMIN_OUTCOME_UNKNOWN ? "unknown" : "done");
+    json_close(json, '}');
+}
+
+static void print_json(const struct admin_list *list, const char *gaps)
+{
+    struct buf out = {0};
+    struct json json = {.out = &out};
+    json_open(&json, NULL, '{');
+    json_bool(&json, "complete", gaps[0] == '\0');
+    json_text(&json, "missing", gaps);
+    json_open(&json, "changes", '[');
+    for (size_t i = 0; i < list->count; i++)
+        add_entry(&json, &list->entries[i]);
+    json_close(&json, ']');
+    json_close(&json, '}');
+    printf("%.*s\n", (int)out.size, (const char *)buf_slice(&out).data);
+    buf_free(&out);
+}
+
+int run_log(struct cli *cli)
+{
+    char gaps[300];
+    struct store_face face = remote_face(cli->remote);
+    struct log log = {.admits_older = face.protocol(face.arg) < PROTOCOL_COMPLETE_LOG};
+    struct toystore_request get = {.type = TOYSTORE_GET,
+                                   .key = cli_key(KEY_ADMIN_LOG),
+                                   .strict = 1,
+                                   .deadline_ms = DEADLINE_MS};
+    if (!remote_call(cli->remote, &get, log_on_read, &log))
+        return cli_finish(cli, false);
+    if (log.status != TOYSTORE_OK) {
+        fprintf(stderr, "toystore: cannot read the log: %s; see toystore status\n",
+                toystore_status_meaning(log.status));
+        return cli_exit_of(log.status);
+    }
+    describe_gaps(&log, gaps, sizeof gaps);
+    if (cli->json)
+        print_json(&log.list, gaps);
+    else
+        print_text(&log.list);
+    fflush(stdout);
+    if (!cli->json && gaps[0] != '\0')
+        fprintf(stderr, "toystore: %s\n", gaps);
+    admin_list_free(&log.list);
+    buf_free(&log.value);
+    return log.is_corrupt ? EXIT_NO : EXIT_DONE;
+}

@@ -1,0 +1,34 @@
+/* admin_log: adds the administrative changes that this node makes or is told of to the cluster's
+ * log (PROTOCOL 21). No change waits for the log; an entry stays pending until it can be added. */
+#ifndef TOYSTORE_CORE_ADMIN_LOG_H
+#define TOYSTORE_CORE_ADMIN_LOG_H
+
+#include "core/rpc/rpc.h"
+#include "rules/admin_list.h"
+
+#define META_ADMIN_LOG "admin-log"
+
+struct admin_log *admin_log_new(struct core *core);
+void admin_log_free(struct admin_log *log);
+/* Restores the pending entries at startup, from the value of META_ADMIN_LOG. */
+void admin_log_restore(struct core *core, struct slice value);
+
+/* Serves the method Log, by which a command announces a change and then its outcome. */
+void admin_log_handle(struct core *core, const struct rpc_request *request);
+/* Adds the announced changes of commands that have disconnected, with an unknown outcome. */
+void admin_log_on_closed(struct core *core);
+
+/* ---- changes that nodes make by themselves (own_changes.c) ---- */
+
+/* Has this node record them. Without this call it records only the changes of commands. */
+void admin_log_record_own_changes(struct core *core);
+void admin_log_on_founded(struct core *core, const struct layout *layout);
+/* Records the differences between the live layouts. */
+void admin_log_on_view_changed(struct core *core);
+
+enum expiry_cause { EXPIRY_FOR_SPACE, EXPIRY_FOR_LIMIT, EXPIRY_CAUSES };
+/* Records that `count` snapshots, which may be 0, were expired early. Expiries that follow each
+ * other closely share one entry. */
+void admin_log_on_expiry(struct core *core, enum expiry_cause cause, uint64_t count);
+
+#endif

@@ -1,0 +1,16 @@
+/* node_load: lets the servers in a node's process count their requests for `toystore top`. Call
+ * these functions on the node's thread, or before the node runs. */
+#ifndef TOYSTORE_NODE_LOAD_H
+#define TOYSTORE_NODE_LOAD_H
+
+#include "core/state/load.h"
+
+struct toystore;
+
+/* See load_set_server(). */
+void node_load_set_server(struct toystore *node, const char *mount_point);
+/* See load_count(). Does nothing if `node` is NULL, because it has been freed. */
+void node_load_count(struct toystore *node, enum load_kind kind, const char *name,
+                     struct load_sample sample);
+
+#endif
