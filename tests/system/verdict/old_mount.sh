@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# A mount of an older release holds an upgrade back: status names it, and exits with 0.
+# A mount of the previous release holds an upgrade back: status names it, and exits with 0.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/common.sh"
 : "${work:?}"
+old=$("$(dirname "$0")/../upgrade/build_release.sh" "$BUILD") || exit
 
-TOYSTORED=${OLD_TOYSTORED:-$BUILD/tests/system/toystored_old} start_node 1
+TOYSTORED=$old/toystored start_node 1
 wait_for 30 settled 1 1 || die "no node"
-MOUNT_TOYSTORE=${OLD_MOUNT:-$BUILD/tests/system/mount_old} start_mount o --name old-mount --seed "$(host 1)"
+MOUNT_TOYSTORE=$old/mount.toystore start_mount o --name old-mount --seed "$(host 1)"
 stop_node 1
 start_node 1 --http "$(host 1):8001"
 comes_to_say 0 '^toystore: old-mount runs an older release, so the cluster cannot activate'

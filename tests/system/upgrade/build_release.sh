@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# build_release.sh BUILD: builds the three programs of the previous release from this repository's history,
+# unless BUILD has them already, and prints their directory. Exits with 77 in a checkout without history.
+set -u
+release=c23a15547469b437c0793d33a3e0af0834fa1368
+top=$(realpath "$(dirname "$0")/../../..")
+# shellcheck source=/dev/null
+. "$top/fs/setup.sh"
+directory=$(realpath "$1")/release-${release:0:8}
+
+lock_build "$directory" >&2
+if [ ! -d "$directory/bin" ]; then
+    if ! git -C "$top" cat-file -e "$release^{commit}" 2>/dev/null; then
+        echo "SKIP: this checkout has no history" >&2
+        exit 77
+    fi
+    rm -rf "$directory"/{source,build}
+    mkdir "$directory/source"
+    git -C "$top" archive "$release" meson.build fs include man node | tar -x -C "$directory/source" ||
+        setup_die "cannot extract $release"
+    # Only the time of the build counts. Without auto_features, the release's tests are not configured.
+    CCACHE_DISABLE=1 top=$directory/source targets=programs build "$directory/build" \
+        -Dauto_features=disabled -Dbuildtype=plain -Dwarning_level=0 "-Dc_args=-w -pipe" >&2
+    mkdir -p "$directory/bin.new"
+    mv "$directory"/build/fs/{toystored,mount.toystore,cli/toystore} "$directory/bin.new" &&
+        mv "$directory"/bin{.new,} || exit 1
+    rm -rf "$directory"/{source,build}
+fi
+echo "$directory/bin"
