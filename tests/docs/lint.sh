@@ -3,7 +3,10 @@
 # first release. A file that was only moved counts as old. Without the git history the test is skipped.
 top=$1 build=$2 release=3154f3d
 cd "$top" || exit 1
-git cat-file -e "$release^{commit}" 2>/dev/null || { echo "this checkout has no history" && exit 77; }
+git cat-file -e "$release^{commit}" 2>/dev/null || { echo "SKIP: this checkout has no history" && exit 77; }
+for tool in shellcheck clang-format clang-tidy; do
+    command -v $tool >/dev/null || { echo "SKIP: $tool is not installed" && exit 77; }
+done
 # git does not recognize a file that was moved into a subfolder and has also changed much.
 was_moved() { # FILE
     local name=${1##*/}

@@ -4,6 +4,7 @@
 # configuration file has a line for each option, too.
 set -u
 cd "$1" || exit 1
+command -v mandoc >/dev/null || { echo "SKIP: mandoc is not installed" && exit 77; }
 failures=0
 fail() {
     echo "$*"

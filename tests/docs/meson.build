@@ -1,9 +1,6 @@
 # What is written for people agrees with the tables and the tree.
 source = meson.project_source_root()
-mandoc = find_program('mandoc', required: false)
-if mandoc.found()
-  test('man_pages', files('man_pages.sh'), suite: 'docs', args: source)
-endif
+test('man_pages', files('man_pages.sh'), suite: 'docs', args: source)
 test('links', files('links.sh'), suite: 'docs', args: source)
 test('guides', files('guides.sh'), suite: 'docs', args: source)
 test('mentions', files('mentions.sh'), suite: 'docs', args: source)
@@ -13,7 +10,6 @@ test('content_owner', files('content_owner.sh'), suite: 'docs', args: source)
 test('rooms_core', files('rooms.sh'), suite: 'docs',
   args: [source, 'node/core', 'node/README.md', core_lib])
 test('rooms_fs', files('rooms.sh'), suite: 'docs', args: [source, 'fs', 'fs/README.md', fs_lib])
-if find_program('clang-tidy', required: false).found()
-  test('lint', files('lint.sh'), suite: 'docs', args: [source, meson.project_build_root()],
-       timeout: 1200)
-endif
+test('skips', files('skips.sh'), suite: 'docs', args: [source, meson.project_build_root()], timeout: 120)
+test('lint', files('lint.sh'), suite: 'docs', args: [source, meson.project_build_root()],
+     timeout: 1200)

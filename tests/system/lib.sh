@@ -99,8 +99,11 @@ die() {
     exit 1
 }
 
-skip() { # REASON
-    echo "$*"
+# skip REASON ends the test. skip_part REASON reports checks that are left out. Both fail CI, unless
+# tests/skips.txt allows them.
+skip_part() { echo "SKIP: $*" >&2; }
+skip() {
+    skip_part "$@"
     exit 77
 }
 

@@ -6,7 +6,8 @@
 facts() { python3 "$(dirname "$0")/tree_facts.py" "$1"; }
 small=60
 user=1234 group=4321
-[ -n "$(awk '$1 <= 1234 && $1 + $3 > 4321' /proc/self/uid_map)" ] || user=0 group=0 # no others here
+[ -n "$(awk '$1 <= 1234 && $1 + $3 > 4321' /proc/self/uid_map)" ] ||
+    { user=0 group=0 && skip_part "this user namespace has no second user"; }
 [ -z "${TOYSTORE_LONG:-}" ] || small=20000
 
 # make_tree DIR [acl]
@@ -48,6 +49,8 @@ make_tree() {
         # net_bind_service, permitted and effective
         setfattr -n security.capability -v 0x0100000200040000000000000000000000000000 "$tree/small/1"
         mknod "$tree/device" c 1 3
+    else
+        skip_part "only root can set trusted attributes"
     fi
     if [ "${2:-}" = acl ]; then
         setfacl -m u:$user:rwx,g:$group:r "$tree/small/2" || die "the disk of the test has no access control lists"

@@ -10,10 +10,9 @@
 top=$work/btrfs
 mkdir "$top"
 truncate -s 512M "$work/image"
-if ! mkfs.btrfs -q "$work/image" || ! mount -o loop "$work/image" "$top"; then
-    echo "this test needs btrfs-progs, a kernel with Btrfs, and the right to mount a loop device"
-    exit 77
-fi
+command -v mkfs.btrfs >/dev/null || skip "btrfs-progs is not installed"
+mkfs.btrfs -q "$work/image" || die "mkfs.btrfs: status $?"
+mount -o loop "$work/image" "$top" || skip "cannot mount a Btrfs on a loop device"
 for name in data a b; do btrfs -q subvolume create "$top/$name" || die "no subvolume"; done
 start_node 1 --data "$top/data" --disk "$top/a" --disk "$top/b" --partitions 16
 wait_for 30 ts 1 status || die "the node does not come up"

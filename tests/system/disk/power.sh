@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 touch "$work/probe"
 python3 -c "import os, sys; os.setxattr(sys.argv[1], 'user.synced', b'0')" "$work/probe" 2>/dev/null ||
-    { echo "no extended attributes in $work"; exit 77; }
+    skip "the temporary directory has no extended attributes"
 
 start_powered() { # I [OPTION...]
     FAULTS_POWER=1 FAULTS_DIRECTORY=$work/d$1 FAULTS_FILE=$work/fault$1 \

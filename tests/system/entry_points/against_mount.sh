@@ -10,5 +10,6 @@ for i in 2 3; do start_node "$i" --http "$(host "$i"):8080"; done
 for i in 1 2 3; do wait_for 30 settled "$i" 3 || die "node $i is not in the layout"; done
 start_mount m --seed "$(host 1)" -o acl
 maps_all_ids=$(grep -q 4294967295 /proc/self/uid_map && echo yes)
+[ -n "$maps_all_ids" ] || skip_part "this user namespace does not map all users"
 MAPS_ALL_IDS=$maps_all_ids python3 -B "$(dirname "$0")/against_mount.py" "$work/m" "$seed" "${STEPS:-100}" \
     "$(host 1)" "$(host 2)" "$(host 3)" || fail "an entry point differs from the mount"

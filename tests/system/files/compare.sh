@@ -32,10 +32,7 @@ if [ "$(stat -f -c %T "$work")" = ext2/ext3 ]; then
         die "no plain directory without access times"
 else
     truncate -s 8G "$work/disk" && mkfs.ext4 -q "$work/disk" &&
-        mount -o loop,noatime "$work/disk" "$work/plain" || {
-        echo "SKIP: there is no ext4 to compare with"
-        exit 77
-    }
+        mount -o loop,noatime "$work/disk" "$work/plain" || skip "there is no ext4 to compare with"
 fi
 chmod 755 "$work"
 

@@ -4,7 +4,7 @@
 for name in chromium chromium-browser google-chrome; do
     chromium=$(command -v $name) && break
 done
-[ -n "$chromium" ] || { echo "Chromium is not installed" && exit 77; }
+[ -n "$chromium" ] || { echo "SKIP: Chromium is not installed" && exit 77; }
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 

@@ -18,8 +18,7 @@ mount --bind "$work" /run/work
 ln -s /run/build/fs/{toystored,mount.toystore,cli/toystore} /run/sbin
 if ! ip link add lan type bridge ||
     ! mount -t overlay overlay -o "lowerdir=/run/sbin:$(realpath /sbin)" "$(realpath /sbin)"; then
-    echo "skipped: the kernel has no bridges or no overlay file system"
-    exit 77
+    skip "the kernel has no bridges or no overlay file system"
 fi
 ip link set lan up
 PATH=/run/source/tests/system/manual/bin:/run/sbin:$PATH

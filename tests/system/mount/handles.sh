@@ -20,7 +20,7 @@ mkdir -p "$m/a/b" "$m/dir" && echo stays >"$m/a/b/small" && echo moves >"$m/move
     head -c 1000000 /dev/zero | tr '\0' x >"$m/a/large" && echo theirs >"$other/theirs" || fail "files"
 python3 "$program" take "$m" "$work/taken" || die "no handles"
 
-[ ! -w /proc/sys/vm/drop_caches ] || echo 2 >/proc/sys/vm/drop_caches
+echo 2 >/proc/sys/vm/drop_caches || skip_part "the kernel's caches cannot be dropped"
 lead_to "when the kernel has forgotten them" <<END
 a b/large
 a/b small

@@ -12,7 +12,7 @@ def entries(path):
     """What the system call gives: number, place behind the entry, name."""
     directory = os.open(path, os.O_RDONLY)
     buffer, found = ctypes.create_string_buffer(4096), []
-    while (size := libc.syscall(217, directory, buffer, 4096)) > 0:  # getdents64
+    while (size := libc.getdents64(directory, buffer, 4096)) > 0:
         at = 0
         while at < size:
             number, place, length = struct.unpack_from("=QqH", buffer, at)
@@ -30,10 +30,9 @@ for number, _, name in found[::100]:
 # seekdir to the middle gives what came behind it
 os.lseek(directory, found[1500][1], os.SEEK_SET)
 buffer = ctypes.create_string_buffer(4096)
-libc.syscall(217, directory, buffer, 4096)
+libc.getdents64(directory, buffer, 4096)
 assert buffer.raw[19:].split(b"\0")[0].decode() == found[1501][2]
 END
-[ "$(uname -m)" = x86_64 ] || exit 0 # the number of the system call
 python3 "$work/numbers.py" "$work/m/many" || fail "numbers of more than 32 bits, or entries that are missing"
 python3 "$work/numbers.py" "$work/m/many" || fail "a second time"
 exit 0

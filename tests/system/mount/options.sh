@@ -31,6 +31,8 @@ if [ ! -e /sys/fs/selinux ]; then # as mount(8) does it
         die "a label for SELinux is refused"
     [[ ",$(shown 4)," == *,noexec,* ]] || fail "what follows a quoted label is not among $(shown 4)"
     umount "$work/m" || fail "it does not unmount after a label"
+else
+    skip_part "the kernel has SELinux"
 fi
 # mount(8) calls this for `mount -o remount`: what the kernel minds changes, the mount goes on.
 again() { mount.toystore "$source" "$work/m" -o "remount,$1,$source_options"; }

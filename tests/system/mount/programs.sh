@@ -39,6 +39,8 @@ if [ "$(id -u)" = 0 ] && "${setpriv[@]}" true 2>/dev/null; then
         chmod 755 "$work" && "${setpriv[@]}" bash -c "echo x $how '$b/setid'" || fail "echo $how"
         is "set-id bits after $how" 777 "$(stat -c %a "$a/setid")"
     done
+else
+    skip_part "this user namespace has no second user"
 fi
 touch -d '2001-02-03 04:05:06 UTC' "$a/g"
 is "touch -d" 981173106 "$(stat -c %Y "$b/g")"

@@ -29,7 +29,7 @@ pid_of[stat]=$!
 hears plain ""
 kill_node stat
 
-if setpriv --reuid 33 true 2>/dev/null; then # a user namespace has no second user
+if setpriv --reuid 33 true 2>/dev/null; then
     chmod 755 "$work"
     within[blind]="setpriv --bounding-set -sys_ptrace"
     start_mount blind --seed "$(host 1)"
@@ -39,5 +39,7 @@ if setpriv --reuid 33 true 2>/dev/null; then # a user namespace has no second us
     done
     wait_for 20 grep -q SYS_PTRACE "$work/blind.log" || fail "no warning names SYS_PTRACE"
     [ "$(grep -c SYS_PTRACE "$work/blind.log")" = 1 ] || fail "several warnings"
+else
+    skip_part "this user namespace has no second user"
 fi
 exit 0

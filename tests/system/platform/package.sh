@@ -28,7 +28,7 @@ grep '^\./etc/.*[^/]$' "$work/files" && fail "an upgrade would replace these fil
 [ "$(dpkg-deb -f "$package" Version)" = "$("$top/node/release" package)" ] || fail "the package has another version"
 
 if [ "$(awk '{sum += $3} END {print sum}' /proc/self/uid_map)" = 1 ]; then
-    echo "the rest needs root, for files of another user"
+    skip_part "only root can install the package"
     exit
 fi
 
@@ -55,6 +55,8 @@ grep -q "systemctl enable --now toystored" "$work/dpkg.log" || fail "dpkg does n
 if command -v systemd-analyze >/dev/null; then
     systemd-analyze verify --man=no $unit ${unit%/*}/toystore-backup.timer ${unit%/*}/toystore-mirror@.{service,timer} >"$work/out" 2>&1 || fail "the unit: $(cat "$work/out")"
     systemd-analyze security --offline=true --threshold=30 $unit >"$work/out" 2>&1 || fail "the unit is open: $(tail -n 1 "$work/out")"
+else
+    skip_part "systemd is not installed"
 fi
 
 # ---- the service ----
@@ -138,6 +140,8 @@ if [ -x $generator ]; then
     mount_setting() { sed -n "s/^$1=//p" "$work"/units/*.mount; }
     source=$(mount_setting What) options=$(mount_setting Options)
     [ "$(mount_setting Type):$(mount_setting Where)" = "toystore:$work/toy" ] || fail "systemd would mount something else"
+else
+    skip_part "systemd is not installed"
 fi
 mount "$source" "$work/toy" -t toystore -o "${options/nofail,/}" || fail "the mount of fstab: status $?"
 [ "$(cat "$work/toy/greeting")" = hello ] || fail "the mount does not show what the service has stored"

@@ -111,6 +111,8 @@ def test_a_put_keeps_owner_mode_acl_and_other_links(bucket):
 def test_new_entries_follow_their_directory(bucket):
     with open("/proc/self/uid_map") as file:
         owner = (1234, 5678) if int(file.read().split()[2]) > 5678 else (0, 0)
+    if owner == (0, 0):
+        print("SKIP: this user namespace has no second user")
     os.chown(bucket.path, *owner)
     os.chmod(bucket.path, 0o2770)
     for body in (b"new", b"replaced"):

@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# skips.sh TOP BUILD: a skip fails CI unless tests/skips.txt allows it. Runs .ci/run and tests/run on a small
+# project, whose tests end in each of the possible ways, and checks that the real list is up to date.
+top=$1 build=$2
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+status=0
+fail() {
+    echo "FAIL: $*"
+    status=1
+}
+
+known=$(meson introspect --tests "$build")
+while IFS=: read -r names reason; do
+    grep -rqF --include='*.sh' -- "${reason# }" "$top/tests" || fail "no test gives the reason '${reason# }'"
+    for name in $names; do
+        grep -qF "\"name\": \"$name\"" <<<"$known" || fail "tests/skips.txt names '$name', which is no test"
+    done
+done < <(grep '^[^#]' "$top/tests/skips.txt")
+
+cd "$work" || exit 1
+mkdir .ci fs tests
+cp "$top/.ci/run" .ci
+cp "$top/fs/setup.sh" fs
+cp "$top"/tests/{run,results.py} tests
+: >fs/packages
+cat >meson.build <<'END'
+project('sample')
+bash = find_program('bash')
+test('passes', bash, args: ['-c', 'true'], suite: 'docs')
+test('tried', bash, args: ['-c', 'eval "$TRIED"'], suite: 'docs')
+END
+
+# ends STATUS TEXT COMMAND...: the test "tried" runs $TRIED. The output stays out of this test's own.
+ends() {
+    BUILD=$work/build "${@:3}" >out 2>&1
+    [ $? = "$1" ] && grep -qF -- "$2" out && return
+    fail "${*:3} does not exit with $1 and print '$2':"
+    sed 's/^/    /' out
+}
+
+printf '# comment\nother tried: no such device\n' >tests/skips.txt
+export TRIED='echo "SKIP: no such device"; echo "a later line"; exit 77'
+ends 0 'skipped: tried: no such device' .ci/run docs
+TRIED='echo "SKIP: no such tool"; exit 77'
+ends 1 'tried was skipped, which tests/skips.txt does not allow: no such tool' .ci/run docs
+ends 0 '1 passed, 0 failed, 1 skipped' tests/run docs
+
+# judges STATUS TEXT NAME RESULT OUTPUT: the other cases need no run of meson.
+judges() {
+    printf '{"name": "p:s / %s", "result": "%s", "stdout": "%s"}\n' passes OK '' "${@:3}" >log
+    ends "$1" "$2" python3 tests/results.py --allowed-skips tests/skips.txt log
+}
+judges 0 '2 passed, 0 failed' tried OK 'no such device'
+judges 1 'FAILED: p:s / tried: TIMEOUT' tried TIMEOUT 'SKIP: no such device'
+judges 1 'does not allow: no such device' unlisted SKIP 'SKIP: no such device'
+judges 1 'does not allow: no reason given' tried SKIP ''
+judges 1 'does not allow: last' tried SKIP 'first\nlast'
+judges 0 'skipped: a part of p:s / tried: no such device' tried OK 'SKIP: no such device'
+judges 1 'a part of p:s / tried was skipped' tried OK 'SKIP: no such device\nSKIP: no root'
+judges 1 'does not allow: a_case' tried OK '[  SKIPPED ] a_case'
+echo 'tried' >tests/skips.txt
+judges 1 'is not of the form' tried OK ''
+rm tests/skips.txt
+judges 1 'tests/skips.txt' tried OK ''
+exit $status
