@@ -4,10 +4,11 @@ set -eu
 cd "$1"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-find fs node tests include man -type f | grep -v '/build' >"$work/files"
+find fs node tests include man -type f | grep -v '/build[^/]*/' >"$work/files"
 # Generated files, and headers of libraries.
 cat >>"$work/files" <<EOF
 page.c
+release.c
 jansson.h
 EOF
 {
