@@ -1,5 +1,5 @@
-/* The version of this build. Its definition is generated from release.c.in by the script
- * node/release, so that a new commit recompiles that one file. */
+/* The version of this build. The build generates the definition from the output of the script
+ * node/release, so that a new commit recompiles only that one file. */
 #ifndef TOYSTORE_RELEASE_H
 #define TOYSTORE_RELEASE_H
 

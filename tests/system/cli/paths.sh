@@ -84,9 +84,9 @@ says 1 "no such file" "${node[@]}" get --no-follow missing
 says 2 "symbolic link outside the store" put --no-follow ./file-link wrong
 prints "" "${node[@]}" put --no-follow current new
 prints "" put --no-follow ./m/mounted new
-head -c 1500000 /dev/urandom >large
-ts 1 put --no-follow large <large || fail "put --no-follow of a large file: status $?"
-cmp large m/large || fail "put --no-follow of a large file stores other bytes"
+head -c 1500000 /dev/urandom >random
+ts 1 put --no-follow large <random || fail "put --no-follow of a large file: status $?"
+cmp random m/large || fail "put --no-follow of a large file stores other bytes"
 for name in current mounted large; do [ ! -L m/$name ] || fail "put --no-follow keeps the link $name"; done
 prints new "${node[@]}" get --no-follow current
 prints old "${node[@]}" get release
