@@ -200,6 +200,10 @@ static bool usage_is_valid(const struct cli *cli, const struct command *command,
     if (operands < command->operands.min || operands > command->operands.max) {
         fprintf(stderr, "toystore: %s: too %s arguments\n", command->name,
                 operands < command->operands.min ? "few" : "many");
+        if (command->run == run_receive && operands > command->operands.max)
+            fputs("toystore: ssh splits its command again, so quote a DIR with spaces twice: "
+                  "\"'my photos'\"\n",
+                  stderr);
         return false;
     }
     const char *rule = broken_rule(cli, command);

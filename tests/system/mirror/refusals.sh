@@ -127,6 +127,21 @@ says 0 "is now the source" near receive docs --promote
 says 1 "has failed over" back --demote --discard-changes
 says 0 "" back --demote --force
 
+# ---- a directory with a space behind a remote shell, and a state file behind symbolic links ----
+like_ssh=(sh -c 'exec sh -c "$*"' ssh "${receiver[@]}")
+near put "my photos/a" one
+mkdir "$work/states" && ln -s states/link "$work/linked" && ln -s real "$work/states/link"
+says 2 "quote a DIR with spaces twice" "${like_ssh[@]}" "my photos"
+says 0 "" near mirror "my photos" --state "$work/linked" -- "${like_ssh[@]}" "'my photos'"
+has "my photos/a" one
+[[ -L $work/linked && -s $work/states/real ]] || fail "the state is not in the link's target"
+if chown -h 1 "$work/linked" 2>/dev/null; then
+    says 1 "belongs to another user" near mirror "my photos" --state "$work/linked" -- true
+else
+    skip_part "a link of another user needs root"
+fi
+far snapshot --release "$(far history | grep -o 'mirror-my.*')"
+
 # ---- the root of the store as a source ----
 says 0 "" near mirror / --state "$work/root.state" -- "${receiver[@]}" everything
 has everything/docs/a six

@@ -4,9 +4,12 @@
 
 #include "cli/mirror/format/state.h"
 
+#include <limits.h>
+
 struct state_file {
-    const char *name; /* borrowed */
-    int fd;           /* locked until it is closed */
+    const char *name;    /* borrowed */
+    char path[PATH_MAX]; /* `name`, or the target of that symbolic link */
+    int fd;              /* locked until it is closed */
     struct state state;
 };
 
