@@ -79,7 +79,7 @@ int default_mount_find(bool only_here, struct local_path *ret_path,
     const struct mount_entry *here =
         directory != NULL ? mount_table_find(&ret_path->mounts, directory) : NULL;
     free(directory);
-    if (error < 0 || !mount_entry_is_toystore(here))
+    if (error < 0 || here == NULL || !mount_entry_is_toystore(here))
         return only_here ? 0 : find_only_cluster(ret_path, ret_identity);
     ret_path->mount = here;
     error = local_path_identify(ret_path, ret_identity);

@@ -37,14 +37,14 @@ for command in $commands; do
 done
 
 says 2 'Did you mean "status"?' stauts
-says 2 'Did you mean "snapshot"?' snapshots
+says 2 'Did you mean "history"?' snapshots
 says 2 'Did you mean "undelete"?' help undel
 says 2 'Did you mean "ls"?' LS
 says 2 'Did you mean "leave"?' decommission
 says 2 'Did you mean "--force"?' remove n1 --froce
-says 2 'Did you mean "--node" or "--no-wait"?' --no status
+says 2 'Did you mean "--node" or "--no-follow" or "--no-wait"?' --no status
 [[ $(toystore xylophone 2>&1) != *"Did you mean"* ]] || fail "a word like no command gets a suggestion"
-says 2 "usage: toystore put KEY [VALUE]" put
+says 2 "usage: toystore put [--no-follow] KEY [VALUE]" put
 says 2 "du: too many arguments" du one two
 says 2 "get has no option --force" get --force key
 says 2 "--at needs a value" ls --at
