@@ -44,7 +44,7 @@ struct disk_check {
     bool renewed; /* it had the file NEW */
     bool can_read_cached, cannot_punch;
     bool frees_whole_extents; /* it is Btrfs; see pack_end_extent() */
-    bool has_tried; /* a trial write, whose result is `trial_status` */
+    bool has_tried;           /* a trial write, whose result is `trial_status` */
     int trial_status;
     uint64_t device, inode; /* `device` is equal for directories that share their space */
     struct disk_space space;
