@@ -3,6 +3,7 @@
  * have 60 seconds. */
 #include <stdio.h>
 
+#include "rule.h"
 #include "snapshots/take.h"
 
 #include "core/replica/retained.h"
@@ -171,9 +172,9 @@ static void a_put_that_one_replica_missed_stays_in_the_snapshot(void **state)
     assert_all_show(1, time_us, "acknowledged");
 }
 
-static void a_held_snapshot_stays_and_an_expired_one_is_an_error(void **state)
+static bool a_held_snapshot_stays_and_an_expired_one_is_an_error(void)
 {
-    (void)state;
+    cluster_start(3);
     unsigned reader = cluster_join_client();
     put_all(0, "old");
     do
@@ -183,12 +184,48 @@ static void a_held_snapshot_stays_and_an_expired_one_is_an_error(void **state)
     assert_int_equal(snapshot_call(reader, hold)->status, TOYSTORE_OK);
     put_all(0, "new");
     cluster_run_ms(45 * MINUTE_MS);
+    if (get_at(reader, "k0", hold.time_us)->status == TOYSTORE_EXPIRED)
+        return false;
     assert_all_show(reader, hold.time_us, "old");
 
     cluster_kill(reader);
     cluster_run_ms(12 * MINUTE_MS);
     assert_int_equal(get_at(0, "k0", hold.time_us)->status, TOYSTORE_EXPIRED);
     assert_int_equal(snapshot_call(0, hold)->status, TOYSTORE_EXPIRED);
+    return true;
+}
+
+static void keep_status(void *arg, const struct toystore_result *result)
+{
+    *(enum toystore_status *)arg = result->status;
+}
+
+/* The requests of a reader are lost for a while. History is turned off meanwhile, and the replicas
+ * free the version. Their replies must not pass for the content of the snapshot. */
+static bool a_read_that_outlasts_its_snapshot_is_an_error(void)
+{
+    enum toystore_status status = TOYSTORE_INVALID;
+    cluster_start(3);
+    unsigned reader = cluster_join_client();
+    put_all(0, "old");
+    uint64_t time_us = take(0, "s");
+    put_all(0, "new");
+    assert_all_show(reader, time_us, "old");
+    for (unsigned node = 0; node < 3; node++)
+        cluster_lose_where(METHOD_GET, reader, node, true);
+    struct toystore_request get = {.type = TOYSTORE_GET_AT,
+                                   .key = bytes_text("k0"),
+                                   .op.sequence = time_us,
+                                   .deadline_ms = 5 * MINUTE_MS};
+    cluster_submit(reader, &get, keep_status, &status);
+    put_settings(history_turn_off);
+    cluster_run_ms(MINUTE_MS);
+    assert_int_equal(status, TOYSTORE_INVALID);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_lose_where(METHOD_GET, reader, node, false);
+    cluster_run_ms(MINUTE_MS);
+    assert_int_not_equal(status, TOYSTORE_INVALID);
+    return status == TOYSTORE_EXPIRED;
 }
 
 static void ending_a_hold_frees_its_versions(void **state)
@@ -252,7 +289,8 @@ int main(void)
         TEST(wrong_clocks_change_no_snapshot),
         TEST(a_node_that_missed_a_snapshot_returns_with_an_old_clock),
         TEST(a_put_that_one_replica_missed_stays_in_the_snapshot),
-        TEST(a_held_snapshot_stays_and_an_expired_one_is_an_error),
+        RULE_TEST(a_held_snapshot_stays_and_an_expired_one_is_an_error, hold_expires),
+        RULE_TEST(a_read_that_outlasts_its_snapshot_is_an_error, expired_read),
         TEST(ending_a_hold_frees_its_versions),
         cmocka_unit_test_teardown(a_corrupt_only_copy_keeps_no_versions, end),
         cmocka_unit_test_teardown(a_node_that_hears_nothing_stops_believing_that_history_is_off,

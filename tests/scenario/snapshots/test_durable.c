@@ -135,15 +135,15 @@ static bool is_listed_within(uint64_t at_us, unsigned seconds)
 
 /* ---- the tests ---- */
 
-static void a_healthy_cluster_only_flushes(void **state)
+static bool a_healthy_cluster_only_flushes(void)
 {
-    (void)state;
+    start(3);
     const char *key = store_chunk(1, 1);
     assert_int_equal(synced_bodies(key), 0);
     cluster_sent(METHOD_DURABLE);
     assert_true(is_listed_within(take("s"), 0));
-    assert_int_equal(synced_bodies(key), 3);
     assert_int_equal(cluster_sent(METHOD_DURABLE), 0);
+    return synced_bodies(key) == 3;
 }
 
 static void an_automatic_snapshot_is_durable(void **state)
@@ -280,7 +280,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
     const struct CMUnitTest tests[] = {
-        TEST(a_healthy_cluster_only_flushes),
+        RULE_TEST(a_healthy_cluster_only_flushes, barrier_unflushed),
         TEST(an_automatic_snapshot_is_durable),
         RULE_TEST(a_chunk_is_copied_when_one_of_its_two_nodes_stops, barrier_unverified),
         RULE_TEST(a_body_on_an_absent_disk_does_not_count, barrier_trusts),

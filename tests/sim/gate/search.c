@@ -45,9 +45,12 @@ static bool seed_passes(const struct search *search, uint64_t seed, bool control
     }
     if (WIFSIGNALED(status)) {
         printf("seed %" PRIu64 " %s: signal %d\n", seed, run, WTERMSIG(status));
-        /* Only the machine sends SIGKILL, for example when it is out of memory. */
-        if (WTERMSIG(status) == SIGKILL)
+        /* These depend on the machine's speed and memory, so they are neither a catch nor a miss.
+         */
+        if (WTERMSIG(status) == SIGXCPU || WTERMSIG(status) == SIGKILL) {
+            printf("FAILED: seed %" PRIu64 " ran out of CPU time or memory\n", seed);
             exit(2);
+        }
     }
     return status == 0;
 }
