@@ -3,7 +3,10 @@
 #include "sim/snapshots/snapshots.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "core/members/members.h"
+#include "core/view/view.h"
 #include "rules/history_edit.h"
 #include "rules/key.h"
 #include "sim/movers.h"
@@ -116,6 +119,19 @@ static bool is_ideal(const struct sim *sim)
            sim->plan.sync_max_us == 0 && sim->plan.delay_high_us <= 20 * MS;
 }
 
+/* A storage node that was replaced, but not removed, may have the body of a lost chunk. A snapshot
+ * waits for that node until the write is old (PROTOCOL 12). */
+static bool has_dead_member(const struct core *core)
+{
+    size_t count;
+    bool dead = false;
+    node_id *members = view_everybody(core, &count);
+    for (size_t i = 0; i < count; i++)
+        dead = dead || (members[i] != core_id(core) && !members_alive(core, members[i]));
+    free(members);
+    return dead;
+}
+
 static void on_taken(struct sim *sim, struct actor *actor, const struct toystore_result *result)
 {
     struct admin *admin = sim->snapshots->admin;
@@ -126,8 +142,9 @@ static void on_taken(struct sim *sim, struct actor *actor, const struct toystore
         return;
     if (!snapshot_reply_decode(slice_public(result->versions[0].value), &reply))
         sim_fail(sim, "the reply to taking a snapshot is malformed");
-    if (is_ideal(sim) &&
-        (reply.delayed.size != 0 || sim->now_us > admin->requested_us + INSTANT_US))
+    bool slow =
+        sim->now_us > admin->requested_us + INSTANT_US && !has_dead_member(actor->node->core);
+    if (is_ideal(sim) && (reply.delayed.size != 0 || slow))
         sim_fail(sim, "a snapshot of a healthy cluster is not instant: %.*s",
                  (int)reply.delayed.size, (const char *)reply.delayed.data);
     admin->at_us = reply.at_us;
