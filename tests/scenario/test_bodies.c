@@ -129,9 +129,8 @@ static void a_chunk_without_any_body_is_an_error_and_stays(void **state)
 }
 
 /* With one node down, the second copy can only be that of the node whose body is missing. */
-static void a_sync_fetches_the_bodies_that_it_needs(void **state)
+static bool a_sync_fetches_the_bodies_that_it_needs(void)
 {
-    (void)state;
     cluster_start(3);
     store_chunks(1);
     cluster_kill(2);
@@ -139,8 +138,7 @@ static void a_sync_fetches_the_bodies_that_it_needs(void **state)
     struct toystore_bytes key = bytes_text(chunk_key(0));
     struct toystore_request sync = {.type = TOYSTORE_SYNC, .keys = &key, .key_count = 1};
     assert_int_equal(cluster_call(0, &sync)->status, TOYSTORE_OK);
-    assert_true(has_body(1, 0) && cluster_body(1, chunk_key(0))->synced);
-    cluster_stop();
+    return has_body(1, 0) && cluster_body(1, chunk_key(0))->synced;
 }
 
 static bool a_former_replica_keeps_bodies_until_all_replicas_have_them(void)
@@ -313,7 +311,7 @@ int main(void)
         cmocka_unit_test(a_bad_sector_is_repaired_without_a_recovery),
         cmocka_unit_test(a_failed_disk_costs_only_its_share),
         cmocka_unit_test(a_chunk_without_any_body_is_an_error_and_stays),
-        cmocka_unit_test(a_sync_fetches_the_bodies_that_it_needs),
+        RULE_TEST(a_sync_fetches_the_bodies_that_it_needs, sync_head_only),
         RULE_TEST(a_former_replica_keeps_bodies_until_all_replicas_have_them, give_unconfirmed),
         RULE_TEST(a_body_is_fetched_from_a_former_replica, fill_replicas_only),
         RULE_TEST(a_body_that_arrives_after_the_deletion_is_dropped, fill_headless),
