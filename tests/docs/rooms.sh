@@ -9,7 +9,7 @@ prefix=${folder#node}
 prefix=${prefix#/}
 [ "$prefix" != fs ] || prefix=
 # shellcheck disable=SC2016
-order=$(sed -n 's/^| `\([a-z0-9/]*\)` |.*/\1/p' "$readme")
+order=$(sed -n 's/^| `\([a-z0-9/_]*\)` |.*/\1/p' "$readme")
 place() { # ROOM: its floor; what stands beside the rooms is above them all
     echo "$order" | grep -nx "$1" | cut -d: -f1 | grep . || echo 99
 }

@@ -3,6 +3,7 @@
  * elsewhere once. It changes no mode of the terminal, so any signal may end it. */
 #include "cli/cli.h"
 #include "cli/cmd/top_rates.h"
+#include "cli/parse/size.h"
 #include "cli/printable.h"
 #include "verdict/fields.h"
 
@@ -18,8 +19,8 @@ enum {
     PATIENCE_MS = 5000,
     OTHER_NODE_PATIENCE_MS = 2000,
     CELL_SIZE = 24,
-    NUMBERS_WIDTH = 52,
-    NAME_WIDTH_MIN = 19,
+    NUMBERS_WIDTH = 54,
+    NAME_WIDTH_MIN = 17,
     HEADING_LINES = 4
 };
 
@@ -109,16 +110,6 @@ static double field_real(const json_t *row, const char *name)
     return json_number_value(json_object_get(row, name));
 }
 
-static const char *bytes_text(double bytes, char ret[CELL_SIZE])
-{
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
-    size_t unit = 0;
-    for (; bytes >= 1000 && unit + 1 < ARRAY_COUNT(units); unit++)
-        bytes /= 1024;
-    snprintf(ret, CELL_SIZE, "%.*f %s", unit > 0 && bytes < 99.95, bytes, units[unit]);
-    return ret;
-}
-
 static const char *latency_text(const json_t *row, const char *name, char ret[CELL_SIZE])
 {
     double ms = field_real(row, name) / 1000;
@@ -145,7 +136,7 @@ static void print_label(const char *kind, const char *name, size_t width)
 static void print_heading(const char *title, size_t width)
 {
     print_label(title, "", width);
-    printf(" %7s %9s %9s %8s %7s %6s\n", "OPS/s", "READ/s", "WRITE/s", "MEAN ms", "P99 ms",
+    printf(" %7s %10s %10s %8s %7s %6s\n", "OPS/s", "READ/s", "WRITE/s", "MEAN ms", "P99 ms",
            "FAILED");
 }
 
@@ -164,9 +155,9 @@ static void print_row(const json_t *row, size_t width)
     char name[TOYSTORE_KEY_SIZE_MAX], cells[4][CELL_SIZE];
     double rate = field_real(row, "operations_per_s");
     print_label(field_text(row, "kind"), row_name(row, name, sizeof name), width);
-    printf(" %7.*f %9s %9s %8s %7s %6lld\n", rate > 0 && rate < 10, rate,
-           bytes_text(field_real(row, "read_bytes_per_s"), cells[0]),
-           bytes_text(field_real(row, "written_bytes_per_s"), cells[1]),
+    printf(" %7.*f %10s %10s %8s %7s %6lld\n", rate > 0 && rate < 10, rate,
+           size_format((uint64_t)field_real(row, "read_bytes_per_s"), cells[0]),
+           size_format((uint64_t)field_real(row, "written_bytes_per_s"), cells[1]),
            latency_text(row, "latency_mean_us", cells[2]),
            latency_text(row, "latency_p99_us", cells[3]), field_number(row, "failures"));
 }
