@@ -2,6 +2,7 @@
 #include "fs/core/chunks/segments.h"
 #include "rules/content_version.h"
 #include "vfs/vfs_priv.h"
+#include "vfs/vfs_trace.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,6 +23,13 @@ struct vfs *vfs_new(const struct vfs_config *config)
                                          .past = config->snapshot,
                                          .quotas = config->quotas == VFS_QUOTAS_ENFORCE});
     return vfs;
+}
+
+void vfs_trace(struct vfs *vfs, void (*log)(void *arg, int level, const char *line), void *arg)
+{
+    vfs->fs->config.log = log;
+    vfs->fs->config.arg = arg;
+    vfs->fs->config.trace = true;
 }
 
 void vfs_abandon(struct vfs *vfs)

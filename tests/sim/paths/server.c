@@ -1,6 +1,7 @@
 /* server: starts the requests of the path workload, and reads all keys at the end. */
 #include "sim/blocking.h"
 #include "sim/paths/paths.h"
+#include "vfs/vfs_trace.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -70,6 +71,11 @@ struct path_key *paths_shared_key(struct sim *sim)
     return &paths_of(sim)->keys[movers_between(sim, 0, SHARED_KEYS - 1)];
 }
 
+static void trace_line(void *arg, int level, const char *line)
+{
+    trace_say(arg, NULL, "vfs, %d: %s", level, line);
+}
+
 static void server_on_turn(struct sim *sim, struct sim_event *event)
 {
     static server_step_fn *const requests[] = {
@@ -88,6 +94,8 @@ static void server_on_turn(struct sim *sim, struct sim_event *event)
     }
     server->vfs =
         vfs_new(&(struct vfs_config){.face = server->mount->face, .durable = true, .strict = 1});
+    if (sim->print)
+        vfs_trace(server->vfs, trace_line, sim);
     server_use_key(server, paths_shared_key(sim));
     requests[movers_between(sim, 0, ARRAY_COUNT(requests) - 1)](server);
 }
