@@ -1,7 +1,8 @@
 install_man(
   'mount.toystore.8',
-  'toystore-backup.7', 'toystore-exports.7', 'toystore-http.7', 'toystore-mirror.7',
-  'toystore-protocol.7', 'toystore-semantics.7', 'toystore-snapshots.7', 'toystore-trouble.7',
+  'toystore-backup.7', 'toystore-exports.7', 'toystore-http.7', 'toystore-metrics.7',
+  'toystore-mirror.7', 'toystore-protocol.7', 'toystore-semantics.7', 'toystore-snapshots.7',
+  'toystore-trouble.7',
   'toystore.1',
   'toystored.8',
 )

@@ -1,5 +1,5 @@
 # Prometheus alerting rules for a toystore cluster. List this file under `rule_files` in prometheus.yml.
-# toystore-http(7) has the scrape job, and operations.md says what to do when an alert fires.
+# toystore-metrics(7) has the scrape job, and operations.md says what to do when an alert fires.
 groups:
   - name: toystore
     rules:

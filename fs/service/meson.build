@@ -1,4 +1,4 @@
-# For Prometheus and Grafana: toystore-http(7).
+# For Prometheus and Grafana: toystore-metrics(7).
 install_data('alerts.yml', 'grafana.json', install_dir: get_option('datadir') / 'toystore')
 # bash looks for a file with the name of the program. What else is here, fs/package packs.
 foreach program : ['toystore', 'toystored', 'mount.toystore']

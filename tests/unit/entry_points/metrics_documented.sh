@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# metrics_documented.sh SOURCE: toystore-http(7) lists every metric of metrics.def with its help text.
+# metrics_documented.sh SOURCE: toystore-metrics(7) lists every metric of metrics.def with its help text.
 set -u
 cd "$1" || exit 1
 count=0 missing=0
 while IFS='|' read -r name help; do
     count=$((count + 1))
-    grep -Fx -A 1 ".It Cm toystore_$name" man/toystore-http.7 | grep -Fxq "$help" && continue
-    printf 'toystore-http.7 lacks:\n.It Cm toystore_%s\n%s\n' "$name" "$help"
+    grep -Fx -A 1 ".It Cm toystore_$name" man/toystore-metrics.7 | grep -Fxq "$help" && continue
+    printf 'toystore-metrics.7 lacks:\n.It Cm toystore_%s\n%s\n' "$name" "$help"
     missing=$((missing + 1))
 done < <(sed -n -e 's/^METRIC(\([a-z0-9_]*\), GAUGE, "\(.*\)")$/\1|\2/p' \
     -e 's/^METRIC(\([a-z0-9_]*\), COUNTER, "\(.*\)")$/\1_total|\2/p' \
