@@ -43,7 +43,9 @@ while IFS='|' read -r word meaning; do
         fail "$protocol: status $word, \"$meaning\", is missing"
 done < <(sed -n 's/^STATUS([A-Z_]*, [0-9]*, "\([A-Z-]*\)", "\(.*\)")$/\1|\2/p' \
     include/toystore/status.def)
+member_methods=$(sed -n '/^## .* Methods for members only$/,/^## /p' node/PROTOCOL.md)
 for method in $(sed -n 's/^ *M([A-Z_]*, "\([A-Za-z]*\)".*/\1/p' node/wire/messages.def); do
-    grep -qE "^\.It Cm $method( |$)" $protocol || fail "$protocol: method $method is missing"
+    grep -qE "^\.It Cm $method( |$)" $protocol || grep -qF "| \`$method\` |" <<<"$member_methods" ||
+        fail "method $method is neither in $protocol nor in node/PROTOCOL.md"
 done
 [ $failures = 0 ]
