@@ -38,7 +38,12 @@ repeat_in_background() {
 writers=()
 
 echo "each kind of client"
-through_both_nodes() { s3 1 PUT /bucket/s3 "@$work/data" && s3 2 GET /bucket/s3; }
+# curl starts much faster than s3client.py, so each measurement is likely to see a request.
+signed=(curl -sf --aws-sigv4 aws:amz:us-east-1:s3 -u "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"
+    -H x-amz-content-sha256:UNSIGNED-PAYLOAD)
+through_both_nodes() {
+    "${signed[@]}" -T "$work/data" "$(s3_address 1)/bucket/s3" && "${signed[@]}" "$(s3_address 2)/bucket/s3"
+}
 through_http() { curl -sfT "$work/data" "$(host 1):8000/http" && curl -sf "$(host 1):8000/http"; }
 through_mount() { cp "$work/data" "$work/m/file" && dd if="$work/m/file" iflag=direct bs=1M; }
 through_command() { ts 2 put command <"$work/data" && ts 2 get command; }
