@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # guides.sh SOURCE: the guides are installed, a test runs each of their procedures, toystore-trouble(7)
-# uses only those tested commands and quotes only real messages, and the operations guide explains every alert.
+# uses only those tested commands, quotes only real messages and has every warning of a node, and the
+# operations guide explains every alert.
 set -u
 cd "$1" || exit 1
 failures=0
@@ -31,6 +32,12 @@ literals=$(find fs node -name '*.c' -exec cat {} + | tr '\n' ' ' | sed 's/"  *"/
 while read -r message; do
     grep -qF -- "$message" <<<"$literals" || fail "toystore-trouble(7) quotes a message that no program prints: $message"
 done < <(sed -n 's/^\.Dq \(.*\) [.,]$/\1/p' man/toystore-trouble.7)
+
+warnings=$(sed -n 's/^HEALTH(\([a-z_]*\),.*/\1/p' node/core/report/health.def)
+[ -n "$warnings" ] || fail "health.def: no warnings found"
+for warning in $warnings; do
+    grep -qE "^\.(It )?Cm (.* )?$warning( |$)" man/toystore-trouble.7 || fail "toystore-trouble(7) lacks the warning $warning"
+done
 
 while read -r alert; do
     grep -qF "\`$alert\`" man/operations.md || fail "man/operations.md does not explain the alert $alert"
