@@ -44,7 +44,7 @@ joined=$(report 1 ring --plan join 100 north)
     fail "a third zone: $(of "r['why']" <<<"$joined")"
 [ "$(of "[m['takes'] for m in r['members'] if m['id'] == '-']" <<<"$joined")" = "[64]" ] || fail "$joined"
 keys=$(of "r['keys_moving']" <<<"$joined") bytes=$(of "r['bytes_moving']" <<<"$joined")
-[ "$keys" = 62 ] || fail "$keys keys would move to a member that takes everything, not 60, a directory and the settings"
+[ "$keys" = 63 ] || fail "$keys keys would move to a member that takes everything, not 60, a directory, the settings and the log"
 [ "$bytes" -gt $((keys * 20)) ] && [ "$bytes" -lt $((keys * 1000)) ] || fail "$bytes bytes of $keys keys"
 
 # What is planned is what happens: a weight, a zone, a removal.
