@@ -7,7 +7,7 @@ install_man(
   'toystored.8',
 )
 install_data(
-  'README.md', 'tutorial.md', 'concepts.md', 'deployment.md', 'operations.md', 's3.md',
+  'README.md', 'tutorial.md', 'concepts.md', 'deployment.md', 'operations.md', 's3.md', 'benchmarks.md',
   'cluster.svg', 'status-page.png',
   install_dir: get_option('datadir') / 'doc/toystore',
 )
