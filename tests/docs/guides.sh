@@ -14,7 +14,7 @@ for file in man/*.{md,svg,png}; do
     grep -qF "'${file#man/}'" man/meson.build || fail "$file is not installed"
 done
 
-for guide in deployment.md operations.md; do
+for guide in deployment.md operations.md s3.md; do
     headings=$(python3 tests/system/manual/guide.py procedures "man/$guide")
     [ -n "$headings" ] || fail "man/$guide has no procedures"
     while read -r heading; do

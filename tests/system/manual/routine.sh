@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The operations guide: growing, shrinking and maintaining a cluster.
+# The operations guide: growing, shrinking and maintaining a cluster; and the quick start of S3.
 # shellcheck source=tests/system/manual/machines.sh
 . "$(dirname "$0")/machines.sh"
 
@@ -19,6 +19,11 @@ follow operations.md "Monitoring and alerts"
 on 10.0.0.1 'toystore secret --client /mnt/certificate &&
     curl -sf --cacert /mnt/certificate/ca.crt -u "toystore:$(toystore secret --http)" https://10.0.0.2:8080/.toystore/metrics' |
     grep -q '^toystore_' || fail "there are no metrics"
+
+follow s3.md "Quick start"
+key=$(sed -n 's/^AWS_ACCESS_KEY_ID=//p' "$work/step.log"):$(sed -n 's/^AWS_SECRET_ACCESS_KEY=//p' "$work/step.log")
+on 10.0.0.2 "curl -sf --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -u '$key' \
+    http://10.0.0.1:9000/photos/2026/caption" | cmp -s - "$work/files/photos/2026/caption" || fail "S3 does not serve the file"
 
 follow operations.md "Change the replication factor"
 on 10.0.0.1 toystore config copies | grep -qw 5 || fail "the replication factor has not changed"
