@@ -235,6 +235,13 @@ const struct body_report *body_model_report(struct body_model *model, const stru
     return report;
 }
 
+void body_model_lose_unsynced(struct body_model *model)
+{
+    for (size_t i = 0; i < model->count; i++)
+        if (!model->bodies[i].synced)
+            model->bodies[i].state = MODEL_BAD;
+}
+
 void body_model_sync(struct body_model *model)
 {
     for (size_t i = 0; i < model->count; i++)

@@ -49,6 +49,8 @@ struct model_body *body_model_find(const struct body_model *model, const struct 
 /* Returns true if the key's body would be read without an error. */
 bool body_model_has(const struct body_model *model, const struct disk *index, struct slice key);
 
+/* The worst power cut. By chance alone, one of three replicas would nearly always keep a body. */
+void body_model_lose_unsynced(struct body_model *model);
 void body_model_sync(struct body_model *model);
 /* Takes the disk back to the time when the model had `count` bodies. */
 void body_model_roll_back(struct body_model *model, unsigned disk, size_t count);

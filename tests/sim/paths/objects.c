@@ -5,14 +5,14 @@ uint32_t object_new(struct sim *sim, uint32_t size)
 {
     struct paths *paths = paths_of(sim);
     uint32_t object = ++paths->object_count;
-    assert(object < OBJECTS_MAX && size >= sizeof object && size <= OBJECT_SIZE_MAX);
+    assert(object < OBJECTS_MAX && size >= sizeof object && size <= KEPT_SIZE);
     paths->objects[object] = (struct path_object){.size = size, .origin = object};
     return object;
 }
 
 struct slice object_bytes(const struct sim *sim, uint32_t object)
 {
-    static uint32_t words[OBJECT_SIZE_MAX / sizeof(uint32_t)];
+    static uint32_t words[KEPT_SIZE / sizeof(uint32_t)];
     const struct path_object *described = &paths_of(sim)->objects[object];
     words[0] = object;
     for (uint32_t i = 1; i * sizeof *words < described->size; i++)

@@ -16,8 +16,10 @@ enum {
     SHARED_KEYS = 6, /* the first is in the root; each later key is written only once */
     PATH_KEYS_MAX = SHARED_KEYS + 40,
     RACED_TREES_MAX = 70,
+    POWER_CUTS_MAX = 2,
     OBJECTS_MAX = 2000,
     OBJECT_SIZE_MAX = 80000,
+    KEPT_SIZE = 270000, /* a file of up to 256 KiB is uploaded durably, and needs no sync */
     OBJECT_PATH_SIZE = 48
 };
 
@@ -53,6 +55,7 @@ struct server {
     uint32_t began; /* the tick at which the running read or change began */
     size_t write;   /* of the running change, in the key's cell */
 
+    bool is_kept;    /* see put_kept() */
     uint32_t object; /* that is being written */
     struct vfs_file *file;
     uint64_t copied;
@@ -70,7 +73,7 @@ struct paths {
     struct server servers[PATH_SERVERS];
     struct path_key keys[PATH_KEYS_MAX];
     struct path_object objects[OBJECTS_MAX];
-    uint32_t key_count, object_count, tree_count;
+    uint32_t key_count, object_count, tree_count, temporary_count;
     uint32_t tick;
     unsigned errands; /* that are running */
     unsigned power_cuts;

@@ -54,12 +54,28 @@ static server_step_fn *draw_writer(const struct server *server)
     return is_raw ? raw_put : server_put;
 }
 
+/* Puts a large object whose installation is followed by a power cut. A loss shows best in the root,
+ * where no sync of a directory follows, and at a key that nobody replaces. */
+static void put_kept(struct server *server)
+{
+    struct paths *paths = paths_of(server->sim);
+    server->is_kept = paths->key_count < PATH_KEYS_MAX && paths->power_cuts < POWER_CUTS_MAX;
+    if (server->is_kept) {
+        struct path_key *key = &paths->keys[paths->key_count];
+        snprintf(key->path, sizeof key->path, "kept%u", paths->key_count++);
+        server_use_key(server, key);
+    }
+    server_put(server);
+}
+
 /* The workers of movers.c rename, exchange and remove these directories. */
 void request_note(struct server *server)
 {
     static const char *const directories[] = {"p", "q", "s", "p/q", "q/p", "s/t/u"};
     uint64_t drawn = movers_between(server->sim, 0, ARRAY_COUNT(directories) - 1);
-    if (use_note(server, directories[drawn]))
+    if (server->sim->plan.total_loss)
+        put_kept(server);
+    else if (use_note(server, directories[drawn]))
         draw_writer(server)(server);
     else
         server_end(server);
@@ -145,11 +161,12 @@ void request_rename(struct server *server)
 {
     struct sim *sim = server->sim;
     if (!sim->plan.strict || sim->plan.total_loss) { /* the rename would promise nothing */
-        request_put(server);
+        request_note(server);
         return;
     }
     server_use_key(server, &paths_of(sim)->keys[0]);
-    snprintf(server->upload, sizeof server->upload, "temporary%u", ++paths_of(sim)->tick);
+    snprintf(server->upload, sizeof server->upload, "temporary%u",
+             paths_of(sim)->temporary_count++);
     if (movers_between(sim, 0, 2) > 0) {
         server_stage(server, rename_install);
         return;

@@ -1,8 +1,6 @@
 /* requests: gets, puts, copies and deletes of one key, with the same calls as the S3 server. */
 #include "sim/paths/paths.h"
 
-enum { POWER_CUTS_MAX = 4 };
-
 static struct vfs_path path_of(const struct server *server)
 {
     return (struct vfs_path){.text = server->path};
@@ -71,10 +69,10 @@ static void stage_on_written(void *arg, const struct vfs_result *result)
 void server_stage(struct server *server, server_step_fn *next)
 {
     struct sim *sim = server->sim;
-    bool is_large = movers_between(sim, 0, sim->plan.total_loss ? 1 : 3) == 0;
+    bool is_large = movers_between(sim, 0, 3) == 0;
     uint64_t size = is_large ? movers_between(sim, VFS_SMALL_MAX + 1, OBJECT_SIZE_MAX)
                              : movers_between(sim, 4, 200);
-    server->object = object_new(sim, (uint32_t)size);
+    server->object = object_new(sim, server->is_kept ? KEPT_SIZE : (uint32_t)size);
     server->next = next;
     server->file = vfs_stage(server->vfs);
     vfs_set_destination(server->file, path_of(server));
@@ -100,20 +98,12 @@ void server_install(struct server *server, const struct vfs_path *path, vfs_done
 static void cut_power(struct sim *sim, struct sim_event *event)
 {
     (void)event;
-    if (!sim->healed)
-        fault_power_all(sim);
-}
-
-/* Cuts the power of all nodes before they sync an installed file of their own accord. */
-static void aim_power_cut(const struct server *server)
-{
-    struct sim *sim = server->sim;
-    struct paths *paths = paths_of(sim);
-    if (!sim->plan.total_loss || paths->power_cuts == POWER_CUTS_MAX ||
-        paths->objects[server->object].size <= VFS_SMALL_MAX || movers_between(sim, 0, 1) == 0)
+    if (sim->healed)
         return;
-    paths->power_cuts++;
-    sim_at(sim, sim->now_us + 1, cut_power);
+    for (unsigned i = 0; i < sim->node_count; i++)
+        body_model_lose_unsynced(&sim->nodes[i].bodies);
+    paths_of(sim)->power_cuts++;
+    fault_power_all(sim);
 }
 
 static void put_install(struct server *server);
@@ -123,8 +113,8 @@ static void put_on_installed(void *arg, const struct vfs_result *result)
     struct server *server = arg;
     bool may_repeat = result->error == -EEXIST || result->error == -ECANCELED;
     change_end(server, result->error);
-    if (result->error == 0)
-        aim_power_cut(server);
+    if (result->error == 0 && server->is_kept)
+        sim_at(server->sim, server->sim->now_us + 1, cut_power);
     if (may_repeat && movers_between(server->sim, 0, 1) == 0) {
         server->condition = IF_ANY;
         put_install(server);

@@ -118,9 +118,26 @@ static const char *paths_busy(struct sim *sim)
     return paths_of(sim)->errands > 0 ? "an rmdir or rename does not end" : NULL;
 }
 
+/* An interrupted rename leaves a file with both names, and must keep it when one of them goes. */
+static void remove_temporaries(struct sim *sim, struct mover_mount *mount)
+{
+    for (unsigned i = 0; i < paths_of(sim)->temporary_count; i++) {
+        char name[OBJECT_PATH_SIZE];
+        snprintf(name, sizeof name, "temporary%u", i);
+        int error = blocking_lookup(mount, name)->error;
+        if (error == 0) {
+            fs_unlink(mount->fs, FS_ROOT, name, blocking_done, blocking_begin(sim));
+            error = blocking_wait(sim)->error;
+        }
+        if (error < 0 && error != -ENOENT)
+            sim_fail(sim, "when all is quiet %s cannot be removed: %s", name, strerror(-error));
+    }
+}
+
 static void paths_verify(struct sim *sim, struct mover_mount *mount)
 {
     struct paths *paths = paths_of(sim);
+    remove_temporaries(sim, mount);
     for (const struct path_key *key = paths->keys; key < paths->keys + paths->key_count; key++) {
         struct buf bytes = {0};
         int error = blocking_read(mount, key->path, &bytes);

@@ -29,14 +29,6 @@ static void write_until_cut(struct sim *sim)
     sim_loop_until(sim, sim->now_us + span_us);
 }
 
-/* By chance alone, one of three replicas would nearly always keep an unsynced body. */
-static void lose_unsynced_bodies(struct sim_node *node)
-{
-    for (size_t i = 0; i < node->bodies.count; i++)
-        if (!node->bodies.bodies[i].synced)
-            node->bodies.bodies[i].state = MODEL_BAD;
-}
-
 static void cut_all(struct sim *sim)
 {
     struct known_snapshot *listed[KNOWN_SNAPSHOTS_MAX];
@@ -50,7 +42,7 @@ static void cut_all(struct sim *sim)
     bool loses_all = snapshots_chance(sim, 75);
     for (unsigned i = 0; i < sim->node_count; i++) {
         if (loses_all)
-            lose_unsynced_bodies(&sim->nodes[i]);
+            body_model_lose_unsynced(&sim->nodes[i].bodies);
         if (sim->nodes[i].state != NODE_NEW)
             node_lose_power(sim, &sim->nodes[i]);
     }
