@@ -198,7 +198,8 @@ lists_loss() {
 }
 acknowledge_losses() { ts "$1" losses --acknowledge "$(ts "$1" losses --json | json_number last)"; }
 # For wait_for: other replicas may report the same loss a little later.
-is_well_once_acknowledged() { acknowledge_losses "$1"; ts "$1" status; }
+# A snapshot that was taken while data was corrupt has lost it too.
+is_well_once_acknowledged() { acknowledge_losses "$1"; ts "$1" history --acknowledge; ts "$1" status; }
 
 # keep_no_snapshots ADDRESS: for a test that waits for deleted data to go. A new cluster takes a
 # snapshot at its first full minute, which would keep that data.

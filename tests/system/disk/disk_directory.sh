@@ -38,7 +38,14 @@ back 1 k
 mount --move "$work/disk1" /mnt
 mkdir "$work/disk1/data"
 for n in 1 2 3 4 5 6; do ts 1 put "away/$n" x 2>/dev/null; done
-check_keys 1 k 10
+# Reads work until the node closes the database in order to open it again.
+for n in {0..9}; do
+    said=$(ts 1 get "k/$n" 2>&1)
+    case $?:$said in
+    "0:value of k/$n") ;;
+    0:* | *"no such file"*) fail "get k/$n without the disk: $said" ;;
+    esac
+done
 [ ! -e "$work/disk1/data/db/CURRENT" ] || fail "an empty store was made in place of the disk"
 kill_node 1
 rm -rf "$work/disk1/data"
