@@ -28,6 +28,7 @@ struct cli {
     bool json, strict, plan;
     bool details;     /* ls -l */
     const char *at;   /* a moment of the past */
+    const char *to;   /* diff --to: a second snapshot */
     bool release;     /* a snapshot */
     bool forget;      /* history: takes it out of all moments */
     bool acknowledge; /* history and losses --acknowledge */
@@ -100,6 +101,8 @@ int run_check(struct cli *cli);
 int check_after_repair(struct cli *cli);
 /* config.c: */
 int run_config(struct cli *cli);
+/* diff.c: */
+int run_diff(struct cli *cli);
 /* disks.c: */
 int run_disks(struct cli *cli);
 /* du.c: */

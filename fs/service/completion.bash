@@ -19,7 +19,7 @@ _toystore_parse() {
     for ((index = 1; index < ${#typed[@]} - 1; index++)); do
         case ${typed[index]} in
         --node | --secret-file) ask+=("${typed[index]}" "${typed[++index]}") ;;
-        --wait | --client | --below | --at | --index | --only | --compress | --snapshots | --state | --bwlimit | --overwrite) ((index++)) ;;
+        --wait | --client | --below | --at | --to | --index | --only | --compress | --snapshots | --state | --bwlimit | --overwrite) ((index++)) ;;
         -*) ;;
         *) if [ -z "$command" ]; then command=${typed[index]}; else ((words++)); fi ;;
         esac
@@ -72,9 +72,10 @@ _toystore_arguments() { # WORD
     case $command-$words in
     -* | help-0) mapfile -t COMPREPLY < <(compgen -W "$(sed -nE 's/^  ([a-z]+) .*/\1/p' <<<"$help")" -- "$1") ;;
     get-0 | put-0 | rm-0 | ls-0 | du-0 | quota-0 | class-0 | stat-0 | locate-0) _toystore_keys "$1" ;;
-    history-0 | undelete-0 | backup-1 | restore-1 | mirror-0 | receive-0) _toystore_keys "$1" ;;
+    history-0 | undelete-0 | diff-1 | backup-1 | restore-1 | mirror-0 | receive-0) _toystore_keys "$1" ;;
     losses-0) [[ " ${typed[*]} " != *" --acknowledge "* ]] || _toystore_losses "$1" ;;
     snapshot-0) [[ " ${typed[*]} " != *" --release "* ]] || _toystore_snapshots "$1" 2 ;;
+    diff-0) _toystore_snapshots "$1" 1 ;;
     backup-0 | restore-0) _toystore_files "$1" ;;
     mirror-1) mapfile -t COMPREPLY < <(compgen -c -- "$1") ;;
     class-1) mapfile -t COMPREPLY < <(compgen -W "coded copies none" -- "$1") ;;
@@ -107,7 +108,7 @@ _toystore() {
         [ -z "$command" ] || help+=$'\n'$("$program" help "$command" 2>/dev/null | grep '^  -')
     fi
     case $before in
-    --at)
+    --at | --to)
         _toystore_snapshots "$word" 1
         return 0
         ;;

@@ -11,5 +11,8 @@
  * reason, and returns EXIT_NO, or EXIT_NO_QUORUM if the record cannot be read. `copy` is "mirror"
  * or "backup". Call it again after listing the files: a loss can also happen during the listing. */
 int loss_guard_check(struct cli *cli, const char *copy);
+/* Reads the current record of losses, and prints nothing. With TOYSTORE_OK, *ret_number is the last
+ * loss without paths, or 0 if there is none. */
+enum toystore_status loss_guard_find(struct cli *cli, unsigned long long *ret_number);
 
 #endif

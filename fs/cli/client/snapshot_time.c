@@ -101,11 +101,11 @@ static const json_t *find_by_time(const json_t *report, const char *word, struct
     if (before == NULL && after == NULL)
         snapshots_print_none();
     else if (before == NULL)
-        fprintf(stderr, "toystore: --at %s: no snapshot is that old; the oldest is %s UTC\n", word,
+        fprintf(stderr, "toystore: %s: no snapshot is that old; the oldest is %s UTC\n", word,
                 time_of(after));
     else
         fprintf(stderr,
-                "toystore: --at %s: no snapshot has exactly this time; the nearest %s %s%s%s UTC. "
+                "toystore: %s: no snapshot has exactly this time; the nearest %s %s%s%s UTC. "
                 "Append Z or another zone to select the last one before it\n",
                 word, after ? "are" : "is", time_of(before), after ? " and " : "",
                 after ? time_of(after) : "");

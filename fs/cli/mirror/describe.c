@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-static struct slice read_target(struct scanned_tree *scanned, uint32_t entry,
-                                const struct reply *inspected, struct arena *arena)
+struct slice describe_target(struct scanned_tree *scanned, uint32_t entry,
+                             const struct reply *inspected, struct arena *arena)
 {
     struct reply reply = {0};
     vfs_readlink(vfs_of(inspected->node), (struct vfs_path){.at = inspected->node}, reply_store,
@@ -34,7 +34,7 @@ void describe_items(struct plan_item *items, struct scanned_tree *scanned, struc
         scanned_tree_wait(scanned, reply, &scanned->tree, unread.items[i]);
         item->xattrs = plan_xattrs_encode(arena, reply->xattrs, reply->count);
         if (S_ISLNK(reply->attr.st_mode) && item->origin == TREE_NONE)
-            item->target = read_target(scanned, unread.items[i], reply, arena);
+            item->target = describe_target(scanned, unread.items[i], reply, arena);
     }
     inspector_end(&inspector);
     free(unread.items);

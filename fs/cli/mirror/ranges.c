@@ -94,8 +94,10 @@ static bool visit_span(struct walk *walk, struct span span)
     if (span.relation == RELATION_SHARED)
         return walk->visit(walk->arg, span.offset, span.size, NULL);
     const uint8_t *new = read_span(walk->new, span, &walk->new_bytes, true);
-    const uint8_t *old =
-        span.relation == RELATION_NEW ? NULL : read_span(walk->old, span, &walk->old_bytes, false);
+    const uint8_t *old = NULL;
+    if (span.relation != RELATION_NEW)
+        old = read_span(walk->old, span, &walk->old_bytes,
+                        walk->old.scanned->damage == DAMAGE_STOPS_COMPARISON);
     if (old == NULL)
         return walk->visit(walk->arg, span.offset, span.size, new);
     for (uint64_t at = 0, end; at < span.size; at = end) {

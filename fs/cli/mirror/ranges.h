@@ -17,7 +17,8 @@ struct opened {
  * to end the walk. */
 typedef bool range_fn(void *arg, uint64_t offset, uint64_t size, const uint8_t *bytes);
 /* Visits the data of `new` from `offset` on, in ascending order, and skips holes. old.reply may be
- * NULL. What cannot be read of `old` counts as different. Returns false if `visit` did. */
+ * NULL. What cannot be read of `old` counts as different, except with DAMAGE_STOPS_COMPARISON.
+ * Returns false if `visit` did. */
 bool ranges_walk(struct opened new, struct opened old, uint64_t offset, range_fn *visit, void *arg);
 /* Returns true if the files have the same size, data and holes. */
 bool ranges_are_equal(struct opened new, struct opened old);

@@ -60,7 +60,7 @@ void run_stop(int status, const char *object, const char *format, ...)
         abort();
     va_end(args);
     progress_end(&run_progress);
-    cli_complain(object, message);
+    cli_complain(*object ? object : "/", message);
     free(message);
     run_exit(status);
 }

@@ -65,7 +65,8 @@ static int wait_for(struct scanned_tree *scanned, struct reply *reply, const str
     if (scanned->io.state == STORE_IO_DISCONNECTED)
         run_stop_disconnected(scanned->run);
     if (error < 0 && reply->status == TOYSTORE_EXPIRED)
-        run_stop(EXIT_NO, scanned->path, "a snapshot of the mirror was released during the run");
+        run_stop(EXIT_NO, scanned->path,
+                 "a snapshot expired or was released while it was being read");
     if (error < 0 && reply_is_outage(reply))
         run_stop(EXIT_NO_QUORUM, tree_path(tree, entry, scanned->path), "%s", reply->why);
     return error;
@@ -107,24 +108,42 @@ void scanned_tree_finish(struct scanned_tree *scanned, struct reply *reply, cons
     reply_clear(reply);
 }
 
+static void take_top(struct scanned_tree *scanned, struct reply *reply)
+{
+    struct tree_entry *top = &scanned->tree.entries[TREE_TOP];
+    scanned_tree_wait(scanned, reply, &scanned->tree, TREE_TOP);
+    top->attr = tree_attributes_of(&reply->attr);
+    top->identity = vfs_node_identity(reply->node);
+    top->node = vfs_node_ref(reply->node);
+}
+
 bool scanned_tree_find(struct scanned_tree *scanned, const char *path)
 {
     struct reply reply = {0};
-    struct tree_entry *top = &scanned->tree.entries[TREE_TOP];
     scanned->path = path;
     if (scanned->io.overlay != NULL)
         overlay_stat_top(&scanned->io, &reply);
     else
         vfs_stat(scanned->io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
     bool exists = scanned_tree_try(scanned, &reply) != -ENOENT;
-    if (exists) {
-        scanned_tree_wait(scanned, &reply, &scanned->tree, TREE_TOP);
-        if (!S_ISDIR(reply.attr.st_mode))
-            run_stop(EXIT_NO, path, "only a directory can be mirrored, and this is none");
-        top->attr = tree_attributes_of(&reply.attr);
-        top->identity = vfs_node_identity(reply.node);
-        top->node = vfs_node_ref(reply.node);
-    }
+    if (exists)
+        take_top(scanned, &reply);
+    if (!tree_is_directory(&scanned->tree, TREE_TOP))
+        run_stop(EXIT_NO, path, "only a directory can be mirrored, and this is none");
+    reply_clear(&reply);
+    return exists;
+}
+
+bool scanned_tree_find_any(struct scanned_tree *scanned, const char *path)
+{
+    struct reply reply = {0};
+    scanned->path = path;
+    vfs_stat(scanned->io.vfs, (struct vfs_path){.text = path, .flags = VFS_FOLLOW}, reply_store,
+             &reply);
+    int error = scanned_tree_try(scanned, &reply);
+    bool exists = error != -ENOENT && error != -ENOTDIR;
+    if (exists)
+        take_top(scanned, &reply);
     reply_clear(&reply);
     return exists;
 }

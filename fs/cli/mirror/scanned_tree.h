@@ -12,6 +12,7 @@
 /* What happens to a file that cannot be read although the cluster answers. */
 enum scanned_tree_damage {
     DAMAGE_STOPS,
+    DAMAGE_STOPS_COMPARISON, /* stops even where the file could count as different (ranges.h) */
     DAMAGE_RELEASES, /* stops, and releases the snapshot, or every later run would fail on it too */
     DAMAGE_HIDES     /* the scan leaves the file out; for a base, in which --forget leaves holes */
 };
@@ -42,6 +43,9 @@ void scanned_tree_close(struct scanned_tree *scanned);
 /* Makes the directory `path` the top. Returns false if nothing has that name. With an overlay,
  * `path` must be the mirrored directory. */
 bool scanned_tree_find(struct scanned_tree *scanned, const char *path);
+/* Like scanned_tree_find() without an overlay, but follows a symbolic link, and accepts a top of
+ * any kind. */
+bool scanned_tree_find_any(struct scanned_tree *scanned, const char *path);
 /* Reads the tree below the top. `skipped` (or NULL) is a name in the top that is left out. Returns
  * true if that name exists. */
 bool scanned_tree_scan(struct scanned_tree *scanned, const char *skipped);

@@ -30,6 +30,9 @@ offers "remove n1 --f" --force
 offers "get --f" ""
 offers "get --at 2h ph" "phone photos/"
 offers "undelete photos/t" photos/two
+offers "diff 2h pho" "phone photos/"
+offers "diff --to 1h 2h pho" "phone photos/"
+offers "diff 2h --t" --to
 offers "mirror pho" "phone photos/"
 offers "receive photos --d" "--demote --discard-changes"
 offers "get ./arch" ./archive.tar

@@ -112,6 +112,61 @@ static void pair_all(struct differ *differ)
             pair(differ, id, replaced_by(differ, id));
 }
 
+uint32_t *diff_pair(const struct tree *old, const struct tree *new)
+{
+    struct differ differ = {.old = {old},
+                            .new = {new},
+                            .theirs = {old},
+                            .of_old = base_alloc(old->count * sizeof(struct of_old)),
+                            .earlier = base_alloc(new->count * sizeof(struct old_id))};
+    uint32_t *earlier = tree_new_table(new);
+    find_copies(&differ);
+    pair_all(&differ);
+    for (uint32_t i = 0; i < new->count; i++)
+        earlier[i] = differ.earlier[i].at;
+    free(differ.of_old);
+    free(differ.earlier);
+    return earlier;
+}
+
+/* ---- reading ---- */
+
+static bool contents_differ(struct opened new, struct opened old, struct arena *arena)
+{
+    if (new.reply->file)
+        return !ranges_are_equal(new, old);
+    /* A symbolic link keeps its target for life. */
+    if (!S_ISLNK(new.reply->attr.st_mode) ||
+        op_equal(&new.scanned->tree.entries[new.entry].identity.file,
+                 &old.scanned->tree.entries[old.entry].identity.file))
+        return false;
+    struct slice target = describe_target(new.scanned, new.entry, new.reply, arena);
+    return !slice_equal(target, describe_target(old.scanned, old.entry, old.reply, arena));
+}
+
+struct diff_finding *diff_read_pairs(struct scanned_tree *old_files, const struct entry_list *olds,
+                                     struct scanned_tree *new_files, const struct entry_list *news,
+                                     struct arena *arena)
+{
+    struct inspector old_inspector = {.scanned = old_files, .entries = olds};
+    struct inspector new_inspector = {.scanned = new_files, .entries = news};
+    struct diff_finding *findings = base_alloc((news->count + 1) * sizeof *findings);
+    for (size_t i = 0; i < news->count; i++) {
+        struct opened old = {old_files, olds->items[i], inspector_next(&old_inspector)};
+        struct opened new = {new_files, news->items[i], inspector_next(&new_inspector)};
+        struct diff_finding *found = &findings[i];
+        found->contents_differ = contents_differ(new, old, arena);
+        found->xattrs = plan_xattrs_encode(arena, new.reply->xattrs, new.reply->count);
+        found->xattrs_differ =
+            old.reply->error < 0 ||
+            !slice_equal(found->xattrs,
+                         plan_xattrs_encode(arena, old.reply->xattrs, old.reply->count));
+    }
+    inspector_end(&old_inspector);
+    inspector_end(&new_inspector);
+    return findings;
+}
+
 /* ---- deciding ---- */
 
 static void create(struct differ *differ, struct plan_id new)
@@ -164,24 +219,18 @@ static void decide_by_versions(struct differ *differ, struct entry_list *olds,
 static void decide_by_reading(struct differ *differ, const struct entry_list *olds,
                               const struct entry_list *news)
 {
-    struct inspector old_files = {.scanned = differ->old_files, .entries = olds};
-    struct inspector new_files = {.scanned = differ->new_files, .entries = news};
-    struct arena *arena = &differ->diff->arena;
+    struct diff_finding *findings =
+        diff_read_pairs(differ->old_files, olds, differ->new_files, news, &differ->diff->arena);
     for (size_t i = 0; i < news->count; i++) {
-        struct opened old = {differ->old_files, olds->items[i], inspector_next(&old_files)};
-        struct opened new = {differ->new_files, news->items[i], inspector_next(&new_files)};
-        struct plan_id id = {new.entry};
+        struct plan_id id = {news->items[i]};
         struct plan_item *item = item_of(differ, id);
-        assert(earlier_of(differ, id)->at == old.entry);
-        if (new.reply->file && !ranges_are_equal(new, old))
+        assert(earlier_of(differ, id)->at == olds->items[i]);
+        if (findings[i].contents_differ)
             create(differ, id);
-        item->xattrs = plan_xattrs_encode(arena, new.reply->xattrs, new.reply->count);
-        item->described = item->described || old.reply->error < 0 ||
-                          !slice_equal(item->xattrs, plan_xattrs_encode(arena, old.reply->xattrs,
-                                                                        old.reply->count));
+        item->xattrs = findings[i].xattrs;
+        item->described = item->described || findings[i].xattrs_differ;
     }
-    inspector_end(&old_files);
-    inspector_end(&new_files);
+    free(findings);
 }
 
 void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const struct tree *theirs,

@@ -21,4 +21,22 @@ void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const stru
                   struct diff *ret);
 void diff_free(struct diff *diff);
 
+/* ---- the steps of diff_compute() that need no receiver ---- */
+
+/* Returns, for each primary of `new`, the primary of `old` that it continues, or TREE_NONE. The
+ * caller frees the array. */
+uint32_t *diff_pair(const struct tree *old, const struct tree *new);
+
+struct diff_finding {
+    bool contents_differ; /* or the target of a symbolic link */
+    bool xattrs_differ;
+    struct slice xattrs; /* the new ones; see plan_xattrs_encode() */
+};
+
+/* Reads olds->items[i] and news->items[i], which are of one kind, and returns a finding for each i.
+ * The caller frees the array, which borrows from `arena`. */
+struct diff_finding *diff_read_pairs(struct scanned_tree *old_files, const struct entry_list *olds,
+                                     struct scanned_tree *new_files, const struct entry_list *news,
+                                     struct arena *arena);
+
 #endif

@@ -1,0 +1,135 @@
+/* `toystore diff`: compares a directory in two snapshots.
+ *
+ * The present is read from an unnamed snapshot, because a walk over changing files would take a
+ * renamed one for removed. The connection holds both snapshots, so the node releases them however
+ * this process ends. A failed read stops the process (mirror/run.h) before any line is printed. */
+#include "cli/client/loss_guard.h"
+#include "cli/client/snapshot_settings.h"
+#include "cli/client/snapshot_time.h"
+#include "cli/cmd/diff_list.h"
+
+#include <stdlib.h>
+
+/* Selects and holds the snapshot that `word` names, or a new one if it is NULL. Returns its time,
+ * or 0 after printing the cause and setting cli->exit_status. */
+static uint64_t hold_snapshot(struct cli *cli, const char *word)
+{
+    char why[400];
+    if (word != NULL) {
+        snapshot_switch_to(cli, word);
+    } else if (!snapshot_take_and_switch(cli, why, sizeof why) && cli->exit_status == EXIT_DONE) {
+        fprintf(stderr,
+                "toystore: cannot take a snapshot of the present: %s; --to compares with an "
+                "existing snapshot\n",
+                why[0] != '\0' ? why : "history is off");
+        cli->exit_status = EXIT_NO_QUORUM;
+    }
+    uint64_t time_us = remote_at_us(cli->remote);
+    remote_be_at(cli->remote, 0);
+    return time_us;
+}
+
+static void side_on_failure(struct scanned_tree *scanned)
+{
+    const struct diff_side *side =
+        (const struct diff_side *)((char *)scanned - offsetof(struct diff_side, files));
+    cli_complain(side->title,
+                 "cannot be compared, because a part is unreadable; see toystore check");
+}
+
+static void side_read(struct diff_side *side, const struct run *run, uint64_t time_us)
+{
+    struct stored_settings *stored = settings_fetch(run->cli);
+    if (stored == NULL)
+        run_exit(run->cli->exit_status);
+    const struct snapshot *snapshot = history_find_time(&stored->settings, time_us);
+    side->is_complete = snapshot != NULL && snapshot->complete;
+    free(stored);
+    scanned_tree_open_snapshot(&side->files, run, time_us, DAMAGE_STOPS_COMPARISON);
+    side->exists = scanned_tree_find_any(&side->files, run->directory);
+    side->files.on_failure = side_on_failure; /* not earlier: the path itself may be invalid */
+    if (side->exists)
+        scanned_tree_scan(&side->files, NULL);
+}
+
+/* Names each topmost directory from which the snapshot may omit files, and returns how many. */
+static unsigned side_report_omissions(const struct diff_side *side)
+{
+    const struct tree *tree = &side->files.tree;
+    unsigned count = 0;
+    for (uint32_t i = 0; i < tree->count; i++) {
+        if (!diff_side_may_omit(side, i) ||
+            (i != TREE_TOP && diff_side_may_omit(side, tree->entries[i].parent)))
+            continue;
+        char *path = tree_path(tree, i, side->files.path);
+        fprintf(stderr,
+                "toystore: %s/: not all files were compared: this directory has had snapshots off, "
+                "and %s is an automatic snapshot; use a named one\n",
+                path, side->title);
+        free(path);
+        count++;
+    }
+    return count;
+}
+
+/* A loss that names no files looks like a deletion (loss_guard.h). Returns an exit status. */
+static int account_for_losses(struct cli *cli, struct diff_list *list)
+{
+    unsigned long long number;
+    enum toystore_status status = loss_guard_find(cli, &number);
+    if (status != TOYSTORE_OK)
+        run_stop(EXIT_NO_QUORUM, cli->argv[0],
+                 "cannot read the record of losses: %s; see toystore status",
+                 toystore_status_meaning(status));
+    if (number == 0)
+        return EXIT_DONE;
+    for (size_t i = 0; i < list->count; i++)
+        if (list->lines[i].kind == DIFF_REMOVED)
+            list->lines[i].kind = DIFF_MISSING;
+    fprintf(stderr,
+            "toystore: loss %llu of this cluster names no files, so either side may lack files "
+            "that nobody removed; see toystore losses\n",
+            number);
+    return EXIT_NO;
+}
+
+static int compare_sides(struct cli *cli, struct diff_side *old, struct diff_side *new)
+{
+    struct diff_list list;
+    diff_list_compute(old, new, &list);
+    int status = account_for_losses(cli, &list);
+    if (cli->json)
+        diff_print_json(&list);
+    else
+        diff_print_text(&list);
+    diff_list_free(&list);
+    unsigned omissions = side_report_omissions(old);
+    omissions += side_report_omissions(new);
+    return omissions > 0 ? EXIT_NO : status;
+}
+
+int run_diff(struct cli *cli)
+{
+    struct run run = {.cli = cli, .directory = cli->argc > 2 ? cli->argv[2] : ""};
+    struct diff_side old = {.title = cli->argv[1]};
+    struct diff_side new = {.title = cli->to != NULL ? cli->to : "the present"};
+    remote_be_strict(cli->remote); /* a fallback node would report files as absent */
+    if (!cli_is_ready(cli) || !cluster_must_allow(cli, PROTOCOL_SEALS, cli->argv[0]))
+        return cli->exit_status;
+    uint64_t old_us = hold_snapshot(cli, cli->argv[1]);
+    uint64_t new_us = old_us != 0 ? hold_snapshot(cli, cli->to) : 0;
+    if (new_us == 0)
+        return cli->exit_status;
+
+    side_read(&old, &run, old_us);
+    side_read(&new, &run, new_us);
+    int status = EXIT_NO;
+    if (old.exists || new.exists)
+        status = compare_sides(cli, &old, &new);
+    else
+        fprintf(stderr, "toystore: %s: no such file or directory in %s or in %s\n", run.directory,
+                old.title, new.title);
+    scanned_tree_close(&old.files);
+    scanned_tree_close(&new.files);
+    return status;
+}
