@@ -97,7 +97,7 @@ struct ledger_device {
     struct write_health writes;
     bool tries;       /* the running sync also makes a trial write */
     int trial_status; /* which the sync's thread sets */
-    uint64_t next_trial_ms;
+    uint64_t next_trial_ms, sync_began_ms;
 };
 
 struct ledger {

@@ -27,7 +27,7 @@ void disk_report_explain(struct disk_report *disk)
     if (error != 0 && disk->problem[0] == '\0' && disk->state != DISK_DRAINING)
         snprintf(disk->problem, sizeof disk->problem, "%s: %s",
                  disk->measure_error != 0 ? "it cannot be measured" : "writes or fsyncs fail",
-                 strerror(-error));
+                 error == -ETIMEDOUT ? "the device does not answer" : strerror(-error));
 }
 
 static void report_disk(struct disk *disk, struct disk_report *ret)

@@ -6,7 +6,10 @@
 
 #include "io/store/ledger.h"
 
-enum { TRIAL_PAUSE_MS = SYNC_INTERVAL_MS / 2 };
+enum {
+    TRIAL_PAUSE_MS = SYNC_INTERVAL_MS / 2,
+    SYNC_HUNG_MS = 30000 /* a sync that has run for so long counts as failing until it ends */
+};
 
 void ledger_device_note_error(struct ledger *ledger, int status)
 {
@@ -23,6 +26,7 @@ void ledger_device_note_error(struct ledger *ledger, int status)
 void ledger_device_before_sync(struct ledger *ledger)
 {
     struct ledger_device *device = &ledger->device;
+    device->sync_began_ms = workers_now_ms();
     device->tries = device->writes.error != 0 && workers_now_ms() >= device->next_trial_ms;
 }
 
@@ -76,5 +80,7 @@ void ledger_device_report(const struct ledger *ledger, const struct core_event *
     entry->write_errors += writes->errors;
     if (writes->error != 0)
         entry->write_error = writes->error;
+    else if (ledger->sync_running && workers_now_ms() - ledger->device.sync_began_ms > SYNC_HUNG_MS)
+        entry->write_error = -ETIMEDOUT;
     disk_report_explain(entry);
 }

@@ -69,4 +69,10 @@ for fault in "sync 5" "write 28"; do
         fail "the data directory is not failing"
     recovers
 done
+
+echo "an fsync of the data directory hangs"
+echo "delay 45000 /d1/" >"$FAULTS_FILE"
+ts 2 put small hanging 2>/dev/null
+wait_for 60 warns "its data directory $work/d1 .*does not answer" || fail "no warning"
+recovers
 ts 1 get file | cmp -s - "$work/value" || fail "the file is damaged"
