@@ -103,20 +103,16 @@ static void home_seen(struct core *core, uint64_t handle, const struct toystore_
     }
 }
 
-enum { LOCATION_KEY_SIZE = sizeof KEY_DIRS + OP_TEXT_SIZE };
-
-static struct slice location_key(const struct raw *raw, char key[LOCATION_KEY_SIZE])
+static struct slice location_key(const struct raw *raw, char key[PART_KEY_SIZE_MAX])
 {
     struct op_id file = op_from_public(raw->directory->attributes.file);
-    memcpy(key, KEY_DIRS, sizeof KEY_DIRS);
-    op_text(key + sizeof KEY_DIRS - 1, &file);
-    return slice_str(key);
+    return slice_public(key_part(key, KEY_DIRS, &file, NULL));
 }
 
 void raw_home(struct core *core, struct operation *operation)
 {
     struct raw *raw = raw_of(operation);
-    char key[LOCATION_KEY_SIZE];
+    char key[PART_KEY_SIZE_MAX];
     struct toystore_request look = {.type = TOYSTORE_GET,
                                     .key = slice_to_public(location_key(raw, key))};
     ask(core, &look, &raw->session, home_seen, raw->op.handle);
@@ -133,7 +129,7 @@ static void claim_on_put(struct core *core, uint64_t handle, const struct toysto
 void raw_claim(struct core *core, struct operation *operation)
 {
     struct raw *raw = raw_of(operation);
-    char key[LOCATION_KEY_SIZE];
+    char key[PART_KEY_SIZE_MAX];
     assert(raw->verdict == PARENT_REPLACED);
     struct blob *name =
         key_restored(raw->above, raw->directory->attributes.file.sequence + raw->tries);
