@@ -17,7 +17,7 @@ ip link set lo up
 
 PATH=$BUILD/node:$BUILD/fs:$BUILD/fs/cli:$PATH
 work=$(mktemp -d "${TMPDIR:-/tmp}/toystore-test.XXXXXX")
-export XDG_STATE_HOME=$work/state # notes of where data directories were mounted
+export XDG_STATE_HOME=$work/state-home # the programs' notes of data directories and ports
 declare -A pid_of=() within=() # within[NODE or mount]: what runs its process somewhere else
 repeat= # the command that repeats this run, set by tests that draw a random seed
 
