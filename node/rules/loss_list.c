@@ -16,7 +16,7 @@ enum { LIST_FIELDS = 2, LOSS_FIELDS = 8 };
 
 static const struct {
     const char *word;
-    enum { MOUNT, NODE, LIST } finder;
+    enum { MOUNT, NODE, COMMAND, LIST } finder;
 } causes[] = {
 #define LOSS(constant, word, finder) {word, finder},
 #include "rules/losses.def"

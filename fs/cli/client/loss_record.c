@@ -87,9 +87,28 @@ enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t num
     return call.status == TOYSTORE_CONFLICT ? TOYSTORE_BUSY : call.status;
 }
 
+enum toystore_status loss_record_add(struct remote *remote, unsigned deadline_ms,
+                                     const struct loss_list *losses)
+{
+    struct record_call call = {.remote = remote,
+                               .deadline_ms = deadline_ms,
+                               .list = base_alloc(sizeof *call.list),
+                               .status = TOYSTORE_CONFLICT};
+    for (unsigned i = 0; i < TRIES_MAX && call.status == TOYSTORE_CONFLICT && call_read(&call);
+         i++) {
+        loss_list_merge(call.list, losses);
+        call_write(&call);
+    }
+    loss_list_clear(call.list);
+    free(call.list);
+    return call.status == TOYSTORE_CONFLICT ? TOYSTORE_BUSY : call.status;
+}
+
 struct delivery {
-    struct record_call call;
-    struct loss_list spooled, record;
+    struct remote *remote;
+    unsigned deadline_ms;
+    enum toystore_status status;
+    struct loss_list spooled;
     struct loss_list *undelivered;
     size_t delivered_files;
 };
@@ -97,31 +116,26 @@ struct delivery {
 static bool deliver_file(void *arg, struct slice bytes)
 {
     struct delivery *delivery = arg;
-    struct record_call *call = &delivery->call;
     loss_list_decode(bytes, &delivery->spooled);
-    if (call->status == TOYSTORE_OK) /* after one failure, the other files wait too */
-        call->status = TOYSTORE_CONFLICT;
-    for (unsigned i = 0; i < TRIES_MAX && call->status == TOYSTORE_CONFLICT && call_read(call);
-         i++) {
-        loss_list_merge(call->list, &delivery->spooled);
-        call_write(call);
-    }
-    if (call->status != TOYSTORE_OK)
+    if (delivery->status == TOYSTORE_OK) /* after one failure, the other files wait too */
+        delivery->status =
+            loss_record_add(delivery->remote, delivery->deadline_ms, &delivery->spooled);
+    if (delivery->status != TOYSTORE_OK)
         loss_list_merge(delivery->undelivered, &delivery->spooled);
-    delivery->delivered_files += call->status == TOYSTORE_OK;
-    return call->status == TOYSTORE_OK;
+    delivery->delivered_files += delivery->status == TOYSTORE_OK;
+    return delivery->status == TOYSTORE_OK;
 }
 
 bool loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char *cluster,
                          struct loss_list *undelivered)
 {
     struct delivery *delivery = base_alloc(sizeof *delivery);
-    delivery->call = (struct record_call){
-        .remote = remote, .deadline_ms = deadline_ms, .list = &delivery->record};
+    delivery->remote = remote;
+    delivery->deadline_ms = deadline_ms;
+    delivery->status = TOYSTORE_OK;
     delivery->undelivered = undelivered;
     loss_spool_take_all(cluster, deliver_file, delivery);
     loss_list_clear(&delivery->spooled);
-    loss_list_clear(&delivery->record);
     bool has_delivered = delivery->delivered_files > 0;
     free(delivery);
     return has_delivered;

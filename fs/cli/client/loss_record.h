@@ -16,6 +16,9 @@ enum toystore_status loss_record_read(struct remote *remote, unsigned deadline_m
  * NOT_FOUND if no loss has had that number yet. */
 enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t number,
                                              struct loss_list *list);
+/* Adds the losses of `losses` to the record, durably. */
+enum toystore_status loss_record_add(struct remote *remote, unsigned deadline_ms,
+                                     const struct loss_list *losses);
 /* Delivers the losses that mounts of the cluster with this id have left on this machine. Adds those
  * that it cannot deliver to *undelivered. Returns true if it has delivered any. */
 bool loss_record_deliver(struct remote *remote, unsigned deadline_ms, const char *cluster,

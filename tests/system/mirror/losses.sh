@@ -100,6 +100,9 @@ says 0 "is now the source" far receive copies --promote --discard-changes
 for name in gone left small3; do has_said "copies/$name: lost on the receiver, and missing"; done
 has_said "copies/kept: the last cut's version is lost"
 for name in kept small4 listed basis; do has_copy "$name"; done
+says 1 "names no files" far mirror copies --state back -- toystore --node "$(host 1)" receive copies --demote
+near get copies/gone | cmp -s - originals/gone || fail "the former source has lost the only copy"
+acknowledge_losses 2
 near snapshot --release "$(near history | grep -o 'mirror-copies-[^ ]*')"
 
 # ---- the copies that a loss without paths must leave alone

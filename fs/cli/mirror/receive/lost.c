@@ -11,6 +11,7 @@
 #include "vfs/vfs_sync.h"
 
 #include <stdlib.h>
+#include <time.h>
 
 enum { RECORD_DEADLINE_MS = 10000, READ_SIZE = 4 << 20 };
 #define SETTLED_UNKNOWN UINT64_MAX
@@ -245,4 +246,29 @@ void lost_remove_names(struct scanned_tree *base)
     }
     paths_free(names);
     scanned_tree_close(&live);
+}
+
+/* ---- promotion ---- */
+
+void lost_guard_former_source(const struct scanned_tree *base, const struct suspects *suspects)
+{
+    const struct run *run = base->run;
+    if (suspects->scope == SUSPECT_NOTHING && base->corrupt.count == 0)
+        return;
+    struct loss like = {.id = (uint64_t)run_random_id() << 32 | run_random_id(),
+                        .time_us = (uint64_t)time(NULL) * 1000000,
+                        .member = "toystore receive"};
+    snprintf(like.cause, sizeof like.cause, "%s", loss_cause_word(LOSS_PROMOTED));
+    snprintf(like.reason, sizeof like.reason,
+             "%.100s was promoted after a loss, and may lack files that its former source has",
+             *run->directory ? run->directory : "/");
+    struct loss_list *list = base_alloc(sizeof *list);
+    loss_list_add(list, &like, slice_of(NULL, 0));
+    enum toystore_status status = loss_record_add(run->cli->remote, 0, list);
+    loss_list_clear(list);
+    free(list);
+    if (status != TOYSTORE_OK)
+        run_stop(EXIT_NO_QUORUM, run->directory,
+                 "cannot record that the directory may lack files: %s; see toystore status",
+                 toystore_status_meaning(status));
 }

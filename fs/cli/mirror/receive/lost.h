@@ -36,6 +36,9 @@ void lost_find(struct scanned_tree *base, const struct suspects *suspects, struc
 /* Reports the files of base->corrupt, and removes those that are still unreadable. The cut does not
  * list them, so they would count as local changes. */
 void lost_remove_names(struct scanned_tree *base);
+/* Call this before a promotion. If the cut `base` may lack files, records a loss without paths. No
+ * run can then delete the former source's copies until that is acknowledged (loss_guard.h). */
+void lost_guard_former_source(const struct scanned_tree *base, const struct suspects *suspects);
 /* Prints that the receiver has lost this file, and what follows from that. */
 void lost_report(const struct scanned_tree *base, uint32_t entry);
 

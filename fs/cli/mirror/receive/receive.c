@@ -203,6 +203,7 @@ static void promote(struct receiver *receiver)
     else
         receiver_require_cut(receiver, true);
     note_remove(run, NOTE_JOURNAL); /* of a run that was killed just after its confirmation */
+    lost_guard_former_source(receiver_base(receiver), &suspects);
     run->name.epoch += run->name.epoch < MIRROR_EPOCH_MAX;
     struct logged_change logged = change_describe("mirror", "promoted %s with the cut of %s",
                                                   *run->directory ? run->directory : "/", time);
