@@ -92,8 +92,8 @@ static void rest_a_while(struct sim *sim, struct mover_worker *worker)
     if (worker->mount)
         worker->mount->users--;
     worker->mount = NULL;
-    uint64_t pause_us =
-        movers_between(sim, 0, 9) == 0 ? movers_between(sim, 1, 900) * MS : movers_between(sim, 0, 20 * MS);
+    uint64_t pause_us = movers_between(sim, 0, 9) == 0 ? movers_between(sim, 1, 900) * MS
+                                                       : movers_between(sim, 0, 20 * MS);
     sim_at(sim, sim->now_us + 1 + pause_us, begin)->a = (uint64_t)(worker - sim->movers->workers);
 }
 

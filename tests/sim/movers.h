@@ -36,7 +36,7 @@ struct writers;
 struct mover_workload {
     void (*prepare)(struct sim *sim); /* blocks, before the first fault */
     void (*start)(struct sim *sim);
-    void (*run)(struct sim *sim); /* blocks, and is repeated while faults are active */
+    void (*run)(struct sim *sim);         /* blocks, and is repeated while faults are active */
     const char *(*busy)(struct sim *sim); /* NULL, or words that say what has not ended */
     void (*verify)(struct sim *sim, struct mover_mount *mount); /* blocks, when all is quiet */
     void (*free)(void *state);
@@ -58,9 +58,9 @@ struct movers {
     struct mover_note notes[MOVER_NOTES_MAX];
     unsigned note_count, renamed;
     bool stopped, hasty;
-    struct mover_look *look;       /* at everything, once all is quiet */
-    struct writers *writers;       /* NULL: nobody keeps files open */
-    struct delegators *delegators; /* NULL: no builders make trees */
+    struct mover_look *look;               /* at everything, once all is quiet */
+    struct writers *writers;               /* NULL: nobody keeps files open */
+    struct delegators *delegators;         /* NULL: no builders make trees */
     const struct mover_workload *workload; /* may be NULL */
     void *state;                           /* of that workload */
     struct blocking_call blocking;

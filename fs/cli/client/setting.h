@@ -15,7 +15,8 @@ typedef bool setting_edit_fn(struct cli *cli, void *arg, struct toystore_op *ret
  * after a conflict. Returns true if the value was written. Prints the cause of a failure, and
  * always sets cli->exit_status. */
 bool setting_update(struct cli *cli, const char *key, setting_edit_fn *edit, void *arg);
-/* Like setting_update(), and adds `logged` to the log of administrative changes if there is a put. */
+/* Like setting_update(), and adds `logged` to the log of administrative changes if there is a put.
+ */
 bool setting_update_logged(struct cli *cli, struct logged_change *logged, const char *key,
                            setting_edit_fn *edit, void *arg);
 

@@ -143,8 +143,8 @@ int settings_change(struct cli *cli, settings_change_fn *change, void *arg)
     return settings_change_logged(cli, NULL, change, arg);
 }
 
-int settings_change_logged(struct cli *cli, struct logged_change *logged, settings_change_fn *change,
-                           void *arg)
+int settings_change_logged(struct cli *cli, struct logged_change *logged,
+                           settings_change_fn *change, void *arg)
 {
     struct settings_edit edit = {change, arg, cluster_allows(cli, PROTOCOL_SEALS)};
     if (setting_update_logged(cli, logged, KEY_HISTORY, edit_settings, &edit) && edit.sealed)

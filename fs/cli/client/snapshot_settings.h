@@ -25,8 +25,8 @@ typedef bool settings_change_fn(struct cli *cli, struct stored_settings *stored,
  * Starts again after a conflict. Returns the exit status. */
 int settings_change(struct cli *cli, settings_change_fn *change, void *arg);
 /* Like settings_change(), and adds `logged` to the log of administrative changes. */
-int settings_change_logged(struct cli *cli, struct logged_change *logged, settings_change_fn *change,
-                           void *arg);
+int settings_change_logged(struct cli *cli, struct logged_change *logged,
+                           settings_change_fn *change, void *arg);
 /* Makes all storage nodes read the history settings again. Returns an array with an object for each
  * node: name, answered, purged_serial and remains; or NULL, without a message. */
 json_t *settings_announce(struct cli *cli);

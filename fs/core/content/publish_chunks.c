@@ -79,7 +79,8 @@ void publish_chunks(struct publication *publication)
         }
     publication->error = 0;
     publication->pending = 1;
-    if (bytes > patch_space(map) || patches > fs_threshold(publication->fs->config.thresholds.patches, PATCHES_MAX))
+    if (bytes > patch_space(map) ||
+        patches > fs_threshold(publication->fs->config.thresholds.patches, PATCHES_MAX))
         upload_as_chunks(publication, bytes);
     else
         keep_patches(publication);

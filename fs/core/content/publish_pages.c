@@ -32,7 +32,8 @@ static void arrange_extents(const struct publication *publication, struct extent
 {
     const struct fs_thresholds *thresholds = &publication->fs->config.thresholds;
     size_t count = chunks_on_top(map), top_max = fs_threshold(thresholds->top_extents, TOP_MAX);
-    if (map->page_count == 0 && count <= fs_threshold(thresholds->record_extents, RECORD_EXTENTS_MAX))
+    if (map->page_count == 0 &&
+        count <= fs_threshold(thresholds->record_extents, RECORD_EXTENTS_MAX))
         return;
     if (!fs_allows(publication->fs, PROTOCOL_PAGES))
         extent_map_flatten(map);

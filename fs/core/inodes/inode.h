@@ -85,12 +85,13 @@ struct inode {
     struct page_diff *twins; /* copies of the kernel's pages; NULL: none are kept */
     int64_t times_set_ns;    /* when a directory's times were set; earlier changes are ignored */
     enum control control;
-    unsigned report_opens; /* handles that have a text of this control file */
-    uint64_t moment_us;            /* CONTROL_SNAPSHOT: the snapshot's time */
-    bool moment_entered;           /* CONTROL_SNAPSHOT: see fs_snapshot_enter() */
-    struct file_locks *locked;     /* locks/locks.h; NULL: not locked recently */
-    struct lock_hints *lock_hints; /* fs/core/locks allocates it; freed with the inode; may be NULL */
-    bool has_mutexes;              /* an LMDB lock file, which processes use as shared memory */
+    unsigned report_opens;     /* handles that have a text of this control file */
+    uint64_t moment_us;        /* CONTROL_SNAPSHOT: the snapshot's time */
+    bool moment_entered;       /* CONTROL_SNAPSHOT: see fs_snapshot_enter() */
+    struct file_locks *locked; /* locks/locks.h; NULL: not locked recently */
+    struct lock_hints
+        *lock_hints;  /* fs/core/locks allocates it; freed with the inode; may be NULL */
+    bool has_mutexes; /* an LMDB lock file, which processes use as shared memory */
 };
 
 /* A thread whose open has just failed with ESTALE. The kernel repeats the lookup only once. */

@@ -20,8 +20,8 @@ enum locks_where { LOCKS_CLUSTER, LOCKS_LOCAL, LOCKS_NONE };
 /* Reports that acknowledged data of `path` is lost, and that no program may know of it. */
 typedef void fs_lost_fn(void *arg, enum loss_cause cause, struct slice path, const char *reason);
 
-/* When a large file changes its stored form. Simulations lower these, so that small files go through
- * the same steps. 0: the default of content/publish_chunks.c or content/publish_pages.c. */
+/* When a large file changes its stored form. Simulations lower these, so that small files go
+ * through the same steps. 0: the default of content/publish_chunks.c or content/publish_pages.c. */
 struct fs_thresholds {
     uint32_t patches;        /* more are uploaded as a chunk, which may start a compaction */
     uint32_t record_extents; /* more need extent pages */
@@ -76,7 +76,7 @@ struct fs_config {
     bool (*mounted)(void *arg, struct slice name);
     size_t known_max; /* names that the kernel may cache before eviction; 0: FS_KNOWN_MAX */
     struct fs_thresholds thresholds;
-    bool trace;       /* log every state transition, at level 3 */
+    bool trace; /* log every state transition, at level 3 */
     void (*log)(void *arg, int level, const char *line); /* NULL: silent */
     void *arg;                                           /* of the hooks above */
 };
