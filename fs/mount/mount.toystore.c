@@ -263,7 +263,7 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
         snprintf(
             error, error_size,
             "no seed answered in %u s (first: %s). Is a node running there, and are its gossip "
-            "port and its RPC port open?",
+            "port and its RPC port open? A node with --expect serves only once all its seeds run",
             mount->options.timeout_s, mount->options.config.seeds[0]);
     else
         snprintf(error, error_size, "cannot start the mount's node: %s", strerror(-result));
@@ -466,11 +466,14 @@ static int remount(struct mount *mount)
 static int mount_it(struct mount *mount)
 {
     char error[1000] = "";
-    if (mount->options.retries && !mount->options.fake)
+    bool retries = mount->options.retries && !mount->options.fake;
+    if (retries)
         supervision_retry(EXIT_FAILED);
     int result = find_mount_point(mount, error, sizeof error);
     if (result == -EALREADY)
         return 0;
+    if (result == -EBUSY && retries) /* already mounted */
+        return fail(mount, error, SUPERVISION_GIVES_UP);
     if (result == 0)
         result = choose_data(mount, error, sizeof error);
     if (result < 0)

@@ -32,7 +32,7 @@ void supervision_retry(int failed)
         if (attempt < 0 || waitpid(attempt, &status, 0) < 0)
             perror("mount.toystore: cannot run an attempt to mount");
         else if (WIFEXITED(status) && WEXITSTATUS(status) != failed)
-            _exit(WEXITSTATUS(status));
+            _exit(WEXITSTATUS(status) == SUPERVISION_GIVES_UP ? failed : WEXITSTATUS(status));
         fprintf(stderr, "mount.toystore: trying again in %u s\n", pause_s);
         sleep(pause_s);
     }

@@ -6,6 +6,8 @@
 /* Forks one attempt after another, and returns in each of them. The calling process exits with
  * the status of the first attempt that does not end with `failed`. Call it before threads exist. */
 void supervision_retry(int failed);
+/* The exit status with which an attempt says that another one cannot succeed. */
+enum { SUPERVISION_GIVES_UP = 100 };
 
 /* If a supervisor watches this mount point, creates its marker, and locks it until this process
  * ends. Returns the marker's descriptor, which must stay open, or -1 without a supervisor. */

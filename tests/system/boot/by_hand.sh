@@ -38,6 +38,8 @@ for port in 3002 3003 3004; do
 done
 wait_for 60 answers "$work/early" || die "-o retry does not mount"
 wait $retrying || fail "-o retry ends with $?"
+timeout 20 mount.toystore "$work/early" --seed 192.0.2.1:7002 -o retry 2>/dev/null
+[ $? = 32 ] || fail "-o retry does not give up where a toystore is mounted"
 umount "$work/early"
 for name in by_host by_own_seed by_name; do stop_node $name; done
 mount.toystore "$work/early" -f -o retry 2>/dev/null
