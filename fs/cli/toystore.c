@@ -95,11 +95,20 @@ static int run_connected(struct cli *cli, const struct command *command, struct 
     return status;
 }
 
+/* Credentials are derived from the secret without a connection. */
+static bool needs_secret_of_mount(const struct cli *cli, const struct command *command)
+{
+    return command->run == run_secret && (cli->secret.client != NULL || cli->secret.http) &&
+           cli->secret_file == NULL && access(SECRET_FILE, F_OK) != 0;
+}
+
 static int run(struct cli *cli, const struct command *command)
 {
     struct path_argument path;
     int status;
     if (!path_argument_resolve(cli, command, &path))
+        status = cli->exit_status;
+    else if (needs_secret_of_mount(cli, command) && !path_argument_use_default_mount(cli, &path))
         status = cli->exit_status;
     else if (command->offline && !path_argument_needs_node(&path))
         status = command->run(cli);

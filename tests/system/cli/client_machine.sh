@@ -32,6 +32,7 @@ wait_for 30 toystore status || fail "status"
 [ "$(toystore get file)" = first ] || fail "get"
 python3 -c 'import json, shutil; json.load(open(shutil.copyfile("a/.toystore/status", "copy")))' ||
     fail "sendfile(2) does not copy a report"
+[ "$(toystore secret --http)" = "$(toystore --secret-file "$secret_file" secret --http)" ] || fail "secret --http"
 toystore quota >/dev/null || fail "quota"
 toystore snapshot keep >/dev/null || fail "snapshot"
 "$backup_job" "$work/backups" || fail "the nightly backup"
