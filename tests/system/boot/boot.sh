@@ -174,7 +174,8 @@ await $client "the supervisor does not notice the unmount" "! pgrep --exact --fu
 on_each "echo 'a failure' > $marker && umount --lazy /mnt/toy" $one
 files_are_there $one "a mount that has failed does not return"
 all_is_well "the cluster is not well at the end"
-on $one toystore check || fail "toystore check: status $?"
+# Each restart of a node delays the new protocol version, which the check needs.
+await $one "toystore check fails" toystore check
 [ "$(on $client systemctl is-active /mnt/toy)" = inactive ] || fail "an intended unmount is undone"
 
 step "shutdown and purge"
