@@ -43,7 +43,7 @@ for words in get put rm ls du quota stat locate history undelete "backup out.tar
     [[ $words = secret* ]] || says 2 "the store has no \"$top\"" "${node[@]}" "${command[@]}" "$work/g"
 done
 says 2 "the store has no" --node "$(host 2)" --secret-file key secret --http --below "$work/g"
-says 3 "only a node can check" --secret-file key secret --http --below "$work/g"
+says 3 "only a node can check" --node "$(host 99)" --secret-file key secret --http --below "$work/g"
 says 1 "no such file" "${node[@]}" ls "$top"
 ts 1 put "$top/x" stored
 prints stored "${node[@]}" get "/$top/x"

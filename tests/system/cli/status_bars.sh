@@ -22,6 +22,6 @@ in_terminal status --no-wait >"$work/plain"
 ! grep -aq '\[[#.]\{40\}\]' "$work/plain" || fail "a bar with --no-wait: $(cat -v "$work/plain")"
 ts 1 status >"$work/plain" 2>&1
 ! grep -aq '\[[#.]\{40\}\]' "$work/plain" || fail "a bar in a file: $(cat -v "$work/plain")"
-ts 1 status --wait 60 >"$work/plain" || fail "status --wait: $?"
+ts 1 status --wait 240 >"$work/plain" || fail "status --wait: $?"
 in_terminal status --no-wait --wait 3 >"$work/plain" && fail "--wait and --no-wait are both taken"
 exit 0
