@@ -7,6 +7,10 @@ git cat-file -e "$release^{commit}" 2>/dev/null || { echo "SKIP: this checkout h
 for tool in shellcheck clang-format clang-tidy; do
     command -v $tool >/dev/null || { echo "SKIP: $tool is not installed" && exit 77; }
 done
+# Use only the CPU time that other tests leave. The kernel may schedule each session as a group.
+renice -n 19 $$ >/dev/null
+read -r _ _ _ _ _ session _ </proc/$$/stat
+[ "$session" != $$ ] || [ ! -w /proc/self/autogroup ] || echo 19 >/proc/self/autogroup
 # git does not recognize a file that was moved into a subfolder and has also changed much.
 was_moved() { # FILE
     local name=${1##*/}

@@ -11,5 +11,6 @@ test('rooms_core', files('rooms.sh'), suite: 'docs',
   args: [source, 'node/core', 'node/README.md', core_lib])
 test('rooms_fs', files('rooms.sh'), suite: 'docs', args: [source, 'fs', 'fs/README.md', fs_lib])
 test('skips', files('skips.sh'), suite: 'docs', args: [source, meson.project_build_root()], timeout: 120)
-test('lint', files('lint.sh'), suite: 'docs', args: [source, meson.project_build_root()],
-     timeout: 1200)
+# tests/run runs the suite `background` beside the system tests.
+test('lint', files('lint.sh'), suite: ['docs', 'background'], args: [source, meson.project_build_root()],
+     timeout: 1500, priority: 2)
