@@ -97,13 +97,18 @@ static struct source *find_named(struct core *core, enum load_kind kind, const c
     return source;
 }
 
+static struct source *find_source(struct core *core, enum load_kind kind, const char *name)
+{
+    if ((int)kind < FIXED_KINDS)
+        return &core->load->fixed[kind];
+    struct source *source = find_named(core, kind, name, LOAD_SOURCES_MAX);
+    return source != NULL ? source : find_named(core, kind, LOAD_OTHERS, SIZE_MAX);
+}
+
 void load_count(struct core *core, enum load_kind kind, const char *name, struct load_sample sample)
 {
-    struct source *source = (int)kind < FIXED_KINDS
-                                ? &core->load->fixed[kind]
-                                : find_named(core, kind, name, LOAD_SOURCES_MAX);
-    if (source == NULL)
-        source = find_named(core, kind, LOAD_OTHERS, SIZE_MAX);
+    struct source *source = find_source(core, kind, name);
+    assert(source != NULL);
     source->read_bytes += sample.read_bytes;
     source->written_bytes += sample.written_bytes;
     if (sample.end == LOAD_CONTINUES)
