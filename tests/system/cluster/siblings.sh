@@ -87,7 +87,8 @@ for m in "$a" "$b"; do
 done
 [ "$(cat "$a/$same")" = "of both" ] || fail "what both wrote alike: $(cat "$a/$same")"
 wait_for 60 on_1 status || fail "the cluster does not settle"
-on_1 repair >/dev/null || fail "repair fails with siblings"
+# A repair refuses to decide until the mounts answer again, too.
+wait_for 90 on_1 repair || fail "repair fails with siblings"
 on_1 check --json | grep -q '"unreferenced_chunks": *0' || fail "check takes a sibling for no reference"
 [ -e "$a/lost+found" ] && fail "repair takes a sibling for unreachable"
 tag=$(ls "$a/.toystore/conflicts/$big")
