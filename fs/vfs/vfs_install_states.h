@@ -12,7 +12,7 @@ struct install {
     int error; /* in END */
 
     /* Of the current try. */
-    struct seen target;     /* what has the name; kind TOMBSTONE: nothing */
+    struct seen target;     /* the name's entry; kind TOMBSTONE: none */
     struct toystore_op put; /* the version of our entry */
     struct vfs_node *dead;  /* borrowed: the directory or an ancestor, if it has been removed */
     bool is_synced;         /* the file's record and all that it names are durable */

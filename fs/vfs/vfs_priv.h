@@ -73,7 +73,7 @@ struct vfs_file {
     unsigned flags;
     struct vfs_node *dir;  /* where the name is */
     char *name;            /* NULL: the file is open for reading */
-    struct vfs_node *old;  /* what had the name at the start; may be NULL */
+    struct vfs_node *old;  /* the name's node at the start; may be NULL */
     struct toystore_op id; /* FILEID, if this vfs creates the file */
     enum vfs_existing existing;
     struct vfs_condition condition;

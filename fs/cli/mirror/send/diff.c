@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-/* What is known about an entry of the old tree. */
+/* The state of an entry of the old tree. */
 struct of_old {
     struct base_id copy;  /* the receiver's object that is a copy of it, or none */
     struct plan_id later; /* of a primary: the new primary that continues it, or none */
