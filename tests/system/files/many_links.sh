@@ -40,6 +40,7 @@ rm -r "$work/b/a1" || fail "rm -r through b: status $?"
 names b 1200
 names a 1200
 
+ts 1 snapshot linked >/dev/null || fail "snapshot: status $?" # the final check must free what it keeps
 cp -al "$work/a/first" "$work/a/cut" 2>/dev/null &
 copy=$!
 some() { [ "$(ls "$work/b/cut" | wc -l)" -gt 50 ]; }

@@ -91,11 +91,17 @@ class Node:
             return {"problem": done.stderr}
 
 
-def delete_everything(node):
-    for snapshot in node.report("history"):
+def delete_snapshots(node):
+    """`history` fails if snapshots are off already. Any other failure leaves chunks, which the caller notices."""
+    listed = node.run("--json", "history")
+    for snapshot in json.loads(listed.stdout) if listed.returncode == 0 else []:
         for name in snapshot["names"]:
             node.run("snapshot", "--release", name)
     node.run("config", "history", "off")
+
+
+def delete_everything(node):
+    delete_snapshots(node)
     mount = f"{WORK}/emptying"
     os.makedirs(mount, exist_ok=True)
     node.run_program("mount.toystore", mount, "--seed", node.host, *node.secret)
