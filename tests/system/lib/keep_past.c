@@ -1,4 +1,7 @@
-/* keep_past HOST SECONDS: the cluster keeps its past from now on, of minutes that are so short. */
+/* keep_past HOST SECONDS: switches snapshots on, with minutes of that many seconds.
+ *
+ * It overwrites the settings, which no command does, and a node may take 10 s to read them. The
+ * snapshots of that time lack versions, so write only when every node lists short minutes. */
 #include <toystore/toystore.h>
 
 #include "rules/key.h"
