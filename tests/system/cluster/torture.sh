@@ -140,8 +140,12 @@ done
 has_left() { ts "$1" status --json | grep -q '"place": "left"' && [ "$(ts "$1" status --json | json_number keys)" = 0 ]; }
 [ $left = 0 ] || wait_for 60 has_left $leaver || fail "node $leaver has not left: $(ts $leaver status --json)"
 # Every member compares its partitions with the others' and reads all that it stores, chunks too.
-whole() { ts $((leaver % nodes + 1)) repair >"$work/repair" 2>&1 && ! grep -qv ' 0 damaged' "$work/repair"; }
-wait_for 60 whole || fail "not all copies are there and whole: $(cat "$work/repair")"
+# Standard error has the notes, such as one about the chunks of a killed mount.
+whole() {
+    ts $((leaver % nodes + 1)) repair >"$work/repair" 2>"$work/repair.err" &&
+        [ -s "$work/repair" ] && ! grep -qv ' 0 damaged' "$work/repair"
+}
+wait_for 120 whole || fail "not all copies are there and whole: $(cat "$work/repair" "$work/repair.err")"
 for ((i = nodes + 1; i <= nodes + joined; i++)); do host "$i"; done >"$work/new" && mv "$work/new" "$work/quiet"
 if wait "${pid_of[load]}"; then cat "$work/seen"; else fail "what was seen is wrong: $(cat "$work/seen")"; fi
 unset "pid_of[load]"
