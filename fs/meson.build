@@ -3,6 +3,7 @@ fs_names = [
   'core/classes/class_list.c',
   'core/classes/classes.c',
   'core/content/content.c',
+  'core/content/content_state.c',
   'core/content/file_id.c',
   'core/content/load.c',
   'core/content/log.c',
@@ -14,12 +15,16 @@ fs_names = [
   'core/content/publish_name.c',
   'core/content/publish_pages.c',
   'core/content/publish_record.c',
+  'core/content/publish_renew.c',
+  'core/entries/bucket_guard.c',
   'core/entries/dir_location.c',
   'core/entries/dir_prefix.c',
   'core/entries/dir_seal.c',
   'core/entries/look.c',
   'core/entries/rename_committed.c',
   'core/entries/rename_intent.c',
+  'core/handover/drain.c',
+  'core/handover/state.c',
   'core/identity/find_by_id.c',
   'core/identity/identity.c',
   'core/identity/memory_of_names.c',
@@ -43,6 +48,7 @@ fs_names = [
   'core/inodes/unsynced.c',
   'core/changes/classify.c',
   'core/changes/events.c',
+  'core/changes/gap.c',
   'core/changes/subscribe.c',
   'core/changes/watched.c',
   'core/rename/ancestors.c',
@@ -78,6 +84,7 @@ fs_names = [
   'core/store/prefetch.c',
   'core/store/siblings.c',
   'core/store/snapshot.c',
+  'core/store/state_io.c',
   'core/store/submit.c',
   'core/store/xattr_list.c',
   ]
@@ -113,31 +120,38 @@ toystored = executable('toystored', toystored_sources, include_directories: incl
 
 # What the mount needs to know of the kernel, without libfuse.
 kernel_lib = static_library('toystore_kernel', files('mount/caller.c', 'mount/fuse/fuse_wire.c', 'mount/fuse/ino32.c', 'mount/mappings.c',
-  'mount/fuse/dentry_cache.c',
+  'mount/fuse/dentry_cache.c', 'mount/fuse/handover_wire.c', 'mount/handover/state.c',
+  'mount/mount_table.c', 'mount/past_view.c', 'mount/snapshot_fs.c',
   'mount/fuse/invalidate.c', 'mount/proc.c', 'mount/meminfo.c', 'mount/notify/watch_list.c', 'mount/notify/watch_scan.c'),
-  include_directories: include, link_with: base_lib, dependencies: threads)
+  include_directories: include, link_with: [fs_lib, base_lib],
+  dependencies: [threads, fuse.partial_dependency(compile_args: true, includes: true)])
 
 mount_sources = files(
   'mount/background.c',
   'mount/command_line.c',
   'mount/fuse/dentry_hooks.c',
   'mount/open_files.c',
+  'mount/fuse/device.c',
   'mount/fuse/ops.c',
   'mount/fuse/request.c',
   'mount/fuse/session.c',
+  'mount/fuse/session_handover.c',
+  'mount/handover/channel.c',
+  'mount/handover/leave.c',
+  'mount/handover/patience.c',
+  'mount/handover/supervisor.c',
+  'mount/handover/take_over.c',
   'mount/identity.c',
   'mount/losses.c',
   'mount/mount.toystore.c',
-  'mount/mount_table.c',
+  'mount/mount_node.c',
   'mount/namespace.c',
   'mount/notify/notify.c',
   'mount/notify/replay.c',
   'mount/notify/replay_ops.c',
-  'mount/past_view.c',
   'mount/point.c',
   'mount/ports.c',
   'mount/remount.c',
-  'mount/snapshot_fs.c',
   'mount/subdir.c',
   'mount/supervision.c',
   'mount/watchdog.c',
@@ -160,4 +174,5 @@ endif
 
 subdir('cli')
 subdir('service')
+subdir('containers')
 alias_target('programs', mount_toystore, toystore_cli, toystored)

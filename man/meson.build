@@ -7,7 +7,8 @@ install_man(
   'toystored.8',
 )
 install_data(
-  'README.md', 'tutorial.md', 'concepts.md', 'deployment.md', 'operations.md', 's3.md', 'benchmarks.md',
+  'README.md', 'tutorial.md', 'concepts.md', 'deployment.md', 'operations.md', 's3.md', 's3-versions.md', 'minio.md',
+  'benchmarks.md', 'containers.md',
   'cluster.svg', 'status-page.png',
   install_dir: get_option('datadir') / 'doc/toystore',
 )

@@ -2,6 +2,7 @@
  * caller's, and what makes the calls safe from any thread.
  *
  * Enters from any program; leaves to the node's thread by driver_post. */
+#include "node_degraded.h"
 #include "node_thread.h"
 #include "options.h"
 
@@ -355,6 +356,24 @@ bool toystore_majority(struct toystore *node)
     struct majority_asked asked = {.core = driver_core(node->driver)};
     node_call_on_thread(node, read_majority, &asked);
     return asked.alive;
+}
+
+struct degraded_asked {
+    struct core *core;
+    bool is_degraded;
+};
+
+static void read_degraded(void *arg)
+{
+    struct degraded_asked *asked = arg;
+    asked->is_degraded = core_is_degraded(asked->core);
+}
+
+bool node_is_degraded(struct toystore *node)
+{
+    struct degraded_asked asked = {.core = driver_core(node->driver)};
+    node_call_on_thread(node, read_degraded, &asked);
+    return asked.is_degraded;
 }
 
 static void set_ask_always(void *arg)

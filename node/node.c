@@ -120,6 +120,7 @@ static int open_once(const struct toystore_config *config, const struct options_
     options.pick_gossip_port =
         picks && !option_given(config, OPTION_gossip_port) && more->advertise_gossip_port == 0;
     options.core.expect = more->expect;
+    options.core.witness = more->witness == FLAG_YES;
     int status = toystore_config_check(config, error, error_size);
     if (status == 0 && more->disks != NULL && (config->data == NULL || config->store_ops != NULL)) {
         snprintf(error, error_size, "--disk needs --data, for the metadata, and the rocksdb store");
@@ -138,6 +139,10 @@ static int open_once(const struct toystore_config *config, const struct options_
         return status;
     if (opened.store == NULL && more->expect != 0) {
         snprintf(error, error_size, "--expect: only a storage node can create a cluster; add --data");
+        return -EINVAL;
+    }
+    if (opened.store == NULL && options.core.witness) {
+        snprintf(error, error_size, "--witness: a witness stores records; add --data");
         return -EINVAL;
     }
     options.store = opened.store;

@@ -125,14 +125,14 @@ static int parse_number(const char *name, const char *value, unsigned low, unsig
     return 0;
 }
 
-static int set_flag(struct toystore_config *config, const struct option_line *line,
-                    const char *value, char *error, size_t error_size)
+static int parse_flag(const char *name, const char *value, unsigned *ret, char *error,
+                      size_t error_size)
 {
     bool yes = strcmp(value, "yes") == 0 || strcmp(value, "true") == 0 || strcmp(value, "1") == 0;
     bool no = strcmp(value, "no") == 0 || strcmp(value, "false") == 0 || strcmp(value, "0") == 0;
     if (!yes && !no)
-        return refuse(error, error_size, "--%s %.60s: must be yes or no", line->name, value);
-    *number_field(config, line) = yes;
+        return refuse(error, error_size, "--%s %.60s: must be yes or no", name, value);
+    *ret = yes;
     return 0;
 }
 
@@ -175,7 +175,7 @@ static int set_line(struct toystore_config *config, const struct option_line *li
                               error, error_size);
         break;
     case TYPE_FLAG:
-        status = set_flag(config, line, value, error, error_size);
+        status = parse_flag(line->name, value, number_field(config, line), error, error_size);
         break;
     case TYPE_CHOICE:
         status = set_choice(config, line, value, error, error_size);
@@ -212,6 +212,7 @@ int toystore_config_set(struct toystore_config *config, const char *option, cons
 enum more_type {
     MORE_TEXT,
     MORE_FILE,   /* made absolute */
+    MORE_FLAG,   /* FLAG_NO or FLAG_YES */
     MORE_NUMBER, /* 1 to `high` */
     MORE_DIRS    /* up to `high` absolute paths */
 };
@@ -248,8 +249,8 @@ static bool more_given(struct options_more *more, const struct more_line *line)
 {
     if (line->type == MORE_DIRS)
         return *more_dirs(more, line) != NULL;
-    return line->type == MORE_NUMBER ? *more_number(more, line) != 0
-                                     : *more_text(more, line) != NULL;
+    return line->type == MORE_NUMBER || line->type == MORE_FLAG ? *more_number(more, line) != 0
+                                                                : *more_text(more, line) != NULL;
 }
 
 void options_more_free(struct options_more *more)
@@ -260,7 +261,7 @@ void options_more_free(struct options_more *more)
             for (size_t j = 0; dirs != NULL && dirs[j] != NULL; j++)
                 free(dirs[j]);
             free(dirs);
-        } else if (more_lines[i].type != MORE_NUMBER) {
+        } else if (more_lines[i].type != MORE_NUMBER && more_lines[i].type != MORE_FLAG) {
             free(*more_text(more, &more_lines[i]));
         }
     }
@@ -304,6 +305,12 @@ static int add_dir(char ***dirs, const struct more_line *line, const char *value
 static int set_more(struct options_more *more, const struct more_line *line, const char *value,
                     char *error, size_t error_size)
 {
+    if (line->type == MORE_FLAG) {
+        unsigned yes = 0;
+        int status = parse_flag(line->name, value, &yes, error, error_size);
+        *more_number(more, line) = yes ? FLAG_YES : FLAG_NO;
+        return status;
+    }
     if (line->type == MORE_NUMBER)
         return parse_number(line->name, value, 1, line->high, more_number(more, line), error,
                             error_size);
@@ -336,7 +343,8 @@ int options_take(struct toystore_config *config, struct options_more *more, int 
     if (!file && other == NULL && line == NULL)
         return 0;
     const char *value = equals ? equals + 1 : NULL;
-    if (value == NULL && line != NULL && line->type == TYPE_FLAG) {
+    bool is_flag = line != NULL ? line->type == TYPE_FLAG : other != NULL && other->type == MORE_FLAG;
+    if (value == NULL && is_flag) {
         value = "yes";
     } else if (value == NULL) {
         if (*at + 1 >= argc)

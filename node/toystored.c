@@ -11,6 +11,7 @@
 #include "base/base.h"
 #include "../fs/http/http.h"
 #include "../fs/s3/server.h"
+#include "../fs/vfs/trusted_clock.h"
 #include "secret/secrets.h"
 
 #include <limits.h>
@@ -220,6 +221,7 @@ static int run(const struct toystore_config *config, const struct options_more *
         /* An address may be free, or there, at the next start. */
         return fail(error, status == -EADDRINUSE || status == -EADDRNOTAVAIL ? 1 : 2);
     }
+    struct clock_keeper *clock_keeper = clock_keeper_start(running);
     handle_stop_signals(on_signal);
     if (is_told_to_stop)
         toystore_stop(running);
@@ -235,6 +237,7 @@ static int run(const struct toystore_config *config, const struct options_more *
     struct toystore *node = running;
     handle_stop_signals(on_signal_without_node);
     toystore_free(node);
+    clock_keeper_free(clock_keeper);
     s3_server_free(s3);
     http_free(http);
     if (status == 0 && is_readdressed && !is_told_to_stop)

@@ -47,7 +47,7 @@ def main():
         name, result = test["name"], test["result"]
         lines = [line for stream in ("stdout", "stderr") for line in test.get(stream, "").strip().splitlines()]
         if result not in ("OK", "EXPECTEDFAIL", "SKIP"):
-            causes = [line for line in lines if "FAIL" in line or "error" in line]
+            causes = [line for pattern in ("FAIL", "error|ERROR") for line in lines if re.search(pattern, line)]
             failures.append(f"{name}: {causes[0][:200] if causes else result}")
             continue
         passed += result != "SKIP"

@@ -17,6 +17,8 @@ enum {
     EXIT_INDETERMINATE = 4
 };
 
+enum { CLI_TEXTS_MAX = 256 };
+
 extern const char cli_node[]; /* where none is given */
 
 struct cli {
@@ -34,10 +36,21 @@ struct cli {
     bool acknowledge; /* history and losses --acknowledge */
     bool no_follow;   /* put and get */
     bool live;        /* backup --live */
-    bool confirm;     /* backup --confirm */
+    bool confirm;     /* backup and clock --confirm */
+    bool lifecycle;   /* restore and receive --lifecycle */
     bool check, settings; /* restore */
     const char *only; /* restore --only: a name in the archive, not a key */
     bool import;      /* key add --import */
+    struct {
+        bool append_only, bypass_governance;
+        const char *except;
+    } key;
+    /* Every value of a text option, in order. The option's own member has only the last one. */
+    struct {
+        int option; /* enum cli_option_id */
+        const char *value;
+    } texts[CLI_TEXTS_MAX];
+    size_t text_count;
     const char *compress; /* class --compress */
     const char *snapshots; /* class --snapshots */
     bool rewrite;         /* class --rewrite */
@@ -99,6 +112,8 @@ int run_ls(struct cli *cli);
 /* check.c: */
 int run_check(struct cli *cli);
 int check_after_repair(struct cli *cli);
+/* clock.c: */
+int run_clock(struct cli *cli);
 /* config.c: */
 int run_config(struct cli *cli);
 /* diff.c: */

@@ -77,10 +77,16 @@ static bool store_option(struct cli *cli, enum cli_option_id id, const char *val
 {
     if (cli_options[id].type == CLI_SECONDS)
         return read_seconds(cli_options[id].spelling, value, option_place(cli, id));
-    if (cli_options[id].type == CLI_TEXT)
-        *command_option_text(cli, id) = value;
-    else
+    if (cli_options[id].type == CLI_FLAG) {
         *(bool *)option_place(cli, id) = true;
+        return true;
+    }
+    if (cli->text_count == CLI_TEXTS_MAX) {
+        fprintf(stderr, "toystore: a command takes at most %d options\n", CLI_TEXTS_MAX);
+        return false;
+    }
+    cli->texts[cli->text_count].option = (int)id;
+    cli->texts[cli->text_count++].value = *command_option_text(cli, id) = value;
     return true;
 }
 

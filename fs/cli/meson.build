@@ -1,6 +1,7 @@
 # The command line; wants fs_lib, the pure part of the file layer, and wire_lib.
 libarchive = dependency('libarchive')
 subdir('backup')
+subdir('buckets')
 subdir('mirror')
 # The parsers of arguments need neither a node nor the file layer.
 cli_parse_sources = files(
@@ -11,7 +12,7 @@ cli_parse_sources = files(
   'parse/typo.c',
   'parse/when.c',
   )
-cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
+cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sources + files(
   '../../node/host.c',
   '../../node/loss_spool.c',
   '../../node/state_directory.c',
@@ -34,10 +35,13 @@ cli_sources = backup_sources + mirror_sources + cli_parse_sources + files(
   'client/snapshot_settings.c',
   'client/snapshot_time.c',
   'client/store_io.c',
+  'client/version_walk.c',
   'cmd/change.c',
   'cmd/check.c',
+  'cmd/check_versions.c',
   'cmd/class.c',
   'cmd/class_snapshots.c',
+  'cmd/clock.c',
   'cmd/cluster.c',
   'cmd/config.c',
   'cmd/diff.c',

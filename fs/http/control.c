@@ -1,6 +1,7 @@
 /* control: serves .toystore/: the node's reports as JSON, as in a mount, and a health check for
  * monitoring programs. */
 #include "http/cluster.h"
+#include "http/quorum_probe.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -64,7 +65,7 @@ static void reply_status(struct exchange *exchange, const struct cluster_view *c
 static void health_on_get(void *arg, const struct toystore_result *result)
 {
     struct exchange *exchange = arg;
-    bool well = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
+    bool well = quorum_probe_succeeded(result);
     exchange_submit_done(exchange);
     if (!exchange->gone && well)
         reply_well(exchange);
@@ -73,35 +74,12 @@ static void health_on_get(void *arg, const struct toystore_result *result)
     exchange_wake(exchange);
 }
 
-/* Returns the number of replicas that must answer for both a get and a put to succeed. */
-static unsigned replicas_needed(const json_t *ring)
-{
-    const json_t *layouts = json_object_get(ring, "layouts");
-    const json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
-    size_t count = json_array_size(json_object_get(newest, "members"));
-    json_int_t replicas = json_integer_value(json_object_get(newest, "replicas"));
-    json_int_t write_quorum = json_integer_value(json_object_get(newest, "write_quorum"));
-    json_int_t read_quorum = json_integer_value(json_object_get(newest, "read_quorum"));
-    size_t majority = min_size((size_t)replicas, count) / 2 + 1;
-    if (count < (size_t)replicas) /* reads then need only overlap every write */
-        read_quorum = 0;
-    return (unsigned)max_size(majority, max_size((size_t)write_quorum, (size_t)read_quorum));
-}
-
 /* Serves the health check: makes a test get, and replies 200 if it reaches its quorum, or else 503.
  * The get has an explicit read quorum, so that it bypasses this node's cache. */
 static void serve_health(struct exchange *exchange)
 {
-    char *text = toystore_report(http_node(exchange->http), "ring");
-    json_t *ring = text ? json_loads(text, 0, NULL) : NULL;
-    struct toystore_request request = {.type = TOYSTORE_GET,
-                                       .key = {"health", 6},
-                                       .r = replicas_needed(ring),
-                                       .strict = 1,
-                                       .deadline_ms = 2000};
-    json_decref(ring);
-    free(text);
-    if (!toystore_majority(http_node(exchange->http)))
+    struct toystore_request request;
+    if (!quorum_probe_prepare(http_node(exchange->http), &request))
         reply_problem(exchange, 503,
                       "no majority of the storage nodes is alive; see toystore status");
     else

@@ -27,6 +27,7 @@ http_lib = static_library('toystore_http', files(
   'listing.c',
   'metrics.c',
   'metrics_cluster.c',
+  'quorum_probe.c',
   'renewal.c',
   'snapshot_view.c',
   'upload.c',

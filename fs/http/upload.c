@@ -90,7 +90,7 @@ static void upload_start(struct exchange *exchange)
     struct vfs_path path = {.text = exchange->path, .flags = VFS_MAKE_PARENTS};
     const struct vfs_condition *condition = &exchange->condition;
     if (exchange->method == HTTP_DELETE)
-        vfs_remove(vfs, path, VFS_UNLINK, condition, upload_on_stored, exchange);
+        vfs_remove(vfs, path, VFS_UNLINK_UNWRITTEN, condition, upload_on_stored, exchange);
     else if (exchange->streams)
         vfs_create(vfs, path, exchange->existing, condition, stream_on_created, exchange);
     else

@@ -162,6 +162,10 @@ static int take_word(struct mount_options *options, char *word, char *error, siz
         options->remount = true;
         return 0;
     }
+    if (strcmp(word, "restart") == 0) {
+        options->restart = true;
+        return 0;
+    }
     if (*word == 0 || is_one_of(word, ignored_words, ARRAY_COUNT(ignored_words)) ||
         begins_as_one_of(word, ignored_beginnings, ARRAY_COUNT(ignored_beginnings)))
         return 0;
@@ -295,6 +299,7 @@ static void usage(void)
         "                              delegate, inode32, timeout=SECONDS (30), cache=lease|none,\n"
         "                              notify=on|off, locks=cluster|local|none, conflicts=show,\n"
         "                              retry, and the options below as name=value\n"
+        "  -o remount,restart          hand a running mount over to the installed version\n"
         "  --root DIR                  mount only this directory of the store (needs root)\n");
     options_help(print_line);
     puts("  --help, --version\n\nSee mount.toystore(8).");
@@ -395,7 +400,7 @@ static int take_argument(struct mount_options *options, int argc, char **argv, i
 }
 
 enum parse_result mount_options_parse(struct mount_options *options, int argc, char **argv,
-                                      char *error, size_t error_size)
+                                      const char *config_copy, char *error, size_t error_size)
 {
     *options = (struct mount_options){.timeout_s = TIMEOUT_S};
     options->allow_other = true;
@@ -424,9 +429,18 @@ enum parse_result mount_options_parse(struct mount_options *options, int argc, c
     }
     if (options->source && take_source(options, error, error_size) < 0)
         return PARSE_WRONG;
-    if (options_finish(&options->config, &options->more, error, error_size) < 0)
+    if (options->restart && !options->remount) {
+        snprintf(error, error_size,
+                 "-o restart works only on a running mount, as -o remount,restart");
         return PARSE_WRONG;
-    return PARSE_GO;
+    }
+    const char *config = options->more.file;
+    if (config && config_copy[0])
+        options->more.file = config_copy;
+    int result = options_finish(&options->config, &options->more, error, error_size);
+    options->more.file = config;
+    options->join_s = options->timeout_s;
+    return result < 0 ? PARSE_WRONG : PARSE_GO;
 }
 
 /* Builds the option string for libfuse. The source, with its commas escaped, becomes the fsname: it

@@ -22,6 +22,7 @@ struct mount_options {
     enum locks_where locks;
     bool remount;
     struct mount_flags flags; /* for that */
+    bool restart;             /* the remount asks for a handover instead */
     bool ask_always;          /* cache=none */
     bool show_conflicts, acl;
     bool small_numbers; /* inode32 */
@@ -32,15 +33,17 @@ struct mount_options {
     bool no_symlinks; /* nosymfollow */
     bool read_only;
     unsigned timeout_s;
+    unsigned join_s;              /* how long the node may take to join its cluster */
     char fuse[FUSE_OPTIONS_SIZE]; /* for the kernel: ro, nosuid ... */
 };
 
 enum parse_result { PARSE_GO, PARSE_DONE, PARSE_WRONG };
 
 /* Parses the command line into `options`. Returns PARSE_GO to mount, PARSE_DONE after printing the
- * help or the version, or PARSE_WRONG with a message in `error`. */
+ * help or the version, or PARSE_WRONG with a message in `error`. Unless `config_copy` is empty, it
+ * is the file to read in place of that of --config. */
 enum parse_result mount_options_parse(struct mount_options *options, int argc, char **argv,
-                                      char *error, size_t error_size);
+                                      const char *config_copy, char *error, size_t error_size);
 /* Returns the comma-separated option string for libfuse, which the caller frees. */
 char *mount_options_fuse(const struct mount_options *options);
 void mount_options_free(struct mount_options *options);

@@ -23,6 +23,7 @@ struct mount_losses {
     struct buf spooled; /* the content of `spool` */
     int spool_error;    /* of the last write, to log each one once */
     struct loss_list adopted;
+    bool has_inherited; /* see mount_losses_inherit() */
 
     /* Copied from the node by copy_state(). */
     char cluster[2 * CLUSTER_ID_SIZE + 1];
@@ -84,7 +85,7 @@ static void copy_state(void *arg)
     buf_free(&losses->pending);
     if (losses_pending(core)->count > 0)
         loss_list_encode(losses_pending(core), &losses->pending);
-    losses->lost = losses_of_mount(core);
+    losses->lost = losses_of_mount(core) + losses->has_inherited;
     losses->has_quorum = !core->stopped && losses_have_quorum(core);
 }
 
@@ -139,6 +140,18 @@ void mount_losses_update(struct mount_losses *losses)
 {
     if (save_pending(losses))
         loss_spool_take_all(losses->cluster, take_over, losses);
+}
+
+bool mount_losses_save(struct mount_losses *losses, bool *ret_has_lost)
+{
+    bool is_saved = save_pending(losses);
+    *ret_has_lost = losses->lost > 0;
+    return is_saved;
+}
+
+void mount_losses_inherit(struct mount_losses *losses)
+{
+    losses->has_inherited = true;
 }
 
 bool mount_losses_end(struct mount_losses *losses, struct session *session)

@@ -23,6 +23,10 @@ void mount_losses_add(struct mount_losses *losses, enum loss_cause cause, struct
 
 /* Updates the copy on this machine, and takes over those of mounts that have ended. */
 void mount_losses_update(struct mount_losses *losses);
+/* For a handover: updates the copy on this machine, which the next worker takes over. Returns false
+ * if it cannot be written. Sets `*ret_has_lost` if this mount has ever lost data. */
+bool mount_losses_save(struct mount_losses *losses, bool *ret_has_lost);
+void mount_losses_inherit(struct mount_losses *losses); /* an earlier worker has lost data */
 /* Reports all that is still unpublished as lost, and waits a few seconds for the delivery. The node
  * may have stopped. Returns true if this mount has ever lost data. */
 bool mount_losses_end(struct mount_losses *losses, struct session *session);

@@ -15,3 +15,15 @@ void open_files_report(struct toystore *node, struct fs *fs)
 {
     open_files_hook_set(node->driver, is_open, fs);
 }
+
+static bool may_be_open(void *arg, const struct toystore_op *file)
+{
+    (void)arg;
+    (void)file;
+    return true;
+}
+
+void open_files_assume_all(struct toystore *node)
+{
+    open_files_hook_set(node->driver, may_be_open, NULL);
+}

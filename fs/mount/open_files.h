@@ -7,5 +7,7 @@ struct toystore;
 
 /* Call this on the node's thread. `fs` must outlive the node. */
 void open_files_report(struct toystore *node, struct fs *fs);
+/* Reports every file as open until open_files_report(). Call it before the node runs. */
+void open_files_assume_all(struct toystore *node);
 
 #endif

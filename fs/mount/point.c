@@ -46,12 +46,16 @@ static int run_fusermount(const char *path)
     return status == 0 ? 0 : -EPERM;
 }
 
+int mount_point_detach(const char *path)
+{
+    int result = umount2(path, MNT_DETACH) == 0 ? 0 : -errno;
+    return result == -EPERM ? run_fusermount(path) : result;
+}
+
 /* What a killed process leaves behind answers ENOTCONN until somebody takes it away. */
 static int unmount_dead(const char *path, char *error, size_t error_size)
 {
-    int result = umount2(path, MNT_DETACH) == 0 ? 0 : -errno;
-    if (result == -EPERM)
-        result = run_fusermount(path);
+    int result = mount_point_detach(path);
     if (result < 0)
         snprintf(error, error_size,
                  "%s: cannot unmount the dead mount that is there: %s; run umount -l as root", path,
@@ -185,14 +189,29 @@ static bool lies_in(const char *inner, const char *outer)
     return strncmp(inner, outer, size) == 0 && (inner[size] == '/' || inner[size] == 0);
 }
 
-int mount_point_data_check(const char *mountpoint, const char *data, char *error, size_t error_size)
+/* Returns true if resolving `path` enters the mount point, even if `..` leaves it again. */
+static bool passes_through(const char *path, const char *mountpoint)
 {
-    char *real = real_path_of(data);
-    bool below = real && lies_in(real, mountpoint);
-    free(real);
-    if (!below)
+    bool passes = false;
+    for (size_t size = 1; !passes && size <= strlen(path); size++) {
+        if (path[size] != '/' && path[size] != '\0')
+            continue;
+        char *prefix = base_string(slice_of(path, size)), *real = real_path_of(prefix);
+        passes = real && lies_in(real, mountpoint);
+        free(real);
+        free(prefix);
+    }
+    return passes;
+}
+
+int mount_point_path_check(const char *mountpoint, const char *option, const char *path,
+                           char *error, size_t error_size)
+{
+    if (path == NULL || !passes_through(path, mountpoint))
         return 0;
     snprintf(error, error_size,
-             "--data %s: the directory is below the mount point, which would deadlock; choose one outside it", data);
+             "%s %s: the path leads below the mount point, which would deadlock; give an absolute "
+             "path outside it",
+             option, path);
     return -EINVAL;
 }

@@ -242,3 +242,12 @@ void mount_ports_choose(struct mount_ports *ports, const char *mountpoint,
         *settings[kind] = ports->chosen[kind];
     }
 }
+
+void mount_ports_inherit(struct mount_ports *ports, unsigned rpc_port, unsigned gossip_port,
+                         struct toystore_config *config)
+{
+    if (ports->chosen[PORT_RPC] != 0)
+        config->rpc_port = ports->chosen[PORT_RPC] = rpc_port;
+    if (ports->chosen[PORT_GOSSIP] != 0)
+        config->gossip_port = ports->chosen[PORT_GOSSIP] = gossip_port;
+}

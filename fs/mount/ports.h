@@ -27,6 +27,9 @@ struct mount_ports {
 void mount_ports_choose(struct mount_ports *ports, const char *mountpoint,
                         const struct host_found *address, struct toystore_config *config,
                         const struct options_more *more);
+/* Replaces that choice with the ports of the worker whose mount this process takes over. */
+void mount_ports_inherit(struct mount_ports *ports, unsigned rpc_port, unsigned gossip_port,
+                         struct toystore_config *config);
 /* Returns true if the cluster that `node` has joined has another storage node at a chosen port.
  * The next mount_ports_choose() then avoids the default ports. */
 bool mount_ports_must_yield(struct mount_ports *ports, struct toystore *node);

@@ -1,5 +1,5 @@
 /* remount: `mount -o remount`, which changes the flags that the kernel enforces (ro, nosuid, noexec
- * and so on) while the file system stays mounted. */
+ * and so on) while the file system stays mounted, or asks for a handover. */
 #ifndef TOYSTORE_FS_MOUNT_REMOUNT_H
 #define TOYSTORE_FS_MOUNT_REMOUNT_H
 
@@ -11,9 +11,11 @@ struct mount_flags {
 };
 
 void mount_flags_apply(struct mount_flags *flags, const char *word); /* ignores unknown options */
-/* Remounts with `flags`, keeping all other flags. Returns 0, or -errno with a message in
- * `error`. */
-int remount_with_flags(const char *mountpoint, const struct mount_flags *flags, char *error,
-                       size_t error_size);
+
+struct mount_options;
+/* Changes the flags that `options` name and keeps all others, or asks for a handover and waits for
+ * its end. The options that the mount was started with cannot change. Returns 0, or -errno with a
+ * message in `error`. */
+int remount_run(const struct mount_options *options, char *error, size_t error_size);
 
 #endif

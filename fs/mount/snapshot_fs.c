@@ -10,6 +10,7 @@
 #include "mount/snapshot_fs.h"
 #include "mount/mount_table.h"
 #include "mount/past_view.h"
+#include "fs/core/handover/handover.h"
 #include "fs/core/store/fs_priv.h"
 
 #include <stdlib.h>
@@ -26,6 +27,7 @@ struct entry {
     struct past_view *view; /* NULL: the slot is free */
     uint64_t top;           /* the node in .toystore/at */
     struct slice name;      /* of that node, borrowed */
+    uint32_t serial;        /* see struct past_view_config */
     uint64_t used_ns;
     bool pinned;  /* the last scan has found a working directory or a mount in it */
     bool scanned; /* no request has come since the last scan, so `pinned` is current */
@@ -56,6 +58,25 @@ struct snapshot_fs *snapshot_fs_new(struct fs *present, const struct fs_config *
 static uint64_t now_ns_of(const struct snapshot_fs *pasts)
 {
     return pasts->config.face.now_ns(pasts->config.face.arg);
+}
+
+static struct entry *entry_new(struct snapshot_fs *pasts, unsigned number, uint64_t top,
+                               uint32_t serial)
+{
+    struct entry *entry = &pasts->entries[number];
+    *entry = (struct entry){.top = top,
+                            .name = fs_snapshot_enter(pasts->present, top),
+                            .serial = serial,
+                            .used_ns = now_ns_of(pasts)};
+    entry->view = past_view_new(&(struct past_view_config){.present = pasts->present,
+                                                           .config = &pasts->config,
+                                                           .memory = &pasts->memory,
+                                                           .top = top,
+                                                           .name = entry->name,
+                                                           .number = number,
+                                                           .serial = serial});
+    pasts->count++;
+    return entry;
 }
 
 static void entry_free(struct snapshot_fs *pasts, struct entry *entry)
@@ -171,17 +192,7 @@ static struct entry *entry_at(struct snapshot_fs *pasts, uint64_t top)
     }
     if (number == 0)
         return NULL;
-    struct entry *entry = &pasts->entries[number];
-    *entry = (struct entry){.top = top, .name = fs_snapshot_enter(pasts->present, top)};
-    entry->view = past_view_new(&(struct past_view_config){.present = pasts->present,
-                                                           .config = &pasts->config,
-                                                           .memory = &pasts->memory,
-                                                           .top = top,
-                                                           .name = entry->name,
-                                                           .number = number,
-                                                           .serial = ++pasts->serial});
-    pasts->count++;
-    return entry;
+    return entry_new(pasts, number, top, ++pasts->serial);
 }
 
 struct fs *snapshot_fs_present(const struct snapshot_fs *pasts)
@@ -232,4 +243,33 @@ void snapshot_fs_forget(struct snapshot_fs *pasts, uint64_t node, uint64_t count
         fs_forget(pasts->present, node, count);
     else if (view)
         fs_forget(past_view_fs(view), past_view_inner_node(node), count);
+}
+
+/* ---- a handover ---- */
+
+bool snapshot_fs_is_idle(const struct snapshot_fs *pasts)
+{
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++)
+        if (pasts->entries[i].view && !past_view_idle(pasts->entries[i].view))
+            return false;
+    return true;
+}
+
+void snapshot_fs_state(struct state_io *io, struct snapshot_fs *pasts)
+{
+    STATE_FIELD(io, pasts->serial);
+    for (unsigned i = 1; i <= PAST_VIEWS_MAX; i++) {
+        const struct entry *entry = &pasts->entries[i];
+        uint64_t top = state_number(io, entry->top);
+        if (top == 0 || !state_require(io, fs_snapshot_time(pasts->present, top) != 0))
+            continue;
+        struct state_group group = state_begin(io);
+        uint32_t serial = (uint32_t)state_number(io, entry->serial);
+        if (state_is_read(io))
+            entry_new(pasts, i, top, serial);
+        fs_handover_state(io, past_view_fs(entry->view));
+        if (state_is_read(io))
+            fs_handover_release_unused(past_view_fs(entry->view));
+        state_end(io, group);
+    }
 }

@@ -29,6 +29,11 @@ void snapshot_fs_forget(struct snapshot_fs *pasts, uint64_t node, uint64_t count
 /* Holds the snapshots that are in use, releases the others, and frees views that have long been
  * idle. Call this about once a second. `device` is the minor device number of the mount. */
 void snapshot_fs_sweep(struct snapshot_fs *pasts, unsigned device);
+bool snapshot_fs_is_idle(const struct snapshot_fs *pasts); /* see past_view_idle() */
+/* Writes the idle views for a handover, or reads them after the state of the live file system. The
+ * next sweep takes their holds. */
+struct state_io;
+void snapshot_fs_state(struct state_io *io, struct snapshot_fs *pasts);
 void snapshot_fs_end(struct snapshot_fs *pasts); /* the mount ends: releases all holds */
 
 #endif

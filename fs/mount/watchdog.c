@@ -12,13 +12,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 /* Not SIGTERM, which a service manager sends to each process of a service. */
 enum { SIGNAL_ENDED = SIGUSR1 };
 
 static int watchdog_pipe = -1;
-static pid_t watchdog_pid;
+static _Atomic(pid_t) watchdog_pid; /* 0: it has been stopped */
 
 /* ---- the watchdog process ---- */
 
@@ -66,7 +67,9 @@ static struct sigaction previous_actions[NSIG];
  * waits for all threads. Then raises the signal again with its previous action. */
 static void on_fatal_signal(int signal)
 {
-    kill(watchdog_pid, SIGNAL_ENDED);
+    pid_t watchdog = watchdog_pid;
+    if (watchdog > 0)
+        kill(watchdog, SIGNAL_ENDED);
     sigaction(signal, &previous_actions[signal], NULL);
     raise(signal);
 }
@@ -75,6 +78,7 @@ int watchdog_start(void)
 {
     static const int crashes[] = {SIGSEGV, SIGBUS, SIGABRT, SIGILL, SIGFPE};
     int fds[2];
+    signal(SIGCHLD, SIG_DFL); /* its id stays reserved until watchdog_stop() */
     if (pipe2(fds, O_CLOEXEC) != 0)
         return -errno;
     watchdog_pid = fork();
@@ -94,4 +98,12 @@ void watchdog_set_device(unsigned device)
     if (write(watchdog_pipe, &device, sizeof device) < 0)
         return; /* the watchdog was killed: the mount works without it */
     close(watchdog_pipe);
+}
+
+void watchdog_stop(void)
+{
+    pid_t watchdog = watchdog_pid;
+    watchdog_pid = 0;
+    kill(watchdog, SIGKILL);
+    waitpid(watchdog, NULL, 0);
 }

@@ -10,5 +10,8 @@
 int watchdog_start(void);
 /* Sends the watchdog the mount's minor device number, which is also the name of its connection. */
 void watchdog_set_device(unsigned device);
+/* Ends the watchdog, so that the connection outlives this process. No thread may be in a call to
+ * the mount or to the FUSE device from then on. */
+void watchdog_stop(void);
 
 #endif

@@ -1,11 +1,13 @@
 /* The steps from the headers of a request to its handler. Each can end the request with an error.
  *
  *   1. the signature (auth/identify.c)       4. the bucket, and its attributes if needed
- *   2. names, parameters and headers         5. the rights of an anonymous client
+ *   2. names, parameters and headers         5. public access to it
  *   3. the rights of an access key           6. a body that is not streamed
  *
- * Step 3 comes before any lookup, so a key for one directory learns nothing about the others. */
+ * A key may also read whatever is public. If only that could allow a request, every refusal is the
+ * same, so a key for one directory learns nothing about the others. */
 #include "s3/exchange.h"
+#include "s3/versions/versioned.h"
 
 #include <stdlib.h>
 
@@ -76,13 +78,28 @@ static void start_handler(struct s3_exchange *exchange)
 
 /* ---- the bucket ---- */
 
-static bool allows_anonymous(const struct s3_request *request)
+static bool may_be_public(const struct s3_request *request)
 {
     enum s3_needs needs = s3_route_of(request->operation)->needs;
-    bool reads =
-        needs == S3_NEEDS_OBJECT_READ || needs == S3_NEEDS_PREFIX || needs == S3_NEEDS_BUCKET;
-    return needs == S3_NEEDS_NOTHING ||
-           (reads && request->bucket_node && s3_public_allows(request));
+    return needs == S3_NEEDS_OBJECT_READ || needs == S3_NEEDS_PREFIX || needs == S3_NEEDS_BUCKET;
+}
+
+static bool allows_anonymous(const struct s3_request *request)
+{
+    return s3_route_of(request->operation)->needs == S3_NEEDS_NOTHING ||
+           (may_be_public(request) && request->bucket_node && s3_public_allows(request));
+}
+
+/* Ends the request with AccessDenied, and says what its access key allows. */
+static void fail_for_key(struct s3_request *request)
+{
+    const struct s3_grant *grant = &request->identity.grant;
+    struct buf below = {0};
+    s3_directories_format(&grant->below, &below);
+    const char *where = s3_string(request, buf_slice(&below));
+    buf_free(&below);
+    s3_fail_with(request, S3_ACCESS_DENIED, "The access key %s allows only %s access%s%s.",
+                 request->identity.name, s3_grant_access(grant), where[0] ? " below " : "", where);
 }
 
 static bool sets_object_acl(const struct s3_request *request)
@@ -90,11 +107,14 @@ static bool sets_object_acl(const struct s3_request *request)
     return request->key && s3_header(request, "x-amz-acl");
 }
 
-static void after_bucket(struct s3_exchange *exchange)
+static void after_settings(void *arg)
 {
-    struct s3_request *request = &exchange->request;
+    struct s3_request *request = arg;
+    struct s3_exchange *exchange = s3_exchange_of(request);
     if (request->identity.name == NULL && !allows_anonymous(request))
         s3_fail(request, S3_ANONYMOUS);
+    else if (exchange->only_if_public && !allows_anonymous(request))
+        fail_for_key(request);
     else if (sets_object_acl(request) && s3_object_acl_check(request) != S3_OK)
         s3_fail_with(request, S3_NOT_IMPLEMENTED,
                      "Objects have no ACLs of their own: x-amz-acl must agree with the bucket's "
@@ -108,7 +128,9 @@ static bool bucket_failed(struct s3_request *request, const struct vfs_result *r
 {
     bool absent =
         result->error == -ENOENT || (result->error == 0 && !S_ISDIR(result->attr.st_mode));
-    if (absent)
+    if (absent && s3_exchange_of(request)->only_if_public)
+        fail_for_key(request);
+    else if (absent)
         s3_fail(request, S3_NO_SUCH_BUCKET);
     else if (result->error < 0)
         s3_fail_vfs(request, result);
@@ -122,7 +144,7 @@ static void admit_on_bucket(void *arg, const struct vfs_result *result)
         return;
     request->bucket_node = vfs_node_ref(result->node);
     request->bucket_attr = result->attr;
-    after_bucket(s3_exchange_of(request));
+    s3_settings_load(request, after_settings, request);
 }
 
 static void admit_on_bucket_xattrs(void *arg, const struct vfs_result *result)
@@ -146,9 +168,9 @@ static void find_bucket(struct s3_exchange *exchange)
     unsigned flags = s3_route_of(request->operation)->flags;
     struct vfs_path path = {.text = request->bucket};
     if (flags & S3_NO_LOOKUP)
-        after_bucket(exchange);
+        after_settings(request);
     else if ((flags & S3_BUCKET_XATTRS) || request->identity.name == NULL ||
-             s3_header(request, "origin") || sets_object_acl(request))
+             exchange->only_if_public || s3_header(request, "origin") || sets_object_acl(request))
         vfs_xattrs(s3_vfs(request), path, admit_on_bucket_xattrs, request);
     else
         vfs_stat(s3_vfs(request), path, admit_on_bucket, request);
@@ -156,25 +178,51 @@ static void find_bucket(struct s3_exchange *exchange)
 
 /* ---- the headers ---- */
 
-static bool check_rights(struct s3_head *head, const struct s3_request *request)
+static void admit_on_source_xattrs(void *arg, const struct vfs_result *result)
 {
-    const struct s3_identity *identity = &request->identity;
-    if (identity->name == NULL || s3_rights_suffice(request))
-        return true;
-    if (identity->below[0] == '\0')
-        return s3_refuse_with(head, S3_ACCESS_DENIED, "The access key %s allows only reading.",
-                              identity->name);
-    return s3_refuse_with(head, S3_ACCESS_DENIED, "The access key %s allows only %s below %s/.",
-                          identity->name, identity->read_only ? "reading" : "access",
-                          identity->below);
+    struct s3_request *request = arg;
+    struct s3_request reading = {.operation = S3_GET_OBJECT,
+                                 .bucket = request->source_bucket,
+                                 .key = request->source_key,
+                                 .bucket_xattrs = result->xattrs,
+                                 .bucket_xattr_count = result->count};
+    if (result->error < 0 && result->error != -ENOENT)
+        s3_fail_vfs(request, result);
+    else if (result->error == 0 && S_ISDIR(result->attr.st_mode) && s3_public_allows(&reading))
+        find_bucket(s3_exchange_of(request));
+    else
+        fail_for_key(request);
+}
+
+/* Continues with the bucket if the request's access key, or the public, may read its copy source.
+ * Only the current version of an object is public. */
+static void check_source(struct s3_exchange *exchange)
+{
+    struct s3_request *request = &exchange->request;
+    if (request->source_key == NULL || request->identity.name == NULL ||
+        s3_allows(request, S3_READ, request->source_bucket, request->source_key))
+        find_bucket(exchange);
+    else if (strstr(s3_header(request, "x-amz-copy-source"), "?versionId="))
+        fail_for_key(request);
+    else
+        vfs_xattrs(s3_vfs(request), (struct vfs_path){.text = request->source_bucket},
+                   admit_on_source_xattrs, request);
 }
 
 void s3_admit_identified(struct s3_exchange *exchange)
 {
     struct s3_request *request = &exchange->request;
     struct s3_head *head = &exchange->head;
-    if (!s3_route_check(head, request) || !check_rights(head, request) ||
-        !s3_payload_begin(&exchange->input.payload, head, request, &exchange->signer)) {
+    if (!s3_route_check(head, request)) {
+        s3_fail_refused(exchange);
+        return;
+    }
+    exchange->only_if_public = request->identity.name && !s3_rights_suffice(request);
+    if (exchange->only_if_public && !may_be_public(request)) {
+        fail_for_key(request);
+        return;
+    }
+    if (!s3_payload_begin(&exchange->input.payload, head, request, &exchange->signer)) {
         s3_fail_refused(exchange);
         return;
     }
@@ -182,7 +230,7 @@ void s3_admit_identified(struct s3_exchange *exchange)
     if (exchange->input.state == S3_INPUT_UNCHECKED)
         exchange->input.state = S3_INPUT_OPEN;
     s3_exchange_resume(exchange);
-    find_bucket(exchange);
+    check_source(exchange);
 }
 
 void s3_admit(struct s3_exchange *exchange)
@@ -213,8 +261,8 @@ enum s3_error s3_adopt_form(struct s3_request *request, const char *key,
     if (error != S3_OK)
         return error;
     request->key = key;
-    if (!s3_allows(request, S3_WRITE, request->bucket, key))
+    if (!s3_allows(request, S3_CREATE, request->bucket, key))
         return request->identity.name ? S3_ACCESS_DENIED : S3_ANONYMOUS;
-    s3_route_check_headers(head, request, s3_route_named("PutObject"));
+    s3_tolerate_headers(head, request, s3_route_named("PutObject"));
     return head->error;
 }

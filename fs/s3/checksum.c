@@ -1,10 +1,13 @@
-/* OpenSSL computes the cryptographic digests. The three CRCs are all reflected, and start and end
- * with all bits inverted, so one routine computes them from different tables. */
+/* OpenSSL computes the cryptographic digests, and ISA-L the CRCs. Before version 2.31 it lacks
+ * CRC64NVME, which then comes from a table. The three CRCs are all reflected, and start and end
+ * with all bits inverted. */
 #include "s3/checksum.h"
 
 #include "s3/names.h"
 
 #include <endian.h>
+#include <isa-l/crc.h>
+#include <isa-l/crc64.h>
 #include <openssl/evp.h>
 #include <pthread.h>
 #include <strings.h>
@@ -21,18 +24,32 @@ static const struct algorithm {
     [S3_CHECKSUM_SHA256] = {{"SHA256", "x-amz-checksum-sha256", "ChecksumSHA256", 32}, 0},
     [S3_CHECKSUM_MD5] = {{"MD5", "x-amz-checksum-md5", "ChecksumMD5", 16}, 0}};
 
-/* Entry [n][b] is the CRC of the byte b followed by n zero bytes ("slicing by eight"). */
-static uint64_t crc_tables[S3_CHECKSUM_CRC64NVME + 1][8][256];
 /* Fetched once: OpenSSL would otherwise search its providers for every request. */
 static EVP_MD *digests[S3_CHECKSUM_KINDS];
 static pthread_once_t prepared = PTHREAD_ONCE_INIT;
 
-static void fill_table(uint64_t table[8][256], uint64_t polynomial)
+#ifdef HAVE_CRC64_ROCKSOFT
+
+static void crc64_prepare(void)
+{
+}
+
+static uint64_t crc64_add(uint64_t crc, struct slice data)
+{
+    return ~crc64_rocksoft_refl(~crc, data.data, data.size);
+}
+
+#else
+
+/* Entry [n][b] is the CRC of the byte b followed by n zero bytes ("slicing by eight"). */
+static uint64_t table[8][256];
+
+static void crc64_prepare(void)
 {
     for (unsigned byte = 0; byte < 256; byte++) {
         uint64_t crc = byte;
         for (int bit = 0; bit < 8; bit++)
-            crc = crc >> 1 ^ (crc & 1 ? polynomial : 0);
+            crc = crc >> 1 ^ (crc & 1 ? algorithms[S3_CHECKSUM_CRC64NVME].polynomial : 0);
         table[0][byte] = crc;
     }
     for (int n = 1; n < 8; n++)
@@ -40,10 +57,27 @@ static void fill_table(uint64_t table[8][256], uint64_t polynomial)
             table[n][byte] = table[n - 1][byte] >> 8 ^ table[0][table[n - 1][byte] & 0xff];
 }
 
+static uint64_t crc64_add(uint64_t crc, struct slice data)
+{
+    size_t at = 0;
+    for (; data.size - at >= 8; at += 8) {
+        uint64_t word;
+        memcpy(&word, data.data + at, sizeof word);
+        word = le64toh(word) ^ crc;
+        crc = table[7][word & 0xff] ^ table[6][word >> 8 & 0xff] ^ table[5][word >> 16 & 0xff] ^
+              table[4][word >> 24 & 0xff] ^ table[3][word >> 32 & 0xff] ^
+              table[2][word >> 40 & 0xff] ^ table[1][word >> 48 & 0xff] ^ table[0][word >> 56];
+    }
+    for (; at < data.size; at++)
+        crc = crc >> 8 ^ table[0][(crc ^ data.data[at]) & 0xff];
+    return crc;
+}
+
+#endif
+
 static void prepare(void)
 {
-    for (int kind = S3_CHECKSUM_CRC32; kind <= S3_CHECKSUM_CRC64NVME; kind++)
-        fill_table(crc_tables[kind], algorithms[kind].polynomial);
+    crc64_prepare();
     for (int kind = S3_CHECKSUM_SHA1; kind < S3_CHECKSUM_KINDS; kind++)
         digests[kind] = EVP_MD_fetch(NULL, algorithms[kind].info.name, NULL);
 }
@@ -116,19 +150,18 @@ static uint64_t crc_mask(enum s3_checksum_kind kind)
 
 static uint64_t crc_add(enum s3_checksum_kind kind, uint64_t crc, struct slice data)
 {
-    uint64_t(*table)[256] = crc_tables[kind];
-    size_t at = 0;
-    for (; data.size - at >= 8; at += 8) {
-        uint64_t word;
-        memcpy(&word, data.data + at, sizeof word);
-        word = le64toh(word) ^ crc;
-        crc = table[7][word & 0xff] ^ table[6][word >> 8 & 0xff] ^ table[5][word >> 16 & 0xff] ^
-              table[4][word >> 24 & 0xff] ^ table[3][word >> 32 & 0xff] ^
-              table[2][word >> 40 & 0xff] ^ table[1][word >> 48 & 0xff] ^ table[0][word >> 56];
-    }
-    for (; at < data.size; at++)
-        crc = crc >> 8 ^ table[0][(crc ^ data.data[at]) & 0xff];
-    return crc;
+    union {
+        const uint8_t *bytes;
+        uint8_t *for_isal; /* crc32_iscsi() only reads, but lacks the const */
+    } start = {.bytes = data.data};
+    assert(data.size <= INT32_MAX);
+    if (data.size == 0)
+        return crc;
+    if (kind == S3_CHECKSUM_CRC32)
+        return (uint32_t)~crc32_gzip_refl(~(uint32_t)crc, data.data, data.size);
+    if (kind == S3_CHECKSUM_CRC32C)
+        return crc32_iscsi(start.for_isal, (int)data.size, (uint32_t)crc);
+    return crc64_add(crc, data);
 }
 
 static struct s3_checksum crc_to_checksum(enum s3_checksum_kind kind, uint64_t crc)

@@ -25,7 +25,7 @@ struct s3_exchange *s3_exchange_new(struct s3_server *server, struct MHD_Connect
         .operation = S3_OPERATION_UNKNOWN,
         .id = s3_arena_format(&exchange->head.arena, "%016" PRIX64, server->next_id++),
         .secure = server->admission.credentials.certificate != NULL,
-        .identity = {.below = "", .read_only = true}};
+        .identity = {.grant.read_only = true}};
     list_push_back(&server->exchanges, &exchange->link);
     return exchange;
 }
@@ -38,9 +38,25 @@ static void cancel_timer(const struct s3_exchange *exchange, uint64_t *timer)
     *timer = 0;
 }
 
+/* Only a request that has succeeded leaves its file in a state that the next one can build on. */
+static void release_vfs(struct s3_exchange *exchange)
+{
+    struct s3_server *server = exchange->server;
+    bool succeeded = exchange->output.status == 200 && !exchange->output.refused;
+    if (exchange->kept_open && (succeeded || server->node == NULL)) {
+        s3_parking_put(&server->parking, s3_query(&exchange->request, "uploadId"), exchange->vfs,
+                       exchange->kept_open);
+        return;
+    }
+    vfs_close(exchange->kept_open);
+    vfs_pool_give(&server->pool, exchange->vfs);
+}
+
 void s3_exchange_free(struct s3_exchange *exchange)
 {
     struct vfs_pool *pool = &exchange->server->pool;
+    if (exchange->input.is_decoding)
+        return;
     cancel_timer(exchange, &exchange->timer);
     for (const struct s3_cleanup *cleanup = exchange->cleanups; cleanup; cleanup = cleanup->earlier)
         cleanup->run(cleanup->arg);
@@ -48,10 +64,11 @@ void s3_exchange_free(struct s3_exchange *exchange)
     if (exchange->second_vfs)
         vfs_pool_give(pool, exchange->second_vfs);
     if (exchange->vfs)
-        vfs_pool_give(pool, exchange->vfs);
+        release_vfs(exchange);
     if (exchange->output.response)
         MHD_destroy_response(exchange->output.response);
     s3_payload_free(&exchange->input.payload);
+    buf_free(&exchange->input.raw);
     buf_free(&exchange->input.decoded);
     buf_free(&exchange->input.delivered);
     s3_head_free(&exchange->head);
@@ -59,15 +76,27 @@ void s3_exchange_free(struct s3_exchange *exchange)
     free(exchange);
 }
 
+static void recheck_deliver(struct s3_exchange *exchange)
+{
+    void (*done)(void *arg) = exchange->recheck.done;
+    exchange->recheck.done = NULL;
+    if (exchange->revoked != S3_OK)
+        s3_fail(&exchange->request, exchange->revoked);
+    else
+        done(exchange->recheck.arg);
+}
+
 static void exchange_on_timer(void *arg)
 {
     struct s3_exchange *exchange = arg;
+    bool due = exchange->recheck.done || s3_input_is_due(exchange) || s3_output_is_due(exchange);
     exchange->timer = 0;
     if (exchange->ended && exchange->gone)
         s3_exchange_free(exchange);
-    else if (exchange->ended || !(s3_input_is_due(exchange) || s3_output_is_due(exchange)) ||
-             !s3_identity_is_current(exchange))
+    else if (exchange->ended || !due || !s3_identity_is_current(exchange))
         return;
+    else if (exchange->recheck.done)
+        recheck_deliver(exchange);
     else if (s3_input_is_due(exchange))
         s3_input_deliver(exchange);
     else
@@ -111,9 +140,21 @@ void s3_exchange_end(struct s3_exchange *exchange)
 struct vfs *s3_vfs(struct s3_request *request)
 {
     struct s3_exchange *exchange = s3_exchange_of(request);
+    bool adds_part =
+        request->operation == S3_UPLOAD_PART || request->operation == S3_UPLOAD_PART_COPY;
+    if (exchange->vfs == NULL && adds_part && request->identity.name)
+        exchange->vfs = s3_parking_take(&exchange->server->parking, s3_query(request, "uploadId"),
+                                        &exchange->kept_open);
     if (exchange->vfs == NULL)
         exchange->vfs = vfs_pool_take(&exchange->server->pool);
     return exchange->vfs;
+}
+
+void s3_keep_open(struct s3_request *request, struct vfs_file *upload)
+{
+    struct s3_exchange *exchange = s3_exchange_of(request);
+    vfs_close(exchange->kept_open);
+    exchange->kept_open = upload;
 }
 
 struct vfs *s3_second_vfs(struct s3_request *request)
@@ -154,6 +195,15 @@ void s3_defer(struct s3_request *request, void (*cleanup)(void *arg), void *arg)
     struct s3_cleanup *added = s3_alloc(request, sizeof *added);
     *added = (struct s3_cleanup){exchange->cleanups, cleanup, arg};
     exchange->cleanups = added;
+}
+
+void s3_recheck_key(struct s3_request *request, void (*done)(void *arg), void *arg)
+{
+    struct s3_exchange *exchange = s3_exchange_of(request);
+    assert(exchange->recheck.done == NULL);
+    exchange->recheck.done = done;
+    exchange->recheck.arg = arg;
+    s3_exchange_schedule(exchange);
 }
 
 bool s3_client_gone(const struct s3_request *request)

@@ -10,6 +10,7 @@
 #include "http/listener.h"
 #include "http/vfs_pool.h"
 #include "s3/auth/keyring.h"
+#include "s3/parking.h"
 #include "s3/payload.h"
 
 enum { S3_SHARED_MAX = 8 };
@@ -17,6 +18,7 @@ enum { S3_SHARED_MAX = 8 };
 struct s3_server {
     struct toystore *node; /* NULL once it has been freed */
     struct vfs_pool pool;
+    struct s3_parking parking;
     struct listener listener;
     struct admission admission; /* only for the certificate */
     struct s3_keyring keyring;
@@ -27,6 +29,7 @@ struct s3_server {
         const struct s3_shared_kind *kind;
         void *state;
     } shared[S3_SHARED_MAX];
+    struct s3_lifecycle *lifecycle; /* NULL until the node runs */
 };
 
 /* How far libmicrohttpd has read the request. */
@@ -44,6 +47,9 @@ struct s3_input {
     enum s3_input_state state;
     enum s3_error error;
     struct s3_payload payload;
+    struct buf raw;       /* not yet decoded */
+    bool is_complete;     /* `raw` ends with the end of the body */
+    bool is_decoding;     /* a bulk thread has `payload` */
     struct buf decoded;   /* not yet delivered */
     struct buf delivered; /* the handler's current piece */
     uint64_t discarded;   /* bytes received after a failure or the response */
@@ -61,6 +67,7 @@ struct s3_output {
     struct MHD_Response *response;
     bool queued;         /* given to libmicrohttpd */
     bool failed;         /* for the metrics: a 5xx error followed a status of success */
+    bool refused;        /* the request has ended with any error */
     uint64_t size;       /* of a stream */
     struct slice unsent; /* of a stream, or of what follows an early 200 */
     void (*done)(void *arg, bool sent); /* of the write in progress, or NULL */
@@ -82,11 +89,17 @@ struct s3_exchange {
     struct s3_claim claim;
     struct s3_signer signer;
     struct s3_access_key key; /* a copy of the one that signed; else its id is NULL */
+    bool only_if_public;      /* that key does not allow the request, but the bucket may */
     struct s3_keyring_waiter waiter;
     enum s3_error revoked; /* why that key can no longer be trusted, or S3_OK */
     uint64_t checked_ns;   /* when a read of the keys ended that the next callback waited for */
+    struct {
+        void (*done)(void *arg); /* of s3_recheck_key(), or NULL */
+        void *arg;
+    } recheck;
 
     struct vfs *vfs, *second_vfs;
+    struct vfs_file *kept_open; /* in `vfs`; see s3_keep_open() */
     struct s3_cleanup *cleanups;
     struct s3_input input;
     struct s3_output output;
@@ -99,6 +112,7 @@ static inline struct s3_exchange *s3_exchange_of(struct s3_request *request)
 
 /* ---- exchange.c ---- */
 struct s3_exchange *s3_exchange_new(struct s3_server *server, struct MHD_Connection *connection);
+/* Frees the exchange, or leaves that to its timer if a bulk thread still uses it. */
 void s3_exchange_free(struct s3_exchange *exchange);
 /* Schedules the exchange's timer to run at once. The timer completes the handler's pending read or
  * write if that is ready, or frees the exchange if both the connection and the handler have

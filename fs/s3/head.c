@@ -132,9 +132,6 @@ static bool add_parameter(struct s3_head *head, struct slice text)
         s3_head_decode(head, slice_of(text.data + value_at, text.size - value_at), ' ');
     if (name == NULL || value == NULL)
         return s3_refuse(head, S3_INVALID_URI);
-    if (s3_head_query(head, name))
-        return s3_refuse_with(head, S3_INVALID_ARGUMENT, "The parameter %.100s is given twice.",
-                              name);
     s3_fields_add(&head->query, &head->arena, name, value);
     return true;
 }

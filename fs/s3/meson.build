@@ -12,6 +12,7 @@ s3_text_sources = files(
   'payload.c',
   'rights.c',
   'route.c',
+  'tolerance.c',
   'xml_read.c',
   'xml_write.c',
   )
@@ -21,19 +22,25 @@ s3_sources = files(
   'auth/keyring.c',
   'body.c',
   'exchange.c',
+  'health.c',
   'metrics.c',
+  'parking.c',
   'reply.c',
   'server.c',
   'stream.c',
   )
 subdir('bucket')
+subdir('lifecycle')
 subdir('object')
+subdir('versions')
 
 # The format of the access keys, which the command line shares.
-s3_keys_lib = static_library('toystore_s3_keys', files('auth/access_keys.c'),
+s3_keys_lib = static_library('toystore_s3_keys', files('auth/access_keys.c', 'auth/grant.c'),
   include_directories: include, link_with: [rules_lib, base_lib])
 s3_text_lib = static_library('toystore_s3_text', s3_text_sources, include_directories: include,
-  link_with: [s3_keys_lib, http_text_lib], dependencies: [expat, jansson, openssl, threads])
+  c_args: meson.get_compiler('c').has_function('crc64_rocksoft_refl', dependencies: isal)
+    ? ['-DHAVE_CRC64_ROCKSOFT'] : [],
+  link_with: [s3_keys_lib, http_text_lib], dependencies: [expat, isal, jansson, openssl, threads])
 s3_lib = static_library('toystore_s3', s3_sources, include_directories: include,
   link_with: [s3_text_lib, http_lib], dependencies: [jansson, microhttpd, gnutls, openssl])
 http_libs = [s3_lib] + http_libs

@@ -2,6 +2,7 @@
  * first request. */
 #include "http/metrics.h"
 #include "node_load.h"
+#include "s3/bucket/directory.h"
 #include "s3/exchange.h"
 
 #include <inttypes.h>
@@ -77,6 +78,8 @@ static void add_metrics(struct metrics_page *page)
                 "S3 requests that the cluster could not serve.");
     add_counter(page, "s3_received_bytes", received_bytes, "Bytes of S3 request bodies.");
     add_counter(page, "s3_sent_bytes", sent_bytes, "Bytes of S3 response bodies.");
+    add_counter(page, "s3_scanned_entries", s3_directory_scanned_entries(),
+                "Directory entries that S3 listings have read in order to sort them.");
 }
 
 void s3_metrics_register(void)

@@ -1,5 +1,7 @@
 #include "s3/names.h"
 
+#include "vfs/mirror_name.h"
+
 #include <toystore/toystore.h>
 
 #include <openssl/evp.h>
@@ -45,7 +47,15 @@ bool s3_is_bucket_name(const char *name)
 {
     struct slice text = slice_str(name);
     return text.size > 0 && text.size <= TOYSTORE_COMPONENT_SIZE_MAX && name[0] != '.' &&
-           strchr(name, '/') == NULL && s3_is_utf8(text);
+           strchr(name, '/') == NULL && s3_is_utf8(text) && strcmp(name, "lost+found") != 0;
+}
+
+bool s3_is_staging_name(struct slice name)
+{
+    size_t size = strlen(MIRROR_STAGING_PREFIX);
+    uint8_t mirror[MIRROR_STAGING_DIGITS / 2];
+    return name.size > size && memcmp(name.data, MIRROR_STAGING_PREFIX, size) == 0 &&
+           s3_hex_decode(slice_of(name.data + size, name.size - size), mirror, sizeof mirror);
 }
 
 enum s3_error s3_key_check(const char **key)
@@ -63,6 +73,8 @@ enum s3_error s3_key_check(const char **key)
             return S3_INVALID_KEY;
         if (length > TOYSTORE_COMPONENT_SIZE_MAX)
             return S3_KEY_TOO_LONG;
+        if (s3_is_staging_name(slice_of(name, length)))
+            return S3_RESERVED_KEY;
         name += length + (name[length] == '/');
     } while (*name);
     return S3_OK;

@@ -116,7 +116,9 @@ bool s3_payload_begin(struct s3_payload *payload, struct s3_head *head,
 {
     enum s3_body body = s3_route_of(request->operation)->body;
     struct form form;
-    *payload = (struct s3_payload){.limit = S3_XML_MAX, .too_large = S3_MESSAGE_TOO_LONG};
+    *payload = (struct s3_payload){.limit = S3_DOCUMENT_MAX, .too_large = S3_MESSAGE_TOO_LONG};
+    if (s3_route_of(request->operation)->flags & S3_LONG_LIST)
+        payload->limit = S3_XML_MAX;
     if (body == S3_BODY_NONE)
         *payload = (struct s3_payload){.limit = 0, .too_large = S3_UNEXPECTED_CONTENT};
     if (body == S3_BODY_STREAM)
@@ -153,11 +155,17 @@ static enum s3_error check_room(const struct s3_payload *payload, uint64_t more)
     return more > payload->announced - payload->size ? S3_INCOMPLETE_BODY : S3_OK;
 }
 
-static void take_data(struct s3_payload *payload, struct slice data, struct buf *out)
+/* Updates every digest of the body. It touches only the hashers. */
+static void digest_data(struct s3_payload *payload, struct slice data)
 {
     s3_hasher_add(&payload->md5_hasher, data);
     s3_hasher_add(&payload->sha256_hasher, data);
     s3_hasher_add(&payload->checksum_hasher, data);
+}
+
+static void take_data(struct s3_payload *payload, struct slice data, struct buf *out)
+{
+    digest_data(payload, data);
     buf_append(out, data.data, data.size);
     payload->size += data.size;
 }

@@ -59,6 +59,8 @@ void s3_output_set(struct s3_exchange *exchange, unsigned status, struct MHD_Res
     assert(response && output->response == NULL);
     if (status < 300)
         repeat_checksum(request);
+    if (status < 400 && request->new_version)
+        s3_reply_header(request, "x-amz-version-id", request->new_version);
     if (request->bucket_node && request->method != S3_OPTIONS && s3_header(request, "origin"))
         s3_cors_add_headers(request);
     MHD_add_response_header(response, "Server", "toystore");
@@ -116,6 +118,7 @@ static void fail(struct s3_request *request, enum s3_error error, const char *me
     struct s3_output *output = &exchange->output;
     struct s3_xml xml;
     output->failed = info->status >= 500;
+    output->refused = true;
     if (output->kind == S3_OUTPUT_STREAM && output->response) {
         s3_stream_end(request);
         return;

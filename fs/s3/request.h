@@ -1,8 +1,8 @@
 /* request: one S3 request, as the handler of an operation sees it.
  *
- * Before a handler starts, the server has routed the request (operations.def), refused unknown
- * parameters and headers, checked the key's syntax, the signature and the rights, and found the
- * bucket. Everything runs on the node's thread.
+ * Before a handler starts, the server has routed the request (operations.def), refused or removed
+ * other parameters and headers, checked the key's syntax, the signature and the rights, and found
+ * the bucket. Everything runs on the node's thread.
  *
  * A handler owns the request until it ends it, exactly once, with one of the functions marked
  * "ends". It must then have no call in progress and no file open, and must not use the request
@@ -13,11 +13,13 @@
 #ifndef TOYSTORE_FS_S3_REQUEST_H
 #define TOYSTORE_FS_S3_REQUEST_H
 
+#include "s3/auth/grant.h"
 #include "s3/checksum.h"
 #include "s3/errors.h"
 #include "s3/names.h"
 #include "s3/operations.h"
 #include "s3/xml.h"
+#include "vfs/versions/versions.h"
 #include "vfs/vfs.h"
 
 #define S3_BODY_MAX     (UINT64_C(5) << 30) /* bytes of one PUT or part */
@@ -30,9 +32,8 @@ struct s3_field {
 };
 
 struct s3_identity {
-    const char *name;  /* of the access key; NULL: the request is anonymous and has no rights */
-    const char *below; /* the directory that it is limited to, like "a/b"; "": the whole store */
-    bool read_only;
+    const char *name; /* of the access key; NULL: the request is anonymous and has no rights */
+    struct s3_grant grant;
 };
 
 /* Handlers only read these fields. All strings last as long as the request. */
@@ -60,10 +61,20 @@ struct s3_request {
      * with an Origin header or an object's x-amz-acl. */
     const struct vfs_xattr *bucket_xattrs;
     size_t bucket_xattr_count;
+    struct bucket_settings settings;
+    /* For a change under object lock: the trusted time (vfs/trusted_clock.h). Its upper bound is
+     * relative to the monotonic clock, since an upload takes time. */
+    int64_t earliest_ns, latest_offset_ns;
+
+    /* Only s3/versions/ writes these: the version that was inspected or will be stored, and the ID
+     * that a successful response gives to a new one, or NULL. */
+    struct object_version version;
+    const char *new_version;
 
     /* With S3_COPY_SOURCE: the object that x-amz-copy-source names. The identity may read it, but
      * neither it nor its bucket has been looked up. */
     const char *source_bucket, *source_key;
+    const char *source_version; /* or NULL */
 
     /* Decoded bytes as announced, or S3_SIZE_UNKNOWN. A body of another size is an error. */
     uint64_t body_size;
@@ -85,6 +96,9 @@ const char *s3_query(const struct s3_request *request, const char *name);       
 /* Returns the request's vfs, which no other request uses meanwhile: strict quorum, durable, quotas
  * enforced. It is reused afterwards, so release all references to its nodes (s3_defer() helps). */
 struct vfs *s3_vfs(struct s3_request *request);
+/* Takes over `upload`, which is open for reading in s3_vfs(). If this UploadPart succeeds, the file
+ * stays open for the next one with the same uploadId, which then need not load it (parking.h). */
+void s3_keep_open(struct s3_request *request, struct vfs_file *upload);
 /* Returns a second vfs like that of s3_vfs(), for work that must not share open files with the
  * first. */
 struct vfs *s3_second_vfs(struct s3_request *request);
@@ -102,15 +116,28 @@ bool s3_client_gone(const struct s3_request *request);
 
 /* ---- rights ---- */
 
-enum s3_right { S3_READ, S3_WRITE };
+enum s3_right {
+    S3_READ,
+    S3_CREATE, /* a new object; of the changes, an append-only key has only this right */
+    S3_WRITE   /* any change, and deletion */
+};
 /* Whether the identity may read or change `key` in `bucket`; a NULL key means the whole bucket.
  * Handlers need this only for keys that the URL does not name: DeleteObjects, POST forms, the key
  * stored with an upload, and the removal of empty parents (pass "a/b" for the directory a/b: the
  * identity's own directory and those above it are then refused). */
 bool s3_allows(const struct s3_request *request, enum s3_right right, const char *bucket,
                const char *key);
-/* Whether the identity's directory is the bucket, is inside it, or is the whole store. */
+/* Whether an upload that the identity may make to request->key may replace what is there. */
+bool s3_may_replace(const struct s3_request *request);
+/* Returns the digits with which the IDs of the identity's multipart uploads end. */
+enum { S3_INITIATOR_DIGEST_SIZE = 8 };
+void s3_initiator_digest(const struct s3_request *request, char ret[S3_INITIATOR_DIGEST_SIZE + 1]);
+/* Whether a directory of the identity is the bucket, is inside it, or is the whole store. */
 bool s3_sees_bucket(const struct s3_request *request, const char *bucket);
+
+/* Calls `done` if the request's access key has not been revoked, and otherwise ends the request.
+ * For long work that neither reads a body nor sends one; both of these check the key anyway. */
+void s3_recheck_key(struct s3_request *request, void (*done)(void *arg), void *arg);
 
 /* Checks the signature of a POST form, SigV4 or SigV2, over its "policy" field, and sets the
  * identity. Field names are lowercase. A form without credentials stays anonymous and gives S3_OK.
@@ -153,7 +180,7 @@ void s3_reply_bytes(struct s3_request *request, unsigned status, const char *typ
                     struct slice body);
 /* Ends the request with a document. Closes its open elements and frees it. */
 void s3_reply_xml(struct s3_request *request, unsigned status, struct s3_xml *xml);
-/* Ends a HEAD request, announcing `size` bytes. */
+/* Ends a HEAD request, or any request with status 304, announcing `size` bytes. */
 void s3_reply_head(struct s3_request *request, unsigned status, uint64_t size);
 
 /* These end the request with an error document. */

@@ -10,15 +10,6 @@ static const struct s3_route routes[] = {
 #undef S3_OPERATION
     {.name = NULL}};
 
-/* Parameters of every operation. AWS reserves the other names that start with "x-" for logging. */
-static const char common_parameters[] = "x-* X-* AWSAccessKeyId Expires Signature";
-static const char common_headers[] =
-    "x-amz-algorithm x-amz-credential x-amz-date x-amz-expires x-amz-signedheaders x-amz-signature "
-    "x-amz-content-sha256 x-amz-user-agent x-amz-api-version x-amz-te "
-    "x-amz-expected-bucket-owner=" S3_OWNER " x-amz-source-expected-bucket-owner=" S3_OWNER;
-static const char body_headers[] =
-    "x-amz-decoded-content-length x-amz-trailer x-amz-sdk-checksum-algorithm";
-
 const struct s3_route *s3_route_of(enum s3_operation operation)
 {
     assert(operation != S3_OPERATION_UNKNOWN);
@@ -101,12 +92,11 @@ static const char *without_aws_chunked(struct s3_head *head, const char *codings
     return text;
 }
 
-/* Returns true if the query parameter `name` stands for a header. Presigned URLs carry x-amz-*
- * headers in the query; those for SigV2 also Content-Type and Content-MD5. */
-static bool stands_for_header(const char *name)
+bool s3_stands_for_header(const char *name)
 {
     return strncasecmp(name, "x-amz-", strlen("x-amz-")) == 0 ||
-           strcasecmp(name, "content-type") == 0 || strcasecmp(name, "content-md5") == 0;
+           strcasecmp(name, "content-type") == 0 || strcasecmp(name, "content-md5") == 0 ||
+           strcasecmp(name, "content-range") == 0;
 }
 
 static void find_fields(struct s3_head *head, struct s3_request *request)
@@ -121,7 +111,7 @@ static void find_fields(struct s3_head *head, struct s3_request *request)
     }
     for (size_t i = 0; i < head->query.count; i++) {
         struct s3_field parameter = head->query.items[i];
-        if (!stands_for_header(parameter.name)) {
+        if (!s3_stands_for_header(parameter.name)) {
             s3_fields_add(&query, &head->arena, parameter.name, parameter.value);
             continue;
         }
@@ -135,11 +125,32 @@ static void find_fields(struct s3_head *head, struct s3_request *request)
     request->header_count = headers.count;
 }
 
-static enum s3_operation find_operation(const struct s3_request *request)
+/* A signed request for such a path means an object in a bucket that is named minio. */
+static bool is_health_check(const struct s3_head *head, const struct s3_request *request)
 {
-    enum s3_target target = request->key      ? S3_ON_OBJECT
-                            : request->bucket ? S3_ON_BUCKET
-                                              : S3_ON_SERVICE;
+    static const char *const checks[] = {"live", "ready", "cluster", "cluster/read"};
+    if (!s3_starts_with(head->path, S3_HEALTH_PATH) || request->virtual_host ||
+        (request->method != S3_GET && request->method != S3_HEAD) ||
+        s3_head_header(head, "authorization") || s3_head_query(head, "X-Amz-Signature") ||
+        s3_head_query(head, "Signature"))
+        return false;
+    for (size_t i = 0; i < ARRAY_COUNT(checks); i++)
+        if (strcmp(head->path + strlen(S3_HEALTH_PATH), checks[i]) == 0)
+            return true;
+    return false;
+}
+
+static enum s3_target find_target(const struct s3_head *head, const struct s3_request *request)
+{
+    if (is_health_check(head, request))
+        return S3_ON_HEALTH;
+    if (request->key)
+        return S3_ON_OBJECT;
+    return request->bucket ? S3_ON_BUCKET : S3_ON_SERVICE;
+}
+
+static enum s3_operation find_operation(const struct s3_request *request, enum s3_target target)
+{
     bool copies = s3_header(request, "x-amz-copy-source") != NULL;
     enum s3_operation found = S3_OPERATION_UNKNOWN;
     for (enum s3_operation operation = 0; routes[operation].name; operation++) {
@@ -160,85 +171,12 @@ void s3_route_find(struct s3_head *head, const char *domain, struct s3_request *
     request->method = method_of(head->method);
     find_names(head, domain, request);
     find_fields(head, request);
-    request->operation = find_operation(request);
+    request->operation = find_operation(request, find_target(head, request));
 }
 
 /* ---- checking ---- */
 
-static bool is_among(struct slice choices, const char *value)
-{
-    size_t size = strlen(value);
-    for (size_t at = 0; at < choices.size;) {
-        size_t length = strcspn((const char *)choices.data + at, "| ");
-        if (length == size && strncasecmp((const char *)choices.data + at, value, size) == 0)
-            return true;
-        at += length + 1;
-    }
-    return false;
-}
-
-/* Whether a list in the format of operations.def accepts the field. */
-static bool list_accepts(const char *list, struct s3_field field)
-{
-    struct slice item;
-    while (s3_list_next(&list, ' ', &item)) {
-        const char *text = (const char *)item.data;
-        size_t size = strcspn(text, "*= ");
-        if (strncmp(field.name, text, size) != 0 || (text[size] != '*' && field.name[size]))
-            continue;
-        if (text[size] != '=' ||
-            is_among(slice_of(text + size + 1, item.size - size - 1), field.value))
-            return true;
-    }
-    return false;
-}
-
-static bool implements_header(const struct s3_route *route, struct s3_field header)
-{
-    bool asks_for_feature = s3_starts_with(header.name, "x-amz-") ||
-                            s3_starts_with(header.name, "if-") ||
-                            strcmp(header.name, "content-range") == 0;
-    if (!asks_for_feature || list_accepts(common_headers, header) ||
-        list_accepts(route->headers, header))
-        return true;
-    if (strcmp(header.name, "x-amz-copy-source") == 0)
-        return route->flags & S3_COPY_SOURCE;
-    return route->body != S3_BODY_NONE && (list_accepts(body_headers, header) ||
-                                           s3_checksum_of_header(header.name) != S3_CHECKSUM_NONE);
-}
-
-bool s3_route_check_headers(struct s3_head *head, const struct s3_request *request,
-                            enum s3_operation operation)
-{
-    const struct s3_route *route = s3_route_of(operation);
-    for (size_t i = 0; i < request->header_count; i++) {
-        struct s3_field header = request->headers[i];
-        /* The value is not repeated: it may be an encryption key or a token. */
-        if (!implements_header(route, header))
-            return s3_refuse_with(head, S3_NOT_IMPLEMENTED,
-                                  "toystore does not support the header %.100s, or its value, "
-                                  "in %s.",
-                                  header.name, route->name);
-    }
-    return true;
-}
-
-static bool check_parameters(struct s3_head *head, const struct s3_request *request)
-{
-    const struct s3_route *route = s3_route_of(request->operation);
-    for (size_t i = 0; i < request->query_count; i++) {
-        struct s3_field parameter = request->query[i];
-        bool selects = route->selector && strcmp(parameter.name, route->selector) == 0;
-        if (!selects && !list_accepts(common_parameters, parameter) &&
-            !list_accepts(route->parameters, parameter))
-            return s3_refuse_with(head, S3_NOT_IMPLEMENTED,
-                                  "toystore does not support ?%.100s%s%.100s in this request.",
-                                  parameter.name, parameter.value[0] ? "=" : "", parameter.value);
-    }
-    return true;
-}
-
-/* Parses x-amz-copy-source, a percent-encoded [/]BUCKET/KEY[?versionId=null], into the request's
+/* Parses x-amz-copy-source, a percent-encoded [/]BUCKET/KEY[?versionId=ID], into the request's
  * source_bucket and source_key. Returns false after s3_refuse(). */
 static bool read_copy_source(struct s3_head *head, struct s3_request *request)
 {
@@ -253,8 +191,7 @@ static bool read_copy_source(struct s3_head *head, struct s3_request *request)
     if (slash == NULL || !s3_is_bucket_name(bucket))
         return s3_refuse_with(head, S3_INVALID_ARGUMENT,
                               "x-amz-copy-source must be BUCKET/KEY, percent-encoded.");
-    if (version && strcmp(version, "?versionId=null") != 0)
-        return s3_refuse_with(head, S3_NOT_IMPLEMENTED, "Objects have only the version null.");
+    request->source_version = version ? version + strlen("?versionId=") : NULL;
     request->source_bucket = bucket;
     request->source_key = slash + 1;
     enum s3_error error = s3_key_check(&request->source_key);
@@ -274,7 +211,7 @@ bool s3_route_check(struct s3_head *head, struct s3_request *request)
         return s3_refuse_with(head, S3_NOT_IMPLEMENTED,
                               "toystore does not support this operation.");
     bool copies = s3_route_of(request->operation)->flags & S3_COPY_SOURCE;
-    return check_parameters(head, request) &&
-           s3_route_check_headers(head, request, request->operation) &&
+    return s3_tolerate_parameters(head, request) &&
+           s3_tolerate_headers(head, request, request->operation) &&
            (!copies || read_copy_source(head, request));
 }

@@ -25,11 +25,20 @@ void s3_route_find(struct s3_head *head, const char *domain, struct s3_request *
 /* Checks that the bucket name and key are valid and that the operation, its parameters and its
  * headers are supported. Also sets the copy source. */
 bool s3_route_check(struct s3_head *head, struct s3_request *request);
-/* Refuses the request if it has a header that `operation` does not support. */
-bool s3_route_check_headers(struct s3_head *head, const struct s3_request *request,
-                            enum s3_operation operation);
+/* Whether the query parameter `name` stands for a header. Presigned URLs carry x-amz-* headers in
+ * the query; those for SigV2 also Content-Type and Content-MD5. */
+bool s3_stands_for_header(const char *name);
 
-/* rights.c. Whether the identity has the rights that the operation needs. */
+/* tolerance.c. These refuse the request if a parameter or header asks for a feature that the
+ * operation lacks. Otherwise they remove from it whatever the operation does not use. */
+bool s3_tolerate_parameters(struct s3_head *head, struct s3_request *request);
+bool s3_tolerate_headers(struct s3_head *head, struct s3_request *request,
+                         enum s3_operation operation);
+/* Whether a parameter with this name selects an operation, a version or a part in Amazon S3. */
+bool s3_is_subresource(const char *name);
+
+/* rights.c. Whether the identity has the rights that the operation needs, apart from the right to
+ * read a copy source. */
 bool s3_rights_suffice(const struct s3_request *request);
 
 #endif

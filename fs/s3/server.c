@@ -3,6 +3,7 @@
 
 #include "options.h"
 #include "s3/exchange.h"
+#include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object.h"
 
 #include <stdio.h>
@@ -132,7 +133,7 @@ static void server_on_ended(void *arg, struct MHD_Connection *connection, void *
         s3_exchange_free(exchange);
         return;
     }
-    if (exchange->input.state != S3_INPUT_VERIFIED)
+    if (!exchange->input.is_complete)
         s3_input_fail(exchange, S3_INCOMPLETE_BODY);
     s3_exchange_schedule(exchange);
 }
@@ -166,7 +167,9 @@ static int check_options(const struct options_more *options, char *error, size_t
 
 static void server_on_running(void *arg)
 {
-    s3_server_shared(arg, &s3_upload_expiry);
+    struct s3_server *server = arg;
+    s3_server_shared(server, &s3_upload_expiry);
+    server->lifecycle = s3_lifecycle_start(server->node, &server->pool.config);
 }
 
 static struct s3_server *server_new(struct toystore *node, const char *domain)
@@ -176,6 +179,7 @@ static struct s3_server *server_new(struct toystore *node, const char *domain)
     server->domain = domain ? base_string(slice_str(domain)) : NULL;
     server->next_id = (uint64_t)toystore_wall_ns();
     vfs_pool_init(&server->pool, &server->node, (struct vfs_config){.durable = true, .strict = 1});
+    s3_parking_init(&server->parking, &server->pool);
     s3_keyring_init(&server->keyring, &server->pool.config.face);
     list_init(&server->exchanges);
     return server;
@@ -217,8 +221,8 @@ int s3_server_start(struct toystore *node, const struct options_more *options,
 
 void s3_server_free(struct s3_server *server)
 {
-    /* A handler that was interrupted has files open, which cannot be closed without the node. Its
-     * memory is given up, and this reference tells leak checkers so. */
+    /* An interrupted handler or a parked vfs has files open, which cannot be closed without the
+     * node. Its memory is given up, and this reference tells leak checkers so. */
     static struct s3_server *volatile interrupted;
     if (server == NULL)
         return;
@@ -235,11 +239,12 @@ void s3_server_free(struct s3_server *server)
     listener_stop(&server->listener);
     for (size_t i = 0; i < S3_SHARED_MAX && server->shared[i].kind; i++)
         server->shared[i].kind->destroy(server->shared[i].state);
+    s3_lifecycle_free(server->lifecycle);
     vfs_pool_abandon(&server->pool);
     s3_keyring_free(&server->keyring);
     admission_free(&server->admission);
     free(server->domain);
-    if (list_empty(&server->exchanges))
+    if (list_empty(&server->exchanges) && server->parking.count == 0)
         free(server);
     else
         interrupted = server;

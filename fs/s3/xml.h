@@ -4,7 +4,9 @@
 
 #include "base/buf.h"
 
-enum { S3_XML_MAX = 1 << 20, S3_XML_DEPTH_MAX = 16, S3_XML_ELEMENTS_MAX = 65536 };
+/* There is room for 10,000 parts with every kind of checksum, and for 1,000 keys of 1,024 bytes
+ * that are all escaped. */
+enum { S3_XML_MAX = 7 << 20, S3_XML_DEPTH_MAX = 16, S3_XML_ELEMENTS_MAX = 1 << 17 };
 
 /* ---- reading ---- */
 

@@ -23,9 +23,21 @@ groups:
         expr: max(toystore_cluster_can_fail_nodes) < 1 and max(toystore_cluster_copies) > 1
         for: 15m
         annotations: {summary: "the failure of one more node may lose data; run toystore status"}
+      - alert: ToystoreSingleCopy
+        expr: max by (id, node) (toystore_cluster_warning{id=~"single_copy|one_data_node"}) > 0
+        for: 5m
+        annotations: {summary: "a data node is missing, and new data has only one copy; run toystore status"}
+      - alert: ToystoreStillFetching
+        expr: max by (node) (toystore_cluster_warning{id="still_fetching"}) > 0
+        for: 15m
+        annotations: {summary: "{{ $labels.node }} is still fetching data; stop no other data node"}
+      - alert: ToystoreWitnessFull
+        expr: max by (node) (toystore_cluster_warning{id="witness_full"}) > 0
+        for: 5m
+        annotations: {summary: "the witness {{ $labels.node }} is over 85 % full; once it is full, writes stop if a data node fails"}
       # The other warnings have alerts of their own, or are about work in progress.
       - alert: ToystoreClusterWarning
-        expr: max by (id, node) (toystore_cluster_warning{id=~"secret_.*|backup_failing|mirror_failing|.*_unknown|upgrade_waits"}) > 0
+        expr: max by (id, node) (toystore_cluster_warning{id=~"secret_.*|backup_failing|mirror_failing|.*_unknown|upgrade_waits|witness_standby"}) > 0
         for: 30m
         annotations: {summary: "warning {{ $labels.id }} {{ $labels.node }}; run toystore status"}
       - alert: ToystoreVerdictUnknown

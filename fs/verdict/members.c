@@ -10,6 +10,17 @@ bool verdict_member_is_up(const json_t *member)
     return field_is(member, "state", "alive") || field_is(member, "state", "suspect");
 }
 
+bool verdict_ring_lacks_majority(const json_t *members)
+{
+    size_t in_ring = 0, up = 0;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        in_ring += field_is_true(member, "in_ring");
+        up += field_is_true(member, "in_ring") && verdict_member_is_up(member);
+    }
+    return 2 * up <= in_ring;
+}
+
 static int compare_members(const void *one, const void *other)
 {
     const struct judged_member *a = one, *b = other;
@@ -83,6 +94,7 @@ static const struct judged_member *member_successor(const struct judgement *judg
             field_is(member->entry, "host", field_text(old->entry, "host")) &&
             field_number(member->entry, "rpc_port") == field_number(old->entry, "rpc_port");
         if (member != old && member->is_up && member->is_storing == old->is_storing &&
+            (member_is_witness(old) || !member_is_witness(member)) &&
             (same_address || strcmp(member->name, old->name) == 0))
             return member;
     }
@@ -123,9 +135,23 @@ static json_t *list_absent(const struct judgement *judgement)
     return names;
 }
 
+/* Returns true if data may be only on absent nodes, so that a forced removal would be refused. The
+ * survey counts replicas. A node that cannot fetch a chunk knows more. */
+static bool needs_absent_nodes(const struct judgement *judgement)
+{
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const json_t *troubles = json_object_get(judgement->members[i].status, "troubles");
+        for (size_t at = 0; at < json_array_size(troubles); at++)
+            if (field_is(json_array_get(troubles, at), "what", "chunks_missing"))
+                return true;
+    }
+    return field_is_true(judgement_survey(judgement), "needs_absent_nodes");
+}
+
 /* If the one absent member has a successor, only their ids tell the two apart. */
 static bool judge_successor(struct judgement *judgement, const char *name)
 {
+    bool may_lose = needs_absent_nodes(judgement);
     for (size_t i = 0; i < judgement->member_count; i++) {
         struct judged_member *old = &judgement->members[i];
         bool is_absent =
@@ -134,11 +160,13 @@ static bool judge_successor(struct judgement *judgement, const char *name)
         if (successor == NULL)
             continue;
         warning_add(judgement, "member_absent", WARNING_CONDITION, old,
-                    "%s (%s) does not answer, and a new member (%s) has its name or address; if "
+                    "%s (%s) does not answer, and a new member (%s) has its name or address; %sif "
                     "the old data directory is lost for good, run: toystore --node %s replace %s "
-                    "%s --force",
-                    name, old->id, successor->id, field_text(judgement->own, "rpc_address"),
-                    old->id, successor->id);
+                    "%s --force%s",
+                    name, old->id, successor->id,
+                    may_lose ? "some data may be only on the old one; " : "",
+                    field_text(judgement->own, "rpc_address"), old->id, successor->id,
+                    may_lose ? " --accept-loss" : "");
         return true;
     }
     return false;
@@ -147,6 +175,9 @@ static bool judge_successor(struct judgement *judgement, const char *name)
 static void judge_absent(struct judgement *judgement, const json_t *absent)
 {
     const char *first = text_of(json_array_get(absent, 0));
+    bool needs_force =
+        field_is(judgement_survey(judgement), "reads", "no_quorum") ||
+        verdict_ring_lacks_majority(json_object_get(judgement->evidence->cluster, "members"));
     char names[NAMES_SIZE];
     format_names(absent, names);
     snprintf(judgement->verdict->down, sizeof judgement->verdict->down, "%s", first);
@@ -155,12 +186,35 @@ static void judge_absent(struct judgement *judgement, const json_t *absent)
                     "%s do not answer: start them again; if they will never come back, see "
                     "toystore-trouble(7)",
                     names);
-    else if (json_array_size(absent) == 1 && !judge_successor(judgement, first))
+    else if (json_array_size(absent) == 0 || judge_successor(judgement, first))
+        return;
+    else if (needs_absent_nodes(judgement))
+        warning_add(judgement, "member_absent", WARNING_CONDITION,
+                    member_with(judgement, "name", first),
+                    "%s does not answer: start it again, because some data may be only there; if "
+                    "it is lost for good, run toystore replace %s NEW --force --accept-loss",
+                    first, first);
+    else
         warning_add(judgement, "member_absent", WARNING_CONDITION,
                     member_with(judgement, "name", first),
                     "%s does not answer: start it again, or replace it with a new node (toystore "
-                    "replace %s NEW)",
-                    first, first);
+                    "replace %s NEW%s)",
+                    first, first, needs_force ? " --force" : "");
+}
+
+/* Returns true if the storage node is outside the ring, and the others have heard that it is empty.
+ * An older node does not report "former_members". */
+static bool is_decommissioned(const struct judgement *judgement, const struct judged_member *node)
+{
+    bool is_reported = false;
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const json_t *status = judgement->members[i].status;
+        const json_t *awaited = json_object_get(status, "former_members");
+        if (list_has_text(awaited, node->id))
+            return false;
+        is_reported = is_reported || json_is_array(awaited);
+    }
+    return is_reported && !field_is_true(node->entry, "in_ring");
 }
 
 static void judge_storage_nodes(struct judgement *judgement)
@@ -169,8 +223,12 @@ static void judge_storage_nodes(struct judgement *judgement)
     judge_absent(judgement, absent);
     for (size_t i = 0; i < judgement->member_count; i++) {
         struct judged_member *member = &judgement->members[i];
-        member->is_marked = member->is_storing && member->is_up && member->status == NULL &&
-                            !list_has_text(absent, member->name);
+        bool is_silent = member->is_storing && member->status == NULL;
+        bool has_departed = is_silent && is_decommissioned(judgement, member);
+        if (has_departed)
+            json_array_append_new(judgement->verdict->departed, json_string(member->id));
+        member->is_marked =
+            is_silent && member->is_up && !has_departed && !list_has_text(absent, member->name);
     }
     warning_add_for_marked(judgement, "member_unknown", WARNING_CONDITION, "does", "do",
                            " not answer; check the process, its machine and the network");
@@ -195,6 +253,10 @@ static void judge_admission(struct judgement *judgement, struct judged_member *m
 
 /* ---- older releases ---- */
 
+#define UPGRADE_ADVICE                                                                             \
+    "upgrade toystore there, and restart each node. A mount from before protocol version 6 "       \
+    "cannot hand over, and needs one last unmount"
+
 /* The other reasons to wait are over within seconds, or have a warning of their own. */
 static json_t *list_upgrade_blockers(const struct judgement *judgement)
 {
@@ -215,8 +277,7 @@ static json_t *list_upgrade_blockers(const struct judgement *judgement)
 static void judge_releases(struct judgement *judgement)
 {
     static const char rest[] = " an older release, so the cluster cannot activate its newest "
-                               "protocol version; upgrade toystore there, and restart each node "
-                               "and mount";
+                               "protocol version; " UPGRADE_ADVICE;
     json_t *blockers = list_upgrade_blockers(judgement);
     for (size_t i = 0; i < json_array_size(blockers); i++) {
         const char *name = text_of(json_array_get(blockers, i));
@@ -232,9 +293,9 @@ static void judge_releases(struct judgement *judgement)
         struct judged_member *member = &judgement->members[i];
         member->is_marked = member_is_too_old(member) && !list_has_text(blockers, member->name);
     }
-    warning_add_for_marked(judgement, "member_too_old", WARNING_ADVISORY, "runs", "run",
-                           " an older release, which does not report all failures; upgrade "
-                           "toystore there, and restart each node and mount");
+    warning_add_for_marked(
+        judgement, "member_too_old", WARNING_ADVISORY, "runs", "run",
+        " an older release, which does not report all failures; " UPGRADE_ADVICE);
     json_decref(blockers);
 }
 
@@ -292,6 +353,8 @@ json_t *describe_members(const struct judgement *judgement)
         json_object_set_new(one, "address",
                             json_sprintf(strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
                                          field_number(member->entry, "rpc_port")));
+        if (json_object_get(member->entry, "role") != NULL)
+            json_object_set(one, "role", json_object_get(member->entry, "role"));
         json_object_set_new(one, "health", json_string(describe_health(member)));
         copy_fields(one, member->status, of_status, ARRAY_COUNT(of_status));
         json_array_append_new(list, one);

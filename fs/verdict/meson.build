@@ -1,5 +1,6 @@
 # The health of the whole cluster, for the command line and the HTTP server.
 verdict_lib = static_library('toystore_verdict', files(
+  'clock.c',
   'job_failures.c',
   'jobs.c',
   'members.c',
@@ -9,4 +10,5 @@ verdict_lib = static_library('toystore_verdict', files(
   'summary.c',
   'verdict.c',
   'warnings.c',
+  'witness.c',
   ), include_directories: include, link_with: [fs_lib, rules_lib, base_lib], dependencies: jansson)

@@ -189,6 +189,8 @@ void judge_work(struct judgement *judgement)
         if (status == NULL || (!node->is_storing && status != judgement->own))
             continue;
         verdict->moves |= moves_data(status);
+        verdict->is_awaited |= list_has_text(json_object_get(status, "former_members"),
+                                             field_text(judgement->own, "id"));
         verdict->lacks_chunks |= field_number(status, "chunks_to_fetch") != 0;
         if (json_array_size(verdict->conditions) == 0)
             add_first_task(judgement, node);

@@ -5,7 +5,14 @@
 #include "base/buf.h"
 #include "fs/core/store/store_face.h"
 
-enum record_name { RECORD_LOSSES, RECORD_SNAPSHOTS, RECORD_BACKUP, RECORD_FAILURES, RECORD_COUNT };
+enum record_name {
+    RECORD_LOSSES,
+    RECORD_SNAPSHOTS,
+    RECORD_BACKUP,
+    RECORD_FAILURES,
+    RECORD_CLOCK,
+    RECORD_COUNT
+};
 
 struct verdict_record {
     struct verdict_records *all;

@@ -24,7 +24,8 @@ static int percent_full(const struct judgement *judgement)
 {
     int fullest = -1;
     for (size_t i = 0; i < judgement->member_count; i++) {
-        int full = node_percent_full(judgement->members[i].status);
+        const struct judged_member *member = &judgement->members[i];
+        int full = member_is_witness(member) ? -1 : node_percent_full(member->status);
         fullest = full > fullest ? full : fullest;
     }
     return fullest;
@@ -43,9 +44,9 @@ static size_t count_absent(const struct judgement *judgement)
     return absent;
 }
 
-/* Returns NULL if there is none. A client cannot tell whether an older node has caught up, so its
+/* A client cannot tell whether an older node has caught up, so its
  * survey would count that node as empty. */
-static const json_t *survey_of(const struct judgement *judgement)
+const json_t *judgement_survey(const struct judgement *judgement)
 {
     for (size_t i = 0; i < judgement->member_count; i++)
         if (judgement->members[i].is_storing && member_is_too_old(&judgement->members[i]) &&
@@ -72,7 +73,7 @@ static bool shows_coded_data(const struct judgement *judgement)
 static const char *describe_failing_reads(const struct judgement *judgement, size_t absent)
 {
     const json_t *layout = judgement->layout;
-    const char *reads = json_string_value(json_object_get(survey_of(judgement), "reads"));
+    const char *reads = json_string_value(json_object_get(judgement_survey(judgement), "reads"));
     size_t members = json_array_size(json_object_get(layout, "members"));
     size_t stripe = count_of(layout, "stripe");
     if (reads == NULL && stripe != 0) {
@@ -89,10 +90,41 @@ static const char *describe_failing_reads(const struct judgement *judgement, siz
     return strcmp(reads, "no_quorum") == 0 ? "some reads and writes fail" : "some reads may fail";
 }
 
+/* Like describe_availability(), for a layout with witnesses. Counting nodes is not enough there: a
+ * witness may be on standby, and zones decide which nodes share a partition. */
+static const char *describe_with_witnesses(const struct judgement *judgement,
+                                           const struct ring_roles *roles, size_t absent)
+{
+    const json_t *survey = judgement_survey(judgement);
+    size_t places = roles->data_copies + (roles->witnesses > 0), quorum = places / 2 + 1;
+    size_t up = roles->data_up + min_size(roles->witnesses_up, 1);
+    size_t down = roles->data - roles->data_up + (roles->witnesses_up < roles->witnesses);
+    bool has_no_quorum = json_object_get(survey, "reads") != NULL
+                             ? field_is(survey, "reads", "no_quorum")
+                             : down + quorum > places;
+    if (up < quorum)
+        return "reads and writes fail";
+    if (has_no_quorum)
+        return "some reads and writes fail";
+    const char *failing_reads = describe_failing_reads(judgement, absent);
+    if (failing_reads != NULL)
+        return failing_reads;
+    if (warning_count(judgement, "disk_full") + quorum > roles->data_copies &&
+        warning_count(judgement, "disk_full") > 0)
+        return "some writes fail";
+    if (down > 0 &&
+        warning_count(judgement, "witness_full") + warning_count(judgement, "disk_failing") > 0)
+        return "some writes may fail";
+    return "reads and writes go on";
+}
+
 /* Describes whether reads and writes succeed. Each key has `copies` replicas among the members. */
 static const char *describe_availability(const struct judgement *judgement, size_t absent)
 {
     const json_t *layout = judgement->layout;
+    struct ring_roles roles = ring_roles_of(judgement);
+    if (roles.witnesses + roles.standby > 0)
+        return describe_with_witnesses(judgement, &roles, absent);
     size_t members = json_array_size(json_object_get(layout, "members"));
     size_t copies = min_size(count_of(layout, "replicas"), members);
     size_t writes = count_of(layout, "write_quorum"), reads = count_of(layout, "read_quorum");
@@ -117,9 +149,9 @@ static const char *describe_availability(const struct judgement *judgement, size
 /* The survey measures when it is asked, so it can be ahead of the nodes' periodic checks. */
 void judge_tolerance(struct judgement *judgement)
 {
-    const json_t *survey = survey_of(judgement);
-    size_t nodes = json_array_size(json_object_get(judgement->layout, "members"));
-    size_t copies = min_size(count_of(judgement->layout, "replicas"), nodes);
+    const json_t *survey = judgement_survey(judgement);
+    struct ring_roles roles = ring_roles_of(judgement);
+    size_t copies = roles.data_copies + (roles.witnesses > 0);
     if (json_array_size(judgement->warnings) > 0 || copies == 0 ||
         json_object_get(survey, "can_lose_replicated") == NULL)
         return;
@@ -130,7 +162,7 @@ void judge_tolerance(struct judgement *judgement)
                     "this lasts, run toystore repair");
 }
 
-static json_t *describe_tolerance(const json_t *survey)
+static json_t *describe_tolerance(const json_t *survey, bool has_full_witness)
 {
     if (json_object_get(survey, "can_lose_replicated") == NULL)
         return json_pack("{s:n, s:n, s:s}", "can_fail", "replicated", "text",
@@ -138,9 +170,14 @@ static json_t *describe_tolerance(const json_t *survey)
     json_t *coded = json_object_get(survey, "can_lose_coded");
     size_t replicated = count_of(survey, "can_lose_replicated");
     size_t least = coded ? min_size(replicated, count_of(survey, "can_lose_coded")) : replicated;
-    return json_pack("{s:I, s:I, s:O*, s:o}", "can_fail", (json_int_t)least, "replicated",
-                     (json_int_t)replicated, "coded", coded, "text",
-                     json_sprintf("%zu more node%s can fail", least, least == 1 ? "" : "s"));
+    bool stops_writes = least > 0 && ((json_object_get(survey, "can_lose_writable") != NULL &&
+                                       count_of(survey, "can_lose_writable") < least) ||
+                                      has_full_witness);
+    return json_pack("{s:I, s:I, s:O*, s:o*, s:o}", "can_fail", (json_int_t)least, "replicated",
+                     (json_int_t)replicated, "coded", coded, "stops_writes",
+                     stops_writes ? json_true() : NULL, "text",
+                     json_sprintf("%zu more node%s can fail%s", least, least == 1 ? "" : "s",
+                                  stops_writes ? " without data loss, but writes then stop" : ""));
 }
 
 static json_t *describe_last_check(const json_t *status)
@@ -162,9 +199,10 @@ static json_t *describe_last_check(const json_t *status)
 static void write_brief(const struct judgement *judgement, size_t nodes, size_t absent, int full)
 {
     struct verdict *verdict = judgement->verdict;
-    size_t copies = min_size(verdict->copies, nodes);
+    struct ring_roles roles = ring_roles_of(judgement);
+    size_t copies = roles.data_copies;
     size_t advisories = json_array_size(judgement->advisories);
-    char disks[40] = "", advice[60] = "";
+    char members[NAMES_SIZE], disks[40] = "", advice[60] = "";
     if (nodes == 0) {
         snprintf(verdict->brief, sizeof verdict->brief, "not in a cluster yet");
         return;
@@ -174,8 +212,13 @@ static void write_brief(const struct judgement *judgement, size_t nodes, size_t 
     if (verdict->healthy && advisories > 0)
         snprintf(advice, sizeof advice, ", %zu advisory warning%s", advisories,
                  advisories == 1 ? "" : "s");
-    snprintf(verdict->brief, sizeof verdict->brief, "%zu of %zu node%s, %zu cop%s,%s %s%s",
-             nodes - absent, nodes, nodes == 1 ? "" : "s", copies, copies == 1 ? "y" : "ies", disks,
+    if (roles.data < nodes)
+        format_roles(&roles, members);
+    else
+        snprintf(members, sizeof members, "%zu of %zu node%s", nodes - absent, nodes,
+                 nodes == 1 ? "" : "s");
+    snprintf(verdict->brief, sizeof verdict->brief, "%.80s, %zu cop%s,%s %s%s", members, copies,
+             copies == 1 ? "y" : "ies", disks,
              verdict->healthy && advisories == 0 ? "all is well"
                                                  : describe_availability(judgement, absent),
              advice);
@@ -187,7 +230,10 @@ void write_summary(struct judgement *judgement)
     size_t nodes = json_array_size(json_object_get(judgement->layout, "members"));
     size_t absent = min_size(count_absent(judgement), nodes);
     int full = percent_full(judgement);
-    json_t *tolerance = describe_tolerance(survey_of(judgement));
+    struct ring_roles roles = ring_roles_of(judgement);
+    json_t *tolerance =
+        describe_tolerance(judgement_survey(judgement),
+                           roles.witnesses > 0 && warning_count(judgement, "witness_full") > 0);
     const char *healthy_state = json_array_size(judgement->advisories) > 0 ? "advisory" : "well";
     verdict->copies = count_of(judgement->layout, "replicas");
     write_brief(judgement, nodes, absent, full);
@@ -195,11 +241,16 @@ void write_summary(struct judgement *judgement)
                           ? json_string(verdict->brief)
                           : json_sprintf("%s; %s", verdict->brief, field_text(tolerance, "text"));
     json_object_update_new(
-        verdict->json, json_pack("{s:s, s:b, s:o, s:I, s:I, s:I, s:o, s:o, s:o}", "state",
-                                 verdict->healthy ? healthy_state : "warning", "healthy",
-                                 verdict->healthy, "summary", summary, "nodes", (json_int_t)nodes,
-                                 "nodes_up", (json_int_t)(nodes - absent), "copies",
-                                 (json_int_t)min_size(verdict->copies, nodes), "percent_full",
-                                 full >= 0 ? json_integer(full) : null_value(), "tolerance",
-                                 tolerance, "last_check", describe_last_check(judgement->checked)));
+        verdict->json,
+        json_pack("{s:s, s:b, s:o, s:I, s:I, s:I, s:o, s:o, s:o}", "state",
+                  verdict->healthy ? healthy_state : "warning", "healthy", verdict->healthy,
+                  "summary", summary, "nodes", (json_int_t)nodes, "nodes_up",
+                  (json_int_t)(nodes - absent), "copies", (json_int_t)roles.data_copies,
+                  "percent_full", full >= 0 ? json_integer(full) : null_value(), "tolerance",
+                  tolerance, "last_check", describe_last_check(judgement->checked)));
+    if (roles.data < nodes)
+        json_object_set_new(verdict->json, "witnesses",
+                            json_pack("{s:I, s:I, s:I}", "active", (json_int_t)roles.witnesses,
+                                      "up", (json_int_t)roles.witnesses_up, "standby",
+                                      (json_int_t)roles.standby));
 }

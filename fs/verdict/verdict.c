@@ -32,15 +32,18 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
                                   .now_s = field_number(evidence->cluster, "now_s"),
                                   .warnings = json_array(),
                                   .advisories = json_array()};
-    *ret = (struct verdict){.json = json_object(), .conditions = json_array()};
+    *ret = (struct verdict){
+        .json = json_object(), .conditions = json_array(), .departed = json_array()};
     members_load(&judgement);
     judgement.checked = find_latest_check(&judgement);
 
     judge_troubles(&judgement);
     judge_secrets(&judgement);
     judge_members(&judgement);
+    judge_witnesses(&judgement);
     judge_work(&judgement);
     judge_jobs(&judgement);
+    judge_clock(&judgement);
     if (evidence->records->items[RECORD_LOSSES].state == RECORD_UNKNOWN &&
         json_array_size(ret->conditions) == 0)
         warning_add(&judgement, "losses_unknown", WARNING_CONDITION, NULL,
@@ -61,6 +64,7 @@ void verdict_clear(struct verdict *verdict)
 {
     json_decref(verdict->json);
     json_decref(verdict->conditions);
+    json_decref(verdict->departed);
     *verdict = (struct verdict){0};
 }
 

@@ -22,13 +22,15 @@ struct verdict_evidence {
 struct verdict {
     json_t *json;       /* the route .toystore/cluster of toystore-http(7) */
     json_t *conditions; /* those of its warnings that are about members that are away or at work */
-    char brief[200];    /* "summary" without the fault tolerance */
+    json_t *departed;   /* the ids of decommissioned nodes that have no data and do not answer */
+    char brief[300];    /* "summary" without the fault tolerance */
     char down[100];     /* a member of the ring that is down; empty if none is */
     size_t copies;      /* that the newest layout wants; 0: unknown */
     bool healthy;       /* all warnings are advisory */
     bool may_recover;   /* waiting can end a warning, and no other warning blocks that */
     bool moves;         /* data is moving, and does not just wait for a member that is down */
     bool lacks_chunks;  /* a node has yet to fetch some */
+    bool is_awaited; /* the collector has left the ring, and some node still counts on its data */
 };
 
 void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret);
@@ -48,6 +50,8 @@ json_t *verdict_mirrors(const struct verdict_records *records, int64_t now_s);
 
 /* Returns true if gossip takes this entry of the report "members" to be running. */
 bool verdict_member_is_up(const json_t *member);
+/* Returns true if, according to the report "members", too few nodes run to admit a new one. */
+bool verdict_ring_lacks_majority(const json_t *members);
 /* Returns true if the node of this status report is fetching chunks, and is not just waiting for a
  * dead node or for space. */
 bool verdict_node_fetches_chunks(const json_t *status);

@@ -72,12 +72,32 @@ bool member_is_silent_client(const struct judgement *judgement, const struct jud
 void judge_members(struct judgement *judgement);
 json_t *describe_members(const struct judgement *judgement);
 
+/* ---- witness.c ---- */
+
+/* The members of the newest layout by role. Those that are up have given a report. */
+struct ring_roles {
+    size_t data, data_up;
+    size_t witnesses, witnesses_up; /* that own partitions */
+    size_t standby;
+    size_t data_copies; /* of a large file */
+};
+
+struct ring_roles ring_roles_of(const struct judgement *judgement);
+bool member_is_witness(const struct judged_member *member);
+/* Formats the roles as "2 of 2 data nodes and a witness". The layout has some witness. */
+void format_roles(const struct ring_roles *roles, char ret[NAMES_SIZE]);
+/* Warns while new data has one copy, and about witnesses that should not be on standby. */
+void judge_witnesses(struct judgement *judgement);
+
 /* ---- the other steps ---- */
 
 void judge_troubles(struct judgement *judgement); /* nodes.c: the members' own warnings */
 void judge_work(struct judgement *judgement);     /* nodes.c: rebalance, catch-up, hints */
 /* summary.c: a survey that is worse than the layout promises, and that no warning explains */
 void judge_tolerance(struct judgement *judgement);
+void judge_clock(struct judgement *judgement);
+/* summary.c: the survey of the fault tolerance, or NULL if there is none */
+const json_t *judgement_survey(const struct judgement *judgement);
 void judge_secrets(struct judgement *judgement);
 void judge_jobs(struct judgement *judgement);    /* also sets "backup", "mirrors" and "snapshots" */
 void write_summary(struct judgement *judgement); /* sets all fields that sum up the others */

@@ -9,6 +9,10 @@
 
 enum { MIRROR_LABEL_SIZE_MAX = 16, MIRROR_EPOCH_MAX = 0xfff, MIRROR_TITLE_SIZE = 40 };
 
+/* A receiver assembles a cut in a directory with this name, followed by MIRROR in hexadecimal. */
+#define MIRROR_STAGING_PREFIX ".toystore-mirror-"
+enum { MIRROR_STAGING_DIGITS = 8 };
+
 enum cut_state {
     CUT_SENDING,   /* the receiver has not confirmed it, as far as the source knows */
     CUT_SENT,      /* the receiver has confirmed it */

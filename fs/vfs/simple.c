@@ -60,7 +60,8 @@ static void simple_start(struct simple *simple)
     struct vfs_path path = {.text = simple->path, .flags = VFS_MAKE_PARENTS};
     bool absent = request->condition == TOYSTORE_IF_ABSENT;
     if (request->change == TOYSTORE_DELETE)
-        vfs_remove(simple->vfs, path, VFS_UNLINK, &simple->condition, simple_on_result, simple);
+        vfs_remove(simple->vfs, path, VFS_UNLINK_UNWRITTEN, &simple->condition, simple_on_result,
+                   simple);
     else
         vfs_put(simple->vfs, path, absent ? VFS_EXCLUSIVE : VFS_OVERWRITE, &simple->condition,
                 slice_from(request->value), simple_on_result, simple);

@@ -14,6 +14,7 @@
 #define TOYSTORE_FS_TRANSFER_VFS_H
 
 #include "base/base.h"
+#include "base/blob.h"
 #include "fs/core/store/store_face.h"
 
 #include <sys/stat.h>
@@ -170,6 +171,10 @@ void vfs_open(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *ar
  * short read means the end of the file. -ESTALE: the version was replaced and its data is gone. */
 void vfs_read(struct vfs_file *file, uint64_t offset, void *buffer, size_t size, vfs_done_fn *done,
               void *arg);
+/* Like vfs_read(), but `*ret` becomes a blob that the caller owns, and that refers to a large chunk
+ * instead of copying it. It may be short anywhere, and is empty only at the end of the file. */
+void vfs_read_shared(struct vfs_file *file, uint64_t offset, size_t size, struct blob **ret,
+                     vfs_done_fn *done, void *arg);
 /* Finds the next data or hole at or after `offset`, like lseek(2) with SEEK_DATA or SEEK_HOLE,
  * including -ENXIO. The offset found is in the result's `size`. */
 void vfs_seek(struct vfs_file *file, uint64_t offset, int whence, vfs_done_fn *done, void *arg);
@@ -264,7 +269,10 @@ void vfs_set_default_access(struct vfs *vfs, struct vfs_path path, vfs_done_fn *
 enum vfs_removal {
     VFS_UNLINK, /* a directory is -EISDIR */
     VFS_RMDIR,  /* anything else is -ENOTDIR */
-    VFS_REMOVE  /* as remove(3): an empty directory too */
+    VFS_REMOVE, /* as remove(3): an empty directory too */
+    /* Like VFS_UNLINK, whose `if_version` can miss a concurrent write to a file record. This one
+     * cannot, but may change the file's version even if it fails. */
+    VFS_UNLINK_UNWRITTEN
 };
 /* Removes the name with all of its siblings. `condition` may be NULL. */
 void vfs_remove(struct vfs *vfs, struct vfs_path path, enum vfs_removal removal,

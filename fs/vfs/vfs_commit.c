@@ -89,6 +89,8 @@ static void commit_look_again(struct vfs_call *call)
 static void commit_on_applied(struct vfs_call *call, int error)
 {
     struct vfs_file *file = commit_of(call)->file;
+    if (error == 0)
+        vfs_store_origin(file);
     if (error < 0) {
         commit_end(call, error);
     } else if (!vfs_is_unnamed(file)) {

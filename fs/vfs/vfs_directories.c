@@ -10,6 +10,7 @@
 #include "fs/core/entries/dir_prefix.h"
 #include "fs/core/entries/dir_seal.h"
 #include "fs/core/quotas/quotas.h"
+#include "fs/core/store/bucket_mark.h"
 #include "fs/core/store/xattr_list.h"
 #include "vfs/vfs_install_priv.h"
 
@@ -158,12 +159,20 @@ static void confirm_on_unsealed(void *arg, const struct toystore_result *result)
         confirmation->done(confirmation->call, conflict ? -ETIMEDOUT : error_of(result), NULL);
 }
 
+/* A bucket must get no version once it has left the top level (rename/directory.c). */
+static bool has_left_top_level(const struct vfs_node *dir, const struct seen *seen)
+{
+    return dir->parent->parent == NULL && seen_has_bucket_mark(seen) &&
+           key_parent_of(inode_key(vfs_inode(dir))).size > 0;
+}
+
 static void confirm_on_read(void *arg, int error, const struct seen *seen)
 {
     struct confirmation *confirmation = arg;
     struct vfs_call *call = confirmation->call;
     enum parent_verdict verdict = dir_seal_judge(error, seen);
-    if (verdict == PARENT_GONE || verdict == PARENT_REPLACED) {
+    if (verdict == PARENT_GONE || verdict == PARENT_REPLACED ||
+        (error == 0 && has_left_top_level(confirmation->at, seen))) {
         confirmation->done(call, 0, confirmation->at);
     } else if (verdict == PARENT_UNKNOWN) {
         confirmation->done(call, error, NULL);
@@ -200,6 +209,11 @@ struct pruning {
     void (*end)(const struct pruning *pruning, int error);
     vfs_report_fn *done; /* of vfs_leave_dead() */
 };
+
+bool vfs_has_quota(const struct vfs_node *directory)
+{
+    return quotas_is_set(directory->vfs->fs, vfs_node_prefix(directory));
+}
 
 static void prune_next(struct pruning *pruning);
 

@@ -3,6 +3,8 @@
 #include "vfs/vfs_fingerprint.h"
 
 #include "fs/core/chunks/file_record.h"
+#include "fs/core/store/xattr_list.h"
+#include "rules/content_version.h"
 #include "vfs/vfs_priv.h"
 
 static void add_number(struct buf *out, uint64_t number)
@@ -23,7 +25,7 @@ static void add_record(struct buf *out, const struct file_record *record)
         add_number(out, extent->size);
         add_number(out, is_patch ? 0 : extent->start);
         add_number(out, is_patch ? hash64(slice_of(segment->data + extent->start, extent->size))
-                                 : segment->checksum);
+                                 : segment_checksum(segment));
     }
 }
 
@@ -58,4 +60,95 @@ struct hash128 vfs_fingerprint(const struct vfs_result *inspected)
     struct hash128 fingerprint = vfs_fingerprint_record(&record, (uint64_t)inspected->attr.st_size);
     file_record_free(&record);
     return fingerprint;
+}
+
+/* The first protocol version all of whose speakers advance the content version. */
+enum { CONTENT_VERSION_PROTOCOL = 6 };
+
+static void append_u64(struct buf *out, uint64_t number)
+{
+    uint64_t little = htole64(number);
+    buf_append(out, &little, sizeof little);
+}
+
+static void append_op(struct buf *out, const struct toystore_op *op)
+{
+    buf_append(out, op->session, sizeof op->session);
+    append_u64(out, op->sequence);
+}
+
+static struct hash128 hash_and_free(struct buf *text)
+{
+    struct hash128 hash = hash128(buf_slice(text));
+    buf_free(text);
+    return hash;
+}
+
+static bool counts_writes(const struct vfs *vfs)
+{
+    const struct store_face *face = &vfs->config.face;
+    return face->protocol(face->arg) >= CONTENT_VERSION_PROTOCOL;
+}
+
+static uint64_t origin_of(const struct toystore_op *file,
+                          const struct toystore_attributes *attributes, struct slice xattrs)
+{
+    uint64_t origin;
+    struct slice stored;
+    if (xattr_get(xattrs, slice_str(XATTR_ORIGIN), &stored) == 0 && stored.size == sizeof origin) {
+        memcpy(&origin, stored.data, sizeof origin);
+        return le64toh(origin);
+    }
+    struct buf text = {0};
+    append_op(&text, file);
+    append_u64(&text, content_version_of(attributes));
+    origin = hash64(buf_slice(&text));
+    buf_free(&text);
+    return origin;
+}
+
+struct hash128 vfs_content_stamp(const struct vfs_result *inspected)
+{
+    const struct inode *inode = vfs_inode(inspected->node);
+    const struct image *view =
+        inode->content && inode->content->loaded ? &inode->content->view : NULL;
+    const struct toystore_attributes *attributes =
+        view ? &view->attributes : &inode->seen.attributes;
+    struct buf text = {0};
+    if (!counts_writes(inspected->node->vfs)) {
+        append_op(&text, &inspected->version);
+        return hash_and_free(&text);
+    }
+    struct slice xattrs = view ? blob_slice(view->xattrs) : vfs_xattrs_of(&inode->seen);
+    append_u64(&text, origin_of(&inode->seen.file, attributes, xattrs));
+    append_u64(&text, attributes->size);
+    append_u64(&text, (uint64_t)attributes->mtime_ns);
+    return hash_and_free(&text);
+}
+
+uint64_t vfs_origin(const struct vfs_file *file)
+{
+    const struct content *content = vfs_content(file);
+    if (content->view.attributes.size <= VFS_SMALL_MAX || !counts_writes(file->vfs))
+        return 0;
+    return origin_of(&content->file, &content->view.attributes, blob_slice(content->view.xattrs));
+}
+
+void vfs_set_origin(struct vfs_file *file, uint64_t origin)
+{
+    /* An older mount would keep the origin when it writes. */
+    file->origin = counts_writes(file->vfs) ? origin : 0;
+}
+
+void vfs_store_origin(struct vfs_file *file)
+{
+    struct content *content = vfs_content(file);
+    if (file->origin == 0 || content->view.attributes.size <= VFS_SMALL_MAX)
+        return;
+    uint64_t little = htole64(file->origin);
+    struct slice value = slice_of(&little, sizeof little);
+    content_change(content, (struct change){.type = CHANGE_XATTR,
+                                            .name = blob_copy(slice_str(XATTR_ORIGIN)),
+                                            .value = blob_copy(value),
+                                            .time_ns = fs_wall_ns(content->fs)});
 }

@@ -151,8 +151,11 @@ static void install_decide(struct install *install)
         return;
     }
     int error = check_target(install);
-    if (error == 0)
-        error = vfs_quota_admits(call, target, vfs_stored(install->file));
+    const struct seen absent = {.kind = TOYSTORE_TOMBSTONE};
+    enum vfs_charge charge = install->base.placement.charge;
+    if (error == 0 && charge != VFS_CHARGE_NOTHING)
+        error = vfs_quota_admits(call, charge == VFS_CHARGE_ADDS ? &absent : target,
+                                 vfs_stored(install->file));
     if (error == 0)
         error = vfs_take_attributes(&install->base, install->file, target);
     if (error < 0)

@@ -25,12 +25,26 @@ void vfs_set_destination(struct vfs_file *file, struct vfs_path path);
  * file it then gives its group and others no permission that the original withholds. */
 void vfs_limit_access(struct vfs_file *file, const struct vfs_result *original);
 
+/* The file inherits nothing, neither from its directory nor from a file that it replaces. */
+enum {
+    VFS_SET_EXACTLY = VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID | VFS_SET_MTIME | VFS_SET_XATTRS
+};
+
+/* How an installation counts against quotas. */
+enum vfs_charge {
+    VFS_CHARGE_REPLACES, /* it must fit in place of the file that it replaces */
+    VFS_CHARGE_ADDS,     /* it must fit beside that file, whose version is kept */
+    VFS_CHARGE_NOTHING   /* it is a clone of a version that counts already */
+};
+
 struct vfs_placement {
     const char *mark;              /* of implicit directories; a string constant */
     bool exclusive;                /* -EEXIST if the name exists */
     struct toystore_op if_version; /* -ECANCELED unless the name has this version; none: any */
-    /* Only VFS_SET_MTIME and VFS_SET_XATTRS_BELOW are allowed. */
+    /* Only VFS_SET_MTIME and VFS_SET_XATTRS_BELOW are allowed, or for a file VFS_SET_EXACTLY. */
     struct vfs_attributes attributes;
+    enum vfs_charge charge;
+    uint64_t twin; /* the entry's twin number (rules/annex.h); 0: none */
 };
 
 /* Gives a staged file its name, or an edited file (below) one more name.
@@ -59,6 +73,11 @@ void vfs_check_quota(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_d
  * first `keep` of them, and none that has a quota. The path need not exist. */
 void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
                vfs_done_fn *done, void *arg);
+
+/* Returns true if the directory has a quota, by the list that the last vfs_prune() has read. */
+bool vfs_has_quota(const struct vfs_node *directory);
+/* Returns the store that the vfs was made with. */
+const struct store_face *vfs_face(const struct vfs *vfs);
 
 /* ---- hidden directories ---- */
 

@@ -5,6 +5,8 @@
 #include "fs/core/quotas/quotas.h"
 #include "vfs/vfs_install_states.h"
 
+#include "rules/annex.h"
+
 /* Returns true if the file being installed already has other names, as an edited file does. A
  * staged file's record lists just the name that it was last published with. */
 static bool has_other_names(const struct install *install)
@@ -15,7 +17,8 @@ static bool has_other_names(const struct install *install)
 static void install_succeed(struct install *install)
 {
     struct vfs_call *call = &install->base.call;
-    quotas_count(install->fs, vfs_node_prefix(call->dir), 1, vfs_stored(install->file));
+    if (install->base.placement.charge != VFS_CHARGE_NOTHING)
+        quotas_count(install->fs, vfs_node_prefix(call->dir), 1, vfs_stored(install->file));
     parent_changed(install->fs, call->key, fs_wall_ns(install->fs));
     vfs_confirmed_changed(&install->base, call->dir);
     call->result.created = target_is_absent(&install->target);
@@ -66,7 +69,7 @@ static void release_target(struct install *install)
 {
     const struct vfs_call *call = &install->base.call;
     const struct seen *target = &install->target;
-    if (target->links <= 1)
+    if (target->links <= 1 && install->base.placement.charge == VFS_CHARGE_REPLACES)
         quotas_count(install->fs, vfs_node_prefix(call->dir), -1, vfs_stored_by(target));
     if (seen_lost(target))
         links_delete_lost_record(install->fs, &target->file);
@@ -138,6 +141,10 @@ static void install_put_entry(void *arg, int error, const struct links_record *r
     request.attributes = content->view.attributes;
     request.attributes.file = content->file;
     request.attributes.flags = FLAG_INSTALLED;
+    if (install->base.placement.twin != 0) {
+        request.attributes.flags |= FLAG_VERSIONED;
+        request.attributes.rdev = install->base.placement.twin;
+    }
     request.attributes.atime_ns = request.attributes.ctime_ns;
     uint8_t bytes[INLINE_SIZE_MAX];
     if (kind == TOYSTORE_FILE) {

@@ -15,7 +15,8 @@ void vfs_install_call_init(struct vfs_install_call *install, const struct vfs_ca
                            const struct vfs_placement *placement, vfs_done_fn *done, void *arg)
 {
     assert(vfs->config.durable && vfs->config.strict > 0 && path.flags == 0);
-    assert((placement->attributes.set & ~(unsigned)(VFS_SET_MTIME | VFS_SET_XATTRS_BELOW)) == 0);
+    assert((placement->attributes.set & ~(unsigned)(VFS_SET_MTIME | VFS_SET_XATTRS_BELOW)) == 0 ||
+           placement->attributes.set == VFS_SET_EXACTLY);
     vfs_call_init(&install->call, kind, vfs, path, done, arg);
     install->placement = *placement;
     install->placement.attributes = vfs_attributes_copy(&install->call, &placement->attributes);
@@ -142,6 +143,11 @@ int vfs_take_attributes(const struct vfs_install_call *install, struct vfs_file 
     const struct vfs_attributes *wanted = &install->placement.attributes;
     mode_t kind = target->attributes.mode & S_IFMT;
     take_withheld(file);
+    if (wanted->set == VFS_SET_EXACTLY) {
+        struct toystore_attributes given = {
+            .mode = wanted->attr.st_mode, .uid = wanted->attr.st_uid, .gid = wanted->attr.st_gid};
+        return set_attributes(file, wanted, given, slice_of(NULL, 0));
+    }
     if (kind_is_file(target->kind) && (kind == S_IFREG || kind == 0))
         return set_attributes(file, wanted, target->attributes, vfs_xattrs_of(target));
     struct blob *inherited = NULL;

@@ -80,6 +80,7 @@ struct vfs_file {
     uint64_t written, allowance; /* bytes so far; most that quotas allow */
     int error;                   /* of a write */
     struct blob *withheld;       /* see vfs_limit_access() */
+    uint64_t origin;             /* see vfs_set_origin() */
     bool is_blind;               /* private, because its name could not be read */
     enum record_claim claim;
     struct vfs_marks marks;
@@ -230,6 +231,8 @@ void vfs_describe_xattrs(struct vfs_call *call, struct slice list);
 /* Returns the encoded extended attributes of an entry that was read together with its file record.
  * They are borrowed from `seen`. */
 struct slice vfs_xattrs_of(const struct seen *seen);
+/* Logs the origin that vfs_set_origin() has given. It must follow every change of the contents. */
+void vfs_store_origin(struct vfs_file *file);
 
 /* ---- vfs_snapshots.c ---- */
 /* Makes a staged file transient if new files in `dir`, which may be NULL, are (inodes/transient.h).

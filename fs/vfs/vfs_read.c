@@ -1,5 +1,6 @@
 /* Open files, and reading from them. Unlike a descriptor on a mount, which moves on to a newer
  * version when its own is gone, a reader here gets one version or an error. */
+#include "base/bulk.h"
 #include "vfs/vfs_priv.h"
 
 #include <stdlib.h>
@@ -87,6 +88,7 @@ struct position {
     uint64_t offset;
     int whence;
     uint8_t *buffer;
+    struct blob **shared;
     size_t size;
 };
 
@@ -128,6 +130,39 @@ static void read_next(struct vfs_call *call)
             min_u64(position->size - call->result.size, VFS_PIECE_SIZE), read_on_piece, call);
 }
 
+static struct blob *share_or_join(const struct fs_answer *answer)
+{
+    const struct iovec *iov = answer->iov;
+    struct blob *shared = answer->iov_count > 0 && is_bulk(iov[0].iov_len)
+                              ? bulk_find(slice_of(iov[0].iov_base, iov[0].iov_len))
+                              : NULL;
+    if (shared != NULL)
+        return shared;
+    struct blob *joined = bulk_new(answer->size);
+    for (size_t i = 0, at = 0; i < answer->iov_count; at += iov[i++].iov_len)
+        memcpy(joined->data + at, iov[i].iov_base, iov[i].iov_len);
+    return joined;
+}
+
+static void share_on_answer(void *arg, const struct fs_answer *answer)
+{
+    struct vfs_call *call = arg;
+    const struct position *position = container_of(call, struct position, call);
+    int error = check_version(position->file, answer->error);
+    if (error == 0) {
+        *position->shared = share_or_join(answer);
+        call->result.size = (*position->shared)->size;
+    }
+    vfs_finish(call, error);
+}
+
+static void share_start(struct vfs_call *call)
+{
+    const struct position *position = container_of(call, struct position, call);
+    fs_read(call->vfs->fs, position->file->handle, position->offset,
+            min_u64(position->size, VFS_PIECE_SIZE), share_on_answer, call);
+}
+
 static void seek_on_answer(void *arg, const struct fs_answer *answer)
 {
     struct vfs_call *call = arg;
@@ -158,6 +193,13 @@ void vfs_read(struct vfs_file *file, uint64_t offset, void *buffer, size_t size,
 {
     position_start(file, (struct position){.offset = offset, .buffer = buffer, .size = size},
                    read_next, done, arg);
+}
+
+void vfs_read_shared(struct vfs_file *file, uint64_t offset, size_t size, struct blob **ret,
+                     vfs_done_fn *done, void *arg)
+{
+    position_start(file, (struct position){.offset = offset, .shared = ret, .size = size},
+                   share_start, done, arg);
 }
 
 void vfs_seek(struct vfs_file *file, uint64_t offset, int whence, vfs_done_fn *done, void *arg)

@@ -81,6 +81,9 @@ static void remove_entry(struct vfs_call *call)
         fs_rmdir(fs, call->dir->id, call->name, remove_on_removed, call);
     else if (op_none(&removal->condition.if_version))
         fs_unlink(fs, call->dir->id, call->name, remove_on_removed, call);
+    else if (removal->kind == VFS_UNLINK_UNWRITTEN)
+        fs_unlink_unwritten(fs, call->dir->id, call->name, &removal->condition.if_version,
+                            remove_on_removed, call);
     else
         fs_unlink_version(fs, call->dir->id, call->name, &removal->condition.if_version,
                           remove_on_removed, call);
@@ -93,8 +96,8 @@ static void remove_on_walked(struct vfs_call *call)
         vfs_replace_corrupt(call, TOYSTORE_DELETE, slice_of(NULL, 0));
     } else if (call->node == NULL) {
         remove_on_removed(call, &(struct fs_answer){.error = -ENOENT});
-    } else if (call->dir == NULL ||
-               (vfs_kind(call->node) == S_IFDIR && removal->kind == VFS_UNLINK)) {
+    } else if (call->dir == NULL || (vfs_kind(call->node) == S_IFDIR &&
+                                     removal->kind != VFS_RMDIR && removal->kind != VFS_REMOVE)) {
         vfs_finish(call, -EISDIR);
     } else if (vfs_kind(call->node) != S_IFDIR && removal->kind == VFS_RMDIR) {
         vfs_finish(call, -ENOTDIR);

@@ -30,6 +30,7 @@ struct swap {
 struct rewrite {
     struct vfs_call call;
     vfs_progress_fn *progress;
+    const struct vfs_node *directory; /* whose class applies; NULL: the file's own */
     struct vfs_file *file;
     struct extent *pieces; /* with references, sorted by chunk */
     size_t piece_count, next;
@@ -164,6 +165,7 @@ static void swap_on_fetched(void *arg, int error)
         return;
     }
     swap->segment = segment_of_bytes(slice_of(old->data, old->size));
+    swap->segment->rewrites = true;
     outbox_add(content->fs, content->outbox, old->size);
     segment_send(content->fs, content->outbox, &content->file, swap->segment);
     if (swap->segment->state == SEGMENT_SENDING)
@@ -229,11 +231,14 @@ static void rewrite_on_classes_read(void *arg, int error)
     struct vfs_call *call = &rewrite->call;
     struct content *content = vfs_content(rewrite->file);
     if (error == 0) {
-        outbox_set_directory(content->outbox, vfs_node_prefix(call->dir));
+        outbox_set_directory(content->outbox,
+                             vfs_node_prefix(rewrite->directory ? rewrite->directory : call->dir));
         classes_apply(content);
         list_pieces(rewrite, content);
     }
-    if (error < 0 || rewrite->piece_count == 0)
+    if (rewrite->progress == NULL)
+        call->result.size = rewrite->piece_count;
+    if (error < 0 || rewrite->piece_count == 0 || rewrite->progress == NULL)
         rewrite_end(rewrite, error);
     else if (++rewrite->passes > PASSES_MAX)
         rewrite_end(rewrite, -ESTALE);
@@ -272,7 +277,14 @@ static void rewrite_open(struct vfs_call *call)
 void vfs_rewrite(struct vfs *vfs, struct vfs_path path, vfs_progress_fn *progress,
                  vfs_done_fn *done, void *arg)
 {
+    vfs_rewrite_as(vfs, path, NULL, progress, done, arg);
+}
+
+void vfs_rewrite_as(struct vfs *vfs, struct vfs_path path, const struct vfs_node *directory,
+                    vfs_progress_fn *progress, vfs_done_fn *done, void *arg)
+{
     struct rewrite *rewrite = base_alloc(sizeof *rewrite);
+    rewrite->directory = directory;
     vfs_call_init(&rewrite->call, NULL, vfs, path, done, arg);
     rewrite->progress = progress;
     rewrite->call.writes = true;

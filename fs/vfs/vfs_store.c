@@ -10,7 +10,7 @@ struct forwarded {
     struct vfs *vfs;
     toystore_done_fn *done;
     void *arg;
-    bool is_put;
+    enum toystore_request_type type;
 };
 
 /* Returns true if `status` is a real failure, rather than OK or an outcome that the file layer
@@ -38,9 +38,10 @@ static void on_result(void *arg, const struct toystore_result *result)
 {
     struct forwarded forwarded = *(struct forwarded *)arg;
     free(arg);
-    if (is_failure(result->status))
+    /* After a failed Link the file layer copies the bytes, and only that can fail the call. */
+    if (is_failure(result->status) && forwarded.type != TOYSTORE_LINK)
         note_failure(forwarded.vfs, result);
-    else if (result->sloppy && forwarded.is_put)
+    else if (result->sloppy && forwarded.type == TOYSTORE_PUT)
         forwarded.vfs->marks.sloppy_puts += result->status == TOYSTORE_OK;
     else if (result->sloppy)
         forwarded.vfs->marks.sloppy_reads++;
@@ -50,6 +51,11 @@ static void on_result(void *arg, const struct toystore_result *result)
 static const struct store_face *inner(void *arg)
 {
     return &((struct vfs *)arg)->config.face;
+}
+
+const struct store_face *vfs_face(const struct vfs *vfs)
+{
+    return &vfs->config.face;
 }
 
 static int face_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
@@ -69,7 +75,7 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
     if (request->strict == 0)
         limited.strict = vfs->config.strict;
     struct forwarded *forwarded = base_alloc(sizeof *forwarded);
-    *forwarded = (struct forwarded){vfs, done, done_arg, request->type == TOYSTORE_PUT};
+    *forwarded = (struct forwarded){vfs, done, done_arg, request->type};
     int error = inner(vfs)->submit(inner(vfs)->arg, &limited, on_result, forwarded);
     if (error < 0)
         free(forwarded);
@@ -111,6 +117,11 @@ static bool face_majority(void *arg)
     return inner(arg)->majority(inner(arg)->arg);
 }
 
+static bool face_degraded(void *arg)
+{
+    return inner(arg)->degraded(inner(arg)->arg);
+}
+
 struct store_face vfs_store_face(struct vfs *vfs)
 {
     return (struct store_face){.arg = vfs,
@@ -122,5 +133,6 @@ struct store_face vfs_store_face(struct vfs *vfs)
                                .wall_ns = face_wall_ns,
                                .protocol = inner(vfs)->protocol ? face_protocol : NULL,
                                .majority = inner(vfs)->majority ? face_majority : NULL,
+                               .degraded = inner(vfs)->degraded ? face_degraded : NULL,
                                .memory = inner(vfs)->memory};
 }

@@ -93,7 +93,7 @@ bool vfs_extent_at(const struct vfs_file *file, uint64_t offset, struct vfs_exte
                                .size = min_u64(piece.size, view->attributes.size - piece.offset),
                                .chunk = piece.segment->chunk,
                                .start = piece.start,
-                               .checksum = piece.segment->checksum};
+                               .checksum = segment_checksum(piece.segment)};
     return true;
 }
 

@@ -205,8 +205,11 @@ enum toystore_request_type {
     TOYSTORE_LINK, /* a STORE of a chunk that shares the contents of the chunk whose key is `value`.
                     * The chunk's name is a variant of `op`, which the result's `op` has, also after
                     * an error. UNAVAILABLE: copy the contents instead */
-    TOYSTORE_FOOTPRINT /* the disk space of a chunk on all its replicas, in `attributes.size`. The
-                        * value is a key that is equal for chunks that share their contents */
+    TOYSTORE_FOOTPRINT, /* the disk space of a chunk on all its replicas, in `attributes.size`. The
+                         * value is a key that is equal for chunks that share their contents */
+    TOYSTORE_NAME_LOG /* the names that may have changed in a directory (`key` as in LIST) since the
+                       * position `value`, which may be empty. The answer's value is the new position.
+                       * `more`: the changes are not known; list the directory */
 };
 
 enum toystore_condition {

@@ -1,4 +1,5 @@
 #include "base/arena.h"
+#include "base/bulk.h"
 
 #include <stdalign.h>
 #include <stdlib.h>
@@ -8,6 +9,7 @@ enum { ARENA_BLOCK_SIZE = 2000 };
 struct arena_block {
     struct arena_block *next;
     size_t used, size;
+    struct blob *shared; /* see arena_share() */
     alignas(max_align_t) uint8_t data[];
 };
 
@@ -40,11 +42,22 @@ struct slice arena_copy(struct arena *arena, struct slice bytes)
     return slice_of(copy, bytes.size);
 }
 
+struct slice arena_share(struct arena *arena, struct slice bytes)
+{
+    if (!is_bulk(bytes.size))
+        return arena_copy(arena, bytes);
+    struct arena_block *block = base_alloc(sizeof *block);
+    *block = (struct arena_block){.next = arena->blocks, .shared = bulk_share(bytes)};
+    arena->blocks = block;
+    return blob_slice(block->shared);
+}
+
 void arena_free(struct arena *arena)
 {
     while (arena->blocks != NULL) {
         struct arena_block *block = arena->blocks;
         arena->blocks = block->next;
+        blob_unref(&block->shared);
         free(block);
     }
 }

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void out_of_memory(size_t size)
+void base_out_of_memory(size_t size)
 {
     fprintf(stderr, "toystore: out of memory (%zu bytes wanted); stopping\n", size);
     abort();
@@ -17,7 +17,7 @@ void *base_alloc(size_t size)
 {
     void *p = size < CALLOC_MIN ? malloc(size ? size : 1) : calloc(1, size);
     if (p == NULL)
-        out_of_memory(size);
+        base_out_of_memory(size);
     return size < CALLOC_MIN ? memset(p, 0, size) : p;
 }
 
@@ -25,7 +25,7 @@ void *base_realloc(void *old, size_t size)
 {
     void *p = realloc(old, size ? size : 1);
     if (p == NULL)
-        out_of_memory(size);
+        base_out_of_memory(size);
     return p;
 }
 

@@ -69,5 +69,6 @@ void *base_alloc(size_t size);                  /* zeroed */
 void *base_realloc(void *old, size_t size);     /* not zeroed */
 void *base_copy(const void *data, size_t size); /* never NULL, also for size 0 */
 char *base_string(struct slice text);           /* copy with a closing NUL */
+_Noreturn void base_out_of_memory(size_t size);
 
 #endif

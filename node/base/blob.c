@@ -1,12 +1,12 @@
 #include "base/blob.h"
+#include "base/bulk.h"
 
 #include <stdlib.h>
 
 struct blob *blob_new(size_t size)
 {
     struct blob *blob = base_realloc(NULL, sizeof *blob + size);
-    blob->refs = 1;
-    blob->size = size;
+    *blob = (struct blob){.refs = 1, .size = size, .data = (uint8_t *)(blob + 1)};
     return blob;
 }
 
@@ -32,6 +32,9 @@ void blob_unref(struct blob **blob)
     if (old == NULL)
         return;
     assert(old->refs > 0);
-    if (--old->refs == 0)
-        free(old);
+    if (--old->refs > 0)
+        return;
+    if (old->bulk != NULL)
+        bulk_release(old->bulk);
+    free(old);
 }

@@ -6,10 +6,10 @@ void buf_reserve(struct buf *buf, size_t more)
     size_t need = buf->size + more;
     if (need <= capacity)
         return;
+    assert(buf->blob == NULL || buf->blob->bulk == NULL);
     size_t grown = max_size(max_size(need, capacity * 2), 128);
     struct blob *blob = base_realloc(buf->blob, sizeof *blob + grown);
-    blob->refs = 1;
-    blob->size = grown;
+    *blob = (struct blob){.refs = 1, .size = grown, .data = (uint8_t *)(blob + 1)};
     buf->blob = blob;
 }
 

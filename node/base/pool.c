@@ -1,4 +1,5 @@
 #include "base/pool.h"
+#include "base/pool_restore.h"
 
 #include <stdlib.h>
 
@@ -93,4 +94,37 @@ void pool_free(struct pool *pool)
     free(pool->generations);
     free(pool->free_slots);
     *pool = (struct pool){0};
+}
+
+bool pool_restore_begin(struct pool *pool, const uint32_t *generations, size_t capacity)
+{
+    assert(pool->capacity == 0);
+    for (size_t i = 0; i < capacity; i++)
+        if (generations[i] == 0 || generations[i] > INT32_MAX)
+            return false;
+    if (capacity == 0 || capacity > pool->count_max)
+        return capacity == 0;
+    pool->objects = base_alloc(capacity * sizeof(void *));
+    pool->generations = base_copy(generations, capacity * sizeof(uint32_t));
+    pool->free_slots = base_alloc(capacity * sizeof(uint32_t));
+    pool->capacity = capacity;
+    return true;
+}
+
+void *pool_restore_object(struct pool *pool, pool_handle handle)
+{
+    size_t slot = slot_of(handle);
+    if (slot >= pool->capacity || pool->generations[slot] != generation_of(handle) ||
+        pool->objects[slot] != NULL)
+        return NULL;
+    pool->count++;
+    return pool->objects[slot] = object_new(pool);
+}
+
+void pool_restore_end(struct pool *pool)
+{
+    assert(pool->free_count == 0);
+    for (size_t i = pool->capacity; i-- > 0;)
+        if (pool->objects[i] == NULL)
+            pool->free_slots[pool->free_count++] = (uint32_t)i;
 }

@@ -176,6 +176,19 @@ static void refuse_start(struct core *core)
     disk_commit(core, &batch, true, resume_to(on_refused, 0, 0));
 }
 
+/* The other members count on the role: a head must never pass for a copy (PROTOCOL 25). Returns
+ * false after stopping the node. */
+static bool keeps_role(struct core *core)
+{
+    if (core->self.witness == core->config.witness)
+        return true;
+    core_stop(core, -EINVAL,
+              "this data directory belongs to a %s, and a node cannot change its role: start it %s "
+              "--witness, or use an empty --data to join as a new member",
+              core->self.witness ? "witness" : "data node", core->self.witness ? "with" : "without");
+    return false;
+}
+
 static void note_start(struct core *core)
 {
     struct boot *boot = core->boot;
@@ -183,14 +196,13 @@ static void note_start(struct core *core)
         refuse_start(core);
         return;
     }
+    if (boot->found_identity && !keeps_role(core))
+        return;
     bool same_boot = boot->found_boot && strcmp(boot->boot_id, core->config.boot_id) == 0;
     core->forgot = boot->found_identity &&
                    ((!boot->clean && !same_boot) || core->config.store_repaired || boot->lost);
-    if (!boot->found_identity) {
-        do
-            core->id = prng_next(&core->prng);
-        while (core->id == 0);
-    }
+    if (!boot->found_identity)
+        identity_draw(core);
     core->self.incarnation++;
     identity_new_start(core);
     struct batch batch = boot->restored;
@@ -509,10 +521,9 @@ void boot_begin(struct core *core)
         scan_meta(core, slice_of(NULL, 0));
         return;
     }
-    do
-        core->id = prng_next(&core->prng);
-    while (core->id == 0);
-    core->self.incarnation = 1;
+    if (core->id == 0) /* unless identity_inherit() has set it */
+        identity_draw(core);
+    core->self.incarnation++;
     start_modules(core);
 }
 

@@ -10,6 +10,7 @@
 #include "core/delegate/delegate.h"
 #include "core/history/audit.h"
 #include "core/history/history.h"
+#include "core/lease/name_log.h"
 #include "core/lease/subscriptions.h"
 #include "core/lease/grant.h"
 #include "core/lease/key_cache.h"
@@ -45,6 +46,7 @@
 #include "core/retire/in_use.h"
 #include "core/retire/retire.h"
 #include "core/state/load.h"
+#include "core/state/work.h"
 #include "core/state/state.h"
 #include "core/swim/swim.h"
 #include "core/view/holders.h"
@@ -78,12 +80,14 @@ struct core *core_new(const struct core_config *config)
     core->memory = key_cache_new();
     core->names = dir_cache_new();
     core->follows = subscriptions_new();
+    core->name_logs = name_logs_new();
     core->replica = replica_new(core);
     core->trees = trees_new();
     core->syncs = syncs_new();
     core->coord = coord_new(core);
     core->asks = asks_new();
     core->load = load_new();
+    list_init(&core->works);
     core->losses = losses_new(core);
     core->admin_log = admin_log_new(core);
     core->delegations = delegations_new();
@@ -150,6 +154,7 @@ void core_free(struct core *core)
     syncs_free(core->syncs);
     trees_free(core->trees);
     replica_free(core->replica);
+    name_logs_free(core->name_logs);
     subscriptions_free(core->follows);
     dir_cache_free(core->names);
     key_cache_free(core->memory);
@@ -161,6 +166,7 @@ void core_free(struct core *core)
     rpc_free(core->rpc);
     members_free(core->members);
     load_free(core->load);
+    work_free_all(core);
     disk_free(core);
     heap_free(&core->timers);
     free(core->nonces);
@@ -311,6 +317,9 @@ static void on_event(struct core *core, const struct core_event *event)
                       "the store is damaged and takes no more writes: started again, it saves what "
                       "can be saved, and takes the rest from the other replicas");
         break;
+    case EVENT_WORKED:
+        work_on_done(core, event->work);
+        break;
     case EVENT_CALL:
         on_call(core, event);
         break;
@@ -395,6 +404,7 @@ static bool needs_store(enum wire_method method)
     case METHOD_LEASE:
     case METHOD_WATCH:
     case METHOD_FOLLOW:
+    case METHOD_NAME_LOG:
     case METHOD_PREPARE:
     case METHOD_PUT:
     case METHOD_PUT_TELL:
@@ -451,8 +461,10 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_LEASE] = replica_handle,
     [METHOD_WATCH] = replica_handle,
     [METHOD_RECALL] = delegate_handle_recall,
+    [METHOD_RETURN_LEASES] = grant_handle_return,
     [METHOD_FOLLOW] = subscriptions_handle_follow,
     [METHOD_CHANGED] = subscriptions_handle_changed,
+    [METHOD_NAME_LOG] = name_log_handle,
     [METHOD_PREPARE] = replica_handle,
     [METHOD_PUT] = replica_handle,
     [METHOD_PUT_TELL] = replica_handle,
@@ -637,6 +649,7 @@ static const struct core_hooks hooks = {
     .gone = on_gone,
     .gone_noted = swim_on_gone,
     .fewer = view_on_fewer,
+    .greeted = swim_clock_greeted,
     .self_changed = swim_update_self,
     .partitions = trees_size,
     .view_changed = on_view_changed,
@@ -649,6 +662,7 @@ static const struct core_hooks hooks = {
     .snapshot = history_ask,
     .read_losses = losses_read,
     .end_delegation = delegate_end,
+    .uncompared = entropy_round_uncompared,
 };
 
 /* ---- small answers ---- */
@@ -666,10 +680,23 @@ bool core_ready(const struct core *core)
 bool core_majority(const struct core *core)
 {
     const struct layout *newest = view_newest(core);
-    size_t alive = 0;
-    for (size_t i = 0; newest && i < newest->member_count; i++)
+    size_t alive = 0, count = 0;
+    for (size_t i = 0; newest && i < newest->member_count; i++) {
+        if (layout_is_standby(newest, &newest->members[i]))
+            continue;
+        count++;
         alive += members_alive(core, newest->members[i].id);
-    return newest == NULL || 2 * alive > newest->member_count;
+    }
+    return newest == NULL || 2 * alive > count;
+}
+
+bool core_is_degraded(const struct core *core)
+{
+    const struct layout *oldest = view_oldest(core);
+    for (size_t i = 0; oldest && oldest->witnessed && i < oldest->member_count; i++)
+        if (!oldest->members[i].witness && !rpc_reachable(core, oldest->members[i].id))
+            return true;
+    return false;
 }
 
 unsigned core_protocol(const struct core *core)

@@ -41,6 +41,8 @@ unsigned core_protocol(const struct core *core);
 bool core_is_replicated(const struct core *core);
 /* Are most storing members alive? */
 bool core_majority(const struct core *core);
+/* Returns true if a witness may be standing in for a data node that does not answer. */
+bool core_is_degraded(const struct core *core);
 node_id core_id(const struct core *core);
 struct session core_session(const struct core *core);
 /* JSON, as toystore_report; false: no such report. */

@@ -119,6 +119,9 @@ static void carry_out(struct driver *driver, struct action *action)
     case ACTION_BODY:
         ledger_body_action(&driver->ledger, action);
         break;
+    case ACTION_WORK:
+        offload_work(driver, action->work);
+        break;
     case ACTION_REPLY:
         embed_reply(&driver->embed, action);
         break;
@@ -246,6 +249,7 @@ static void on_turn(uv_prepare_t *prepare)
     else
         uv_idle_stop(&driver->more);
     set_deadline(driver);
+    offload_trim(&driver->offload, uv_now(&driver->loop));
     stop_in_steps(driver);
 }
 
@@ -323,6 +327,7 @@ static void on_walk_close(uv_handle_t *handle, void *arg)
 static void end_loop(struct driver *driver)
 {
     ledger_stop_workers(&driver->ledger);
+    workers_stop(driver->offload.workers);
     tcp_close_all(&driver->tcp);
     embed_close(&driver->embed);
     uv_walk(&driver->loop, on_walk_close, NULL);
@@ -330,6 +335,7 @@ static void end_loop(struct driver *driver)
     int status = uv_loop_close(&driver->loop);
     assert(status == 0);
     tcp_free(&driver->tcp);
+    workers_free(driver->offload.workers);
 }
 
 static bool names_host(const char *host, const char *numeric, const char *given)
@@ -389,6 +395,7 @@ int driver_new(const struct driver_options *options, struct driver **ret_driver,
         goto close_store;
     }
     init_handles(driver);
+    offload_init(&driver->offload, &driver->loop);
     ledger_init(&driver->ledger, driver, options->store, options->data);
     tcp_init(&driver->tcp, driver);
     udp_init(&driver->udp, driver);

@@ -13,6 +13,7 @@
 #include "io/disks/bodies.h"
 #include "io/disks/write_health.h"
 #include "io/driver.h"
+#include "io/offload.h"
 #include "io/recovery/reindex.h"
 #include "io/recovery/start_file.h"
 #include "secret/guard.h"
@@ -134,6 +135,7 @@ struct ledger {
     uint64_t note_again_ms;  /* after it has failed */
     uint64_t complained_us;
     uint64_t room, reserve, unmeasured; /* bytes: on the disk, kept free, written since a look */
+    uint64_t measured_ms;               /* the time of that look */
 };
 
 void ledger_init(struct ledger *ledger, struct driver *driver, struct toystore_store *store,
@@ -174,8 +176,6 @@ struct tcp {
     struct map plain;      /* addresses that answer without a secret, while the guard is open */
     uint64_t refused_ms;   /* when a stranger was told of last */
     uint8_t *scratch;      /* what is read lands here first */
-    uint8_t *scratch_said; /* and here what it says */
-    struct buf sealed;     /* what is sent next, so that nobody can read it */
     struct blob *gather; /* to gather small pieces in, when nothing is in it; or NULL */
 };
 
@@ -269,6 +269,7 @@ struct driver {
     struct tcp tcp;
     struct udp udp;
     struct embed embed;
+    struct offload offload;
     uint16_t rpc_port, gossip_port;
     atomic_bool stop_asked;
     uv_poll_t stop_poll; /* stop_fd is readable */

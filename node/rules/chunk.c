@@ -1,8 +1,10 @@
 /* chunk: see chunk.h. */
 #include "rules/chunk.h"
 
+#include "base/bulk.h"
 #include "rules/frames.h"
 #include "rules/shards.h"
+#include "wire/head.h"
 #include "wire/messages.h"
 
 enum {
@@ -125,6 +127,39 @@ bool chunk_cut(struct arena *arena, struct record *record, uint64_t offset, uint
     offset = min_u64(offset, value->size);
     *value = slice_of(value->data + offset, min_u64(size, value->size - offset));
     return true;
+}
+
+bool chunk_unframe(struct arena *arena, struct record *record)
+{
+    struct frame_span whole;
+    if (frames_span(record->chunk.frames, 0, UINT64_MAX, &whole) &&
+        whole.stored_size == whole.size && whole.size == record->reg.version.value.size)
+        record->chunk.frames = slice_of(NULL, 0);
+    return chunk_cut(arena, record, 0, UINT64_MAX);
+}
+
+/* `bytes` is a record, or a bare value or shard. */
+static void checksum_ahead(struct slice bytes)
+{
+    struct arena arena = {0};
+    struct record record;
+    if (record_decode(&arena, bytes, &record) != 0)
+        bulk_checksum(bytes, 0);
+    else if (record.chunk.stripe != 0)
+        shard_is_intact(&record, record.reg.version.value);
+    arena_free(&arena);
+}
+
+void chunk_checksum_ahead(struct slice message)
+{
+    struct head head;
+    while (is_bulk(message.size) && head_parse(message, &head) == HEAD_OK &&
+           head.body <= message.size - head.size) {
+        size_t size = head.size + (size_t)head.body;
+        if (head.type == CURSOR_BIN && is_bulk(head.body))
+            checksum_ahead(slice_of(message.data + head.size, head.body));
+        message = slice_of(message.data + size, message.size - size);
+    }
 }
 
 bool chunk_body_fits(const struct record *head, struct slice body)

@@ -35,6 +35,14 @@ struct record chunk_clone(const struct record *source, struct slice source_key,
  * into `arena`, and makes the record plain. Returns false if a frame is corrupt. */
 bool chunk_cut(struct arena *arena, struct record *record, uint64_t offset, uint64_t size);
 
+/* Like chunk_cut(), for all of a value that the caller has verified against the record's checksum.
+ * If no frame is compressed, the frames' own checksums would only cover the same bytes again. */
+bool chunk_unframe(struct arena *arena, struct record *record);
+
+/* Computes the checksums of the large values in a received message, so that decoding it later reads
+ * none of their bytes (base/bulk.h). It judges nothing, and takes any bytes. */
+void chunk_checksum_ahead(struct slice message);
+
 /* Returns the record with its time of deletion set, encoded in `arena`. */
 struct slice chunk_mark_deleted(struct arena *arena, struct slice bytes, uint64_t deleted_us);
 

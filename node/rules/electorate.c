@@ -67,8 +67,11 @@ static void add_layout(struct electorate *electorate, unsigned at, const struct 
     electorate->layouts[at].number = layout->number;
     electorate->layouts[at].n = (unsigned)count;
     for (size_t i = 0; i < count; i++) {
-        electorate->layouts[at].mask |= add_member(electorate, members[i]);
-        electorate->layouts[at].left += !layout_find(layout, members[i])->gone;
+        const struct layout_member *member = layout_find(layout, members[i]);
+        uint32_t bit = add_member(electorate, members[i]);
+        electorate->layouts[at].mask |= bit;
+        electorate->layouts[at].left += !member->gone;
+        electorate->witnesses |= member->witness ? bit : 0;
     }
 }
 
@@ -145,6 +148,20 @@ bool electorate_enough(const struct electorate *electorate, uint32_t mask, unsig
             min_unsigned(w, electorate->layouts[i].left))
             return false;
     return electorate_has(electorate, mask, QUORUM_ACCEPT);
+}
+
+bool electorate_has_bodies(const struct electorate *electorate, uint32_t mask, uint32_t down)
+{
+    for (unsigned i = 0; i < electorate->layout_count; i++) {
+        uint32_t data = electorate->layouts[i].mask & ~electorate->witnesses;
+        uint32_t awaited = data & ~mask & ~down;
+        unsigned heads = popcount(mask & electorate->layouts[i].mask);
+        unsigned bodies = popcount(mask & data), needed = electorate->layouts[i].bodies;
+        bool witness_counts = awaited == 0 && bodies > 0 && heads >= needed;
+        if (bodies < needed && !witness_counts)
+            return false;
+    }
+    return true;
 }
 
 bool electorate_can(const struct electorate *electorate, uint32_t mask, uint32_t open,

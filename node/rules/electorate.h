@@ -25,6 +25,7 @@ struct electorate {
     } layouts[2];                    /* oldest first */
     node_id members[ELECTORATE_MAX]; /* rank order of the newest layout, then the others */
     unsigned member_count;
+    uint32_t witnesses; /* members that store no bodies of file chunks */
 };
 
 /* `extra_w`, `extra_r`: a request may raise w; a smaller r (not 0) is honoured. */
@@ -39,6 +40,9 @@ int electorate_index(const struct electorate *electorate, node_id id); /* -1: no
 bool electorate_has(const struct electorate *electorate, uint32_t mask, enum quorum quorum);
 /* May a put be acknowledged that wants `w` copies? q, and w of each layout or all that are left. */
 bool electorate_enough(const struct electorate *electorate, uint32_t mask, unsigned w);
+/* Returns true if `mask` makes a file chunk safe (PROTOCOL 25). That is QUORUM_BODIES of data
+ * replicas. A layout's witness counts too once its other replicas are all in `mask` or `down`. */
+bool electorate_has_bodies(const struct electorate *electorate, uint32_t mask, uint32_t down);
 /* Can `mask` plus all of `open` still become that quorum? */
 bool electorate_can(const struct electorate *electorate, uint32_t mask, uint32_t open,
                     enum quorum quorum);

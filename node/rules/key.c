@@ -92,6 +92,11 @@ bool key_is_coded(struct slice key)
     return (key_chunk_format(key) & CHUNK_CODED) != 0;
 }
 
+bool key_is_file_chunk(struct slice key)
+{
+    return key_has_prefix(key, KEY_CHUNKS) && (key_chunk_format(key) & CHUNK_OLD_VERSION) == 0;
+}
+
 bool key_is_durable(struct slice key)
 {
     return key_has_prefix(key, KEY_LAYOUTS) || key_has_prefix(key, KEY_SESSIONS) ||

@@ -26,6 +26,7 @@
  * are zero. */
 #define CHUNK_CODED        (1ULL << 63) /* erasure coded */
 #define CHUNK_UNCOMPRESSED (1ULL << 62)
+#define CHUNK_OLD_VERSION  (1ULL << 61) /* the copy of a record, which witnesses store too */
 #define CHUNK_FORMAT_MASK  (15ULL << 60)
 #define CHUNK_COUNTER_MASK ((1ULL << CHUNK_SALT_SHIFT) - 1)
 enum { CHUNK_SALT_SHIFT = 40, CHUNK_SALTS = 1 << 20 };
@@ -38,6 +39,7 @@ bool key_is_immutable(struct slice key); /* chunks and pages */
 bool key_is_chunk(struct slice key);     /* a valid key that key_part() could have made for one */
 uint64_t key_chunk_format(struct slice key); /* the format bits of its name; 0 if it is no chunk */
 bool key_is_coded(struct slice key);
+bool key_is_file_chunk(struct slice key); /* a chunk of which a witness stores no body */
 bool key_is_durable(struct slice key);   /* promises and ballots fsynced: layouts, sessions, history */
 bool key_has_prefix(struct slice key, const char *prefix);
 struct slice key_parent(struct slice key); /* "" for a top-level key */

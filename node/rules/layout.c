@@ -9,12 +9,15 @@
 
 #include "base/hash.h"
 #include "rules/rank.h"
+#include "rules/roles.h"
 #include "wire/cursor.h"
 #include "wire/pack.h"
 
 /* Format 2 is for a layout with a stripe. After the members it has k, next_point, and the members'
  * points as bytes. */
 enum { LAYOUT_FORMAT_STRIPED = 2, LAYOUT_STRIPE_FIELDS = 3 };
+/* Format 3 is for a layout with witnesses, which has no stripe. Each member has a fifth field. */
+enum { LAYOUT_FORMAT_WITNESSES = 3 };
 enum { LAYOUT_FORMAT = 1, LAYOUT_FIELDS = 8, LAYOUT_MEMBER_FIELDS = 4 };
 
 static int member_compare(const void *a, const void *b)
@@ -40,7 +43,7 @@ static size_t coded_owner_count(const struct layout *layout)
 
 void layout_set_stripe(struct layout *layout, uint32_t k, uint8_t next_point)
 {
-    assert(layout->stripe == 0 && k > 0 && k <= STRIPE_MAX);
+    assert(layout->stripe == 0 && k > 0 && k <= STRIPE_MAX && !layout_has_witnesses(layout));
     layout->stripe = k;
     layout->next_point = next_point;
     layout->coded_owners = ring_of(layout, coded_owner_count(layout));
@@ -63,6 +66,9 @@ struct layout *layout_new(uint32_t number, const uint8_t cluster[CLUSTER_ID_SIZE
     memcpy(layout->cluster, cluster, CLUSTER_ID_SIZE);
     layout->members = base_copy(members, member_count * sizeof *members);
     qsort(layout->members, member_count, sizeof *members, member_compare);
+    struct roles roles = roles_of(members, member_count, n);
+    layout->data_count = roles.data_count;
+    layout->witnessed = roles.active_witnesses > 0;
     layout->owners = ring_of(layout, layout_owner_count(layout));
     return layout;
 }
@@ -81,8 +87,11 @@ void layout_free(struct layout *layout)
 
 void layout_encode(struct buf *out, const struct layout *layout)
 {
+    bool has_roles = layout_has_witnesses(layout);
     pack_array(out, LAYOUT_FIELDS + (layout->stripe != 0 ? LAYOUT_STRIPE_FIELDS : 0));
-    pack_u64(out, layout->stripe != 0 ? LAYOUT_FORMAT_STRIPED : LAYOUT_FORMAT);
+    pack_u64(out, has_roles             ? LAYOUT_FORMAT_WITNESSES
+                  : layout->stripe != 0 ? LAYOUT_FORMAT_STRIPED
+                                        : LAYOUT_FORMAT);
     pack_u64(out, layout->number);
     pack_bytes(out, slice_of(layout->cluster, CLUSTER_ID_SIZE));
     pack_u64(out, layout->partitions);
@@ -92,11 +101,13 @@ void layout_encode(struct buf *out, const struct layout *layout)
     pack_array(out, (uint32_t)layout->member_count);
     for (size_t i = 0; i < layout->member_count; i++) {
         const struct layout_member *member = &layout->members[i];
-        pack_array(out, LAYOUT_MEMBER_FIELDS);
+        pack_array(out, LAYOUT_MEMBER_FIELDS + (has_roles ? 1U : 0U));
         pack_u64(out, member->id);
         pack_u64(out, member->weight);
         pack_bool(out, member->gone);
         pack_bytes(out, slice_str(member->zone));
+        if (has_roles)
+            pack_bool(out, member->witness);
     }
     if (layout->stripe == 0)
         return;
@@ -116,12 +127,13 @@ static bool read_number(struct cursor *cursor, uint32_t low, uint32_t high, uint
     return true;
 }
 
-static bool read_member(struct cursor *cursor, node_id after, struct layout_member *ret)
+static bool read_member(struct cursor *cursor, node_id after, bool has_role,
+                        struct layout_member *ret)
 {
     uint32_t fields;
     struct slice zone;
     *ret = (struct layout_member){0};
-    if (!cursor_array(cursor, &fields) || fields != LAYOUT_MEMBER_FIELDS ||
+    if (!cursor_array(cursor, &fields) || fields != LAYOUT_MEMBER_FIELDS + (has_role ? 1U : 0U) ||
         !cursor_u64(cursor, &ret->id) || ret->id <= after ||
         !read_number(cursor, 1, WEIGHT_MAX, &ret->weight) || !cursor_bool(cursor, &ret->gone) ||
         !cursor_bytes(cursor, &zone) || zone.size > ZONE_SIZE_MAX ||
@@ -129,7 +141,7 @@ static bool read_member(struct cursor *cursor, node_id after, struct layout_memb
         return false;
     if (zone.size != 0)
         memcpy(ret->zone, zone.data, zone.size);
-    return true;
+    return !has_role || cursor_bool(cursor, &ret->witness);
 }
 
 /* The fields before the member list, into a layout that has no ring yet. */
@@ -140,8 +152,9 @@ static bool read_head(struct cursor *cursor, struct layout *ret, uint32_t *ret_m
     struct slice cluster;
     *ret = (struct layout){0};
     if (!cursor_array(cursor, &fields) ||
-        !read_number(cursor, LAYOUT_FORMAT, LAYOUT_FORMAT_STRIPED, ret_format) ||
-        fields != LAYOUT_FIELDS + (*ret_format == LAYOUT_FORMAT ? 0U : LAYOUT_STRIPE_FIELDS) ||
+        !read_number(cursor, LAYOUT_FORMAT, LAYOUT_FORMAT_WITNESSES, ret_format) ||
+        fields !=
+            LAYOUT_FIELDS + (*ret_format != LAYOUT_FORMAT_STRIPED ? 0U : LAYOUT_STRIPE_FIELDS) ||
         !read_number(cursor, 1, UINT32_MAX, &ret->number) || !cursor_bytes(cursor, &cluster) ||
         cluster.size != CLUSTER_ID_SIZE ||
         !read_number(cursor, 1, PARTITIONS_MAX, &ret->partitions) ||
@@ -183,7 +196,10 @@ struct layout *layout_decode(struct slice bytes)
     struct layout *layout = NULL;
     bool good = true;
     for (uint32_t i = 0; good && i < count; i++)
-        good = read_member(&cursor, i ? members[i - 1].id : 0, &members[i]);
+        good = read_member(&cursor, i ? members[i - 1].id : 0, format == LAYOUT_FORMAT_WITNESSES,
+                           &members[i]);
+    if (good && format == LAYOUT_FORMAT_WITNESSES) /* a layout has one encoding */
+        good = roles_of(members, count, head.n).data_count < count;
     if (good && format == LAYOUT_FORMAT_STRIPED)
         good = read_stripe(&cursor, &head, members, count);
     if (good && cursor.at == cursor.end)
@@ -214,7 +230,31 @@ node_id *layout_ids(const struct layout *layout, size_t *ret_count)
 
 size_t layout_owner_count(const struct layout *layout)
 {
-    return min_size(layout->n, layout->member_count);
+    return min_size(layout->n, layout->data_count + layout->witnessed);
+}
+
+size_t layout_data_owner_count(const struct layout *layout)
+{
+    return layout_owner_count(layout) - layout->witnessed;
+}
+
+bool layout_has_witnesses(const struct layout *layout)
+{
+    return layout->data_count < layout->member_count;
+}
+
+bool layout_is_standby(const struct layout *layout, const struct layout_member *member)
+{
+    if (!member->witness)
+        return false;
+    struct roles roles = roles_of(layout->members, layout->member_count, layout->n);
+    return !roles_is_active_witness(&roles, member);
+}
+
+size_t layout_places(const struct layout_member *members, size_t count, uint32_t copies)
+{
+    struct roles roles = roles_of(members, count, copies);
+    return min_size(copies, roles.data_count + (roles.active_witnesses > 0));
 }
 
 uint32_t layout_partition_count(const struct layout *layout)
@@ -275,13 +315,20 @@ size_t layout_rank(const struct layout *layout, uint32_t partition, node_id *ret
     return count;
 }
 
+size_t layout_rank_storing(const struct layout *layout, uint32_t partition, node_id *ret_ranked,
+                           size_t max)
+{
+    size_t storing = layout->data_count + layout->witnessed;
+    return layout_rank(layout, partition, ret_ranked, min_size(max, storing));
+}
+
 size_t layout_targets(const struct layout *layout, uint32_t partition,
                       bool (*failed)(void *arg, node_id id), void *arg,
                       struct layout_target ret_targets[REPLICAS_MAX])
 {
     node_id ranked[MEMBERS_MAX];
     size_t n = layout_owner_count(layout);
-    size_t count = layout_rank(layout, partition, ranked, MEMBERS_MAX);
+    size_t count = layout_rank_storing(layout, partition, ranked, MEMBERS_MAX);
     size_t next = n; /* fallbacks before it are taken, or failed */
     for (size_t i = 0; i < n; i++) {
         ret_targets[i] = (struct layout_target){.owner = ranked[i], .target = ranked[i]};

@@ -24,6 +24,7 @@ struct layout_member {
     bool gone; /* removed by force: counts as away for ever */
     char zone[ZONE_SIZE_MAX + 1];
     uint8_t point; /* in a layout with a stripe: which shard of a chunk it stores (shards.h) */
+    bool witness;  /* stores no bodies of file chunks (PROTOCOL 25); else it is a data node */
 };
 
 struct layout {
@@ -33,6 +34,8 @@ struct layout {
     size_t member_count;
     struct layout_member *members; /* sorted by id */
     uint16_t *owners;              /* the ring: partitions x layout_owner_count, members by index */
+    size_t data_count;             /* members that are no witnesses */
+    bool witnessed;                /* a witness has the last place of each partition */
     /* Erasure-coded chunks have partitions of their own, Q to 2Q - 1, with k + N - 1 owners. */
     uint32_t stripe;        /* k; 0: there is no erasure coding */
     uint8_t next_point;     /* where the search for a newcomer's point begins */
@@ -49,7 +52,13 @@ struct layout *layout_decode(struct slice bytes); /* NULL: malformed */
 
 const struct layout_member *layout_find(const struct layout *layout, node_id id); /* or NULL */
 node_id *layout_ids(const struct layout *layout, size_t *ret_count); /* all members; to be freed */
-size_t layout_owner_count(const struct layout *layout);              /* n = min(N, members) */
+size_t layout_owner_count(const struct layout *layout); /* n: at most N, witness included */
+size_t layout_data_owner_count(const struct layout *layout); /* n without the witness */
+bool layout_has_witnesses(const struct layout *layout);      /* even if all are on standby */
+/* Returns true if `member`, which is one of the layout's, is a witness that owns nothing. */
+bool layout_is_standby(const struct layout *layout, const struct layout_member *member);
+/* Returns n for a layout that would have these members, and `copies` as N. */
+size_t layout_places(const struct layout_member *members, size_t count, uint32_t copies);
 /* Q, or 2Q with a stripe. Without one, partition Q + p is empty and has the owners of p. */
 uint32_t layout_partition_count(const struct layout *layout);
 bool layout_is_coded(const struct layout *layout, uint32_t partition);
@@ -62,9 +71,13 @@ void layout_majorities(uint32_t copies, size_t member_count, uint32_t *ret_w, ui
 size_t layout_owners(const struct layout *layout, uint32_t partition,
                      node_id ret_owners[REPLICAS_MAX]);
 bool layout_owns(const struct layout *layout, uint32_t partition, node_id id);
-/* All members in rank order (owners first, then fallbacks), `max` at most; returns how many. */
+/* All members in rank order, `max` at most; returns how many. The owners come first, then the
+ * fallback nodes, then the other witnesses. */
 size_t layout_rank(const struct layout *layout, uint32_t partition, node_id *ret_ranked,
                    size_t max);
+/* Like layout_rank(), but ends after the fallback nodes. */
+size_t layout_rank_storing(const struct layout *layout, uint32_t partition, node_id *ret_ranked,
+                           size_t max);
 
 /* The seed's FindN: for each of the first n owners its target: itself when it is not in `failed`,
  * else the next fallback in rank that is neither failed nor taken, with the owner as hint; 0 when

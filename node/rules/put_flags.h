@@ -6,4 +6,8 @@
  * true attributes and its other names. Older coordinators ignore the flag. */
 #define PUT_INLINE_ONLY (1U << 30)
 
+/* With TOYSTORE_STORE: the chunk replaces data that is stored already, so a witness must not stand
+ * in for a data replica that is down (PROTOCOL 25). */
+#define STORE_REWRITES (1U << 28)
+
 #endif

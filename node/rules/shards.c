@@ -1,6 +1,7 @@
 /* shards: see shards.h. */
 #include "rules/shards.h"
 
+#include "base/bulk.h"
 #include "rules/chunk.h"
 
 #include <isa-l/erasure_code.h>
@@ -23,7 +24,7 @@ size_t shard_size(uint64_t value_size, unsigned k)
 
 static uint64_t checksum_of(struct slice shard)
 {
-    return hash64_seeded(slice_of(shard.data + SHARD_HEAD, shard.size - SHARD_HEAD), shard.data[0]);
+    return bulk_checksum(slice_of(shard.data + SHARD_HEAD, shard.size - SHARD_HEAD), shard.data[0]);
 }
 
 static void powers_of(uint8_t point, unsigned k, uint8_t *ret_row)
@@ -134,7 +135,7 @@ struct blob *shard_set_combine(const struct shard_set *set, const struct record 
     uint8_t *sources[STRIPE_MAX];
     uint8_t *parts[STRIPE_MAX];
     assert(set->count == k);
-    struct blob *value = blob_new(k * size);
+    struct blob *value = bulk_new(k * size);
     for (size_t i = 0; i < k; i++)
         powers_of(set->shards[i].data[0], k, matrix + i * k);
     int singular = gf_invert_matrix(matrix, inverse, (int)k);

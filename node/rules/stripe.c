@@ -31,12 +31,23 @@ bool stripe_has_zones(const struct layout_member *members, size_t count)
     return false;
 }
 
+static bool has_witness(const struct layout_member *members, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (members[i].witness)
+            return true;
+    return false;
+}
+
 bool stripe_fits(const struct layout_member *members, size_t count, uint32_t copies, uint32_t k,
                  char *error, size_t error_size)
 {
     unsigned parity = copies - 1, width = k + parity;
     const char *zone = "";
-    if (copies < 2)
+    if (has_witness(members, count))
+        snprintf(error, error_size,
+                 "a witness cannot store shards; decommission it first (toystore leave)");
+    else if (copies < 2)
         snprintf(error, error_size,
                  "with one copy a stripe has no parity, and any failed node would destroy it; "
                  "erasure coding needs at least 2 copies");

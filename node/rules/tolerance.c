@@ -43,15 +43,18 @@ uint32_t tolerance_compare(const struct electorate *electorate, uint32_t members
 }
 
 /* Returns the number of copies or shards that every acknowledged chunk certainly has. A compared
- * replica has all chunks. Of the others, any may have missed a chunk that a quorum acknowledged. */
+ * replica has all chunks. Of the others, any may have missed a chunk that a quorum acknowledged.
+ * A witness has no body. It lets a data replica miss a chunk only with a hint (PROTOCOL 25). */
 static int certain_bodies(const struct electorate *electorate, const struct replica_evidence *known,
                           uint32_t sound)
 {
     uint32_t complete = sound & known->has_bodies;
-    int may_have_missed = (int)electorate->layouts[0].n - (int)electorate->layouts[0].bodies;
-    return max_int(count(complete & known->compared),
-                   count(complete & known->caught_up & electorate->layouts[0].mask) -
-                       may_have_missed);
+    uint32_t data = electorate->layouts[0].mask & ~electorate->witnesses;
+    uint32_t current =
+        known->caught_up & (electorate->witnesses != 0 ? ~known->hinted : UINT32_MAX);
+    int may_have_missed = max_int(count(data) - (int)electorate->layouts[0].bodies, 0);
+    return max_int(count(complete & known->compared & ~electorate->witnesses),
+                   count(complete & current & data) - may_have_missed);
 }
 
 static void add_partition(struct tolerance *sum, const struct electorate *electorate,
@@ -60,8 +63,11 @@ static void add_partition(struct tolerance *sum, const struct electorate *electo
     uint32_t serving = known->answering & ~known->recovering;
     uint32_t sound = serving & ~known->unknown;
     int spare = INT_MAX;
-    for (unsigned at = 0; at < electorate->layout_count; at++)
+    for (unsigned at = 0; at < electorate->layout_count; at++) {
         spare = min_int(spare, spare_answers(electorate, at, sound));
+        sum->writable = min_int(sum->writable, count(sound & electorate->layouts[at].mask) -
+                                                   (int)electorate->layouts[at].q);
+    }
     sum->unanswered += spare < 0;
     sum->unreadable += !electorate_has(electorate, serving, QUORUM_READ);
     sum->unwritable += !electorate_has(electorate, serving, QUORUM_ACCEPT);
@@ -79,7 +85,7 @@ static void add_partition(struct tolerance *sum, const struct electorate *electo
 struct tolerance tolerance_of(const struct layout *oldest, const struct layout *newest,
                               replica_evidence_fn *evidence_of, const void *arg)
 {
-    struct tolerance sum = {.replicated = INT_MAX, .coded = INT_MAX};
+    struct tolerance sum = {.replicated = INT_MAX, .coded = INT_MAX, .writable = INT_MAX};
     for (uint32_t partition = 0; partition < layout_partition_count(oldest); partition++) {
         struct electorate electorate;
         electorate_init(&electorate, oldest, newest, partition, 0, 0);

@@ -67,7 +67,12 @@ size_t pack_bytes_begin(struct buf *out)
 
 void pack_bytes_end(struct buf *out, size_t begun)
 {
-    size_t size = out->size - begun;
+    pack_bytes_end_around(out, begun, 0);
+}
+
+void pack_bytes_end_around(struct buf *out, size_t begun, size_t omitted)
+{
+    size_t size = out->size - begun + omitted;
     assert(size <= UINT32_MAX);
     for (size_t i = 0; i < 4; i++)
         out->blob->data[begun - 4 + i] = (uint8_t)(size >> (24 - 8 * i));

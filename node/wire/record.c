@@ -9,6 +9,7 @@
  * `how` is raised by PAST_SIBLING. */
 #include "wire/record.h"
 
+#include "base/bulk.h"
 #include "wire/messages.h"
 #include "wire/pack.h"
 #include "wire/values.h"
@@ -19,16 +20,22 @@ enum { PAST_SIBLING = PAST_GAP + 1 };
 
 uint64_t version_checksum(const struct version *version)
 {
-    return hash64_seeded(version->extra, hash64(version->value));
+    return hash64_seeded(version->extra, bulk_checksum(version->value, 0));
 }
 
-static void put_version(struct buf *out, const struct version *version)
+/* Omits the value's bytes if `ret_gap` is not NULL, and sets it to their offset. */
+static void put_version(struct buf *out, const struct version *version, size_t *ret_gap)
 {
     pack_array(out, 9);
     wire_put_OPID(out, version->op);
     pack_u64(out, version->kind);
     wire_put_ATTRIBUTES(out, version->attributes);
-    pack_bytes(out, version->value);
+    if (ret_gap == NULL) {
+        pack_bytes(out, version->value);
+    } else {
+        pack_bytes_head(out, version->value.size);
+        *ret_gap = out->size;
+    }
     pack_bytes(out, version->extra);
     pack_u64(out, version->checksum);
     pack_u64(out, version->time_us);
@@ -74,21 +81,21 @@ static void put_past(struct buf *out, const struct reg *reg)
         pack_array(out, 3);
         pack_u64(out, reg->past[i].since_us);
         pack_u64(out, reg->past[i].how);
-        put_version(out, &reg->past[i].version);
+        put_version(out, &reg->past[i].version, NULL);
     }
     if (reg->sibling != NULL) {
         pack_array(out, 3);
         pack_u64(out, reg->since_us);
         pack_u64(out, reg->sibling->how + PAST_SIBLING);
-        put_version(out, &reg->sibling->version);
+        put_version(out, &reg->sibling->version, NULL);
     }
 }
 
-static void put_register(struct buf *out, uint64_t format, const struct reg *reg)
+static void put_register(struct buf *out, uint64_t format, const struct reg *reg, size_t *ret_gap)
 {
     pack_array(out, register_fields(format));
     wire_put_BALLOT(out, reg->ballot);
-    put_version(out, &reg->version);
+    put_version(out, &reg->version, ret_gap);
     pack_array(out, (uint32_t)reg->recent_count);
     for (size_t i = 0; i < reg->recent_count; i++) {
         const struct recent *recent = &reg->recent[i];
@@ -107,9 +114,9 @@ static void put_register(struct buf *out, uint64_t format, const struct reg *reg
         pack_bool(out, reg->vouched);
 }
 
-static void put_chunk(struct buf *out, const struct record *record)
+static void put_chunk(struct buf *out, const struct record *record, size_t *ret_gap)
 {
-    put_register(out, RECORD_FORMAT, &record->reg);
+    put_register(out, RECORD_FORMAT, &record->reg, ret_gap);
     pack_array(out, 6);
     pack_u64(out, record->chunk.body_size);
     pack_u64(out, record->chunk.deleted_us);
@@ -119,33 +126,47 @@ static void put_chunk(struct buf *out, const struct record *record)
     pack_bytes(out, record->chunk.origin);
 }
 
-void record_encode(struct buf *out, const struct record *record)
+static void put_record(struct buf *out, const struct record *record, size_t *ret_gap)
 {
-    if (!record->has_register && record->sloppy_count == 0)
-        return;
-    /* at once, so that a large value is not copied again when the buffer grows behind it */
-    buf_reserve(out, record->reg.version.value.size + record->reg.version.extra.size + 1024);
     pack_array(out, 3);
     uint64_t format = format_of(record);
     pack_u64(out, format);
     if (format == RECORD_FORMAT_CHUNK) {
-        put_chunk(out, record);
+        put_chunk(out, record, ret_gap);
         return;
     }
     if (record->has_register)
-        put_register(out, format, &record->reg);
+        put_register(out, format, &record->reg, ret_gap);
     else
         pack_nil(out);
     pack_array(out, (uint32_t)record->sloppy_count);
     for (size_t i = 0; i < record->sloppy_count; i++) {
         pack_array(out, format == RECORD_FORMAT_STAMPED ? 4 : 2);
-        put_version(out, &record->sloppy[i].version);
+        put_version(out, &record->sloppy[i].version, NULL);
         wire_put_BALLOT(out, record->sloppy[i].sees);
         if (format == RECORD_FORMAT_STAMPED) {
             pack_u64(out, record->sloppy[i].since_us);
             pack_u64(out, record->sloppy[i].first_us);
         }
     }
+}
+
+void record_encode(struct buf *out, const struct record *record)
+{
+    if (!record->has_register && record->sloppy_count == 0)
+        return;
+    /* at once, so that a large value is not copied again when the buffer grows behind it */
+    buf_reserve(out, record->reg.version.value.size + record->reg.version.extra.size + 1024);
+    put_record(out, record, NULL);
+}
+
+size_t record_encode_around(struct buf *out, const struct record *record)
+{
+    size_t gap = 0;
+    assert(record->has_register);
+    buf_reserve(out, record->reg.version.extra.size + 512);
+    put_record(out, record, &gap);
+    return gap;
 }
 
 static bool get_fields(struct cursor *cursor, uint32_t count)

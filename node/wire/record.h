@@ -9,6 +9,9 @@ enum { RECORD_FORMAT = 1, RECORD_FORMAT_PAST = 2, RECORD_FORMAT_STAMPED = 3, REC
 
 /* Writes checksums as they stand in the versions: who makes a version calls version_checksum. */
 void record_encode(struct buf *out, const struct record *record);
+/* Like record_encode(), for a record with a register, but omits the bytes of the register's value.
+ * Returns the offset in `out` at which they belong; see bulk_insert(). */
+size_t record_encode_around(struct buf *out, const struct record *record);
 /* No record (zeroed) is no bytes, and the other way round.
  * 0; -EBADMSG malformed; -EPROTO a newer format; -EUCLEAN a value does not fit its checksum.
  * *ret_record borrows from `bytes` and `arena`. */

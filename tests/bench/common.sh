@@ -6,7 +6,7 @@
 #
 #   plain             a directory of the disk
 #   never, default    libfuse's passthrough_ll over one, with -o cache=never and as it comes
-#   one               a mount that is a cluster of one node
+#   one               a mount that is a cluster of one node, and has a secret
 #   three             a mount that is a client of a cluster of three
 #   delegate          the same, with -o delegate
 #   secret            the same, of a cluster that has a secret
@@ -64,12 +64,17 @@ mount_subject() {
     plain) ;;
     never) mount_passthrough never -o cache=never ;;
     default) mount_passthrough default ;;
-    one) start_mount one --data "$work/data" "${usual[@]}" ;;
+    one) start_mount one --data "$work/data" "${usual[@]}" --secret-file "$secret_file" ;;
     three) start_mount three --seed "$(host 1)" "${usual[@]}" ;;
     delegate) start_mount delegate --seed "$(host 1)" "${usual[@]}" -o delegate ;;
     secret) start_mount secret --seed "$(host 1)" "${usual[@]}" --secret-file "$secret_file" ;;
     *) "mount_$1" ;;
     esac
+}
+
+make_secret() {
+    export TOYSTORE_SECRET_FILE=$work/secret.key secret_file=$work/secret.key
+    (umask 077 && toystore secret >"$secret_file")
 }
 
 begin_subject() { # sets rpc_host, where it takes requests
@@ -78,15 +83,17 @@ begin_subject() { # sets rpc_host, where it takes requests
     case $1 in
     plain) ;;
     never | default) make_passthrough ;;
-    one) rpc_host=127.0.0.1 ;;
+    one)
+        rpc_host=127.0.0.1
+        make_secret
+        ;;
     three | delegate)
         rpc_host=$(host 1)
         start_cluster 3 "${usual[@]}"
         ;;
     secret)
         rpc_host=$(host 1)
-        export TOYSTORE_SECRET_FILE=$work/secret.key secret_file=$work/secret.key
-        (umask 077 && toystore secret >"$secret_file")
+        make_secret
         start_cluster 3 "${usual[@]}" --secret-file "$secret_file"
         ;;
     *) "begin_$1" || return 1 ;;

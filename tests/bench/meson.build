@@ -13,7 +13,11 @@ test('bench', find_program('bash'), args: [files('run'), '--quick', '--on', 'one
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_network', find_program('bash'), args: [files('run'), '--network', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
+test('bench_large', find_program('bash'), args: [files('run'), '--large', '--quick'],
+     suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_s3', find_program('bash'), args: [files('run'), '--s3', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_capacity', find_program('bash'), args: [files('capacity'), '8', '8', '1'], suite: 'system', timeout: 600,
+     env: {'BUILD': meson.project_build_root()})
+test('bench_handover', find_program('bash'), args: [files('handover'), '100', '1000', '1'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})

@@ -1,6 +1,7 @@
 /* The whole core behind its one door: a cluster of one on a disk in memory, to which a member, a
  * raw client and the network say anything. The input is a row of steps: what, how long (two bytes),
  * bytes. Nothing that comes from outside may trip an assertion. */
+#include "core/state/work.h"
 #include "fuzz.h"
 
 #include "base/record_delta.h"
@@ -115,6 +116,10 @@ static void act(struct world *world, struct action *action)
     case ACTION_PURGE:
         event.type = EVENT_PURGED;
         deliver(world, &event);
+        break;
+    case ACTION_WORK:
+        action->work->run(action->work);
+        deliver(world, &(struct core_event){.type = EVENT_WORKED, .work = action->work});
         break;
     case ACTION_READY:
         world->ready = true;

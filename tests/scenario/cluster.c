@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "core/state/work.h"
 #include "io/store/stores.h"
 #include "rules/key.h"
 #include "sim/body_model.h"
@@ -55,6 +56,7 @@ struct test_node {
     uint64_t seeks_end_us;
     struct batch undo; /* restores what the commits since the last sync have replaced */
     bool syncs_fail, is_full;
+    size_t received; /* see cluster_received_bytes() */
 };
 
 static struct cluster {
@@ -246,6 +248,7 @@ static unsigned delay_of(struct slice bytes, unsigned from, unsigned to)
     struct frame frame;
     struct delta_request delta;
     cluster.traffic += bytes.size;
+    cluster.nodes[to].received += bytes.size;
     if (!frame_decode(bytes, &frame) || frame.type == FRAME_ANSWER || frame.method == METHOD_NONE)
         return way_us(from, to);
     if (frame.method == METHOD_DELTA && delta_request_decode(frame.params, &delta)) {
@@ -342,6 +345,13 @@ static void file_request_on_result(void *arg, const struct toystore_result *resu
 void cluster_on_changed(cluster_changed_fn *changed)
 {
     cluster.changed = changed;
+}
+
+size_t cluster_received_bytes(unsigned node)
+{
+    size_t bytes = cluster.nodes[node].received;
+    cluster.nodes[node].received = 0;
+    return bytes;
 }
 
 size_t cluster_traffic_bytes(void)
@@ -707,6 +717,10 @@ static void act(unsigned node, struct action *action)
     case ACTION_ROOM:
         report_room(node, action->resume);
         break;
+    case ACTION_WORK:
+        action->work->run(action->work);
+        deliver(node, EVENT_WORKED, 10)->work = action->work;
+        break;
     case ACTION_PURGE:
         deliver(node, EVENT_PURGED, 10)->resume = action->resume;
         break;
@@ -767,6 +781,11 @@ static void step(unsigned node, struct core_event *event)
     core_step(cluster.nodes[node].core, event, &cluster.nodes[node].actions);
     cluster.now_us += busy_us;
     act_all(node);
+}
+
+void cluster_resume(unsigned node, struct resume resume)
+{
+    step(node, &(struct core_event){.type = EVENT_LOADED, .resume = resume});
 }
 
 static cluster_configure_fn *configure;

@@ -111,6 +111,8 @@ void cluster_cut(unsigned a, unsigned b);
 void cluster_heal(void);
 
 struct core *cluster_core(unsigned node);
+/* Calls `resume` within a step of the node, where it may start operations. */
+void cluster_resume(unsigned node, struct resume resume);
 node_id cluster_id(unsigned node);
 /* Who owns a key, by rank: node numbers; returns how many. */
 unsigned cluster_owners(const char *key, unsigned ret_nodes[CLUSTER_MAX]);
@@ -130,6 +132,8 @@ unsigned cluster_sent(enum wire_method method);
 size_t cluster_sent_bytes(void);
 /* Returns the size of all requests and replies since the last call. */
 size_t cluster_traffic_bytes(void);
+/* Like cluster_traffic_bytes(), but only for those that were sent to the node. */
+size_t cluster_received_bytes(unsigned node);
 /* Lines with these words that the node has logged since this was asked last; counts from then on,
  * and moves of operations are among them (node/README.md, Debugging). */
 unsigned cluster_logged(unsigned node, const char *words);

@@ -97,6 +97,33 @@ static void clocks_that_jump_change_nothing(void **state)
     cluster_stop();
 }
 
+/* A stamp from that clock would move the snapshot clock of all nodes past the next minute, whose
+ * snapshot would then lack all writes until that minute. */
+static void restart_ahead_and_put(unsigned slow_hello_ms)
+{
+    unsigned owners[CLUSTER_MAX];
+    cluster_start(3);
+    cluster_owners("k", owners);
+    cluster_run_ms(3000);
+    cluster_kill(owners[0]);
+    cluster_clock(owners[0], 90 * SECONDS);
+    cluster_slow(METHOD_HELLO, owners[0], owners[2], slow_hello_ms);
+    cluster_restart(owners[0]);
+    for (unsigned ms = 0; ms < 5000 && put(owners[0], "k", "ahead") != TOYSTORE_OK; ms++)
+        cluster_run_ms(1);
+    assert_true(shows(cluster_get(owners[1], "k"), "ahead"));
+    const struct core *other = cluster_core(owners[1]);
+    assert_in_range(other->snapshot_clock.marks.clock_us, 1, core_cluster_us(other) + 5 * SECONDS);
+    cluster_stop();
+}
+
+static void a_node_that_starts_far_ahead_stamps_by_the_others(void **state)
+{
+    (void)state;
+    restart_ahead_and_put(0);
+    restart_ahead_and_put(900);
+}
+
 static bool told(unsigned node, unsigned of)
 {
     struct core *core = cluster_core(node);
@@ -129,6 +156,7 @@ int main(void)
         cmocka_unit_test(a_day_apart),
         cmocka_unit_test(nobody_follows_a_clock_far_ahead),
         cmocka_unit_test(clocks_that_jump_change_nothing),
+        cmocka_unit_test(a_node_that_starts_far_ahead_stamps_by_the_others),
         cmocka_unit_test(a_clock_far_ahead_is_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

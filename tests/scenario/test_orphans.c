@@ -3,6 +3,8 @@
 #include "rule.h"
 
 #include "../file_bytes.h"
+#include "core/repair/entropy_priv.h"
+#include "core/retire/commands.h"
 #include "core/retire/in_use.h"
 #include "core/retire/retire_priv.h"
 #include "rules/key.h"
@@ -50,7 +52,7 @@ static bool exists(const struct op_id *chunk)
     return call_chunk(TOYSTORE_FETCH, chunk) == TOYSTORE_OK;
 }
 
-static enum toystore_status publish_unknown_chunk(void)
+static const struct toystore_result *publish(unsigned node, bool exclusive)
 {
     char key[PART_KEY_SIZE_MAX];
     struct buf bytes = {0};
@@ -59,12 +61,17 @@ static enum toystore_status publish_unknown_chunk(void)
     struct toystore_request put = {.type = TOYSTORE_PUT,
                                    .key = key_part(key, KEY_FILES, &file, NULL),
                                    .op = op_to_public(unknown_put),
-                                   .exclusive = true,
+                                   .exclusive = exclusive,
                                    .kind = TOYSTORE_INTERNAL,
                                    .value = slice_to_public(buf_slice(&bytes))};
-    enum toystore_status status = cluster_call(0, &put)->status;
+    const struct toystore_result *result = cluster_call(node, &put);
     buf_free(&bytes);
-    return status;
+    return result;
+}
+
+static enum toystore_status publish_unknown_chunk(void)
+{
+    return publish(0, true)->status;
 }
 
 static bool is_repairing(unsigned node)
@@ -73,15 +80,32 @@ static bool is_repairing(unsigned node)
     return state == REPAIR_WANTED || state == REPAIR_RUNNING;
 }
 
-static void repair(void)
+static void repair_in_core(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)event, (void)resume;
+    entropy_ask_all(core);
+    retire_sweep_again(core);
+}
+
+static void start_repair(void)
 {
     for (unsigned node = 0; node < NODES; node++)
-        retire_sweep_again(cluster_core(node));
+        cluster_resume(node, resume_to(repair_in_core, 0, 0));
+}
+
+static void await_repair(void)
+{
     for (unsigned node = 0, ms = 0; node < NODES; node++)
         for (; is_repairing(node); ms += 10) {
             assert_true(ms < REPAIR_MS);
             cluster_run_ms(10);
         }
+}
+
+static void repair(void)
+{
+    start_repair();
+    await_repair();
 }
 
 /* The mount removes a file that a command has written, and keeps it open. */
@@ -195,6 +219,101 @@ static void a_silent_writer_has_time_to_return(void **state)
     cluster_stop();
 }
 
+/* Its record keeps the sloppy put until the file is written again. */
+static void a_file_written_during_a_partition_is_not_undecided(void **state)
+{
+    (void)state;
+    enum { FIVE = 5 };
+    char key[PART_KEY_SIZE_MAX];
+    unsigned owners[CLUSTER_MAX];
+    cluster_start(FIVE);
+    store(&unknown_chunk);
+    cluster_owners(key_part(key, KEY_FILES, &file, NULL).data, owners);
+    cluster_kill(owners[1]);
+    cluster_kill(owners[2]);
+    assert_true(publish(owners[0], false)->sloppy);
+    cluster_restart(owners[1]);
+    cluster_restart(owners[2]);
+    cluster_run_ms(GRACE_MS);
+    for (unsigned node = 0; node < FIVE; node++)
+        retire_sweep_again(cluster_core(node));
+    cluster_run_ms(REPAIR_MS);
+    for (unsigned node = 0; node < FIVE; node++) {
+        const struct sweep *sweep = &cluster_core(node)->retire->sweep;
+        assert_int_equal(sweep->repair.state, REPAIR_DONE);
+        assert_int_equal(sweep->repair.kept[KEPT_UNKNOWN], 0);
+    }
+    assert_true(exists(&unknown_chunk));
+    cluster_stop();
+}
+
+/* Only the first replica sweeps a chunk, and here it gets the chunk from the repair itself. */
+static void a_chunk_that_its_first_replica_has_missed_is_freed(void **state)
+{
+    (void)state;
+    enum { COMPARE_MS = 500 };
+    char key[PART_KEY_SIZE_MAX];
+    unsigned owners[CLUSTER_MAX];
+    struct entry entry;
+    struct record record;
+    start();
+    struct toystore_request request = {.type = TOYSTORE_STORE,
+                                       .key = key_part(key, KEY_CHUNKS, &file, &unknown_chunk),
+                                       .kind = TOYSTORE_INTERNAL,
+                                       .value = bytes_text(CONTENT)};
+    cluster_owners(key, owners);
+    for (unsigned node = 0; node < NODES; node++)
+        cluster_lose_where(METHOD_TRANSFER, node, owners[0], true);
+    assert_int_equal(cluster_call(owners[1], &request)->status, TOYSTORE_OK);
+    assert_false(cluster_stored(owners[0], key, &entry, &record));
+    cluster_lose_comparing(true);
+    start_repair();
+    cluster_run_ms(COMPARE_MS);
+    cluster_lose_comparing(false);
+    await_repair();
+    assert_false(exists(&unknown_chunk));
+    cluster_stop();
+}
+
+static void comparisons_that_keep_failing_do_not_stop_the_sweep(void **state)
+{
+    (void)state;
+    start();
+    store(&unknown_chunk);
+    cluster_lose_comparing(true);
+    repair();
+    assert_false(exists(&unknown_chunk));
+    cluster_stop();
+}
+
+static struct command_request running_store;
+
+static void begin_store_of_killed_command(struct core *core, const struct core_event *event,
+                                          struct resume resume)
+{
+    (void)event, (void)resume;
+    char key[PART_KEY_SIZE_MAX];
+    const struct rpc_request closed = {.origin.conn = UINT64_MAX, .session = file.session};
+    running_store = commands_on_request(
+        core, &closed,
+        &(struct toystore_request){.type = TOYSTORE_STORE,
+                                   .key = key_part(key, KEY_CHUNKS, &file, &unknown_chunk)});
+}
+
+/* No fence stops a chunk, so one that is still on its way could arrive after the sweep. */
+static void a_killed_command_is_retired_after_its_last_store(void **state)
+{
+    (void)state;
+    start();
+    cluster_resume(0, resume_to(begin_store_of_killed_command, 0, 0));
+    cluster_run_ms(RETIRED_MS);
+    assert_false(retire_noted(cluster_core(0), &file.session));
+    commands_on_done(cluster_core(0), &running_store, TOYSTORE_OK);
+    cluster_run_ms(RETIRED_MS);
+    assert_true(retire_noted(cluster_core(0), &file.session));
+    cluster_stop();
+}
+
 int main(void)
 {
     cluster_keeps_past(false); /* snapshots would keep the chunks that these tests expect to go */
@@ -205,6 +324,10 @@ int main(void)
         RULE_TEST(open_in_a_mount_that_restarted_nodes_do_not_know, sweep_after_restart),
         RULE_TEST(unknown_writer_publishes_late, sweep_unfenced),
         RULE_TEST(earlier_session_of_a_running_writer, sweep_alive),
-        cmocka_unit_test(a_silent_writer_has_time_to_return)};
+        cmocka_unit_test(a_silent_writer_has_time_to_return),
+        cmocka_unit_test(a_chunk_that_its_first_replica_has_missed_is_freed),
+        cmocka_unit_test(comparisons_that_keep_failing_do_not_stop_the_sweep),
+        cmocka_unit_test(a_killed_command_is_retired_after_its_last_store),
+        cmocka_unit_test(a_file_written_during_a_partition_is_not_undecided)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

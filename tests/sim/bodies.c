@@ -77,6 +77,11 @@ void bodies_free(struct sim *sim)
     map_free(&sim->origins);
 }
 
+static bool discards_body(const struct sim_node *node, struct slice key)
+{
+    return node->config.witness && key_is_file_chunk(key);
+}
+
 /* Returns true if the node has at some time had the body on a disk for sure, or a record of the key
  * that needs none. */
 static bool has_ever_kept(const struct sim *sim, const struct sim_node *node, struct slice key)
@@ -100,7 +105,8 @@ static void check_drop(struct sim *sim, const struct sim_node *node, struct slic
         layout_owners(view_newest(node->core), view_partition_of(node->core, key), owners);
     for (size_t i = 0; i < count; i++)
         for (unsigned other = 0; other < sim->node_count; other++)
-            if (sim->nodes[other].id == owners[i] && !has_ever_kept(sim, &sim->nodes[other], key))
+            if (sim->nodes[other].id == owners[i] && !discards_body(&sim->nodes[other], key) &&
+                !has_ever_kept(sim, &sim->nodes[other], key))
                 sim_fail(sim, "node %u drops the body of %.*s, which replica %u has never synced",
                          node->index, (int)key.size, (const char *)key.data, other);
 }
@@ -204,6 +210,8 @@ static const char *check_record(const struct sim_node *node, const struct disk_p
     bool indexed = disk_get(&node->disk, DISK_BODIES, key) != NULL;
     if (!key_is_immutable(key) || record.size == 0)
         return NULL;
+    if (discards_body(node, key))
+        return indexed ? "is a witness, and has or wants the body of a file chunk" : NULL;
     if (chunk_body_size(record) > 0)
         return indexed ? NULL : "has a head whose body is neither stored nor listed";
     return indexed ? "has a body whose record is no head" : NULL;

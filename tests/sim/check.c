@@ -285,7 +285,8 @@ static const char *node_unsettled(struct sim *sim, struct sim_node *node, uint32
         (!layout_find(newest, core_id(node->core)) && bodies_must_stay(sim, node)))
         return NULL;
     /* Of members that are asked at the same time the last one stays until another one comes. */
-    if (strcmp(move_place(node->core), "leaving") == 0 && newest->member_count > 1 &&
+    if (strcmp(move_place(node->core), "leaving") == 0 &&
+        (newest->data_count > 1 || node->config.witness) && newest->member_count > 1 &&
         !move_is_postponed(node->core, NULL, 0))
         return say(sim, "leaves", node->index, newest->number);
     if (layout_find(newest, core_id(node->core)) == NULL)

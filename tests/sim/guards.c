@@ -304,7 +304,8 @@ static const char *survey_falls_short(struct sim *sim)
     const struct layout *layout = view_newest(sim->nodes[0].core);
     struct electorate electorate;
     electorate_init(&electorate, layout, layout, 0, 0, 0);
-    if (sim->guards->reported.replicated >= (int)electorate.layouts[0].q - 1)
+    size_t bodies = min_size(electorate.layouts[0].q, layout_data_owner_count(layout));
+    if (sim->guards->reported.replicated >= (int)bodies - 1)
         return NULL;
     survey(sim, &sim->nodes[0]);
     return "a survey reports less tolerance than the layout has";

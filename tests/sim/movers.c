@@ -348,6 +348,7 @@ struct seen_directory {
 };
 
 struct mover_look {
+    unsigned counted_files; /* by the workload, if it counts them */
     struct mover_mount *mount;
     struct seen_directory directories[DIRECTORIES_MAX];
     unsigned count, listed;
@@ -478,9 +479,11 @@ static void summed(void *arg, const struct toystore_result *result)
     if (result->status != TOYSTORE_OK || result->version_count != 1 ||
         !sums_decode(slice_from(result->versions[0].value), &sums))
         sim_fail(sim, "when all is quiet a count says %s", toystore_status_word(result->status));
-    if (sums.files != look->files || sums.directories != look->count - 1)
+    const struct mover_workload *workload = sim->movers->workload;
+    unsigned files = workload != NULL && workload->count_files ? look->counted_files : look->files;
+    if (sums.files != files || sums.directories != look->count - 1)
         sim_fail(sim, "%llu files and %llu directories are counted, where there are %u and %u",
-                 (unsigned long long)sums.files, (unsigned long long)sums.directories, look->files,
+                 (unsigned long long)sums.files, (unsigned long long)sums.directories, files,
                  look->count - 1);
 }
 
@@ -522,6 +525,8 @@ const char *movers_unseen(struct sim *sim)
         movers->look->directories[0].node = FS_ROOT;
         if (movers->workload)
             movers->workload->verify(sim, movers->look->mount);
+        if (movers->workload && movers->workload->count_files)
+            movers->look->counted_files = movers->workload->count_files(movers->look->mount);
         look_on(movers->look);
     }
     if (!movers->look->ended)

@@ -40,6 +40,9 @@ struct mover_workload {
     const char *(*busy)(struct sim *sim); /* NULL, or words that say what has not ended */
     void (*verify)(struct sim *sim, struct mover_mount *mount); /* blocks, when all is quiet */
     void (*free)(void *state);
+    /* Blocks, after `verify`. Returns the number of files that a usage count must find, if that is
+     * not the number of names in the tree. */
+    unsigned (*count_files)(struct mover_mount *mount);
 };
 
 /* See blocking.h. */

@@ -2,6 +2,7 @@
  * its actions in order, and ends it between any two of them. */
 #include "core/retire/in_use.h"
 #include "core/state/state.h"
+#include "core/state/work.h"
 #include "sim/sim.h"
 
 #include <stdio.h>
@@ -42,6 +43,9 @@ void node_init(struct sim *sim, unsigned index, bool storing, unsigned seed_of)
         sim->plan.weighted && storing ? (uint32_t)sim_between(sim, STREAM_FLAVOUR, 1, 8) * 50 : 100;
     if (sim->plan.zones != 0 && storing)
         snprintf(config->zone, sizeof config->zone, "z%u", index % sim->plan.zones);
+    config->witness = storing && (sim->plan.witnesses >> index & 1) != 0;
+    if (config->witness && sim->plan.zones != 0)
+        snprintf(config->zone, sizeof config->zone, "w");
     config->replicas = sim->plan.replicas;
     config->write_quorum = sim->plan.write_quorum;
     config->read_quorum = sim->plan.read_quorum;
@@ -154,6 +158,11 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
             sim->now_us > sim->healed_us + SECOND)
             sim_fail(sim, "node %u ends by itself: %s", node->index, action->text);
         node->stop_asked = true;
+        break;
+    case ACTION_WORK: /* two of them may end in either order */
+        action->work->run(action->work);
+        sim_at_node(sim, sim->now_us + sim_between(sim, STREAM_DISK, 1, 2 * MS), node_fire, node)
+            ->event = (struct core_event){.type = EVENT_WORKED, .work = action->work};
         break;
     case ACTION_FILE_REQUEST:
         movers_on_file_request(sim, node, action);

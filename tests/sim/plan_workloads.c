@@ -19,7 +19,7 @@ static bool is_subject(const struct sim *sim, enum workload workload)
     case WORKLOAD_SNAPSHOTS:
         return is_about_snapshots;
     case WORKLOAD_SURVEYS:
-        return flavour == FLAVOUR_ADMIN;
+        return flavour == FLAVOUR_ADMIN || flavour == FLAVOUR_WITNESS;
     default:
         return false;
     }

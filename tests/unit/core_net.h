@@ -142,7 +142,13 @@ static void net_on_gone(struct core *core, node_id id)
 /* Of the test or measurement. */
 static void net_on_request(struct core *core, const struct rpc_request *request);
 
+static void net_on_greeted(struct core *core, node_id id, uint64_t wall_us, uint64_t cluster_us)
+{
+    (void)core, (void)id, (void)wall_us, (void)cluster_us;
+}
+
 static const struct core_hooks net_hooks = {.request = net_on_request,
+                                            .greeted = net_on_greeted,
                                             .member = net_on_member,
                                             .session_over = net_session_over,
                                             .gone = net_on_gone};
@@ -398,6 +404,7 @@ static struct core *net_boot(int i, struct core *before)
     core->nonces[0] = core->self.nonces[0] = prng_next(&core->prng);
     if (before != NULL) {
         memcpy(core->nonces + 1, before->nonces, before->nonce_count * sizeof *core->nonces);
+        memcpy(core->self.cluster, before->self.cluster, CLUSTER_ID_SIZE);
         core->self.nonces[1] = core->nonces[1];
     }
     snprintf(core->self.name, sizeof core->self.name, "node%d", i);

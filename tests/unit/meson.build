@@ -2,6 +2,7 @@ unit_tests = {
   'acl': [fs_lib],
   'base': [base_lib],
   'boot': [core_lib],
+  'bulk': [base_lib],
   'chunk': [rules_lib],
   'frames': [rules_lib],
   'by_handle': [fs_lib, wire_lib],
@@ -29,6 +30,7 @@ unit_tests = {
   'link_races': [fs_lib, wire_lib],
   'links': [fs_lib, wire_lib],
   'load': [fs_lib, wire_lib],
+  'log_sync': [store_lib],
   'locks': [fs_lib, wire_lib],
   'lock_sight': [fs_lib, wire_lib],
   'many_owners': [core_lib],
@@ -66,6 +68,8 @@ unit_tests = {
   'version': [rules_lib],
   'xattr': [fs_lib, wire_lib],
   'store': [store_lib],
+  'stream': [io_lib],
+  'window': [fs_lib],
   'wire': [wire_lib],
 }
 foreach name, libs : unit_tests
@@ -87,6 +91,8 @@ test('output', executable('test_output', 'test_output.c', '../../fs/cli/backup/t
                           '../../fs/cli/backup/checksum.c', '../../fs/vfs/pax.c',
                           include_directories: [include, include_directories('../../fs')],
                           link_with: base_lib, dependencies: cmocka), suite: 'unit')
+test('trusted_clock', executable('test_trusted_clock', 'test_trusted_clock.c', include_directories: include,
+                                 link_with: [fs_lib, wire_lib], dependencies: cmocka), suite: 'unit')
 test('verdict', executable('test_verdict', 'test_verdict.c', include_directories: include,
                            link_with: verdict_lib, dependencies: [cmocka, jansson]), suite: 'unit')
 subdir('cli')

@@ -3,6 +3,7 @@
 #ifndef TOYSTORE_TEST_REPLICA_DOUBLE_H
 #define TOYSTORE_TEST_REPLICA_DOUBLE_H
 
+#include "core/lease/name_log.h"
 #include "core/lease/subscriptions.h"
 #include "core/lease/grant.h"
 #include "core/replica/hint.h"
@@ -84,6 +85,13 @@ bool holder_unheld(const struct core *core, struct slice key, node_id id,
     (void)key;
     (void)own;
     return record->has_register && id == world.unheld;
+}
+
+bool view_reachable(const struct core *core, uint32_t partition, node_id id)
+{
+    (void)core;
+    (void)partition;
+    return !world.down[id];
 }
 
 bool view_holds(const struct core *core, uint32_t partition)
@@ -226,6 +234,11 @@ bool grant_lease(struct core *core, struct slice key, node_id from, const struct
 bool grant_watch(struct core *core, struct slice key, node_id from, const struct op_id *asker)
 {
     return grant_lease(core, key, from, asker);
+}
+
+void name_log_note(struct core *core, struct slice key)
+{
+    (void)core, (void)key;
 }
 
 void subscriptions_notify(struct core *core, struct slice key, struct slice before,

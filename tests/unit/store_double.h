@@ -396,6 +396,7 @@ static int double_submit(void *arg, const struct toystore_request *request, toys
     case TOYSTORE_SNAPSHOT:
     case TOYSTORE_USE:
     case TOYSTORE_FOOTPRINT:
+    case TOYSTORE_NAME_LOG:
         answer->status = TOYSTORE_NOT_FOUND;
         break;
     }

@@ -39,13 +39,6 @@ void view_electorate(const struct core *core, uint32_t partition, unsigned w, un
     view_electorate_key(core, slice_str("k"), w, r, ret);
 }
 
-bool view_reachable(const struct core *core, uint32_t partition, node_id id)
-{
-    (void)core;
-    (void)partition;
-    return !world.down[id];
-}
-
 void view_note_mute(struct core *core, uint32_t partition, node_id id)
 {
     (void)core;

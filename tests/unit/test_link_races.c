@@ -202,6 +202,48 @@ static void a_death_in_company_takes_nothing_that_was_told(void **state)
     }
 }
 
+/* ---- a conditional delete, and a write to the file's record ---- */
+
+static void note_answer(void *arg, const struct fs_answer *answer)
+{
+    *(int *)arg = answer->error;
+}
+
+/* The delete stalls after each of its requests in turn, and a write is published meanwhile. */
+static void a_conditional_delete_misses_no_write(void **state)
+{
+    (void)state;
+    int error = -ECANCELED;
+    size_t refusals = 0;
+    for (size_t steps = 0; error == -ECANCELED; steps++) {
+        begin_file("a");
+        uint64_t handle = open_file(b.fs, "a", O_WRONLY);
+        struct toystore_op version = record().op;
+        error = 1;
+        fs_unlink_unwritten(a.fs, FS_ROOT, "a", &version, note_answer, &error);
+        for (size_t i = 0; i < steps; i++)
+            assert_true(double_answer_one());
+        while (!list_empty(&store.answers))
+            list_push_back(&store.held, list_pop_front(&store.answers));
+        bool had_name = refers("a");
+        assert_int_equal(write_at(b.fs, handle, 0, "new", 0), 0);
+        assert_int_equal(flush(b.fs, handle), 0);
+        release(b.fs, handle);
+        /* Without a name, the write must not be published: an upload would be acknowledged. */
+        assert_int_equal(record().value && !(record().attributes.flags & FLAG_CLOSING), had_name);
+        let_all_go();
+        pump();
+        assert_int_equal(error, had_name ? -ECANCELED : 0);
+        refusals += had_name;
+        if (had_name)
+            assert_memory_equal(cat(a.fs, "a"), "new", 3);
+        if (had_name)
+            assert_int_equal(act_now(b.fs, ACT_UNLINK, "a", ""), 0);
+        end_file();
+    }
+    assert_true(refusals >= 3);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, finish)
@@ -209,6 +251,7 @@ int main(void)
         TEST(a_name_that_was_missed_is_listed_again),
         TEST(who_adds_a_name_leaves_the_doubt_of_others),
         TEST(two_mounts_lose_nothing),
+        TEST(a_conditional_delete_misses_no_write),
         TEST(a_death_in_company_takes_nothing_that_was_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -410,6 +410,31 @@ static void who_is_interrupted_keeps_what_it_had(void **state)
     }
 }
 
+/* SQLite ends each commit with a downgrade, and reports its failure as an I/O error. */
+static void downgrade_needs_no_record(void **state)
+{
+    struct fs *mounts[MOUNTS];
+    (void)state;
+    begin(mounts);
+    gets_byte(THERE, THERE, FS_LOCK_EXCLUSIVE, 9);
+    gets_byte(HERE, HERE, FS_LOCK_EXCLUSIVE, 1);
+    store.get_fails = store.put_fails = TOYSTORE_UNAVAILABLE;
+    gets_byte(HERE, HERE, FS_LOCK_SHARED, 1);
+    ask_byte(HERE, HERE, FS_LOCK_SHARED, 2, false);
+    pass_ms(50);
+    assert_int_equal(processes[HERE].error, -ENOLCK);
+    ask_byte(HERE, HERE, FS_LOCK_EXCLUSIVE, 1, false);
+    pass_ms(50);
+    assert_int_equal(processes[HERE].error, -ENOLCK);
+    store.get_fails = store.put_fails = TOYSTORE_OK;
+    pass_ms(3000);
+    ask_byte(THERE, THERE, FS_LOCK_EXCLUSIVE, 1, false);
+    pass_ms(50);
+    assert_int_equal(processes[THERE].error, -EAGAIN);
+    gets_byte(THERE, THERE, FS_LOCK_SHARED, 1);
+    end(mounts);
+}
+
 /* A process is killed: the kernel closes the locked file first, and the others after that. */
 static void who_ends_has_published_all(void **state)
 {
@@ -619,6 +644,7 @@ int main(void)
         cmocka_unit_test(who_only_tries_waits_for_nobody),
         cmocka_unit_test(a_circle_that_a_release_closes_is_told),
         cmocka_unit_test(who_is_interrupted_keeps_what_it_had),
+        cmocka_unit_test(downgrade_needs_no_record),
         cmocka_unit_test(who_ends_has_published_all),
         cmocka_unit_test(a_lock_file_of_lmdb_is_for_one_mount),
         cmocka_unit_test(what_a_dead_mount_kept_is_free),

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "core/coord/coord_priv.h"
+#include "core/coord/stand_in.h"
 #include "core/view/view.h"
 
 enum { KEYS = 300, COPIES = 3, CALLS = KEYS * COPIES };
@@ -44,6 +45,50 @@ const struct layout *view_newest(const struct core *core)
     static const struct layout layout = {.number = 1};
     (void)core;
     return &layout;
+}
+
+uint32_t view_partition_of(const struct core *core, struct slice key)
+{
+    (void)core;
+    (void)key;
+    fail_msg("only a cluster with a witness needs the partition");
+    return 0;
+}
+
+/* There is no witness. */
+uint32_t stand_in_witnesses(const struct electorate *electorate, struct slice key)
+{
+    (void)electorate;
+    (void)key;
+    return 0;
+}
+
+uint64_t stand_in_due_us(uint64_t begun_us, uint64_t deadline_us)
+{
+    (void)begun_us;
+    (void)deadline_us;
+    return 0;
+}
+
+uint32_t stand_in_down(const struct core *core, uint32_t partition,
+                       const struct electorate *electorate)
+{
+    (void)core;
+    (void)partition;
+    (void)electorate;
+    return 0;
+}
+
+bool stand_in_means_down(enum toystore_status status)
+{
+    (void)status;
+    return false;
+}
+
+void stand_in_on_answer(struct core *core, node_id id)
+{
+    (void)core;
+    (void)id;
 }
 
 bool view_uncollected(const struct core *core, struct slice key, const struct op_id *op)

@@ -66,6 +66,35 @@ static void what_is_read_in_order_takes_no_spare_memory(void **state)
     release(fs, handle);
 }
 
+/* Other streams, or the chunks of a fragmented range, can displace a chunk while its read waits. */
+static void a_read_needs_no_space_in_the_cache(void **state)
+{
+    (void)state;
+    const size_t size = CHUNK_SIZE_MAX, at = 40 * size + size / 2;
+    fs->chunks->memory->passing.max = size;
+    uint64_t handle = open_file(fs, "f", O_RDONLY);
+    size_t before = store.fetches;
+    fs_read(fs, handle, at, size, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(last.size, size);
+    assert_memory_equal(last.bytes, bytes + at, size);
+    assert_int_equal(store.fetches - before, 2);
+    release(fs, handle);
+}
+
+static void read_ahead_is_bounded_for_all_streams_together(void **state)
+{
+    (void)state;
+    uint64_t handle = open_file(fs, "f", O_RDONLY);
+    size_t before = store.fetches;
+    fs->chunks->memory->fetching += WINDOW_BYTES_MAX; /* as for other streams */
+    fs_read(fs, handle, 0, PART, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(store.fetches - before, 1);
+    fs->chunks->memory->fetching -= WINDOW_BYTES_MAX;
+    release(fs, handle);
+}
+
 static int begin(void **state)
 {
     (void)state;
@@ -97,6 +126,8 @@ int main(void)
         TEST(parts_stay_parts_without_memory),
         TEST(with_memory_all_of_it_is_here_soon),
         TEST(what_is_read_in_order_takes_no_spare_memory),
+        TEST(a_read_needs_no_space_in_the_cache),
+        TEST(read_ahead_is_bounded_for_all_streams_together),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -318,6 +318,37 @@ static void test_garbage(void **state)
     net_close();
 }
 
+static bool first_knows_only_itself(void)
+{
+    return members_count(net.nodes[0].core) == 1;
+}
+
+/* A mount of a lost cluster reaches the node that succeeds it, before that has its own cluster. */
+static void test_members_of_another_cluster_are_forgotten(void **state)
+{
+    (void)state;
+    for (int restarts = 0; restarts <= 1; restarts++) {
+        net_open(1, 11);
+        struct core *core = net_enter(0);
+        struct member lost = core->self;
+        lost.id++;
+        lost.gossip.port += 100;
+        memset(lost.cluster, 1, sizeof lost.cluster);
+        memset(core->self.cluster, 0, sizeof core->self.cluster);
+        assert_true(swim_remember(core, &lost));
+        memset(core->self.cluster, 2, sizeof core->self.cluster);
+        if (!restarts)
+            swim_view_changed(core);
+        net_leave(0);
+        if (restarts) {
+            net_kill(0);
+            net_restart(0);
+        }
+        net_until(first_knows_only_itself, PROBE_MS);
+        net_close();
+    }
+}
+
 static void test_suspicion_shortens(void **state)
 {
     (void)state;
@@ -348,6 +379,7 @@ int main(void)
         cmocka_unit_test(test_copy_of_an_older_state),
         cmocka_unit_test(test_copy_of_a_running_node),
         cmocka_unit_test(test_garbage),
+        cmocka_unit_test(test_members_of_another_cluster_are_forgotten),
         cmocka_unit_test(test_suspicion_shortens),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -160,6 +160,23 @@ static void a_node_that_has_left_does_not_count(void **state)
     expect("well");
 }
 
+static void a_decommissioned_node_need_not_answer(void **state)
+{
+    (void)state;
+    add_member("n4", true);
+    json_t *entry = json_array_get(json_object_get(cluster, "members"), 4);
+    json_object_del(json_object_get(cluster, "reports"), "n4");
+    json_object_set_new(entry, "in_ring", json_false());
+    expect("warning member_unknown"); /* older nodes do not say whether it is empty */
+    json_object_set_new(report_of("n1"), "former_members", json_array());
+    json_object_set_new(report_of("n2"), "former_members", json_pack("[s]", "n4"));
+    expect("warning member_unknown");
+    json_object_set_new(report_of("n2"), "former_members", json_array());
+    expect("well");
+    json_object_set_new(entry, "in_ring", json_true());
+    expect("warning member_unknown");
+}
+
 static void a_backup_becomes_overdue_and_its_failure_expires(void **state)
 {
     (void)state;
@@ -245,6 +262,7 @@ int main(void)
         TEST(a_bad_survey_is_never_well),
         TEST(a_loss_is_no_advisory),
         TEST(a_node_that_has_left_does_not_count),
+        TEST(a_decommissioned_node_need_not_answer),
         TEST(a_backup_becomes_overdue_and_its_failure_expires),
         TEST(a_mirror_becomes_overdue),
         TEST(coded_reads_fail_only_if_there_is_coded_data),

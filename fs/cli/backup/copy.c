@@ -3,9 +3,11 @@
 
 #include "cli/backup/acl_text.h"
 #include "cli/backup/format.h"
+#include "cli/backup/origin.h"
 #include "cli/mirror/overlay.h"
 
 #include "vfs/pax.h"
+#include "vfs/vfs_fingerprint.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>
@@ -57,7 +59,7 @@ static void write_header(struct tar_output *output, const struct pax_entry *memb
     buf_free(&header);
 }
 
-void copy_deletion_list(struct copier *copier, const char *name, struct buf *list)
+void copy_list(struct copier *copier, const char *name, struct buf *list)
 {
     struct pax_entry member = {.path = name,
                                .attr = {.st_mode = S_IFREG | 0600, .st_size = (off_t)list->size}};
@@ -148,6 +150,23 @@ static int copy_contents(struct pass *pass, struct vfs_file *file, struct pax_en
     return error;
 }
 
+int copy_open_file(struct copier *copier, const char *name, struct vfs_file *file, uint64_t size,
+                   struct reply *cause)
+{
+    struct pass pass = {
+        .copier = copier, .io = copier->io, .buffer = base_alloc(min_u64(size + 1, READ_SIZE))};
+    struct pax_entry member = {.path = name,
+                               .attr = {.st_mode = S_IFREG | 0600, .st_size = (off_t)size}};
+    uint64_t start = tar_output_position(copier->output);
+    int error = copy_contents(&pass, file, &member);
+    if (error < 0 && tar_output_can_truncate(copier->output))
+        tar_output_truncate(copier->output, start);
+    reply_clear(cause);
+    *cause = pass.call;
+    free(pass.buffer);
+    return error;
+}
+
 /* ---- one member ---- */
 
 static int add_xattrs(struct pass *pass, struct vfs_path file, struct buf *records)
@@ -187,6 +206,7 @@ static int copy_member(struct pass *pass, const char *path, struct vfs_node *nod
         if ((error = wait_for_call(pass)) == 0) {
             struct vfs_file *file = pass->call.file;
             member.attr = pass->call.attr;
+            origin_record(vfs_origin(file), &member.records);
             error = copy_contents(pass, file, &member);
             if (pass->io->state != STORE_IO_DISCONNECTED)
                 vfs_close(file);

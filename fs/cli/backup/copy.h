@@ -25,8 +25,12 @@ struct copier {
 /* Copies the entries marked SCAN_CHANGED into the archive, and marks those that no longer exist
  * SCAN_VANISHED. Stops early if the store or the output fails. */
 void copy_changed(struct copier *copier, struct scan *scan);
-/* Writes a deletion list (format.h) into the archive as the member `name`, unless it is empty, and
- * frees the list. */
-void copy_deletion_list(struct copier *copier, const char *name, struct buf *list);
+/* Writes a list, such as one of deletions (format.h), into the archive as the member `name`, unless
+ * it is empty, and frees the list. */
+void copy_list(struct copier *copier, const char *name, struct buf *list);
+/* Writes an open file of `size` bytes as the private member `name`. After a failure, `cause` has
+ * the reason, and the member is taken back if the output allows that, and otherwise padded. */
+int copy_open_file(struct copier *copier, const char *name, struct vfs_file *file, uint64_t size,
+                   struct reply *cause);
 
 #endif

@@ -5,6 +5,8 @@
  * waits until they have ended. */
 #include "cli/backup/extract.h"
 
+#include "cli/backup/bucket_access.h"
+#include "cli/backup/bucket_restore.h"
 #include "cli/backup/deletions.h"
 #include "cli/backup/extract_job.h"
 
@@ -169,6 +171,10 @@ void extract_member(struct extraction *extraction, struct tar_reader *reader,
         tar_reader_deletions(reader, note_deletion, extraction);
         return;
     }
+    if (member->kind == MEMBER_BUCKET) {
+        bucket_restore_member(extraction->versions, reader, member);
+        return;
+    }
     if (extraction->keeps_top && *member->path == '\0' && member_is_directory(member))
         return;
     struct job job;
@@ -228,10 +234,18 @@ static void finish_directories(struct extraction *extraction, bool all_done)
     paths_free(paths);
 }
 
+bool extraction_has_failed(struct extraction *extraction, const char *path)
+{
+    finish_commits(extraction);
+    return map_get(&extraction->failed, slice_str(path)) != NULL;
+}
+
 void extraction_finish(struct extraction *extraction, bool complete)
 {
     finish_commits(extraction);
     job_forget_parent(extraction);
+    if (extraction->versions)
+        bucket_restore_end_archive(extraction->versions, complete);
     if (complete && extraction->failures == 0)
         extraction->failures +=
             deletions_apply(extraction->io, &extraction->deletions, extraction->top);
@@ -248,7 +262,10 @@ void extraction_finish(struct extraction *extraction, bool complete)
             free(path);
         }
     }
-    finish_directories(extraction, complete && extraction->failures == 0);
+    bool all_done = complete && extraction->failures == 0;
+    extraction->has_leftovers |= !all_done && extraction->deletions.count > 0;
+    bucket_access_finish(extraction, all_done && !extraction->has_leftovers);
+    finish_directories(extraction, all_done && !extraction->has_leftovers);
     map_free_with_values(&extraction->failed);
     map_free_with_values(&extraction->implied);
     map_free(&extraction->directories);

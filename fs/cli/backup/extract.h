@@ -28,6 +28,7 @@ struct extraction {
     bool keeps_top;                    /* the member "./" is ignored */
     bool is_increment;                 /* the archive builds on the files that exist */
     struct settings_restore *settings; /* NULL: quotas and classes are ignored */
+    struct bucket_restore *versions;   /* NULL only if no member comes from an archive */
     unsigned failures;                 /* each was printed */
 
     /* Private. The maps are by path. */
@@ -35,7 +36,9 @@ struct extraction {
     struct map directories; /* -> struct directory_times */
     struct map failed;      /* -> mode_t, the kind of a member that was not restored */
     struct map implied;     /* see implied.c */
+    struct map buckets;     /* see bucket_access.c; lasts for the whole command */
     struct map outward;     /* set: symbolic links from the archive with ".." in their target */
+    bool has_leftovers;     /* an archive of the chain has kept files that it deletes */
     char *parent_path;      /* the directory of the previous member */
     struct vfs_node *parent;
     struct commit commits[COMMITS_MAX];
@@ -48,6 +51,8 @@ void extract_member(struct extraction *extraction, struct tar_reader *reader,
                     const struct member *member);
 /* Creates a directory from its member only if it is missing. */
 void extract_enclosing_directory(struct extraction *extraction, const struct member *member);
+/* Returns true if the current archive's member at `path` could not be restored. */
+bool extraction_has_failed(struct extraction *extraction, const char *path);
 /* Ends the extraction of an archive: waits for pending commits, carries out the deletion lists, and
  * sets the directory times. The deletions are skipped unless the archive was `complete` and nothing
  * failed. */

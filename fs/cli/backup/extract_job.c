@@ -1,10 +1,13 @@
 /* Creates one member of an archive in the store; see extract_job.h. */
 #include "cli/backup/extract_job.h"
 
+#include "cli/backup/bucket_access.h"
+#include "cli/backup/bucket_restore.h"
 #include "cli/backup/deletions.h"
 #include "cli/backup/implied.h"
 
 #include "fs/core/store/acl.h"
+#include "vfs/vfs_fingerprint.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -109,12 +112,21 @@ static bool is_linux_xattr(const char *name)
            strncmp(name, "security.", 9) == 0;
 }
 
-static void add_xattr(struct job *job, struct vfs_xattr xattr)
+void job_add_xattr(struct job *job, struct vfs_xattr xattr)
 {
     size_t count = job->attributes.xattr_count++;
     job->xattrs = base_realloc(job->xattrs, (count + 1) * sizeof *job->xattrs);
     job->xattrs[count] = xattr;
     job->attributes.xattrs = job->xattrs;
+}
+
+void job_drop_xattr(struct job *job, const char *name)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < job->attributes.xattr_count; i++)
+        if (strcmp(job->xattrs[i].name, name) != 0)
+            job->xattrs[count++] = job->xattrs[i];
+    job->attributes.xattr_count = count;
 }
 
 static void prepare_attributes(struct job *job)
@@ -126,7 +138,7 @@ static void prepare_attributes(struct job *job)
     for (size_t i = 0; i < member->xattr_count; i++) {
         const char *name = member->xattrs[i].name;
         if (is_linux_xattr(name))
-            add_xattr(job, member->xattrs[i]);
+            job_add_xattr(job, member->xattrs[i]);
         else /* such as com.apple.provenance; GNU tar also only warns */
             fprintf(stderr, "toystore: %s: extended attribute %s skipped: not supported on Linux\n",
                     member->path, name);
@@ -160,6 +172,7 @@ static int make_way(struct job *job)
     struct extraction *extraction = job->extraction;
     if (map_get(&extraction->deletions, slice_str(job->member->path)) == NULL)
         return 0;
+    bucket_restore_make_way(extraction->versions, job->member->path);
     return deletions_empty_directory(job->io, &extraction->deletions, job->path, job->member->path,
                                      next_call(job));
 }
@@ -213,6 +226,7 @@ int job_start_regular_file(struct job *job, struct tar_reader *reader, struct re
         return error;
     }
     job->attributes.set |= VFS_SET_SIZE;
+    vfs_set_origin(file, job->member->file ? vfs_origin(job->member->file) : job->member->origin);
     vfs_commit(file, &job->attributes, reply_store, commit);
     return 0;
 }
@@ -244,18 +258,9 @@ int job_make_special(struct job *job)
     return wait_for_call(job);
 }
 
-static const struct vfs_xattr *find_xattr(const struct vfs_xattr *xattrs, size_t count,
-                                          const char *name)
-{
-    for (size_t i = 0; i < count; i++)
-        if (strcmp(xattrs[i].name, name) == 0)
-            return &xattrs[i];
-    return NULL;
-}
-
 const struct vfs_xattr *member_xattr(const struct member *member, const char *name)
 {
-    return find_xattr(member->xattrs, member->xattr_count, name);
+    return xattrs_find(member->xattrs, member->xattr_count, name);
 }
 
 /* Reduces job->attributes, so that they give nobody more access than `old` ones do. */
@@ -270,11 +275,7 @@ static void keep_narrow(struct job *job, const struct stat *old, const struct vf
     if (!job->stays_narrow)
         return;
     attr->st_mode &= ~(acl ? (mode_t)(S_IRWXG | S_IRWXO) : withheld);
-    size_t count = 0;
-    for (size_t i = 0; i < job->attributes.xattr_count; i++)
-        if (strcmp(job->xattrs[i].name, ACL_ACCESS) != 0)
-            job->xattrs[count++] = job->xattrs[i];
-    job->attributes.xattr_count = count;
+    job_drop_xattr(job, ACL_ACCESS);
 }
 
 /* Applies the member's attributes to the existing directory job->call.node. Another tar program may
@@ -287,7 +288,8 @@ static int update_directory(struct job *job)
     struct vfs_path self = {.at = node};
     struct stat old_attr = job->call.attr;
     int error = 0;
-    if (!job->member->xattrs_are_complete || job->extraction->is_increment) {
+    if (!job->member->xattrs_are_complete || job->extraction->is_increment ||
+        bucket_access_applies(job)) {
         vfs_xattrs(job->io->vfs, self, reply_store, next_call(job));
         if ((error = wait_for_call(job)) == 0) {
             old = job->call;
@@ -295,11 +297,13 @@ static int update_directory(struct job *job)
         }
     }
     if (job->extraction->is_increment)
-        keep_narrow(job, &old_attr, find_xattr(old.xattrs, old.count, ACL_ACCESS));
+        keep_narrow(job, &old_attr, xattrs_find(old.xattrs, old.count, ACL_ACCESS));
     for (size_t i = 0; !job->member->xattrs_are_complete && i < old.count; i++)
         if (!is_acl(old.xattrs[i].name) && strcmp(old.xattrs[i].name, IMPLIED_MARK) != 0 &&
             !member_xattr(job->member, old.xattrs[i].name))
-            add_xattr(job, old.xattrs[i]);
+            job_add_xattr(job, old.xattrs[i]);
+    if (error == 0 && bucket_access_applies(job))
+        bucket_access_prepare(job, &old);
     if (error == 0) {
         vfs_set(job->io->vfs, self, &job->attributes, reply_store, next_call(job));
         error = wait_for_call(job);
@@ -322,6 +326,8 @@ int job_make_directory(struct job *job, enum vfs_existing existing)
         vfs_make(job->io->vfs, job->path, &job->attributes, NULL, existing, reply_store,
                  next_call(job));
         error = wait_for_call(job);
+        if (error == 0 && bucket_access_applies(job))
+            bucket_access_prepare(job, NULL);
     }
     return error;
 }

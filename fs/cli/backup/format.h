@@ -2,13 +2,16 @@
  *
  * The label (label.h) is the comment of a global header before the first member. Some readers
  * reject a header that no member follows, so in an archive without members it comes right after the
- * end marker. The quota and class of a directory are a comment in its own extended header.
+ * end marker. The quota and class of a directory are a comment in its own extended header, and
+ * so is the origin of a large file (origin.h).
  *
  * The checksum (checksum.h) of an archive with members is the comment of a global header right
  * after the end marker, where other readers have stopped. The label says that it must be there.
  *
  * Two members are regular files that hold a deletion list: NUL-terminated paths, the entries of a
  * directory before the directory.
+ *
+ * The members below BACKUP_BUCKETS hold the settings and versions of S3 buckets (bucket_member.h).
  *
  * A real file below a directory ".toystore" is archived with "./" in front of its name. */
 #ifndef TOYSTORE_CLI_BACKUP_FORMAT_H
@@ -18,6 +21,7 @@
 /* Only as the first member: the paths that were deleted since the previous backup. */
 #define BACKUP_GONE BACKUP_RESERVED "/gone"
 /* Anywhere: paths earlier in the archive or the chain that were renamed during this backup. */
-#define BACKUP_MOVED BACKUP_RESERVED "/moved"
+#define BACKUP_MOVED   BACKUP_RESERVED "/moved"
+#define BACKUP_BUCKETS BACKUP_RESERVED "/buckets/"
 
 #endif

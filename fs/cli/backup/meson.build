@@ -2,12 +2,17 @@
 backup_decoder_sources = files(
   'index.c',
   'label.c',
+  'origin.c',
   'owned.c',
   'pax_records.c',
 )
 backup_sources = backup_decoder_sources + files(
   'acl_text.c',
   'backup.c',
+  'bucket_access.c',
+  'bucket_export.c',
+  'bucket_restore.c',
+  'bucket_selection.c',
   'chain.c',
   'chain_store.c',
   'changes.c',

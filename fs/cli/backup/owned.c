@@ -12,6 +12,14 @@ void free_const(const void *pointer)
     free(cast.owned);
 }
 
+const struct vfs_xattr *xattrs_find(const struct vfs_xattr *xattrs, size_t count, const char *name)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(xattrs[i].name, name) == 0)
+            return &xattrs[i];
+    return NULL;
+}
+
 void xattrs_free(struct vfs_xattr *xattrs, size_t count)
 {
     for (size_t i = 0; xattrs && i < count; i++) {

@@ -1,6 +1,7 @@
 /* Writes a directory tree into an archive; see passes.h. */
 #include "cli/backup/passes.h"
 
+#include "cli/backup/bucket_export.h"
 #include "cli/backup/changes.h"
 #include "cli/backup/format.h"
 #include "cli/backup/omissions.h"
@@ -25,7 +26,8 @@ struct passes {
     struct vfs_node *top;
     struct map sightings; /* inode number -> struct sighting */
     uint64_t scanned_ms;  /* when the last scan ended */
-    char *unsettled;      /* a path that changed in the last pass; NULL if none did */
+    struct bucket_export buckets;
+    char *unsettled; /* a path that changed in the last pass; NULL if none did */
 };
 
 static bool can_continue(const struct copier *copier)
@@ -59,6 +61,7 @@ static void finish_pass(struct passes *passes, struct scan *scan)
     free(passes->unsettled);
     passes->unsettled = changed ? base_string(slice_str(changed)) : NULL;
     passes->copier->failures += scan->errors;
+    bucket_export_note(&passes->buckets, scan);
     scan_free(scan);
 }
 
@@ -85,7 +88,8 @@ static void first_pass(struct passes *passes, struct index *index)
     settings_stamp(copier->settings, &scan, true);
     changes_select_deleted(&scan, index, CHANGES_MISSING, &deleted);
     changes_mark(&scan, index);
-    copy_deletion_list(copier, BACKUP_GONE, &deleted);
+    copy_list(copier, BACKUP_GONE, &deleted);
+    bucket_export_removed(&passes->buckets, &scan);
     copy_changed(copier, &scan);
     finish_pass(passes, &scan);
 }
@@ -104,11 +108,11 @@ static void catch_up_pass(struct passes *passes, struct index *index)
     settings_stamp(copier->settings, &scan, false);
     changes_select_deleted(&scan, index, CHANGES_IN_THE_WAY, &deleted);
     changes_mark(&scan, index);
-    copy_deletion_list(copier, BACKUP_MOVED, &deleted);
+    copy_list(copier, BACKUP_MOVED, &deleted);
     copy_changed(copier, &scan);
     if (can_continue(copier))
         changes_select_renamed(&scan, index, &deleted);
-    copy_deletion_list(copier, BACKUP_MOVED, &deleted);
+    copy_list(copier, BACKUP_MOVED, &deleted);
     finish_pass(passes, &scan);
 }
 
@@ -160,9 +164,11 @@ void passes_run(struct copier *copier, struct vfs_node *top)
     bool live = !remote_is_past(copier->io->remote);
     if (live)
         copier->index = index;
+    bucket_export_begin(&passes.buckets, copier, index);
     first_pass(&passes, index);
     if (live)
         catch_up(&passes, index);
+    bucket_export_finish(&passes.buckets, given);
     progress_end(&copier->progress);
     copier->index = given;
     index_free(&empty);

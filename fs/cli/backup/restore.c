@@ -1,8 +1,10 @@
 /* toystore restore: finds the archives and the target directory, and extracts one archive after
  * the other, if they form a chain (chain.h). It stops at the first archive that cannot be restored
- * completely. */
+ * completely; with --accept-loss, only at one that cannot be read. */
 #include "cli/backup.h"
 
+#include "cli/backup/bucket_access.h"
+#include "cli/backup/bucket_restore.h"
 #include "cli/backup/chain_store.h"
 #include "cli/backup/implied.h"
 #include "cli/backup/selection.h"
@@ -17,13 +19,14 @@ struct restore_request {
     const char *directory; /* in the store; created if it is missing */
     const char *only;      /* a clean path in the archives (selection.h); NULL: all */
     bool settings;         /* also restores quotas and classes */
-    bool accepts_loss;     /* a gap or a wrong checksum is reported, but not refused */
+    bool accepts_loss;     /* a gap, a wrong checksum or a failed member does not end the chain */
 };
 
 struct chain {
     char **files; /* ends with NULL */
     size_t count;
     struct chain_position position;
+    unsigned accepted_failures; /* in earlier archives */
 };
 
 static int is_archive(const struct dirent *entry)
@@ -228,6 +231,10 @@ static int restore_archive(struct extraction *extraction, const struct restore_r
     implied_finish(extraction, tar_reader_saw_all(reader));
     bool complete = tar_reader_close(reader) && !store_io_failed(extraction->io);
     extraction_finish(extraction, complete);
+    if (request->accepts_loss) {
+        chain->accepted_failures += extraction->failures;
+        extraction->failures = 0;
+    }
     if (status != EXIT_DONE || !complete || extraction->failures > 0)
         return status != EXIT_DONE ? status : EXIT_NO;
     chain_advance(&chain->position, &label, file);
@@ -249,7 +256,8 @@ static int restore_all(struct extraction *extraction, const struct restore_reque
             fprintf(stderr, "toystore: %s and the archives after it were not restored\n",
                     chain->files[i + 1]);
     }
-    return status;
+    extraction->failures += chain->accepted_failures;
+    return status == EXIT_DONE && extraction->failures > 0 ? EXIT_NO : status;
 }
 
 static int restore_only(struct extraction *extraction, const struct restore_request *request,
@@ -284,6 +292,7 @@ static int restore_chain(struct cli *cli, const struct restore_request *request,
                                     .existing = VFS_REPLACE,
                                     .settings = request->settings ? &settings : NULL};
     store_io_open(&io, cli->remote);
+    extraction.versions = bucket_restore_new(&extraction, cli->lifecycle);
     int status = check_ahead(&io, request, chain);
     if (status == EXIT_DONE && request->settings &&
         !settings_restore_begin(&settings, cli, request->directory))
@@ -294,6 +303,9 @@ static int restore_chain(struct cli *cli, const struct restore_request *request,
     if (!store_io_failed(&io))
         settings_restore_finish(&settings);
     settings_restore_free(&settings);
+    bucket_access_report(&extraction);
+    if (!bucket_restore_finish(extraction.versions, status == EXIT_DONE) && status == EXIT_DONE)
+        status = EXIT_NO;
     bool began = extraction.top != NULL;
     vfs_node_unref(extraction.top);
     store_io_close(&io);
@@ -341,7 +353,8 @@ int restore_command(struct cli *cli)
         fprintf(stderr,
                 "toystore: --only \"%s\": give a path as `tar -t` lists it, without \"..\"\n",
                 cli->only);
-    } else if (cli->check && (only || request.settings || request.accepts_loss || cli->argc > 2)) {
+    } else if (cli->check && (only || request.settings || request.accepts_loss || cli->lifecycle ||
+                              cli->argc > 2)) {
         fputs("toystore: restore --check takes only the FILE\n", stderr);
     } else if (!cli->check && !cli_is_ready(cli)) {
         status = EXIT_NO_QUORUM;

@@ -40,6 +40,13 @@ void selection_free(struct selection *selection)
         member_free(entry->value);
     }
     map_free(&selection->enclosing);
+    bucket_selection_free(&selection->buckets);
+}
+
+bool selection_takes(const struct selection *selection, const char *path, size_t file)
+{
+    const struct choice *choice = map_get(&selection->chosen, slice_str(path));
+    return choice && choice->origin.file == file;
 }
 
 /* ---- choosing ---- */
@@ -126,23 +133,27 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
         if (reader == NULL)
             return false;
         for (struct member *member; (member = tar_reader_next(reader)) != NULL;) {
-            if (member->kind != MEMBER_DELETION_LIST) {
+            if (member->kind == MEMBER_FILE || member->kind == MEMBER_HARD_LINK) {
                 read_member(&reading, member);
                 continue;
             }
-            read_deletions(&reading, reader);
+            if (member->kind == MEMBER_BUCKET)
+                bucket_selection_note(selection, i, reader, member);
+            else
+                read_deletions(&reading, reader);
             member_free(member);
         }
         map_free_with_values(&reading.origins);
         if (!tar_reader_close(reader))
             return false;
     }
-    if (selection->chosen.count == 0)
+    bool is_found = selection->chosen.count > 0 || selection->buckets.has_versions;
+    if (!is_found)
         report_path(path, "is in none of the archives; `tar -tf ARCHIVE` lists their paths");
     else if (selection->deleted_by != file_count)
         fprintf(stderr, "toystore: %s: restoring it as it was before %s, which deletes it\n", path,
                 files[selection->deleted_by]);
-    return selection->chosen.count > 0;
+    return is_found;
 }
 
 /* ---- extracting ---- */
@@ -228,5 +239,5 @@ bool selection_extract(const struct selection *selection, struct extraction *ext
     free(wanted);
     paths_free(paths);
     paths_free(above);
-    return intact;
+    return intact && bucket_selection_extract(selection, extraction, verification);
 }

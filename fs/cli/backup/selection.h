@@ -6,7 +6,7 @@
 #ifndef TOYSTORE_CLI_BACKUP_SELECTION_H
 #define TOYSTORE_CLI_BACKUP_SELECTION_H
 
-#include "cli/backup/extract.h"
+#include "cli/backup/bucket_selection.h"
 
 struct selection {
     const char *path; /* clean and not ""; borrowed, like `files` */
@@ -15,6 +15,7 @@ struct selection {
     struct map chosen;    /* path -> struct choice, for `path` and all below it */
     struct map enclosing; /* path -> struct member, for the directories above it */
     size_t deleted_by;    /* the archive that deleted `path`; file_count if it still exists */
+    struct bucket_selection buckets;
 };
 
 /* Reads the archives in order, and selects their members at or below `path`. Prints the cause and
@@ -26,6 +27,8 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
  * false if an archive is broken. Other failures are counted in `extraction`. */
 bool selection_extract(const struct selection *selection, struct extraction *extraction,
                        enum verification verification);
+/* Returns true if `path` has been selected from the archive with this number. */
+bool selection_takes(const struct selection *selection, const char *path, size_t file);
 void selection_free(struct selection *selection);
 
 #endif

@@ -4,6 +4,7 @@
 #include "cli/backup/acl_text.h"
 #include "cli/backup/format.h"
 #include "cli/backup/owned.h"
+#include "cli/backup/origin.h"
 #include "cli/backup/pax_records.h"
 #include "cli/backup/paths.h"
 #include "cli/backup/tar_output.h"
@@ -240,6 +241,7 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     member->has_settings = reader->label.has_settings;
     if (member->has_settings && !directory_settings_decode(records.comment, &member->settings))
         valid = member->has_settings = false;
+    member->origin = origin_decode(records.comment);
     member->path = name ? path_clean(name) : NULL;
     if (first) {
         member->kind = MEMBER_HARD_LINK;
@@ -263,6 +265,8 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     if ((member->number == 0 && strcmp(name, BACKUP_GONE) == 0) ||
         (records.by_toystore && strcmp(name, BACKUP_MOVED) == 0))
         member->kind = MEMBER_DELETION_LIST;
+    if (records.by_toystore && strncmp(name, BACKUP_BUCKETS, strlen(BACKUP_BUCKETS)) == 0)
+        member->kind = MEMBER_BUCKET;
     add_xattrs(reader, entry, member);
     return member;
 }

@@ -11,7 +11,8 @@
 enum member_kind {
     MEMBER_FILE, /* of any kind: see attr.st_mode */
     MEMBER_HARD_LINK,
-    MEMBER_DELETION_LIST /* see format.h */
+    MEMBER_DELETION_LIST, /* see format.h */
+    MEMBER_BUCKET         /* see bucket_member.h */
 };
 
 struct member {
@@ -26,6 +27,7 @@ struct member {
     struct vfs_file *file;    /* borrowed: the data of a member that is not from an archive */
     bool has_settings;        /* the archive says which quota and class a directory has */
     struct directory_settings settings;
+    uint64_t origin; /* of a regular file; see origin.h */
     uint64_t number; /* its position in the archive */
 };
 

@@ -105,10 +105,11 @@ static int find_last_complete(struct cli *cli, const json_t *report, const char 
     return status;
 }
 
-static int go_to_last_complete(struct cli *cli, const char *path)
+/* The caller releases *ret_report, the list of snapshots, whatever the result. */
+static int go_to_last_complete(struct cli *cli, const char *path, json_t **ret_report)
 {
     const json_t *snapshot;
-    json_t *report = snapshots_fetch(cli);
+    const json_t *report = *ret_report = snapshots_fetch(cli);
     if (report == NULL)
         return cli->exit_status;
     int status = find_last_complete(cli, report, path, &snapshot);
@@ -121,7 +122,6 @@ static int go_to_last_complete(struct cli *cli, const char *path)
         fprintf(stderr, "toystore: %s comes back as of %s\n", path,
                 json_string_value(json_object_get(snapshot, "time")));
     }
-    json_decref(report);
     return status;
 }
 
@@ -132,6 +132,7 @@ int run_undelete(struct cli *cli)
         report_path(cli->argv[1], "a path in the store cannot contain \"..\"");
         return EXIT_USAGE;
     }
+    json_t *report = NULL;
     remote_be_strict(cli->remote);
     uint64_t chosen_us = remote_at_us(cli->remote); /* by --at, and held already */
     remote_be_at(cli->remote, 0);
@@ -139,11 +140,16 @@ int run_undelete(struct cli *cli)
     if (status == EXIT_DONE && chosen_us != 0)
         remote_be_at(cli->remote, chosen_us);
     else if (status == EXIT_DONE)
-        status = go_to_last_complete(cli, path);
+        status = go_to_last_complete(cli, path, &report);
     chosen_us = remote_at_us(cli->remote);
     remote_be_at(cli->remote, 0);
-    if (status == EXIT_DONE)
-        status = revive_tree(cli->remote, chosen_us, path);
+    if (status == EXIT_DONE) {
+        status = revive_tree(cli->remote, chosen_us, path, json_object_get(report, "moments"));
+        if (status == EXIT_NO_QUORUM)
+            report_path(path, "if the data of this snapshot is lost, find an earlier one with "
+                              "toystore history, and repeat the command with --at TIME");
+    }
+    json_decref(report);
     free(path);
     return status;
 }

@@ -134,7 +134,9 @@ void health_print_warnings(const struct health *health, enum health_warnings whi
     for (size_t pass = 0; pass < ARRAY_COUNT(advisory_in_pass); pass++)
         for (size_t i = 0; i < json_array_size(warnings); i++) {
             const json_t *warning = json_array_get(warnings, i);
-            if (field_is_true(warning, "advisory") == advisory_in_pass[pass] &&
+            bool repeats = i > 0 && field_is(json_array_get(warnings, i - 1), "line",
+                                             field_text(warning, "line"));
+            if (!repeats && field_is_true(warning, "advisory") == advisory_in_pass[pass] &&
                 (which == ALL_WARNINGS || !is_condition(&health->verdict, warning)))
                 fprintf(stderr, "toystore: %s\n", field_text(warning, "line"));
         }

@@ -142,9 +142,14 @@ static int ask(struct remote *remote, const char *node, const char *what, const 
     return change_log_end(remote, &logged, ask_unlogged(remote, node, what, member, options));
 }
 
+/* The others must have heard that the node is empty, or they would wait for it if it were killed.
+ * It is not empty while it keeps copies for a replica that is down. */
 static bool has_left(const struct health *health)
 {
-    return field_is(health->status, "place", "left") || field_is(health->status, "place", "removed");
+    const json_t *status = health->status;
+    bool is_empty = field_number(status, "keys") == 0 && field_number(status, "hints") == 0;
+    return (field_is(status, "place", "left") || field_is(status, "place", "removed")) &&
+           !(is_empty && health->verdict.is_awaited);
 }
 
 static bool has_joined(const struct health *health)
@@ -227,30 +232,76 @@ static int cannot_check(const struct remote *remote, const char *node, const cha
     return NO_NODE;
 }
 
+static const json_t *newest_layout(const json_t *ring)
+{
+    const json_t *layouts = json_object_get(ring, "layouts");
+    return json_array_get(layouts, json_array_size(layouts) - 1);
+}
+
+static bool is_witness(const json_t *member)
+{
+    return field_is(member, "role", "witness") || field_is(member, "role", "standby");
+}
+
+/* The members of a layout, without one that is about to leave. */
+struct remaining {
+    size_t data_nodes, witnesses;
+    const json_t *leaver; /* NULL: it is not in the layout */
+};
+
+static struct remaining count_remaining(const json_t *layout, const char *leaver_id)
+{
+    const json_t *members = json_object_get(layout, "members");
+    struct remaining remaining = {0};
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        if (field_is(member, "id", leaver_id))
+            remaining.leaver = member;
+        else if (is_witness(member))
+            remaining.witnesses++;
+        else
+            remaining.data_nodes++;
+    }
+    return remaining;
+}
+
+/* Prints what a decommission costs. Returns false if it costs nothing, or will be refused. */
+static bool warn_of_leave(const json_t *layout, const char *id)
+{
+    struct remaining left = count_remaining(layout, id);
+    size_t copies = (size_t)field_number(layout, "replicas");
+    bool keeps_witness = left.witnesses > 0 && copies >= 3 && copies % 2 == 1;
+    size_t places = left.data_nodes + keeps_witness;
+    if (left.data_nodes == 0 || places >= copies || field_is(left.leaver, "role", "standby"))
+        return false;
+    if (keeps_witness && left.data_nodes == 1)
+        fputs(
+            "toystore: this leaves one data node: large files will have only one copy, and writes "
+            "will stop if it or the witness fails.",
+            stderr);
+    else
+        fprintf(stderr,
+                "toystore: this leaves %zu storage nodes for %zu copies: writes will stop if one "
+                "more fails.",
+                places, copies);
+    fputs(" For maintenance, stop the node instead; it catches up when it returns.\n", stderr);
+    return true;
+}
+
 /* Asks before a decommission that leaves too few nodes, because people mistake `leave` for a step
  * of maintenance. Returns DONE to go ahead. */
 static int confirm_leave(struct remote *remote, const char *node)
 {
     json_t *status = ask_report(remote, "status"), *ring = ask_report(remote, "ring");
     bool known = status != NULL && ring != NULL;
-    json_t *layouts = json_object_get(ring, "layouts");
-    json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
-    const char *place = json_string_value(json_object_get(status, "place"));
-    size_t members = json_array_size(json_object_get(newest, "members"));
-    json_int_t copies = json_integer_value(json_object_get(newest, "replicas"));
-    bool few = place && strcmp(place, "in") == 0 && members > 1 && (json_int_t)members <= copies;
     say_who_is_away(status);
+    bool few = known && field_is(status, "place", "in") &&
+               warn_of_leave(newest_layout(ring), field_text(status, "id"));
     json_decref(status);
     json_decref(ring);
     if (!known)
         return cannot_check(remote, node, "how many storage nodes would remain");
-    if (!few)
-        return DONE;
-    fprintf(stderr,
-            "toystore: this leaves %zu storage nodes for %lld copies: writes will stop if one more "
-            "fails. For maintenance, stop the node instead; it catches up when it returns.\n",
-            members - 1, (long long)copies);
-    return confirm("Decommission the node anyway?");
+    return few ? confirm("Decommission the node anyway?") : DONE;
 }
 
 int change_leave(struct remote *remote, const char *node, const struct change_options *options)
@@ -369,8 +420,10 @@ static int may_replace(struct remote *remote, const char *member, const char *wo
     }
     json_array_foreach(json_object_get(root, "members"), index, one)
     {
-        bool goes = json_integer_value(json_object_get(one, "will_own")) == 0 &&
-                    json_integer_value(json_object_get(one, "owns")) != 0;
+        /* A witness also loses its partitions, or has none, when it is on standby. */
+        bool goes = json_object_get(one, "stays") != NULL
+                        ? !field_is_true(one, "stays")
+                        : field_number(one, "will_own") == 0 && field_number(one, "owns") != 0;
         if (!goes || !is_called(one, newcomer))
             continue;
         fprintf(stderr,
@@ -384,37 +437,113 @@ static int may_replace(struct remote *remote, const char *member, const char *wo
     return result;
 }
 
-static int wait_for(struct remote *remote, const char *node, const char *newcomer, uint64_t end)
+/* Returns the one storage node in `members` that `word` names, among the running ones or the
+ * others, or NULL. */
+static const json_t *find_node(const json_t *members, const char *word, bool is_up)
 {
-    bool alive = true, said = false;
-    while (!in_ring(remote, newcomer, &alive)) {
+    const json_t *found = NULL;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        if (!field_is_true(member, "storing") || verdict_member_is_up(member) != is_up ||
+            !(is_called(member, word) || listens_at(member, word)))
+            continue;
+        if (found != NULL)
+            return NULL;
+        found = member;
+    }
+    return found;
+}
+
+/* Refuses to replace a data node with a witness, which would take a copy from every large file. */
+static int check_roles(struct remote *remote, const char *node, const char *member,
+                       const char *newcomer)
+{
+    json_t *members = ask_report(remote, "members");
+    if (members == NULL)
+        return cannot_check(remote, node, "the roles of the members");
+    const json_t *old = find_node(members, member, false);
+    if (old == NULL)
+        old = find_node(members, member, true);
+    bool loses_copy = is_witness(find_node(members, newcomer, true)) && !is_witness(old);
+    json_decref(members);
+    if (!loses_copy)
+        return DONE;
+    fprintf(stderr,
+            "toystore: %s is a witness, and cannot replace the data node %s; start a node without "
+            "--witness, or use toystore remove\n",
+            newcomer, member);
+    return NOT_WELL;
+}
+
+/* Returns true if the newcomer runs, but too few members of the ring do to admit it, as when one of
+ * two is dead. */
+static bool waits_for_removal(struct remote *remote, const char *member, const char *newcomer)
+{
+    json_t *members = ask_report(remote, "members");
+    const json_t *waiting = find_node(members, newcomer, true);
+    bool waits = waiting != NULL && !field_is_true(waiting, "in_ring") &&
+                 verdict_ring_lacks_majority(members) && find_node(members, member, false) != NULL;
+    json_decref(members);
+    return waits;
+}
+
+/* Waits until the newcomer is in the ring. With --force, removes `member` meanwhile if only that
+ * lets the newcomer in. */
+static int wait_for(struct remote *remote, const char *node, const char *member,
+                    const char *newcomer, const struct change_options *options, bool *ret_removed)
+{
+    uint64_t end = watch_now_ms() + (options->wait ? (uint64_t)options->wait_s : JOIN_S) * 1000;
+    bool alive = true, said = false, needs_force = false;
+    int status = DONE;
+    *ret_removed = false;
+    while (status == DONE && !in_ring(remote, newcomer, &alive)) {
         if (!alive)
             return lost(node, remote);
         if (watch_now_ms() >= end) {
-            fprintf(stderr,
-                    "toystore: %s has not joined the ring; start it with --seed and an empty data "
-                    "directory\n",
-                    newcomer);
+            fprintf(stderr, "toystore: %s has not joined the ring; %s\n", newcomer,
+                    needs_force ? "nothing was changed"
+                                : "start it with --seed and an empty data directory");
             return NOT_WELL;
         }
         if (!said)
             printf("waiting for %s to join\n", newcomer);
         fflush(stdout);
         said = true;
+        bool is_blocked =
+            !*ret_removed && !needs_force && waits_for_removal(remote, member, newcomer);
+        if (is_blocked && !options->force) {
+            fprintf(stderr,
+                    "toystore: too few nodes of the ring are running to admit %s; start %s, or if "
+                    "it is lost for good, repeat the command with --force\n",
+                    newcomer, member);
+            needs_force = true;
+        } else if (is_blocked) {
+            status = check_roles(remote, node, member, newcomer);
+            if (status == DONE)
+                status = ask(remote, node, "remove", member, options);
+            *ret_removed = true;
+        }
         pause_a_little();
     }
-    return DONE;
+    return status;
 }
+
+static int finish_removal(struct remote *remote, const char *node, const char *member,
+                          const struct change_options *options);
 
 int change_replace(struct remote *remote, const char *node, const char *member,
                    const char *newcomer, const struct change_options *options)
 {
-    uint64_t end = watch_now_ms() + (options->wait ? (uint64_t)options->wait_s : JOIN_S) * 1000;
+    bool is_removed = false;
     int status = may_replace(remote, member, newcomer, false);
     if (status == DONE)
-        status = wait_for(remote, node, newcomer, end);
+        status = wait_for(remote, node, member, newcomer, options, &is_removed);
+    if (status == DONE && is_removed)
+        return finish_removal(remote, node, member, options);
     if (status == DONE)
         status = may_replace(remote, member, newcomer, true); /* it may have the same name */
+    if (status == DONE)
+        status = check_roles(remote, node, member, newcomer);
     return status == DONE ? change_remove(remote, node, member, options) : status;
 }
 
@@ -422,9 +551,15 @@ int change_remove(struct remote *remote, const char *node, const char *member,
                   const struct change_options *options)
 {
     int status = ask(remote, node, "remove", member, options);
-    if (status != DONE || options->no_wait)
-        return status;
-    status = watch_until(remote, node, "toystore status --wait SECONDS", is_settled);
+    return status == DONE ? finish_removal(remote, node, member, options) : status;
+}
+
+static int finish_removal(struct remote *remote, const char *node, const char *member,
+                          const struct change_options *options)
+{
+    if (options->no_wait)
+        return DONE;
+    int status = watch_until(remote, node, "toystore status --wait SECONDS", is_settled);
     if (status != DONE)
         return status;
     printf(WORDING("%s is removed, and the rebalance is complete.\n",
@@ -451,6 +586,8 @@ static int confirm_copies(struct remote *remote, const char *node, size_t copies
     health_ask(remote, &health);
     size_t now = health.verdict.copies;
     char down[sizeof health.verdict.down];
+    bool has_witness =
+        field_number(json_object_get(health.verdict.json, "witnesses"), "active") > 0;
     memcpy(down, health.verdict.down, sizeof down);
     health_free(&health);
     if (copies == 0 || copies > 2)
@@ -467,9 +604,10 @@ static int confirm_copies(struct remote *remote, const char *node, size_t copies
             copies, down);
         return NOT_WELL;
     }
-    fprintf(stderr, "toystore: %s\n",
+    fprintf(stderr, "toystore: %s%s\n",
             copies == 1 ? "with one copy, a failed disk loses its files for good"
-                        : "with two copies, writes stop when a member fails");
+                        : "with two copies, writes stop when a member fails",
+            has_witness ? "; the witness goes on standby" : "");
     return confirm("Continue?");
 }
 

@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "cli/client/check_call.h"
 #include "cli/client/lookup.h"
+#include "cli/cmd/check_versions.h"
 #include "cli/cmd/lost_found.h"
 #include "wire/values.h"
 
@@ -106,7 +107,7 @@ static void print_problem(const struct check_summary *summary)
                 (const char *)summary->problem.data);
 }
 
-static void print_text(const struct check_report *report)
+static void print_text(const struct check_report *report, size_t leftovers)
 {
     const struct check_summary *summary = &report->summary;
     print_findings(stdout, "", report);
@@ -114,6 +115,9 @@ static void print_text(const struct check_report *report)
         printf("%s%" PRIu64 " unreferenced chunks take %.1f MiB; toystore repair frees them\n",
                summary->truncated ? "at least " : "", summary->unreferenced_chunks,
                (double)summary->unreferenced_bytes / (1 << 20));
+    if (leftovers > 0)
+        printf("%zu changes of object versions are unfinished; toystore repair frees their space\n",
+               leftovers);
     if (summary->problem.size == 0)
         printf("checked %" PRIu64 " files, %" PRIu64 " directories, %" PRIu64 " chunks and %" PRIu64
                " snapshots: %s\n",
@@ -142,7 +146,7 @@ static void put_finding(struct json *json, const struct check_finding *finding)
     json_close(json, '}');
 }
 
-static void print_json(const struct check_report *report)
+static void print_json(const struct check_report *report, size_t leftovers)
 {
     const struct check_summary *summary = &report->summary;
     struct buf out = {0};
@@ -165,6 +169,7 @@ static void print_json(const struct check_report *report)
         json_u64(&json, "unreachable", summary->unreachable);
         json_u64(&json, "unreferenced_chunks", summary->unreferenced_chunks);
         json_u64(&json, "unreferenced_bytes", summary->unreferenced_bytes);
+        json_u64(&json, "unfinished_versions", leftovers);
     }
     json_open(&json, "findings", '[');
     for (size_t i = 0; i < report->finding_count; i++)
@@ -190,10 +195,11 @@ int run_check(struct cli *cli)
     }
     check_call(cli->remote, path, directory.prefix != NULL ? directory.prefix : "", &report);
     lookup_free(&directory);
+    size_t leftovers = check_versions(cli, path, VERSIONS_CHECK, &report).leftovers;
     if (cli->json)
-        print_json(&report);
+        print_json(&report, leftovers);
     else
-        print_text(&report);
+        print_text(&report, leftovers);
     fflush(stdout);
     print_problem(&report.summary);
     int status = exit_status_of(&report);
@@ -206,9 +212,11 @@ int check_after_repair(struct cli *cli)
 {
     struct check_report report;
     check_call(cli->remote, "", "", &report);
-    if (lost_found_repair(cli, &report) > 0) {
+    size_t relisted = check_versions(cli, "", VERSIONS_REPAIR, &report).relisted;
+    if (lost_found_repair(cli, &report) + relisted > 0) {
         check_report_free(&report);
         check_call(cli->remote, "", "", &report);
+        check_versions(cli, "", VERSIONS_CHECK, &report);
     }
     print_findings(stderr, "toystore: ", &report);
     print_problem(&report.summary);

@@ -5,6 +5,7 @@
 #include "cli/cmd/class.h"
 
 #include "cli/backup/scan.h"
+#include "cli/client/version_walk.h"
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_rewrite.h"
 #include "wire/messages.h"
@@ -28,6 +29,8 @@ struct meter {
     struct line *line; /* of the current file; the total for one that is in no subdirectory */
     /* Each maps what has been counted to the last line that has it. Lines are visited in turn. */
     struct map inodes, bodies;
+    struct map by_name; /* of the lines, while object versions are measured */
+    size_t top_size;    /* of the path of the measured directory */
     size_t asking;
     bool answered;
     enum toystore_status failure; /* of a chunk of the current file */
@@ -131,6 +134,68 @@ static void measure_scan(struct meter *meter, const struct scan *scan)
     }
 }
 
+/* ---- object versions ---- */
+
+/* Returns the line of the subdirectory that has the walk's key, or else the total. */
+static struct line *line_of_key(struct meter *meter, const struct version_walk *walk)
+{
+    char *path = version_walk_path(walk->bucket_name, walk->key, NULL);
+    const char *rest = path + meter->top_size + (meter->top_size > 0);
+    struct slice name = slice_of(rest, strcspn(rest, "/"));
+    struct line *line = rest[name.size] != '\0' ? map_get(&meter->by_name, name) : NULL;
+    free(path);
+    return line ? line : meter->lines;
+}
+
+static void measure_versions(struct version_walk *walk, const struct reply *read)
+{
+    struct meter *meter = walk->arg;
+    const struct version_history *history = &walk->history;
+    struct reply opened = {0};
+    const char *why = read->why;
+    meter->line = line_of_key(meter, walk);
+    meter->failure = TOYSTORE_OK;
+    const struct object_version *version;
+    for (size_t at = 0; why == NULL && !store_io_failed(&meter->io) &&
+                        (version = version_walk_next_data(walk, &at)) != NULL;) {
+        reply_clear(&opened);
+        int error = version_walk_open(walk, version, &opened);
+        why = error == -ENOENT ? NULL : opened.why;
+        if (error < 0)
+            continue;
+        uint64_t replicated = vfs_each_chunk(opened.file, measure_chunk, meter);
+        wait_for_chunks(meter, 0);
+        why = meter->failure != TOYSTORE_OK ? toystore_status_meaning(meter->failure) : NULL;
+        store_io_note_progress(&meter->io);
+        /* The scan has counted the size of the current version, as the visible file. */
+        count_once(meter, &meter->inodes, slice_of(&opened.attr.st_ino, sizeof opened.attr.st_ino),
+                   (struct line){NULL, version != history->versions ? version->size : 0,
+                                 replicated * meter->copies});
+        if (meter->io.state != STORE_IO_DISCONNECTED)
+            vfs_close(opened.file);
+    }
+    if (why != NULL) {
+        char *path = version_walk_path(walk->bucket_name, walk->key, NULL);
+        meter->failures++;
+        report_path(path, why);
+        free(path);
+    }
+    reply_clear(&opened);
+}
+
+static void measure_all_versions(struct meter *meter, struct vfs_node *top)
+{
+    struct version_walk walk = {.io = &meter->io, .on_key = measure_versions, .arg = meter};
+    char *path = versions_path_between(NULL, top);
+    meter->top_size = strlen(path);
+    free(path);
+    for (size_t i = 1; i < meter->line_count; i++)
+        map_put(&meter->by_name, slice_str(meter->lines[i].name), &meter->lines[i]);
+    version_walk_run(&walk, top);
+    meter->failures += walk.errors;
+    map_free(&meter->by_name);
+}
+
 static int compare_lines(const void *left, const void *right)
 {
     const struct line *a = left;
@@ -175,6 +240,7 @@ static int measure_tree(struct meter *meter, const struct cli *cli, struct vfs_n
     struct scan scan;
     scan_tree(&scan, &meter->io, top, "", VFS_LIST_STAT, false);
     measure_scan(meter, &scan);
+    measure_all_versions(meter, top);
     qsort(meter->lines + 1, meter->line_count - 1, sizeof *meter->lines, compare_lines);
     int status = store_io_failed(&meter->io)         ? store_io_explain(&meter->io, "du")
                  : scan.errors + meter->failures > 0 ? EXIT_NO_QUORUM

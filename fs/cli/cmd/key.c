@@ -3,7 +3,9 @@
 #include "cli/client/change_log.h"
 #include "cli/client/lookup.h"
 #include "cli/parse/key_pair.h"
+#include "cli/path_argument.h"
 #include "s3/auth/access_keys.h"
+#include "s3/auth/grant.h"
 #include "fs/core/store/keys.h"
 
 #include <jansson.h>
@@ -120,11 +122,45 @@ static size_t find_key(const struct s3_access_keys *keys, const char *word)
 
 /* ---- key ls ---- */
 
+static json_t *directories_json(const struct s3_directories *directories)
+{
+    json_t *array = json_array();
+    S3_DIRECTORIES_EACH(path, directories)
+    {
+        json_array_append_new(array, json_string_nocheck(path));
+    }
+    return array;
+}
+
+/* "below" is the first directory. Only "directories" has all of them. */
 static json_t *key_json(const struct s3_access_key *key)
 {
-    return json_pack("{s:s, s:s, s:o, s:b, s:I}", "name", key->name, "access_key", key->id, "below",
-                     json_string_nocheck(key->below), "read_only", key->read_only, "created",
-                     (json_int_t)key->created_s);
+    struct s3_grant grant;
+    s3_grant_decode(key->below, key->read_only, &grant);
+    return json_pack("{s:s, s:s, s:o, s:b, s:I, s:o, s:b, s:o, s:b}", "name", key->name,
+                     "access_key", key->id, "below", json_string_nocheck(grant.below.text),
+                     "read_only", grant.read_only, "created", (json_int_t)key->created_s,
+                     "directories", directories_json(&grant.below), "append_only",
+                     grant.append_only, "except", directories_json(&grant.except),
+                     "bypass_governance", grant.bypass_governance);
+}
+
+/* Returns the grant's directories and special rights in words. The caller frees the text. */
+static char *describe_scope(const struct s3_grant *grant)
+{
+    static const char except[] = " (read-write: ", bypass[] = " (bypasses governance)";
+    struct buf text = {0};
+    s3_directories_format(&grant->below, &text);
+    buf_append(&text, "/", text.size == 0);
+    if (grant->except.text[0] != '\0') {
+        buf_append(&text, except, strlen(except));
+        s3_directories_format(&grant->except, &text);
+        buf_append(&text, ")", 1);
+    }
+    buf_append(&text, bypass, grant->bypass_governance ? strlen(bypass) : 0);
+    char *words = base_string(buf_slice(&text));
+    buf_free(&text);
+    return words;
 }
 
 static void print_json(json_t *json)
@@ -141,7 +177,7 @@ static void print_table(const struct s3_access_keys *keys)
         name_width = max_size(name_width, strlen(keys->items[i].name));
         id_width = max_size(id_width, strlen(keys->items[i].id));
     }
-    printf("%-*s  %-*s  %-10s  %-10s  directory\n", (int)name_width, "name", (int)id_width,
+    printf("%-*s  %-*s  %-10s  %-11s  directory\n", (int)name_width, "name", (int)id_width,
            "access key", "created", "access");
     for (size_t i = 0; i < keys->count; i++) {
         const struct s3_access_key *key = &keys->items[i];
@@ -150,8 +186,12 @@ static void print_table(const struct s3_access_keys *keys)
         char day[16] = "";
         if (localtime_r(&created, &parts))
             strftime(day, sizeof day, "%Y-%m-%d", &parts);
-        printf("%-*s  %-*s  %-10s  %-10s  %s\n", (int)name_width, key->name, (int)id_width, key->id,
-               day, key->read_only ? "read-only" : "read-write", key->below[0] ? key->below : "/");
+        struct s3_grant grant;
+        s3_grant_decode(key->below, key->read_only, &grant);
+        char *scope = describe_scope(&grant);
+        printf("%-*s  %-*s  %-10s  %-11s  %s\n", (int)name_width, key->name, (int)id_width, key->id,
+               day, s3_grant_access(&grant), scope);
+        free(scope);
     }
 }
 
@@ -262,20 +302,49 @@ static void print_added(const struct cli *cli, const struct s3_access_key *key)
     }
 }
 
-static int add_key(struct cli *cli)
+/* Adds every value of the option `id` to `ret`, as a path in the store. Returns the exit status. */
+static int read_directories(struct cli *cli, enum cli_option_id id, struct s3_directories *ret)
+{
+    struct command command = *command_find("key");
+    command.path.option = id;
+    for (size_t i = 0; i < cli->text_count; i++) {
+        if (cli->texts[i].option != (int)id)
+            continue;
+        struct cli copy = *cli; /* a path in a mount selects a node, but this command has one */
+        struct path_argument path;
+        *command_option_text(&copy, id) = cli->texts[i].value;
+        bool resolved = path_argument_resolve(&copy, &command, &path) &&
+                        path_argument_check_cluster(&copy, &path) &&
+                        path_argument_check_store(&copy, &path);
+        const char *problem = NULL;
+        if (resolved && path.key[0] == '\0')
+            problem = "takes a directory other than the root; without --below, a key is for the "
+                      "whole store";
+        else if (resolved && !s3_directories_add(ret, slice_str(path.key)))
+            problem = "the directories of one key can have at most 1000 bytes";
+        path_argument_free(&path);
+        if (problem)
+            cli_complain(cli_options[id].spelling, problem);
+        if (problem || !resolved)
+            return problem ? EXIT_USAGE : copy.exit_status;
+    }
+    return EXIT_DONE;
+}
+
+/* `below` and `read_only` are the encoding of `grant`. */
+static int add_encoded(struct cli *cli, const struct s3_grant *grant, const char *below,
+                       bool read_only)
 {
     char id[ID_SIZE + 1] = "TS", secret[SECRET_SIZE + 1];
     struct key_pair imported;
     struct s3_access_key key = {.name = cli->argv[2],
                                 .id = id,
                                 .secret = secret,
-                                .below = cli->secret.below ? cli->secret.below : "",
-                                .read_only = cli->secret.reads_only,
+                                .below = below,
+                                .read_only = read_only,
                                 .created_s = time(NULL)};
     const char *problem = NULL;
-    if (cli->secret.below && key.below[0] == '\0')
-        problem = "--below takes a directory other than the root; omit it for the whole store";
-    else if (cli->import)
+    if (cli->import)
         problem = import(&imported, &key);
     else if (!generate(id + 2, ID_SIZE - 2, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") ||
              !generate(secret, SECRET_SIZE, "abcdefghijklmnopqrstuvwxyz234567"))
@@ -286,14 +355,41 @@ static int add_key(struct cli *cli)
         cli_complain("key add", problem);
         return EXIT_USAGE;
     }
-    struct logged_change logged = change_describe(
-        "key", "%s the %s S3 key %s for %s", cli->import ? "imported" : "added",
-        key.read_only ? "read-only" : "read-write", key.name, key.below[0] ? key.below : "/");
+    char *scope = describe_scope(grant);
+    struct logged_change logged =
+        change_describe("key", "%s the %s S3 key %s for %s", cli->import ? "imported" : "added",
+                        s3_grant_access(grant), key.name, scope);
+    free(scope);
     int status = record_change(cli, add_to, &key, &logged);
+    if (status != EXIT_DONE)
+        return status;
+    print_added(cli, &key);
+    S3_DIRECTORIES_EACH(path, &grant->below)
+    {
+        warn_unless_directory(cli, path);
+    }
+    return status;
+}
+
+static int add_key(struct cli *cli)
+{
+    struct s3_grant grant = {.read_only = cli->secret.reads_only,
+                             .append_only = cli->key.append_only,
+                             .bypass_governance = cli->key.bypass_governance};
+    int status = read_directories(cli, CLI_OPTION_BELOW, &grant.below);
     if (status == EXIT_DONE)
-        print_added(cli, &key);
-    if (status == EXIT_DONE && cli->secret.below)
-        warn_unless_directory(cli, key.below);
+        status = read_directories(cli, CLI_OPTION_EXCEPT, &grant.except);
+    if (status != EXIT_DONE)
+        return status;
+    struct buf encoded = {0};
+    bool read_only = true;
+    const char *problem = s3_grant_encode(&grant, &encoded, &read_only);
+    char *below = base_string(buf_slice(&encoded));
+    if (problem)
+        cli_complain("key add", problem);
+    status = problem ? EXIT_USAGE : add_encoded(cli, &grant, below, read_only);
+    free(below);
+    buf_free(&encoded);
     return status;
 }
 
@@ -305,8 +401,9 @@ const char *key_usage_problem(const struct cli *cli)
         return "the first argument must be add, ls or rm";
     if (cli->argc != (lists ? 2 : 3))
         return lists ? "ls takes no NAME" : "add and rm need a NAME";
-    if (!adds && (cli->secret.below || cli->secret.reads_only || cli->import))
-        return "--below, --read-only and --import belong to key add";
+    if (!adds && (cli->secret.below || cli->secret.reads_only || cli->import ||
+                  cli->key.append_only || cli->key.bypass_governance || cli->key.except))
+        return "only key add takes these options";
     return NULL;
 }
 

@@ -5,6 +5,7 @@
 
 #include "cli/client/lookup.h"
 #include "fs/core/identity/identity.h"
+#include "rules/annex.h"
 #include "rules/key.h"
 #include "fs/core/store/keys.h"
 #include "wire/file_names.h"
@@ -203,9 +204,11 @@ static bool repair_finding(struct repair *repair, const struct check_finding *fi
 {
     struct slice key = {0};
     bool is_done;
+    if (key_has_prefix(finding->key, VERSION_SLOT_KEY))
+        return false;
     if (finding->kind == CHECK_WRONG_LINKS && finding->entry.size > 0)
         is_done = correct_links(repair, finding);
-    else if (finding->kind == CHECK_UNREACHABLE_FILE && find_home(repair))
+    else if (finding->kind == CHECK_UNREACHABLE_FILE && finding->key.size > 0 && find_home(repair))
         is_done = adopt_file(repair, finding, &key);
     else if (finding->kind == CHECK_UNREACHABLE_DIRECTORY && finding->have == 0 &&
              find_home(repair))

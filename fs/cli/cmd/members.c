@@ -66,7 +66,8 @@ static void fill_row(struct row *row, const json_t *member)
     long long size = number_of(member, "disk_bytes");
     set_cell(row, NAME, text_of(member, "name"));
     set_cell(row, STATE, text_of(member, "state"));
-    set_cell(row, ROLE, in_ring ? "storage" : storing ? "not in ring" : "client");
+    const char *role = text_of(member, "role")[0] != '\0' ? text_of(member, "role") : "storage";
+    set_cell(row, ROLE, in_ring ? role : storing ? "not in ring" : "client");
     snprintf(text, sizeof text, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
              number_of(member, "rpc_port"));
     set_cell(row, ADDRESS, text);

@@ -4,6 +4,7 @@
 #include "cli/cmd/repair.h"
 
 #include "cli/watch.h"
+#include "verdict/fields.h"
 #include "verdict/verdict.h"
 
 #include <jansson.h>
@@ -104,14 +105,32 @@ static void site_begin(struct round *round, struct site *site)
     site->passes_before = number(site->progress, "fetch_passes");
 }
 
-static void find_sites(struct round *round, json_t *members)
+/* Returns the ids of the decommissioned nodes that are off, which need no repair. May be NULL. */
+static json_t *list_departed(struct remote *remote, const json_t *members)
+{
+    bool has_outsider = false;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        has_outsider |= field_is_true(member, "storing") && !field_is_true(member, "in_ring");
+    }
+    if (!has_outsider)
+        return NULL;
+    struct health health;
+    health_ask(remote, &health);
+    json_t *departed = json_incref(health.verdict.departed);
+    health_free(&health);
+    return departed;
+}
+
+static void find_sites(struct round *round, json_t *members, const json_t *departed)
 {
     size_t i;
     json_t *member;
     json_array_foreach(members, i, member)
     {
         if (!json_is_true(json_object_get(member, "storing")) || round->count == MEMBERS_MAX ||
-            strcmp(text(member, "state"), "left") == 0)
+            strcmp(text(member, "state"), "left") == 0 ||
+            list_has_text(departed, text(member, "id")))
             continue;
         if (strcmp(text(member, "state"), "dead") == 0) {
             fprintf(stderr,
@@ -149,8 +168,10 @@ static void print_site(const struct site *site, bool json)
                text(p, "name"), compared, left, read, damaged, mended);
     fflush(stdout);
     if (!json && freed > 0)
-        fprintf(stderr, "toystore: %s: freed %lld unreferenced chunk%s\n", text(p, "name"), freed,
-                freed == 1 ? "" : "s");
+        fprintf(stderr,
+                "toystore: %s: deleted %lld unreferenced chunk%s; snapshots that were taken in the "
+                "meantime keep the space until they expire\n",
+                text(p, "name"), freed, freed == 1 ? "" : "s");
 }
 
 /* Explains the unreferenced chunks that remain. Returns false if the node could not check all. */
@@ -175,7 +196,8 @@ static bool report_sweep(const json_t *p)
     if (is_done && waiting > 0)
         fprintf(stderr,
                 "toystore: %s: %lld unreferenced chunks are kept for a mount that may still "
-                "return; repeat the command in %lld s to free them\n",
+                "return, or that the nodes may have forgotten in a restart; that lasts up to %lld "
+                "s, so repeat the command then\n",
                 text(p, "name"), waiting, number(p, "grace_seconds"));
     return is_done && undecided == 0;
 }
@@ -379,7 +401,9 @@ int repair_run(struct remote *remote, const char *node, bool json)
         free(round.sites);
         return 3;
     }
-    find_sites(&round, members);
+    json_t *departed = list_departed(remote, members);
+    find_sites(&round, members, departed);
+    json_decref(departed);
     json_decref(members);
     for (size_t i = 0; i < round.count; i++)
         site_begin(&round, &round.sites[i]);

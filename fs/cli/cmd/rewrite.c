@@ -10,6 +10,7 @@
 
 #include "cli/backup/progress.h"
 #include "cli/backup/scan.h"
+#include "cli/client/version_walk.h"
 #include "vfs/vfs_rewrite.h"
 
 #include <inttypes.h>
@@ -75,16 +76,21 @@ static bool is_due(const struct rewriter *rewriter, const struct scan_entry *ent
            map_get(&rewriter->visited, inode_of(entry)) == NULL;
 }
 
+static void note_failure(struct rewriter *rewriter, const char *path, int error, const char *why)
+{
+    progress_end(&rewriter->progress);
+    if (!store_io_failed(&rewriter->io) && why != NULL && pending_signal == 0)
+        report_path(path, error == -ENODEV
+                              ? "too few nodes are up to store its shards; see toystore status"
+                              : why);
+    rewriter->failures++;
+    rewriter->stopped = error == -ENODEV || error == -ENOSPC || pending_signal != 0;
+}
+
 static void report_failure(struct rewriter *rewriter, const struct scan_entry *entry, int error)
 {
     char *path = path_join(rewriter->directory, entry->path);
-    progress_end(&rewriter->progress);
-    if (!store_io_failed(&rewriter->io))
-        report_path(path, error == -ENODEV
-                              ? "too few nodes are up to store its shards; see toystore status"
-                              : rewriter->reply.why);
-    rewriter->failures++;
-    rewriter->stopped = error == -ENODEV || error == -ENOSPC;
+    note_failure(rewriter, path, error, rewriter->reply.why);
     free(path);
 }
 
@@ -137,11 +143,108 @@ static bool rewrite_scan(struct rewriter *rewriter, struct vfs_node *top)
     return complete || rewriter->failures > 0;
 }
 
+/* ---- object versions: each gets the class of the deepest directory that its key has now ---- */
+
+static int find_class_directory(const struct version_walk *walk, struct reply *ret)
+{
+    char *path = base_string(slice_str(walk->key));
+    int error;
+    do {
+        char *slash = strrchr(path, '/');
+        *(slash ? slash : path) = '\0';
+        reply_clear(ret);
+        vfs_stat(walk->io->vfs, (struct vfs_path){.at = walk->bucket, .text = path}, reply_store,
+                 ret);
+        error = store_io_wait(walk->io, ret);
+    } while (path[0] != '\0' &&
+             (error == 0 ? !S_ISDIR(ret->attr.st_mode) : error == -ENOENT || error == -ENOTDIR));
+    free(path);
+    return error;
+}
+
+/* Leaves the outcome in rewriter->reply. A NULL `progress` only asks whether anything is due. */
+static int rewrite_data(const struct version_walk *walk, const struct object_version *version,
+                        const struct vfs_node *directory, vfs_progress_fn *progress)
+{
+    struct rewriter *rewriter = walk->arg;
+    reply_clear(&rewriter->reply);
+    int error = version_walk_open(walk, version, &rewriter->reply);
+    if (error < 0)
+        return error;
+    vfs_close(rewriter->reply.file);
+    vfs_rewrite_as(walk->io->vfs, (struct vfs_path){.at = rewriter->reply.node}, directory,
+                   progress, file_on_ended, rewriter);
+    reply_clear(&rewriter->reply);
+    return store_io_wait(walk->io, &rewriter->reply);
+}
+
+/* The visible file has been converted. Its version shares those chunks, or would double them. */
+static int share_current(const struct version_walk *walk, const struct vfs_node *directory)
+{
+    struct rewriter *rewriter = walk->arg;
+    int error = rewrite_data(walk, walk->history.versions, directory, NULL);
+    if (error < 0 || rewriter->reply.size == 0)
+        return error;
+    reply_clear(&rewriter->reply);
+    versions_change(walk->bucket, walk->key, &(struct versions_change){.action = VERSIONS_SHARE},
+                    NULL, file_on_ended, rewriter);
+    return store_io_wait(walk->io, &rewriter->reply);
+}
+
+static void rewrite_versions(struct version_walk *walk, const struct reply *read)
+{
+    struct rewriter *rewriter = walk->arg;
+    struct reply directory = {0};
+    int error = read->error < 0 ? read->error : find_class_directory(walk, &directory);
+    const char *why = read->error < 0 ? read->why : directory.why;
+    const struct object_version *version;
+    for (size_t at = 0; error == 0 && pending_signal == 0 &&
+                        (version = version_walk_next_data(walk, &at)) != NULL;) {
+        error = version == walk->history.versions ? share_current(walk, directory.node) : 0;
+        if (error == 0)
+            error = rewrite_data(walk, version, directory.node, file_on_progress);
+        rewriter->files += error == 0 && rewriter->reply.size > 0;
+        error = error == -ENOENT ? 0 : error;
+        why = rewriter->reply.why;
+    }
+    char *path = version_walk_path(walk->bucket_name, walk->key, NULL);
+    if (error < 0 || pending_signal != 0)
+        note_failure(rewriter, path, error, why);
+    else
+        store_io_note_progress(walk->io);
+    walk->is_stopped = rewriter->stopped;
+    free(path);
+    reply_clear(&rewriter->reply);
+    reply_clear(&directory);
+}
+
+/* `rewriter->io` is not durable, as versions_change() needs it. */
+static void rewrite_all_versions(struct rewriter *rewriter)
+{
+    struct store_io io;
+    struct version_walk walk = {.io = &io, .on_key = rewrite_versions, .arg = rewriter};
+    struct reply top = {0};
+    version_walk_open_io(&io, rewriter->io.remote);
+    vfs_stat(io.vfs, (struct vfs_path){.text = rewriter->directory, .flags = VFS_FOLLOW},
+             reply_store, &top);
+    int error = store_io_wait(&io, &top);
+    if (error == 0)
+        version_walk_run(&walk, top.node);
+    else
+        note_failure(rewriter, rewriter->directory, error, top.why);
+    rewriter->failures += walk.errors;
+    reply_clear(&top);
+    store_io_close(&io);
+    rewriter->io.state = io.state;
+}
+
 static int rewrite_all(struct rewriter *rewriter, struct vfs_node *top)
 {
     bool complete = false;
     for (unsigned scans = 0; !complete && scans < SCANS_MAX; scans++)
         complete = rewrite_scan(rewriter, top);
+    if (!rewriter->stopped && !store_io_failed(&rewriter->io))
+        rewrite_all_versions(rewriter);
     rewriter->progress.done_bytes =
         rewriter->failures == 0 ? rewriter->progress.total_bytes : rewriter->progress.done_bytes;
     progress_end(&rewriter->progress);

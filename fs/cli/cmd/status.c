@@ -65,6 +65,8 @@ static void print_tolerance(const json_t *tolerance)
             replicated == 1 ? "" : "s");
     if (json_object_get(tolerance, "coded") != NULL)
         fprintf(stderr, ", and coded data %lld", field_number(tolerance, "coded"));
+    if (field_is_true(tolerance, "stops_writes"))
+        fputs(", but writes then stop", stderr);
     fputc('\n', stderr);
 }
 
@@ -85,8 +87,12 @@ int run_status(struct cli *cli)
         bool waits = options->wait && health.verdict.may_recover && watch_now_ms() < end_ms;
         if (!waits && !(follows && health.verdict.moves))
             break;
-        if (follows && !is_printed)
+        if (follows && !is_printed) {
             print_status(&health, cli);
+            fflush(stdout);
+            if (health.verdict.down[0] != '\0') /* the rebalance may wait for that node for ever */
+                health_print_warnings(&health, ALL_WARNINGS);
+        }
         is_printed = follows;
         if (!cli->json)
             watch_show(&watch, &health);

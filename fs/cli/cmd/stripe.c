@@ -14,6 +14,7 @@ enum { ASK_EVERY_MS = 200, ASKS_MAX = 300 };
 struct stripe {
     unsigned data; /* 0: none */
     unsigned copies, write_quorum, members;
+    unsigned places; /* replicas of each key */
     bool has_zones;
 };
 
@@ -34,6 +35,14 @@ static bool stripe_read(struct cli *cli, struct stripe *ret)
                            .copies = number_in(newest, "replicas"),
                            .write_quorum = number_in(newest, "write_quorum"),
                            .members = (unsigned)json_array_size(members)};
+    size_t data_nodes = 0;
+    bool has_witness = false;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const char *role = json_string_value(json_object_get(json_array_get(members, i), "role"));
+        data_nodes += role == NULL || strcmp(role, "data") == 0;
+        has_witness = has_witness || (role != NULL && strcmp(role, "witness") == 0);
+    }
+    ret->places = (unsigned)min_size(ret->copies, data_nodes + has_witness);
     for (size_t i = 1; i < json_array_size(members); i++)
         if (!json_equal(json_object_get(json_array_get(members, 0), "zone"),
                         json_object_get(json_array_get(members, i), "zone")))
@@ -56,7 +65,7 @@ bool copies_get(struct cli *cli, unsigned *ret)
 {
     struct stripe stripe = {0};
     bool known = stripe_read(cli, &stripe);
-    *ret = (unsigned)min_size(stripe.copies, stripe.members);
+    *ret = stripe.places;
     return known;
 }
 

@@ -10,6 +10,7 @@ mirror_decoder_sources = files(
   'format/tree.c',
 )
 mirror_sources = mirror_decoder_sources + files(
+  'bucket_io.c',
   'cuts.c',
   'describe.c',
   'link.c',
@@ -25,10 +26,13 @@ mirror_sources = mirror_decoder_sources + files(
   'receive/admit.c',
   'receive/apply.c',
   'receive/audit.c',
+  'receive/bucket_upkeep.c',
   'receive/lost.c',
   'receive/notes.c',
   'receive/overwrite.c',
+  'receive/public_buckets.c',
   'receive/receive.c',
+  'receive/receive_buckets.c',
   'receive/receiver.c',
   'receive/receiver_lock.c',
   'receive/repairs.c',
@@ -38,6 +42,7 @@ mirror_sources = mirror_decoder_sources + files(
   'send/child.c',
   'send/diff.c',
   'send/send.c',
+  'send/send_buckets.c',
   'send/send_files.c',
   'send/state_file.c',
 )

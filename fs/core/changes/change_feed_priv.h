@@ -103,6 +103,12 @@ struct change_feed {
     uint64_t unpaired_ns;       /* when a wait for a rename's other half last timed out */
     struct toystore_op session; /* this mount's session; the kernel reports its changes itself */
     bool full;                  /* the queue is full, and that was logged */
+
+    /* See gap.h. Both maps lead from a key prefix to its baseline. */
+    int64_t paused_ns;    /* wall clock; 0: the feed is not paused */
+    struct map baselines; /* for the next worker */
+    int gap_error;        /* of listing them */
+    struct map gap;       /* from the previous worker, until they are compared */
 };
 
 /* A file or directory that has a watch of its own, or a directory above one. */
@@ -159,6 +165,13 @@ void event_free(struct event *event);
 struct reported_name *reported_get(const struct change_feed *feed, struct slice key);
 void reported_remember(struct change_feed *feed,
                        const struct event *event); /* records the event's state as reported */
+void events_resume(struct change_feed *feed);      /* starts the reads that a pause has held back */
 void classify_free(struct change_feed *feed);
+
+/* ---- gap.c ---- */
+/* Queues the changes that a newly followed directory has had during a handover. Returns false if
+ * the directory must still be listed for recent changes. */
+bool gap_catch_up(struct change_feed *feed, struct slice directory);
+void baselines_free(struct map *baselines);
 
 #endif

@@ -298,8 +298,19 @@ static void event_read(void *arg)
     struct event *event = arg;
     event->timer = 0;
     event->outdated = false;
-    event->state = EVENT_READING;
-    dentry_stat(event->feed->fs, event->key, 0, event_on_read, event);
+    event->state = event->feed->paused_ns != 0 ? EVENT_WAITING : EVENT_READING;
+    if (event->state == EVENT_READING)
+        dentry_stat(event->feed->fs, event->key, 0, event_on_read, event);
+}
+
+void events_resume(struct change_feed *feed)
+{
+    LIST_EACH(link, &feed->events)
+    {
+        struct event *event = container_of(link, struct event, link);
+        if (event->state == EVENT_WAITING && event->timer == 0)
+            event_read_after(event, 0);
+    }
 }
 
 /* Inserts the event into the feed's queue in timestamp order, because notifications from different

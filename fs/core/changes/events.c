@@ -28,6 +28,8 @@ void change_feed_free(struct change_feed *feed)
     fs_cancel_timer(feed->fs, &feed->rename_timer);
     classify_free(feed);
     subscribe_free(feed);
+    baselines_free(&feed->baselines);
+    baselines_free(&feed->gap);
     free(feed);
 }
 

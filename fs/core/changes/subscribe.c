@@ -110,6 +110,10 @@ static void catch_up_start(struct change_feed *feed, struct slice directory, int
         followed->since_ns = missed_ns;
     if (followed == NULL || followed->since_ns == 0)
         return;
+    if (gap_catch_up(feed, directory)) {
+        followed->since_ns = 0;
+        return;
+    }
     struct catch_up *catch_up = base_alloc(sizeof *catch_up);
     *catch_up = (struct catch_up){.feed = feed,
                                   .directory = slice_of(base_string(directory), directory.size),

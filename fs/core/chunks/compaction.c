@@ -167,7 +167,7 @@ static void close_chunk(struct compaction *op)
     if (chunk == NULL)
         return;
     op->open = NULL;
-    chunk->durable = true;
+    chunk->durable = chunk->rewrites = true;
     if (op->error == 0)
         segment_send(op->fs, op->outbox, &op->file, chunk);
     if (chunk->state == SEGMENT_SENDING)

@@ -1,16 +1,33 @@
 /* extents: pieces of segments at offsets. */
 #include "fs/core/chunks/extents.h"
 
+#include "base/bulk.h"
+
 #include <stdlib.h>
 
 struct segment *segment_new(size_t capacity)
 {
     struct segment *segment = base_alloc(sizeof *segment);
     segment->refs = 1;
-    segment->capacity = (uint32_t)capacity;
     if (capacity)
-        segment->data = base_realloc(NULL, capacity);
+        segment_set_buffer(segment, bulk_new(capacity));
     return segment;
+}
+
+void segment_set_buffer(struct segment *segment, struct blob *buffer)
+{
+    blob_unref(&segment->buffer);
+    segment->buffer = buffer;
+    segment->data = buffer != NULL ? buffer->data : NULL;
+    segment->capacity = buffer != NULL ? (uint32_t)buffer->size : 0;
+}
+
+/* The store checksums a large segment on a bulk thread, so `checksum` is set when the upload ends. */
+uint64_t segment_checksum(const struct segment *segment)
+{
+    if (segment->state == SEGMENT_SENDING && is_bulk(segment->size))
+        return bulk_checksum(slice_of(segment->data, segment->size), 0);
+    return segment->checksum;
 }
 
 struct segment *segment_of_bytes(struct slice bytes)
@@ -50,8 +67,7 @@ void segment_unref(struct segment *segment)
         list_remove(&segment->cached);
         *segment->cached_bytes -= segment->size;
     }
-    free(segment->data);
-    segment->data = NULL;
+    segment_set_buffer(segment, NULL);
     if (segment->unnamed && !segment->named)
         list_push_back(segment->unnamed, &segment->cached);
     else

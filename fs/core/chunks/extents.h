@@ -8,13 +8,13 @@
 
 #include <toystore/toystore.h>
 
-#include "base/base.h"
+#include "base/blob.h"
 #include "base/waitq.h"
 
 enum {
     CHUNK_SIZE_MAX = 256 * 1024,         /* of scattered writes; of all before protocol version 5 */
     SEQUENTIAL_CHUNK_SIZE = 1024 * 1024, /* of sequential writes */
-    INLINE_SIZE_MAX = 32 * 1024, /* a file of one record; the patches of a file record */
+    INLINE_SIZE_MAX = 32 * 1024,         /* a file of one record; the patches of a file record */
 };
 
 enum segment_state {
@@ -29,15 +29,17 @@ struct segment {
     enum segment_state state;
     struct toystore_op file;  /* whose chunk it is */
     struct toystore_op chunk; /* its name; none while SEGMENT_MEMORY */
-    uint64_t checksum;        /* hash64 of all its bytes, once it has a name */
+    uint64_t checksum;        /* see segment_checksum() */
     uint32_t size, capacity;  /* capacity of `data` */
     uint8_t *data;            /* NULL: only in the store */
+    struct blob *buffer;      /* which holds `data` */
     struct list cached;       /* in the cache of stored segments that have data, */
     size_t *cached_bytes;     /* whose sum is here */
     struct waitq waiters;     /* who waits for the fetch or the sending */
     bool fetching;
     uint8_t parts;        /* that were fetched without it */
     bool durable;         /* it is to be durable as soon as it is stored */
+    bool rewrites;        /* it replaces stored data: see STORE_REWRITES */
     bool synced;          /* an fsync has covered it */
     bool listed;          /* while segments are being listed, each once */
     bool packed;          /* it waits for that, with others (content/pack.h) */
@@ -50,6 +52,10 @@ struct segment *segment_new(size_t capacity);
 struct segment *segment_of_bytes(struct slice bytes);
 struct segment *segment_of_chunk(const struct toystore_op *file, const struct toystore_op *chunk,
                                  uint32_t size, uint64_t checksum);
+/* Replaces the segment's memory by `buffer`, and takes the reference. NULL frees it. */
+void segment_set_buffer(struct segment *segment, struct blob *buffer);
+/* Returns the hash64 of all bytes of a segment that has a name. */
+uint64_t segment_checksum(const struct segment *segment);
 struct segment *segment_ref(struct segment *segment);
 /* The last one frees it, or leaves it in `unnamed`, linked by `cached`, without data. */
 void segment_unref(struct segment *segment);

@@ -19,7 +19,7 @@ static void put_extent(struct buf *out, const struct extent *extent, uint32_t st
     put_number(out, start, 4);
     put_op(out, &segment->chunk);
     put_number(out, is_patch(extent) ? 0 : segment->size, 4);
-    put_number(out, is_patch(extent) ? 0 : segment->checksum, 8);
+    put_number(out, is_patch(extent) ? 0 : segment_checksum(segment), 8);
 }
 
 /* What of the tail the rest of the record does not say: without pages all extents are in it. */
@@ -109,7 +109,7 @@ static int take_extent(struct slice *in, const struct toystore_op *file, struct 
     struct segment *segment = NULL;
     if (last && last->segment->chunk.sequence == chunk.sequence &&
         memcmp(last->segment->chunk.session, chunk.session, sizeof chunk.session) == 0 &&
-        last->segment->size == piece.chunk_size && last->segment->checksum == piece.checksum)
+        last->segment->size == piece.chunk_size && segment_checksum(last->segment) == piece.checksum)
         segment = segment_ref(last->segment); /* pieces of one chunk beside each other */
     else
         segment = segment_of_chunk(file, &chunk, piece.chunk_size, piece.checksum);

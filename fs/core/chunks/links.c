@@ -131,6 +131,7 @@ struct update {
     int more;         /* change in the number of names that are not in doubt */
     int count_arg;    /* argument of links_adjust_bucket_count() or links_set_bucket_count() */
     bool confirm;     /* argument of links_adjust_bucket_count() */
+    struct toystore_op sealed; /* links_seal(): the version that the record must have */
     unsigned tries;
     links_done_fn *done;
     void *arg;
@@ -310,6 +311,21 @@ void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice ke
     update->may_be_gone = true;
     if (!links_hold(fs, &file->file, doubt_on_resume, update))
         update_begin(update);
+}
+
+static int edit_seal(struct update *update, struct file_names *names)
+{
+    (void)names;
+    update->version.attributes.flags |= FLAG_CLOSING;
+    return op_equal(&update->version.op, &update->sealed) ? 0 : -ECANCELED;
+}
+
+void links_seal(struct fs *fs, const struct seen *file, links_done_fn *done, void *arg)
+{
+    struct update *update = update_new(fs, file, LINKS_IN_DOUBT, slice_of(NULL, 0), done, arg);
+    update->edit = edit_seal;
+    update->sealed = file->record_op;
+    update_begin(update);
 }
 
 /* ---- the number of names in a bucket ---- */

@@ -60,6 +60,11 @@ void links_confirm(struct fs *fs, const struct seen *file, struct slice key, lin
  * the file has no other name. May call `done` before returning. A deleted file is not an error. */
 void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,
                          links_done_fn *done, void *arg);
+/* Seals the file record, by putting it with FLAG_CLOSING. From then on, no write is published
+ * unless the file's entries have been put again (content/publish_renew.c). So a delete of an entry
+ * that was read before this call succeeds only if the file is unchanged. -ECANCELED: the record
+ * no longer has the version `file->record_op`. */
+void links_seal(struct fs *fs, const struct seen *file, links_done_fn *done, void *arg);
 
 /* Cleans up after the removal of `key`. An empty key means that some name was removed, or that the
  * file never had one. Drops the names that do not refer to the file; if none is left, deletes the

@@ -15,6 +15,7 @@
  * deleted); leaves to store/submit.c. */
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/chunks/extent_map.h"
+#include "fs/core/chunks/extent_state.h"
 #include "fs/core/chunks/file_record.h"
 #include "fs/core/chunks/record_load.h"
 #include "fs/core/chunks/segments.h"
@@ -365,6 +366,8 @@ void reclaim_run(struct fs *fs)
 {
     bool deleting_unnamed = false;
     take_unnamed(fs);
+    if (fs->chunks->is_reclaim_held)
+        return;
     LIST_EACH(link, &fs->chunks->garbage)
     {
         struct remains *remains = container_of(link, struct remains, link);
@@ -453,4 +456,62 @@ void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
     extent_map_free(&remains->needed);
     extent_map_copy(&remains->needed, replaced->map);
     reclaim_run(fs);
+}
+
+/* ---- a handover ---- */
+
+void reclaim_hold(struct fs *fs, bool is_held)
+{
+    bool resumes = fs->chunks->is_reclaim_held && !is_held;
+    fs->chunks->is_reclaim_held = is_held;
+    if (resumes)
+        reclaim_run(fs);
+}
+
+static void remains_state(struct state_io *io, struct remains *remains)
+{
+    struct segment_table table = {.fs = remains->fs};
+    struct state_group group = state_begin(io);
+    size_t count = 0;
+    assert(remains->open == 0);
+    state_op(io, &remains->file);
+    STATE_FIELD(io, remains->begun_ns);
+    STATE_FIELD(io, remains->since_ns);
+    STATE_FIELD(io, remains->due_ns);
+    state_op(io, &remains->durable_record);
+    state_op(io, &remains->record);
+    STATE_FIELD(io, remains->own);
+    STATE_FIELD(io, remains->tries);
+    STATE_FIELD(io, remains->unnamed);
+    STATE_FIELD(io, remains->anchored);
+    STATE_FIELD(io, remains->synced);
+    STATE_FIELD(io, remains->durable);
+    extent_map_state(io, &table, &remains->needed);
+    LIST_EACH(link, &remains->garbage)
+    count++;
+    count = state_count(io, count);
+    for (; state_is_read(io) && count > 0; count--)
+        reclaim_add(remains, &(struct segment){0});
+    LIST_EACH(link, &remains->garbage)
+    {
+        struct piece *piece = container_of(link, struct piece, link);
+        state_op(io, &piece->op);
+        STATE_FIELD(io, piece->page);
+    }
+    state_end(io, group);
+    segment_table_free(&table);
+}
+
+void reclaim_state(struct state_io *io, struct fs *fs)
+{
+    size_t count = 0;
+    if (!state_is_read(io))
+        take_unnamed(fs);
+    LIST_EACH(link, &fs->chunks->garbage)
+    count++;
+    count = state_count(io, count);
+    for (; state_is_read(io) && count > 0; count--)
+        remains_new(fs, &(struct toystore_op){0});
+    LIST_EACH(link, &fs->chunks->garbage)
+    remains_state(io, container_of(link, struct remains, link));
 }

@@ -24,6 +24,12 @@ void reclaim_unnamed(struct fs *fs);
 void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg);
 /* All that can go now goes, then `done`, which may come from inside. */
 void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg);
+/* While reclamation is held, it starts no request. */
+void reclaim_hold(struct fs *fs, bool is_held);
+/* Passes the chunks that wait for their deletion in the state of a handover (store/state_io.h).
+ * Reclamation must be held, and have no request in flight. */
+struct state_io;
+void reclaim_state(struct state_io *io, struct fs *fs);
 void reclaim_free(struct fs *fs);
 void reclaim_run(
     struct fs *fs); /* whatever can go on goes on; between chunks/burial.c and chunks/reclaim.c */

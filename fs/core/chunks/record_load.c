@@ -39,7 +39,7 @@ static void share_segments(struct map *chunks, struct extents *row)
         struct segment *first = map_get(chunks, slice_of(key, sizeof key));
         if (first == NULL) {
             map_put(chunks, slice_of(key, sizeof key), segment);
-        } else if (first->size == segment->size && first->checksum == segment->checksum) {
+        } else if (first->size == segment->size && segment_checksum(first) == segment->checksum) {
             row->items[i].segment = segment_ref(first);
             segment_unref(segment);
         }
@@ -101,7 +101,7 @@ static struct extent_page *find_known(const struct extent_map *known, const stru
     for (size_t i = *at; i < end; i++) {
         struct extent_page *page = known->pages[i];
         if (page->stored == NULL || !op_equal(&page->stored->chunk, &name->page) ||
-            page->stored->checksum != name->checksum)
+            segment_checksum(page->stored) != name->checksum)
             continue;
         *at = i + 1;
         page->refs++;

@@ -5,8 +5,10 @@
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/chunks/file_record.h"
 
+#include "base/bulk.h"
 #include "base/hash.h"
 #include "rules/key.h"
+#include "rules/put_flags.h"
 
 #include <stdlib.h>
 
@@ -22,6 +24,8 @@ struct send {
     struct fs *fs;
     struct outbox *outbox;   /* a reference */
     struct segment *segment; /* a reference */
+    uint64_t began_ns;
+    bool was_alone; /* see chunk_latency_note() */
 };
 
 struct chunks *chunks_new(struct fs_memory *memory)
@@ -100,9 +104,7 @@ void segment_wait(struct segment *segment, void (*done)(void *arg, int error), v
 
 void segment_forget(struct segment *segment)
 {
-    free(segment->data);
-    segment->data = NULL;
-    segment->capacity = 0;
+    segment_set_buffer(segment, NULL);
 }
 
 /* ---- the cache: stored segments whose bytes are here, too ---- */
@@ -122,6 +124,14 @@ static void trim_cache(struct segment_cache *cache)
         uncache(oldest);
         segment_forget(oldest);
     }
+}
+
+void segment_passed(struct fs *fs, struct segment *segment)
+{
+    if (!list_linked(&segment->cached) || segment->cached_bytes != &fs->chunks->memory->passing.bytes)
+        return;
+    uncache(segment);
+    segment_forget(segment);
 }
 
 void segments_keep(struct fs *fs, uint64_t bytes)
@@ -174,6 +184,7 @@ static void send_end(struct send *send, int error)
     struct segment *segment = send->segment;
     struct outbox *outbox = send->outbox;
     if (error < 0) { /* its bytes are in memory still */
+        segment->checksum = segment_checksum(segment);
         segment->state = SEGMENT_FAILED;
         outbox->failed = error;
     } else if (!segment->page) {
@@ -202,7 +213,14 @@ static void sent(void *arg, const struct toystore_result *result)
         send_more(fs);
         return;
     }
+    if (error == 0 && segment->size >= CHUNK_SIZE_MAX) {
+        chunk_latency_note(&fs->chunks->send_latency, send->began_ns, send->was_alone,
+                           fs_clock_ns(fs));
+        window_note(&fs->chunks->send_window, &fs->chunks->send_latency, segment->size,
+                    fs_clock_ns(fs));
+    }
     if (error == 0) {
+        segment->checksum = segment_checksum(segment);
         segment->state = SEGMENT_STORED;
         segment->synced = segment->durable && !result->sloppy;
         segment_used(fs, segment);
@@ -229,11 +247,13 @@ static void send_one(struct send *send)
         .type = TOYSTORE_STORE,
         .key = bytes_of(file_key_slice(&key)),
         .kind = TOYSTORE_INTERNAL,
+        .attributes.flags = send->segment->rewrites ? STORE_REWRITES : 0,
         .value = {send->segment->data, send->segment->size},
         .durable = send->segment->durable,
         .deadline_ms = fs->config.timeout_ms,
     };
-    fs->chunks->sending++;
+    send->began_ns = fs_clock_ns(fs);
+    send->was_alone = fs->chunks->sending++ == 0;
     fs->chunks->sending_bytes += send->segment->size;
     fs_submit(fs, &request, sent, send);
 }
@@ -242,7 +262,8 @@ static void send_one(struct send *send)
  * a thousand times. */
 static void send_more(struct fs *fs)
 {
-    while (fs->chunks->sending < SENDING_MAX && fs->chunks->sending_bytes < SENDING_BYTES_MAX &&
+    size_t window = window_size(&fs->chunks->send_window, SEND_WINDOW_MIN);
+    while (fs->chunks->sending < window / CHUNK_SIZE_MAX && fs->chunks->sending_bytes < window &&
            !list_empty(&fs->chunks->send_queue)) {
         struct send *send =
             container_of(list_pop_front(&fs->chunks->send_queue), struct send, link);
@@ -263,7 +284,8 @@ void segment_send(struct fs *fs, struct outbox *outbox, const struct toystore_op
     segment->file = *file;
     give_name(fs, segment, chunk_class_format(outbox->class, segment->size));
     segment->unnamed = &fs->chunks->unnamed;
-    segment->checksum = hash64(slice_of(segment->data, segment->size));
+    if (!is_bulk(segment->size))
+        segment->checksum = hash64(slice_of(segment->data, segment->size));
     struct send *send = base_alloc(sizeof *send);
     *send = (struct send){.fs = fs, .outbox = outbox_ref(outbox), .segment = segment_ref(segment)};
     list_push_back(&fs->chunks->send_queue, &send->link);
@@ -352,6 +374,8 @@ void segment_link(struct fs *fs, const struct toystore_op *file, struct segment 
 struct fetch {
     struct fs *fs;
     struct segment *segment;
+    uint64_t began_ns;
+    bool was_alone;
 };
 
 static void fetched(void *arg, const struct toystore_result *result)
@@ -359,20 +383,23 @@ static void fetched(void *arg, const struct toystore_result *result)
     struct fetch *fetch = arg;
     struct fs *fs = fetch->fs;
     struct segment *segment = fetch->segment;
-    free(fetch);
     int error = error_of(result);
+    if (error == 0 && segment->size >= CHUNK_SIZE_MAX)
+        chunk_latency_note(&fs->chunks->fetch_latency, fetch->began_ns, fetch->was_alone,
+                           fs_clock_ns(fs));
+    free(fetch);
+    fs->chunks->memory->fetching -= segment->size;
     if (error == 0 && result->version_count == 0)
         error = -EIO;
     if (error == -ENOENT) /* a quorum has none of it: the version that named it was replaced */
         error = -ESTALE;
     if (error == 0) {
         struct slice value = slice_from(result->versions[0].value);
-        if (value.size != segment->size || hash64(value) != segment->checksum) {
+        if (value.size != segment->size || bulk_checksum(value, 0) != segment->checksum) {
             fs_log(fs, 0, "a chunk is not what its file says it is");
             error = -EIO;
         } else if (segment->data == NULL) {
-            segment->data = base_copy(value.data, value.size);
-            segment->capacity = segment->size;
+            segment_set_buffer(segment, bulk_share(value));
         }
     }
     segment->fetching = false;
@@ -397,7 +424,9 @@ void segment_fetch(struct fs *fs, struct segment *segment, void (*done)(void *ar
         return;
     segment->fetching = true;
     struct fetch *fetch = base_alloc(sizeof *fetch);
-    *fetch = (struct fetch){.fs = fs, .segment = segment_ref(segment)};
+    *fetch = (struct fetch){fs, segment_ref(segment), fs_clock_ns(fs),
+                            fs->chunks->memory->fetching == 0};
+    fs->chunks->memory->fetching += segment->size;
     struct file_key key;
     segment_key(segment, &key);
     struct toystore_request request = {.type = TOYSTORE_FETCH,

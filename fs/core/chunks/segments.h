@@ -4,13 +4,16 @@
 
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/extent_map.h"
+#include "fs/core/chunks/window.h"
 #include "fs/core/store/fs_priv.h"
 
 /* This module's state for one file system. */
 struct chunks {
     unsigned sending;
     size_t sending_bytes;
-    struct list send_queue;               /* uploads that have not started */
+    struct window send_window;
+    struct chunk_latency send_latency, fetch_latency; /* of large chunks */
+    struct list send_queue;                           /* uploads that have not started */
     struct fs_memory *memory, own_memory; /* `memory` is `own_memory`, or the backend's budget */
     struct map durable;     /* versions of names and records that a sync has covered (firm.c) */
     uint64_t firm_again_ns; /* replicas count as unavailable until then; see firm_try() */
@@ -24,6 +27,7 @@ struct chunks {
     struct last_bucket last_bucket;
     unsigned names_in_record;     /* NAMES_IN_RECORD, except in tests */
     unsigned burials, reclaiming; /* link cleanups, and reclaim requests, in flight */
+    bool is_reclaim_held;         /* see reclaim_hold() */
     uint64_t timer;
     void (*finished)(void *arg); /* see reclaim_finish() */
     void *arg;
@@ -86,6 +90,8 @@ void segment_fetch(struct fs *fs, struct segment *segment, void (*done)(void *ar
                    void *arg);
 /* Frees the in-memory copy of a stored segment. */
 void segment_forget(struct segment *segment);
+/* Drops the cached copy of a segment that a sequential reader has left behind. */
+void segment_passed(struct fs *fs, struct segment *segment);
 void segment_wait(struct segment *segment, void (*done)(void *arg, int error), void *arg);
 
 #endif

@@ -4,6 +4,7 @@
 #include "fs/core/content/publish.h"
 #include "fs/core/store/xattr_list.h"
 
+#include "base/bulk.h"
 #include "base/hash.h"
 
 #include <stdlib.h>
@@ -223,14 +224,34 @@ void content_change(struct content *content, struct change change)
     content_check(content);
 }
 
-static void grow(struct segment *segment, size_t size)
+/* Returns a buffer for a chunk that begins with `data` where it is, or NULL. The kernel passes a
+ * write of a chunk from unaligned memory as most of it, and then the rest. */
+static struct blob *chunk_in_place(struct slice data)
 {
-    if (size <= segment->capacity)
+    if (data.size == SEQUENTIAL_CHUNK_SIZE)
+        return bulk_share(data);
+    return data.size > SEQUENTIAL_CHUNK_SIZE / 8 * 7 ? bulk_extend(data, SEQUENTIAL_CHUNK_SIZE)
+                                                     : NULL;
+}
+
+/* Appends `data` to the tail segment, without a copy where possible. The segment gets a capacity of
+ * `expected` bytes at least, if it must grow. */
+static void tail_append(struct segment *tail, struct slice data, size_t expected)
+{
+    size_t size = tail->size + data.size;
+    struct blob *in_place = tail->size == 0 ? chunk_in_place(data) : NULL;
+    if (in_place != NULL) {
+        segment_set_buffer(tail, in_place);
         return;
-    size_t capacity = max_size(segment->capacity * (size_t)2, size);
-    capacity = min_size(max_size(capacity, 4096), SEQUENTIAL_CHUNK_SIZE);
-    segment->data = base_realloc(segment->data, capacity);
-    segment->capacity = (uint32_t)capacity;
+    }
+    if (size > tail->capacity) {
+        size_t capacity = max_size(max_size(tail->capacity * (size_t)2, size), expected);
+        struct blob *larger = bulk_new(min_size(capacity, SEQUENTIAL_CHUNK_SIZE));
+        if (tail->size > 0)
+            memcpy(larger->data, tail->data, tail->size);
+        segment_set_buffer(tail, larger);
+    }
+    memcpy(tail->data + tail->size, data.data, data.size);
 }
 
 /* Closes the tail segment, and uploads it at once unless it consists of small scattered writes. */
@@ -270,8 +291,8 @@ void content_write(struct content *content, uint64_t offset, struct slice data, 
         content->tail_pieces += offset != content->tail_end;
         size_t limit = tail->size < CHUNK_SIZE_MAX ? tail_limit(content) : SEQUENTIAL_CHUNK_SIZE;
         size_t size = min_size(data.size, limit - tail->size);
-        grow(tail, tail->size + size);
-        memcpy(tail->data + tail->size, data.data, size);
+        bool streams = offset > 0 && offset == content->tail_end && offset % limit == 0;
+        tail_append(tail, slice_of(data.data, size), streams ? limit : 4096);
         struct change change = {.type = how & WRITE_APPEND ? CHANGE_APPEND : CHANGE_WRITE,
                                 .awaited = how & WRITE_AWAITED,
                                 .offset = offset,

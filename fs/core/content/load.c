@@ -31,9 +31,30 @@ static bool includes_frozen(const struct publication *publication)
            op_equal(&base->made_from, &publication->put_record_from);
 }
 
+/* The parts of an upload come from several writers in turn, each of which would count the chunks of
+ * the whole file for every version. This updates the counts by the pages that differ. The writer of
+ * the new version deletes what has become unused. Other files are counted afresh, because their
+ * extents may have moved, and the counts note where a chunk was first seen. */
+static void carry_chunk_refs(struct loading *loading)
+{
+    struct published *base = &loading->content->base, *next = &loading->next;
+    const struct publication *publication = loading->content->publication;
+    struct segments unused = {0};
+    bool counts_base = base->named.generation > 0 && !(publication && publication->named);
+    if (!counts_base || !base->reference || !next->reference ||
+        !op_equal(&base->file, &next->file) ||
+        !xattr_has(blob_slice(next->image.xattrs), XATTR_UPLOAD_KEY))
+        return;
+    next->named = base->named;
+    base->named = (struct chunk_refs){0};
+    chunk_refs_replace(&next->named, &base->image.extents, &next->image.extents, &unused);
+    segments_free(&unused);
+}
+
 static void install_version(struct loading *loading)
 {
     struct content *content = loading->content;
+    carry_chunk_refs(loading);
     published_free(&content->base);
     content->base = loading->next;
     if (loading->key != hash64(content->key)) /* the version was read under another name */

@@ -2,7 +2,9 @@
 #include "fs/core/content/log.h"
 #include "fs/core/store/acl.h"
 #include "fs/core/store/keys.h"
+#include "fs/core/store/bucket_mark.h"
 #include "fs/core/store/xattr_list.h"
+#include "rules/annex.h"
 #include "rules/content_version.h"
 
 #include <stdlib.h>
@@ -96,14 +98,21 @@ void changes_free(struct changes *changes)
 }
 
 /* Sets mtime, ctime and the content version after a change of the contents, and removes the
- * extended attributes that describe the old contents: the ETag, and the times and checksums that
+ * extended attributes that describe the old contents: the ETag and checksums, and those that
  * rclone and s3cmd store and later trust. */
 static void modified(struct image *image, const struct change *change)
 {
-    static const char *const outdated[] = {XATTR_ETAG, "user.s3.meta.mtime",
-                                           "user.s3.meta.md5chksum", "user.s3.meta.s3cmd-attrs"};
+    static const char *const outdated[] = {XATTR_VERSION,
+                                           XATTR_ORIGIN,
+                                           XATTR_ETAG,
+                                           "user.s3.checksum",
+                                           "user.s3.part-checksums",
+                                           "user.s3.meta.mtime",
+                                           "user.s3.meta.md5chksum",
+                                           "user.s3.meta.s3cmd-attrs"};
     image->attributes.mtime_ns = image->attributes.ctime_ns = change->time_ns;
     content_version_advance(&image->attributes);
+    image->attributes.flags &= ~FLAG_VERSIONED;
     if (xattr_has(blob_slice(image->xattrs), XATTR_UPLOAD_KEY))
         return; /* an upload's metadata describes the finished object */
     for (size_t i = 0; i < ARRAY_COUNT(outdated); i++) {
@@ -177,6 +186,9 @@ static void set_xattr(struct image *image, const struct change *change)
         return;
     blob_unref(&image->xattrs);
     image->xattrs = xattrs;
+    if (kept && (slice_equal(name, slice_str(XATTR_VERSION)) ||
+                 slice_equal(name, slice_str(XATTR_BUCKET_MARK))))
+        image->attributes.flags |= FLAG_VERSIONED;
 }
 
 /* Leaves the times alone, and everything that was written since the change was logged. */

@@ -20,6 +20,7 @@ typedef void publish_step_fn(struct publication *publication);
  *   COMPACT      rewrites sparse chunks, if the file takes too much space
  *   SYNC_DATA    makes the new chunks durable, if the record replaces another
  *   RECORD       puts the file record
+ *   RENEW        puts the file's entries again, if a conditional delete has sealed the record
  *   RIVAL        reads the record that was there instead of the expected one
  *   SYNC_RECORD  makes a new record durable, if it replaces inline data
  *   REFERENCE    puts the entry that refers to a new record
@@ -40,7 +41,9 @@ typedef void publish_step_fn(struct publication *publication);
     S(PAGES, publish_pages, TO(COMPACT) | TO(END))                                                 \
     S(COMPACT, publish_compact, TO(SYNC_DATA))                                                     \
     S(SYNC_DATA, publish_sync_data, TO(RECORD))                                                    \
-    S(RECORD, publish_record, TO(SYNC_RECORD) | TO(RIVAL) | TO(RETIRED) | TO(CHUNKS) | TO(END))    \
+    S(RECORD, publish_record,                                                                      \
+      TO(SYNC_RECORD) | TO(RENEW) | TO(RIVAL) | TO(RETIRED) | TO(CHUNKS) | TO(END))                \
+    S(RENEW, publish_renew, TO(RENEW) | TO(RECORD) | TO(END))                                      \
     S(RIVAL, publish_rival, TO(RECORD) | TO(CHUNKS) | TO(CONFLICT) | TO(REBASE) | TO(END))         \
     S(SYNC_RECORD, publish_sync_record, TO(REFERENCE))                                             \
     S(REFERENCE, publish_name, TO(CONFLICT) | TO(RETIRED) | TO(END))                               \
@@ -82,6 +85,8 @@ struct publication {
     bool others_record;                 /* put_record replaced a record of another mount */
     bool is_named;                      /* a name refers to the record */
     struct toystore_op stale_record;    /* a record that is ours to replace, if the name agrees */
+    struct toystore_op renewed_for;     /* the sealed record whose entries were put again */
+    size_t renew_at, renewed_count;     /* RENEW: the next name; the names that were put */
     struct toystore_op abandoned;       /* the FILEID of a record that no name will show */
     struct segments chunks; /* of the target; the version that is replaced has those in the pages
                                that it shares with the target, and perhaps some of these */
@@ -155,6 +160,8 @@ static inline void publish_end_put(struct publication *publication,
 
 /* content/publish_name.c */
 publish_step_fn publish_name, publish_conflict, publish_rebase, publish_retired;
+/* Ends the publication of a file that has lost its name. */
+publish_step_fn publish_end_unlinked;
 /* The callback of a load: continues with REBASE, or ends with the error. */
 void publish_on_loaded(void *publication, int error);
 /* content/publish_chunks.c */
@@ -172,5 +179,11 @@ bool publish_is_stale(struct publication *publication, const struct toystore_op 
 publish_step_fn publish_sync_data, publish_sync_record;
 /* content/publish_record.c */
 publish_step_fn publish_record, publish_rival;
+/* Returns true if the file record lists the name `key`. */
+bool publish_lists(const struct published *base, struct slice key);
+/* content/publish_renew.c */
+publish_step_fn publish_renew;
+/* Returns true if RENEW must come before the put of the record. */
+bool publish_must_renew(const struct publication *publication);
 
 #endif

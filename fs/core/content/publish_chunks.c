@@ -37,6 +37,30 @@ static void keep_patches(struct publication *publication)
     }
 }
 
+/* Returns true if `extent` lies within data that the published version has in its record. */
+static bool is_published_patch(const struct content *content, const struct extent *extent)
+{
+    const struct extents *old = &content->base.image.extents.top;
+    size_t at = extents_find(old, extent->offset);
+    return has_no_chunk(extent) && at < old->count && has_no_chunk(&old->items[at]) &&
+           old->items[at].offset <= extent->offset &&
+           extent->offset + extent->size <= old->items[at].offset + old->items[at].size;
+}
+
+/* While a data node is down, a large chunk gets one body. Data that was in the record therefore
+ * moves to a chunk of its own, which is small enough for the witness to store (PROTOCOL 25). */
+static void upload_old_patches(struct publication *publication, struct pack *pack)
+{
+    const struct store_face *face = &publication->fs->face;
+    struct extents *top = &publication->target.extents.top;
+    if (face->degraded == NULL || !face->degraded(face->arg))
+        return;
+    for (size_t i = 0; i < top->count; i++)
+        if (is_published_patch(publication->content, &top->items[i]))
+            pack_add(pack, &top->items[i]);
+    pack_end(pack);
+}
+
 static void upload_as_chunks(struct publication *publication, size_t bytes)
 {
     struct content *content = publication->content;
@@ -46,6 +70,7 @@ static void upload_as_chunks(struct publication *publication, size_t bytes)
     struct pack pack = {.content = content,
                         .bytes = bytes,
                         .durable = content->base.reference && bytes <= CHUNK_SIZE_MAX};
+    upload_old_patches(publication, &pack);
     for (size_t i = 0; i < top->count; i++)
         if (has_no_chunk(&top->items[i]))
             pack_add(&pack, &top->items[i]);

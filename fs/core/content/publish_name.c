@@ -154,7 +154,7 @@ static bool is_unchanged(const struct content *content)
 
 /* Ends the publication of a file that has lost its name. If it is NAME_UNVERIFIED, another mount
  * may have renamed it without knowing that it is open, so any changes fail with -EIO. */
-static void end_as_unlinked(struct publication *publication)
+void publish_end_unlinked(struct publication *publication)
 {
     struct content *content = publication->content;
     if (content->name == NAME_UNVERIFIED && !is_unchanged(content)) {
@@ -178,7 +178,7 @@ static void handle_create_conflict(struct publication *publication, const struct
     } else if (outcome == CREATE_FINDS_DIRECTORY) {
         publish_end(publication, -EISDIR);
     } else if (outcome == CREATE_REPLACED) {
-        end_as_unlinked(publication);
+        publish_end_unlinked(publication);
     } else {
         if (!op_none(&publication->put_record))
             publication->abandoned = content->file;
@@ -231,7 +231,7 @@ static void conflict_on_links_counted(void *arg, int error, unsigned count)
         publish_end(publication, error);
     } else if (count == 0) {
         content_name_event(publication->content, NAME_ON_UNTRACEABLE);
-        end_as_unlinked(publication);
+        publish_end_unlinked(publication);
     } else {
         publication->is_named = true;
         publish_next(publication, PUBLISH_CONFLICT);
@@ -249,7 +249,7 @@ static void conflict_on_record_read(void *arg, const struct toystore_result *res
     else if (none && wait_for_local_rename(publication))
         return;
     else if (none || is_orphan_record(publication, &result->versions[0].op))
-        end_as_unlinked(publication);
+        publish_end_unlinked(publication);
     else if (!publication->is_named && (content->base.name_pending || !content->base.reference))
         links_settle(publication->fs, &content->base.file, slice_of(NULL, 0),
                      conflict_on_links_counted, publication);

@@ -229,7 +229,7 @@ static void record_put(void *arg, const struct toystore_result *result)
     publish_next(publication, PUBLISH_SYNC_RECORD);
 }
 
-static bool lists(const struct published *base, struct slice key)
+bool publish_lists(const struct published *base, struct slice key)
 {
     for (size_t i = 0; i < base->name_count; i++)
         if (slice_equal(blob_slice(base->names[i]), key))
@@ -252,12 +252,12 @@ static void encode_target(struct publication *publication, struct buf *out)
     record.sure_count = base->sure_count;
     for (; record.name_count < base->name_count; record.name_count++)
         record.names[record.name_count] = blob_slice(base->names[record.name_count]);
-    if (record.name_count == 0 || (base->name_pending && !lists(base, content->key)))
+    if (record.name_count == 0 || (base->name_pending && !publish_lists(base, content->key)))
         record.names[record.name_count++] = content->key;
     record.pages = base_alloc((map->page_count + 1) * sizeof *record.pages);
     for (size_t i = 0; i < map->page_count; i++)
         record.pages[i] = (struct page_name){map->pages[i]->stored->chunk, map->pages[i]->count,
-                                             map->pages[i]->stored->checksum};
+                                             segment_checksum(map->pages[i]->stored)};
     file_record_encode(out, &record);
     free(record.pages);
     free(record.names);
@@ -297,6 +297,11 @@ void publish_record(struct publication *publication)
         publish_next(publication, PUBLISH_CHUNKS);
         return;
     }
+    if (publish_must_renew(publication)) {
+        publish_next(publication, PUBLISH_RENEW);
+        return;
+    }
+    publication->target.attributes.flags &= ~(uint32_t)FLAG_CLOSING;
     publication->made_from = made_from(base);
     struct buf value = {0};
     encode_target(publication, &value);

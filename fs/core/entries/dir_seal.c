@@ -7,6 +7,7 @@
  *      the replicas have granted a lease on the directory. */
 #include "fs/core/entries/dir_seal.h"
 #include "fs/core/entries/rename_intent.h"
+#include "fs/core/entries/bucket_guard.h"
 #include "fs/core/entries/dir_prefix.h"
 
 #include <stdlib.h>
@@ -19,6 +20,7 @@ struct seal {
     struct seen *seen;
     int error; /* result of the second listing */
     unsigned intents;
+    bool allows_files;
     void (*listed)(struct seal *seal, int error);
     void (*done)(void *arg, int error);
     void *arg;
@@ -41,6 +43,12 @@ static void seal_on_intent_resolved(void *arg, int error)
         seal_submit_list(seal);
 }
 
+static void seal_on_versions_checked(void *arg, int error)
+{
+    struct seal *seal = arg;
+    seal->listed(seal, error);
+}
+
 static bool has_only_intents(const struct toystore_result *result)
 {
     for (size_t i = 0; i < result->entry_count; i++)
@@ -58,8 +66,10 @@ static void seal_on_list_reply(void *arg, const struct toystore_result *result)
     struct seal *seal = arg;
     struct file_key scratch;
     struct slice key;
-    if (result->status != TOYSTORE_OK || result->entry_count == 0) {
-        seal->listed(seal, result->status == TOYSTORE_NOT_FOUND ? 0 : error_of(result));
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
+        seal->listed(seal, error_of(result));
+    } else if (result->entry_count == 0) {
+        bucket_guard_check(seal->fs, seal->key, seal->seen, seal_on_versions_checked, seal);
     } else if (has_only_intents(result) && seal->intents++ < INTENTS_MAX &&
                name_join(dir_prefix_of(seal->seen, seal->key, &scratch),
                          slice_from(result->entries[0].name), &key) == 0) {
@@ -83,7 +93,10 @@ static void seal_submit_list(struct seal *seal)
 static void seal_list(struct seal *seal, void (*listed)(struct seal *, int error))
 {
     seal->listed = listed;
-    seal_submit_list(seal);
+    if (seal->allows_files)
+        bucket_guard_check(seal->fs, seal->key, seal->seen, seal_on_versions_checked, seal);
+    else
+        seal_submit_list(seal);
 }
 
 static struct toystore_version version_of(const struct seen *seen)
@@ -165,5 +178,14 @@ void dir_seal(struct fs *fs, struct slice key, struct seen *seen,
 {
     struct seal *seal = base_alloc(sizeof *seal);
     *seal = (struct seal){.fs = fs, .key = key, .seen = seen, .done = done, .arg = arg};
+    seal_list(seal, seal_on_first_listing);
+}
+
+void dir_seal_without_versions(struct fs *fs, struct slice key, struct seen *seen,
+                               void (*done)(void *arg, int error), void *arg)
+{
+    struct seal *seal = base_alloc(sizeof *seal);
+    *seal = (struct seal){
+        .fs = fs, .key = key, .seen = seen, .allows_files = true, .done = done, .arg = arg};
     seal_list(seal, seal_on_first_listing);
 }

@@ -11,6 +11,9 @@
  * -EAGAIN if the directory was changed concurrently and must be read again. */
 void dir_seal(struct fs *fs, struct slice key, struct seen *seen,
               void (*done)(void *arg, int error), void *arg);
+/* Like dir_seal(), for a bucket that may have files, and must only have no object versions. */
+void dir_seal_without_versions(struct fs *fs, struct slice key, struct seen *seen,
+                               void (*done)(void *arg, int error), void *arg);
 
 /* Like parent_judge(), for the result of a read of a directory by the file layer. That read has
  * waited for a rename in progress, and gives -ESTALE if another file has the name. */

@@ -4,7 +4,7 @@
  *
  * Directories are identified by the key prefix of their entries, which a rename does not change. */
 #include "fs/core/entries/dir_prefix.h"
-#include "fs/core/inodes/inode.h"
+#include "fs/core/inodes/inode_state.h"
 
 #include <stdlib.h>
 
@@ -242,6 +242,25 @@ void dir_times_flush(struct fs *fs)
         if (update->timer)
             update_start_now(update);
     }
+}
+
+bool dir_times_are_pending(const struct fs *fs)
+{
+    MAP_EACH(entry, &fs->inodes->touched)
+    {
+        const struct times_update *update = entry->value;
+        if (update->timer || update->in_flight)
+            return true;
+    }
+    return false;
+}
+
+void dir_times_state(struct state_io *io, struct fs *fs)
+{
+    const struct times_update *root = map_get(&fs->inodes->touched, slice_str(""));
+    int64_t at_ns = (int64_t)state_number(io, root ? (uint64_t)root->at_ns : 0);
+    if (state_is_read(io) && at_ns != 0)
+        update_get_or_create(fs, slice_str(""))->at_ns = at_ns;
 }
 
 void dir_times_free(struct fs *fs)

@@ -413,7 +413,8 @@ struct handle {
     uint64_t failures_told; /* how many of the content's failures were reported to it */
     int owed;           /* a write reported this earlier failure; fsync and close report it too */
     uint64_t read_next; /* offset of the next sequential read */
-    char *text;         /* the text of a control file */
+    struct window read_window;
+    char *text; /* the text of a control file */
     struct dir *dir;
 };
 

@@ -6,7 +6,7 @@
  * twin, and only the differences are written.
  *
  * At TWINS_MAX twins, the kernel's pages are invalidated, and their twins are freed afterwards. */
-#include "fs/core/inodes/inode.h"
+#include "fs/core/inodes/inode_state.h"
 
 #include <stdlib.h>
 
@@ -190,5 +190,29 @@ void page_diff_write_back(struct inode *inode, uint64_t offset, struct slice byt
             content_write(inode->content, offset, part, how);
         offset += part.size;
         bytes = slice_after(bytes, part);
+    }
+}
+
+void page_diff_state(struct state_io *io, struct inode *inode)
+{
+    if (state_number(io, inode->twins != NULL) == 0)
+        return;
+    if (inode->twins && !state_is_read(io)) {
+        state_count(io, inode->twins->pages.count);
+        MAP_EACH(entry, &inode->twins->pages)
+        {
+            uint64_t page;
+            memcpy(&page, map_key(entry).data, sizeof page);
+            state_number(io, page);
+            state_bytes(io, slice_of(entry->value, TWIN_SIZE));
+        }
+        return;
+    }
+    inode->twins = base_alloc(sizeof *inode->twins);
+    for (size_t count = state_count(io, 0); count > 0; count--) {
+        uint64_t page = state_number(io, 0);
+        struct slice bytes = state_bytes(io, slice_of(NULL, 0));
+        if (state_require(io, bytes.size == TWIN_SIZE))
+            memcpy(twin_get_or_create(inode->twins, page), bytes.data, TWIN_SIZE);
     }
 }

@@ -49,6 +49,7 @@ void inodes_free(struct fs *fs)
     pool_free(&inodes->handles);
     pool_free(&inodes->all);
     seen_free(&fs->root->seen);
+    free(fs->root->lock_hints);
     free(fs->root);
     free(inodes);
 }

@@ -3,7 +3,7 @@
  * already durable. The list is bounded: by the time it overflows, its oldest names have been
  * synced. */
 #include "fs/core/chunks/firm.h"
-#include "fs/core/inodes/inode.h"
+#include "fs/core/inodes/inode_state.h"
 
 #include <stdlib.h>
 
@@ -23,6 +23,14 @@ static void unsynced_forget(struct fs *fs, struct unsynced *unsynced)
     fs->inodes->unsynced_count--;
 }
 
+static void append(struct fs *fs, struct slice key, uint64_t at_ns)
+{
+    struct unsynced *unsynced = base_alloc(sizeof *unsynced);
+    *unsynced = (struct unsynced){.at_ns = at_ns, .key = slice_of(base_string(key), key.size)};
+    list_push_back(&fs->inodes->unsynced, &unsynced->link);
+    fs->inodes->unsynced_count++;
+}
+
 void unsynced_note(struct fs *fs, struct slice key)
 {
     uint64_t now_ns = fs_now_ns(fs);
@@ -34,10 +42,22 @@ void unsynced_note(struct fs *fs, struct slice key)
             break;
         unsynced_forget(fs, oldest);
     }
-    struct unsynced *unsynced = base_alloc(sizeof *unsynced);
-    *unsynced = (struct unsynced){.at_ns = now_ns, .key = slice_of(base_string(key), key.size)};
-    list_push_back(&fs->inodes->unsynced, &unsynced->link);
-    fs->inodes->unsynced_count++;
+    append(fs, key, now_ns);
+}
+
+void unsynced_state(struct state_io *io, struct fs *fs)
+{
+    size_t count = state_count(io, fs->inodes->unsynced_count);
+    LIST_EACH(link, &fs->inodes->unsynced)
+    {
+        const struct unsynced *unsynced = container_of(link, struct unsynced, link);
+        state_bytes(io, unsynced->key);
+        state_number(io, unsynced->at_ns);
+    }
+    for (; state_is_read(io) && count > 0 && !io->has_failed; count--) {
+        struct slice key = state_bytes(io, slice_of(NULL, 0));
+        append(fs, key, state_number(io, 0));
+    }
 }
 
 void unsynced_free(struct fs *fs)

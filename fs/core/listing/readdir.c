@@ -144,7 +144,7 @@ static void answer_all(void *arg, int error)
 /* .toystore/conflicts: all of it at the first read, for all that follow. */
 static void list_conflicts(struct listing *listing, struct dir *dir)
 {
-    if (listing->offset == 0)
+    if (listing->offset == 0 || !dir->valid) /* a handover does not pass the entries */
         conflicts_list(dir, answer_all, listing);
     else
         answer_entries(listing);

@@ -210,13 +210,34 @@ void lock_decide(struct file_locks *locked)
         locked->next.count = 0;
 }
 
+/* Returns true if the request asks for a shared lock within a lock that its owner holds. */
+static bool is_downgrade(const struct lock_table *table, const struct lock_request *request)
+{
+    const struct lock *wanted = &request->lock;
+    if (request->type != LOCK_OP_LOCK || wanted->exclusive || request->interrupted ||
+        table->count >= LOCK_ENTRIES_MAX / 4)
+        return false;
+    for (size_t i = 0; i < table->count; i++) {
+        const struct lock *held = &table->items[i];
+        if (held->flock == wanted->flock && held->owner == wanted->owner &&
+            held->first <= wanted->first && wanted->last <= held->last)
+            return true;
+    }
+    return false;
+}
+
 void lock_release(struct file_locks *locked, int error)
 {
     apply_releases(locked);
     LIST_EACH(link, &locked->queue)
     {
         struct lock_request *request = container_of(link, struct lock_request, link);
-        if (request->verdict == STILL_WAITS)
-            request->verdict = error;
+        if (request->verdict != STILL_WAITS)
+            continue;
+        request->only_releases = is_downgrade(&locked->next, request);
+        if (request->only_releases)
+            lock_table_add(&locked->next, &request->lock);
+        if (request->only_releases || request->interrupted || !locked->has_brief_deadline)
+            request->verdict = request->only_releases ? 0 : error;
     }
 }

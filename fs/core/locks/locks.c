@@ -7,7 +7,7 @@
 
 /* ---- per-file lock state ---- */
 
-static struct file_locks *locked_of(struct inode *inode)
+struct file_locks *file_locks_of(struct inode *inode)
 {
     struct fs *fs = inode->fs;
     const struct content *content = inode->content;
@@ -122,7 +122,7 @@ static void grant_begin(struct file_locks *locked, struct lock_request *request)
 
 static void reply_to_request(struct file_locks *locked, struct lock_request *request)
 {
-    if (request->type == LOCK_OP_LOCK && request->verdict == 0)
+    if (request->type == LOCK_OP_LOCK && request->verdict == 0 && !request->only_releases)
         grant_begin(locked, request);
     else
         request_reply(request, request->verdict);
@@ -215,7 +215,7 @@ void locks_submit(struct inode *inode, struct lock_request *request)
     if (releases_nothing(inode, request))
         request_reply(request, 0);
     else
-        request_enqueue(locked_of(inode), request);
+        request_enqueue(file_locks_of(inode), request);
 }
 
 void locks_interrupt(struct file_locks *locked, struct lock_request *request)

@@ -19,10 +19,19 @@
 
 #include "fs/core/inodes/inode.h"
 
+/* How this mount's locks appear in the lock records. Only a handover leaves the first mode. */
+enum locks_mode {
+    LOCKS_SERVING,
+    LOCKS_LISTED, /* one by one: no delegation is kept, unless it is pinned */
+    LOCKS_PARKED  /* likewise, but under the placeholder session (locks/handover.h) */
+};
+
 struct locks {
-    struct list files;  /* files that are locked, or were recently */
-    struct map peers;   /* mounts found in lock records, by session (session_state.c) */
-    struct inode *turn; /* dummy inode of the rename lock (rename/global_lock.c) */
+    enum locks_mode mode;
+    struct toystore_op placeholder; /* of LOCKS_PARKED */
+    struct list files;              /* files that are locked, or were recently */
+    struct map peers;               /* mounts found in lock records, by session (session_state.c) */
+    struct inode *turn;             /* dummy inode of the rename lock (rename/global_lock.c) */
     uint64_t turns;
 };
 

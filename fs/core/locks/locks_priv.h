@@ -13,7 +13,7 @@ enum {
     LOCK_YIELD_MS = 20,        /* head start for other mounts' waiters after an unlock */
     LOCK_RETRY_MS = 1000,      /* delay before a failed write of the record is retried */
     LOCK_POLL_MS = 20,         /* polling interval for a record without a lease */
-    LOCK_REQUEST_MS = 3000,    /* deadline of a get or put of the record */
+    LOCK_RELEASE_MS = 3000,    /* deadline of a get or put of the record that only releases */
     LOCK_CONFLICTS_MAX = 1000, /* consecutive conflicts before a pass fails */
     LOCK_BRIEF_TAKES = 8,      /* delegations returned early after meeting another mount */
     LOCK_DEFERRED_MAX = 64,    /* processes with deferred writeback */
@@ -36,6 +36,7 @@ struct lock_request {
     struct lock blocker; /* LOCK_OP_TEST: the conflicting lock, if `blocked` */
     bool waits, blocked;
     bool interrupted;   /* the next pass fails it, unless the current pass grants it */
+    bool only_releases; /* a downgrade without the record; it needs no revalidation */
     uint64_t waits_for; /* owner of the conflicting local lock; 0: none */
     uint64_t since_ns;
     int verdict;
@@ -105,6 +106,8 @@ struct file_locks {
     struct toystore_op session;     /* the session of those entries */
     struct toystore_op put_session; /* the session of the last put, which may have been applied */
     bool put_in_doubt;              /* an earlier put may still apply, until a later one succeeds */
+    struct toystore_op placeholder; /* the last one under which its entries were parked */
+    bool is_parked;                 /* they are, or may be, still under that placeholder */
     uint64_t contact_ns, request_ns; /* start of the last successful request; of the last request */
     uint64_t watched_ns;
 
@@ -118,7 +121,8 @@ struct file_locks {
 
     /* The current pass (locks/pass.c), and the state that will follow it. */
     uint8_t state;
-    bool rerun; /* new work arrived during the pass */
+    bool rerun;              /* new work arrived during the pass */
+    bool has_brief_deadline; /* its last get or put had LOCK_RELEASE_MS */
     unsigned conflicts;
     struct lock_table next;
     enum lock_ownership next_ownership;
@@ -129,6 +133,14 @@ struct file_locks {
 static inline bool lock_is_delegated(const struct file_locks *locked)
 {
     return locked->ownership >= OWNS_DELEGATION;
+}
+
+/* Returns true if this mount's entries in the record do not match the mode of its locks. */
+static inline bool lock_needs_rewrite(const struct file_locks *locked)
+{
+    enum locks_mode mode = locked->fs->locks->mode;
+    return (locked->ownership == OWNS_DELEGATION && mode != LOCKS_SERVING) ||
+           (locked->ownership != OWNS_NOTHING && locked->is_parked != (mode == LOCKS_PARKED));
 }
 
 static inline bool lock_time_elapsed(const struct file_locks *locked, uint64_t since_ns,
@@ -151,6 +163,8 @@ bool lock_pass_active(const struct file_locks *locked);
 bool lock_returns_early(const struct file_locks *locked);
 
 /* ---- locks/locks.c ---- */
+/* Returns the inode's lock state, and creates it if there is none. */
+struct file_locks *file_locks_of(struct inode *inode);
 void file_locks_free(struct file_locks *locked);
 /* Removes the requests that have a verdict from the queue, and answers them. */
 void locks_reply_to_decided(struct file_locks *locked);
@@ -164,8 +178,9 @@ void locks_interrupt(struct file_locks *locked, struct lock_request *request);
 /* Decides whether each queued request is granted, fails or waits, and computes the resulting lock
  * table in locked->next. */
 void lock_decide(struct file_locks *locked);
-/* Decides the queued requests while the lock record is unavailable: unlocks and closes succeed, and
- * all other requests get `error`. */
+/* Decides the queued requests while the lock record is unavailable: unlocks, closes and downgrades
+ * succeed, and all other requests get `error`. After a brief deadline, they wait for the next pass
+ * instead. */
 void lock_release(struct file_locks *locked, int error);
 
 /* ---- locks/record.c ---- */

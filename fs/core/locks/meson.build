@@ -2,6 +2,7 @@
 fs_names += [
   'core/locks/coherence.c',
   'core/locks/decide.c',
+  'core/locks/handover.c',
   'core/locks/locks.c',
   'core/locks/pass.c',
   'core/locks/record.c',

@@ -90,7 +90,8 @@ static bool has_shared_memory_locks(const struct file_locks *locked)
  * next local request. */
 static void decide_ownership(struct file_locks *locked)
 {
-    bool unclaimed = locked->others.count == 0 && !locked->inode->has_mutexes;
+    bool unclaimed = locked->others.count == 0 && !locked->inode->has_mutexes &&
+                     locked->fs->locks->mode == LOCKS_SERVING;
     bool used = locked->next.count > 0 || (lock_is_delegated(locked) && !is_idle(locked));
     if (!locked->unmounting && has_shared_memory_locks(locked) && others_only_wait(locked))
         locked->next_ownership = OWNS_PINNED;
@@ -143,7 +144,7 @@ static bool has_work(const struct file_locks *locked)
     bool left = locked->ownership == OWNS_ENTRIES && locked->held.count == 0;
     bool ends = locked->unmounting && (locked->ownership != OWNS_NOTHING || locked->held.count > 0);
     return !list_empty(&locked->queue) || locked->entries_state != ENTRIES_CURRENT || left ||
-           ends || (lock_is_delegated(locked) && is_idle(locked));
+           ends || (lock_is_delegated(locked) && is_idle(locked)) || lock_needs_rewrite(locked);
 }
 
 /* Returns true if this mount holds a valid delegation, and may decide without the lock record. */
@@ -152,7 +153,7 @@ static bool can_decide_locally(const struct file_locks *locked)
     struct toystore_op now = fs_session(locked->fs);
     return lock_is_delegated(locked) && locked->entries_state == ENTRIES_CURRENT &&
            !is_idle(locked) && !lock_time_elapsed(locked, locked->contact_ns, LOCK_DELEGATION_MS) &&
-           session_equal(&now, &locked->session);
+           session_equal(&now, &locked->session) && !lock_needs_rewrite(locked);
 }
 
 /* Moves the pass on to reading the lock record, or straight to deciding on the guess that the

@@ -10,7 +10,7 @@
 struct record_io {
     struct file_locks *locked;
     struct toystore_op session; /* this mount's current session */
-    bool deletes;
+    bool deletes, parks;
     struct blob *own; /* this mount's entries in the put, encoded */
     void (*done)(struct file_locks *locked, int error);
 };
@@ -38,12 +38,28 @@ static struct file_key record_key_of(const struct file_locks *locked)
     return key;
 }
 
+/* A caller that asks for a lock waits for the replicas as long as any other call, so that it
+ * outlasts their restart. Releases take effect without the record, and need not wait so long. */
+static unsigned choose_deadline_ms(struct file_locks *locked)
+{
+    locked->has_brief_deadline = true;
+    LIST_EACH(link, &locked->queue)
+    {
+        const struct lock_request *request = container_of(link, struct lock_request, link);
+        if (!request->interrupted &&
+            (request->type == LOCK_OP_LOCK || request->type == LOCK_OP_TEST))
+            locked->has_brief_deadline = false;
+    }
+    return locked->has_brief_deadline ? LOCK_RELEASE_MS : 0;
+}
+
 /* ---- reading ---- */
 
 static bool is_ours(const struct file_locks *locked, const struct lock_entry *entry)
 {
     return memcmp(entry->session, locked->session.session, sizeof entry->session) == 0 ||
-           memcmp(entry->session, locked->put_session.session, sizeof entry->session) == 0;
+           memcmp(entry->session, locked->put_session.session, sizeof entry->session) == 0 ||
+           memcmp(entry->session, locked->placeholder.session, sizeof entry->session) == 0;
 }
 
 /* Drops the file's local locks, logs their loss and marks their handles to fail with EIO. This
@@ -141,7 +157,7 @@ void lock_read(struct file_locks *locked, void (*done)(struct file_locks *locked
     struct toystore_request request = {.type = TOYSTORE_GET,
                                        .key = bytes_of(file_key_slice(&key)),
                                        .strict = 1,
-                                       .deadline_ms = LOCK_REQUEST_MS};
+                                       .deadline_ms = choose_deadline_ms(locked)};
     locked->request_ns = fs_now_ns(locked->fs);
     fs_submit(locked->fs, &request, read_on_reply, record_io_new(locked, done));
 }
@@ -158,6 +174,7 @@ static void write_on_reply(void *arg, const struct toystore_result *result)
     if (result->status == TOYSTORE_OK) {
         locked->record_op = record_io->deletes ? (struct toystore_op){0} : result->op;
         locked->session = record_io->session;
+        locked->is_parked = record_io->parks;
         locked->contact_ns = locked->request_ns;
         blob_unref(&locked->own);
         locked->own = blob_ref(record_io->own);
@@ -196,11 +213,15 @@ void lock_write(struct file_locks *locked, void (*done)(struct file_locks *locke
     struct file_key key = record_key_of(locked);
     struct lock_record record = {0};
     bool known = !op_none(&locked->record_op);
-    add_own_entries(locked, &record_io->session, &record);
+    const struct locks *locks = locked->fs->locks;
+    record_io->parks = locks->mode == LOCKS_PARKED;
+    const struct toystore_op *owner = record_io->parks ? &locks->placeholder : &record_io->session;
+    add_own_entries(locked, owner, &record);
     record_io->own = encode_record(&record);
     bool unchanged = known ? slice_equal(blob_slice(record_io->own), blob_slice(locked->own))
                            : record.count == 0;
     if (unchanged && !locked->put_in_doubt) {
+        locked->is_parked = record_io->parks;
         lock_record_free(&record);
         record_io_end(record_io, locked->others_state == OTHERS_GUESSED ? -EAGAIN : 0);
         return;
@@ -208,7 +229,7 @@ void lock_write(struct file_locks *locked, void (*done)(struct file_locks *locke
     for (size_t i = 0; i < locked->others.count; i++)
         lock_record_add(&record, &locked->others.items[i]);
     if (fs_allows(locked->fs, PROTOCOL_HANDED_LOCKS))
-        lock_record_grant(&record, record_io->session.session);
+        lock_record_grant(&record, owner->session);
     struct blob *value = encode_record(&record);
     struct toystore_request request = {.type = TOYSTORE_PUT,
                                        .key = bytes_of(file_key_slice(&key)),
@@ -221,11 +242,15 @@ void lock_write(struct file_locks *locked, void (*done)(struct file_locks *locke
                                        .change = record.count ? TOYSTORE_SET : TOYSTORE_DELETE,
                                        .kind = TOYSTORE_INTERNAL,
                                        .value = bytes_of(blob_slice(value)),
-                                       .deadline_ms = LOCK_REQUEST_MS};
+                                       .deadline_ms = choose_deadline_ms(locked)};
     if (record.count == 0)
         request.value = (struct toystore_bytes){0};
     record_io->deletes = record.count == 0;
     locked->put_session = record_io->session;
+    if (record_io->parks) {
+        locked->placeholder = *owner;
+        locked->is_parked = true;
+    }
     locked->request_ns = fs_now_ns(locked->fs);
     fs_submit(locked->fs, &request, write_on_reply, record_io);
     lock_record_free(&record);

@@ -19,12 +19,23 @@ void quotas_find_above(struct fs *fs, struct slice directory, struct above *ret)
     ret->count = 0;
     if (fs->quotas == NULL || fs->quotas->count == 0)
         return;
+    /* An annex leads to its owner, which nothing may have looked up. The search then goes on with
+     * the annex that holds it. */
+    struct slice outer_annex = {0};
     for (unsigned depth = 0; depth < DIRECTORY_DEPTH_MAX && ret->count < NESTED_MAX; depth++) {
         struct quota *quota = map_get(&fs->quotas->by_prefix, directory);
-        if (quota)
+        const struct inode *inode = directory_at(fs, directory);
+        if (quota && !quotas_include(ret, quota))
             ret->quotas[ret->count++] = quota;
-        if (!directory_step_up(fs, &directory))
+        if (directory_step_up(fs, &directory)) {
+            if (inode && !slice_equal(directory, key_parent_of(inode_key(inode))))
+                outer_annex = key_parent_of(inode_key(inode));
+        } else if (directory.size > 0 && outer_annex.size > 0) {
+            directory = outer_annex;
+            outer_annex.size = 0;
+        } else {
             return;
+        }
     }
 }
 
@@ -255,27 +266,37 @@ void quotas_in_use(struct fs *fs, struct quota *quota)
         fs->quotas->timer = fs->face.after(fs->face.arg, REPORT_MS, report_on_timer, fs);
 }
 
-/* Returns the estimated usage of a quota in bytes or files: the last figure from the counting node,
- * plus this mount's changes since. */
-static uint64_t used_now(const struct quota *quota, enum quota_kind kind)
+static uint64_t discount_of(struct fs *fs, const struct quota *quota, enum quota_kind kind)
 {
-    uint64_t most = quota->used[kind] + quota->told.added[kind] + quota->change.added[kind];
-    return most - min_u64(most, quota->told.removed[kind] + quota->change.removed[kind]);
+    struct above above = {.count = 0};
+    if (fs->quotas->discounted)
+        quotas_find_above(fs, blob_slice(fs->quotas->discounted), &above);
+    return quotas_include(&above, quota) ? fs->quotas->discount[kind] : 0;
 }
 
-static bool is_full(const struct quota *quota)
+/* Returns the estimated usage of a quota in bytes or files: the last figure from the counting node,
+ * plus this mount's changes since. */
+static uint64_t used_now(struct fs *fs, const struct quota *quota, enum quota_kind kind)
+{
+    uint64_t most = quota->used[kind] + quota->told.added[kind] + quota->change.added[kind];
+    return most - min_u64(most, quota->told.removed[kind] + quota->change.removed[kind] +
+                                    discount_of(fs, quota, kind));
+}
+
+static bool is_full(struct fs *fs, const struct quota *quota)
 {
     for (enum quota_kind k = 0; quota->known && k < QUOTA_KINDS; k++)
-        if (quota_is_full(used_now(quota, k), quota->limits[k]))
+        if (quota_is_full(used_now(fs, quota, k), quota->limits[k]))
             return true;
     return false;
 }
 
 /* Returns true if at most 1/16 of a limit is left, which other mounts may have used by now. */
-static bool is_near_limit(const struct quota *quota)
+static bool is_near_limit(struct fs *fs, const struct quota *quota)
 {
     for (enum quota_kind k = 0; quota->known && k < QUOTA_KINDS; k++)
-        if (quota->limits[k] != 0 && used_now(quota, k) >= quota->limits[k] - quota->limits[k] / 16)
+        if (quota->limits[k] != 0 &&
+            used_now(fs, quota, k) >= quota->limits[k] - quota->limits[k] / 16)
             return true;
     return false;
 }
@@ -284,7 +305,7 @@ static bool usage_is_fresh(struct fs *fs, const struct quota *quota)
 {
     uint64_t age_ns = fs_now_ns(fs) - quota->answered_ns;
     return quota->answered_ns != 0 && quota->measuring == 0 &&
-           (age_ns < USAGE_AGE_NS || (age_ns < IN_USE_NS && !is_near_limit(quota)));
+           (age_ns < USAGE_AGE_NS || (age_ns < IN_USE_NS && !is_near_limit(fs, quota)));
 }
 
 static bool first_report_pending(const struct quota *quota)
@@ -318,7 +339,7 @@ int quotas_check_move(struct fs *fs, struct slice from, struct slice to)
         quotas_in_use(fs, above.quotas[i]);
         if (!usage_is_fresh(fs, above.quotas[i]))
             quotas_ask_use(fs, above.quotas[i]);
-        if (!quotas_include(&source, above.quotas[i]) && is_full(above.quotas[i]))
+        if (!quotas_include(&source, above.quotas[i]) && is_full(fs, above.quotas[i]))
             error = -EDQUOT;
     }
     return error;
@@ -351,7 +372,7 @@ bool quotas_wait_to_create(struct fs *fs, struct slice directory, waitq_fn *go, 
     struct above above;
     quotas_find_above(fs, directory, &above);
     for (size_t i = 0; i < above.count; i++) {
-        if (!is_full(above.quotas[i]) && !first_report_pending(above.quotas[i]) &&
+        if (!is_full(fs, above.quotas[i]) && !first_report_pending(above.quotas[i]) &&
             above.quotas[i]->measuring == 0)
             continue;
         if (quotas_wait_for_list(fs, go, arg) || wait_for_usage(fs, above.quotas[i], go, arg))
@@ -408,6 +429,31 @@ void quotas_count_resize(const struct content *content, uint64_t before)
         account(fs, above.quotas[i], 0, is - min_u64(is, was), was - min_u64(is, was));
 }
 
+void quotas_discount(struct fs *fs, struct slice directory, unsigned files, uint64_t bytes)
+{
+    assert(files <= 1);
+    if (fs->quotas == NULL)
+        return;
+    blob_unref(&fs->quotas->discounted);
+    fs->quotas->discounted = blob_copy(directory);
+    fs->quotas->discount[QUOTA_FILES] = files;
+    fs->quotas->discount[QUOTA_BYTES] = stored_blocks(bytes);
+}
+
+void quotas_discount_end(struct fs *fs, bool freed)
+{
+    struct quotas *quotas = fs->quotas;
+    struct above above = {.count = 0};
+    if (quotas == NULL || quotas->discounted == NULL)
+        return;
+    if (freed)
+        quotas_find_above(fs, blob_slice(quotas->discounted), &above);
+    for (size_t i = 0; i < above.count; i++)
+        account(fs, above.quotas[i], -(int)quotas->discount[QUOTA_FILES], 0,
+                quotas->discount[QUOTA_BYTES]);
+    blob_unref(&quotas->discounted);
+}
+
 void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes)
 {
     struct above source, target;
@@ -433,7 +479,7 @@ bool quotas_space(struct fs *fs, struct slice directory, enum quota_kind kind, u
         uint64_t limit = quota->limits[kind];
         if (limit == 0 || !quota->known)
             continue;
-        uint64_t left = limit - min_u64(limit, used_now(quota, kind));
+        uint64_t left = limit - min_u64(limit, used_now(fs, quota, kind));
         if (any && left >= *ret_free)
             continue;
         *ret_size = limit;
@@ -462,6 +508,7 @@ void quotas_free(struct fs *fs)
     while (quotas->count > 0)
         quota_free(quotas, quotas->all[--quotas->count]);
     free(quotas->all);
+    blob_unref(&quotas->discounted);
     map_free(&quotas->by_prefix);
     free(quotas);
     fs->quotas = NULL;

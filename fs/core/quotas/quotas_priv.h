@@ -27,6 +27,8 @@ struct quotas {
     uint64_t looked_ns;   /* 0: the list is not known yet */
     struct waitq waiting; /* for the list */
     uint64_t timer;
+    struct blob *discounted; /* the directory of quotas_discount(), or NULL */
+    uint64_t discount[QUOTA_KINDS];
 };
 
 /* The quotas that apply to one directory. */

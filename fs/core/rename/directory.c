@@ -6,14 +6,16 @@
 #include "fs/core/rename/rename.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/content/content.h"
+#include "fs/core/entries/bucket_guard.h"
 #include "fs/core/entries/dir_seal.h"
 #include "fs/core/entries/rename_committed.h"
 #include "fs/core/entries/look.h"
-#include "fs/core/entries/dir_prefix.h"
 #include "fs/core/inodes/transient.h"
+#include "fs/core/entries/dir_prefix.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/promote.h"
 #include "fs/core/requests/requests.h"
+#include "fs/core/store/bucket_mark.h"
 
 #include <stdlib.h>
 
@@ -41,6 +43,7 @@ static void move_read_source(struct fs_move *move);
 /* Restarts the reads once the rename lock is held. Only a move to another parent takes the lock. */
 static void move_on_lock_taken(void *arg, int error, struct rename_lock *turn);
 static void move_read_target(struct fs_move *move);
+static void move_check_bucket(struct fs_move *move);    /* keeps versions at the top level */
 static void move_check_ancestors(struct fs_move *move); /* rejects a move below itself */
 static void move_prepare(struct fs_move *move);   /* seals the target, or updates file records */
 static void move_run_steps(struct fs_move *move); /* rename/steps.c */
@@ -217,7 +220,7 @@ static void move_on_target_read(void *arg, int error, const struct seen *seen)
     if (error < 0)
         move_finish(move, error);
     else if (changes_parent(move))
-        move_check_ancestors(move);
+        move_check_bucket(move);
     else
         move_prepare(move);
 }
@@ -225,6 +228,37 @@ static void move_on_target_read(void *arg, int error, const struct seen *seen)
 static void move_read_target(struct fs_move *move)
 {
     move_read_entry(move, move->to, TOYSTORE_TOMBSTONE, move_on_target_read);
+}
+
+/* ---- rejecting the move of a bucket with versions out of the top level ----
+ *
+ * The bucket is sealed as for rmdir. A first version that the check has missed then either removes
+ * the seal, so that the rename starts again, or finds the bucket moved and is withdrawn. */
+
+/* The error must not be -EXDEV, on which mv copies the files and removes them. */
+static void move_on_bucket_checked(void *arg, int error)
+{
+    if (error == -EAGAIN)
+        move_retry(arg);
+    else if (error < 0)
+        move_finish(arg, error == -ENOTEMPTY ? -EPERM : error);
+    else
+        move_check_ancestors(arg);
+}
+
+static void move_check_bucket(struct fs_move *move)
+{
+    /* A mirror's receiver renames a bucket by way of its staging directory. */
+    bool is_staged =
+        transient_setting(directory_at(move->fs, key_parent_of(move->to))) == SNAPSHOTS_STAGING;
+    if (key_parent_of(move->from).size == 0 && !is_staged && seen_has_bucket_mark(&move->source))
+        dir_seal_without_versions(move->fs, move->from, &move->source, move_on_bucket_checked,
+                                  move);
+    else if (key_parent_of(move->to).size == 0 && move->exchange &&
+             seen_has_bucket_mark(&move->target))
+        dir_seal_without_versions(move->fs, move->to, &move->target, move_on_bucket_checked, move);
+    else
+        move_check_ancestors(move);
 }
 
 /* ---- rejecting a move below itself ---- */
@@ -381,6 +415,8 @@ static void move_on_target_parent_checked(void *arg, int error)
     struct fs_move *move = arg;
     if (move->exchange)
         parent_check(move->fs, move->from, move_finish, move);
+    else if (error == 0)
+        bucket_guard_forget(move->fs, move->to, &move->target, move_finish, move);
     else
         move_finish(move, error);
 }

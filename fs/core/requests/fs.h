@@ -126,8 +126,8 @@ void fs_lock(struct fs *fs, uint64_t node, const struct fs_lock *lock, bool wait
 void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_done_fn *done,
                   void *arg);
 /* Cancels the waiting lock request whose callback argument is `arg`. It fails at once with
- * -EINTR. */
-void fs_lock_cancel(struct fs *fs, const void *arg);
+ * -EINTR, unless it is being granted. Returns false if no such request is queued. */
+bool fs_lock_cancel(struct fs *fs, const void *arg);
 /* Makes the kernel write back and drop the pages of every file that may be mapped for writing. This
  * is the fallback when the mappings of a process that releases a lock cannot be found. `done` may
  * be called before the function returns. */
@@ -155,6 +155,10 @@ void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *don
  * has one). */
 void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
                        const struct toystore_op *version, fs_done_fn *done, void *arg);
+/* Like fs_unlink_version(), which can miss a write to a file record just before the name goes. This
+ * call cannot. It costs one more put, and may change the file's version even if it fails. */
+void fs_unlink_unwritten(struct fs *fs, uint64_t parent, const char *name,
+                         const struct toystore_op *version, fs_done_fn *done, void *arg);
 void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);
 /* Like fs_rmdir(), but -ECANCELED unless the directory has the extended attribute `mark` when it is
  * removed. `mark` must last until `done`. Only for a face whose requests are all strict. */

@@ -129,7 +129,7 @@ void fs_lock_test(struct fs *fs, uint64_t node, const struct fs_lock *lock, fs_d
         lock_op_submit(lock_op_new(inode, LOCK_OP_TEST, *lock, done, arg), lock_on_answer);
 }
 
-void fs_lock_cancel(struct fs *fs, const void *arg)
+bool fs_lock_cancel(struct fs *fs, const void *arg)
 {
     LIST_EACH(file, &fs->locks->files)
     {
@@ -141,9 +141,10 @@ void fs_lock_cancel(struct fs *fs, const void *arg)
             if (request->type != LOCK_OP_LOCK || request->done == NULL || op->arg != arg)
                 continue;
             locks_interrupt(locked, request);
-            return;
+            return true;
         }
     }
+    return false;
 }
 
 /* ---- mappings of an unknown process ---- */

@@ -4,6 +4,7 @@
  * of several concurrent operations exactly one succeeds. */
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/links.h"
+#include "fs/core/entries/bucket_guard.h"
 #include "fs/core/entries/look.h"
 #include "fs/core/entries/dir_seal.h"
 #include "fs/core/entries/rename_intent.h"
@@ -258,6 +259,7 @@ struct burying {
     struct seen seen;                /* the entry to delete */
     struct inode *inode;             /* held: a file with several names */
     struct toystore_op only_version; /* none: any */
+    bool seals;                      /* a file record is sealed first; see links_seal() */
     unsigned tries;
     const char *mark;    /* rmdir: the directory must have this extended attribute; NULL: none */
     uint64_t shown;      /* rmdir: the kernel takes it for the directory */
@@ -345,7 +347,8 @@ static void put_tombstone(struct burying *burying, toystore_done_fn *done)
     struct match match;
     match_of(&match, &burying->seen.op, burying->seen.equal);
     struct toystore_request request = put_over(burying->key, TOYSTORE_TOMBSTONE, &match);
-    request.exclusive = burying->seen.kind == TOYSTORE_DIRECTORY;
+    request.exclusive = burying->seen.kind == TOYSTORE_DIRECTORY ||
+                        (burying->seals && burying->seen.kind == TOYSTORE_REFERENCE);
     request.extra = bytes_of(blob_slice(burying->seen.extra));
     fs_submit(burying->fs, &request, done, burying);
 }
@@ -408,6 +411,16 @@ static void bury(struct burying *burying)
         put_tombstone(burying, unlink_buried);
 }
 
+static void bury_on_sealed(void *arg, int error, const struct links_record *record)
+{
+    struct burying *burying = arg;
+    seen_take_links(&burying->seen, record);
+    if (error < 0)
+        bury_end(burying, error);
+    else
+        bury(burying);
+}
+
 static void bury_seen(void *arg, int error, const struct seen *seen)
 {
     struct burying *burying = arg;
@@ -421,7 +434,10 @@ static void bury_seen(void *arg, int error, const struct seen *seen)
         return;
     }
     seen_take(&burying->seen, seen);
-    bury(burying);
+    if (burying->seals && seen->kind == TOYSTORE_REFERENCE && !seen->sibling && !seen_lost(seen))
+        links_seal(burying->fs, &burying->seen, bury_on_sealed, burying);
+    else
+        bury(burying);
 }
 
 static void bury_look(struct burying *burying)
@@ -464,14 +480,25 @@ void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *don
     }
 }
 
-void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
-                       const struct toystore_op *version, fs_done_fn *done, void *arg)
+static void unlink_version(struct burying *burying, const struct toystore_op *version, bool seals)
 {
-    struct burying *burying = burying_new(fs, parent, name, done, arg);
     if (burying == NULL)
         return;
     burying->only_version = *version;
+    burying->seals = seals;
     bury_look(burying);
+}
+
+void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
+                       const struct toystore_op *version, fs_done_fn *done, void *arg)
+{
+    unlink_version(burying_new(fs, parent, name, done, arg), version, false);
+}
+
+void fs_unlink_unwritten(struct fs *fs, uint64_t parent, const char *name,
+                         const struct toystore_op *version, fs_done_fn *done, void *arg)
+{
+    unlink_version(burying_new(fs, parent, name, done, arg), version, true);
 }
 
 /* ---- rmdir ----
@@ -480,6 +507,11 @@ void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
  * case another mount was creating an entry in it (inodes/second_look.c). */
 
 static void rmdir_look(struct burying *burying);
+
+static void rmdir_on_forgotten(void *arg, int error)
+{
+    bury_end(arg, error);
+}
 
 static void rmdir_buried(void *arg, const struct toystore_result *result)
 {
@@ -497,7 +529,7 @@ static void rmdir_buried(void *arg, const struct toystore_result *result)
                 burying->mark ? REMOVAL_STRICT : REMOVAL_MAYBE_SLOPPY);
     fs_name_removed(burying->fs, burying->key, &burying->seen);
     parent_changed(burying->fs, burying->key, fs_wall_ns(burying->fs));
-    bury_end(burying, 0);
+    bucket_guard_forget(burying->fs, burying->key, &burying->seen, rmdir_on_forgotten, burying);
 }
 
 static void rmdir_closed(void *arg, int error)

@@ -3,6 +3,7 @@
  * One READ shows one version. A replaced version keeps its chunks for some seconds
  * (chunks/reclaim.c). A read that finds a chunk gone continues with the newest version of the file,
  * or fails with ESTALE if the file no longer exists. */
+#include "fs/core/chunks/held_pieces.h"
 #include "fs/core/entries/look.h"
 #include "fs/core/inodes/compat.h"
 #include "fs/core/requests/fs.h"
@@ -16,6 +17,7 @@ struct reading {
     size_t wanted, size, pending;
     unsigned tries, renewals;
     struct toystore_op record; /* the version of the file record that is being read */
+    struct held_pieces held;
     int error;
     fs_done_fn *done;
     void *arg;
@@ -33,6 +35,7 @@ static uint8_t zeroes[ZEROES_SIZE];
 
 static void read_end(struct reading *reading)
 {
+    held_pieces_free(&reading->held);
     content_unref(reading->content);
     free(reading);
 }
@@ -46,21 +49,32 @@ static size_t add_zeroes(struct iovec *iov, size_t count, uint64_t size)
     return count;
 }
 
+/* Advances `piece`, which is zeroed at first, to the range's next piece of data. Returns false at
+ * the end of the range. */
+static bool next_piece(const struct reading *reading, struct extent *piece)
+{
+    uint64_t at = max_u64(reading->offset, piece->offset + piece->size);
+    uint64_t end = reading->offset + reading->size;
+    if (at >= end || !extent_map_piece(&reading->content->view.extents, at, piece) ||
+        piece->offset >= end)
+        return false;
+    piece->size = (uint32_t)min_u64(piece->size, end - piece->offset);
+    return true;
+}
+
 /* Fills `iov` with pointers to the range's data in memory, and to zeroes for holes, without
  * copying. Returns the number of pieces, or 0 if there are too many. */
-static size_t gather(const struct extent_map *map, uint64_t offset, size_t size, struct iovec *iov)
+static size_t gather(const struct reading *reading, struct iovec *iov)
 {
-    uint64_t at = offset, end = offset + size;
+    uint64_t at = reading->offset;
     size_t count = 0;
-    struct extent piece;
-    while (at < end && extent_map_piece(map, at, &piece) && piece.offset < end) {
+    for (struct extent piece = {0}; next_piece(reading, &piece); at = piece.offset + piece.size) {
         count = add_zeroes(iov, count, piece.offset - at);
         if (count >= READ_PIECES_MAX)
             return 0;
-        at = min_u64(piece.offset + piece.size, end);
-        iov[count++] = (struct iovec){piece.segment->data + piece.start, at - piece.offset};
+        iov[count++] = (struct iovec){held_pieces_find(&reading->held, &piece), piece.size};
     }
-    count = add_zeroes(iov, count, end - at);
+    count = add_zeroes(iov, count, reading->offset + reading->size - at);
     return count < READ_PIECES_MAX ? count : 0;
 }
 
@@ -72,14 +86,15 @@ static void read_give(struct reading *reading, const struct fs_answer *answer)
 
 static void read_answer(struct reading *reading)
 {
-    const struct extent_map *map = &reading->content->view.extents;
     struct iovec iov[READ_PIECES_MAX];
     struct fs_answer answer = {.size = reading->size, .iov = iov};
-    answer.iov_count = gather(map, reading->offset, reading->size, iov);
+    answer.iov_count = gather(reading, iov);
     uint8_t *copy = NULL;
     if (answer.iov_count == 0 && reading->size > 0) {
         copy = base_alloc(reading->size);
-        extent_map_copy_bytes(map, reading->offset, copy, reading->size);
+        for (struct extent piece = {0}; next_piece(reading, &piece);)
+            memcpy(copy + (piece.offset - reading->offset),
+                   held_pieces_find(&reading->held, &piece), piece.size);
         iov[0] = (struct iovec){copy, reading->size};
         answer.iov_count = 1;
     }
@@ -190,40 +205,41 @@ static void piece_fetched(void *arg, int error)
         read_pieces(reading);
 }
 
-/* Adds to `ret`, with a reference each, the segments of the range that are not in memory. */
-static void read_missing(const struct extent_map *map, uint64_t offset, uint64_t end,
-                         struct segments *ret)
+static bool has_all_pieces(const struct reading *reading)
 {
-    struct extent piece;
-    for (uint64_t at = offset; extent_map_piece(map, at, &piece) && piece.offset < end;
-         at = piece.offset + piece.size)
-        if (piece.segment->data == NULL)
-            segments_add(ret, piece.segment);
+    for (struct extent piece = {0}; next_piece(reading, &piece);)
+        if (held_pieces_find(&reading->held, &piece) == NULL)
+            return false;
+    return true;
 }
 
-/* Fetches the segments of the range that are not in memory, and replies once all are. Checks again
- * after each round of fetches: the file may have changed during the read, and the cache is
- * bounded. */
+/* Segments that are not stored yet cannot leave the memory. */
+static void hold_pieces(struct reading *reading)
+{
+    for (struct extent piece = {0}; reading->error == 0 && next_piece(reading, &piece);) {
+        if (piece.segment->data != NULL && piece.segment->state != SEGMENT_STORED)
+            continue;
+        reading->pending++;
+        held_pieces_add(reading->fs, &reading->held, &piece, piece_fetched, reading);
+    }
+}
+
+/* Fetches the pieces of the range that are not in memory, and replies once all are. Checks again
+ * after each round of fetches, because the file may have changed during the read. */
 static void read_pieces(struct reading *reading)
 {
-    const struct image *view = &reading->content->view;
-    uint64_t size = view->attributes.size;
+    uint64_t size = reading->content->view.attributes.size;
     uint64_t end = min_u64(reading->offset + reading->wanted, size);
-    struct segments segments = {0};
     reading->size = reading->offset < end ? end - reading->offset : 0;
     reading->record = reading->content->base.record_op;
     reading->error = 0;
     reading->pending = 1;
-    read_missing(&view->extents, reading->offset, end, &segments);
-    if (segments.count == 0)
+    if (has_all_pieces(reading))
         reading->tries = 0;
     else if (++reading->tries > READ_TRIES)
         reading->error = -EIO;
-    for (size_t i = 0; i < segments.count && reading->error == 0; i++) {
-        reading->pending++;
-        segment_fetch(reading->fs, segments.items[i], piece_fetched, reading);
-    }
-    segments_free(&segments);
+    else
+        hold_pieces(reading);
     piece_fetched(reading, 0);
 }
 
@@ -296,6 +312,18 @@ static void note_reader(struct handle *handle, uint64_t end)
     content_note_read(handle->content);
 }
 
+/* The next chunks of a stream get the buffers of those that it has passed, which cost no page
+ * faults and are in the CPU's cache. Small reads may only look sequential by chance. */
+static void drop_behind(struct fs *fs, const struct image *view, uint64_t offset, uint64_t end)
+{
+    const uint64_t behind = 2 * (uint64_t)SEQUENTIAL_CHUNK_SIZE; /* reads may come out of order */
+    struct extent piece;
+    if (end - offset > PART_MAX && offset >= behind &&
+        extent_map_piece(&view->extents, offset - behind, &piece) &&
+        piece.start + piece.size == piece.segment->size && piece.offset + piece.size < offset)
+        segment_passed(fs, piece.segment);
+}
+
 /* Returns true if the handle is being read sequentially, and then prefetches the chunks after
  * `end`. */
 static bool read_ahead(struct fs *fs, struct handle *handle, uint64_t offset, uint64_t end)
@@ -303,11 +331,17 @@ static bool read_ahead(struct fs *fs, struct handle *handle, uint64_t offset, ui
     bool sequential = offset <= handle->read_next + CHUNK_SIZE_MAX &&
                       offset + 4 * (uint64_t)CHUNK_SIZE_MAX >= handle->read_next;
     handle->read_next = sequential ? max_u64(end, handle->read_next) : end;
-    if (!sequential)
+    if (!sequential) {
+        handle->read_window = (struct window){0};
         return false;
+    }
+    drop_behind(fs, &handle->content->view, offset, end);
+    window_note(&handle->read_window, &fs->chunks->fetch_latency, end - offset, fs_clock_ns(fs));
+    size_t window = window_size(&handle->read_window, READ_AHEAD_MIN);
     struct extent piece;
     for (uint64_t count = 0, bytes = 0;
-         count < READ_AHEAD_CHUNKS && bytes < READ_AHEAD_BYTES &&
+         count < window / CHUNK_SIZE_MAX && bytes < window &&
+         fs->chunks->memory->fetching < WINDOW_BYTES_MAX &&
          extent_map_piece(&handle->content->view.extents, end, &piece);
          count++, bytes += piece.size, end = piece.offset + piece.size)
         if (piece.segment->data == NULL && !piece.segment->fetching)

@@ -9,6 +9,7 @@
 #include "fs/core/requests/fsync.h"
 #include "fs/core/requests/requests.h"
 
+#include "base/bulk.h"
 #include "rules/listing.h"
 
 #include <stdlib.h>
@@ -23,7 +24,7 @@ struct writing {
     struct fs *fs;
     uint64_t handle;
     uint64_t offset;
-    struct blob *data; /* a copy, while the write waits */
+    struct blob *data; /* while the write waits */
     enum { SOURCE_BYTES, SOURCE_CHUNK, SOURCE_HOLE } source;
     struct extent piece; /* of SOURCE_CHUNK; has a reference */
     size_t size;
@@ -321,14 +322,14 @@ static void write_begin(struct writing wanted, struct slice data, struct fs_call
     if (writing->piece.segment)
         segment_ref(writing->piece.segment);
     if (waits_for_settings(writing, handle)) {
-        writing->data = blob_copy(data);
+        writing->data = bulk_share(data);
         return;
     }
     if (!is_behind_failure(handle) && (has_room(fs, handle) || fs->chunks->sending == 0)) {
         write_now(writing, data);
         return;
     }
-    writing->data = blob_copy(data);
+    writing->data = bulk_share(data);
     write_when_possible(writing);
 }
 

@@ -1,5 +1,10 @@
 #include "fs/core/store/backend_node.h"
 
+#include "node_degraded.h"
+
+#include <errno.h>
+
+/* Returns NULL once the node is freed. Its users still close their files then. */
 static struct toystore *node_of(void *arg)
 {
     return *(struct toystore **)arg;
@@ -8,12 +13,12 @@ static struct toystore *node_of(void *arg)
 static int backend_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
                           void *done_arg)
 {
-    return toystore_submit(node_of(arg), request, done, done_arg);
+    return node_of(arg) ? toystore_submit(node_of(arg), request, done, done_arg) : -ESHUTDOWN;
 }
 
 static struct toystore_op backend_op_new(void *arg)
 {
-    return toystore_op_new(node_of(arg));
+    return node_of(arg) ? toystore_op_new(node_of(arg)) : (struct toystore_op){0};
 }
 
 static uint64_t backend_after(void *arg, unsigned ms, void (*fire)(void *), void *fire_arg)
@@ -41,12 +46,17 @@ static int64_t backend_wall_ns(void *arg)
 
 static unsigned backend_protocol(void *arg)
 {
-    return toystore_protocol(node_of(arg));
+    return node_of(arg) ? toystore_protocol(node_of(arg)) : 0;
 }
 
 static bool backend_majority(void *arg)
 {
-    return toystore_majority(node_of(arg));
+    return node_of(arg) && toystore_majority(node_of(arg));
+}
+
+static bool backend_degraded(void *arg)
+{
+    return node_of(arg) && node_is_degraded(node_of(arg));
 }
 
 struct store_face backend_node(struct toystore **node)
@@ -59,5 +69,6 @@ struct store_face backend_node(struct toystore **node)
                                .now_ns = backend_now_ns,
                                .wall_ns = backend_wall_ns,
                                .protocol = backend_protocol,
-                               .majority = backend_majority};
+                               .majority = backend_majority,
+                               .degraded = backend_degraded};
 }

@@ -12,6 +12,7 @@ struct segment_cache {
 
 struct fs_memory {
     size_t unsent;                /* written bytes that no chunk holds yet */
+    size_t fetching;              /* bytes of the chunks that are being downloaded */
     struct waitq room_waiters;    /* writes that wait for `unsent` to fall */
     struct segment_cache passing; /* read or written sequentially; the kernel caches these too */
     struct segment_cache kept;    /* read randomly; uses the machine's spare memory */

@@ -30,10 +30,8 @@ enum {
     LOCKED_PAUSE_MS = 20,            /* until it is known whether a lock is still held */
     DOOMED_MS = 1000,                /* see content_doomed_ms */
     CONFLICTS_MAX = 1000,            /* replays of one publication */
-    SENDING_MAX = 16,                /* chunks on their way at once */
-    SENDING_BYTES_MAX = 4 << 20,     /* and their size, beyond which no further one starts */
-    READ_AHEAD_CHUNKS = 8,           /* fetched before a sequential reader asks */
-    READ_AHEAD_BYTES = 2 << 20,      /* and how far ahead the last one may begin */
+    SEND_WINDOW_MIN = 4 << 20,       /* bytes of uploads, beyond which no further one starts */
+    READ_AHEAD_MIN = 2 << 20,        /* how far before a sequential reader a fetch may begin */
     DIRTY_MAX = 64 << 20,            /* unsent bytes in memory; then writers wait */
     REDIRECTION_DIRTY_MAX = 4 << 20, /* of one redirection */
     VALUES_MAX = 16 << 20,           /* bytes of values that inodes keep between requests */

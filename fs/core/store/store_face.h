@@ -20,11 +20,12 @@ struct store_face {
     /* Calls `fire` once after `ms`; the result, never 0, cancels. */
     uint64_t (*after)(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg);
     void (*cancel)(void *arg, uint64_t timer);
-    uint64_t (*now_ns)(void *arg); /* monotonic */
-    int64_t (*wall_ns)(void *arg); /* since the epoch */
+    uint64_t (*now_ns)(void *arg);   /* monotonic */
+    int64_t (*wall_ns)(void *arg);   /* since the epoch */
     unsigned (*protocol)(void *arg); /* that holds for the whole cluster */
-    bool (*majority)(void *arg); /* toystore_majority; NULL: it is always there */
-    bool checks_invariants;      /* for tests: the file layer asserts content_invariant() */
+    bool (*majority)(void *arg);     /* toystore_majority; NULL: it is always there */
+    bool (*degraded)(void *arg);     /* node_is_degraded(); NULL: never */
+    bool checks_invariants;          /* for tests: the file layer asserts content_invariant() */
     /* Shared by all file systems on this face; NULL: each has its own. */
     struct fs_memory *memory;
 };

@@ -52,6 +52,20 @@ int xattr_get(struct slice xattrs, struct slice name, struct slice *ret_value)
     return -ENODATA;
 }
 
+bool xattr_next(struct slice *xattrs, const char *prefix, struct slice *ret_name,
+                struct slice *ret_value)
+{
+    struct attribute attribute;
+    size_t size = strlen(prefix);
+    while (next_attribute(xattrs, &attribute))
+        if (attribute.name.size >= size && memcmp(attribute.name.data, prefix, size) == 0) {
+            *ret_name = attribute.name;
+            *ret_value = attribute.value;
+            return true;
+        }
+    return false;
+}
+
 static int check_request(struct slice name, struct slice value, int flags)
 {
     if (flags & ~(XATTR_CREATE | XATTR_REPLACE))

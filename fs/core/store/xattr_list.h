@@ -19,6 +19,14 @@ enum { XATTR_NAME_SIZE_MAX = 255, XATTR_VALUE_SIZE_MAX = 64 * 1024 };
 #define XATTR_ETAG "user.s3.etag"
 /* Marks an unfinished multipart upload, and holds its object's key. */
 #define XATTR_UPLOAD_KEY "user.s3.key"
+/* Ties a file to an object version, and sets FLAG_VERSIONED (rules/annex.h). Any change of the
+ * contents removes both. */
+#define XATTR_VERSION "toystore.version"
+/* On a restored or mirrored file: the origin of the file that it copies (vfs/vfs_fingerprint.h).
+ * Any change of the contents removes it. */
+#define XATTR_ORIGIN "toystore.origin"
+/* Of an annex that counts as usage: the prefix of its owner. */
+#define XATTR_ANNEX_OWNER "toystore.owner"
 
 /* These functions also accept invalid lists, and stop at the first malformed attribute. */
 
@@ -27,6 +35,11 @@ bool xattr_has(struct slice xattrs, const char *name);
 
 /* Finds an attribute's value, which is borrowed from `xattrs`. Returns 0 or -ENODATA. */
 int xattr_get(struct slice xattrs, struct slice name, struct slice *ret_value);
+
+/* Finds the next attribute whose name begins with `prefix`, and advances `*xattrs` past it. Returns
+ * false if there is none. */
+bool xattr_next(struct slice *xattrs, const char *prefix, struct slice *ret_name,
+                struct slice *ret_value);
 
 /* Builds a new list with the attribute set. `flags` are those of setxattr(2). Errors: -EEXIST with
  * XATTR_CREATE, -ENODATA with XATTR_REPLACE, -ERANGE for a name that is empty or too long, -E2BIG

@@ -26,11 +26,14 @@ function warning_item(warning) {
 }
 
 function show_overview(report) {
-    const {can_fail, replicated, coded} = report.tolerance;
+    const {can_fail, replicated, coded, stops_writes} = report.tolerance;
     const classes = `replicated: ${known(replicated, count)}, erasure-coded: ${known(coded, count)}`;
+    const witnesses = report.witnesses ? report.witnesses.active + report.witnesses.standby : 0;
     show("overview",
-         fact("Storage nodes up", `${count(report.nodes_up)} of ${count(report.nodes)}`, ""),
-         fact("Nodes that can fail", known(can_fail, count), coded === undefined ? "" : classes),
+         fact("Storage nodes up", `${count(report.nodes_up)} of ${count(report.nodes)}`,
+              report.witnesses ? `including ${plural(witnesses, "witness", "witnesses")}` : ""),
+         fact("Nodes that can fail", known(can_fail, count),
+              stops_writes ? "without data loss, but writes then stop" : coded === undefined ? "" : classes),
          fact("Copies", known(report.copies, count), ""),
          fact("Full", known(report.percent_full, percent), "where writes would stop first"));
 }
@@ -82,11 +85,14 @@ function disk_items(member) {
     return items;
 }
 
+const WITNESS_ROLES = {witness: "witness: stores no large files", standby: "witness on standby"};
+
 function node_card(member) {
     const state = member.state === "alive" ? member.health : member.state;
+    const role = member.role in WITNESS_ROLES ? [item(note(WITNESS_ROLES[member.role]))] : [];
     return html("div", {class: "node"},
                 line(html("h3", {}, called(member)), state_word(state === "left" ? "stopped" : state)),
-                html("ul", {}, ...disk_items(member)));
+                html("ul", {}, ...role, ...disk_items(member)));
 }
 
 /* ---- snapshots, backups and mirrors ---- */

@@ -114,6 +114,8 @@ function state_cell(member, status) {
     const add_note = (text) => cell.append(html("small", {}, text));
     if (!member.storing)
         add_note("client");
+    if (member.role === "witness" || member.role === "standby")
+        add_note(member.role);
     if (status.leaving.some((one) => one.id === member.id))
         add_note("leaving");
     if (status.clocks_ahead.includes(member.name))

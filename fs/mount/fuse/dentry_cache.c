@@ -266,6 +266,11 @@ void dentry_cache_revoke_all(struct dentry_cache *cache)
     }
 }
 
+bool dentry_cache_is_empty(const struct dentry_cache *cache)
+{
+    return cache->count == 0;
+}
+
 bool dentry_cache_blocks(const struct dentry_cache *cache, uint64_t node)
 {
     uint64_t now_ns = cache->count > 0 ? cache_now_ns(cache) : 0;

@@ -68,6 +68,9 @@ void dentry_cache_revoke(struct dentry_cache *cache, uint64_t hash);
 /* Revokes all entries. */
 void dentry_cache_revoke_all(struct dentry_cache *cache);
 
+/* Returns true if every entry that the kernel was allowed to cache has run out. */
+bool dentry_cache_is_empty(const struct dentry_cache *cache);
+
 /* Returns true if the kernel may have an outdated entry in the directory `node`. The kernel must
  * then not cache the directory's attributes, and its GETATTR must wait. */
 bool dentry_cache_blocks(const struct dentry_cache *cache, uint64_t node);

@@ -1,4 +1,4 @@
-/* fuse_wire: see mount/fuse/fuse_wire.h. This is the only file that uses the kernel's FUSE
+/* fuse_wire: see mount/fuse/fuse_wire.h. Only this file and handover_wire.c use the kernel's FUSE
  * structures. */
 #include "mount/fuse/fuse_wire.h"
 

@@ -150,6 +150,14 @@ void invalidate_close(struct invalidate_queue *pages)
     pthread_mutex_unlock(&pages->mutex);
 }
 
+bool invalidate_busy(struct invalidate_queue *pages)
+{
+    pthread_mutex_lock(&pages->mutex);
+    bool busy = pages->dropping || !list_empty(&pages->queue);
+    pthread_mutex_unlock(&pages->mutex);
+    return busy;
+}
+
 bool invalidate_idle(struct invalidate_queue *pages)
 {
     pthread_mutex_lock(&pages->mutex);

@@ -40,6 +40,9 @@ void invalidate_end(struct invalidate_queue *pages, void (*ended)(void *ended_ar
  * the thread that receives the posts ends. */
 void invalidate_close(struct invalidate_queue *pages);
 
+/* Returns true if a job is queued or in progress. */
+bool invalidate_busy(struct invalidate_queue *pages);
+
 /* Returns true if the queue is closed and no job is in progress. */
 bool invalidate_idle(struct invalidate_queue *pages);
 

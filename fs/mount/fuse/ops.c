@@ -4,6 +4,7 @@
  * mount/fuse/request.c. */
 #include "mount/caller.h"
 #include "mount/identity.h"
+#include "mount/fuse/device.h"
 #include "mount/fuse/request.h"
 #include "mount/snapshot_fs.h"
 #include "fs/core/store/acl.h"
@@ -39,6 +40,7 @@ uint32_t ops_generation(const struct ops *ops, uint64_t node)
 static void op_init(void *userdata, struct fuse_conn_info *conn)
 {
     const struct ops *ops = userdata;
+    conn->max_write = (unsigned)min_u64(conn->max_write, DEVICE_WRITE_MAX);
     if (ops->locks == LOCKS_LOCAL)
         conn->want &= ~(unsigned)(FUSE_CAP_POSIX_LOCKS | FUSE_CAP_FLOCK_LOCKS);
     if (ops->acl) /* the umask does not count where a directory has a default ACL */
@@ -507,8 +509,11 @@ static void set_lock(fuse_req_t req, fuse_ino_t ino, const struct fs_lock *lock,
     request->node = ino;
     request->lock = *lock;
     request->waits = waits;
+    request->raw = waits ? blob_copy(request->ops->raw) : NULL;
     if (waits && fuse_req_interrupted(req)) /* before it could wait */
         request_done(request, &(struct fs_answer){.error = -EINTR});
+    else if (request->ops->is_ending && lock->type != FS_UNLOCK) /* the unmount would wait for it */
+        request_done(request, &(struct fs_answer){.error = -ENOLCK});
     else
         fs_lock(request->fs, ino, lock, waits, request_done, request);
 }

@@ -9,6 +9,7 @@
 #include "mount/fuse/ino32.h"
 #include "fs/core/requests/fs.h"
 
+#include "base/buf.h"
 #include "base/list.h"
 
 /* What the handlers find behind fuse_req_userdata. */
@@ -37,6 +38,10 @@ struct ops {
      */
     _Atomic(pid_t) writer_back;  /* 0: it never has */
     struct protocol_extra extra; /* of the request that libfuse is calling a handler for */
+    struct slice raw;            /* that request, as the kernel has sent it */
+    bool is_ending;              /* the locks are being released for good */
+    bool is_handing_over;        /* the kernel may cache no further directory entry */
+    struct buf parked;           /* raw lock requests that wait for the end of a handover */
 };
 
 extern const struct fuse_lowlevel_ops ops_table;
@@ -49,6 +54,12 @@ struct stat ops_attr(struct ops *ops, const struct stat *attr);
 uint32_t ops_generation(const struct ops *ops, uint64_t node);
 /* Fails overdue requests with ETIMEDOUT, so that no process stays unkillable. */
 void ops_sweep(struct ops *ops);
+/* Returns true if the replies to all requests that were read have been written to the device, or
+ * the requests are in `parked`. A handover relies on that. */
+bool ops_have_replied(const struct ops *ops);
+/* Takes the requests that wait for a lock out of the file layer, and moves them to `parked` without
+ * a reply. Some may follow later, or be granted instead. */
+void ops_park_lock_waits(struct ops *ops);
 /* Fails all pending requests with `error`, after the file layer has stopped. */
 void ops_refuse(struct ops *ops, int error);
 

@@ -136,6 +136,27 @@ void ops_refuse(struct ops *ops, int error)
     }
 }
 
+bool ops_have_replied(const struct ops *ops)
+{
+    return list_empty(&ops->requests);
+}
+
+void ops_park_lock_waits(struct ops *ops)
+{
+    /* A cancellation may answer other requests too, so each one starts from the oldest again. */
+    for (struct list *link = ops->requests.next; link != &ops->requests;) {
+        struct request *request = container_of(link, struct request, link);
+        link = link->next;
+        if (!request->waits || request->parks)
+            continue;
+        request->parks = true;
+        if (fs_lock_cancel(request->fs, request))
+            link = ops->requests.next;
+        else /* it has not reached the queue yet, or has left it */
+            request->parks = false;
+    }
+}
+
 struct fs *fs_of(fuse_req_t req)
 {
     return ((struct ops *)fuse_req_userdata(req))->fs;
@@ -196,7 +217,7 @@ static struct fuse_entry_param entry_of(const struct request *request,
     if (!S_ISDIR(answer->attr.st_mode) || answer->unsure || request->view)
         return entry;
     entry.attr_timeout = directory_attr_seconds(request, answer->node);
-    if (request->parent != 0 && request->thread != 0)
+    if (request->parent != 0 && request->thread != 0 && !request->ops->is_handing_over)
         entry.entry_timeout = dentry_cache_grant(request->ops->dentries, request->parent,
                                                  answer->node, request->thread);
     return entry;
@@ -368,6 +389,10 @@ static void request_end(struct request *request, const struct fs_answer *answer)
     }
     if (request->req == NULL) {
         undo_answer(request, answer);
+    } else if (request->parks && answer->error == -EINTR && !fuse_req_interrupted(request->req)) {
+        buf_append(&request->ops->parked, request->raw->data, request->raw->size);
+        fuse_reply_none(request->req);
+        mark_replied(request);
     } else {
         count_load(request, answer);
         if (reply(request, answer) == -ENOENT)
@@ -376,6 +401,7 @@ static void request_end(struct request *request, const struct fs_answer *answer)
     }
     if (request->view)
         past_view_request_end(request->view);
+    blob_unref(&request->raw);
     free(request->entries);
     free(request->nodes);
     free(request->rename);

@@ -43,6 +43,8 @@ struct request {
     bool repeatable;         /* as in struct protocol_extra */
     unsigned interrupted_ms; /* time since the caller received a signal */
     bool waits;              /* waits for a lock, without a timeout, until a signal comes */
+    bool parks;              /* that wait is being cancelled for a handover */
+    struct blob *raw;        /* of such a wait: the request, to start it again */
     struct fs_lock lock;     /* the requested lock */
     uint64_t node;           /* the file of that lock, or of a GETATTR */
     uint64_t changed;        /* the file whose data or size it changes; 0: none */

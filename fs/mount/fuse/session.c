@@ -1,6 +1,6 @@
 /* session: serves the FUSE device on the node's event loop. Requests are read as they arrive and
  * answered in any order. At the end, all open files are published before the unmount. */
-#include "mount/fuse/session.h"
+#include "mount/fuse/session_priv.h"
 #include "mount/caller.h"
 #include "mount/fuse/dentry_cache.h"
 #include "mount/fuse/dentry_hooks.h"
@@ -12,6 +12,7 @@
 #include "mount/open_files.h"
 #include "mount/notify/notify.h"
 #include "mount/meminfo.h"
+#include "mount/point.h"
 #include "mount/fuse/ops.h"
 #include "mount/fuse/invalidate.h"
 #include "mount/snapshot_fs.h"
@@ -25,23 +26,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { REQUESTS_A_TURN = 64, SWEEP_MS = 1000, READ_AHEAD_KIB = 1024, REFUSE_POLL_MS = 10 };
-
-struct session {
-    struct session_config config;
-    struct ops ops;
-    struct protocol protocol;
-    struct invalidate_queue *pages;
-    struct invalidate_queue *names;    /* that the kernel is to forget */
-    struct invalidate_queue *mappings; /* that it is to write back */
-    struct fuse_session *fuse;
-    struct dentry_hooks dentry_hooks;
-    struct fuse_buf buffer;
-    bool init_answered, read_ahead_set, ending, unmounted;
-    unsigned device; /* the minor number of what is mounted */
-    struct mounts_names mounts;
-    struct toystore *node; /* NULL: it has been freed */
-};
+enum { SWEEP_MS = 1000, READ_AHEAD_KIB = 1024, REFUSE_POLL_MS = 10 };
 
 /* ---- the device ---- */
 
@@ -52,9 +37,11 @@ static ssize_t device_writev(int fd, struct iovec *iov, int count, void *userdat
     if (!session->init_answered) { /* the first answer is that to INIT */
         if (count >= 2)
             protocol_init_answer(&session->protocol, iov[1].iov_base, iov[1].iov_len);
+        if (count >= 2 && session->init_reply.size == 0) /* else the kernel has an earlier one */
+            buf_append(&session->init_reply, iov[1].iov_base, iov[1].iov_len);
         session->init_answered = true;
     }
-    return writev(fd, iov, count);
+    return device_write(&session->io, fd, iov, count);
 }
 
 static ssize_t device_read(int fd, void *buffer, size_t size, void *userdata)
@@ -63,32 +50,40 @@ static ssize_t device_read(int fd, void *buffer, size_t size, void *userdata)
     return read(fd, buffer, size);
 }
 
-static void device_ended(struct session *session);
+static void device_ended(void *arg);
 
 static void log_line(void *arg, int level, const char *line);
 
-static void device_ready(void *arg, int fd)
+static void dispatch(struct session *session, const struct fuse_buf *request)
+{
+    uint8_t answer[PROTOCOL_REFUSAL_SIZE];
+    session->ops.raw = slice_of(request->mem, request->size);
+    if (!session->init_answered)
+        buf_append(&session->init_request, request->mem, request->size);
+    if (session_intercept(session, session->ops.raw))
+        return;
+    session->ops.extra = protocol_request(&session->protocol, request->mem, request->size);
+    size_t answered =
+        snapshot_fs_enter(session->ops.pasts, &session->ops, request->mem, request->size, answer);
+    if (answered == 0)
+        fuse_session_process_buf(session->fuse, request);
+    else if (write(fuse_session_fd(session->fuse), answer, answered) < 0)
+        log_line(session, 3, "a request was abandoned before it was answered");
+    snapshot_fs_leave(session->ops.pasts, &session->ops);
+}
+
+static void device_on_request(void *arg, void *request, size_t size)
 {
     struct session *session = arg;
-    for (int i = 0; i < REQUESTS_A_TURN; i++) {
-        int size = fuse_session_receive_buf(session->fuse, &session->buffer);
-        if (size == -EAGAIN || size == -EINTR)
-            return;
-        if (size <= 0 || fuse_session_exited(session->fuse)) {
-            device_ended(session);
-            return;
-        }
-        session->ops.extra =
-            protocol_request(&session->protocol, session->buffer.mem, (size_t)size);
-        uint8_t answer[PROTOCOL_REFUSAL_SIZE];
-        size_t answered = snapshot_fs_enter(session->ops.pasts, &session->ops, session->buffer.mem,
-                                            (size_t)size, answer);
-        if (answered == 0)
-            fuse_session_process_buf(session->fuse, &session->buffer);
-        else if (write(fd, answer, answered) < 0)
-            log_line(session, 3, "a request was abandoned before it was answered");
-        snapshot_fs_leave(session->ops.pasts, &session->ops);
-    }
+    if (!session->unmounted) /* a thread may have read it just before */
+        dispatch(session, &(struct fuse_buf){.mem = request, .size = size});
+}
+
+void session_replay(struct session *session, struct slice request)
+{
+    struct fuse_buf copy = {.mem = base_copy(request.data, request.size), .size = request.size};
+    dispatch(session, &copy);
+    free(copy.mem);
 }
 
 static char *report(void *arg, const char *what)
@@ -293,9 +288,25 @@ static void mount_now(void *arg)
     }
 }
 
+/* Does for the device of an earlier worker what libfuse does for its own. */
+static void unmount_inherited(struct session *session)
+{
+    struct pollfd device = {.fd = fuse_session_fd(session->fuse)};
+    bool is_mounted = poll(&device, 1, 0) == 0;
+    int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    dup3(null, device.fd,
+         O_CLOEXEC); /* closes the device, so that the unmount cannot wait for us */
+    close(null);
+    session->has_inherited_device = false;
+    if (is_mounted)
+        mount_point_detach(session->config.mountpoint);
+}
+
 static void unmount_now(void *arg)
 {
     struct session *session = arg;
+    if (session->has_inherited_device)
+        unmount_inherited(session);
     fuse_session_unmount(session->fuse); /* it sees what the kernel has unmounted already */
 }
 
@@ -314,13 +325,17 @@ static int mount_fuse(struct session *session, char *error, size_t error_size)
                  session->config.fuse_options);
         return -EINVAL;
     }
-    int result = mount_namespace_run(session->config.namespace, mount_now, &mounting);
+    bool resumes = session->config.resumed != NULL;
+    int result = resumes ? 0 : mount_namespace_run(session->config.namespace, mount_now, &mounting);
     if (result < 0)
         snprintf(error, error_size, "cannot enter the mount namespace: %s", strerror(-result));
     if (result < 0 || mounting.result < 0)
         return result < 0 ? result : mounting.result;
     static const struct fuse_custom_io io = {.writev = device_writev, .read = device_read};
-    int fd = fuse_session_fd(session->fuse);
+    /* session_take_device() replaces the stand-in. */
+    int fd = resumes ? open("/dev/null", O_RDWR | O_CLOEXEC) : fuse_session_fd(session->fuse);
+    device_init(&session->io, &(struct device_config){session->config.node, fd, device_on_request,
+                                                      device_ended, session});
     result = fuse_session_custom_io(session->fuse, &io, fd);
     if (result == 0 && fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK) < 0)
         result = -errno;
@@ -376,6 +391,7 @@ static void sweep(void *arg)
 {
     struct session *session = arg;
     ops_sweep(&session->ops);
+    session_unpark(session); /* a wait may have been parked just after a handover failed */
     snapshot_fs_sweep(session->ops.pasts, session->device);
     fs_set_free_memory(session->ops.fs, meminfo_available(""));
     if (session->init_answered && !session->read_ahead_set) {
@@ -388,6 +404,7 @@ static void sweep(void *arg)
 static void begin_to_notify(void *arg)
 {
     struct session *session = arg;
+    const struct handover_session *resumed = session->config.resumed;
     const struct notify_config config = {.node = session->node,
                                          .fs = session->ops.fs,
                                          .dentries = session->ops.dentries,
@@ -395,7 +412,8 @@ static void begin_to_notify(void *arg)
                                          .namespace = session->config.namespace,
                                          .is_part = session->config.is_part,
                                          .device = session->device,
-                                         .debug = session->config.debug};
+                                         .debug = session->config.debug,
+                                         .saved = resumed ? resumed->watches : slice_of(NULL, 0)};
     if (!session->config.deaf && notify_new(&config, &session->ops.notify) < 0)
         log_line(session, 1,
                  "cannot start the threads for -o notify, so inotify misses changes from other "
@@ -407,10 +425,9 @@ int session_serve(struct session *session)
     open_files_report(session->config.node, session->ops.fs);
     sweep(session);
     dentry_hooks_start(&session->dentry_hooks);
-    if (!session->config.is_part)
+    if (!session->config.is_part || session->config.resumed)
         begin_to_notify(session);
-    return toystore_watch(session->config.node, fuse_session_fd(session->fuse), device_ready,
-                          session);
+    return device_watch(&session->io, true);
 }
 
 void session_moved(struct session *session, int namespace)
@@ -432,15 +449,16 @@ static void tell_ended(void *arg)
 
 static void begin_to_end(struct session *session)
 {
-    session->ending = true;
+    session->ending = session->ops.is_ending = true;
     snapshot_fs_end(session->ops.pasts);
     if (session->ops.notify)
         notify_end(session->ops.notify);
 }
 
-static void device_ended(struct session *session)
+static void device_ended(void *arg)
 {
-    toystore_watch(session->config.node, fuse_session_fd(session->fuse), NULL, NULL);
+    struct session *session = arg;
+    device_watch(&session->io, false);
     session->unmounted = true;
     if (session->ending)
         return;
@@ -454,7 +472,8 @@ static void unmount(void *arg)
 {
     struct session *session = arg;
     if (!session->unmounted) {
-        toystore_watch(session->config.node, fuse_session_fd(session->fuse), NULL, NULL);
+        device_watch(&session->io, false);
+        device_wait(&session->io);
         mount_namespace_run(session->config.namespace, unmount_now, session);
     }
     session->unmounted = true;
@@ -547,6 +566,10 @@ void session_free(struct session *session)
     mounts_free(&session->mounts);
     ino32_free(&session->ops.inodes);
     ino32_free(&session->ops.offsets);
+    buf_free(&session->ops.parked);
+    buf_free(&session->init_request);
+    buf_free(&session->init_reply);
     free(session->buffer.mem);
+    device_free(&session->io);
     free(session);
 }

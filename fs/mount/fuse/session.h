@@ -4,6 +4,7 @@
 
 #include "fs/core/requests/fs.h"
 
+struct handover_session;
 struct session;
 
 struct session_config {
@@ -29,7 +30,11 @@ struct session_config {
     fs_lost_fn *lost;
     /* On the node's thread: the device has ended, and all that was open is published. */
     void (*ended)(void *arg);
+    /* On the node's thread: a program has asked for a handover, and waits for its result. */
+    void (*asked)(void *arg);
     void *arg;
+    /* The state of the worker whose mount this session takes over; NULL: it mounts. */
+    const struct handover_session *resumed;
 };
 
 /* Mounts; requests are served once session_serve was called. -errno, with words in `error`. */

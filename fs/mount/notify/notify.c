@@ -5,6 +5,7 @@
 #include "mount/fuse/dentry_cache.h"
 #include "mount/notify/replay.h"
 #include "mount/notify/watch_scan.h"
+#include "fs/core/changes/gap.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/store/fs_priv.h"
 
@@ -19,7 +20,8 @@ struct notify {
     struct change_feed *feed;
     struct replay *replay;
     struct watch_scan *watchers;
-    size_t watch_count;
+    struct watch_list watches;
+    bool is_stopped;       /* by a handover */
     bool busy, ending;     /* a step is being replayed; no more will be */
     pthread_mutex_t mutex; /* protects `closed` */
     bool closed;
@@ -50,7 +52,8 @@ static void replay_next_step(void *arg)
 {
     struct notify *notify = arg;
     struct feed_step step;
-    if (notify->busy || notify->ending || !change_feed_take(notify->feed, &step))
+    if (notify->busy || notify->ending || notify->is_stopped ||
+        !change_feed_take(notify->feed, &step))
         return;
     if (notify->config.debug)
         log_step(notify->config.fs, &step);
@@ -92,7 +95,9 @@ static void apply_watches(void *arg)
 {
     struct watch_report *report = arg;
     struct notify *notify = report->notify;
-    notify->watch_count = report->count;
+    free(notify->watches.watches);
+    notify->watches = (struct watch_list){
+        base_copy(report->watches, report->count * sizeof *report->watches), report->count};
     if (!notify->ending)
         change_feed_set_watches(notify->feed, report->watches, report->count, report->since_ns);
     free(report);
@@ -146,7 +151,7 @@ void notify_note_request(struct notify *notify, uint32_t thread)
 
 bool notify_allow_caching(struct notify *notify, unsigned ms)
 {
-    return notify == NULL || (!notify->ending && !notify->busy && notify->watch_count == 0 &&
+    return notify == NULL || (!notify->ending && !notify->busy && notify->watches.count == 0 &&
                               notify->watchers && watch_scan_hurry(notify->watchers, ms));
 }
 
@@ -167,12 +172,17 @@ int notify_new(const struct notify_config *config, struct notify **ret_notify)
     const struct replay_config replay = {.mountpoint = config->mountpoint,
                                          .namespace = config->namespace,
                                          .is_part = config->is_part};
-    const struct watch_scan_config watchers = {.device = config->device,
-                                               .found = scan_on_watches,
-                                               .denied = scan_on_denied,
-                                               .arg = notify};
+    struct watch_scan_config watchers = {.device = config->device,
+                                         .found = scan_on_watches,
+                                         .denied = scan_on_denied,
+                                         .arg = notify};
     notify->feed = change_feed_new(&feed);
     change_feed_set_top(notify->feed, config->is_part ? 0 : FS_ROOT);
+    notify->busy = config->is_part; /* the replay thread first looks for the top directory */
+    if (config->saved.size > 0)
+        watchers.resumed_ns =
+            change_feed_state(&(struct state_io){.in = config->saved}, notify->feed,
+                              &notify->watches.watches, &notify->watches.count);
     int error = replay_new(&replay, &notify->replay);
     if (error == 0)
         error = toystore_watch(config->node, replay_done_fd(notify->replay), notify_on_step_done,
@@ -186,6 +196,9 @@ int notify_new(const struct notify_config *config, struct notify **ret_notify)
         return error;
     }
     toystore_on_change(config->node, notify_on_change, notify);
+    if (watchers.resumed_ns != 0)
+        change_feed_set_watches(notify->feed, notify->watches.watches, notify->watches.count,
+                                watchers.resumed_ns);
     *ret_notify = notify;
     return 0;
 }
@@ -214,5 +227,57 @@ void notify_free(struct notify *notify)
     if (fs_idle(notify->config.fs)) /* otherwise the process exits with requests in flight */
         change_feed_free(notify->feed);
     pthread_mutex_destroy(&notify->mutex);
+    free(notify->watches.watches);
     free(notify);
+}
+
+/* ---- a handover ---- */
+
+void notify_stop_replay(struct notify *notify)
+{
+    if (notify)
+        notify->is_stopped = true;
+}
+
+bool notify_is_replaying(const struct notify *notify)
+{
+    return notify && notify->busy;
+}
+
+void notify_pause(struct notify *notify)
+{
+    if (notify)
+        change_feed_pause(notify->feed);
+}
+
+bool notify_has_baselines(const struct notify *notify)
+{
+    return notify == NULL || change_feed_gap_error(notify->feed) == 0;
+}
+
+void notify_resume(struct notify *notify)
+{
+    if (notify == NULL)
+        return;
+    notify->is_stopped = false;
+    change_feed_resume(notify->feed);
+    replay_next_step(notify);
+}
+
+void notify_save(struct notify *notify, struct buf *out)
+{
+    if (notify)
+        change_feed_state(&(struct state_io){.out = out}, notify->feed, &notify->watches.watches,
+                          &notify->watches.count);
+}
+
+bool notify_state_is_valid(struct fs *fs, struct slice saved)
+{
+    struct state_io io = {.in = saved};
+    struct watch_list list = {0};
+    struct change_feed *feed = change_feed_new(&(struct change_feed_config){.fs = fs});
+    change_feed_state(&io, feed, &list.watches, &list.count);
+    change_feed_free(feed);
+    free(list.watches);
+    return !io.has_failed;
 }

@@ -5,6 +5,8 @@
 
 #include "fs/core/store/fs_types.h"
 
+#include "base/buf.h"
+
 struct dentry_cache;
 struct notify;
 struct replay;
@@ -14,10 +16,11 @@ struct notify_config {
     struct fs *fs;
     struct dentry_cache *dentries;
     const char *mountpoint;
-    int namespace;   /* the mount point's namespace; see mount/namespace.h */
-    bool is_part;    /* the mount shows a subdirectory (--root) */
-    unsigned device; /* the mount's minor device number */
-    bool debug;      /* log each step */
+    int namespace;      /* the mount point's namespace; see mount/namespace.h */
+    bool is_part;       /* the mount shows a subdirectory (--root) */
+    unsigned device;    /* the mount's minor device number */
+    bool debug;         /* log each step */
+    struct slice saved; /* by notify_save() in the previous worker; empty: there was none */
 };
 
 /* Starts the threads that find local watches and replay remote changes for them. Call it on the
@@ -33,5 +36,14 @@ struct replay *notify_replay(const struct notify *notify);
 void notify_end(struct notify *notify);   /* on the node's thread: stops delivering events */
 void notify_close(struct notify *notify); /* call before the node is freed */
 void notify_free(struct notify *notify);  /* call after that, and after closing the device */
+
+/* ---- a handover (fs/core/changes/gap.h); `notify` may be NULL ---- */
+void notify_stop_replay(struct notify *notify); /* after the current step */
+bool notify_is_replaying(const struct notify *notify);
+void notify_pause(struct notify *notify);               /* see change_feed_pause() */
+bool notify_has_baselines(const struct notify *notify); /* no listing has failed */
+void notify_resume(struct notify *notify);
+void notify_save(struct notify *notify, struct buf *out);
+bool notify_state_is_valid(struct fs *fs, struct slice saved);
 
 #endif

@@ -299,7 +299,6 @@ static void find_top(struct replay *replay)
         replay->top = node;
         close(top);
     }
-    eventfd_write(replay->done_fd, 1);
 }
 
 static void serve(void *arg)
@@ -313,6 +312,8 @@ static void serve(void *arg)
     replay->id = gettid();
     if (safe && replay->config.is_part)
         find_top(replay);
+    if (replay->config.is_part)
+        eventfd_write(replay->done_fd, 1);
     while ((step = next_step(replay)) != NULL) {
         if (replay->root < 0 || replay->steps++ == STEPS_PER_CLONE) {
             close_root(replay);

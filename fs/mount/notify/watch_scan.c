@@ -414,6 +414,11 @@ static void *thread_main(void *arg)
 {
     struct watch_scan *watchers = arg;
     pthread_mutex_lock(&watchers->mutex);
+    if (watchers->config.resumed_ns != 0) { /* that worker may have missed the newest watches */
+        watchers->full.since_ns = watchers->config.resumed_ns - (int64_t)FULL_SCAN_NS;
+        note_difference(watchers, watchers->full.since_ns);
+        scan_run(watchers, &watchers->full);
+    }
     while (!watchers->ending) {
         uint64_t now_ns = clock_ns(CLOCK_MONOTONIC), inspection_ns = next_inspection_ns(watchers);
         uint64_t full_ns = or_never(watchers->full.due_ns),

@@ -16,6 +16,9 @@ struct watch_scan_config {
     /* Called at most once: a process uses the mount, but its watches may not be read. */
     void (*denied)(void *arg, uint32_t process);
     void *arg;
+    /* When the previous worker stopped (wall clock); 0: there was none. The first report then comes
+     * after a full scan. */
+    int64_t resumed_ns;
 };
 
 int watch_scan_new(const struct watch_scan_config *config, struct watch_scan **ret_watchers);

@@ -15,7 +15,7 @@ struct s3_access_key {
     const char *name;
     const char *id; /* AWS_ACCESS_KEY_ID */
     const char *secret;
-    const char *below; /* "": the whole store */
+    const char *below; /* this and `read_only` are for s3_grant_decode() */
     bool read_only;
     int64_t created_s; /* since the epoch */
 };

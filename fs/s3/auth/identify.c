@@ -42,8 +42,8 @@ static bool verify(struct s3_exchange *exchange, const struct s3_claim *claim,
                                            .secret = s3_string(request, slice_str(key->secret)),
                                            .below = s3_string(request, slice_str(key->below)),
                                            .read_only = key->read_only};
-    request->identity =
-        (struct s3_identity){exchange->key.name, exchange->key.below, key->read_only};
+    request->identity.name = exchange->key.name;
+    s3_grant_decode(key->below, key->read_only, &request->identity.grant);
     return true;
 }
 

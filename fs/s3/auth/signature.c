@@ -1,6 +1,8 @@
 /* Computes the signature that a request should have, and compares it in constant time. */
 #include "s3/auth/signature.h"
 
+#include "s3/route.h"
+
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
@@ -36,7 +38,9 @@ static struct s3_checksum hmac(enum s3_checksum_kind kind, struct slice key, str
 
 static int compare_fields(const void *a, const void *b)
 {
-    return strcmp(((const struct s3_field *)a)->name, ((const struct s3_field *)b)->name);
+    const struct s3_field *first = a, *second = b;
+    int order = strcmp(first->name, second->name);
+    return order != 0 ? order : strcmp(first->value, second->value);
 }
 
 static void sort_fields(struct s3_fields *fields)
@@ -245,14 +249,7 @@ static bool v2_accepts(const char *secret, struct slice text, const char *signat
  * select a different kind of access. */
 static bool is_subresource(const char *name)
 {
-    static const char *const names[] = {
-        "acl",          "cors",       "delete",    "lifecycle",      "location", "logging",
-        "notification", "partNumber", "policy",    "requestPayment", "tagging",  "torrent",
-        "uploadId",     "uploads",    "versionId", "versioning",     "versions", "website"};
-    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
-        if (strcmp(name, names[i]) == 0)
-            return true;
-    return s3_starts_with(name, "response-");
+    return s3_is_subresource(name) || s3_starts_with(name, "response-");
 }
 
 static bool add_v2_headers(struct s3_head *head, const struct s3_request *request, struct buf *out)

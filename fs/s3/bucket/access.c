@@ -4,7 +4,7 @@
  * have no ACL of their own, so a request that sets one succeeds only if that changes nothing. */
 #include "s3/bucket/policy.h"
 #include "s3/bucket/settings.h"
-#include "s3/object/object.h"
+#include "s3/versions/versioned.h"
 
 #define ALL_USERS "http://acs.amazonaws.com/groups/global/AllUsers"
 #define GRANTEE   "xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type="
@@ -34,6 +34,10 @@ static bool overrides_response(const struct s3_request *request)
 bool s3_public_allows(const struct s3_request *request)
 {
     const char *prefix = s3_query(request, "prefix");
+    bool reads_history =
+        request->operation == S3_LIST_OBJECT_VERSIONS || s3_query(request, "versionId") != NULL;
+    if (reads_history && request->settings.versioning != BUCKET_UNVERSIONED)
+        return false; /* a replaced or deleted version is not public */
     switch (request->operation) {
     case S3_GET_OBJECT:
     case S3_HEAD_OBJECT:
@@ -168,9 +172,7 @@ static void object_acl_on_inspected(void *arg, const struct vfs_result *result)
 
 void s3_get_object_acl(struct s3_request *request)
 {
-    vfs_inspect(s3_vfs(request),
-                (struct vfs_path){.at = request->bucket_node, .text = request->key},
-                object_acl_on_inspected, request);
+    s3_object_inspect(request, VERSIONS_INSPECT, object_acl_on_inspected, request);
 }
 
 void s3_put_object_acl(struct s3_request *request)

@@ -1,6 +1,6 @@
 /* Creating and deleting buckets, their tags, and the fixed answers about them. */
 #include "s3/bucket/settings.h"
-#include "s3/object/object.h"
+#include "s3/versions/versioned.h"
 
 #define REGION "us-east-1" /* what clients assume; signatures may name any region */
 
@@ -10,23 +10,12 @@ void s3_head_bucket(struct s3_request *request)
     s3_reply(request, 200);
 }
 
-/* Replies with an XML document that has only the empty element `root`. An empty document means the
- * default region, or that versioning has never been on. */
-static void reply_empty(struct s3_request *request, const char *root)
-{
-    struct s3_xml xml;
-    s3_xml_begin(&xml, root);
-    s3_reply_xml(request, 200, &xml);
-}
-
+/* An empty document means the default region. */
 void s3_get_bucket_location(struct s3_request *request)
 {
-    reply_empty(request, "LocationConstraint");
-}
-
-void s3_get_bucket_versioning(struct s3_request *request)
-{
-    reply_empty(request, "VersioningConfiguration");
+    struct s3_xml xml;
+    s3_xml_begin(&xml, "LocationConstraint");
+    s3_reply_xml(request, 200, &xml);
 }
 
 /* ---- CreateBucket ---- */
@@ -58,10 +47,25 @@ static bool wants_public(const struct creation *creation)
     return creation->acl && strcmp(creation->acl, S3_PUBLIC_READ) == 0;
 }
 
-static void reply_created(struct s3_request *request)
+static void reply_created(void *arg)
 {
+    struct s3_request *request = arg;
     s3_reply_header(request, "Location", s3_format(request, "/%s", request->bucket));
     s3_reply(request, 200);
+}
+
+static bool wants_lock(const struct s3_request *request)
+{
+    const char *header = s3_header(request, "x-amz-bucket-object-lock-enabled");
+    return header && header[0] != '\0' && strcasecmp(header, "false") != 0;
+}
+
+static void create_finish(struct s3_request *request, struct vfs_node *bucket)
+{
+    if (wants_lock(request))
+        s3_lock_bucket(request, bucket, reply_created);
+    else
+        reply_created(request);
 }
 
 static void create_on_made(void *arg, const struct vfs_result *result)
@@ -75,7 +79,7 @@ static void create_on_made(void *arg, const struct vfs_result *result)
         s3_fail_with(creation->request, S3_INTERNAL_ERROR,
                      "The bucket was created, but is private: its ACL could not be stored.");
     else
-        reply_created(creation->request);
+        create_finish(creation->request, result->node);
 }
 
 /* Creates the bucket's directory, with its ACL, once the root's attributes have been read. Like
@@ -112,6 +116,8 @@ static void create_existing(const struct creation *creation, const struct vfs_re
     else if (creation->acl && public != wants_public(creation))
         s3_fail_with(creation->request, S3_BUCKET_ALREADY_OWNED,
                      "The bucket exists with another ACL; change that with PutBucketAcl.");
+    else if (wants_lock(creation->request))
+        s3_require_lock(creation->request, found->node, reply_created);
     else
         reply_created(creation->request);
 }
@@ -158,6 +164,12 @@ void s3_create_bucket(struct s3_request *request)
             return;
         }
     }
+    const char *lock = s3_header(request, "x-amz-bucket-object-lock-enabled");
+    if (lock && wants_lock(request) && strcasecmp(lock, "true") != 0) {
+        s3_fail_with(request, S3_INVALID_ARGUMENT,
+                     "x-amz-bucket-object-lock-enabled must be true or false.");
+        return;
+    }
     struct creation *creation = s3_alloc(request, sizeof *creation);
     *creation = (struct creation){.request = request, .acl = s3_header(request, "x-amz-acl")};
     create_look(creation);
@@ -169,10 +181,7 @@ static void delete_on_removed(void *arg, const struct vfs_result *result)
 {
     struct s3_request *request = arg;
     if (result->error == -ENOTEMPTY)
-        s3_fail_with(
-            request, S3_BUCKET_NOT_EMPTY,
-            "The bucket is not empty. If it lists no objects, remove its symbolic links and "
-            "special files through a mount.");
+        s3_fail_with(request, S3_BUCKET_NOT_EMPTY, "The bucket is not empty: %s.", result->why);
     else if (result->error < 0)
         s3_fail_bucket(request, result);
     else
@@ -185,8 +194,7 @@ static void delete_on_pruned(void *arg, const struct vfs_result *result)
     if (result->error < 0)
         delete_on_removed(request, result);
     else
-        vfs_remove(s3_vfs(request), (struct vfs_path){.text = request->bucket}, VFS_RMDIR, NULL,
-                   delete_on_removed, request);
+        s3_bucket_remove(request, delete_on_removed, request);
 }
 
 void s3_delete_bucket(struct s3_request *request)

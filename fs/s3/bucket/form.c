@@ -249,6 +249,7 @@ static void post_continue(struct post *post)
         refuse(post, S3_ENTITY_TOO_SMALL, "The file is smaller than the form's policy allows.");
         return;
     }
+    struct s3_checksum stored = {.kind = S3_CHECKSUM_NONE};
     for (size_t kind = 0; kind < S3_CHECKSUM_KINDS; kind++) {
         if (post->hashers[kind].kind == S3_CHECKSUM_NONE)
             continue;
@@ -257,8 +258,10 @@ static void post_continue(struct post *post)
             s3_fail(post->request, S3_BAD_DIGEST);
             return;
         }
+        if (kind != S3_CHECKSUM_MD5)
+            stored = found;
     }
-    s3_writer_commit(post->writer, post_on_committed, post);
+    s3_writer_commit(post->writer, &stored, post_on_committed, post);
 }
 
 static void post_on_written(void *arg, const struct vfs_result *result, const char *etag)

@@ -3,6 +3,8 @@
 #include "s3/bucket/settings.h"
 #include "s3/bucket/token.h"
 #include "s3/bucket/walk.h"
+#include "s3/route.h"
+#include "s3/versions/versioned.h"
 
 #include "http/headers.h"
 
@@ -107,14 +109,26 @@ static void write_token(const struct listing *listing, struct s3_xml *xml, const
     s3_xml_text(xml, name, text);
 }
 
+static bool xml_can_hold(const char *key)
+{
+    for (const char *at = key; *at; at++)
+        if ((uint8_t)*at < ' ' && !strchr("\t\r\n", *at))
+            return false;
+    return !strstr(key, "\xef\xbf\xbe") && !strstr(key, "\xef\xbf\xbf"); /* U+FFFE, U+FFFF */
+}
+
 static void write_head(const struct listing *listing, struct s3_xml *xml, const char *root,
                        const struct s3_page *page)
 {
     s3_xml_begin(xml, root);
     s3_xml_text(xml, "Name", listing->request->bucket);
-    /* SDKs do not decode this one element of the first version. */
-    bool encoded = listing->url_encoded && listing->request->operation != S3_LIST_OBJECTS;
-    s3_xml_key(xml, "Prefix", slice_str(listing->query.prefix), encoded);
+    /* In the first version, the SDKs for Java decode this element, and send it back for the next
+     * page. botocore does not decode it. Both are right if only a prefix that needs it is encoded.
+     */
+    const char *prefix = listing->query.prefix;
+    bool encoded = listing->url_encoded && (listing->request->operation != S3_LIST_OBJECTS ||
+                                            strpbrk(prefix, "+%") || !xml_can_hold(prefix));
+    s3_xml_key(xml, "Prefix", slice_str(prefix), encoded);
     if (*listing->query.delimiter)
         write_key(listing, xml, "Delimiter", listing->query.delimiter);
     s3_xml_number(xml, "MaxKeys", listing->query.limit);
@@ -129,18 +143,26 @@ static void write_object(const struct listing *listing, struct s3_xml *xml,
     bool version = listing->request->operation == S3_LIST_OBJECT_VERSIONS;
     char etag[S3_ETAG_SIZE + 2];
     snprintf(etag, sizeof etag, "\"%s\"", object->info.etag);
-    s3_xml_open(xml, version ? "Version" : "Contents");
+    bool is_marker = object->version.is_marker;
+    s3_xml_open(xml, is_marker ? "DeleteMarker" : version ? "Version" : "Contents");
     write_key(listing, xml, "Key", object->key);
     if (version) {
-        s3_xml_text(xml, "VersionId", "null");
-        s3_xml_bool(xml, "IsLatest", true);
+        s3_xml_text(xml, "VersionId", s3_version_text(listing->request, &object->version.id));
+        s3_xml_bool(xml, "IsLatest", !object->is_noncurrent);
     }
     s3_xml_time(xml, "LastModified", object->info.modified.tv_sec);
+    if (is_marker) {
+        s3_write_owner(xml);
+        s3_xml_close(xml);
+        return;
+    }
     s3_xml_text(xml, "ETag", etag);
     s3_xml_number(xml, "Size", object->info.size);
     if (listing->with_owner)
         s3_write_owner(xml);
     s3_xml_text(xml, "StorageClass", "STANDARD");
+    if (object->metadata)
+        s3_metadata_to_xml(listing->request, object->metadata, xml);
     s3_xml_close(xml);
 }
 
@@ -158,14 +180,6 @@ static void reply_items(const struct listing *listing, struct s3_xml *xml,
         s3_xml_close(xml);
     }
     s3_reply_xml(listing->request, 200, xml);
-}
-
-static bool xml_can_hold(const char *key)
-{
-    for (const char *at = key; *at; at++)
-        if ((uint8_t)*at < ' ' && !strchr("\t\r\n", *at))
-            return false;
-    return !strstr(key, "\xef\xbf\xbe") && !strstr(key, "\xef\xbf\xbf"); /* U+FFFE, U+FFFF */
 }
 
 /* Drops trailing items from a truncated page until its last key survives XML unaltered. The client
@@ -238,6 +252,10 @@ void s3_list_objects_v2(struct s3_request *request)
     if (listing == NULL || !read_token(listing))
         return;
     listing->with_owner = owner && strcasecmp(owner, "true") == 0;
+    /* A public listing need not make the objects public, but a key reads whatever it lists. */
+    const char *metadata = s3_query(request, "metadata");
+    listing->query.with_metadata =
+        metadata && strcmp(metadata, "true") == 0 && s3_rights_suffice(request);
     s3_walk(request, &listing->query, objects_v2_on_page, listing);
 }
 
@@ -254,7 +272,8 @@ static void versions_on_page(void *arg, const struct s3_page *walked)
     s3_xml_text(&xml, "VersionIdMarker", version ? version : "");
     if (page.truncated) {
         write_key(listing, &xml, "NextKeyMarker", last_key(&page));
-        s3_xml_text(&xml, "NextVersionIdMarker", "null");
+        s3_xml_text(&xml, "NextVersionIdMarker",
+                    s3_version_text(listing->request, &page.items[page.count - 1].version.id));
     }
     reply_items(listing, &xml, &page);
 }
@@ -265,9 +284,15 @@ void s3_list_object_versions(struct s3_request *request)
     struct listing *listing = read_listing(request, "key-marker");
     if (listing == NULL)
         return;
-    if (version && *version && (strcmp(version, "null") != 0 || *listing->query.marker == '\0'))
+    bool is_versioned = request->settings.versioning != BUCKET_UNVERSIONED;
+    version = version && *version ? version : NULL;
+    if (version && *listing->query.marker == '\0')
+        s3_fail_with(request, S3_INVALID_ARGUMENT, "version-id-marker needs a key-marker.");
+    else if (is_versioned)
+        s3_walk_versions(request, &listing->query, version, versions_on_page, listing);
+    else if (version && strcmp(version, "null") != 0)
         s3_fail_with(request, S3_INVALID_ARGUMENT,
-                     "version-id-marker can only be null, and needs a key-marker.");
+                     "Without versioning, version-id-marker can only be null.");
     else
         s3_walk(request, &listing->query, versions_on_page, listing);
 }

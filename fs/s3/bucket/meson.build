@@ -10,6 +10,7 @@ s3_sources += files(
   'access.c',
   'buckets.c',
   'cors.c',
+  'directory.c',
   'form.c',
   'list.c',
   'settings.c',

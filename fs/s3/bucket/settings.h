@@ -4,13 +4,8 @@
 #ifndef TOYSTORE_FS_S3_BUCKET_SETTINGS_H
 #define TOYSTORE_FS_S3_BUCKET_SETTINGS_H
 
+#include "s3/bucket/setting_names.h"
 #include "s3/request.h"
-
-#define S3_SETTING_ACL    "user.s3.acl" /* S3_PUBLIC_READ; a private bucket has none */
-#define S3_SETTING_POLICY "user.s3.policy"
-#define S3_SETTING_CORS   "user.s3.cors"
-#define S3_SETTING_TAGS   "user.s3.tags"
-#define S3_PUBLIC_READ    "public-read"
 
 /* Returns the bucket's setting `name` from the request's bucket_xattrs, or an empty slice if it is
  * not set. */

@@ -1,6 +1,7 @@
 #include "s3/bucket/sorted.h"
 
 #include "base/arena.h"
+#include "base/blob.h"
 #include "base/list.h"
 
 #include <stdlib.h>
@@ -28,6 +29,7 @@ struct s3_sorted {
     char **sorted;
     size_t count, bytes;
     bool cut;
+    struct blob *position;
 
     struct list kept_link;
     struct arena labels;
@@ -83,6 +85,7 @@ void s3_sorted_free(struct s3_sorted *names)
     names_unkeep(names);
     names_release(names, 0, names->count);
     list_remove(&names->link);
+    blob_unref(&names->position);
     free(names->sorted);
     free(names->after);
     free(names);
@@ -132,7 +135,7 @@ void s3_sorted_add(struct s3_sorted *names, const char **batch, size_t count)
     size_t old = names->count, wanted = 0;
     for (size_t i = 0; i < count; i++)
         if (strcmp(batch[i], names->after) > 0 &&
-            (!names->cut || strcmp(batch[i], names->sorted[old - 1]) < 0))
+            (!names->cut || (old > 0 && strcmp(batch[i], names->sorted[old - 1]) < 0)))
             batch[wanted++] = batch[i];
     if (wanted == 0)
         return;
@@ -151,6 +154,50 @@ void s3_sorted_add(struct s3_sorted *names, const char **batch, size_t count)
     if (names->count > S3_SORTED_COUNT_MAX)
         names_cut(names, S3_SORTED_COUNT_MAX);
     pool_make_room(names->pool);
+}
+
+void s3_sorted_remove(struct s3_sorted *names, const char **batch, size_t count)
+{
+    if (count == 0)
+        return;
+    qsort(batch, count, sizeof *batch, compare_names);
+    size_t kept = 0;
+    size_t next = 0; /* in `batch` */
+    for (size_t i = 0; i < names->count; i++) {
+        while (next < count && strcmp(batch[next], names->sorted[i]) < 0)
+            next++;
+        if (next < count && strcmp(batch[next], names->sorted[i]) == 0)
+            names_release(names, i, i + 1);
+        else
+            names->sorted[kept++] = names->sorted[i];
+    }
+    names_resize(names, kept);
+}
+
+void s3_sorted_advance(struct s3_sorted *names, const char *after)
+{
+    if (strcmp(after, names->after) <= 0)
+        return;
+    size_t passed = names_rank(names, names->count, after);
+    if (passed > 0) {
+        names_release(names, 0, passed);
+        memmove(names->sorted, names->sorted + passed,
+                (names->count - passed) * sizeof *names->sorted);
+        names_resize(names, names->count - passed);
+    }
+    free(names->after);
+    names->after = base_string(slice_str(after));
+}
+
+void s3_sorted_set_position(struct s3_sorted *names, struct slice position)
+{
+    blob_unref(&names->position);
+    names->position = position.size > 0 ? blob_copy(position) : NULL;
+}
+
+struct slice s3_sorted_position(const struct s3_sorted *names)
+{
+    return blob_slice(names->position);
 }
 
 enum s3_sorted_next s3_sorted_next(const struct s3_sorted *names, const char *after,
@@ -189,18 +236,12 @@ static void pool_expire(void *arg)
     }
 }
 
-void s3_sorted_keep(struct s3_sorted *names, const char *after, struct slice listing,
-                    struct slice directory)
+void s3_sorted_keep(struct s3_sorted *names, struct slice directory, struct slice listing)
 {
     struct s3_name_pool *pool = names->pool;
-    size_t passed = names_rank(names, names->count, after);
-    if (passed > 0) {
-        names_release(names, 0, passed);
-        memmove(names->sorted, names->sorted + passed,
-                (names->count - passed) * sizeof *names->sorted);
-        names_resize(names, names->count - passed);
-        free(names->after);
-        names->after = base_string(slice_str(after));
+    if (names->position == NULL && listing.size == 0) {
+        s3_sorted_free(names);
+        return;
     }
     if (pool->kept_count == KEPT_MAX)
         s3_sorted_free(kept_names(pool->kept.next));
@@ -213,27 +254,23 @@ void s3_sorted_keep(struct s3_sorted *names, const char *after, struct slice lis
         pool->timer = pool->face.after(pool->face.arg, S3_SORTED_KEEP_MS, pool_expire, pool);
 }
 
-struct s3_sorted *s3_sorted_take(struct s3_name_pool *pool, struct slice listing,
-                                 struct slice directory)
+struct s3_sorted *s3_sorted_take(struct s3_name_pool *pool, struct slice directory,
+                                 struct slice listing, const char *after)
 {
+    struct s3_sorted *best = NULL;
     LIST_EACH(link, &pool->kept)
     {
         struct s3_sorted *names = kept_names(link);
-        if (slice_equal(names->listing, listing) && slice_equal(names->directory, directory)) {
-            names_unkeep(names);
-            return names;
-        }
+        const char *name;
+        if (slice_equal(names->directory, directory) &&
+            (listing.size > 0 ? slice_equal(names->listing, listing) : names->position != NULL) &&
+            s3_sorted_next(names, after, &name) != S3_SORTED_UNKNOWN &&
+            (best == NULL || strcmp(names->after, best->after) >= 0))
+            best = names;
     }
-    return NULL;
-}
-
-void s3_sorted_forget(struct s3_name_pool *pool, struct slice listing)
-{
-    LIST_EACH(link, &pool->kept)
-    {
-        if (slice_equal(kept_names(link)->listing, listing))
-            s3_sorted_free(kept_names(link));
-    }
+    if (best != NULL)
+        names_unkeep(best);
+    return best;
 }
 
 /* ---- the pool ---- */

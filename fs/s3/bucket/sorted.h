@@ -32,6 +32,14 @@ struct s3_sorted *s3_sorted_new(struct s3_name_pool *pool, const char *after);
 /* Inserts copies of the names in `batch`, given in any order, into the sorted list. Reorders
  * `batch`. */
 void s3_sorted_add(struct s3_sorted *names, const char **batch, size_t count);
+/* Removes those of the names in `batch` that the list has. Reorders `batch`. */
+void s3_sorted_remove(struct s3_sorted *names, const char **batch, size_t count);
+/* Drops the names that are not greater than `after`. */
+void s3_sorted_advance(struct s3_sorted *names, const char *after);
+/* A list carries its position in the logs of changed names (directory.h), which is empty at first.
+ * The slice is valid until the position is set again. */
+void s3_sorted_set_position(struct s3_sorted *names, struct slice position);
+struct slice s3_sorted_position(const struct s3_sorted *names);
 void s3_sorted_free(struct s3_sorted *names); /* accepts NULL */
 
 enum s3_sorted_next {
@@ -44,16 +52,14 @@ enum s3_sorted_next {
 enum s3_sorted_next s3_sorted_next(const struct s3_sorted *names, const char *after,
                                    const char **ret_name);
 
-/* Hands `names` over to the pool, which caches those greater than `after` for the next page of a
- * listing, under the labels `listing` and `directory`. The pool frees them after S3_SORTED_KEEP_MS,
- * or sooner if it has many. */
-void s3_sorted_keep(struct s3_sorted *names, const char *after, struct slice listing,
-                    struct slice directory);
-/* Removes from the cache, and returns, the list that s3_sorted_keep() stored under these labels.
- * Returns NULL if there is none. */
-struct s3_sorted *s3_sorted_take(struct s3_name_pool *pool, struct slice listing,
-                                 struct slice directory);
-/* Frees every name list that s3_sorted_keep() has cached for `listing`. */
-void s3_sorted_forget(struct s3_name_pool *pool, struct slice listing);
+/* Hands `names` over to the pool, which caches them under the labels `directory` and `listing`. The
+ * pool frees them after S3_SORTED_KEEP_MS, or sooner if it has many. Names without a position are
+ * kept only for a `listing` that is not empty. */
+void s3_sorted_keep(struct s3_sorted *names, struct slice directory, struct slice listing);
+/* Removes from the cache, and returns, the list of `directory` that begins closest before or at
+ * `after`, and does not end there because it was cut. It must be that of `listing` or, if `listing`
+ * is empty, have a position. Returns NULL if there is none. */
+struct s3_sorted *s3_sorted_take(struct s3_name_pool *pool, struct slice directory,
+                                 struct slice listing, const char *after);
 
 #endif

@@ -4,9 +4,8 @@
  * takes one name; lookups of files run alongside. */
 #include "s3/bucket/walk.h"
 
-#include "s3/bucket/sorted.h"
+#include "s3/bucket/directory.h"
 
-#include "base/arena.h"
 #include "base/list.h"
 
 #include <limits.h>
@@ -22,10 +21,11 @@ enum {
 
 struct level {
     struct level *parent;
-    struct vfs_node *node;
-    size_t key_size;         /* the directory's key is the start of `after` */
-    struct s3_sorted *names; /* NULL: not read yet */
-    bool large;              /* reading it takes more than one round trip */
+    struct vfs_node *node;  /* with versions, NULL if only `lists` exists */
+    struct vfs_node *lists; /* the directory with this key in the tree of version lists, or NULL */
+    size_t key_size;        /* the directory's key is the start of `after` */
+    struct s3_directory sources[2]; /* the names of `node` and of `lists`, if they exist */
+    size_t source_count;
 };
 
 struct item {
@@ -41,17 +41,17 @@ struct walk {
     struct s3_walk_query query;
     s3_page_fn *done;
     void *arg;
-    struct s3_name_pool *pool;
-    struct slice label; /* of the names that the previous page kept */
 
     enum walk_state state;
     char after[POSITION_SIZE];
     struct level *level;
     size_t entering_size; /* of the key of the directory that is being looked up */
     bool entering_listed; /* that key is behind the marker */
+    struct vfs_node *tree, *entering_lists; /* of version lists; references, or NULL */
 
     struct list items; /* in order; one more than the limit shows that the page is truncated */
     size_t count, lookups;
+    size_t older; /* versions of these items, beyond the first of each */
     enum s3_error error;
     const char *why;
 };
@@ -113,7 +113,22 @@ static void item_free(struct item *item)
     item->walk->count--;
     list_remove(&item->link);
     free(item->listed.key);
+    version_history_free(&item->listed.history);
     free(item);
+}
+
+static void item_on_history(void *arg, const struct vfs_result *result)
+{
+    struct item *item = arg;
+    struct walk *walk = item->walk;
+    if (result->error < 0)
+        walk_fail(walk, slice_str(item->listed.key), result);
+    if (item->listed.history.count == 0)
+        item_free(item);
+    else
+        walk->older += item->listed.history.count - 1;
+    walk->lookups--;
+    walk_run(walk);
 }
 
 static void item_on_inspected(void *arg, const struct vfs_result *result)
@@ -124,6 +139,11 @@ static void item_on_inspected(void *arg, const struct vfs_result *result)
         s3_object_describe(result, &item->listed.info);
     else if (!is_absent(result->error))
         walk_fail(walk, slice_str(item->listed.key), result);
+    if (result->error == 0 && walk->query.with_metadata) {
+        item->listed.metadata = s3_metadata_new(walk->request);
+        s3_metadata_copy(item->listed.metadata, result, item->listed.key,
+                         S3_METADATA_HEADERS | S3_METADATA_TAGS);
+    }
     if (result->error < 0 ||
         (result->attr.st_mode & S_IFMT) != (lists_buckets(walk) ? S_IFDIR : S_IFREG))
         item_free(item);
@@ -133,9 +153,15 @@ static void item_on_inspected(void *arg, const struct vfs_result *result)
 
 /* ---- directories ---- */
 
-static struct slice level_identity(const struct level *level)
+static void level_add_source(struct walk *walk, enum s3_directory_kind kind, struct vfs_node *node)
 {
-    return level->node ? vfs_node_prefix(level->node) : slice_str("/");
+    struct level *level = walk->level;
+    level->sources[level->source_count++] =
+        (struct s3_directory){.request = walk->request,
+                              .kind = kind,
+                              .node = node,
+                              .start = level->parent ? "" : walk->query.prefix + level->key_size,
+                              .listing = walk->query.listing};
 }
 
 static void level_push(struct walk *walk, struct vfs_node *node, size_t key_size)
@@ -143,24 +169,33 @@ static void level_push(struct walk *walk, struct vfs_node *node, size_t key_size
     struct level *level = base_alloc(sizeof *level);
     *level =
         (struct level){.parent = walk->level, .node = vfs_node_ref(node), .key_size = key_size};
-    level->names = s3_sorted_take(walk->pool, walk->label, level_identity(level));
-    level->large = level->names != NULL;
+    level->lists = vfs_node_ref(key_size == 0 ? walk->tree : walk->entering_lists);
     walk->level = level;
+    if (lists_buckets(walk))
+        level_add_source(walk, S3_DIRECTORY_BUCKETS, node);
+    else if (node)
+        level_add_source(walk, S3_DIRECTORY_OBJECTS, node);
+    if (level->lists)
+        level_add_source(walk, S3_DIRECTORY_LISTS, level->lists);
 }
 
-static void level_pop(struct walk *walk)
+/* Frees the deepest level. No later page is expected to begin before the key `next_marker`. */
+static void level_pop(struct walk *walk, const char *next_marker)
 {
     struct level *level = walk->level;
+    bool is_inside = strncmp(next_marker, walk->after, level->key_size) == 0;
     walk->level = level->parent;
-    s3_sorted_free(level->names);
+    for (size_t i = 0; i < level->source_count; i++)
+        s3_directory_close(&level->sources[i], is_inside ? next_marker + level->key_size : "");
     vfs_node_unref(level->node);
+    vfs_node_unref(level->lists);
     free(level);
 }
 
 static void level_leave(struct walk *walk)
 {
     walk_skip(walk, walk->level->key_size);
-    level_pop(walk);
+    level_pop(walk, walk->query.marker);
 }
 
 /* Whether every component of `path`, which ends with "/", can be part of a key. */
@@ -191,10 +226,27 @@ static void level_on_inspected(void *arg, const struct vfs_result *result)
         item_add(walk, walk->entering_size)->listed.info = info;
     if (info.kind == S3_OBJECT_DIRECTORY || info.kind == S3_OBJECT_IMPLICIT)
         level_push(walk, result->node, walk->entering_size);
+    else if (walk->entering_lists)
+        level_push(walk, NULL, walk->entering_size);
     else
         walk_skip(walk, walk->entering_size);
+    vfs_node_unref(walk->entering_lists);
+    walk->entering_lists = NULL;
     walk->state = WALK_READY;
     walk_run(walk);
+}
+
+static void level_on_lists(void *arg, const struct vfs_result *result)
+{
+    struct walk *walk = arg;
+    char *key = base_string(slice_of(walk->after, walk->entering_size));
+    walk->entering_lists = vfs_node_ref(result->node);
+    if (result->error < 0 && !is_absent(result->error))
+        walk_fail(walk, slice_str(key), result);
+    vfs_inspect(s3_vfs(walk->request),
+                (struct vfs_path){.at = walk->request->bucket_node, .text = key},
+                level_on_inspected, walk);
+    free(key);
 }
 
 /* Enters the directory whose key is the first `key_size` bytes of the position. */
@@ -209,36 +261,15 @@ static void level_enter(struct walk *walk, size_t key_size)
         walk->entering_listed =
             starts_with(key, walk->query.prefix) && strcmp(key, walk->query.marker) > 0;
         walk->state = WALK_WAITING;
-        vfs_inspect(s3_vfs(walk->request), path, level_on_inspected, walk);
+        if (walk->tree)
+            vfs_stat(s3_vfs(walk->request), (struct vfs_path){.at = walk->tree, .text = key},
+                     level_on_lists, walk);
+        else
+            vfs_inspect(s3_vfs(walk->request), path, level_on_inspected, walk);
     } else {
         walk_skip(walk, key_size);
     }
     free(key);
-}
-
-static void level_add_names(struct walk *walk, const struct vfs_result *result)
-{
-    struct level *level = walk->level;
-    const char *start = level->parent ? "" : walk->query.prefix + level->key_size;
-    struct arena arena = {0};
-    const char **batch = arena_alloc(&arena, (result->count + 1) * sizeof *batch);
-    size_t count = 0;
-    for (size_t i = 0; i < result->count; i++) {
-        const char *name = result->entries[i].name;
-        mode_t mode = result->entries[i].attr.st_mode;
-        if (!starts_with(name, start) || !s3_name_is_visible(name))
-            continue;
-        if (lists_buckets(walk) ? S_ISDIR(mode) : S_ISREG(mode)) {
-            batch[count++] = name;
-        } else if (S_ISDIR(mode)) {
-            size_t size = strlen(name) + sizeof "/";
-            char *slashed = arena_alloc(&arena, size);
-            snprintf(slashed, size, "%s/", name);
-            batch[count++] = slashed;
-        }
-    }
-    s3_sorted_add(level->names, batch, count);
-    arena_free(&arena);
 }
 
 static bool walk_is_over(struct walk *walk)
@@ -250,34 +281,13 @@ static bool walk_is_over(struct walk *walk)
     return walk->error != S3_OK;
 }
 
-static void level_on_listed(void *arg, const struct vfs_result *result)
+static void level_on_loaded(void *arg, const struct vfs_result *result)
 {
     struct walk *walk = arg;
-    struct level *level = walk->level;
-    if (result->error == 0)
-        level_add_names(walk, result);
-    else if (is_absent(result->error))
-        level_leave(walk);
-    else
-        walk_fail(walk, slice_of(walk->after, level->key_size), result);
-    if (result->error == 0 && result->next != 0 && !walk_is_over(walk)) {
-        level->large = true;
-        vfs_list(s3_vfs(walk->request), (struct vfs_path){.at = level->node}, result->next,
-                 VFS_LIST_NAMES, level_on_listed, walk);
-        return;
-    }
+    if (result->error < 0 && !walk_is_over(walk))
+        walk_fail(walk, slice_of(walk->after, walk->level->key_size), result);
     walk->state = WALK_READY;
     walk_run(walk);
-}
-
-static void level_read(struct walk *walk)
-{
-    struct level *level = walk->level;
-    s3_sorted_free(level->names);
-    level->names = s3_sorted_new(walk->pool, walk->after + level->key_size);
-    walk->state = WALK_WAITING;
-    vfs_list(s3_vfs(walk->request), (struct vfs_path){.at = level->node}, 0, VFS_LIST_NAMES,
-             level_on_listed, walk);
 }
 
 /* ---- steps ---- */
@@ -296,6 +306,11 @@ static void walk_take_name(struct walk *walk, const char *name)
         walk_skip(walk, common);
     } else if (is_directory) {
         level_enter(walk, size);
+    } else if (walk->query.with_versions) {
+        struct item *item = item_add(walk, size);
+        walk->lookups++;
+        versions_read(walk->request->bucket_node, item->listed.key, &item->listed.history,
+                      item_on_history, item);
     } else if (!lists_buckets(walk) ||
                (s3_is_bucket_name(name) && s3_sees_bucket(walk->request, name))) {
         walk->lookups++;
@@ -305,61 +320,37 @@ static void walk_take_name(struct walk *walk, const char *name)
     }
 }
 
+/* Takes the smallest name behind `rest` that any source of the level has, or loads a source. */
+static void walk_take_next(struct walk *walk, const char *rest)
+{
+    const char *smallest = NULL;
+    for (size_t i = 0; i < walk->level->source_count; i++) {
+        struct s3_directory *source = &walk->level->sources[i];
+        const char *name = NULL;
+        if (s3_directory_next(source, rest, &name) == S3_SORTED_UNKNOWN) {
+            walk->state = WALK_WAITING;
+            s3_directory_load(source, rest, level_on_loaded, walk);
+            return;
+        }
+        if (name && (smallest == NULL || strcmp(name, smallest) < 0))
+            smallest = name;
+    }
+    if (smallest)
+        walk_take_name(walk, smallest);
+    else
+        level_leave(walk);
+}
+
 static void walk_step(struct walk *walk)
 {
-    const struct level *level = walk->level;
-    const char *rest = walk->after + level->key_size, *name = NULL;
+    const char *rest = walk->after + walk->level->key_size;
     const char *slash = lists_buckets(walk) ? NULL : strchr(rest, '/');
-    if (starts_with(rest, BEYOND)) {
+    if (starts_with(rest, BEYOND))
         level_leave(walk);
-    } else if (slash && !starts_with(slash + 1, BEYOND)) { /* the marker is further down */
+    else if (slash && !starts_with(slash + 1, BEYOND)) /* the marker is further down */
         level_enter(walk, (size_t)(slash + 1 - walk->after));
-    } else {
-        switch (level->names ? s3_sorted_next(level->names, rest, &name) : S3_SORTED_UNKNOWN) {
-        case S3_SORTED_FOUND:
-            walk_take_name(walk, name);
-            break;
-        case S3_SORTED_END:
-            level_leave(walk);
-            break;
-        case S3_SORTED_UNKNOWN:
-            level_read(walk);
-            break;
-        }
-    }
-}
-
-static struct slice walk_label(const struct walk *walk, const char *marker)
-{
-    const struct s3_walk_query *query = &walk->query;
-    struct buf text = {0};
-    buf_append(&text, query->prefix, strlen(query->prefix) + 1);
-    buf_append(&text, query->delimiter, strlen(query->delimiter) + 1);
-    if (query->listing.size > 0)
-        buf_append(&text, query->listing.data, query->listing.size);
     else
-        buf_append(&text, marker, strlen(marker) + 1);
-    struct s3_checksum digest = s3_checksum_of(S3_CHECKSUM_SHA256, buf_slice(&text));
-    buf_free(&text);
-    void *label = s3_alloc(walk->request, sizeof digest.bytes);
-    return slice_of(memcpy(label, digest.bytes, sizeof digest.bytes), sizeof digest.bytes);
-}
-
-/* Caches the sorted names of the large directories on the walk's current path, for the page after
- * `last_key`. Small directories are read afresh for each page: that is cheap, and shows new
- * keys. */
-static void walk_keep_names(struct walk *walk, const char *last_key)
-{
-    struct slice label = walk_label(walk, last_key);
-    s3_sorted_forget(walk->pool, label);
-    for (struct level *level = walk->level; level; level = level->parent) {
-        if (!level->large)
-            continue;
-        bool inside = strncmp(last_key, walk->after, level->key_size) == 0;
-        s3_sorted_keep(level->names, inside ? last_key + level->key_size : "", label,
-                       level_identity(level));
-        level->names = NULL;
-    }
+        walk_take_next(walk, rest);
 }
 
 static void walk_finish(struct walk *walk)
@@ -372,41 +363,34 @@ static void walk_finish(struct walk *walk)
         items[count++] = item->listed;
         free(item);
     }
-    struct s3_page page = {items, min_size(count, walk->query.limit), count > walk->query.limit};
-    s3_sorted_forget(walk->pool, walk->label);
-    if (page.truncated && walk->error == S3_OK)
-        walk_keep_names(walk, items[page.count - 1].key);
+    struct s3_page page = {items, 0, count + walk->older > walk->query.limit};
+    for (size_t listed = 0; page.count < count && listed < walk->query.limit; page.count++)
+        listed += max_size(items[page.count].history.count, 1);
+    vfs_node_unref(walk->tree);
     while (walk->level)
-        level_pop(walk);
+        level_pop(walk, page.truncated ? items[page.count - 1].key : walk->query.marker);
     if (walk->error != S3_OK)
         s3_fail_with(walk->request, walk->error, "%s", walk->why);
     else
         walk->done(walk->arg, &page);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         free(items[i].key);
+        version_history_free(&items[i].history);
+    }
     free(items);
 }
 
 static void walk_run(struct walk *walk)
 {
-    while (walk->state == WALK_READY && walk->level && walk->count <= walk->query.limit &&
-           walk->lookups < LOOKUPS_MAX && !walk_is_over(walk))
+    while (walk->state == WALK_READY && walk->level &&
+           walk->count + walk->older <= walk->query.limit && walk->lookups < LOOKUPS_MAX &&
+           !walk_is_over(walk))
         walk_step(walk);
     if (walk->state == WALK_READY && walk->lookups == 0)
         walk_finish(walk);
 }
 
 /* ---- the start ---- */
-
-static void *pool_create(const struct vfs_config *config)
-{
-    return s3_name_pool_new(&config->face, S3_SORTED_BYTES_MAX);
-}
-
-static void pool_destroy(void *pool)
-{
-    s3_name_pool_free(pool);
-}
 
 /* Sets the walk's starting position from the query's prefix and marker. Returns false if the page
  * is certain to be empty. */
@@ -427,15 +411,10 @@ static bool walk_seek(struct walk *walk, size_t directory_size)
     return true;
 }
 
-void s3_walk(struct s3_request *request, const struct s3_walk_query *query, s3_page_fn *done,
-             void *arg)
+static void walk_begin(struct walk *walk)
 {
-    static const struct s3_shared_kind pool_kind = {pool_create, pool_destroy};
-    struct walk *walk = s3_alloc(request, sizeof *walk);
-    *walk = (struct walk){.request = request, .query = *query, .done = done, .arg = arg};
-    walk->pool = s3_shared(request, &pool_kind);
-    walk->label = walk_label(walk, query->marker);
-    list_init(&walk->items);
+    struct s3_request *request = walk->request;
+    const struct s3_walk_query *query = &walk->query;
     const char *slash = lists_buckets(walk) ? NULL : strrchr(query->prefix, '/');
     size_t directory_size = slash ? (size_t)(slash + 1 - query->prefix) : 0;
     if (walk_seek(walk, directory_size)) {
@@ -445,4 +424,26 @@ void s3_walk(struct s3_request *request, const struct s3_walk_query *query, s3_p
             level_push(walk, request->bucket_node, 0);
     }
     walk_run(walk);
+}
+
+static void walk_on_tree(void *arg, const struct vfs_result *result)
+{
+    struct walk *walk = arg;
+    walk->tree = vfs_node_ref(result->node);
+    if (result->error < 0 && result->error != -ENOENT)
+        s3_fail_vfs(walk->request, result);
+    else
+        walk_begin(walk);
+}
+
+void s3_walk(struct s3_request *request, const struct s3_walk_query *query, s3_page_fn *done,
+             void *arg)
+{
+    struct walk *walk = s3_alloc(request, sizeof *walk);
+    *walk = (struct walk){.request = request, .query = *query, .done = done, .arg = arg};
+    list_init(&walk->items);
+    if (query->with_versions)
+        versions_tree(request->bucket_node, walk_on_tree, walk);
+    else
+        walk_begin(walk);
 }

@@ -15,15 +15,23 @@ struct s3_walk_query {
     const char *prefix, *delimiter; /* "": none */
     const char *marker;             /* only keys and common prefixes behind it are listed */
     size_t limit;
-    /* The pages of one listing share the names of large directories. They have the same `listing`;
-     * if that is empty, a page continues the one that ended with its marker. */
+    /* Pages with the same `listing` may lack keys that were added after the first of them. If it is
+     * empty, the page has every key that was acknowledged before it began. */
     struct slice listing;
+    bool with_metadata;
+    /* Also walks the bucket's version lists. An item then has a `history` instead of `info`, unless
+     * it is a directory, and counts against the limit once for each version. */
+    bool with_versions;
 };
 
 struct s3_listed {
     char *key;
     bool is_prefix; /* a common prefix, without `info` */
     struct s3_object_info info;
+    struct s3_metadata *metadata; /* of a file, if the query asks for it; else NULL */
+    struct version_history history;
+    struct object_version version; /* from s3_walk_versions() */
+    bool is_noncurrent;
 };
 
 struct s3_page {

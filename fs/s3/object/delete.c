@@ -5,6 +5,7 @@
  * interrupted request therefore finishes its work. */
 #include "http/headers.h"
 #include "s3/object/object_priv.h"
+#include "s3/versions/versioned.h"
 #include "fs/core/store/keys.h"
 
 enum { KEYS_MAX = 1000, RUNNING_MAX = 16 };
@@ -15,6 +16,8 @@ struct deletion {
     const char *version;     /* or NULL */
     const char *match;       /* the conditions; NULL: none */
     const char *size, *time;
+    struct s3_version_delete versioned;
+    bool is_running;
     unsigned tries;
     enum s3_error error;
     const char *why; /* NULL: the message of `error` */
@@ -37,6 +40,7 @@ static void batch_continue(struct batch *batch);
 static void deletion_end(struct deletion *deletion, enum s3_error error)
 {
     deletion->error = error;
+    deletion->is_running = false;
     if (error == S3_SERVICE_UNAVAILABLE)
         deletion->batch->outage = deletion;
     deletion->batch->running--;
@@ -108,7 +112,7 @@ static void deletion_remove(struct deletion *deletion, const struct vfs_result *
     else if (is_conditional(deletion) && op_none(&found->version))
         deletion_retry(deletion);
     else
-        vfs_remove(s3_vfs(request), s3_object_path(request, deletion->key), VFS_UNLINK,
+        vfs_remove(s3_vfs(request), s3_object_path(request, deletion->key), VFS_UNLINK_UNWRITTEN,
                    is_conditional(deletion) ? &condition : NULL, deletion_on_removed, deletion);
 }
 
@@ -140,11 +144,34 @@ static void deletion_on_stat(void *arg, const struct vfs_result *found)
         deletion_fail(arg, found);
 }
 
+static bool versioned_holds(void *arg, const struct s3_object_info *object)
+{
+    return conditions_hold(arg, object);
+}
+
+static void versioned_on_done(void *arg, enum s3_error error, const char *why)
+{
+    struct deletion *deletion = arg;
+    deletion->why = why;
+    deletion_end(deletion, error);
+}
+
 static void deletion_look(struct deletion *deletion)
 {
     struct s3_request *request = deletion->batch->request;
     struct vfs_path path = s3_object_path(request, deletion->key);
-    if (is_conditional(deletion) || s3_key_is_directory(deletion->key))
+    const char *version = deletion->version;
+    deletion->versioned =
+        (struct s3_version_delete){.request = request,
+                                   .key = deletion->key,
+                                   .version = version && version[0] != '\0' ? version : NULL,
+                                   .holds = is_conditional(deletion) ? versioned_holds : NULL,
+                                   .done = versioned_on_done,
+                                   .arg = deletion};
+    deletion->is_running = s3_is_versioned(request, deletion->key);
+    if (deletion->is_running)
+        s3_version_delete(&deletion->versioned);
+    else if (is_conditional(deletion) || s3_key_is_directory(deletion->key))
         vfs_inspect(s3_vfs(request), path, deletion_on_inspected, deletion);
     else
         vfs_stat(s3_vfs(request), path, deletion_on_stat, deletion);
@@ -192,6 +219,12 @@ static void batch_reply(struct batch *batch)
     struct s3_request *request = batch->request;
     const struct deletion *first = batch->deletions;
     if (request->key) {
+        const char *version =
+            first->versioned.marker ? first->versioned.marker : first->versioned.version;
+        if (first->error == S3_OK && first->versioned.marker)
+            s3_reply_header(request, "x-amz-delete-marker", "true");
+        if (first->error == S3_OK && version && s3_is_versioned(request, first->key))
+            s3_reply_header(request, "x-amz-version-id", version);
         if (first->error == S3_OK)
             s3_reply(request, 204);
         else
@@ -207,6 +240,10 @@ static void batch_reply(struct batch *batch)
         s3_xml_text(&xml, "Key", deletion->given);
         if (deletion->version)
             s3_xml_text(&xml, "VersionId", deletion->version);
+        if (deletion->error == S3_OK && deletion->versioned.marker) {
+            s3_xml_bool(&xml, "DeleteMarker", true);
+            s3_xml_text(&xml, "DeleteMarkerVersionId", deletion->versioned.marker);
+        }
         if (deletion->error != S3_OK) {
             s3_xml_text(&xml, "Code", s3_error_info(deletion->error)->code);
             s3_xml_text(&xml, "Message", message_of(deletion));
@@ -216,9 +253,20 @@ static void batch_reply(struct batch *batch)
     s3_reply_xml(request, 200, &xml);
 }
 
+/* The versions of one key are deleted in turn, because all of them change its list. */
+static bool next_must_wait(const struct batch *batch)
+{
+    const struct deletion *next = &batch->deletions[batch->started];
+    for (const struct deletion *other = batch->deletions; other < next; other++)
+        if (other->is_running && strcmp(other->key, next->key) == 0)
+            return true;
+    return false;
+}
+
 static void batch_start_deletions(struct batch *batch)
 {
-    while (batch->started < batch->count && batch->running < RUNNING_MAX) {
+    while (batch->started < batch->count && batch->running < RUNNING_MAX &&
+           !next_must_wait(batch)) {
         struct deletion *deletion = &batch->deletions[batch->started++];
         if (deletion->error != S3_OK)
             continue;
@@ -254,15 +302,27 @@ static struct batch *batch_new(struct s3_request *request, size_t count)
     return batch;
 }
 
+static enum s3_error check_version(const struct deletion *deletion)
+{
+    struct version_id id;
+    if (deletion->version == NULL || strcmp(deletion->version, "null") == 0)
+        return S3_OK;
+    if (!s3_is_versioned(deletion->batch->request, deletion->key))
+        return S3_NO_SUCH_VERSION;
+    return version_id_parse(deletion->version, &id) ? S3_OK : S3_INVALID_VERSION;
+}
+
 void s3_delete_object(struct s3_request *request)
 {
     struct batch *batch = batch_new(request, 1);
     batch->deletions[batch->count++] =
         (struct deletion){.batch = batch,
                           .key = request->key,
+                          .version = s3_query(request, "versionId"),
                           .match = s3_header(request, "if-match"),
                           .size = s3_header(request, "x-amz-if-match-size"),
                           .time = s3_header(request, "x-amz-if-match-last-modified-time")};
+    batch->deletions->error = check_version(batch->deletions);
     batch_continue(batch);
 }
 
@@ -285,8 +345,8 @@ static void batch_add(struct batch *batch, const struct s3_element *object)
         deletion->error = S3_INVALID_KEY;
     else if (!s3_allows(request, S3_WRITE, request->bucket, deletion->key))
         deletion->error = S3_ACCESS_DENIED;
-    else if (version && version[0] != '\0' && strcmp(version, "null") != 0)
-        deletion->error = S3_NO_SUCH_VERSION;
+    else if (version && version[0] != '\0')
+        deletion->error = check_version(deletion);
 }
 
 void s3_delete_objects(struct s3_request *request)

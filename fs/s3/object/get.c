@@ -1,7 +1,9 @@
 /* GetObject and HeadObject. The headers and all data come from one version of the file. If that
  * version is replaced and its data deleted during a download, the connection is broken off. */
 #include "http/headers.h"
+#include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object_priv.h"
+#include "s3/versions/versioned.h"
 #include "s3/object/parts.h"
 
 #include <inttypes.h>
@@ -11,7 +13,7 @@ struct download {
     struct vfs_file *file;
     unsigned part;          /* 0: none was asked for */
     struct vfs_range range; /* what is still to be sent */
-    uint8_t *buffer;
+    struct blob *piece;     /* that is being sent */
 };
 
 /* ---- the body ---- */
@@ -37,14 +39,15 @@ static void download_on_read(void *arg, const struct vfs_result *result)
     assert(result->size > 0); /* the range lies within the version that is being read */
     download->range.offset += result->size;
     download->range.size -= result->size;
-    s3_stream_write(download->request, slice_of(download->buffer, result->size), download_on_sent,
-                    download);
+    s3_stream_write(download->request, blob_slice(download->piece), download_on_sent, download);
 }
 
 static void download_next(struct download *download)
 {
-    vfs_read(download->file, download->range.offset, download->buffer,
-             min_u64(download->range.size, S3_READ_SIZE), download_on_read, download);
+    blob_unref(&download->piece);
+    vfs_read_shared(download->file, download->range.offset,
+                    min_u64(download->range.size, S3_READ_SIZE), &download->piece, download_on_read,
+                    download);
 }
 
 /* ---- which bytes: these return the status, or 0 after they have ended the request ---- */
@@ -53,14 +56,8 @@ static unsigned select_part(struct download *download, const struct vfs_result *
                             const struct s3_object_info *object)
 {
     struct s3_request *request = download->request;
-    const struct slice *sizes = vfs_xattr_find(found, S3_XATTR_PARTS);
-    struct s3_part_place place = {.count = 1, .size = object->size};
-    bool multipart = object->etag_stored && strchr(object->etag, '-');
-    if (multipart && !(sizes && s3_part_sizes_find(*sizes, object->size, download->part, &place))) {
-        s3_fail_with(request, S3_NOT_IMPLEMENTED,
-                     "The sizes of this object's parts are not stored; use a Range instead.");
-        return 0;
-    }
+    struct s3_part_place place;
+    bool multipart = s3_object_part(found, object, download->part, &place);
     if (download->part > place.count) {
         s3_fail_with(request, S3_INVALID_PART, "The object has only %u part(s).", place.count);
         return 0;
@@ -113,6 +110,7 @@ static void reply_object_headers(struct s3_request *request, const struct vfs_re
     s3_reply_header(request, "Last-Modified", date);
     s3_reply_header(request, "Accept-Ranges", "bytes");
     s3_metadata_reply(request, found);
+    s3_lifecycle_reply(request, &found->attr, vfs_xattr_find(found, S3_XATTR_TAGS));
 }
 
 static void download_reply(struct download *download, const struct vfs_result *found,
@@ -125,6 +123,7 @@ static void download_reply(struct download *download, const struct vfs_result *f
     if (status == 0)
         return;
     reply_object_headers(request, found, object);
+    s3_reply_checksums(request, found, object, download->part, range.size);
     if (status == 206)
         s3_reply_header(request, "Content-Range",
                         s3_format(request, "bytes %" PRIu64 "-%" PRIu64 "/%" PRIu64, range.offset,
@@ -137,7 +136,6 @@ static void download_reply(struct download *download, const struct vfs_result *f
         s3_reply_bytes(request, status, NULL,
                        slice_of(found->bytes.data + range.offset, range.size));
     } else {
-        download->buffer = s3_alloc(request, min_u64(range.size, S3_READ_SIZE));
         s3_stream_begin(request, status, range.size);
         download_next(download);
     }
@@ -160,7 +158,7 @@ static void download_on_inspected(void *arg, const struct vfs_result *found)
         s3_fail(request, S3_PRECONDITION_FAILED);
     } else if (verdict == S3_UNMODIFIED) {
         reply_object_headers(request, found, &object);
-        s3_reply(request, 304);
+        s3_reply_head(request, 304, object.size); /* RFC 9110, 8.6: no other length */
     } else {
         download_reply(download, found, &object);
     }
@@ -168,7 +166,9 @@ static void download_on_inspected(void *arg, const struct vfs_result *found)
 
 static void download_on_request_freed(void *arg)
 {
-    vfs_close(((struct download *)arg)->file);
+    struct download *download = arg;
+    blob_unref(&download->piece);
+    vfs_close(download->file);
 }
 
 static bool has_overrides(const struct s3_request *request)
@@ -193,12 +193,9 @@ void s3_get_object(struct s3_request *request)
     else if (request->identity.name == NULL && has_overrides(request))
         s3_fail_with(request, S3_INVALID_REQUEST,
                      "Only a signed request can have response-* parameters.");
-    else if (request->method == S3_HEAD)
-        vfs_inspect(s3_vfs(request), s3_object_path(request, request->key), download_on_inspected,
-                    download);
     else
-        vfs_inspect_open(s3_vfs(request), s3_object_path(request, request->key),
-                         download_on_inspected, download);
+        s3_object_inspect(request, request->method == S3_HEAD ? VERSIONS_INSPECT : VERSIONS_OPEN,
+                          download_on_inspected, download);
 }
 
 void s3_head_object(struct s3_request *request)

@@ -3,12 +3,12 @@
  *   1. the one stored at the upload, if the size and mtime stored with it still match. A write
  *      removes that attribute; the comparison covers mounts of older versions;
  *   2. the MD5 of a small file;
- *   3. a hash of the file's version, followed by "-1", so that clients do not take it for an MD5.
+ *   3. vfs_content_stamp(), followed by "-1", so that clients do not take it for an MD5.
  */
-#include "s3/object/object.h"
 #include "fs/core/store/xattr_list.h"
-
-#include "base/hash.h"
+#include "s3/object/object_priv.h"
+#include "s3/object/parts.h"
+#include "vfs/vfs_fingerprint.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -38,13 +38,9 @@ static bool take_stored_etag(struct slice value, struct s3_object_info *info)
     return true;
 }
 
-static void version_etag(const struct toystore_op *version, char ret[S3_ETAG_SIZE])
+static void stamp_etag(const struct vfs_result *found, char ret[S3_ETAG_SIZE])
 {
-    uint8_t bytes[sizeof version->session + sizeof version->sequence];
-    memcpy(bytes, version->session, sizeof version->session);
-    for (size_t i = 0; i < sizeof version->sequence; i++)
-        bytes[sizeof version->session + i] = (uint8_t)(version->sequence >> (8 * i));
-    struct hash128 hash = hash128(slice_of(bytes, sizeof bytes));
+    struct hash128 hash = vfs_content_stamp(found);
     s3_hex_encode(slice_of(hash.bytes, sizeof hash.bytes), ret);
     memcpy(ret + HEX_SIZE, "-1", sizeof "-1");
 }
@@ -65,7 +61,7 @@ void s3_object_describe(const struct vfs_result *found, struct s3_object_info *r
     if (ret_info->etag_stored)
         return;
     if (ret_info->size > VFS_SMALL_MAX) {
-        version_etag(&found->version, ret_info->etag);
+        stamp_etag(found, ret_info->etag);
         return;
     }
     struct s3_checksum md5 = s3_checksum_of(S3_CHECKSUM_MD5, found->bytes);
@@ -79,4 +75,15 @@ int s3_object_find(const struct vfs_result *found, const char *key, struct s3_ob
     s3_object_describe(found, ret_info);
     enum s3_object_kind wanted = s3_key_is_directory(key) ? S3_OBJECT_DIRECTORY : S3_OBJECT_FILE;
     return ret_info->kind == wanted ? 0 : -ENOENT;
+}
+
+bool s3_object_part(const struct vfs_result *found, const struct s3_object_info *object,
+                    unsigned number, struct s3_part_place *ret)
+{
+    const struct slice *sizes = vfs_xattr_find(found, S3_XATTR_PARTS);
+    if (object->etag_stored && strchr(object->etag, '-') && sizes &&
+        s3_part_sizes_find(*sizes, object->size, number, ret))
+        return true;
+    *ret = (struct s3_part_place){.count = 1, .size = object->size};
+    return false;
 }

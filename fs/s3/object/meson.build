@@ -1,6 +1,8 @@
 # Objects and multipart uploads.
-s3_text_sources += files('parts.c', 'tags.c')
+s3_text_sources += files('parts.c', 'stored_checksum.c', 'tags.c')
 s3_sources += files(
+  'attributes.c',
+  'checksums.c',
   'conditions.c',
   'delete.c',
   'expiry.c',
@@ -10,9 +12,11 @@ s3_sources += files(
   'prune.c',
   'put.c',
   'tagging.c',
+  'tagging_links.c',
   'transfer.c',
   'upload.c',
   'upload_complete.c',
+  'upload_find.c',
   'upload_list.c',
   'upload_part.c',
   'writer.c',

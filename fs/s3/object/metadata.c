@@ -3,6 +3,7 @@
  * any bytes, so responses are checked on the way out as well. */
 #include "http/headers.h"
 #include "s3/object/object_priv.h"
+#include "s3/versions/versioned.h"
 #include "fs/core/store/fs_priv.h"
 #include "fs/core/store/xattr_list.h"
 
@@ -157,7 +158,7 @@ bool s3_metadata_take(struct s3_metadata *metadata, struct s3_request *request, 
             return false;
     }
     const char *tags = (which & S3_METADATA_TAGS) ? s3_header(request, "x-amz-tagging") : NULL;
-    return tags == NULL || take_tags(metadata, request, tags);
+    return (tags == NULL || take_tags(metadata, request, tags)) && s3_lock_take(metadata, request);
 }
 
 void s3_metadata_copy(struct s3_metadata *metadata, const struct vfs_result *found, const char *key,
@@ -242,4 +243,43 @@ void s3_metadata_reply(struct s3_request *request, const struct vfs_result *foun
     size_t tag_count = tags ? s3_tags_count(*tags) : 0;
     if (tag_count > 0)
         s3_reply_header(request, "x-amz-tagging-count", s3_format(request, "%zu", tag_count));
+    /* MinIO's extension, from which mc takes the tags that it copies. Tags are never public. */
+    const char *directive = s3_header(request, "x-amz-tagging-directive");
+    if (tag_count > 0 && directive && strcmp(directive, "ACCESS") == 0 &&
+        s3_allows(request, S3_READ, request->bucket, request->key))
+        reply_text(request, "x-amz-tagging", *tags);
+}
+
+/* Returns the name of the element for a stored header, such as X-Amz-Meta-Camera, or NULL. */
+static const char *element_name(struct s3_request *request, const char *xattr)
+{
+    const char *user = after(xattr, S3_XATTR_META);
+    const char *header = after(xattr, S3_XATTR_PREFIX);
+    if (user == NULL)
+        return is_content_header(header) ? header : NULL;
+    if (user[strspn(user, "abcdefghijklmnopqrstuvwxyz0123456789-_.")] != '\0')
+        return NULL;
+    char *name = s3_format(request, META_HEADER "%s", user);
+    for (char *letter = name; *letter; letter++)
+        if ((letter == name || letter[-1] == '-') && *letter >= 'a' && *letter <= 'z')
+            *letter -= 'a' - 'A';
+    return name;
+}
+
+void s3_metadata_to_xml(struct s3_request *request, const struct s3_metadata *metadata,
+                        struct s3_xml *xml)
+{
+    struct slice tags = {0};
+    s3_xml_open(xml, "UserMetadata");
+    for (size_t i = 0; i < metadata->count; i++) {
+        const struct vfs_xattr *xattr = &metadata->xattrs[i];
+        const char *name = element_name(request, xattr->name);
+        if (name && xattr->value.size <= HEADER_SIZE_MAX)
+            s3_xml_key(xml, name, xattr->value, false);
+        if (strcmp(xattr->name, S3_XATTR_TAGS) == 0)
+            tags = xattr->value;
+    }
+    s3_xml_close(xml);
+    if (s3_tags_count(tags) > 0)
+        s3_xml_key(xml, "UserTags", tags, false);
 }

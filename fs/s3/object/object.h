@@ -12,7 +12,7 @@
 
 /* The extended attributes of objects. */
 #define S3_XATTR_PREFIX   "user.s3."
-#define S3_XATTR_IMPLICIT S3_XATTR_PREFIX "implicit"
+#define S3_XATTR_IMPLICIT VERSIONS_IMPLICIT
 #define S3_XATTR_META     S3_XATTR_PREFIX "meta."
 #define S3_XATTR_TAGS     S3_XATTR_PREFIX "tags"
 #define S3_XATTR_PARTS    S3_XATTR_PREFIX "parts"  /* see s3_part_sizes_encode() */
@@ -23,7 +23,7 @@ enum { S3_ETAG_SIZE = 40 }; /* 32 hex digits, perhaps "-" and a number of parts,
 /* Returns true if a directory entry with this name can be part of a key. */
 static inline bool s3_name_is_visible(const char *name)
 {
-    return s3_is_utf8(slice_str(name));
+    return s3_is_utf8(slice_str(name)) && !s3_is_staging_name(slice_str(name));
 }
 
 static inline bool s3_key_is_directory(const char *key)
@@ -68,6 +68,7 @@ struct s3_metadata {
     struct vfs_xattr *xattrs; /* owned */
     size_t count;
     size_t user_size; /* of the x-amz-meta-* names and values */
+    struct version_lock lock;
 };
 
 /* Adds a header or form field to `metadata` if it is an x-amz-meta-* or a content header, and
@@ -93,6 +94,11 @@ void s3_metadata_simplify(struct s3_metadata *metadata, const char *key);
 /* Adds the object's metadata to the response, with the request's response-* overrides. */
 void s3_metadata_reply(struct s3_request *request, const struct vfs_result *found);
 
+/* Writes <UserMetadata> and <UserTags>, which MinIO adds to a listing. Leaves out a header whose
+ * name cannot be that of an element. */
+void s3_metadata_to_xml(struct s3_request *request, const struct s3_metadata *metadata,
+                        struct s3_xml *xml);
+
 /* ---- writer.c: storing request->key ---- */
 
 struct s3_writer;
@@ -108,15 +114,16 @@ struct s3_writer *s3_writer_new(struct s3_request *request, struct s3_metadata *
  * error. */
 void s3_writer_write(struct s3_writer *writer, struct slice data, s3_writer_done_fn *done,
                      void *arg);
-/* Publishes the object durably. */
-void s3_writer_commit(struct s3_writer *writer, s3_writer_done_fn *done, void *arg);
+/* Publishes the object durably, with a checksum of its data that may have the kind NONE. */
+void s3_writer_commit(struct s3_writer *writer, const struct s3_checksum *checksum,
+                      s3_writer_done_fn *done, void *arg);
 /* Ends the request with the error of a writer, or of any other change to an object. */
 void s3_fail_write(struct s3_request *request, const struct vfs_result *result);
 
 /* ---- prune.c ---- */
 
 /* Removes the empty implicit directories that interrupted requests have left in the request's
- * bucket. -ENOTEMPTY: it has other entries. */
+ * bucket. -ENOTEMPTY: it has other entries, and `why` names one. */
 void s3_prune_empty(struct s3_request *request, vfs_done_fn *done, void *arg);
 
 /* ---- expiry.c ---- */

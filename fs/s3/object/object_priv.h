@@ -3,6 +3,7 @@
 #define TOYSTORE_FS_S3_OBJECT_OBJECT_PRIV_H
 
 #include "s3/object/object.h"
+#include "s3/object/stored_checksum.h"
 #include "vfs/vfs_install.h"
 
 enum {
@@ -43,6 +44,7 @@ struct s3_writer {
     uint64_t size;
     struct s3_hasher md5; /* of what s3_writer_write() got */
     char etag[S3_ETAG_SIZE];
+    struct s3_object_checksum checksum;
     struct timespec modified;
     struct s3_conditions conditions;
     const char *upload; /* the ID of the upload that is being completed, or NULL */
@@ -60,6 +62,46 @@ struct s3_writer *s3_writer_alloc(struct s3_request *request, struct s3_metadata
 void s3_writer_publish(struct s3_writer *writer, s3_writer_done_fn *done, void *arg);
 /* The number of leading directories of `key` that the identity may not remove. */
 unsigned s3_directories_kept(struct s3_request *request, const char *key);
+
+/* ---- checksums.c ---- */
+
+enum { S3_CHECKSUMS_MAX = 2 }; /* of one object */
+
+/* Adds the writer's checksum to its metadata, once its size and ETag are set. */
+void s3_writer_store_checksum(struct s3_writer *writer);
+/* Returns the checksum that is stored for the object's current contents, or one of kind NONE. */
+struct s3_object_checksum s3_stored_checksum(const struct vfs_result *found,
+                                             const struct s3_object_info *object);
+/* Finds the stored checksum, or else computes those of a small object. Returns their number. */
+size_t s3_object_checksums(const struct vfs_result *found, const struct s3_object_info *object,
+                           struct s3_object_checksum ret[S3_CHECKSUMS_MAX]);
+/* Finds the checksum of part `number` of `count`. `kind` is that of the object's checksum. Returns
+ * false if it is not stored. */
+bool s3_part_checksum(const struct vfs_result *found, enum s3_checksum_kind kind, unsigned number,
+                      unsigned count, struct s3_checksum *ret);
+/* Copies the sizes and checksums of an object's parts, which must follow its ETag. */
+void s3_metadata_copy_parts(struct s3_metadata *metadata, const struct vfs_result *found);
+/* Writes the checksums' elements and <ChecksumType>; nothing for the kind NONE. */
+void s3_xml_checksums(struct s3_xml *xml, const struct s3_object_checksum *checksums, size_t count);
+/* Adds the checksum headers, if the request asks for them, to a response with `size` bytes of the
+ * object. `part` is the number of the part that these are, or 0. */
+void s3_reply_checksums(struct s3_request *request, const struct vfs_result *found,
+                        const struct s3_object_info *object, unsigned part, uint64_t size);
+
+/* ---- info.c ---- */
+
+struct s3_part_place;
+/* Finds part `number` of an object. Returns false if no sizes of parts are stored for its current
+ * contents. *ret then describes the whole object as its only part. */
+bool s3_object_part(const struct vfs_result *found, const struct s3_object_info *object,
+                    unsigned number, struct s3_part_place *ret);
+
+/* ---- tagging_links.c ---- */
+
+/* Sets the tags of the request's object, but not those of its other hard links. `tags` is in the
+ * stored form, and lasts as long as the request. -ESTALE: the object has changed meanwhile. */
+void s3_tag_linked_object(struct s3_request *request, struct slice tags, vfs_done_fn *done,
+                          void *arg);
 
 /* ---- transfer.c: from the request's body or its copy source into a file ----
  *

@@ -165,7 +165,7 @@ bool s3_checksum_is_crc(enum s3_checksum_kind kind)
 }
 
 bool s3_parts_checksum(const struct s3_part *parts, size_t count, enum s3_checksum_kind kind,
-                       enum s3_checksum_type type, char ret[S3_OBJECT_CHECKSUM_SIZE])
+                       enum s3_checksum_type type, struct s3_object_checksum *ret)
 {
     if (kind == S3_CHECKSUM_NONE || (type == S3_FULL_OBJECT && !s3_checksum_is_crc(kind)))
         return false;
@@ -176,16 +176,14 @@ bool s3_parts_checksum(const struct s3_part *parts, size_t count, enum s3_checks
     if (type == S3_FULL_OBJECT) {
         for (size_t i = 1; i < count; i++)
             s3_crc_append(&sum, &parts[i].checksum, parts[i].size);
-        s3_checksum_format(&sum, ret);
+        *ret = (struct s3_object_checksum){sum, 0};
         return true;
     }
     struct s3_hasher hasher;
     s3_hasher_begin(&hasher, kind);
     for (size_t i = 0; i < count; i++)
         s3_hasher_add(&hasher, slice_of(parts[i].checksum.bytes, s3_checksum_info(kind)->size));
-    sum = s3_hasher_end(&hasher);
-    s3_checksum_format(&sum, ret);
-    snprintf(ret + strlen(ret), sizeof "-10000", "-%zu", min_size(count, S3_PARTS_MAX));
+    *ret = (struct s3_object_checksum){s3_hasher_end(&hasher), (unsigned)count};
     return true;
 }
 

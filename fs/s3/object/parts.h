@@ -7,6 +7,7 @@
 
 #include "s3/checksum.h"
 #include "s3/errors.h"
+#include "s3/object/stored_checksum.h"
 #include "s3/xml.h"
 
 #define S3_SLOT_SIZE (UINT64_C(8) << 30)
@@ -15,7 +16,8 @@ enum {
     S3_PARTS_MAX = 10000,
     S3_PART_SIZE_MIN = 5 << 20, /* except for the last part */
     S3_PART_ENTRY_SIZE = 80,
-    S3_PART_SIZES_MAX = 16 * 1024 /* bytes of s3_part_sizes_encode() that an object stores */
+    S3_PART_SIZES_MAX = 16 * 1024, /* bytes of s3_part_sizes_encode() that an object stores */
+    S3_PART_XATTRS_MAX = 40 * 1024 /* bytes of these and of the parts' checksums together */
 };
 
 struct s3_part {
@@ -55,11 +57,10 @@ enum s3_error s3_part_list_match(struct s3_part *listed, size_t count, const str
 void s3_parts_etag(const struct s3_part *parts, size_t count, char *ret);
 
 enum s3_checksum_type { S3_COMPOSITE, S3_FULL_OBJECT };
-enum { S3_OBJECT_CHECKSUM_SIZE = S3_CHECKSUM_TEXT_SIZE + 8 };
 bool s3_checksum_is_crc(enum s3_checksum_kind kind); /* only these can be S3_FULL_OBJECT */
-/* Formats the object's checksum. Returns false if it cannot be derived from those of the parts. */
+/* Derives the object's checksum from those of the parts. Returns false if that is impossible. */
 bool s3_parts_checksum(const struct s3_part *parts, size_t count, enum s3_checksum_kind kind,
-                       enum s3_checksum_type type, char ret[S3_OBJECT_CHECKSUM_SIZE]);
+                       enum s3_checksum_type type, struct s3_object_checksum *ret);
 
 /* ---- the sizes of a completed object's parts, as in "8388608x12,100x1" ---- */
 

@@ -15,10 +15,20 @@ struct descent {
 
 static void descent_list(struct descent *descent, uint64_t after);
 
-static void descent_not_empty(struct descent *descent)
+/* Ends the descent, and names the entry `name` of the current directory, which is `what`. */
+static void descent_not_empty(struct descent *descent, const char *what, const char *name)
 {
-    descent->done(descent->arg,
-                  &(struct vfs_result){.error = -ENOTEMPTY, .why = "the bucket is not empty"});
+    const char *why =
+        s3_format(descent->request, "it has the %s \"%s%s\"", what, descent->path, name);
+    descent->done(descent->arg, &(struct vfs_result){.error = -ENOTEMPTY, .why = why});
+}
+
+static void descent_stop_at(struct descent *descent, const struct vfs_entry *entry)
+{
+    bool is_object = S_ISREG(entry->attr.st_mode) && s3_name_is_visible(entry->name) &&
+                     strlen(descent->path) + strlen(entry->name) <= S3_KEY_MAX;
+    descent_not_empty(descent, is_object ? "object" : "entry, which only a mount can remove,",
+                      entry->name);
 }
 
 /* Restarts the descent at the top of the bucket, or ends it after an error or ROUNDS_MAX rounds. A
@@ -31,7 +41,9 @@ static void descent_restart(void *arg, const struct vfs_result *result)
     if (result->error < 0 && !vanished)
         descent->done(descent->arg, result);
     else if (++descent->rounds > ROUNDS_MAX)
-        descent_not_empty(descent);
+        descent->done(descent->arg,
+                      &(struct vfs_result){.error = -ENOTEMPTY,
+                                           .why = "it has many empty directories; try again"});
     else
         descent_list(descent, 0);
 }
@@ -43,7 +55,7 @@ static void descent_on_inspected(void *arg, const struct vfs_result *found)
     else if (S_ISDIR(found->attr.st_mode) && vfs_xattr_find(found, S3_XATTR_IMPLICIT))
         descent_list(arg, 0);
     else
-        descent_not_empty(arg);
+        descent_not_empty(arg, "directory object", "");
 }
 
 static void descent_on_listed(void *arg, const struct vfs_result *page)
@@ -65,8 +77,10 @@ static void descent_on_listed(void *arg, const struct vfs_result *page)
         descent->pruned = descent->path;
         vfs_prune(s3_vfs(request), s3_object_path(request, descent->path), S3_XATTR_IMPLICIT, 0,
                   descent_restart, descent);
+    } else if (page->count > 0) {
+        descent_stop_at(descent, &page->entries[0]);
     } else {
-        descent_not_empty(descent);
+        descent_not_empty(descent, "directory, which has a quota or is in use,", "");
     }
 }
 

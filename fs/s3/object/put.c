@@ -1,5 +1,6 @@
 /* PutObject and CopyObject: the data goes into a staged file, which is installed once all of it has
  * arrived and been verified. */
+#include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object_priv.h"
 
 struct put {
@@ -16,14 +17,20 @@ static void put_on_published(void *arg, const struct vfs_result *result, const c
     struct s3_request *request = put->request;
     if (result->error < 0) {
         s3_fail_write(request, result);
-    } else if (request->source_key) {
+        return;
+    }
+    s3_lifecycle_reply_stored(request, put->writer->size, put->metadata);
+    if (request->source_key) {
         struct s3_xml xml;
         s3_xml_begin(&xml, "CopyObjectResult");
         s3_xml_time(&xml, "LastModified", put->writer->modified.tv_sec);
         s3_xml_text(&xml, "ETag", s3_etag_quoted(request, etag));
+        s3_xml_checksums(&xml, &put->writer->checksum, 1);
         s3_reply_xml(request, 200, &xml);
     } else {
         s3_reply_header(request, "ETag", s3_etag_quoted(request, etag));
+        if (put->writer->checksum.sum.kind != S3_CHECKSUM_NONE)
+            s3_reply_header(request, "x-amz-checksum-type", "FULL_OBJECT");
         s3_reply(request, 200);
     }
 }
@@ -32,10 +39,12 @@ static void put_on_transferred(void *arg)
 {
     struct put *put = arg;
     put->writer->size = put->transfer->size;
-    if (put->transfer->keeps_etag)
+    if (put->transfer->keeps_etag) {
         memcpy(put->writer->etag, put->transfer->source_etag, S3_ETAG_SIZE);
-    else
+    } else {
         s3_hex_encode(slice_of(put->transfer->md5, S3_MD5_SIZE), put->writer->etag);
+        put->writer->checksum = (struct s3_object_checksum){put->transfer->checksum, 0};
+    }
     s3_writer_publish(put->writer, put_on_published, put);
 }
 
@@ -93,13 +102,33 @@ void s3_put_object(struct s3_request *request)
     put_check_quota(put);
 }
 
+/* A large copy takes over the source's ETag, parts and checksum, and so reads no data. A small one
+ * computes its digests, and so does one that asks for a checksum that the source lacks. */
+static void copy_digests(struct put *put, const struct vfs_result *source)
+{
+    const char *algorithm = s3_header(put->request, "x-amz-checksum-algorithm");
+    struct s3_transfer *transfer = put->transfer;
+    struct s3_object_info object;
+    s3_object_describe(source, &object);
+    struct s3_object_checksum stored = s3_stored_checksum(source, &object);
+    enum s3_checksum_kind kind = algorithm ? s3_checksum_named(algorithm) : stored.sum.kind;
+    transfer->keeps_etag = object.size > VFS_SMALL_MAX &&
+                           (algorithm == NULL || (kind == stored.sum.kind && stored.parts == 0));
+    if (!transfer->keeps_etag) {
+        transfer->wanted = kind;
+        return;
+    }
+    put->writer->checksum = stored;
+    if (object.etag_stored)
+        s3_metadata_copy_parts(put->metadata, source);
+}
+
 static void copy_on_source(void *arg, const struct vfs_result *source)
 {
     struct put *put = arg;
     s3_metadata_copy(put->metadata, source, put->request->source_key, put->copied);
-    put->transfer->keeps_etag = put->transfer->range.size > VFS_SMALL_MAX &&
-                                put->transfer->range.size == (uint64_t)source->attr.st_size;
     put_stage(put);
+    copy_digests(put, source);
     if (put->writer->file)
         vfs_limit_access(put->writer->file, source);
     put_check_quota(put);
@@ -122,7 +151,7 @@ void s3_copy_object(struct s3_request *request)
         s3_fail_with(request, S3_INVALID_ARGUMENT, "A directive must be COPY or REPLACE.");
         return;
     }
-    if (copied == (S3_METADATA_HEADERS | S3_METADATA_TAGS) &&
+    if (copied == (S3_METADATA_HEADERS | S3_METADATA_TAGS) && request->source_version == NULL &&
         strcmp(request->source_bucket, request->bucket) == 0 &&
         strcmp(request->source_key, request->key) == 0) {
         s3_fail_with(request, S3_INVALID_REQUEST,

@@ -1,6 +1,7 @@
 /* GetObjectTagging, PutObjectTagging and DeleteObjectTagging. All tags are one extended attribute,
  * so they change atomically. */
 #include "s3/object/object_priv.h"
+#include "s3/versions/versioned.h"
 
 struct tagging {
     struct s3_request *request;
@@ -13,7 +14,7 @@ static void tagging_on_set(void *arg, const struct vfs_result *result)
     int error = result->error < 0 ? result->error : result->xattr_error;
     if (error == 0)
         s3_reply(request, request->method == S3_DELETE ? 204 : 200);
-    else if (error == -ENOENT || error == -ESTALE)
+    else if (error == -ENOENT || error == -ESTALE || error == -ESRCH || error == -ENODATA)
         s3_fail_with(request, S3_OPERATION_ABORTED,
                      "Another client has just replaced or deleted the object; try again.");
     else if (result->error < 0)
@@ -39,14 +40,20 @@ static void tagging_on_inspected(void *arg, const struct vfs_result *found)
         s3_xml_begin(&xml, "Tagging");
         s3_tags_to_xml(stored ? *stored : slice_of(NULL, 0), &xml);
         s3_reply_xml(request, 200, &xml);
+    } else if (object.kind == S3_OBJECT_FILE && found->attr.st_nlink > 1 &&
+               !s3_is_versioned(request, request->key)) {
+        s3_tag_linked_object(request, tagging->stored, tagging_on_set, request);
     } else {
         struct vfs_xattr xattr = {S3_XATTR_TAGS, tagging->stored};
         struct vfs_attributes attributes = {.set = VFS_SET_XATTRS_BELOW,
                                             .xattrs = &xattr,
                                             .xattr_count = tagging->stored.size > 0,
                                             .xattr_prefix = S3_XATTR_TAGS};
-        vfs_set(s3_vfs(request), (struct vfs_path){.at = found->node}, &attributes, tagging_on_set,
-                request);
+        if (s3_is_versioned(request, request->key))
+            s3_version_set(request, &attributes, tagging_on_set, request);
+        else
+            vfs_set(s3_vfs(request), (struct vfs_path){.at = found->node}, &attributes,
+                    tagging_on_set, request);
     }
 }
 
@@ -54,8 +61,7 @@ static void tagging_start(struct s3_request *request, struct slice stored)
 {
     struct tagging *tagging = s3_alloc(request, sizeof *tagging);
     *tagging = (struct tagging){request, slice_str(s3_string(request, stored))};
-    vfs_inspect(s3_vfs(request), s3_object_path(request, request->key), tagging_on_inspected,
-                tagging);
+    s3_object_inspect(request, VERSIONS_INSPECT, tagging_on_inspected, tagging);
 }
 
 void s3_get_object_tagging(struct s3_request *request)

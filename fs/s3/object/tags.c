@@ -150,3 +150,19 @@ size_t s3_tags_count(struct slice stored)
     arena_free(&set.arena);
     return set.why ? 0 : set.count;
 }
+
+bool s3_tags_include(struct slice stored, struct slice wanted)
+{
+    if (wanted.size == 0)
+        return true;
+    struct tag_set own = {.count_max = S3_TAGS_MAX}, needed = {.count_max = S3_TAGS_MAX};
+    size_t found = 0;
+    parse(&own, stored);
+    parse(&needed, wanted);
+    for (size_t i = 0; own.why == NULL && i < own.count && found < needed.count; i++)
+        found += slice_equal(own.tags[i].key, needed.tags[found].key) &&
+                 slice_equal(own.tags[i].value, needed.tags[found].value);
+    arena_free(&own.arena);
+    arena_free(&needed.arena);
+    return needed.why == NULL && found == needed.count;
+}

@@ -19,5 +19,7 @@ enum s3_error s3_tags_from_header(struct slice header, struct buf *ret_stored,
  * invalid set of tags as empty. */
 void s3_tags_to_xml(struct slice stored, struct s3_xml *xml); /* writes <TagSet> */
 size_t s3_tags_count(struct slice stored);
+/* Returns true if `stored` has every tag of `wanted`, which is in the same form. */
+bool s3_tags_include(struct slice stored, struct slice wanted);
 
 #endif

@@ -1,7 +1,9 @@
 /* Moves the data of an upload or a copy into a file, one piece at a time, and digests it. A copy
  * reads one version of its source through a vfs of its own, since source and target may be the same
- * file. It shares the source's chunks, and then reads them only if it needs a digest. */
+ * file. It shares the source's chunks, and then reads them only if it needs a digest. Before each
+ * step, and at its end, it checks that its access key has not been revoked. */
 #include "s3/object/object_priv.h"
+#include "s3/versions/versioned.h"
 #include "s3/object/parts.h"
 
 static void transfer_on_request_freed(void *arg)
@@ -75,9 +77,7 @@ static void source_on_bucket(void *arg, const struct vfs_result *bucket)
     else if (bucket->error < 0)
         s3_fail_vfs(request, bucket);
     else
-        vfs_inspect_open(s3_second_vfs(request),
-                         (struct vfs_path){.at = bucket->node, .text = request->source_key},
-                         source_on_inspected, transfer);
+        s3_source_inspect(request, bucket->node, source_on_inspected, transfer);
 }
 
 void s3_transfer_open_source(struct s3_transfer *transfer,
@@ -107,7 +107,10 @@ static void transfer_end(struct s3_transfer *transfer)
                              : request->body_checksum;
     vfs_close(transfer->from);
     transfer->from = NULL;
-    transfer->done(transfer->arg);
+    if (request->source_key)
+        s3_recheck_key(transfer->request, transfer->done, transfer->arg);
+    else
+        transfer->done(transfer->arg);
 }
 
 static void transfer_on_written(void *arg, const struct vfs_result *result)
@@ -162,20 +165,27 @@ static void transfer_on_read(void *arg, const struct vfs_result *result)
                        transfer->size + result->size == transfer->range.size);
 }
 
+static void transfer_read(void *arg)
+{
+    struct s3_transfer *transfer = arg;
+    vfs_read(transfer->from, transfer->range.offset + transfer->size, transfer->buffer,
+             min_u64(transfer->range.size - transfer->size, S3_READ_SIZE), transfer_on_read,
+             transfer);
+}
+
 static void transfer_next(struct s3_transfer *transfer)
 {
     if (transfer->request->source_key == NULL)
         s3_body_read(transfer->request, transfer_on_piece, transfer);
     else
-        vfs_read(transfer->from, transfer->range.offset + transfer->size, transfer->buffer,
-                 min_u64(transfer->range.size - transfer->size, S3_READ_SIZE), transfer_on_read,
-                 transfer);
+        s3_recheck_key(transfer->request, transfer_read, transfer);
 }
 
 static void transfer_on_copied(void *arg, const struct vfs_result *result);
 
-static void transfer_copy(struct s3_transfer *transfer)
+static void transfer_copy(void *arg)
 {
+    struct s3_transfer *transfer = arg;
     vfs_copy(transfer->to, transfer->offset + transfer->copied, transfer->from,
              transfer->range.offset + transfer->copied, transfer->range.size - transfer->copied,
              transfer_on_copied, transfer);
@@ -190,7 +200,7 @@ static void transfer_on_copied(void *arg, const struct vfs_result *result)
     } else if (result->size == 0 || s3_client_gone(transfer->request)) {
         s3_fail(transfer->request, S3_INCOMPLETE_BODY);
     } else if (transfer->copied < transfer->range.size) {
-        transfer_copy(transfer);
+        s3_recheck_key(transfer->request, transfer_copy, transfer);
     } else if (transfer->keeps_etag) {
         transfer->size = transfer->copied;
         transfer_end(transfer);

@@ -1,8 +1,11 @@
-/* Finding an upload and reading its table; CreateMultipartUpload and AbortMultipartUpload. */
+/* The ID and the table of an upload; CreateMultipartUpload and AbortMultipartUpload. */
 #include "s3/object/upload.h"
+#include "s3/versions/versioned.h"
 
 #include "base/hash.h"
+#include "vfs/vfs_annex.h"
 #include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_uploads.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -29,13 +32,17 @@ static const char *id_new(struct s3_request *request)
 {
     const struct store_face *face = s3_face(request);
     struct toystore_op op = face->op_new(face->arg);
-    return s3_format(request, "%s%016" PRIx64 "%016" PRIx64, id_prefix(request),
-                     (uint64_t)face->wall_ns(face->arg) / 1000,
-                     hash64_seeded(slice_of(op.session, sizeof op.session), op.sequence));
+    uint64_t unique = hash64_seeded(slice_of(op.session, sizeof op.session), op.sequence);
+    char initiator[S3_INITIATOR_DIGEST_SIZE + 1];
+    s3_initiator_digest(request, initiator);
+    return s3_format(request, "%s%016" PRIx64 "%08" PRIx32 "%s", id_prefix(request),
+                     (uint64_t)face->wall_ns(face->arg) / 1000, (uint32_t)unique, initiator);
 }
 
-static bool id_is_valid(struct s3_request *request, const char *id)
+bool s3_upload_id_is_valid(const struct s3_upload *upload)
 {
+    struct s3_request *request = upload->request;
+    const char *id = upload->id;
     return strlen(id) == S3_ID_SIZE && strspn(id, "0123456789abcdef") == S3_ID_SIZE &&
            strncmp(id, id_prefix(request), S3_ID_BUCKET_SIZE + S3_ID_KEY_SIZE) == 0;
 }
@@ -60,12 +67,13 @@ void s3_upload_write_owners(struct s3_xml *xml)
     s3_xml_text(xml, "StorageClass", "STANDARD");
 }
 
-/* ---- finding ---- */
+/* ---- the handle ---- */
 
 static void upload_on_request_freed(void *arg)
 {
     struct s3_upload *upload = arg;
     vfs_close(upload->file);
+    vfs_discount_end(s3_vfs(upload->request), false);
     vfs_node_unref(upload->directory);
     free(upload->parts);
 }
@@ -87,71 +95,12 @@ void s3_upload_fail(struct s3_upload *upload, const struct vfs_result *result)
         s3_fail_write(upload->request, result);
 }
 
-/* Saves the hidden directory of uploads, the result of vfs_hidden(), in `upload`. If the lookup
- * failed or the upload's ID is invalid, calls the upload's callback with an error and returns
- * false. */
-static bool take_directory(struct s3_upload *upload, const struct vfs_result *result)
+void s3_upload_set_directory(struct s3_upload *upload, struct vfs_node *directory, bool is_counted)
 {
-    if (result->error < 0) {
-        upload->done(upload->arg, result);
-        return false;
-    }
-    if (!id_is_valid(upload->request, upload->id)) {
-        upload->done(upload->arg, &(struct vfs_result){.error = -ENOENT, .why = "no such upload"});
-        return false;
-    }
-    vfs_node_unref(upload->directory);
-    upload->directory = vfs_node_ref(result->node);
-    return true;
-}
-
-static struct vfs_path upload_path(const struct s3_upload *upload)
-{
-    return (struct vfs_path){.at = upload->directory, .text = upload->id};
-}
-
-static void edit_on_opened(void *arg, const struct vfs_result *result)
-{
-    struct s3_upload *upload = arg;
-    const struct slice *algorithm = vfs_xattr_find(result, S3_XATTR_ALGORITHM);
-    upload->file = result->file;
-    upload->is_open = vfs_xattr_find(result, S3_XATTR_KEY) != NULL;
-    upload->algorithm =
-        algorithm ? s3_checksum_named(s3_string(upload->request, *algorithm)) : S3_CHECKSUM_NONE;
-    upload->type = vfs_xattr_find(result, S3_XATTR_FULL_OBJECT) ? S3_FULL_OBJECT : S3_COMPOSITE;
-    upload->done(upload->arg, result);
-}
-
-static void edit_on_directory(void *arg, const struct vfs_result *result)
-{
-    struct s3_upload *upload = arg;
-    if (take_directory(upload, result))
-        vfs_edit(s3_vfs(upload->request), upload_path(upload), edit_on_opened, upload);
-}
-
-void s3_upload_edit(struct s3_upload *upload, vfs_done_fn *done, void *arg)
-{
-    assert(upload->file == NULL);
-    upload->done = done;
-    upload->arg = arg;
-    vfs_hidden(s3_vfs(upload->request), S3_UPLOADS_DIRECTORY, VFS_MISSING_FAILS, edit_on_directory,
-               upload);
-}
-
-static void remove_on_directory(void *arg, const struct vfs_result *result)
-{
-    struct s3_upload *upload = arg;
-    if (take_directory(upload, result))
-        vfs_remove(s3_vfs(upload->request), upload_path(upload), VFS_UNLINK, NULL, upload->done,
-                   upload->arg);
-}
-
-void s3_upload_remove(struct s3_upload *upload, vfs_done_fn *done, void *arg)
-{
-    upload->done = done;
-    upload->arg = arg;
-    vfs_hidden(s3_vfs(upload->request), S3_UPLOADS_DIRECTORY, VFS_MISSING_FAILS,
-               remove_on_directory, upload);
+    struct vfs_node *previous = upload->directory;
+    upload->directory = vfs_node_ref(directory);
+    upload->is_counted = is_counted;
+    vfs_node_unref(previous);
 }
 
 /* ---- the table ---- */
@@ -236,7 +185,7 @@ static void create_on_staged(void *arg, const struct vfs_result *result)
                                                      .xattr_count = creation->metadata->count,
                                                      .xattr_prefix = S3_XATTR_PREFIX}};
     (void)result; /* the file then stays in all snapshots; the completion reports a bad key */
-    vfs_install(upload->file, upload_path(upload), &placement, create_on_installed, upload);
+    vfs_install(upload->file, s3_upload_path(upload), &placement, create_on_installed, upload);
 }
 
 static void create_on_directory(void *arg, const struct vfs_result *result)
@@ -244,11 +193,25 @@ static void create_on_directory(void *arg, const struct vfs_result *result)
     struct creation *creation = arg;
     struct s3_upload *upload = creation->upload;
     struct s3_request *request = upload->request;
-    if (!take_directory(upload, result))
+    if (result->error < 0) {
+        s3_fail_write(request, result);
         return;
+    }
+    upload->directory = vfs_node_ref(result->node);
     upload->file = vfs_stage(s3_vfs(request));
     vfs_follow_snapshots_of(upload->file, s3_object_path(request, request->key), create_on_staged,
                             creation);
+}
+
+/* While the cluster has older members, any of which may get the next part, there are no annexes. */
+static void create_on_annex(void *arg, const struct vfs_result *result)
+{
+    struct creation *creation = arg;
+    if (result->error == -EOPNOTSUPP)
+        vfs_hidden(s3_vfs(creation->upload->request), S3_UPLOADS_DIRECTORY, VFS_MISSING_IS_MADE,
+                   create_on_directory, creation);
+    else
+        create_on_directory(creation, result);
 }
 
 /* Reads x-amz-checksum-algorithm and x-amz-checksum-type into `upload` and `metadata`. Returns
@@ -275,20 +238,15 @@ void s3_create_multipart_upload(struct s3_request *request)
     struct creation *creation = s3_alloc(request, sizeof *creation);
     struct s3_upload *upload = creation->upload = s3_upload_new(request);
     struct s3_metadata *metadata = creation->metadata = s3_metadata_new(request);
-    if (s3_key_is_directory(request->key)) {
-        s3_fail_with(request, S3_INVALID_REQUEST,
-                     "A key that ends with / is a directory; create it with PutObject.");
-    } else if (!take_checksum_headers(upload, metadata)) {
+    if (!take_checksum_headers(upload, metadata)) {
         s3_fail_with(request, S3_INVALID_REQUEST,
                      "x-amz-checksum-algorithm must be CRC32, CRC32C, CRC64NVME, SHA1 or SHA256, "
                      "and a CRC for the type FULL_OBJECT.");
     } else if (s3_metadata_take(metadata, request, S3_METADATA_HEADERS | S3_METADATA_TAGS)) {
         s3_metadata_set(metadata, S3_XATTR_KEY, slice_str(request->key));
+        s3_lock_save(metadata);
         upload->id = id_new(request);
-        upload->done = create_on_installed;
-        upload->arg = upload;
-        vfs_hidden(s3_vfs(request), S3_UPLOADS_DIRECTORY, VFS_MISSING_IS_MADE, create_on_directory,
-                   creation);
+        vfs_annex_for(request->bucket_node, request->key, ANNEX_UPLOADS, create_on_annex, creation);
     }
 }
 

@@ -1,4 +1,5 @@
-/* Multipart uploads. Each is one file (parts.h) in a hidden directory, named by its ID.
+/* Multipart uploads. Each is one file (parts.h) in a hidden directory (upload_find.c),
+ * named by its ID.
  *
  *   state      attribute S3_XATTR_KEY   contents               names
  *   open       present                  table and slots        the ID
@@ -20,9 +21,10 @@
 #define S3_XATTR_ALGORITHM   S3_XATTR_PREFIX "checksum-algorithm"
 #define S3_XATTR_FULL_OBJECT S3_XATTR_PREFIX "checksum-full-object"
 
-/* An ID has four fields of hexadecimal digits: the bucket directory's inode number, a digest of the
- * key, the time of creation in microseconds, and a unique number. It is valid only with that bucket
- * and key, for which the server has checked the rights. */
+/* An ID has five fields of hexadecimal digits: the bucket directory's inode number, a digest of the
+ * key, the time of creation in microseconds, a unique number, and s3_initiator_digest(). Earlier
+ * releases have random digits in the last. An ID is valid only with that bucket and key, for which
+ * the server has checked the rights. */
 enum { S3_ID_BUCKET_SIZE = 16, S3_ID_KEY_SIZE = 32, S3_ID_TIME_SIZE = 16, S3_ID_SIZE = 80 };
 
 /* ---- upload.c ---- */
@@ -31,6 +33,7 @@ struct s3_upload {
     struct s3_request *request;
     const char *id;
     struct vfs_node *directory; /* a reference, or NULL */
+    bool is_counted;            /* that directory counts against quotas */
     struct vfs_file *file;      /* closed with the request, unless it is taken away */
     bool is_open;
     enum s3_checksum_kind algorithm; /* of an open upload; may be NONE */
@@ -48,11 +51,15 @@ struct s3_upload {
 /* Allocates a handle for the upload that the request's uploadId names, without checking that it
  * exists. */
 struct s3_upload *s3_upload_new(struct s3_request *request);
-/* Opens the upload's file with vfs_edit(), sets `file`, `is_open`, `algorithm` and `type`, and
- * calls `done`. -ENOENT: there is no such upload. */
-void s3_upload_edit(struct s3_upload *upload, vfs_done_fn *done, void *arg);
-/* Deletes the upload's file, and calls `done`. -ENOENT: there is no such upload. */
-void s3_upload_remove(struct s3_upload *upload, vfs_done_fn *done, void *arg);
+/* Whether the ID is one for the request's bucket and key. */
+bool s3_upload_id_is_valid(const struct s3_upload *upload);
+void s3_upload_set_directory(struct s3_upload *upload, struct vfs_node *directory, bool is_counted);
+
+static inline struct vfs_path s3_upload_path(const struct s3_upload *upload)
+{
+    return (struct vfs_path){.at = upload->directory, .text = upload->id};
+}
+
 /* Reads the table entries of up to `most` stored parts, with numbers from `first` to `last`, into
  * upload->parts, and calls `done`. */
 void s3_upload_read_parts(struct s3_upload *upload, unsigned first, unsigned last, size_t most,
@@ -65,10 +72,15 @@ const char *s3_upload_bucket_prefix(struct s3_request *request); /* of the IDs o
 int64_t s3_upload_initiated(const char *id);                     /* seconds */
 void s3_upload_write_owners(struct s3_xml *xml); /* <Initiator>, <Owner> and <StorageClass> */
 
-/* ---- expiry.c ---- */
+/* ---- upload_find.c ---- */
 
-/* Returns true if the upload has not changed for seven days, by this node's clock. */
-bool s3_upload_is_idle(const struct store_face *face, const struct vfs_result *upload);
+/* Opens the upload's file with vfs_edit(), sets `file`, `is_open`, `algorithm` and `type`, and
+ * calls `done`. -ENOENT: there is no such upload. */
+void s3_upload_edit(struct s3_upload *upload, vfs_done_fn *done, void *arg);
+/* Deletes the upload's file, and calls `done`. -ENOENT: there is no such upload. */
+void s3_upload_remove(struct s3_upload *upload, vfs_done_fn *done, void *arg);
+
+/* ---- expiry.c ---- */
 
 enum s3_scan_action { S3_SCAN_KEEP, S3_SCAN_REMOVE };
 typedef enum s3_scan_action s3_scan_fn(void *arg, const char *id, const struct vfs_result *upload);
@@ -77,6 +89,14 @@ typedef enum s3_scan_action s3_scan_fn(void *arg, const char *id, const struct v
  * `done`. */
 struct s3_scan *s3_scan_uploads(struct vfs *vfs, const char *prefix, s3_scan_fn *visit,
                                 vfs_done_fn *done, void *arg);
+/* Likewise, but does not search the annexes of other buckets than `bucket`. */
+struct s3_scan *s3_scan_bucket_uploads(struct vfs *vfs, struct vfs_node *bucket, const char *prefix,
+                                       s3_scan_fn *visit, vfs_done_fn *done, void *arg);
+struct vfs_node *s3_scan_directory(const struct s3_scan *scan); /* of the upload being visited */
+/* Returns true if the upload being visited has not changed for seven days: by the trusted clock if
+ * the cluster has one, and otherwise by this node's. */
+bool s3_upload_is_idle(const struct s3_scan *scan, const struct vfs_result *upload);
+void s3_scan_count_removed(struct s3_scan *scan, uint64_t *counter); /* adds to it from now on */
 void s3_scan_abandon(struct s3_scan *scan); /* after the node has stopped; accepts NULL */
 
 #endif

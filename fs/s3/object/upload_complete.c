@@ -8,6 +8,8 @@
  * refused completion normally leaves the upload open. */
 #include "http/headers.h"
 #include "s3/object/upload.h"
+#include "s3/versions/versioned.h"
+#include "vfs/vfs_uploads.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -18,6 +20,7 @@ struct completion {
     struct s3_part *parts;
     size_t count;
     char etag[S3_ETAG_SIZE];
+    struct s3_object_checksum checksum;
     struct s3_writer *writer;
     unsigned tries;
 };
@@ -25,9 +28,7 @@ struct completion {
 static void completion_reply(struct completion *completion)
 {
     struct s3_request *request = completion->request;
-    const struct s3_upload *upload = completion->upload;
     const char *host = s3_header(request, "host");
-    char checksum[S3_OBJECT_CHECKSUM_SIZE];
     struct buf key = {0};
     struct s3_xml xml;
     s3_url_encode(slice_str(request->key), true, &key);
@@ -40,12 +41,7 @@ static void completion_reply(struct completion *completion)
     s3_xml_text(&xml, "Bucket", request->bucket);
     s3_xml_text(&xml, "Key", request->key);
     s3_xml_text(&xml, "ETag", s3_etag_quoted(request, completion->etag));
-    if (s3_parts_checksum(completion->parts, completion->count, upload->algorithm, upload->type,
-                          checksum)) {
-        s3_xml_text(&xml, s3_checksum_info(upload->algorithm)->element, checksum);
-        s3_xml_text(&xml, "ChecksumType",
-                    upload->type == S3_FULL_OBJECT ? "FULL_OBJECT" : "COMPOSITE");
-    }
+    s3_xml_checksums(&xml, &completion->checksum, 1);
     s3_reply_xml(request, 200, &xml);
 }
 
@@ -82,6 +78,15 @@ static void completion_on_removed(void *arg, const struct vfs_result *result)
         completion_reply(completion);
 }
 
+/* If the object is a second name of the upload's file, quotas have counted that file twice, and
+ * removing the ID does not correct this. */
+static void completion_on_counted(void *arg, const struct vfs_result *upload)
+{
+    struct completion *completion = arg;
+    vfs_discount_end(s3_vfs(completion->request), upload->error == 0 && upload->attr.st_nlink > 1);
+    s3_upload_remove(completion->upload, completion_on_removed, completion);
+}
+
 static void completion_on_published(void *arg, const struct vfs_result *result, const char *etag)
 {
     struct completion *completion = arg;
@@ -92,7 +97,8 @@ static void completion_on_published(void *arg, const struct vfs_result *result, 
         s3_fail_write(completion->request, result);
     } else {
         completion_close(completion);
-        s3_upload_remove(completion->upload, completion_on_removed, completion);
+        vfs_stat(s3_vfs(completion->request), s3_upload_path(completion->upload),
+                 completion_on_counted, completion);
     }
 }
 
@@ -104,6 +110,7 @@ static void completion_publish(struct completion *completion)
     upload->file = NULL;
     writer->upload = upload->id;
     memcpy(writer->etag, completion->etag, sizeof writer->etag);
+    writer->checksum = completion->checksum;
     s3_metadata_set(writer->metadata, S3_XATTR_UPLOAD, slice_str(upload->id));
     s3_writer_publish(writer, completion_on_published, completion);
 }
@@ -115,13 +122,17 @@ static void completion_publish(struct completion *completion)
 static bool checksum_matches(const struct completion *completion, enum s3_checksum_kind kind,
                              const char *given)
 {
-    char text[S3_OBJECT_CHECKSUM_SIZE];
-    if (s3_parts_checksum(completion->parts, completion->count, kind, S3_FULL_OBJECT, text) &&
-        strcmp(given, text) == 0)
-        return true;
-    return s3_parts_checksum(completion->parts, completion->count, kind, S3_COMPOSITE, text) &&
-           (strcmp(given, text) == 0 ||
-            slice_equal(slice_str(given), slice_of(text, strcspn(text, "-"))));
+    for (enum s3_checksum_type type = S3_COMPOSITE; type <= S3_FULL_OBJECT; type++) {
+        struct s3_object_checksum checksum;
+        char text[S3_OBJECT_CHECKSUM_SIZE];
+        if (!s3_parts_checksum(completion->parts, completion->count, kind, type, &checksum))
+            continue;
+        s3_object_checksum_format(&checksum, text);
+        if (strcmp(given, text) == 0 ||
+            slice_equal(slice_str(given), slice_of(text, strcspn(text, "-"))))
+            return true;
+    }
+    return false;
 }
 
 /* Checks the request's x-amz-mp-object-size and x-amz-checksum-* headers against `size` and the
@@ -147,6 +158,28 @@ static bool check_whole_object(const struct completion *completion, uint64_t siz
     return true;
 }
 
+/* Derives the object's checksum, and stores those of the parts if they have at most `room` bytes.
+ * If the upload names no algorithm, it has the one with which all parts were sent. */
+static void completion_take_checksums(struct completion *completion, size_t room)
+{
+    const struct s3_upload *upload = completion->upload;
+    enum s3_checksum_kind kind = upload->algorithm;
+    enum s3_checksum_type type = upload->type;
+    struct buf all = {0};
+    if (kind == S3_CHECKSUM_NONE) {
+        kind = completion->parts[0].checksum.kind;
+        type = s3_checksum_is_crc(kind) ? S3_FULL_OBJECT : S3_COMPOSITE;
+    }
+    completion->checksum = (struct s3_object_checksum){0};
+    if (!s3_parts_checksum(completion->parts, completion->count, kind, type, &completion->checksum))
+        return;
+    for (size_t i = 0; i < completion->count; i++)
+        buf_append(&all, completion->parts[i].checksum.bytes, s3_checksum_info(kind)->size);
+    if (all.size <= room)
+        s3_metadata_set(completion->writer->metadata, S3_XATTR_PART_CHECKSUMS, buf_slice(&all));
+    buf_free(&all);
+}
+
 static void completion_gather(struct completion *completion)
 {
     struct vfs_range *ranges = base_alloc(completion->count * sizeof *ranges);
@@ -159,6 +192,8 @@ static void completion_gather(struct completion *completion)
     s3_part_sizes_encode(completion->parts, completion->count, &sizes);
     if (sizes.size <= S3_PART_SIZES_MAX)
         s3_metadata_set(completion->writer->metadata, S3_XATTR_PARTS, buf_slice(&sizes));
+    completion_take_checksums(
+        completion, sizes.size <= S3_PART_SIZES_MAX ? S3_PART_XATTRS_MAX - sizes.size : 0);
     buf_free(&sizes);
 }
 
@@ -198,6 +233,8 @@ static void completion_on_object(void *arg, const struct vfs_result *found)
     struct s3_object_info object;
     int error = s3_object_find(found, completion->request->key, &object);
     const struct slice *id = error == 0 ? vfs_xattr_find(found, S3_XATTR_UPLOAD) : NULL;
+    if (id)
+        completion->checksum = s3_stored_checksum(found, &object);
     if (error < 0 && error != -ENOENT)
         s3_fail_vfs(completion->request, found);
     else if (id && slice_equal(*id, slice_str(completion->upload->id)) &&
@@ -210,7 +247,6 @@ static void completion_on_object(void *arg, const struct vfs_result *found)
 static void completion_resume(struct completion *completion, const struct vfs_result *found)
 {
     struct s3_writer *writer = completion->writer;
-    const struct slice *sizes = vfs_xattr_find(found, S3_XATTR_PARTS);
     struct s3_object_info object;
     s3_object_describe(found, &object);
     if (!object.etag_stored || strcmp(object.etag, completion->etag) != 0) {
@@ -219,8 +255,8 @@ static void completion_resume(struct completion *completion, const struct vfs_re
                      "that request, or abort the upload.");
         return;
     }
-    if (sizes)
-        s3_metadata_set(writer->metadata, S3_XATTR_PARTS, *sizes);
+    s3_metadata_copy_parts(writer->metadata, found);
+    completion->checksum = s3_stored_checksum(found, &object);
     writer->size = object.size;
     writer->modified = object.modified;
     completion_publish(completion);
@@ -239,8 +275,10 @@ static void completion_on_upload(void *arg, const struct vfs_result *found)
         s3_upload_fail(completion->upload, found);
         return;
     }
+    vfs_discount(completion->upload->directory, 1, vfs_stored(completion->upload->file));
     struct s3_metadata *metadata = s3_metadata_new(request);
     s3_metadata_copy(metadata, found, request->key, S3_METADATA_HEADERS | S3_METADATA_TAGS);
+    s3_lock_restore(metadata, found);
     completion->writer = s3_writer_alloc(request, metadata);
     unsigned first = completion->parts[0].number;
     unsigned last = completion->parts[completion->count - 1].number;
@@ -264,6 +302,7 @@ void s3_complete_multipart_upload(struct s3_request *request)
         return;
     }
     s3_parts_etag(completion->parts, completion->count, completion->etag);
+    s3_version_choose(request, completion->upload->id);
     s3_keep_alive(request);
     s3_upload_edit(completion->upload, completion_on_upload, completion);
 }

@@ -108,6 +108,7 @@ struct row {
 
 struct upload_listing {
     struct s3_request *request;
+    struct s3_scan *scan;
     const char *prefix, *delimiter, *key_marker, *id_marker; /* "" if not given */
     unsigned most;
     struct row rows[PAGE_MAX + 2]; /* the smallest `most` + 1, sorted */
@@ -149,7 +150,7 @@ static enum s3_scan_action uploads_visit(void *arg, const char *id, const struct
     if (key == NULL || key->size < prefix_size || strlen(id) != S3_ID_SIZE ||
         memcmp(key->data, listing->prefix, prefix_size) != 0)
         return S3_SCAN_KEEP;
-    if (request->identity.name && s3_upload_is_idle(s3_face(request), upload))
+    if (request->identity.name && s3_upload_is_idle(listing->scan, upload))
         return S3_SCAN_REMOVE;
     struct row row = {.key = base_string(*key)};
     char *delimiter =
@@ -242,6 +243,7 @@ void s3_list_multipart_uploads(struct s3_request *request)
     listing->most = PAGE_MAX;
     s3_defer(request, uploads_on_request_freed, listing);
     if (read_count(request, "max-uploads", PAGE_MAX, &listing->most))
-        s3_scan_uploads(s3_vfs(request), s3_upload_bucket_prefix(request), uploads_visit,
-                        uploads_on_scanned, listing);
+        listing->scan = s3_scan_bucket_uploads(s3_vfs(request), request->bucket_node,
+                                               s3_upload_bucket_prefix(request), uploads_visit,
+                                               uploads_on_scanned, listing);
 }

@@ -2,6 +2,9 @@
  * written; one publication then shows all of it. Parts that other requests publish meanwhile are
  * kept, because the file layer replays these changes on the newest version. */
 #include "s3/object/upload.h"
+#include "vfs/vfs_uploads.h"
+
+enum { LONG_UPLOAD_PARTS = 64 }; /* from this part on, the upload stays open between requests */
 
 struct part_upload {
     struct s3_request *request;
@@ -17,6 +20,7 @@ static void part_on_committed(void *arg, const struct vfs_result *result)
     const struct s3_checksum *checksum = &op->part.checksum;
     char etag[S3_ETAG_SIZE], text[S3_CHECKSUM_TEXT_SIZE];
     s3_hex_encode(slice_of(op->part.md5, S3_MD5_SIZE), etag);
+    vfs_discount_end(s3_vfs(request), result->error == 0);
     if (checksum->kind != S3_CHECKSUM_NONE)
         s3_checksum_format(checksum, text);
     if (result->error < 0) {
@@ -66,22 +70,24 @@ static void part_write_entry(void *arg, const struct vfs_result *quota)
               slice_of(entry, sizeof entry), part_on_entry_written, op);
 }
 
-/* Checks that the upload so far, plus `more` bytes, would fit the quota as an object at its key,
- * and calls `done`. Uploads themselves count against no quota. */
+/* Checks that quotas allow `more` bytes beyond what has been written, and calls `done`. An upload
+ * that counts nowhere is checked as if it were an object at its key. */
 static void part_check_quota(struct part_upload *op, uint64_t more, vfs_done_fn *done)
 {
     struct s3_request *request = op->request;
-    vfs_check_quota(s3_vfs(request), s3_object_path(request, request->key),
-                    vfs_stored(op->upload->file) + more, done, op);
+    const struct s3_upload *upload = op->upload;
+    if (upload->is_counted)
+        vfs_check_quota(s3_vfs(request), (struct vfs_path){.at = upload->directory, .text = "part"},
+                        more, done, op);
+    else
+        vfs_check_quota(s3_vfs(request), s3_object_path(request, request->key),
+                        vfs_stored(upload->file) + more, done, op);
 }
 
+/* Other parts may have used up the quota while this one was arriving. */
 static void part_on_transferred(void *arg)
 {
-    struct part_upload *op = arg;
-    if (op->transfer->range.size == S3_SIZE_UNKNOWN)
-        part_check_quota(op, 0, part_write_entry);
-    else
-        part_write_entry(op, &(struct vfs_result){0});
+    part_check_quota(arg, 0, part_write_entry);
 }
 
 static void part_transfer(void *arg, const struct vfs_result *quota)
@@ -103,9 +109,26 @@ static void part_prepare(void *arg, const struct vfs_result *source)
     vfs_set_destination(transfer->to, s3_object_path(op->request, op->request->key));
     transfer->offset = op->part.number * S3_SLOT_SIZE;
     transfer->wanted = op->upload->algorithm;
+    uint64_t stored = vfs_stored(transfer->to);
     vfs_punch(transfer->to, (struct vfs_range){transfer->offset, S3_SLOT_SIZE});
+    vfs_discount(op->upload->directory, 0, stored - vfs_stored(transfer->to));
     part_check_quota(op, transfer->range.size == S3_SIZE_UNKNOWN ? 0 : transfer->range.size,
                      part_transfer);
+}
+
+static void part_start(struct part_upload *op)
+{
+    if (op->request->source_key)
+        s3_transfer_open_source(op->transfer, part_prepare, op);
+    else
+        part_prepare(op, NULL);
+}
+
+static void part_on_opened_again(void *arg, const struct vfs_result *result)
+{
+    struct part_upload *op = arg;
+    s3_keep_open(op->request, result->file); /* NULL after an error, which the commit meets too */
+    part_start(op);
 }
 
 static void part_on_upload(void *arg, const struct vfs_result *result)
@@ -115,10 +138,10 @@ static void part_on_upload(void *arg, const struct vfs_result *result)
         s3_upload_fail(op->upload, result);
     else if (!op->upload->is_open)
         s3_fail(op->request, S3_NO_SUCH_UPLOAD);
-    else if (op->request->source_key)
-        s3_transfer_open_source(op->transfer, part_prepare, op);
+    else if (op->part.number >= LONG_UPLOAD_PARTS)
+        vfs_open(s3_vfs(op->request), s3_upload_path(op->upload), part_on_opened_again, op);
     else
-        part_prepare(op, NULL);
+        part_start(op);
 }
 
 void s3_upload_part(struct s3_request *request)
@@ -126,7 +149,10 @@ void s3_upload_part(struct s3_request *request)
     struct part_upload *op = s3_alloc(request, sizeof *op);
     *op = (struct part_upload){
         .request = request, .upload = s3_upload_new(request), .transfer = s3_transfer_new(request)};
-    if (s3_part_number_parse(s3_query(request, "partNumber"), &op->part.number))
+    if (s3_key_is_directory(request->key)) /* without a part, no completion can follow either */
+        s3_fail_with(request, S3_INVALID_REQUEST,
+                     "A key that ends with / is a directory; create it with PutObject.");
+    else if (s3_part_number_parse(s3_query(request, "partNumber"), &op->part.number))
         s3_upload_edit(op->upload, part_on_upload, op);
     else
         s3_fail_with(request, S3_INVALID_ARGUMENT, "partNumber must be from 1 to %d.",

@@ -3,17 +3,25 @@
  * With conditions, the key is inspected first, and the installation is tied to the version that was
  * found. If another client is faster, the conditions are evaluated again for the new version. */
 #include "s3/object/object_priv.h"
+#include "s3/versions/versioned.h"
 #include "fs/core/store/keys.h"
 #include "fs/core/store/xattr_list.h"
 
 /* The error for If-Match on a missing object. -ENOENT means that the bucket is missing. */
 enum { NO_OBJECT = -ENODATA };
+/* The error for an append-only access key if the name exists. */
+enum { APPEND_ONLY = -EKEYREJECTED };
 
 void s3_fail_write(struct s3_request *request, const struct vfs_result *result)
 {
     switch (result->error) {
     case NO_OBJECT:
         s3_fail(request, S3_NO_SUCH_KEY);
+        break;
+    case APPEND_ONLY:
+        s3_fail_with(request, S3_ACCESS_DENIED,
+                     "The object exists, and the access key %s is append-only.",
+                     request->identity.name);
         break;
     case -ENOENT:
         s3_fail(request, S3_NO_SUCH_BUCKET);
@@ -26,6 +34,16 @@ void s3_fail_write(struct s3_request *request, const struct vfs_result *result)
         break;
     case -EAGAIN:
         s3_fail_with(request, S3_SLOW_DOWN, "Other clients keep changing this key; try again.");
+        break;
+    case -EMLINK:
+        s3_fail_with(request, S3_INVALID_REQUEST,
+                     "A key can have %d versions; delete some of them.", VERSIONS_MAX);
+        break;
+    case -EACCES:
+        s3_fail_with(
+            request, S3_ACCESS_DENIED,
+            "This would replace the version null, which is locked, or which an append-only "
+            "key must keep.");
         break;
     case -E2BIG:
         s3_fail_with(request, S3_METADATA_TOO_LARGE,
@@ -45,7 +63,7 @@ unsigned s3_directories_kept(struct s3_request *request, const char *key)
 {
     unsigned kept = 0;
     for (const char *slash = strchr(key, '/'); slash; slash = strchr(slash + 1, '/'), kept++)
-        if (s3_allows(request, S3_WRITE, request->bucket,
+        if (s3_allows(request, S3_CREATE, request->bucket,
                       s3_string(request, slice_of(key, (size_t)(slash - key)))))
             break;
     return kept;
@@ -71,6 +89,7 @@ struct s3_writer *s3_writer_alloc(struct s3_request *request, struct s3_metadata
 struct s3_writer *s3_writer_new(struct s3_request *request, struct s3_metadata *metadata)
 {
     struct s3_writer *writer = s3_writer_alloc(request, metadata);
+    s3_version_choose(request, NULL);
     if (!s3_key_is_directory(request->key)) {
         writer->file = vfs_stage(s3_vfs(request));
         vfs_set_destination(writer->file, s3_object_path(request, request->key));
@@ -131,7 +150,9 @@ static void writer_install(struct s3_writer *writer, struct vfs_placement placem
                                                    .xattrs = writer->metadata->xattrs,
                                                    .xattr_count = writer->metadata->count,
                                                    .xattr_prefix = S3_XATTR_PREFIX};
-    if (writer->file)
+    if (s3_is_versioned(request, request->key))
+        s3_version_install(writer, &placement, writer_on_installed, writer);
+    else if (writer->file)
         vfs_install(writer->file, path, &placement, writer_on_installed, writer);
     else
         vfs_install_directory(s3_vfs(request), path, &placement, writer_on_installed, writer);
@@ -156,6 +177,9 @@ static void writer_on_inspected(void *arg, const struct vfs_result *found)
     else if (error == 0 && !is_own_object(writer, found) &&
              s3_conditions_check(&writer->conditions, &object) != S3_HOLDS)
         writer_refuse(writer, -ECANCELED);
+    else if ((replaces || error == 0) && !is_own_object(writer, found) &&
+             !s3_may_replace(writer->request))
+        writer_refuse(writer, APPEND_ONLY);
     else if (replaces && op_none(&found->version))
         writer_inspect(writer);
     else if (replaces)
@@ -174,6 +198,32 @@ static void writer_inspect(struct s3_writer *writer)
                     writer);
 }
 
+/* Versioning may have been turned on while the data arrived. */
+static void writer_on_settings(void *arg)
+{
+    struct s3_writer *writer = arg;
+    bool exclusive = writer->conditions.none_match || !s3_may_replace(writer->request);
+    s3_version_choose(writer->request, writer->upload);
+    if (writer->conditions.match)
+        writer_inspect(writer);
+    else
+        writer_install(writer, (struct vfs_placement){.exclusive = exclusive});
+}
+
+/* The data may have taken hours. If the bucket was renamed meanwhile, its directory is no longer
+ * the place that the request names, and that the access key allows. */
+static void writer_on_bucket(void *arg, const struct vfs_result *bucket)
+{
+    struct s3_writer *writer = arg;
+    if (bucket->error < 0)
+        writer->done(writer->arg, bucket, NULL);
+    else if (bucket->attr.st_ino != writer->request->bucket_attr.st_ino)
+        writer->done(writer->arg, &(struct vfs_result){.error = -ENOENT, .why = "another bucket"},
+                     NULL);
+    else
+        s3_settings_load(writer->request, writer_on_settings, writer);
+}
+
 void s3_writer_publish(struct s3_writer *writer, s3_writer_done_fn *done, void *arg)
 {
     const int64_t second_ns = 1000000000;
@@ -188,11 +238,9 @@ void s3_writer_publish(struct s3_writer *writer, s3_writer_done_fn *done, void *
     if (writer->size > VFS_SMALL_MAX || writer->upload)
         s3_metadata_set(writer->metadata, XATTR_ETAG,
                         s3_etag_xattr(writer->etag, writer->size, writer->modified, value));
-    if (writer->conditions.match)
-        writer_inspect(writer);
-    else
-        writer_install(writer,
-                       (struct vfs_placement){.exclusive = writer->conditions.none_match != NULL});
+    s3_writer_store_checksum(writer);
+    vfs_stat(s3_vfs(writer->request), (struct vfs_path){.text = writer->request->bucket},
+             writer_on_bucket, writer);
 }
 
 /* ---- writing piece by piece ---- */
@@ -226,8 +274,10 @@ void s3_writer_write(struct s3_writer *writer, struct slice data, s3_writer_done
     writer->size += data.size;
 }
 
-void s3_writer_commit(struct s3_writer *writer, s3_writer_done_fn *done, void *arg)
+void s3_writer_commit(struct s3_writer *writer, const struct s3_checksum *checksum,
+                      s3_writer_done_fn *done, void *arg)
 {
+    writer->checksum.sum = *checksum;
     if (writer->md5.kind == S3_CHECKSUM_NONE)
         s3_hasher_begin(&writer->md5, S3_CHECKSUM_MD5);
     struct s3_checksum md5 = s3_hasher_end(&writer->md5);

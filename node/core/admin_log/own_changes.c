@@ -66,8 +66,10 @@ static void compare_member(struct core *core, const struct layout *layout,
     else if (before == NULL || before->weight != after->weight ||
              strcmp(before->zone, after->zone) != 0)
         snprintf(text + used, sizeof text - used, "%s weight %u%s",
-                 before == NULL ? "joined the ring with" : "changed to", after->weight,
-                 zone_text(after, zone));
+                 before != NULL   ? "changed to"
+                 : after->witness ? "joined the ring as a witness with"
+                                  : "joined the ring with",
+                 after->weight, zone_text(after, zone));
     else
         return;
     struct admin_entry entry = layout_entry(core, layout, id, text);

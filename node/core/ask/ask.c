@@ -133,6 +133,9 @@ void ask(struct core *core, const struct toystore_request *request, const struct
     case TOYSTORE_FOOTPRINT:
         coord_footprint(core, request, done, handle);
         return;
+    case TOYSTORE_NAME_LOG:
+        coord_name_log(core, request, done, handle);
+        return;
     case TOYSTORE_SYNC:
         coord_sync(core, request, done, handle);
         return;

@@ -8,6 +8,7 @@
 #include "core/coord/coord_own.h"
 #include "core/coord/put/sent_values.h"
 #include "core/lease/dir_cache.h"
+#include "core/coord/stand_in.h"
 #include "core/members/protocol.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
@@ -423,6 +424,17 @@ static void ask_route(struct core *core, struct operation *operation)
         name_op(core, put);
     struct electorate electorate;
     view_electorate_key(core, put->key, 0, 0, &electorate);
+    enum witness_need need =
+        ask_in_doubt(put) || put->asks_only
+            ? WITNESS_NO_OBSTACLE
+            : stand_in_needs_full_witness(core, put->key, put->request.kind,
+                                          put->request.value.size, &electorate);
+    if (need == WITNESS_NEEDED)
+        ask_finish_status(core, put, TOYSTORE_NO_SPACE);
+    else if (need == WITNESS_MAY_BE_NEEDED)
+        ask_move(core, put, ASK_PAUSE);
+    if (need != WITNESS_NO_OBSTACLE)
+        return;
     struct given *given = next_owner(core, put, &electorate);
     if (!given && no_owner_left(core, put, &electorate)) {
         ask_move(core, put, ASK_SLOPPY);

@@ -20,7 +20,7 @@ struct client {
     pool_handle handle;
     struct rpc_origin origin;
     enum wire_method method;
-    struct command_publication publication;
+    struct command_request command;
     uint64_t began_us, written_bytes;
     char host[HOST_SIZE_MAX];
 };
@@ -111,8 +111,7 @@ static void reply(struct core *core, const struct client *client,
 static void done(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct client *client = pool_get(&core->asks->clients, handle);
-    if (result->status == TOYSTORE_OK)
-        commands_on_published(core, &client->publication);
+    commands_on_done(core, &client->command, result->status);
     load_count(core, client->method == METHOD_CALL ? LOAD_COMMAND : LOAD_RPC, client->host,
                load_sample_of_result(core, client->began_us, client->written_bytes, result));
     reply(core, client, result);
@@ -251,7 +250,7 @@ void client_handle(struct core *core, const struct rpc_request *request)
         client->began_us = core->now_us;
         client->written_bytes = raw.request.value.size;
         snprintf(client->host, sizeof client->host, "%s", rpc_conn_host(core, request->origin.conn));
-        client->publication = commands_on_request(core, request, &raw.request);
+        client->command = commands_on_request(core, request, &raw.request);
         if (!snapshot)
             ask_any(core, &raw.request, &request->session, done, handle);
         else if (ask_check(core, &raw.request, done, handle)) /* its holds end with the connection */

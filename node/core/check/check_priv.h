@@ -145,7 +145,8 @@ struct directory_node {
     struct edge *names, *children;
     view_set reached, in_scope;
     uint64_t live_entries, live_files;
-    struct op_id location; /* the version of its location record */
+    struct op_id location;      /* the version of its location record */
+    struct buf version_entries; /* see versions_note_entry() */
     struct directory_node *next_queued;
     bool queued;
     bool is_adrift; /* this pass has found no live path to it */
@@ -170,6 +171,13 @@ void directories_resolve(struct check *check);
  * those of `views` in which it has that path. All of `views` must reach it. */
 view_set directory_path(const struct directory_node *directory, view_set views, struct buf *out);
 void directories_free(struct directories *directories);
+
+/* ---- versions.c: version lists and their data files ---- */
+
+/* Remembers the live version of an entry of `parent`, if it may be a list or a data file. */
+void versions_note_entry(struct directory_node *parent, const struct version *entry);
+/* Notes the slots of `bucket`, which may be any directory, that lack data files or lists. */
+void versions_compare(struct check *check, const struct directory_node *bucket);
 
 /* ---- names.c ---- */
 

@@ -2,10 +2,9 @@
  * entries, and an edge is one of its names, with the views that show that name. */
 #include "core/check/check_priv.h"
 
-#include <stdlib.h>
+#include "rules/annex.h"
 
-/* The parent of the hidden directories, which hold unfinished uploads and the notes of mirrors. */
-#define HIDDEN_ROOT KEY_DIRS "0000000000000000000000000000000000000000"
+#include <stdlib.h>
 
 struct directory_node *directories_get(struct directories *directories, struct slice prefix)
 {
@@ -73,6 +72,7 @@ void directories_begin_pass(struct directories *directories)
     {
         struct directory_node *node = entry->value;
         drop_names(node, UINT32_MAX, VIEW_LIVE);
+        buf_free(&node->version_entries);
         *node = (struct directory_node){.prefix = node->prefix, .names = node->names};
     }
 }
@@ -149,6 +149,24 @@ static void note_unreachable(struct check *check, struct directory_node *top)
                                    .have = has_live_name(top)});
 }
 
+/* Marks the annexes of `owner` (rules/annex.h). Snapshots are read for versions, not for uploads.
+ */
+static void mark_annexes(struct directories *directories, const struct directory_node *owner)
+{
+    for (enum annex_kind kind = ANNEX_VERSIONS; kind <= ANNEX_LISTS; kind++) {
+        struct buf prefix = {0};
+        annex_prefix(&prefix, owner->prefix, kind);
+        const struct directory_node *annex = map_get(&directories->by_prefix, buf_slice(&prefix));
+        buf_free(&prefix);
+        for (struct edge *edge = annex ? annex->names : NULL; edge; edge = edge->next_of_child) {
+            view_set shown = edge->views & (kind == ANNEX_UPLOADS ? VIEW_LIVE : owner->reached);
+            edge->leads |= shown;
+            mark_below(edge->child, shown, MARK_REACHED);
+            mark_below(edge->child, shown & owner->in_scope, MARK_IN_SCOPE);
+        }
+    }
+}
+
 /* In a snapshot, the path may lead to another directory than it does now. */
 static void mark_scope_by_path(struct check *check)
 {
@@ -197,6 +215,12 @@ void directories_resolve(struct check *check)
         mark_scope_by_path(check);
     MAP_EACH(entry, &directories->by_prefix)
     {
+        const struct directory_node *node = entry->value;
+        if (hidden->children != NULL)
+            mark_annexes(directories, node);
+    }
+    MAP_EACH(entry, &directories->by_prefix)
+    {
         struct directory_node *node = entry->value;
         node->is_adrift = (node->reached & VIEW_LIVE) == 0;
     }
@@ -213,6 +237,8 @@ void directories_resolve(struct check *check)
         const struct directory_node *node = entry->value;
         if ((node->in_scope & VIEW_LIVE) == 0)
             continue;
+        if (hidden->children != NULL)
+            versions_compare(check, node);
         summary->files += node->live_files;
         summary->directories += node->live_entries - node->live_files;
     }
@@ -253,6 +279,7 @@ void directories_free(struct directories *directories)
     {
         struct directory_node *node = entry->value;
         drop_names(node, UINT32_MAX, 0);
+        buf_free(&node->version_entries);
         free(node);
     }
     map_free(&directories->by_prefix);

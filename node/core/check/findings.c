@@ -2,6 +2,8 @@
  * suspect that no name in the scope leads to is none. */
 #include "core/check/check_priv.h"
 
+#include "rules/annex.h"
+
 #include <stdlib.h>
 
 struct finding {
@@ -70,7 +72,8 @@ static void add_suspect(struct collector *collector, const struct suspect *suspe
         check->result.summary.unreferenced_bytes += suspect->have;
         return;
     }
-    if (suspect->kind == CHECK_UNREACHABLE_FILE || suspect->kind == CHECK_UNREACHABLE_DIRECTORY) {
+    if (suspect->entry.size == 0 &&
+        (suspect->kind == CHECK_UNREACHABLE_FILE || suspect->kind == CHECK_UNREACHABLE_DIRECTORY)) {
         add(collector, suspect, suspect->key, slice_of(NULL, 0), VIEW_LIVE);
         return;
     }
@@ -138,7 +141,8 @@ void findings_make(struct check *check, view_set listed)
         finding->item.snapshots.count = views_name(&check->views, finding->views, &names);
         finding->item.snapshots.items = arena_copy(&check->arena, buf_slice(&names));
         items[result->finding_count++] = finding->item;
-        ++*counter_of(&result->summary, finding->item.kind);
+        if (finding->item.kind != CHECK_UNREACHABLE_FILE || finding->item.want == NAMELESS_FILE)
+            ++*counter_of(&result->summary, finding->item.kind);
         buf_free(&names);
         free(finding);
     }

@@ -5,6 +5,8 @@
  * missed a name because of a rename leaves none. */
 #include "core/check/check_priv.h"
 
+#include "rules/annex.h"
+
 /* So long the creator of a file may take from the put of its record to that of its name. */
 #define NAME_DUE_US (120 * 1000000ULL)
 
@@ -59,6 +61,10 @@ void links_compare(const struct core *core, struct check *check, struct slice ke
         suspect.have += (name->views & VIEW_LIVE) != 0;
     if (suspect.have == 0 && check_is_whole(check) && !may_be_new) {
         suspect.kind = CHECK_UNREACHABLE_FILE;
+        if (record->attributes.flags & FLAG_VERSIONED)
+            suspect.want = check_may_write(check, &suspect.file.session)
+                               ? NAMELESS_VERSION_OF_WRITER
+                               : NAMELESS_VERSION;
         suspect_note(check, &suspect);
     } else if (suspect.have > 0 && file_names_open(&arena, record->value, &listed) == 0 &&
                !names_agree(check->file.names, &listed, suspect.have)) {

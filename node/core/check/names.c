@@ -201,6 +201,8 @@ static void check_entry(struct core *core, struct check *check, struct arena *ar
             follow_copy(check, key, item->version, like);
         else
             follow_version(check, key, item->version, like);
+        if ((item->views & VIEW_LIVE) && item->version != NULL)
+            versions_note_entry(parent, item->version);
         views |= item->views;
     }
     if (is_corrupt || (views & VIEW_LIVE)) {

@@ -182,9 +182,11 @@ unsigned scanned_wanted(const struct core *core, const struct scanned *scanned)
     size_t remaining = 0;
     if (scanned->stripe != 0)
         return scanned->stripe + layout->n - 1;
-    if (scanned->copies >= layout->n)
-        return layout->n;
+    bool needs_data_nodes = key_is_file_chunk(scanned->key);
+    size_t copies = needs_data_nodes ? layout_data_owner_count(layout) : layout_owner_count(layout);
+    if (scanned->copies >= copies)
+        return (unsigned)copies;
     for (size_t i = 0; i < layout->member_count; i++)
-        remaining += !layout->members[i].gone;
-    return (unsigned)min_size(layout->n, remaining);
+        remaining += !layout->members[i].gone && !(needs_data_nodes && layout->members[i].witness);
+    return (unsigned)min_size(copies, remaining);
 }

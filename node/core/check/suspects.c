@@ -3,6 +3,8 @@
  * passes in a row have seen becomes a finding (PROTOCOL 19). */
 #include "core/check/check_priv.h"
 
+#include "rules/annex.h"
+
 #include <stdlib.h>
 
 enum { SUSPECTS_OF_KIND_MAX = 200000 };
@@ -140,7 +142,9 @@ int suspects_end_pass(struct check *check)
             continue;
         }
         map_put(&confirmed, map_key(entry), suspect);
-        wait_ms = settle_ms[suspect->kind] > wait_ms ? settle_ms[suspect->kind] : wait_ms;
+        int lasts_ms =
+            key_has_prefix(suspect->key, VERSION_SLOT_KEY) ? 0 : settle_ms[suspect->kind];
+        wait_ms = lasts_ms > wait_ms ? lasts_ms : wait_ms;
     }
     map_free(&check->suspects.all);
     check->suspects.all = confirmed;

@@ -145,7 +145,7 @@ static void begin(struct core *core)
 
 static void step(struct core *core, struct timer *timer)
 {
-    timer_set_after_ms(core, timer, COLLECT_STEP_MS, step);
+    timer_set_poll(core, timer, COLLECT_STEP_MS, step);
     if (core->stopping || !collect_sized(core))
         return;
     collect_drop_step(core);

@@ -1,8 +1,8 @@
 /* coord_members: requests that go to all storage nodes of the newest layout.
  *
- * ROOM returns the cluster's size and free space for statfs: the sum over all disks, divided by the
- * replication factor. A node that does not answer counts with its last report, so the totals do not
- * shrink when a node dies.
+ * ROOM returns the cluster's size and free space for statfs: the sum over the disks of the data
+ * nodes, divided by the number of data replicas. A node that does not answer counts with its last
+ * report, so the totals do not shrink when a node dies.
  *
  * ENDED checks whether a session has ended, so that its operations are no longer accepted. One
  * positive reply is enough (retire_on_request.c).
@@ -39,7 +39,7 @@ static void space_on_replies(struct core *core, uint64_t handle, const struct rp
 {
     struct toystore_result result = {.status = TOYSTORE_UNAVAILABLE, .message = ""};
     uint64_t size = 0, free_bytes = 0, known = 0;
-    uint64_t copies = max_size(layout_owner_count(view_newest(core)), 1);
+    uint64_t copies = max_size(layout_data_owner_count(view_newest(core)), 1);
     for (size_t i = 0; i < count; i++) {
         const struct condition *last = members_condition(core, answers[i].from);
         struct room_reply reply;
@@ -98,6 +98,16 @@ static struct blob *pack_follow(const struct toystore_request *request)
     return params;
 }
 
+/* Returns the number of ids that are left, which is all of them if there is no data node. */
+static size_t keep_data_nodes(const struct core *core, node_id *ids, size_t count)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++)
+        if (!view_is_witness(core, ids[i]))
+            ids[kept++] = ids[i];
+    return kept > 0 ? kept : count;
+}
+
 void coord_members(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                    uint64_t handle)
 {
@@ -115,8 +125,9 @@ void coord_members(struct core *core, const struct toystore_request *request, as
     size_t count;
     node_id *ids = layout_ids(view_newest(core), &count);
     if (request->type == TOYSTORE_ROOM)
-        members_call(core, ids, count, METHOD_ROOM, RPC_PARAMS(room_request, {.asker = core->id}),
-                     REPLICA_TIMEOUT_MS, space_on_replies, own);
+        members_call(core, ids, keep_data_nodes(core, ids, count), METHOD_ROOM,
+                     RPC_PARAMS(room_request, {.asker = core->id}), REPLICA_TIMEOUT_MS,
+                     space_on_replies, own);
     else if (request->type == TOYSTORE_FOLLOW)
         members_call(core, ids, count, METHOD_FOLLOW, pack_follow(request), REPLICA_TIMEOUT_MS,
                      subscribe_on_replies, own);

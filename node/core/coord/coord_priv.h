@@ -24,7 +24,7 @@ enum {
 
 struct coord {
     struct pool puts, gets, lists, list_serves, stores, fetches, syncs, members, room_serves,
-        sloppies, sums, sum_looks, uses, footprints;
+        sloppies, sums, sum_looks, uses, footprints, log_readings;
     struct map keys;  /* key -> struct coord_key: what runs and waits here, per key */
     struct map led;   /* key -> struct key_led */
     struct map tried; /* op -> struct op: what a caller's op was first asked with */
@@ -72,6 +72,7 @@ void settle_refuse(struct core *core, settle_done_fn *done, uint64_t handle, uin
     P(last)                                                                                        \
     P(own)                                                                                         \
     P(sent_values)                                                                                 \
+    P(name_log)                                                                                    \
     P(retry)                                                                                       \
     P(get) P(list) P(store) P(fetch) P(footprint) P(sync) P(members) P(put) P(sloppy) P(sum) P(use)
 #define PART(name)                                                                                 \

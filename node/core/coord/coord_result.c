@@ -68,7 +68,7 @@ void result_tombstone(struct arena *arena, const struct record *record,
 
 static struct toystore_bytes copy_bytes(struct arena *arena, struct toystore_bytes bytes)
 {
-    return slice_to_public(arena_copy(arena, slice_public(bytes)));
+    return slice_to_public(arena_share(arena, slice_public(bytes)));
 }
 
 void request_copy(struct arena *arena, const struct toystore_request *from,

@@ -11,8 +11,11 @@
  * all that had it, before it was durable. That is INDETERMINATE, at the deadline, never OK. The
  * result's entries then have the lost keys as their names.
  *
+ * For a file chunk, a witness counts only in place of data replicas that are down (stand_in.h).
+ *
  * Enters from: ask.c. Leaves to: coord_get.c, SYNC (replica_transfer.c). */
 #include "core/coord/coord_priv.h"
+#include "core/coord/stand_in.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
@@ -24,6 +27,7 @@ struct sync_member {
     uint32_t count;
     uint32_t question; /* its number */
     bool open, synced; /* it is still to answer; it has it */
+    bool down;         /* its last answer showed that */
 };
 
 /* What must be at the owners of a key. */
@@ -48,7 +52,7 @@ struct coord_sync {
     size_t member_count;
     uint32_t questions;
     struct timer timer, deadline;
-    uint64_t deadline_us;
+    uint64_t deadline_us, stand_in_us;
 };
 
 enum { SYNC_NEW, SYNC_READ, SYNC_ASK, SYNC_PAUSE, SYNC_DONE };
@@ -241,14 +245,23 @@ static bool all_synced(struct core *core, const struct coord_sync *sync)
         return false;
     for (size_t k = 0; k < sync->request.key_count; k++) {
         struct electorate electorate;
-        uint32_t mask = 0;
-        view_electorate_key(core, slice_public(sync->request.keys[k]), 0, 0, &electorate);
+        struct slice key = slice_public(sync->request.keys[k]);
+        uint32_t mask = 0, down = core->now_us >= sync->stand_in_us ? UINT32_MAX : 0;
+        view_electorate_key(core, key, 0, 0, &electorate);
         for (unsigned i = 0; i < electorate.member_count; i++) {
             const struct sync_member *member = member_of(sync, electorate.members[i]);
             if (member && member->synced)
                 mask |= 1u << i;
+            if (member && member->down)
+                down |= 1u << i;
         }
-        if (!electorate_has(&electorate, mask, QUORUM_BODIES))
+        if (stand_in_witnesses(&electorate, key) == 0) {
+            if (!electorate_has(&electorate, mask, QUORUM_BODIES))
+                return false;
+            continue;
+        }
+        down |= stand_in_down(core, view_partition_of(core, key), &electorate);
+        if (!electorate_has_bodies(&electorate, mask, down))
             return false;
     }
     return true;
@@ -274,6 +287,9 @@ static void on_synced(struct core *core, uint64_t handle, uint64_t index,
     bool good = answer->status == TOYSTORE_OK && sync_reply_decode(answer->result, &reply);
     member->open = false;
     member->synced = good && reply.status == TOYSTORE_OK;
+    member->down = good ? stand_in_means_down(reply.status) : answer->status != TOYSTORE_BUSY;
+    if (member->synced)
+        stand_in_on_answer(core, member->id);
     sync->missed = sync->missed || (good && reply.status == TOYSTORE_UNKNOWN);
     sync->was_missed = sync->was_missed || sync->missed;
     if (all_synced(core, sync))
@@ -395,6 +411,7 @@ void coord_sync(struct core *core, const struct toystore_request *request, ask_d
     name_keys(sync);
     unsigned deadline_ms = request->deadline_ms ? request->deadline_ms : PUT_DEADLINE_MS;
     sync->deadline_us = core->now_us + 1000ull * deadline_ms;
+    sync->stand_in_us = stand_in_due_us(core->now_us, sync->deadline_us);
     sync->deadline.handle = own;
     timer_set(core, &sync->deadline, sync->deadline_us, on_deadline);
     operation_move(core, &sync->op, SYNC_READ);

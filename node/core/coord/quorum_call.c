@@ -203,7 +203,8 @@ uint32_t quorum_fallbacks(struct core *core, struct quorum_call *call)
 {
     struct electorate *electorate = &call->tally.electorate;
     node_id ranked[ELECTORATE_MAX + QUORUM_FALLBACKS_MAX];
-    size_t count = layout_rank(view_newest(core), call->partition, ranked, ARRAY_COUNT(ranked));
+    size_t count =
+        layout_rank_storing(view_newest(core), call->partition, ranked, ARRAY_COUNT(ranked));
     uint32_t replicas = electorate_all(electorate);
     size_t most = min_size(electorate->member_count + QUORUM_FALLBACKS_MAX, ELECTORATE_MAX);
     for (size_t i = 0; i < count && electorate->member_count < most; i++)
@@ -234,6 +235,8 @@ uint32_t electorate_equally_near(const struct core *core, const struct electorat
 {
     uint32_t nearest = 0;
     unsigned least = UINT_MAX;
+    if ((mask & ~electorate->witnesses) != 0)
+        mask &= ~electorate->witnesses;
     for (uint32_t left = mask; left != 0; left &= left - 1) {
         unsigned class = distance_class(core, electorate->members[__builtin_ctz(left)]);
         if (class < least)

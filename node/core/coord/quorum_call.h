@@ -146,7 +146,8 @@ void quorum_hint(struct core *core, const struct quorum_call *call, uint32_t mem
 /* Returns the mask of the electorate's members that are reachable now. */
 uint32_t electorate_reachable(const struct core *core, uint32_t partition,
                               const struct electorate *electorate);
-/* Returns the members of `mask` that are about as near as the nearest one. */
+/* Returns the members of `mask` that are about as near as the nearest one. A witness counts as
+ * farther than every data node. */
 uint32_t electorate_equally_near(const struct core *core, const struct electorate *electorate,
                                  uint32_t mask);
 /* Returns the bit of the nearest member in `mask`. Rank decides between similar distances. */

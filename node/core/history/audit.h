@@ -25,5 +25,8 @@ void settler_run(struct core *core);
 /* Returns true if this replica has sloppy puts that a snapshot taken now would lack, and then
  * admits them without the usual delay. */
 bool settler_hurry(struct core *core);
+/* Returns true if the minute `at_us` may lack a sloppy put of this replica that was made before it.
+ */
+bool settler_spans(struct core *core, uint64_t at_us);
 
 #endif

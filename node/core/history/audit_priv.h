@@ -53,6 +53,7 @@ struct audit {
     } settling[SETTLER_ROUNDS_MAX];
     uint64_t hurry_until_us;  /* monotonic: until then, sloppy puts are admitted without delay */
     uint64_t paused_until_us; /* monotonic: a round has failed */
+    uint64_t stuck_at_us; /* monotonic: from then on, minutes wait for no admission; 0: none due */
     struct timer settle;
 };
 

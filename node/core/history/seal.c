@@ -19,7 +19,9 @@ enum {
 
 /* ---- at a storage node ---- */
 
-static void reply(struct core *core, const struct rpc_origin *origin, enum toystore_status status)
+/* `minute_us` is the minute that is being sealed, or 0. */
+static void reply(struct core *core, const struct rpc_origin *origin, enum toystore_status status,
+                  uint64_t minute_us)
 {
     const struct purge *purge = &core->history->purge;
     RPC_REPLY(core, origin, seal_reply,
@@ -27,7 +29,8 @@ static void reply(struct core *core, const struct rpc_origin *origin, enum toyst
                .clock_us = core->snapshot_clock.marks.clock_us,
                .wall_us = core->wall_us > 0 ? (uint64_t)core->wall_us : 0,
                .layout = view_newest(core)->number,
-               .undelivered = hints_sloppy_undelivered(core),
+               .undelivered = hints_sloppy_undelivered(core) ||
+                              (minute_us != 0 && settler_spans(core, minute_us)),
                .purged_serial = purge->done_serial,
                .remains = slice_str(purge->remains)});
 }
@@ -35,7 +38,7 @@ static void reply(struct core *core, const struct rpc_origin *origin, enum toyst
 static void reply_later(struct core *core, uint64_t handle, enum toystore_status status)
 {
     struct history_call *call = history_call_find(core, handle);
-    reply(core, &call->origin, status);
+    reply(core, &call->origin, status, call->at_us);
     history_call_free(core, call);
 }
 
@@ -122,7 +125,7 @@ void history_handle_seal(struct core *core, const struct rpc_request *request)
         if (in.step == SEAL_CANCEL)
             cancel(core, in.at_us);
         reply(core, &request->origin,
-              in.step == SEAL_CONFIRM ? confirm(core, in.at_us) : TOYSTORE_OK);
+              in.step == SEAL_CONFIRM ? confirm(core, in.at_us) : TOYSTORE_OK, 0);
         return;
     }
     struct history_call *call = history_call_new(core, NULL, 0);
@@ -131,6 +134,7 @@ void history_handle_seal(struct core *core, const struct rpc_request *request)
         return;
     }
     call->origin = request->origin;
+    call->at_us = in.step == SEAL_FENCE_MINUTE ? in.at_us : 0;
     call->timer.handle = call->handle;
     call->wait_until_us = core->now_us + ADMISSION_WAIT_MS * 1000ULL;
     if (in.step == SEAL_CONFIRM)

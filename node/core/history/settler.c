@@ -11,6 +11,7 @@ enum {
     GRACE_MS = 3000,
     HURRY_MS = 3000,
     RETRY_MS = 200,
+    STUCK_MS = 60000,
     VISITS_MAX = 256 /* notes in one call */
 };
 
@@ -136,6 +137,17 @@ bool settler_hurry(struct core *core)
         settler_run(core);
     }
     return pending;
+}
+
+/* A put that cannot be admitted, as on a full disk, must not stop snapshots for good. */
+bool settler_spans(struct core *core, uint64_t at_us)
+{
+    struct audit *audit = core->history->audit;
+    if (!settler_hurry(core))
+        audit->stuck_at_us = 0;
+    else if (audit->stuck_at_us == 0)
+        audit->stuck_at_us = core->now_us + STUCK_MS * 1000ULL;
+    return core->now_us < audit->stuck_at_us || core->unsettled->admitted_us > at_us;
 }
 
 bool settler_blocks(struct core *core, uint64_t at_us, bool *blocked)

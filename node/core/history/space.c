@@ -107,8 +107,12 @@ static struct pool_space pool_space(const struct core *core, enum space_pool poo
 }
 
 /* While a disk may still return, the node does not know how much space it has. */
+/* A witness is never short: snapshots are the way to recover from a lost data node (PROTOCOL 25).
+ */
 static bool is_short(const struct core *core, enum space_pool pool)
 {
+    if (core->config.witness)
+        return false;
     struct pool_space space = pool_space(core, pool);
     return !core->history->space.has_absent_disk && space.free < space.size / SPACE_SHORT_SHARE;
 }

@@ -5,6 +5,7 @@
  * The other keys are repaired and asked for again, in passes: a chunk's head is sent to the
  * replicas that lack it, which fetch the body, and a register is read by quorum and synced. A key
  * is given up if it cannot be repaired: see is_lost() and lacks_space(). */
+#include "core/coord/stand_in.h"
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
 #include "core/replica/replica_priv.h"
@@ -135,6 +136,21 @@ static bool lacks_space(const struct core *core, const struct electorate *replic
     return core->now_us > core->history->verify.began_us + SPACE_PATIENCE_MS * 1000ull;
 }
 
+/* Applies the rule of a Sync to a chunk of which witnesses have only the head (PROTOCOL 25). */
+static bool has_bodies(const struct core *core, const struct verify_page *page,
+                       const struct page_key *key, const struct electorate *replicas, uint32_t good)
+{
+    uint32_t down = stand_in_down(core, view_partition_of(core, key->entry.key), replicas);
+    if (core->now_us > core->history->verify.began_us + STAND_IN_PATIENCE_MS * 1000ULL)
+        down = UINT32_MAX;
+    for (size_t n = 0; n < page->node_count; n++) {
+        int index = electorate_index(replicas, page->nodes[n].id);
+        if (index >= 0 && key->copies[n].result == DURABLE_LACKS_BODY)
+            good |= replicas->witnesses & 1U << index;
+    }
+    return electorate_has_bodies(replicas, good, down);
+}
+
 static void judge_key(const struct core *core, const struct verify_page *page, struct page_key *key)
 {
     struct electorate replicas;
@@ -147,7 +163,9 @@ static void judge_key(const struct core *core, const struct verify_page *page, s
         if (index >= 0 && page->nodes[n].short_of_space && key->copies[n].result != DURABLE_UNKNOWN)
             short_of_space |= 1u << index;
     }
-    if (electorate_has(&replicas, good, QUORUM_BODIES))
+    bool has_witness = key->sources > 0 && stand_in_witnesses(&replicas, key->entry.key) != 0;
+    if (has_witness ? has_bodies(core, page, key, &replicas, good)
+                    : electorate_has(&replicas, good, QUORUM_BODIES))
         key->state = KEY_VERIFIED;
     else if (is_lost(core, page, key) || lacks_space(core, &replicas, good, short_of_space))
         key->state = KEY_GIVEN_UP;
@@ -200,6 +218,14 @@ static bool concerns(const struct core *core, const struct verify_page *page,
            view_owner(core, view_partition_of(core, key->entry.key), id);
 }
 
+/* A body that the others fail to fetch may have been lost since its node confirmed it. */
+static bool is_answered(const struct verify_page *page, const struct page_key *key,
+                        const struct copy *copy)
+{
+    return counts(key, copy) &&
+           (key->sources == 0 || copy->result != DURABLE_HAS || page->passes <= FETCH_AFTER_PASSES);
+}
+
 static void page_ask(struct core *core, struct verify_page *page, size_t n)
 {
     struct page_node *node = &page->nodes[n];
@@ -209,11 +235,13 @@ static void page_ask(struct core *core, struct verify_page *page, size_t n)
     for (uint32_t i = 0; i < page->key_count; i++) {
         struct page_key *key = &page->keys[i];
         struct copy *copy = &key->copies[n];
-        if (key->state != KEY_OPEN || counts(key, copy) || !concerns(core, page, key, node->id))
+        if (key->state != KEY_OPEN || is_answered(page, key, copy) ||
+            !concerns(core, page, key, node->id))
             continue;
+        bool has_counted = counts(key, copy);
         copy->sent_before_question = copy->record == SENT;
-        if (copy->result == DURABLE_HAS || copy->result == DURABLE_TOMBSTONE)
-            copy->result = copy->sent_before_question ? DURABLE_UNKNOWN : copy->result;
+        if (counts(key, copy) && !has_counted) /* that answer is from before the repair */
+            copy->result = DURABLE_UNKNOWN;
         durable_item_encode(&items, &(struct durable_item){key->entry.key, key->ballot});
         node->asked[node->asked_count++] = i;
     }
@@ -373,10 +401,22 @@ static void page_set_nodes(struct core *core, struct verify_page *page)
     free(ids);
 }
 
+/* The nodes also change without a new layout: when an old one ends, or a node is removed. */
+static bool has_current_nodes(const struct core *core, const struct verify_page *page)
+{
+    size_t count;
+    node_id *ids = barrier_members(core, &count);
+    bool is_current = page->layout == view_newest(core)->number && count == page->node_count;
+    for (size_t n = 0; is_current && n < count; n++)
+        is_current = ids[n] == page->nodes[n].id;
+    free(ids);
+    return is_current;
+}
+
 static void page_on_pass(struct core *core, struct timer *timer)
 {
     struct verify_page *page = container_of(timer, struct verify_page, pass);
-    if (page->layout != view_newest(core)->number)
+    if (!has_current_nodes(core, page))
         page_set_nodes(core, page);
     if (page_check(core, page))
         return;

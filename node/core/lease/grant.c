@@ -370,3 +370,21 @@ size_t grant_recall(struct core *core, struct slice key, const struct op_id *wri
     *ret_until_us = calls.until_us;
     return calls.sent;
 }
+
+/* The member's next process may have requested leases before this request arrives. Those stay. */
+void grant_handle_return(struct core *core, const struct rpc_request *request)
+{
+    struct return_leases_request returned;
+    if (!return_leases_request_decode(request->params, &returned)) {
+        rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed ReturnLeases");
+        return;
+    }
+    LIST_EACH(link, &core->grants->by_age)
+    {
+        struct grant *grant = container_of(link, struct grant, link);
+        if (grant->node == request->from && grant->asker != NO_WRITER &&
+            session_compare(&grant->session, &returned.holder.session) == 0)
+            grant_free(core->grants, grant);
+    }
+    RPC_REPLY(core, &request->origin, recall_reply, {.status = TOYSTORE_OK});
+}

@@ -49,6 +49,9 @@ size_t grant_recall(struct core *core, struct slice key, const struct op_id *wri
  * from `answered` if the index is not 0, before grants_changed(). */
 void grant_recall_confirmed(struct core *core, struct slice key, node_id holder);
 
+/* Serves METHOD_RETURN_LEASES: frees the leases that only the named session has requested. */
+void grant_handle_return(struct core *core, const struct rpc_request *request);
+
 /* Returns the time before which this replica must change no key, because leases may exist that it
  * cannot recall. */
 uint64_t grants_barred_until(const struct core *core);

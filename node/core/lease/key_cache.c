@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "base/json.h"
 #include "base/map.h"
+#include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/state/state.h"
 #include "core/view/view.h"
@@ -29,7 +30,8 @@ enum {
     CACHE_TERM_MS = LEASE_TERM_MS * 9 / 10,
     RENEW_AFTER_MS = CACHE_TERM_MS * 2 / 3, /* age at which a lease is renewed, */
     RENEW_HITS_MIN = 4,                     /* if it has had this many hits */
-    EXPIRE_INTERVAL_MS = 1000
+    EXPIRE_INTERVAL_MS = 1000,
+    RETURN_MS = 100 /* timeout of ReturnLeases; a replica that misses it waits for the expiry */
 };
 
 struct cached {
@@ -58,6 +60,8 @@ struct key_cache {
     struct buf ended; /* the hashes for lease_report_take() */
     struct slot slots[SLOTS];
     struct timer expire;
+    struct timer returning; /* see key_cache_return_leases() */
+    size_t returns_pending; /* that timer, and the requests that it has sent */
 };
 
 struct key_cache *key_cache_new(void)
@@ -414,6 +418,42 @@ void key_cache_handle_recall(struct core *core, const struct rpc_request *reques
     if (recall.key.size > 0 && recall.key.data[recall.key.size - 1] == '/')
         dir_cache_invalidate(core, slice_of(recall.key.data, recall.key.size - 1));
     RPC_REPLY(core, &request->origin, recall_reply, {.status = TOYSTORE_OK});
+}
+
+/* ---- returning all leases ---- */
+
+static void return_on_reply(struct core *core, uint64_t handle, uint64_t index,
+                            const struct rpc_answer *answer)
+{
+    (void)handle, (void)index, (void)answer;
+    core->memory->returns_pending--;
+}
+
+static void return_on_timer(struct core *core, struct timer *timer)
+{
+    (void)timer;
+    for (size_t i = 0; i < members_count(core); i++) {
+        const struct member *member = members_at(core, i);
+        if (!member->storing || !members_alive(core, member->id))
+            continue;
+        core->memory->returns_pending++;
+        rpc_call(core, member->id, METHOD_RETURN_LEASES,
+                 RPC_PARAMS(return_leases_request, {.holder = {.session = core->session}}),
+                 RETURN_MS, return_on_reply, 0, 0);
+    }
+    core->memory->returns_pending--;
+}
+
+void key_cache_return_leases(struct core *core)
+{
+    assert(core->config.asks_always && core->memory->returns_pending == 0);
+    core->memory->returns_pending = 1;
+    timer_set(core, &core->memory->returning, core->now_us, return_on_timer);
+}
+
+bool key_cache_is_returning(const struct core *core)
+{
+    return core->memory->returns_pending > 0;
 }
 
 /* ---- metrics ---- */

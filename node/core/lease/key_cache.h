@@ -88,6 +88,12 @@ bool key_cache_unsure_after(const struct core *core, uint64_t sequence);
 /* Whether the lease requested by `ask` is so old that a busy key should renew it. */
 bool key_cache_renewal_due(const struct core *core, const struct key_cache_request *ask);
 
+/* Starts telling the replicas that this session's leases need no recall, so that no change waits
+ * for them after this process has exited. core_ask_always() must be on, and must stay on. */
+void key_cache_return_leases(struct core *core);
+/* Whether a replica has yet to answer that request, or to time out. */
+bool key_cache_is_returning(const struct core *core);
+
 struct json;
 void key_cache_report(const struct core *core, struct json *json); /* for "metrics" */
 void key_cache_handle_recall(struct core *core, const struct rpc_request *request);

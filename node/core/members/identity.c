@@ -13,7 +13,20 @@
 #include "wire/cursor.h"
 #include "wire/pack.h"
 
-enum { IDENTITY_LEAST = 5, IDENTITY_FIELDS = 6 }; /* LEAST: what the first version writes */
+/* LEAST: what the first version writes. A witness adds its role. */
+enum { IDENTITY_LEAST = 5, IDENTITY_FIELDS = 6, IDENTITY_WITNESS_FIELDS = 7 };
+
+#define WITNESS_IDS (UINT64_C(0xffff) << 48)
+
+void identity_draw(struct core *core)
+{
+    do
+        core->id = prng_next(&core->prng);
+    while (core->id == 0 || core->id >= WITNESS_IDS);
+    core->self.witness = core->config.witness;
+    if (core->self.witness)
+        core->id |= WITNESS_IDS;
+}
 
 static bool peek(struct slice value, uint64_t *ret_id, uint64_t *ret_incarnation)
 {
@@ -63,6 +76,9 @@ bool identity_restore(struct core *core, struct slice value)
             return false;
     if (count > IDENTITY_LEAST && (!cursor_u64(&cursor, &agreed) || agreed > format))
         return false;
+    core->self.witness = false;
+    if (count >= IDENTITY_WITNESS_FIELDS && !cursor_bool(&cursor, &core->self.witness))
+        return false;
     protocol_restore(core, (uint32_t)format, (uint32_t)agreed);
     core->id = id;
     core->self.incarnation = incarnation;
@@ -73,8 +89,8 @@ bool identity_restore(struct core *core, struct slice value)
 void identity_put(const struct core *core, struct batch *batch)
 {
     struct buf out = {0};
-    bool agreed = core->protocol.agreed_coming > 1;
-    pack_array(&out, agreed ? IDENTITY_FIELDS : IDENTITY_LEAST);
+    bool witness = core->self.witness, agreed = witness || core->protocol.agreed_coming > 1;
+    pack_array(&out, witness ? IDENTITY_WITNESS_FIELDS : agreed ? IDENTITY_FIELDS : IDENTITY_LEAST);
     pack_u64(&out, core->protocol.lets_in);
     pack_u64(&out, core->id);
     pack_u64(&out, core->self.incarnation);
@@ -84,6 +100,8 @@ void identity_put(const struct core *core, struct batch *batch)
         pack_u64(&out, core->nonces[i]);
     if (agreed)
         pack_u64(&out, core->protocol.agreed_coming);
+    if (witness)
+        pack_bool(&out, true);
     batch_put_blob(batch, TOYSTORE_META, slice_str(META_IDENTITY), buf_take(&out));
 }
 
@@ -109,6 +127,13 @@ void identity_new_start(struct core *core)
     insert(core, 0, prng_next(&core->prng));
     core->self.nonces[0] = core->nonces[0];
     core->self.nonces[1] = core->nonce_count > 1 ? core->nonces[1] : 0;
+}
+
+void identity_inherit(struct core *core, node_id id, uint64_t incarnation)
+{
+    assert(!core->config.storing && !core->started);
+    core->id = id;
+    core->self.incarnation = incarnation;
 }
 
 void identity_save(struct core *core)

@@ -39,10 +39,13 @@ struct member_entry {
 
     int64_t clock_ahead_us; /* of this node's, as last heard */
     bool clock_heard, clock_told; /* told: that it is far ahead */
+    int64_t clock_off_us;         /* the member's core->clock_off_us, at its last Hello */
+    uint64_t greeted_until_us;    /* until then, that Hello is recent */
     struct condition condition;
     uint64_t trips_us[TRIPS_KEPT]; /* of pings that it answered */
     unsigned trip_count;           /* so far */
 
+    uint64_t stalled_until_us, refuses_until_us; /* coord/stand_in.c */
     struct spoken spoken; /* negotiate.c */
 };
 

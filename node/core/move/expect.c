@@ -373,6 +373,8 @@ static bool round_allows_founding(struct core *core)
                             core->config.expect);
     if (!seeds_agree(core))
         return false;
+    if (lowest && core->config.witness)
+        return wait_because(core, "a witness cannot create it; give a data node as a seed");
     if (!lowest)
         return wait_because(core, "the seed with the lowest id creates it; see the seeds' logs");
     return expect->seed_set == reported || wait_because(core, "the seeds are being confirmed");

@@ -112,6 +112,8 @@ static void say_waiting(struct core *core)
     rpc_refusal(core, refusal, sizeof refusal);
     if (refusal[0])
         core_log(core, LOG_WARNING, "cannot join yet: refused by %s", refusal);
+    else if (move_witness_obstacle(core) != NULL)
+        core_log(core, LOG_WARNING, "cannot join yet: %s", move_witness_obstacle(core));
     else if (!move_in_cluster(core) && expect_reason(core) != NULL)
         core_log(core, LOG_WARNING, "waiting for a cluster (--expect %u): %s", core->config.expect,
                  expect_reason(core));
@@ -145,7 +147,9 @@ static bool sized(struct core *core)
 
 static void step(struct core *core, struct timer *timer)
 {
-    timer_set_after_ms(core, timer, MOVE_STEP_MS, step);
+    if (view_oldest(core) != view_newest(core))
+        core->changed_us = core->now_us;
+    timer_set_poll(core, timer, MOVE_STEP_MS, step);
     if (expect_step(core))
         found_cluster(core);
     say_waiting(core);
@@ -157,6 +161,7 @@ static void step(struct core *core, struct timer *timer)
     move_tell(core);
     move_check_finish(core); /* of what was held before a start, too */
     move_give(core);
+    move_announce_emptied(core);
 }
 
 void move_wake(struct core *core)
@@ -170,8 +175,11 @@ void move_start(struct core *core)
     struct move *move = core->move;
     move->say_at_us = core->now_us + MOVE_SAY_MS * 1000 / 5;
     timer_set_after_ms(core, &move->step, MOVE_STEP_MS, step);
-    if (core->config.storing && core->config.seed_count == 0 && core->config.expect == 0 &&
-        !move_in_cluster(core))
+    bool is_first = core->config.storing && core->config.seed_count == 0 &&
+                    core->config.expect == 0 && !move_in_cluster(core);
+    if (is_first && core->config.witness)
+        core_stop(core, -EINVAL, "a witness cannot create a cluster; give it a data node as --seed");
+    else if (is_first)
         found_cluster(core);
     move_place_changed(core);
     check_ready(core);

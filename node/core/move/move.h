@@ -12,7 +12,8 @@
 enum wish_kind {
     WISH_BE = 1,   /* of itself: to be in it, with this weight and zone */
     WISH_AWAY = 2, /* of itself or another member: to be in it no more */
-    WISH_GONE = 3  /* no wish but a fact: this member will never come back */
+    WISH_GONE = 3, /* no wish but a fact: this member will never come back */
+    WISH_WITNESS = 4 /* like WISH_BE, as a witness; an older member ignores it */
 };
 
 struct move;
@@ -56,6 +57,8 @@ bool move_waits_for_members(const struct core *core, char *reason, size_t reason
 /* Returns a key that kept this node from handing over a partition in its last round, or an empty
  * slice. `*ret_replica` is the node that has not confirmed the key, or 0. */
 struct slice move_give_wait(const struct core *core, node_id *ret_replica);
+/* Returns why this node, a witness, cannot join the ring now, or NULL. */
+const char *move_witness_obstacle(const struct core *core);
 /* Is this member on its way out of the layout, as far as this node has heard? */
 bool move_unwanted(const struct core *core, node_id id);
 void move_on_member(struct core *core, const struct member *member);

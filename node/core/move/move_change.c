@@ -155,13 +155,24 @@ bool move_member_named(const struct core *core, struct slice word, node_id *ret,
 
 /* ---- what must not happen ---- */
 
-static size_t staying(const struct core *core, node_id leaver)
+/* A witness cannot take the data of the last data node. But if that is lost, the witness has the
+ * last copy of the names, and only a forced removal lets a new data node in. */
+static bool leaves_a_home(const struct core *core, node_id leaver, bool force,
+                          struct refusal *refusal)
 {
     const struct layout *newest = view_newest(core);
-    size_t count = 0;
-    for (size_t i = 0; i < newest->member_count; i++)
-        count += newest->members[i].id != leaver && !move_unwanted(core, newest->members[i].id);
-    return count;
+    size_t members = 0, data_nodes = 0;
+    for (size_t i = 0; i < newest->member_count; i++) {
+        const struct layout_member *member = &newest->members[i];
+        bool stays = member->id != leaver && !move_unwanted(core, member->id);
+        members += stays;
+        data_nodes += stays && !member->witness;
+    }
+    return data_nodes > 0 || (members > 0 && force) ||
+           refuse(refusal, TOYSTORE_CONFLICT,
+                  "the last %s cannot leave or be removed, because its data would have nowhere to "
+                  "go; add a node first",
+                  members > 0 ? "data node" : "member");
 }
 
 /* Counts the partitions in which fewer replicas answer than a catch-up needs (PROTOCOL 1: F). */
@@ -219,11 +230,8 @@ static bool may_leave(struct core *core, struct refusal *refusal, char message[1
     }
     if (!view_newest(core))
         return refuse(refusal, TOYSTORE_UNAVAILABLE, "this node is not in a cluster yet");
-    if (staying(core, core->id) == 0)
-        return refuse(refusal, TOYSTORE_CONFLICT,
-                      "the last member cannot leave or be removed, because its data would have "
-                      "nowhere to go; add a node first");
-    return keeps_stripes(core, core->id, 0, refusal) && keeps_quorums(core, core->id, 0, refusal);
+    return leaves_a_home(core, core->id, false, refusal) &&
+           keeps_stripes(core, core->id, 0, refusal) && keeps_quorums(core, core->id, 0, refusal);
 }
 
 /* With what it has: as an owner that is new it compares that with the others' before it counts. */
@@ -238,6 +246,8 @@ static bool may_join(const struct core *core, struct refusal *refusal, char mess
         return refuse(
             refusal, TOYSTORE_CONFLICT,
             "the node is still being decommissioned; repeat the command when that is complete");
+    if (core->config.witness && move_witnesses_refused(core) != NULL)
+        return refuse(refusal, TOYSTORE_CONFLICT, "%s", move_witnesses_refused(core));
     if (core->move->place == PLACE_IN)
         snprintf(message, 120, "the node is already a storage node, or about to become one");
     return true;
@@ -263,10 +273,8 @@ static bool may_remove(const struct core *core, const struct core_change *in, no
         snprintf(message, 120, "the member is already being decommissioned or removed");
         return true;
     }
-    if (layout_find(view_newest(core), id) && staying(core, id) == 0)
-        return refuse(refusal, TOYSTORE_CONFLICT,
-                      "the last member cannot leave or be removed, because its data would have "
-                      "nowhere to go; add a node first");
+    if (layout_find(view_newest(core), id) && !leaves_a_home(core, id, in->force, refusal))
+        return false;
     if (in->force) /* a survey decides */
         return true;
     return keeps_stripes(core, id, 0, refusal) &&

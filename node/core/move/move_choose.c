@@ -27,9 +27,11 @@ static bool same_cluster(const struct core *core, const struct member *member)
 static bool newcomer(const struct core *core, const struct member *member)
 {
     struct wish room;
-    return member->storing && member->state == TOYSTORE_ALIVE && same_cluster(core, member) &&
-           !layout_find(view_newest(core), member->id) && !gone_is(core, member->id) &&
-           move_wish_to_be(core, member->id, &room);
+    if (!member->storing || member->state != TOYSTORE_ALIVE || !same_cluster(core, member) ||
+        layout_find(view_newest(core), member->id) || gone_is(core, member->id))
+        return false;
+    const struct wish *wish = move_wish_to_be(core, member->id, &room);
+    return wish != NULL && (!wish->witness || move_witnesses_refused(core) == NULL);
 }
 
 /* The lowest id that is alive proposes, so that usually one does. */
@@ -106,19 +108,43 @@ static struct layout_member wanted(const struct core *core, struct layout_member
     const struct wish *wish = move_wish_to_be(core, member.id, &room);
     if (wish) {
         member.weight = wish->weight;
+        member.witness = member.witness || wish->witness;
         memcpy(member.zone, wish->zone, sizeof member.zone);
     }
     return member;
 }
 
-/* Who stays, with what they want to be, and who comes. Somebody has to stay. */
+/* Returns true if a data node stays or comes. */
+static bool has_data_node(const struct core *core)
+{
+    const struct layout *now = view_newest(core);
+    for (size_t i = 0; i < now->member_count; i++)
+        if (!now->members[i].witness && !move_unwanted(core, now->members[i].id))
+            return true;
+    for (size_t i = 0; i < members_count(core); i++) {
+        const struct member *member = members_at(core, i);
+        if (newcomer(core, member) && !move_unwanted(core, member->id) &&
+            !wanted(core, (struct layout_member){.id = member->id}).witness)
+            return true;
+    }
+    return false;
+}
+
+/* Who stays, with what they want to be, and who comes. Some data node has to stay, unless all are
+ * permanently removed. */
 static size_t next_members(const struct core *core, struct layout_member *ret)
 {
     const struct layout *now = view_newest(core);
     size_t count = 0, most = now->stripe != 0 ? POINTS_MAX : MEMBERS_MAX;
-    for (size_t i = 0; i < now->member_count; i++)
-        if (!move_unwanted(core, now->members[i].id))
+    bool lacks_data_node = !has_data_node(core);
+    for (size_t i = 0; i < now->member_count; i++) {
+        if (!move_unwanted(core, now->members[i].id)) {
             ret[count++] = wanted(core, now->members[i]);
+        } else if (lacks_data_node && !now->members[i].witness && !now->members[i].gone) {
+            ret[count++] = now->members[i];
+            lacks_data_node = false;
+        }
+    }
     for (size_t i = 0; i < members_count(core) && count < most; i++) {
         const struct member *member = members_at(core, i);
         if (newcomer(core, member) && !move_unwanted(core, member->id))
@@ -135,7 +161,7 @@ struct draft move_draft(const struct core *core)
     size_t most = view_newest(core)->member_count + members_count(core);
     struct draft draft = {.members = base_alloc(most * sizeof *draft.members)};
     draft.count = next_members(core, draft.members);
-    draft.copies = move_copies_next(core, draft.count);
+    draft.copies = move_copies_next(core, &draft);
     return draft;
 }
 

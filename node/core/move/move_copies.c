@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-struct copies move_copies_next(const struct core *core, size_t member_count)
+struct copies move_copies_next(const struct core *core, const struct draft *draft)
 {
     const struct move *move = core->move;
     const struct layout *now = view_newest(core);
@@ -18,7 +18,8 @@ struct copies move_copies_next(const struct core *core, size_t member_count)
     uint32_t w, r;
     if (move->copies == 0 || move->copies_layout != now->number)
         return next;
-    layout_majorities(move->copies, member_count, &w, &r);
+    size_t places = layout_places(draft->members, draft->count, move->copies);
+    layout_majorities(move->copies, places, &w, &r);
     if (move->copies != now->n)
         return (struct copies){move->copies, w, r};
     next.w = (uint32_t)max_u64(now->w, w); /* members may have joined since */
@@ -88,10 +89,13 @@ enum toystore_status move_copies_judge(const struct core *core, struct slice wor
                  "an older toystore is still in the cluster; upgrade all nodes and mounts first");
         return TOYSTORE_CONFLICT;
     }
-    if (newest->member_count < copies)
+    if (!move_witness_allows_copies(core, copies, message, message_size))
+        return TOYSTORE_CONFLICT;
+    size_t places = layout_places(newest->members, newest->member_count, copies);
+    if (places < copies)
         snprintf(message, message_size,
-                 "%zu storing members for %u copies: every key has %zu until more join",
-                 newest->member_count, copies, newest->member_count);
+                 "%zu storing members for %u copies: every key has %zu until more join", places,
+                 copies, places);
     *ret_copies = copies;
     return TOYSTORE_OK;
 }

@@ -30,6 +30,11 @@ static void explain_refusal(const struct core *core, const struct survey_result 
                  "has lost state; start the members that are down, so that it can "
                  "recover; " OR_ACCEPT_LOSS,
                  best->unanswered, partitions, name_of(core, result->recovering));
+    else if (best->unanswered == 0 && result->stuck.node == 0 && view_newest(core)->witnessed)
+        snprintf(message, size,
+                 "no other data node answers for some partitions, and a witness does not have the "
+                 "contents of large files; start this member, or others that are "
+                 "down; " OR_ACCEPT_LOSS);
     else if (best->unanswered > 0 || result->stuck.node == 0)
         snprintf(message, size,
                  "%u of %u partitions could lose the last copy of acknowledged writes; if the "

@@ -60,7 +60,7 @@ bool give_is_allowed(struct core *core, uint32_t partition)
            !view_owner(core, partition, core->id) && move_everybody_holds(core, partition);
 }
 
-/* q owners hold, and those that do not cannot be reached. */
+/* q data replicas hold, and the owners that do not cannot be reached. */
 static bool only_dead_lack(struct core *core, uint32_t partition)
 {
     struct electorate electorate;
@@ -74,7 +74,7 @@ static bool only_dead_lack(struct core *core, uint32_t partition)
         bool reachable = rpc_reachable(core, owners[i]);
         if (reachable && !holder_took(core, owners[i], partition))
             return false;
-        hold += reachable;
+        hold += reachable && !view_is_witness(core, owners[i]);
         lack += !reachable;
     }
     view_electorate(core, partition, 0, 0, &electorate);

@@ -55,6 +55,7 @@ struct wish {
     node_id node;
     uint32_t weight;
     char zone[ZONE_SIZE_MAX + 1];
+    bool witness; /* with WISH_BE */
 };
 
 struct move {
@@ -154,10 +155,17 @@ bool move_stripe_postpone(const struct core *core, struct draft *draft, char *re
 uint32_t move_stripe_next(const struct core *core, const struct layout_member *members,
                           size_t count, uint32_t copies);
 /* move_copies.c */
-/* Those of the next layout, if it has so many members. */
-struct copies move_copies_next(const struct core *core, size_t member_count);
+/* Those of the next layout, if it has the members of `draft`. */
+struct copies move_copies_next(const struct core *core, const struct draft *draft);
 void move_copies_look(struct core *core); /* asks how many are wanted, when that is due */
 void move_copies_put(struct core *core, uint32_t copies, ask_done_fn *done, uint64_t handle);
+/* move_witness.c */
+/* Returns why no witness can join the ring now, or NULL. */
+const char *move_witnesses_refused(const struct core *core);
+/* Returns false, with the reason, if `copies` would put the witness of a single data node on
+ * standby, which leaves one copy of everything. */
+bool move_witness_allows_copies(const struct core *core, uint32_t copies, char *error,
+                                size_t error_size);
 /* move_change.c */
 void move_changes_init(struct move *move);
 /* move_force.c */
@@ -176,6 +184,8 @@ bool move_quorum_postpone(const struct core *core, struct draft *draft, char *re
                           size_t reason_size);
 /* move_wish.c */
 void move_place_changed(struct core *core); /* after the layout, or at the start */
+/* Has gossip say whether this node is outside the ring and has handed everything over. */
+void move_announce_emptied(struct core *core);
 void move_wishes_encode(struct core *core, struct buf *items, uint32_t *ret_count);
 /* Writes place and removals; `resume` when they are durable. */
 void move_save_changes(struct core *core, struct resume resume);

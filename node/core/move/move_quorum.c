@@ -74,7 +74,8 @@ bool move_quorum_allows(const struct core *core, node_id leaver, uint32_t copies
             draft.members[draft.count++] = now->members[i];
     if (copies != 0 && copies != now->n) {
         draft.copies.n = copies;
-        layout_majorities(copies, draft.count, &draft.copies.w, &draft.copies.r);
+        layout_majorities(copies, layout_places(draft.members, draft.count, copies),
+                          &draft.copies.w, &draft.copies.r);
     }
     bool allows = keeps_quorums(core, &draft, members_alive, reason, reason_size);
     free(draft.members);

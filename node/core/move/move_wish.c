@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "core/members/members.h"
+#include "core/members/protocol.h"
 #include "core/move/move_priv.h"
 #include "core/replica/hint.h"
 #include "core/replica/tree.h"
@@ -72,7 +73,8 @@ static void note_change(struct core *core, bool in)
 {
     struct move *move = core->move;
     size_t before = view_oldest(core)->member_count, now = view_newest(core)->member_count;
-    bool shrunk = now < before || (move->shrunk && now < view_newest(core)->n);
+    bool shrunk = now < before ||
+                  (move->shrunk && layout_owner_count(view_newest(core)) < view_newest(core)->n);
     bool rejoins = move->rejoins && !in;
     if (shrunk == move->shrunk && rejoins == move->rejoins)
         return;
@@ -134,6 +136,27 @@ const char *move_place(struct core *core)
     return move->place == PLACE_LEAVING ? "left" : "removed";
 }
 
+static bool is_emptied(struct core *core)
+{
+    if (core->move->place == PLACE_IN || layout_find(view_newest(core), core->id) ||
+        layout_find(view_oldest(core), core->id) || hints_count(core, 0) != 0)
+        return false;
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        if (tree_key_count(core, i) != 0)
+            return false;
+    return true;
+}
+
+/* An older member would pass the news on without the flag. */
+void move_announce_emptied(struct core *core)
+{
+    bool emptied = protocol_allows(core, PROTOCOL_WITNESSES) && is_emptied(core);
+    if (emptied == core->self.emptied)
+        return;
+    core->self.emptied = emptied;
+    core->hooks->self_changed(core);
+}
+
 bool move_came_outside(struct core *core)
 {
     const char *place = move_place(core);
@@ -144,7 +167,7 @@ bool move_came_outside(struct core *core)
 bool move_shrunk(const struct core *core)
 {
     const struct layout *newest = view_newest(core);
-    return newest && newest->member_count < newest->n && core->move->shrunk;
+    return newest && layout_owner_count(newest) < newest->n && core->move->shrunk;
 }
 
 /* ---- telling ---- */
@@ -160,7 +183,8 @@ void move_wishes_encode(struct core *core, struct buf *items, uint32_t *ret_coun
     const struct move *move = core->move;
     *ret_count = 0;
     if (move->place == PLACE_IN) {
-        change_item_encode(items, &(struct change_item){.kind = WISH_BE,
+        enum wish_kind kind = core->config.witness ? WISH_WITNESS : WISH_BE;
+        change_item_encode(items, &(struct change_item){.kind = kind,
                                                         .node = core->id,
                                                         .weight = core->config.weight,
                                                         .zone = slice_str(core->config.zone)});
@@ -186,13 +210,17 @@ static void told_on(struct core *core, const struct core_event *event, struct re
 
 static bool wish_of(const struct change_item *item, struct wish *ret)
 {
-    *ret = (struct wish){(enum wish_kind)item->kind, item->node, item->weight, {0}};
+    bool witness = item->kind == WISH_WITNESS;
+    *ret = (struct wish){.kind = witness ? WISH_BE : (enum wish_kind)item->kind,
+                         .node = item->node,
+                         .weight = item->weight,
+                         .witness = witness};
     if (item->zone.size > ZONE_SIZE_MAX || item->node == 0)
         return false;
     if (item->zone.size != 0)
         memcpy(ret->zone, item->zone.data, item->zone.size);
     return item->kind == WISH_AWAY ||
-           (item->kind == WISH_BE && item->weight >= 1 && item->weight <= WEIGHT_MAX);
+           (ret->kind == WISH_BE && item->weight >= 1 && item->weight <= WEIGHT_MAX);
 }
 
 void move_wishes_hear(struct core *core, struct holder *holder, const struct wire_list *changes)
@@ -222,6 +250,7 @@ const struct wish *move_wish_to_be(const struct core *core, node_id id, struct w
     const struct move *move = core->move;
     if (id == core->id) {
         *room = (struct wish){.kind = WISH_BE, .node = id, .weight = core->config.weight};
+        room->witness = core->config.witness;
         memcpy(room->zone, core->config.zone, sizeof room->zone);
         return move->place == PLACE_IN ? room : NULL;
     }

@@ -51,6 +51,15 @@ static void note_removals(struct survey *survey, const struct wire_list *removal
             survey_node(survey, id)->may_be_removed = true;
 }
 
+static void note_hinted(struct survey *survey, const struct wire_list *hinted)
+{
+    struct cursor cursor = cursor_of(hinted->items);
+    node_id id;
+    for (uint32_t i = 0; i < hinted->count && wire_get_NODE(&cursor, &id); i++)
+        if (survey_node(survey, id) != NULL)
+            survey_node(survey, id)->is_hinted = true;
+}
+
 /* An older member does not record the view of Missing, but announces every new one by itself. */
 static enum node_answer older_answer(const struct core *core, const struct survey *survey,
                                      node_id id)
@@ -86,6 +95,7 @@ static void absorb_reply(struct core *core, struct survey *survey, const struct 
         return;
     node->answer = ANSWER_FULL;
     node->entries = full.partitions;
+    note_hinted(survey, &full.hinted);
     note_removals(survey, &full.removals);
 }
 
@@ -151,6 +161,8 @@ static struct replica_evidence evidence_now(const void *arg, uint32_t partition,
             known.answering |= 1U << i;
         if (!has_answered(node) || node->may_be_removed)
             known.unknown |= 1U << i;
+        if (node->is_hinted)
+            known.hinted |= 1U << i;
         if (node->stuck == 0 && node->untried == 0)
             known.has_bodies |= 1U << i;
     }

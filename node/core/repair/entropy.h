@@ -36,6 +36,7 @@ struct entropy_progress {
     uint64_t lag_us; /* since the partition that was longest not compared was */
 };
 void entropy_progress(struct core *core, struct entropy_progress *ret);
+uint32_t entropy_round_uncompared(struct core *core);
 void entropy_round_handle(struct core *core, const struct rpc_request *request);
 
 #endif

@@ -62,6 +62,13 @@ void entropy_progress(struct core *core, struct entropy_progress *ret)
     }
 }
 
+uint32_t entropy_round_uncompared(struct core *core)
+{
+    struct entropy_progress progress;
+    entropy_progress(core, &progress);
+    return progress.left - progress.absent - progress.recovering;
+}
+
 /* The slowest disk decides when the scrub ends. */
 static unsigned body_scrub_permille(const struct body_report *report)
 {

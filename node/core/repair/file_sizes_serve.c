@@ -5,6 +5,7 @@
 #include "core/coord/coord_priv.h"
 #include "core/repair/sum_serve.h"
 #include "core/view/view.h"
+#include "rules/annex.h"
 #include "rules/listing.h"
 
 enum {
@@ -92,7 +93,8 @@ static uint64_t allocated_size(const struct listing *listing)
     const struct toystore_attributes *attributes = &listing->attributes;
     if (listing->kind == TOYSTORE_TOMBSTONE)
         return UINT64_MAX;
-    return attributes->size - min_u64(attributes->rdev, attributes->size);
+    return (attributes->size - min_u64(attributes->rdev, attributes->size)) |
+           (attributes->flags & FLAG_VERSIONED ? STORED_IS_VERSIONED : 0);
 }
 
 static void add_size(struct stored_serve *serve, uint64_t size)

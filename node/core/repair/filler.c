@@ -323,6 +323,12 @@ static void ask_next(struct core *core, struct fill *fill)
     fill_fail(core, fill);
 }
 
+static bool may_have_body(const struct core *core, const struct fill *fill, node_id id)
+{
+    return id != core->id && !gone_is(core, id) &&
+           !(view_is_witness(core, id) && key_is_file_chunk(blob_slice(fill->key)));
+}
+
 /* Lists in fill->sources the nodes to ask for the body. First come the other replicas, starting at
  * one that depends on the key, so that they share the load. Then come all other storage nodes: a
  * former replica or a fallback node may have the only copy. */
@@ -332,7 +338,7 @@ static void list_sources(struct core *core, struct fill *fill, const struct elec
     fill->sources = base_alloc((replicas->member_count + members_count(core)) * sizeof(node_id));
     for (unsigned i = 0; i < replicas->member_count; i++) {
         node_id id = replicas->members[i];
-        if (id != core->id && !gone_is(core, id))
+        if (may_have_body(core, fill, id))
             fill->sources[fill->source_count++] = id;
     }
     if (fill->source_count > 1) {
@@ -342,9 +348,8 @@ static void list_sources(struct core *core, struct fill *fill, const struct elec
     }
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
-        bool left_empty = member->state == TOYSTORE_LEFT && !member->keeps;
-        if (member->storing && !left_empty && member->id != core->id &&
-            !gone_is(core, member->id) && electorate_index(replicas, member->id) < 0)
+        if (member->storing && !view_member_is_empty(core, member) &&
+            may_have_body(core, fill, member->id) && electorate_index(replicas, member->id) < 0)
             fill->sources[fill->source_count++] = member->id;
     }
 }

@@ -1,6 +1,7 @@
 /* spare_copies: see spare_copies.h. */
 #include "core/repair/spare_copies.h"
 
+#include "core/coord/stand_in.h"
 #include "core/members/members.h"
 #include "core/state/state.h"
 #include "core/view/view.h"
@@ -12,8 +13,10 @@ bool spare_copies_ask(struct core *core, struct slice key, members_done_fn *done
     node_id others[ARRAY_COUNT(replicas.members)];
     size_t count = 0;
     view_electorate_key(core, key, 0, 0, &replicas);
+    uint32_t witnesses = stand_in_witnesses(&replicas, key);
     for (unsigned i = 0; i < replicas.member_count; i++)
-        if (replicas.members[i] != core->id && members_alive(core, replicas.members[i]))
+        if (replicas.members[i] != core->id && members_alive(core, replicas.members[i]) &&
+            (witnesses >> i & 1) == 0)
             others[count++] = replicas.members[i];
     if (count == 0)
         return false;

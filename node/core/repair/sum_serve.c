@@ -5,6 +5,7 @@
 #include "core/coord/coord_priv.h"
 #include "core/repair/entropy.h"
 #include "core/view/view.h"
+#include "rules/annex.h"
 #include "rules/listing.h"
 
 #include <stdlib.h>
@@ -107,6 +108,10 @@ static void add_entry(struct core *core, struct sum_serve *serve, const struct l
                                                      .file = file});
         serve->item.directories.count++;
     } else if (listing->kind == TOYSTORE_REFERENCE) {
+        if ((listing->attributes.flags & FLAG_VERSIONED) && listing->attributes.rdev != 0) {
+            wire_put_OPID(&serve->records, (struct op_id){.sequence = listing->attributes.rdev});
+            serve->item.records.count++;
+        }
         wire_put_OPID(&serve->records, file);
         serve->item.records.count++;
     } else {

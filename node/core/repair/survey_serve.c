@@ -5,7 +5,9 @@
 
 #include "core/move/survey.h"
 #include "core/repair/body_status.h"
+#include "core/repair/entropy.h"
 #include "core/repair/filler.h"
+#include "core/replica/hint.h"
 #include "core/replica/tree.h"
 #include "core/view/view.h"
 
@@ -51,6 +53,8 @@ static void describe_partitions(struct core *core, struct buf *out)
         struct hash128 root = tree_root(core, number);
         uint8_t state =
             partition->held.layout >= oldest->number ? REPLICA_CAUGHT_UP : REPLICA_BEHIND;
+        if (oldest->witnessed && entropy_behind(core, number))
+            state = REPLICA_BEHIND; /* it may have missed chunks whose hints are lost */
         if (partition->mute)
             state = REPLICA_RECOVERING;
         buf_append(out, &state, 1);
@@ -75,20 +79,35 @@ static void count_missing(const struct core *core, bool removes, struct survey_r
     reply->blocked += body_status_on_failing_devices(core);
 }
 
+static uint32_t list_hinted(const struct core *core, struct buf *ids)
+{
+    const struct layout *oldest = view_oldest(core);
+    uint32_t count = 0;
+    for (size_t i = 0; i < oldest->member_count; i++)
+        if (hints_count(core, oldest->members[i].id) != 0) {
+            wire_put_NODE(ids, oldest->members[i].id);
+            count++;
+        }
+    return count;
+}
+
 static void serve_reply(struct core *core, uint64_t handle, enum toystore_status status)
 {
     struct survey_serve *serve = pool_get(&core->survey_serves->open, handle);
     struct survey_reply reply = {.status = status, .partitions = buf_slice(&serve->partitions)};
-    struct buf removals = {0}, out = {0};
+    struct buf removals = {0}, hinted = {0}, out = {0};
     if (view_oldest(core)->number != serve->request.oldest ||
         view_newest(core)->number != serve->request.newest)
         reply.status = TOYSTORE_STALE;
     count_missing(core, serve->request.leaver != 0, &reply);
     reply.removals.count = survey_note_removal(core, serve->request.leaver, &removals);
     reply.removals.items = buf_slice(&removals);
+    reply.hinted.count = list_hinted(core, &hinted);
+    reply.hinted.items = buf_slice(&hinted);
     survey_reply_encode(&out, &reply);
     rpc_reply(core, &serve->origin, &out);
     buf_free(&removals);
+    buf_free(&hinted);
     buf_free(&serve->partitions);
     pool_delete(&core->survey_serves->open, handle);
 }

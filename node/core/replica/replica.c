@@ -2,6 +2,7 @@
  * queue two puts of one key would both read the old record and both write. Who wants it durable
  * waits for the sync beside the queue: a slow disk delays nobody else. Enters from
  * replica_request.c and local callers; leaves to the disk (core/state/disk.c). */
+#include "core/lease/name_log.h"
 #include "core/lease/subscriptions.h"
 #include "core/replica/retained_priv.h"
 #include "core/replica/tree.h"
@@ -299,6 +300,8 @@ static void replica_committed(struct core *core, const struct core_event *event,
     }
     if (event->status == 0 || event->written)
         retained_on_commit(core, op);
+    if (op->digest_changed)
+        name_log_note(core, op->work.key);
     if (event->status == 0 && op->body.wanted)
         core->hooks->body_wanted(core, slice_of(NULL, 0));
     if (event->status == 0 && op->was_damaged && (op->work.write || op->work.drop)) {

@@ -16,6 +16,9 @@ void replica_handle_delta(struct core *core, const struct rpc_request *request);
  * would bring the same keys, by two messages each. */
 bool replica_hinted(const struct core *core);
 
+/* Returns true if this node is a witness, and so stores no body of this immutable key. */
+bool replica_discards_body(const struct core *core, struct slice key);
+
 struct replica;
 struct replica *replica_new(struct core *core);
 void replica_free(struct replica *replica);

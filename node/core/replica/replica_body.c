@@ -3,12 +3,18 @@
  * Before the work function runs, records with a large value are split, so that it sees only heads.
  * The body store is asked whether it has the body, and a body that is at hand and needed is staged.
  * The commit then attaches that body, lists the body as missing, or frees it, as the resulting
- * record requires. If a body cannot be staged, its head is not written either. */
+ * record requires. If a body cannot be staged, its head is not written either. A witness keeps
+ * only the head of a file chunk, and its body store never gets the key (PROTOCOL 25). */
 #include "core/members/protocol.h"
 #include "core/replica/replica_priv.h"
 #include "core/state/body_store.h"
 #include "rules/chunk.h"
 #include "rules/key.h"
+
+bool replica_discards_body(const struct core *core, struct slice key)
+{
+    return core->config.witness && key_is_file_chunk(key);
+}
 
 static bool split(struct core *core, struct replica_op *op, struct slice *record,
                   struct slice *ret_body)
@@ -103,6 +109,10 @@ void replica_body_prepare(struct core *core, struct replica_op *op)
         if (body->state != BODY_IN_RECORD)
             take_in_hand(body, work->incoming, bytes, work->incoming_in);
     }
+    if (replica_discards_body(core, work->key)) {
+        replica_work(core, op);
+        return;
+    }
     bool may_have_body = work->damaged || body->state == BODY_MISSING ||
                          (body->state != BODY_IN_RECORD && chunk_body_size(work->entry.record) > 0);
     if (may_have_body)
@@ -171,7 +181,7 @@ int replica_body_collect(struct core *core, struct replica_op *op)
     struct replica_work *work = &op->work;
     struct op_body *body = &op->body;
     int status = 0;
-    if (op->depth == REPLICA_READ)
+    if (op->depth == REPLICA_READ || replica_discards_body(core, work->key))
         return 0;
     if (!work->drop && chunk_body_size(work->entry.record) > 0)
         status = follow_head(op);

@@ -2,6 +2,7 @@
  * the body after the key's queue has been left, so a slow disk delays no other operation. Body
  * serves a replica that fills in its copy. Keeps tells a former replica that it may drop its own.
  */
+#include "base/bulk.h"
 #include "core/replica/replica_priv.h"
 #include "core/state/body_store.h"
 #include "core/view/view.h"
@@ -13,22 +14,32 @@
 
 /* ---- Get and Part ---- */
 
-/* Replies to the request with `record`. The record is encoded directly into the replica_reply, to
- * copy the body only once. */
+/* Replies with `out`, into which `value` is inserted at the offset `gap`. A body that comes from
+ * a disk is not copied for that. */
+static void reply_around(struct core *core, const struct replica_request *request, struct buf *out,
+                         size_t gap, struct slice value)
+{
+    struct blob *whole = bulk_insert(buf_slice(out), gap, value);
+    buf_free(out);
+    rpc_reply(core, &request->origin, &(struct buf){whole, whole->size});
+}
+
+/* Replies to the request with `record`, in a replica_reply. */
 static void reply_with_record(struct core *core, const struct replica_request *request,
                               const struct record *record)
 {
+    struct slice value = record->reg.version.value;
     struct buf out = {0};
-    buf_reserve(&out, record->reg.version.value.size + record->reg.version.extra.size + 2048);
+    buf_reserve(&out, 1024);
     pack_array(&out, 5);
     wire_put_U32(&out, TOYSTORE_OK);
     wire_put_VIEW(&out, view_of(core, request->partition));
     wire_put_BALLOT(&out, view_partition(core, request->partition)->promised);
     wire_put_BOOL(&out, false);
     size_t begun = pack_bytes_begin(&out);
-    record_encode(&out, record);
-    pack_bytes_end(&out, begun);
-    rpc_reply(core, &request->origin, &out);
+    size_t gap = record_encode_around(&out, record);
+    pack_bytes_end_around(&out, begun, value.size);
+    reply_around(core, request, &out, gap, value);
 }
 
 static void reply_unreadable(struct core *core, struct replica_request *request, int error)
@@ -142,6 +153,8 @@ void replica_reply_with_body(struct core *core, struct replica_request *request,
         request->head = blob_copy(work->entry.record);
     if (record->chunk.body_size == 0)
         reply_with_value(core, request, &arena, *record);
+    else if (replica_discards_body(core, work->key))
+        reply_unreadable(core, request, -ENODATA);
     else if (needs_some_frames(request, record, &span))
         load_frames(core, request, record, &span);
     else
@@ -154,7 +167,11 @@ void replica_reply_with_body(struct core *core, struct replica_request *request,
 static void body_reply(struct core *core, struct replica_request *request,
                        enum toystore_status status, struct slice body)
 {
-    RPC_REPLY(core, &request->origin, body_reply, {.status = status, .body = body});
+    struct buf out = {0};
+    pack_array(&out, 2); /* a body_reply */
+    wire_put_U32(&out, status);
+    pack_bytes_head(&out, body.size);
+    reply_around(core, request, &out, out.size, body);
     replica_request_free(core, request);
 }
 
@@ -247,6 +264,7 @@ static void keeps_work(struct core *core, struct replica_work *work)
 {
     struct replica_request *request = pool_get(&core->replica->requests, work->handle);
     bool lacks_body = chunk_body_size(work->entry.record) > 0 && !work->has_body &&
+                      !replica_discards_body(core, work->key) &&
                       !replica_is_undecodable(core, work->key);
     bool keeps = !work->damaged && work->entry.record.size > 0 && !lacks_body;
     request->results[work->index] = keeps ? TOYSTORE_OK : TOYSTORE_UNKNOWN;

@@ -9,6 +9,7 @@
 #include "core/retire/retire.h"
 #include "core/view/view.h"
 #include "rules/admin_list.h"
+#include "rules/annex.h"
 #include "rules/loss_list.h"
 #include "rules/key.h"
 #include "rules/listing.h"
@@ -153,6 +154,10 @@ static enum batch_need need_of(const struct replica_op *op, struct slice record)
         return BATCH_ADDS;
     /* Removing a name also puts its directory and, with hard links, its file record. */
     bool new_contents = version->kind == TOYSTORE_FILE && version->value.size > 0;
+    /* Deleting an object version rewrites its list, which is the only inline file with this flag. */
+    if (new_contents && (version->attributes.flags & FLAG_VERSIONED) &&
+        payload_of(version) <= op->payload_before)
+        return BATCH_REWRITES;
     bool rewrites = version->kind == TOYSTORE_TOMBSTONE ||
                     (op_id_equal(&version->op, &op->version_before) &&
                      record.size <= op->before.size + REWRITE_GROWTH_MAX) ||
@@ -176,7 +181,9 @@ static void collect_write(struct core *core, struct replica_op *op)
             entry.record = buf_slice(&encoded);
         }
     }
-    work->batch.need = need_of(op, entry.record);
+    enum batch_need need = need_of(op, entry.record);
+    if (need != BATCH_ADDS || work->batch.need != BATCH_DECIDES)
+        work->batch.need = need;
     collect_entry(core, op, &entry);
     collect_grave(core, op, &entry);
     snapshot_clock_observe_record(core, &work->record);

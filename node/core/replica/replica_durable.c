@@ -50,7 +50,7 @@ static enum durable_result chunk_result(struct core *core, struct replica_work *
         return DURABLE_TOMBSTONE;
     if (chunk_body_size(work->entry.record) == 0 || work->has_body)
         return DURABLE_HAS;
-    if (fetches)
+    if (fetches && !replica_discards_body(core, work->key))
         core->hooks->body_wanted(core, work->key);
     return work->body_unreachable ? DURABLE_ON_ABSENT_DISK : DURABLE_LACKS_BODY;
 }

@@ -31,7 +31,9 @@ static bool lacks_value(const struct replica_work *work)
 static void verify_work(struct core *core, struct replica_work *work)
 {
     struct replica_request *request = pool_get(&core->replica->requests, work->handle);
-    request->status = lacks_value(work) ? TOYSTORE_UNKNOWN : TOYSTORE_OK;
+    bool head_suffices =
+        replica_discards_body(core, work->key) && !work->damaged && work->entry.record.size > 0;
+    request->status = lacks_value(work) && !head_suffices ? TOYSTORE_UNKNOWN : TOYSTORE_OK;
     work->durable = request->link.durable;
 }
 

@@ -185,6 +185,19 @@ static enum toystore_status work_prepare(struct core *core, struct replica_reque
                            &prepare->ballot);
 }
 
+/* Returns true if this node is a witness, and the reachable data replicas are no quorum. */
+static bool stands_in(const struct core *core, uint32_t partition,
+                      const struct electorate *electorate)
+{
+    uint32_t reachable = 0;
+    if (!core->config.witness)
+        return false;
+    for (unsigned i = 0; i < electorate->member_count; i++)
+        if (view_reachable(core, partition, electorate->members[i]))
+            reachable |= 1U << i;
+    return !electorate_has(electorate, reachable & ~electorate->witnesses, QUORUM_ACCEPT);
+}
+
 static enum toystore_status work_put(struct core *core, struct replica_request *request,
                                      struct replica_work *work)
 {
@@ -205,6 +218,8 @@ static enum toystore_status work_put(struct core *core, struct replica_request *
     view_electorate_key(core, put->key, 0, 0, &electorate);
     if (work->damaged && !replica_sole_owner(core, put->key))
         return TOYSTORE_UNKNOWN;
+    if (stands_in(core, request->partition, &electorate))
+        work->batch.need = BATCH_DECIDES;
     work->damaged = false;
     work->durable = put->durable;
     bool plain = incoming.sloppy_count == 0 && work->record.sloppy_count == 0;

@@ -117,6 +117,8 @@ void unsettled_on_write(struct core *core, struct replica_work *work)
         sloppy ? note_add(core, work) : map_get(&core->unsettled->keys, work->key);
     if (note == NULL)
         return;
+    if (note->sloppy && !sloppy)
+        core->unsettled->admitted_us = snapshot_clock_now_us(core);
     note->sloppy = sloppy;
     if (work->drop || (!sloppy && note->stamp_us == 0))
         unsettled_remove(core, work->key, &work->batch);

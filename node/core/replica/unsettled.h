@@ -26,7 +26,8 @@ struct unsettled_key {
 
 struct unsettled {
     struct map keys;
-    struct list order; /* of struct unsettled_key */
+    struct list order;    /* of struct unsettled_key */
+    uint64_t admitted_us; /* the snapshot clock when a sloppy put was last admitted */
 };
 
 struct unsettled *unsettled_new(void);

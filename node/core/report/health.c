@@ -168,12 +168,13 @@ static void find_outside(struct core *core, const struct health_sink *sink)
             self->name, self->rpc.host, self->rpc.port);
 }
 
-/* Returns a storage node that has left or was removed and could rejoin, or NULL. */
+/* Returns a running storage node that has left or was removed and could rejoin, or NULL. */
 static const struct member *find_former_member(const struct core *core)
 {
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
-        if (member->storing && !layout_find(view_newest(core), member->id))
+        if (member->storing && members_alive(core, member->id) &&
+            !layout_find(view_newest(core), member->id))
             return member;
     }
     return NULL;
@@ -183,7 +184,9 @@ static void find_too_few_members(const struct core *core, const struct health_si
 {
     const struct layout *newest = view_newest(core);
     char remedy[300];
-    if (!core->config.storing || !move_shrunk(core))
+    /* The verdict warns of a single data node beside a witness. */
+    if (!core->config.storing || !move_shrunk(core) ||
+        (newest->witnessed && newest->data_count < 2))
         return;
     const struct member *former = find_former_member(core);
     if (former != NULL)
@@ -195,10 +198,19 @@ static void find_too_few_members(const struct core *core, const struct health_si
                  "add a node (toystored --data DIR --seed %s), or keep fewer copies (toystore "
                  "config copies N)",
                  core->self.gossip.host);
-    health_emit(
-        sink, HEALTH_few_members, &(struct member){.id = 0},
-        "only %zu storage node%s left for %u copies, so writes will stop if one more fails; %s",
-        newest->member_count, newest->member_count == 1 ? " is" : "s are", newest->n, remedy);
+    health_emit(sink, HEALTH_few_members, &(struct member){.id = 0},
+                "only %zu storage node%s left for %u copies, so %s; %s", layout_owner_count(newest),
+                layout_owner_count(newest) == 1 ? " is" : "s are", newest->n,
+                layout_owner_count(newest) <= 2 ? "writes will stop if one more fails"
+                                                : "data has fewer copies than it should",
+                remedy);
+}
+
+static void find_refused_witness(const struct core *core, const struct health_sink *sink)
+{
+    if (move_witness_obstacle(core) != NULL)
+        health_emit(sink, HEALTH_witness_refused, &core->self, "the witness %s cannot join: %s",
+                    core->self.name, move_witness_obstacle(core));
 }
 
 static void find_stripe_problems(const struct core *core, const struct health_sink *sink)
@@ -240,6 +252,7 @@ void health_for_each_warning(struct core *core, health_warning_fn *callback, voi
     find_blocking_members(core, &sink);
     find_outside(core, &sink);
     find_too_few_members(core, &sink);
+    find_refused_witness(core, &sink);
     find_stripe_problems(core, &sink);
     find_waiting_change(core, &sink);
     health_of_last_check(core, &sink);

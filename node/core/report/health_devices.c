@@ -6,6 +6,7 @@
 #include "core/repair/body_status.h"
 #include "core/report/devices.h"
 #include "core/report/health_priv.h"
+#include "core/view/view.h"
 
 #include <stdio.h>
 
@@ -36,6 +37,18 @@ static const char *remedy_for(const struct core *core, const struct fullest *ful
                : "delete files, or add a disk (--disk) or a node";
 }
 
+static void emit_full_witness(const struct health_sink *sink, const struct member *witness,
+                              bool is_full)
+{
+    health_emit(sink, HEALTH_witness_full, witness,
+                "the witness %s is %s a data node fails; enlarge its disk, or replace it (toystore "
+                "replace %s NEW)",
+                witness->name,
+                is_full ? "full: writes stop if"
+                        : "over 85 % full: once it is full, writes stop if",
+                witness->name);
+}
+
 static void find_full_disks(const struct core *core, const struct health_sink *sink)
 {
     const struct body_report *report = body_status_report(core);
@@ -48,6 +61,10 @@ static void find_full_disks(const struct core *core, const struct health_sink *s
         char which[DEVICE_SIZE + 3] = "";
         if (!members_condition(core, member->id)->disk_full || !members_alive(core, member->id))
             continue;
+        if (view_is_witness(core, member->id)) {
+            emit_full_witness(sink, member, true);
+            continue;
+        }
         if (member->id == core->id && fullest.space.size != 0 && body_report_devices(report) > 1)
             snprintf(which, sizeof which, " (%s)", device);
         if (history_describe_named_space(core, names, sizeof names))
@@ -73,7 +90,9 @@ static void find_filling_device(const struct core *core, const struct health_sin
         return;
     unsigned percent = space_full_percent(fullest.space);
     name_device(&fullest, device);
-    if (percent >= NEARLY_FULL_PERCENT)
+    if (core->config.witness && percent >= FILLING_PERCENT)
+        emit_full_witness(sink, &core->self, false);
+    else if (percent >= NEARLY_FULL_PERCENT)
         health_emit(sink, HEALTH_disk_nearly_full, &core->self,
                     "%s of %s is over %d %% full, so snapshots expire early, and writes will stop "
                     "when it is full; %s",

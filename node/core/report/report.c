@@ -107,10 +107,33 @@ static void put_disk(struct json *json, const struct condition *condition)
     json_u64(json, "disk_free_bytes", condition->disk_free);
 }
 
+const char *report_role(const struct layout *layout, const struct layout_member *member)
+{
+    return !member->witness ? "data" : layout_is_standby(layout, member) ? "standby" : "witness";
+}
+
+static const char *role_of(const struct core *core, const struct member *member)
+{
+    const struct layout *newest = view_newest(core);
+    const struct layout_member *placed = newest != NULL ? layout_find(newest, member->id) : NULL;
+    if (placed != NULL)
+        return report_role(newest, placed);
+    return member->witness ? "witness" : member->storing ? "data" : "client";
+}
+
+static bool knows_a_witness(const struct core *core)
+{
+    for (size_t i = 0; i < members_count(core); i++)
+        if (view_is_witness(core, members_at(core, i)->id))
+            return true;
+    return false;
+}
+
 void report_members(const struct core *core, struct json *json,
                     const struct member_versions *versions)
 {
     const struct layout *newest = view_newest(core);
+    bool shows_roles = knows_a_witness(core);
     json_open(json, NULL, '[');
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
@@ -129,6 +152,8 @@ void report_members(const struct core *core, struct json *json,
         json_i64(json, "clock_ahead_ms", swim_clock_ahead_us(core, i) / 1000);
         put_disk(json, members_condition(core, member->id));
         json_bool(json, "in_ring", newest != NULL && layout_find(newest, member->id) != NULL);
+        if (shows_roles)
+            json_text(json, "role", role_of(core, member));
         const char *version = versions != NULL ? member_versions_find(versions, member->id) : NULL;
         if (version != NULL)
             json_text(json, "version", version);
@@ -142,7 +167,7 @@ void report_members(const struct core *core, struct json *json,
 /* ---- status ---- */
 
 struct partition_counts {
-    size_t owned, held, mute, led;
+    size_t owned, held, mute, led, uncompared;
     uint64_t keys, coded_chunks;
 };
 
@@ -167,6 +192,7 @@ static struct partition_counts count_partitions(struct core *core)
         counts.owned++;
         counts.held += view_holds(core, p);
         counts.mute += partition->mute;
+        counts.uncompared += view_newest(core)->witnessed && entropy_behind(core, p);
         counts.led += lead_leads(core, p, &ballot);
     }
     return counts;
@@ -221,6 +247,7 @@ static void report_status(struct core *core, struct json *json, const struct sur
     json_text(json, "version", core->config.release);
     json_text(json, "cluster_name", core->config.cluster_name);
     report_cluster(json, "cluster", core->self.cluster);
+    json_u64(json, "probe_interval_ms", core->config.probe_interval_ms);
     negotiate_report(core, json);
     history_report(core, json);
     last_check_report(core, json);
@@ -245,6 +272,8 @@ static void report_status(struct core *core, struct json *json, const struct sur
     json_u64(json, "partitions_held", counts.held);
     json_u64(json, "partitions_unheld", counts.owned - counts.held);
     json_u64(json, "partitions_recovering", counts.mute);
+    if (newest != NULL && newest->witnessed)
+        json_u64(json, "partitions_uncompared", counts.uncompared);
     uint64_t bars_us = core->config.storing ? grants_barred_until(core) : 0;
     json_u64(json, "leases_forgotten_ms",
              bars_us > core->now_us ? (bars_us - core->now_us) / 1000 + 1 : 0);
@@ -344,8 +373,9 @@ static void report_locate(struct core *core, struct json *json, struct slice key
         json_u64(json, "layout", layout->number);
         json_open(json, "replicas", '[');
         for (unsigned i = 0; i < electorate.member_count; i++)
-            put_place(core, json, electorate.members[i], "owner");
-        size_t count = layout_rank(layout, partition, ranked, REPLICAS_MAX);
+            put_place(core, json, electorate.members[i],
+                      electorate.witnesses >> i & 1 ? "witness" : "owner");
+        size_t count = layout_rank_storing(layout, partition, ranked, REPLICAS_MAX);
         for (size_t i = 0; i < count; i++)
             if (electorate_index(&electorate, ranked[i]) < 0)
                 put_place(core, json, ranked[i], "fallback");

@@ -54,6 +54,8 @@ struct member_versions;
 void report_members(const struct core *core, struct json *json,
                     const struct member_versions *versions);
 /* The layouts that are live (report_ring.c). */
+/* Returns "data", "witness" or "standby". */
+const char *report_role(const struct layout *layout, const struct layout_member *member);
 void report_ring(const struct core *core, struct json *json);
 /* What keeps a layout from standing as it should: "why", a list of sentences. */
 void report_why(const struct core *core, struct json *json, const struct layout *layout);

@@ -2,6 +2,7 @@
  * progress bar is drawn from. From memory alone. */
 #include "base/json.h"
 #include "core/members/members.h"
+#include "core/members/protocol.h"
 #include "core/move/move.h"
 #include "core/replica/tree.h"
 #include "core/report/report.h"
@@ -9,6 +10,7 @@
 #include "core/view/view.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "core/state/state.h"
 
@@ -62,6 +64,19 @@ static void put_movement(const struct core *core, struct json *json, const struc
     json_close(json, '}');
 }
 
+/* Lists the nodes outside the ring that may still have data, as far as this node has heard. */
+static void put_former_members(const struct core *core, struct json *json)
+{
+    size_t count = 0;
+    node_id *ids = view_newest(core) != NULL ? view_everybody(core, &count) : NULL;
+    json_open(json, "former_members", '[');
+    for (size_t i = 0; i < count; i++)
+        if (layout_find(view_newest(core), ids[i]) == NULL)
+            json_hex64(json, NULL, ids[i]);
+    json_close(json, ']');
+    free(ids);
+}
+
 /* A client hears nothing of what others hold. */
 void report_movements(struct core *core, struct json *json)
 {
@@ -84,6 +99,8 @@ void report_movements(struct core *core, struct json *json)
     for (uint32_t p = 0; core->config.storing && p < view_partition_count(core); p++)
         to_give += view_owner(core, p, core->id) ? 0 : tree_key_count(core, p);
     json_u64(json, "keys_to_give", to_give);
+    if (core->config.storing && protocol_allows(core, PROTOCOL_WITNESSES))
+        put_former_members(core, json);
     node_id lacking;
     struct slice key = move_give_wait(core, &lacking);
     if (to_give > 0 && key.size > 0)

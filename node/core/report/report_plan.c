@@ -173,20 +173,22 @@ static const char *name_of(const struct core *core, node_id id)
 }
 
 /* Returns the keys and bytes that a member would receive, or with `gives` hand over. They include
- * shards, but *ret_partitions counts only replicated partitions, as the ring does. */
+ * shards, but *ret_partitions counts only replicated partitions, as the ring does. The bytes of a
+ * witness are not known. */
 static struct plan_size gains(const struct plan *plan, node_id id, bool gives,
                               uint32_t *ret_partitions)
 {
     const struct layout *from = gives ? plan->then : plan->now;
     const struct layout *to = gives ? plan->now : plan->then;
     struct plan_size sum = {0};
+    bool has_bodies = layout_find(to, id) != NULL && !layout_find(to, id)->witness;
     *ret_partitions = 0;
     for (uint32_t p = 0; p < layout_partition_count(to); p++) {
         if (!layout_owns(to, p, id) || layout_owns(from, p, id))
             continue;
         *ret_partitions += !layout_is_coded(to, p);
         sum.keys += plan->sizes[p].keys;
-        sum.bytes += plan->sizes[p].bytes;
+        sum.bytes += has_bodies ? plan->sizes[p].bytes : 0;
     }
     return sum;
 }
@@ -204,6 +206,8 @@ static struct plan_size put_member(const struct core *core, struct json *json,
         json_text(json, "id", "-");
     json_u64(json, "owns", layout_gains(NULL, plan->now, id, NULL));
     json_u64(json, "will_own", layout_gains(NULL, plan->then, id, NULL));
+    if (layout_has_witnesses(plan->now))
+        json_bool(json, "stays", layout_find(plan->then, id) != NULL);
     json_u64(json, "takes", taken);
     json_u64(json, "takes_keys", takes.keys);
     json_u64(json, "takes_bytes", takes.bytes);

@@ -82,11 +82,13 @@ static const char *called(const struct zone_facts *zone)
 /* A member may own more or less than its weight says only because of the zones. */
 static void why_uneven(const struct core *core, struct json *json, const struct layout *layout)
 {
-    uint64_t weights = 0, copies = (uint64_t)layout->partitions * layout_owner_count(layout);
+    uint64_t weights = 0, copies = (uint64_t)layout->partitions * layout_data_owner_count(layout);
     for (size_t i = 0; i < layout->member_count; i++)
-        weights += layout->members[i].weight;
+        weights += layout->members[i].witness ? 0 : layout->members[i].weight;
     for (size_t i = 0; i < layout->member_count; i++) {
         const struct layout_member *member = &layout->members[i];
+        if (member->witness)
+            continue;
         uint64_t owns = layout_gains(NULL, layout, member->id, NULL);
         uint64_t worth = min_u64(copies * member->weight / weights, layout->partitions);
         if (owns * 100 <= worth * UNEVEN_PERCENT)
@@ -128,11 +130,17 @@ void report_why(const struct core *core, struct json *json, const struct layout 
 {
     struct zones zones = count_zones(core, layout);
     json_open(json, "why", '[');
-    if (layout->member_count < layout->n)
+    size_t places = layout_owner_count(layout);
+    if (places < layout->n)
         json_format(json, NULL,
                     "%zu storing members for %u copies: every key has %zu until more "
                     "join",
-                    layout->member_count, layout->n, layout->member_count);
+                    places, layout->n, places);
+    if (layout_has_witnesses(layout) && !layout->witnessed)
+        json_text(json, NULL,
+                  layout->n >= 3 && layout->n % 2 == 1
+                      ? "witnesses are on standby: the data nodes take all copies"
+                      : "witnesses are on standby: they need an odd number of copies, at least 3");
     if (zones.count > 1)
         why_zones(core, json, layout, &zones);
     char reason[200];
@@ -183,6 +191,8 @@ static void put_layout(const struct core *core, struct json *json, const struct 
         json_text(json, "zone", member->zone);
         json_u64(json, "owns", layout_gains(NULL, layout, member->id, NULL));
         json_bool(json, "alive", members_alive(core, member->id));
+        if (layout_has_witnesses(layout))
+            json_text(json, "role", report_role(layout, member));
         json_close(json, '}');
     }
     json_close(json, ']');

@@ -9,11 +9,11 @@
 
 /* Bodies that a replica has yet to fetch are on some other node. Reads find them there, unless a
  * node is missing or a fetch has already failed. */
-static const char *describe_reads(const struct survey_result *result)
+static const char *describe_reads(const struct survey_result *result, bool is_witnessed)
 {
     bool has_trouble = result->down.node != 0 || result->silent.node != 0 ||
                        result->stuck.node != 0 || result->older.node != 0;
-    if (result->at_best.unreadable > 0)
+    if (result->at_best.unreadable > 0 || (is_witnessed && result->now.unreadable > 0))
         return "no_quorum";
     if (result->at_best.undecodable > 0)
         return "too_few_shards";
@@ -28,7 +28,12 @@ void report_tolerance_fields(const struct core *core, struct json *json,
     json_i64(json, "can_lose_replicated", now->replicated > 0 ? now->replicated : 0);
     if (view_oldest(core)->stripe != 0)
         json_i64(json, "can_lose_coded", now->coded > 0 ? now->coded : 0);
-    json_text(json, "reads", describe_reads(result));
+    if (now->writable < now->replicated)
+        json_i64(json, "can_lose_writable", now->writable > 0 ? now->writable : 0);
+    if (!tolerance_keeps_all(&result->at_best))
+        json_bool(json, "needs_absent_nodes", true);
+    bool is_witnessed = view_newest(core)->witnessed && result->other_view.node == 0;
+    json_text(json, "reads", describe_reads(result, is_witnessed));
 }
 
 static void tolerance_on_surveyed(struct core *core, uint64_t handle,

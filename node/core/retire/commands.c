@@ -14,6 +14,7 @@ enum { COMMAND_FILES_MAX = 4096 };
 struct command {
     uint64_t conn;
     uint64_t stores;        /* chunks and pages so far */
+    size_t storing;         /* those in progress */
     struct map unpublished; /* FILEID -> the value of `stores` after the file's last one */
     bool overflowed;
 };
@@ -52,6 +53,7 @@ static void note_store(struct core *core, const struct rpc_request *origin,
     }
     command->conn = origin->origin.conn;
     command->stores++;
+    command->storing++;
     uint64_t *last = map_get(&command->unpublished, file_key(text, file));
     if (last == NULL && command->unpublished.count == COMMAND_FILES_MAX) {
         command->overflowed = true;
@@ -64,33 +66,38 @@ static void note_store(struct core *core, const struct rpc_request *origin,
     *last = command->stores;
 }
 
-struct command_publication commands_on_request(struct core *core, const struct rpc_request *origin,
-                                               const struct toystore_request *request)
+struct command_request commands_on_request(struct core *core, const struct rpc_request *origin,
+                                           const struct toystore_request *request)
 {
-    struct command_publication publication = {.session = origin->session};
-    bool stores = request->type == TOYSTORE_LINK ||
-                  (request->type == TOYSTORE_STORE && request->change != TOYSTORE_DELETE);
+    struct command_request noted = {.session = origin->session};
     if (origin->from != 0 || session_compare(&origin->session, &core->session) == 0)
-        return publication;
-    publication.file = key_file(slice_public(request->key));
-    if (stores)
-        note_store(core, origin, &publication.file);
+        return noted;
+    noted.file = key_file(slice_public(request->key));
+    noted.is_store = request->type == TOYSTORE_LINK ||
+                     (request->type == TOYSTORE_STORE && request->change != TOYSTORE_DELETE);
+    if (noted.is_store)
+        note_store(core, origin, &noted.file);
     const struct command *command = map_get(&core->retire->commands, session_key(&origin->session));
     if (command != NULL && request->type == TOYSTORE_PUT && request->change == TOYSTORE_SET &&
         key_has_prefix(slice_public(request->key), KEY_FILES))
-        publication.stores = command->stores;
-    return publication;
+        noted.publishes = command->stores;
+    return noted;
 }
 
-void commands_on_published(struct core *core, const struct command_publication *publication)
+void commands_on_done(struct core *core, const struct command_request *request,
+                      enum toystore_status status)
 {
     char text[OP_TEXT_SIZE + 1];
-    if (publication->stores == 0)
+    if (!request->is_store && (request->publishes == 0 || status != TOYSTORE_OK))
         return;
-    struct command *command = map_get(&core->retire->commands, session_key(&publication->session));
-    struct slice key = file_key(text, &publication->file);
+    struct command *command = map_get(&core->retire->commands, session_key(&request->session));
+    if (request->is_store) {
+        command->storing--;
+        return;
+    }
+    struct slice key = file_key(text, &request->file);
     const uint64_t *last = command != NULL ? map_get(&command->unpublished, key) : NULL;
-    if (last != NULL && *last <= publication->stores)
+    if (last != NULL && *last <= request->publishes)
         free(map_remove(&command->unpublished, key));
 }
 
@@ -105,7 +112,8 @@ bool commands_check(struct core *core,
         const struct command *command = entry->value;
         struct session *session = &over[count];
         memcpy(session->bytes, entry->key, SESSION_SIZE);
-        if (rpc_conn_is_open(core, command->conn) || rpc_session_is_connected(core, session))
+        if (command->storing > 0 || rpc_conn_is_open(core, command->conn) ||
+            rpc_session_is_connected(core, session))
             continue;
         bool leaves_chunks = command->overflowed || command->unpublished.count > 0;
         if (leaves_chunks && !retire_noted(core, session))

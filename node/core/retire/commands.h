@@ -8,21 +8,23 @@
 
 #include "core/retire/retire.h"
 
-/* Identifies the put of a file record, and the chunks that the session had stored before it. */
-struct command_publication {
+/* A request of a command that is in progress. */
+struct command_request {
     struct session session;
     struct op_id file;
-    uint64_t stores; /* 0: the request publishes nothing */
+    bool is_store;      /* of a chunk or page */
+    uint64_t publishes; /* the put of a file record follows so many stores; otherwise 0 */
 };
 
-/* Call this before a client's request starts, and pass the result to commands_on_published() if the
- * request succeeds. */
-struct command_publication commands_on_request(struct core *core, const struct rpc_request *origin,
-                                               const struct toystore_request *request);
-void commands_on_published(struct core *core, const struct command_publication *publication);
+/* Call this before a client's request starts, and pass the result to commands_on_done(). */
+struct command_request commands_on_request(struct core *core, const struct rpc_request *origin,
+                                           const struct toystore_request *request);
+void commands_on_done(struct core *core, const struct command_request *request,
+                      enum toystore_status status);
 
 /* Forgets the commands that have ended cleanly, and passes the others to `abandoned` until their
- * sessions are retired. Returns true if any command remains. */
+ * sessions are retired. A command has not ended while one of its stores is in progress. Returns
+ * true if any command remains. */
 bool commands_check(struct core *core,
                     void (*abandoned)(struct core *core, const struct session *session));
 

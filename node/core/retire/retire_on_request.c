@@ -7,11 +7,17 @@
  * be. */
 #include "core/members/members.h"
 #include "core/retire/retire.h"
+#include "core/retire/retire_delay.h"
 #include "core/retire/retire_priv.h"
+
+uint64_t retire_delay_ms(uint64_t probe_interval_ms)
+{
+    return max_u64(probe_interval_ms, 10) * RETIRE_ASKED_PROBES;
+}
 
 static uint64_t retire_delay_us(const struct core *core)
 {
-    return max_u64(core->config.probe_interval_ms, 10) * 1000 * RETIRE_ASKED_PROBES;
+    return retire_delay_ms(core->config.probe_interval_ms) * 1000;
 }
 
 /* Returns the member whose process has or had the session, or NULL if none is known. */

@@ -79,7 +79,7 @@ struct sweeping {
 
 /* What is known of a file. */
 struct sweep_verdict {
-    bool known;
+    bool known;                /* if not, the file may refer to more than `named` */
     bool absent;               /* there is no record, not even of its deletion */
     struct op_id op;           /* of its version or tombstone */
     uint64_t time_us;          /* likewise */
@@ -104,6 +104,7 @@ struct sweep_repair {
     enum sweep_repair_state state;
     uint64_t not_before_us;
     unsigned passes;
+    uint32_t uncompared;         /* partitions, at the last step */
     size_t examined;             /* of the list: the sessions whose records have been read */
     struct map ended;            /* the set of those with SESSION_ENDED_MARK */
     uint64_t kept[KEPT_REASONS]; /* by its last pass */

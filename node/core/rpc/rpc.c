@@ -192,6 +192,8 @@ void rpc_call_delta(struct core *core, node_id to, enum wire_method method, stru
     /* Who is gone for good may not know it, and would answer: nobody hears it (PROTOCOL 7 Gone). */
     bool heard = to != core->id && !gone_is(core, to);
     struct peer *peer = heard ? peer_of_id(core, to) : NULL;
+    if (peer != NULL)
+        peer = peer_for_request(core, peer, method, blob_slice(params));
     call_peer(core, to, peer, method, params, delta, timeout_ms, done, handle, index);
 }
 
@@ -266,6 +268,7 @@ void pending_answered(struct core *core, struct pending *pending, const struct f
         return;
     }
     core->rpc->answers++;
+    pending->peer->carries_bulk |= bytes->size > RPC_LARGE_SIZE;
     if (is_small(pending->method) && bytes->size < RPC_LARGE_SIZE) {
         p95_sample(&core->rpc->p95_us, core->now_us - pending->sent_us);
         p95_sample(&pending->peer->p95_us, core->now_us - pending->sent_us);

@@ -103,7 +103,7 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
         core_log(core, again ? LOG_DEBUG : LOG_WARNING, "refused a Hello from %s:%u: %s",
                  inbound->from.host, inbound->from.port, error);
     }
-    RPC_REPLY(core, origin, hello_reply,
+    RPC_REPLY(core, origin, hello_clock_reply,
               {.status = (uint32_t)status,
                .message = slice_str(error),
                .version = core->protocol.agreed,
@@ -111,7 +111,9 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
                .node = core->id,
                .session = core->session,
                .partitions = core->partitions,
-               .replicas = core->replicas});
+               .replicas = core->replicas,
+               .wall_us = core->wall_us > 0 ? (uint64_t)core->wall_us : 0,
+               .cluster_us = core_cluster_us(core)});
 }
 
 /* Has the cluster left this process behind, or something that it lets in? An asleep member that is

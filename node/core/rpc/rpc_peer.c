@@ -33,7 +33,10 @@ static void peer_forget(struct core *core, struct peer *peer)
 {
     char key[ADDRESS_KEY_SIZE];
     address_key(key, &peer->address);
-    if (peer->id != 0)
+    const uint64_t lane_key[] = {peer->id, peer->lane};
+    if (peer->lane != LANE_MAIN)
+        map_remove(&core->rpc->peers_by_lane, slice_of(lane_key, sizeof lane_key));
+    else if (peer->id != 0)
         map_remove(&core->rpc->peers_by_id, slice_u64(&peer->id));
     else
         map_remove(&core->rpc->peers_by_address, slice_str(key));
@@ -69,6 +72,19 @@ struct peer *peer_of_id(struct core *core, node_id id)
     return peer;
 }
 
+struct peer *peer_of_lane(struct core *core, node_id id, enum peer_lane lane)
+{
+    struct map *lanes = &core->rpc->peers_by_lane;
+    const uint64_t key[] = {id, lane};
+    struct peer *peer = map_get(lanes, slice_of(key, sizeof key));
+    if (peer == NULL && lanes->count < PEERS_MAX) {
+        peer = peer_new(core, id);
+        peer->lane = lane;
+        map_put(lanes, slice_of(key, sizeof key), peer);
+    }
+    return peer;
+}
+
 struct peer *peer_of_address(struct core *core, const struct address *address)
 {
     struct rpc *rpc = core->rpc;
@@ -90,6 +106,7 @@ void peers_free(struct rpc *rpc)
         free(container_of(link, struct peer, link));
     map_free(&rpc->peers_by_id);
     map_free(&rpc->peers_by_address);
+    map_free(&rpc->peers_by_lane);
     map_free(&rpc->peers_by_conn);
 }
 
@@ -157,6 +174,13 @@ static void start_connecting(struct core *core, struct peer *peer)
     action->conn = peer->conn;
     action->address = peer->address;
     timer_set_after_ms(core, &peer->timer, CONNECT_TIMEOUT_MS, on_peer_timer);
+}
+
+void peer_connect(struct core *core, struct peer *peer)
+{
+    assert(peer->state == PEER_IDLE);
+    peer->used_us = core->now_us;
+    start_connecting(core, peer);
 }
 
 /* What a peer that does not read has not taken lies in memory here: hence the bounds. */
@@ -364,6 +388,9 @@ static void on_hello(struct core *core, uint64_t conn, uint64_t index,
         hello_refused(core, peer, status, error);
         return;
     }
+    struct hello_clock_reply clocks;
+    if (core->config.storing && hello_clock_reply_decode(answer->result, &clocks))
+        core->hooks->greeted(core, reply.node, clocks.wall_us, clocks.cluster_us);
     peer->heard = reply.node;
     rpc_agreed(core, reply.version); /* before anything else is sent there */
     peer->state = PEER_READY;
@@ -372,7 +399,7 @@ static void on_hello(struct core *core, uint64_t conn, uint64_t index,
     peer->unshown = 0;
     refuses_no_more(core, peer);
     timer_cancel(core, &peer->timer);
-    if (peer->id == 0)
+    if (peer->id == 0 || peer->lane != LANE_MAIN)
         timer_set_after_ms(core, &peer->timer, IDLE_CLOSE_MS, on_peer_timer);
     flush_queue(core, peer);
 }
@@ -409,7 +436,7 @@ void peers_greet_again(struct core *core)
  * reached, since nobody asks these until they are found again. */
 static bool is_wanted(const struct core *core, const struct peer *peer)
 {
-    return peer->id != 0 && members_alive(core, peer->id) &&
+    return peer->id != 0 && peer->lane == LANE_MAIN && members_alive(core, peer->id) &&
            (peer->failures > 0 || peer->silent ||
             core->now_us - peer->used_us < USED_LATELY_MS * 1000ull);
 }
@@ -465,11 +492,14 @@ static void on_silence(struct core *core, struct timer *timer)
         return;
     }
     if (quiet_us >= silent_ms(peer) * 1000) {
-        if (!peer->silent)
+        if (!peer->silent && peer->lane == LANE_MAIN)
             members_doubt(core, peer->id);
         peer->silent = true;
         next_ms = give_up_ms(peer);
     } else if (quiet_us >= ping_ms(peer) * 1000) {
+        /* Only the main connection can show that the member is unreachable. */
+        if (!peer->pinged && peer->lane != LANE_MAIN)
+            rpc_ping(core, peer->id, GIVE_UP_AFTER_MS, NULL, 0);
         if (!peer->pinged && peer->state == PEER_READY)
             peer->pinged = send_hello(core, peer, NULL, GIVE_UP_AFTER_MS);
         next_ms = silent_ms(peer);

@@ -2,6 +2,7 @@
  *
  * rpc.c       the table of calls under way, local calls, answers
  * rpc_peer.c  who is called: connections out, Hello, back-off, silence
+ * rpc_bulk.c  which connection a request uses
  * rpc_serve.c who calls: connections in, Hello, gates, dispatch */
 #ifndef TOYSTORE_CORE_RPC_PRIV_H
 #define TOYSTORE_CORE_RPC_PRIV_H
@@ -63,10 +64,15 @@ enum peer_state {
     PEER_BACKOFF /* refused or broken just now; the next try comes with the timer */
 };
 
+/* The connections to one member; see rpc_bulk.c. */
+enum peer_lane { LANE_MAIN, LANE_WRITES, LANE_READS_1, LANE_READS_2 };
+
 struct peer {
     struct list link; /* in rpc->peers */
     node_id id;       /* 0: known by address only */
     node_id heard;    /* who its Hello said it is; else id */
+    enum peer_lane lane;
+    bool carries_bulk; /* of LANE_MAIN: it has had a large message */
     struct address address;
     enum peer_state state;
     uint64_t conn;        /* 0: none */
@@ -109,7 +115,7 @@ struct rpc {
 
     struct pool members_calls;
     struct list peers;
-    struct map peers_by_id, peers_by_address, peers_by_conn;
+    struct map peers_by_id, peers_by_address, peers_by_lane, peers_by_conn;
     uint64_t conns; /* outbound connections so far: their ids */
 
     struct map inbounds; /* conn -> struct inbound */
@@ -140,6 +146,9 @@ void pending_answered(struct core *core, struct pending *pending, const struct f
 
 /* ---- rpc_peer.c ---- */
 struct peer *peer_of_id(struct core *core, node_id id); /* NULL: nobody knows this member */
+/* Like peer_of_id(), for another connection than the main one. */
+struct peer *peer_of_lane(struct core *core, node_id id, enum peer_lane lane);
+void peer_connect(struct core *core, struct peer *peer); /* it is PEER_IDLE */
 struct peer *peer_of_address(struct core *core, const struct address *address);
 /* Sends the call or queues it; else UNAVAILABLE (refused just now) or BUSY. */
 enum toystore_status peer_send(struct core *core, struct peer *peer, struct pending *pending);
@@ -151,6 +160,11 @@ void peer_frame(struct core *core, struct peer *peer, struct blob *bytes);
 /* What this node lets in has changed: its peers hear that before the next request. */
 void peers_greet_again(struct core *core);
 void peers_free(struct rpc *rpc);
+
+/* ---- rpc_bulk.c ---- */
+/* Returns `main`, or another connection to its member. */
+struct peer *peer_for_request(struct core *core, struct peer *main, enum wire_method method,
+                              struct slice params);
 
 /* ---- rpc_hello.c ---- */
 struct blob *hello_params(const struct core *core);

@@ -18,6 +18,8 @@ struct action *core_act(struct core *core, enum action_type type)
     struct action *action = &out->items[out->count++];
     memset(action, 0, sizeof *action);
     action->type = type;
+    if (type == ACTION_MEMBER || type == ACTION_CONNECT)
+        core->changed_us = core->now_us;
     return action;
 }
 

@@ -67,6 +67,9 @@ void disk_commit(struct core *core, struct batch *batch, bool durable, struct re
         answer_soon(core, EVENT_COMMITTED, core->config.storing ? -ESHUTDOWN : 0, resume);
         return;
     }
+    for (size_t i = 0; i < batch->count; i++)
+        if (batch->writes[i].space != TOYSTORE_META) /* there, snapshot marks advance at rest too */
+            core->changed_us = core->now_us;
     struct action *action = core_act(core, ACTION_COMMIT);
     action->resume = resume;
     action->batch = *batch;

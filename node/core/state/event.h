@@ -13,6 +13,7 @@
 
 struct core;
 struct core_event;
+struct work;
 
 #define CONN_INBOUND (1ull << 63)
 
@@ -55,6 +56,7 @@ enum event_type {
     EVENT_PURGED, /* resume, status, aside: see disk_purge() */
     EVENT_BODY,   /* resume, status, bytes or ticket: see body_store.h */
     EVENT_FILE_RESULT, /* resume, result: answers ACTION_FILE_REQUEST */
+    EVENT_WORKED,      /* work: answers ACTION_WORK */
     EVENT_CALL, /* call, request: from the embedding API */
     EVENT_CHANGE, /* call, change: answered like EVENT_CALL, once the wish is durable */
     EVENT_LEAVE   /* end well: nothing new is taken, calls under way are answered, the others
@@ -94,6 +96,7 @@ struct core_event {
     const struct body_report *bodies; /* ROOM; borrowed, may be NULL */
     uint64_t ticket;                  /* BODY: of a staged body */
     struct body_usage usage;          /* BODY: see body_measure() */
+    struct work *work;
     uint64_t call;
     const struct toystore_request *request; /* borrowed */
     const struct toystore_result *result;   /* borrowed */
@@ -114,6 +117,7 @@ enum action_type {
     ACTION_ROOM,     /* resume: how much room the store's disk has */
     ACTION_PURGE,    /* resume, batch: only its keys count; see disk_purge() */
     ACTION_BODY,     /* resume, key, body_call: see body_store.h */
+    ACTION_WORK,     /* work: to be run, on any thread; see work.h */
     ACTION_REPLY,    /* call, result: answers EVENT_CALL or EVENT_CHANGE exactly once */
     ACTION_MEMBER,   /* member_event, member: for toystore_on_event */
     ACTION_UNNAMED,  /* file, key: a client has taken this name from a file in chunks */
@@ -129,6 +133,8 @@ enum action_type {
 /* Decides whether a full disk may refuse a batch. */
 enum batch_need {
     BATCH_ADDS,     /* new data: refused once only the reserve is left */
+    BATCH_DECIDES,  /* new data that a witness accepts in place of a data replica: may use most of
+                       the reserve, because a refusal would leave the put in doubt */
     BATCH_REWRITES, /* replaces one record by one with the same payload or less, as a deletion does
                        that keeps the old value for a snapshot: never refused for its size */
     BATCH_ESSENTIAL /* cluster settings, without which no space can be freed: never refused */
@@ -174,6 +180,7 @@ struct action {
     size_t limit;
     struct batch batch;
     struct body_call body_call;
+    struct work *work; /* borrowed until it is answered */
     bool durable;
     bool keys_only; /* SCAN: the values are not needed */
     uint64_t call;
@@ -213,6 +220,7 @@ void actions_free(struct actions *actions);
 
 struct core_config {
     bool storing;
+    bool witness; /* a storage node without the bodies of file chunks (PROTOCOL 25) */
     struct address rpc, gossip; /* where others find this node */
     char name[NAME_SIZE_MAX + 1], cluster_name[NAME_SIZE_MAX + 1], zone[ZONE_SIZE_MAX + 1];
     char release[NAME_SIZE_MAX + 1]; /* the version of the program, for reports */

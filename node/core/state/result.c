@@ -5,7 +5,7 @@
 
 static struct toystore_bytes copy_bytes(struct arena *arena, struct toystore_bytes bytes)
 {
-    struct slice copy = arena_copy(arena, slice_of(bytes.data, bytes.size));
+    struct slice copy = arena_share(arena, slice_of(bytes.data, bytes.size));
     return (struct toystore_bytes){copy.data, copy.size};
 }
 

@@ -23,6 +23,8 @@ struct core_hooks {
     void (*request)(struct core *core, const struct rpc_request *request);
     /* Gossip says something new of a member. */
     void (*member)(struct core *core, enum toystore_event_type type, const struct member *member);
+    /* A member has answered this storage node's Hello with its clocks: see swim_clock_greeted(). */
+    void (*greeted)(struct core *core, node_id id, uint64_t wall_us, uint64_t cluster_us);
     /* A process has ended: nobody goes on under its session. `name`: of its member. */
     void (*session_over)(struct core *core, const struct session *session, const char *name,
                          enum session_end end);
@@ -60,6 +62,8 @@ struct core_hooks {
                         uint64_t handle);
     /* Ends this node's own delegation of the directory at `key`. Returns true if it has one. */
     bool (*end_delegation)(struct core *core, struct slice key);
+    /* Counts the partitions that a requested repair has yet to compare with replicas that answer. */
+    uint32_t (*uncompared)(struct core *core);
 };
 
 /* Protocol versions; what is let in and agreed on never goes back (core/members/protocol.h). */
@@ -109,6 +113,8 @@ struct core {
     size_t calls_open; /* EVENT_CALLs not yet answered */
     struct timer leave_timer;
     struct list disk_answers; /* see disk.c */
+    struct list works;        /* see work.c */
+    uint64_t changed_us;      /* see timer_set_poll() */
     struct boot *boot;        /* while the disk is read at the start, then NULL */
 
     struct protocol protocol;
@@ -122,6 +128,7 @@ struct core {
     struct key_cache *memory;
     struct dir_cache *names;
     struct subscriptions *follows;
+    struct name_logs *name_logs;
     struct replica *replica;
     struct trees *trees;
     struct syncs *syncs;

@@ -14,6 +14,17 @@ void timer_set_after_ms(struct core *core, struct timer *timer, uint64_t ms,
     timer_set(core, timer, core->now_us + ms * 1000, fire);
 }
 
+void timer_set_poll(struct core *core, struct timer *timer, uint64_t ms,
+                    void (*fire)(struct core *core, struct timer *timer))
+{
+    enum { REST_AFTER_US = 5000000, REST_POLL_US = 1000000 };
+    uint64_t quiet_us = core->now_us - core->changed_us;
+    if (core->ready && quiet_us >= REST_AFTER_US)
+        timer_set(core, timer, core->now_us + REST_POLL_US - quiet_us % REST_POLL_US, fire);
+    else
+        timer_set_after_ms(core, timer, ms, fire);
+}
+
 void timer_cancel(struct core *core, struct timer *timer)
 {
     heap_remove(&core->timers, &timer->node);

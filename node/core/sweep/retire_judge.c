@@ -16,6 +16,7 @@
 #include "core/retire/retire_priv.h"
 #include "core/view/view.h"
 #include "rules/key.h"
+#include "rules/version.h"
 #include "wire/file_pieces.h"
 
 enum { JUDGE_ROUNDS = 2 };
@@ -33,6 +34,8 @@ struct sweep_file {
     bool shown;
     struct blob *record; /* that the owners show */
     struct arena arena;
+    struct record decoded;
+    struct visible unread; /* versions of `decoded` */
     struct file_pieces pieces;
     uint32_t page;
     struct op_id *named;
@@ -125,7 +128,7 @@ static void synced(struct core *core, uint64_t handle, const struct toystore_res
 static void make_durable(struct core *core, struct sweep_file *file)
 {
     if (file->round == 0) {
-        end(core, file, true);
+        end(core, file, file->decoded.sloppy_count == 0);
         return;
     }
     struct toystore_bytes key = {file->key, strlen(file->key)};
@@ -135,6 +138,7 @@ static void make_durable(struct core *core, struct sweep_file *file)
 }
 
 static void next_page(struct core *core, struct sweep_file *file);
+static void next_version(struct core *core, struct sweep_file *file);
 
 static void page_read(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
@@ -153,7 +157,7 @@ static void next_page(struct core *core, struct sweep_file *file)
     struct file_page page;
     char text[PART_KEY_SIZE_MAX];
     if (file->page == file->pieces.page_count) {
-        make_durable(core, file);
+        next_version(core, file);
         return;
     }
     file_page_at(&file->pieces, file->page++, &page);
@@ -163,34 +167,35 @@ static void next_page(struct core *core, struct sweep_file *file)
     ask(core, &request, NULL, page_read, file->handle);
 }
 
-/* `value` must last as long as `file`. */
-static void read_value(struct core *core, struct sweep_file *file, struct slice value)
+static void next_version(struct core *core, struct sweep_file *file)
 {
-    if (file_pieces_open(value, &file->pieces) == 0 &&
+    if (file->unread.count == 0) {
+        make_durable(core, file);
+        return;
+    }
+    const struct version *version = file->unread.versions[--file->unread.count];
+    file->page = 0;
+    if (version->kind == TOYSTORE_INTERNAL &&
+        file_pieces_open(version->value, &file->pieces) == 0 &&
         name_all(file, file->pieces.extents, file->pieces.patches.size))
         next_page(core, file);
     else
         end(core, file, false); /* of a newer format, perhaps */
 }
 
+/* `bytes` must last as long as `file`. */
 static void read_record(struct core *core, struct sweep_file *file, struct slice bytes)
 {
-    struct record record = {0};
-    if (bytes.size > 0 &&
-        (record_decode(&file->arena, bytes, &record) != 0 || record.sloppy_count > 0)) {
+    struct record *record = &file->decoded;
+    if (bytes.size > 0 && record_decode(&file->arena, bytes, record) != 0) {
         end(core, file, false);
         return;
     }
-    const struct version *version = &record.reg.version;
-    file->verdict.absent = !record.has_register;
-    file->verdict.op = version->op;
-    file->verdict.time_us = version->time_us;
-    if (!record.has_register || version->kind == TOYSTORE_TOMBSTONE)
-        make_durable(core, file); /* there is no file, or no more */
-    else if (version->kind == TOYSTORE_INTERNAL)
-        read_value(core, file, version->value);
-    else
-        end(core, file, false);
+    file->verdict.absent = !record->has_register;
+    file->verdict.op = record->reg.version.op;
+    file->verdict.time_us = record->reg.version.time_us;
+    record_visible(record, &file->unread);
+    next_version(core, file);
 }
 
 /* ---- what everybody shows ---- */

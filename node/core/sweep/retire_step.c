@@ -14,7 +14,7 @@ static void retire_command(struct core *core, const struct session *session)
 /* A client has work only while commands are connected to it. */
 static void step(struct core *core, struct timer *timer)
 {
-    timer_set_after_ms(core, timer, RETIRE_STEP_MS, step);
+    timer_set_poll(core, timer, RETIRE_STEP_MS, step);
     if (core->stopping || !view_newest(core))
         return;
     bool has_commands = commands_check(core, retire_command);

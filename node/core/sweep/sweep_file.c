@@ -113,8 +113,7 @@ static void drop_named(struct file_sweep *file, const struct sweep_verdict *verd
 static void sweep_on_read(struct core *core, const struct sweep_verdict *verdict)
 {
     struct file_sweep *file = current(core);
-    if (verdict->known)
-        drop_named(file, verdict);
+    drop_named(file, verdict);
     file->read = *verdict;
     file->read.named = NULL;
     go_on(core, file, SWEEP_LOAD);

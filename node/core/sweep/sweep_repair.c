@@ -12,7 +12,8 @@
 
 enum {
     REPAIR_PASSES_MAX = 3,
-    REPAIR_WAIT_MS = 15000 /* for a fence, or for a member that has just returned */
+    COMPARE_WAIT_MS = 45000, /* a comparison can time out once, and be repeated */
+    REPAIR_WAIT_MS = 15000   /* for a fence, or for a member that has just returned */
 };
 
 static void set_state(struct core *core, enum sweep_repair_state state, unsigned pause_ms)
@@ -71,11 +72,25 @@ static bool read_next_session(struct core *core)
     return true;
 }
 
+/* This replica may lack chunks until it has compared. Any progress restarts the wait. */
+static bool waits_for_comparisons(struct core *core)
+{
+    struct sweep_repair *repair = &core->retire->sweep.repair;
+    uint32_t uncompared = repair->passes == 0 ? core->hooks->uncompared(core) : 0;
+    if (uncompared < repair->uncompared)
+        set_state(core, REPAIR_WANTED, 0);
+    repair->uncompared = uncompared;
+    return uncompared > 0 &&
+           core->now_us - repair->not_before_us < COMPARE_WAIT_MS * UINT64_C(1000);
+}
+
 bool sweep_repair_step(struct core *core, bool can_run)
 {
     struct retire *retire = core->retire;
     struct sweep_repair *repair = &retire->sweep.repair;
     if (repair->state != REPAIR_WANTED || core->now_us < repair->not_before_us)
+        return false;
+    if (can_run && waits_for_comparisons(core))
         return false;
     bool is_fencing = retire->due_count > 0 || retire_complete(core) < retire->count;
     bool has_waited = core->now_us - repair->not_before_us >= REPAIR_WAIT_MS * UINT64_C(1000);

@@ -38,6 +38,13 @@ void swim_on_gone(struct core *core, node_id id)
     swim_save_later(core);
 }
 
+void swim_forget_foreign(struct core *core)
+{
+    for (size_t i = core->members->count; i-- > 1;)
+        if (swim_foreign(core, core->members->list[i]->member))
+            swim_on_gone(core, core->members->list[i]->own.id);
+}
+
 uint64_t swim_interval_us(const struct core *core)
 {
     return max_u64(core->config.probe_interval_ms, 10) * 1000;
@@ -116,6 +123,7 @@ void swim_start(struct core *core)
     struct member_entry *stale = members_get(core, core->id);
     if (stale != NULL)
         members_forget(core, stale);
+    swim_forget_foreign(core);
     struct member_entry *self = core->members->list[0];
     self->heard = true;
     swim->started_us = core->self.state_since_us = core->now_us;

@@ -34,5 +34,8 @@ void swim_on_gone(struct core *core, node_id id);
 void swim_clock_stepped(struct core *core, int64_t step_us);
 /* A member has reported its wall clock in a reply that has just arrived. */
 void swim_clock_reported(struct core *core, node_id id, uint64_t wall_us);
+/* The same for the reply to a Hello, which also has the member's cluster time. That reply precedes
+ * every vote, so a node that has just started never stamps a version by its own clock alone. */
+void swim_clock_greeted(struct core *core, node_id id, uint64_t wall_us, uint64_t cluster_us);
 
 #endif

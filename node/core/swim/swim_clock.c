@@ -5,11 +5,17 @@
  * (PROTOCOL 12). Enters from swim.c with every datagram; each carries its sender's clock. */
 #include "core/swim/swim.h"
 #include "core/swim/swim_priv.h"
+#include "core/view/view.h"
 
 /* Datagrams take their time, and those that waited for a paused process come late: a clock seems
  * behind by that, never ahead. So ahead is what is told. */
 enum { CLOCK_AHEAD_US = HYBRID_AHEAD_US_MAX, CLOCK_WELL_US = CLOCK_AHEAD_US / 2 };
 enum { MEDIAN_OF_MAX = 64, CLOCK_STEP_US = 1000000 };
+/* After a restart, a member may vote before gossip says that it is alive. Its clock counts for so
+ * long after its Hello. */
+enum { GREETED_US = 5000000 };
+/* Later times in a Hello are malformed. The bound leaves room for adding them. */
+#define HELLO_TIME_US_MAX (1ULL << 60)
 
 static void sort(int64_t *list, size_t count)
 {
@@ -21,13 +27,38 @@ static void sort(int64_t *list, size_t count)
         }
 }
 
+static bool is_freshly_greeted(const struct core *core, const struct member_entry *entry)
+{
+    return core->now_us < entry->greeted_until_us;
+}
+
+/* Returns the offset of the cluster's time so far. A node that has yet to hear some clock of the
+ * ring may have just started, and takes the offset from a node that has answered its Hello. */
+static int64_t previous_off_us(const struct core *core)
+{
+    const struct layout *newest = view_newest(core);
+    const struct member_entry *greeted = NULL;
+    bool has_heard_all = true;
+    for (size_t i = 1; newest != NULL && i < members_count(core); i++) {
+        const struct member_entry *entry = core->members->list[i];
+        if (layout_find(newest, entry->member->id) == NULL)
+            continue;
+        has_heard_all = has_heard_all && entry->clock_heard;
+        greeted = is_freshly_greeted(core, entry) ? entry : greeted;
+    }
+    return has_heard_all || greeted == NULL ? core->clock_off_us
+                                            : greeted->clock_ahead_us + greeted->clock_off_us;
+}
+
 static void set_median(struct core *core)
 {
     int64_t ahead_us[MEDIAN_OF_MAX];
     size_t count = 0;
     for (size_t i = 0; i < members_count(core) && count < MEDIAN_OF_MAX; i++) {
         const struct member *member = members_at(core, i);
-        if (member->storing && members_alive(core, member->id) &&
+        bool is_running =
+            members_alive(core, member->id) || is_freshly_greeted(core, core->members->list[i]);
+        if (member->storing && is_running &&
             (member->id == core->id || core->members->list[i]->clock_heard))
             ahead_us[count++] = member->id == core->id ? 0 : swim_clock_ahead_us(core, i);
     }
@@ -36,11 +67,12 @@ static void set_median(struct core *core)
     int64_t high_us = count == 0 ? 0 : ahead_us[count / 2];
     /* If the two in the middle disagree, one is wrong, and so would be their mean. The one that
      * continues the cluster's time is more likely right. */
-    if (high_us - low_us <= CLOCK_AHEAD_US)
+    if (high_us - low_us <= CLOCK_AHEAD_US) {
         core->clock_off_us = low_us / 2 + high_us / 2;
-    else
-        core->clock_off_us =
-            core->clock_off_us - low_us <= high_us - core->clock_off_us ? low_us : high_us;
+    } else {
+        int64_t previous_us = previous_off_us(core);
+        core->clock_off_us = previous_us - low_us <= high_us - previous_us ? low_us : high_us;
+    }
 }
 
 void swim_clock_stepped(struct core *core, int64_t step_us)
@@ -80,6 +112,17 @@ void swim_clock_reported(struct core *core, node_id id, uint64_t wall_us)
     struct member_entry *entry = id != core->id ? members_get(core, id) : NULL;
     if (entry != NULL)
         swim_clock_heard(core, entry, wall_us);
+}
+
+void swim_clock_greeted(struct core *core, node_id id, uint64_t wall_us, uint64_t cluster_us)
+{
+    struct member_entry *entry = id != core->id ? members_get(core, id) : NULL;
+    if (entry == NULL || wall_us == 0 || wall_us > HELLO_TIME_US_MAX ||
+        cluster_us > HELLO_TIME_US_MAX || core->wall_us <= 0)
+        return;
+    entry->clock_off_us = (int64_t)cluster_us - (int64_t)wall_us;
+    entry->greeted_until_us = core->now_us + GREETED_US;
+    swim_clock_heard(core, entry, wall_us);
 }
 
 int64_t swim_clock_ahead_us(const struct core *core, size_t position)

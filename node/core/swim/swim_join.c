@@ -251,6 +251,7 @@ static void on_exchange(struct core *core, struct timer *timer)
 
 void swim_view_changed(struct core *core)
 {
+    swim_forget_foreign(core);
     if (core->started && !core->swim->left && somebody_unknown(core))
         timer_set(core, &core->swim->exchange, core->now_us, on_exchange);
 }

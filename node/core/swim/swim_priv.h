@@ -101,6 +101,9 @@ void swim_event(struct core *core, enum toystore_event_type type, const struct m
 /* ---- swim_state.c ---- */
 void swim_hear(struct core *core, const struct news *news);
 bool swim_foreign(const struct core *core, const struct member *member); /* of another cluster */
+/* A node that has no cluster yet accepts news from any. Once it has one, it must not wait for the
+ * members of the others. */
+void swim_forget_foreign(struct core *core);
 /* It answers at its address. A client that was there before has ended, as after a kill -9, and what
  * it has left, locks for example, is free at once. */
 void swim_answers(struct core *core, const struct member_entry *m);

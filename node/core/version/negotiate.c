@@ -18,6 +18,7 @@ struct negotiation {
     struct timer round_on_timer;
     uint64_t settled_us;
     size_t pending; /* unanswered requests of the current round */
+    uint32_t held;  /* see negotiate_hold() */
     bool announces; /* this node activated a version, and announces it in one more round */
 };
 
@@ -29,6 +30,18 @@ struct negotiation *negotiate_new(void)
 void negotiate_free(struct negotiation *levels)
 {
     free(levels);
+}
+
+void negotiate_hold(struct core *core, uint32_t version)
+{
+    core->levels->held = version;
+}
+
+/* Returns the highest version to which this member agrees now. */
+static uint32_t offered_version(const struct core *core)
+{
+    uint32_t held = core->levels->held, speaks = core->protocol.speaks;
+    return held != 0 && held < speaks ? held : speaks;
 }
 
 static uint64_t interval_ms(const struct core *core)
@@ -93,9 +106,12 @@ static void round_finish(struct core *core)
 {
     struct negotiation *levels = core->levels;
     uint32_t speak, let_in;
-    if (!core->ready || core->now_us < levels->settled_us ||
-        !lowest_versions(core, &speak, &let_in))
+    /* A witness cannot join, and so is not ready, before the version that it needs is active. */
+    bool takes_part = core->ready || core->config.witness;
+    if (!takes_part || core->now_us < levels->settled_us || !lowest_versions(core, &speak, &let_in))
         return;
+    speak = (uint32_t)min_u64(speak, offered_version(core));
+    let_in = (uint32_t)min_u64(let_in, offered_version(core));
     if (!core->config.storing) {
         rpc_let_in(core, let_in); /* the storage nodes know the other clients */
         return;
@@ -231,7 +247,7 @@ void negotiate_handle(struct core *core, const struct rpc_request *request)
     uint32_t guest_speaks = rpc_guest(core, guest, sizeof guest);
     const struct layout *newest = view_newest(core);
     RPC_REPLY(core, &request->origin, protocol_reply,
-              {.speaks = core->protocol.speaks,
+              {.speaks = offered_version(core),
                .lets_in = rpc_lets_in(core),
                .agreed = core->protocol.agreed,
                .layout = newest ? newest->number : 0,

@@ -25,6 +25,9 @@ struct negotiation;
 struct negotiation *negotiate_new(void);
 void negotiate_free(struct negotiation *levels);
 void negotiate_start(struct core *core);
+/* Keeps this member, and with it the cluster, from moving beyond `version`, so that a process which
+ * supports no more can still take its place. 0 ends that. */
+void negotiate_hold(struct core *core, uint32_t version);
 /* Serves METHOD_PROTOCOL: records the sender's versions, and replies with the protocol versions
  * that this node supports, accepts and has active. */
 void negotiate_handle(struct core *core, const struct rpc_request *request);

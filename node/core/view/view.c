@@ -42,13 +42,35 @@ bool view_was_in(const struct core *core, node_id id)
     return false;
 }
 
+bool view_member_is_empty(const struct core *core, const struct member *member)
+{
+    if (member->state == TOYSTORE_LEFT && !member->keeps)
+        return true;
+    for (size_t i = 0; member->emptied && i < VIEW_LAYOUTS_MAX; i++) {
+        const struct layout *layout = core->views->layouts[i];
+        if (layout && layout->number >= member->layout_newest && layout_find(layout, member->id))
+            return false; /* it has joined again since it said so */
+    }
+    return member->emptied;
+}
+
+bool view_is_witness(const struct core *core, node_id id)
+{
+    const struct layout *live[] = {view_newest(core), view_oldest(core)};
+    for (size_t i = 0; i < ARRAY_COUNT(live); i++)
+        if (live[i] != NULL && layout_find(live[i], id) != NULL)
+            return layout_find(live[i], id)->witness;
+    const struct member *member = members_find(core, id);
+    return member != NULL && member->witness;
+}
+
 /* Data that it has not given up since it was an owner; or hints. When it comes back, it stores at
  * the owners what it alone has. Who is silent may have some; who stopped has said. */
 static bool may_have_more(const struct core *core, const struct member *member)
 {
     if (!member->storing || gone_is(core, member->id))
         return false;
-    return member->state != TOYSTORE_LEFT || member->keeps;
+    return !view_member_is_empty(core, member);
 }
 
 node_id *view_everybody(const struct core *core, size_t *ret_count)
@@ -337,6 +359,8 @@ void view_note_speaks(struct core *core, uint32_t partition, node_id id)
 uint32_t view_first(const struct core *core, const struct electorate *electorate, uint32_t mask)
 {
     unsigned nearest = FAR_MAX;
+    if ((mask & ~electorate->witnesses) != 0)
+        mask &= ~electorate->witnesses;
     for (uint32_t left = mask; left != 0; left &= left - 1) {
         unsigned far = members_far(core, electorate->members[__builtin_ctz(left)]);
         nearest = far < nearest ? far : nearest;

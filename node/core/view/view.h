@@ -23,6 +23,7 @@ bool view_mute(const struct core *core, uint32_t partition);
 /* Has this node taken the partition in the present era? */
 bool view_holds(const struct core *core, uint32_t partition);
 
+struct member;
 struct views;
 struct views *views_new(struct core *core);
 void views_free(struct views *views);
@@ -108,7 +109,8 @@ void view_note_held(struct core *core, const struct view_held *held, size_t coun
                     struct resume resume);
 
 /* Which of `mask`, members of the electorate, goes before the others: the first in rank that is not much
- * farther from most others than the nearest of them, as a bit. It leads if it can be reached, and is asked first. */
+ * farther from most others than the nearest of them, as a bit. It leads if it can be reached, and is asked first.
+ * That is a witness only if `mask` has no data node. */
 uint32_t view_first(const struct core *core, const struct electorate *electorate, uint32_t mask);
 
 /* Can this owner be asked for the partition: rpc_reachable and not known to be mute for it. */
@@ -128,6 +130,10 @@ void view_on_fewer(struct core *core);
 const struct layout *view_layout(const struct core *core, uint32_t number);
 /* Is it in any layout that is live, or was, as far as they are known here? */
 bool view_was_in(const struct core *core, node_id id);
+/* Has this member, which is outside the ring, said that it has neither data nor hints? */
+bool view_member_is_empty(const struct core *core, const struct member *member);
+/* Is it a witness, according to a live layout or else to gossip? */
+bool view_is_witness(const struct core *core, node_id id);
 /* Everybody who may have records or hints: the members of the newest layout, and those outside of
  * it that store, unless they are gone, or stopped and said that nothing stayed behind. To be freed.
  */

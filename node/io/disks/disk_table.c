@@ -18,7 +18,7 @@ struct disk *disk_add(struct packs *packs, uint32_t number, const char *path)
     disk->next_pack = 1;
     disk->absent_since_ms = workers_now_ms();
     for (size_t i = 0; i < DISK_LANES; i++)
-        disk->lanes[i] = lane_new(packs->host.workers, i == LANE_READ ? READ_THREADS : 1);
+        disk->lanes[i] = lane_new_bulk(packs->host.workers, i == LANE_READ ? READ_THREADS : 1);
     list_init(&disk->reads);
     list_init(&disk->writes);
     list_init(&disk->unstable);

@@ -12,7 +12,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "base/hash.h"
+#include "base/bulk.h"
 
 enum { NAME_SIZE = sizeof PACKS "/00000000" };
 
@@ -136,7 +136,8 @@ int pack_write_body(const struct pack_name *name, int fd, uint32_t offset, struc
                     struct slice body)
 {
     uint8_t header[PACK_HEADER_MAX];
-    pack_header_encode(header, &(struct pack_header){key, (uint32_t)body.size, hash64(body)},
+    uint64_t checksum = bulk_checksum(body, 0);
+    pack_header_encode(header, &(struct pack_header){key, (uint32_t)body.size, checksum},
                        seed_of(name, offset));
     union {
         const uint8_t *bytes;
@@ -151,13 +152,21 @@ int pack_end_extent(int fd, uint32_t offset, uint32_t span)
     return sync_file_range(fd, offset, span, SYNC_FILE_RANGE_WRITE) == 0 ? 0 : -errno;
 }
 
+void pack_start_writeback(int fd, uint32_t offset, uint32_t span)
+{
+    enum { STEP = 4 << 20 };
+    off_t end = ((off_t)offset + span) / STEP * STEP;
+    if (end > offset) /* the next fsync reports an error */
+        sync_file_range(fd, end - STEP, STEP, SYNC_FILE_RANGE_WRITE);
+}
+
 static int verify(const uint8_t *bytes, uint64_t seed, struct slice key, const struct blob *body)
 {
     struct pack_header header;
     bool intact =
         pack_header_decode(slice_of(bytes, PACK_HEADER_FIXED + key.size), seed, &header) &&
         slice_equal(header.key, key) && header.size == body->size &&
-        header.checksum == hash64(blob_slice(body));
+        header.checksum == bulk_checksum(blob_slice(body), 0);
     return intact ? 0 : -EBADMSG;
 }
 

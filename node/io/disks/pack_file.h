@@ -85,6 +85,9 @@ bool pack_can_punch(int fd);
  * Btrfs frees an extent only when all of it is punched, and would merge up to 128 MiB of bodies
  * into one. May block. Returns 0 or a negative errno. */
 int pack_end_extent(int fd, uint32_t offset, uint32_t span);
+/* Starts to write 4 MiB of the pack to the disk if this write has completed them, so that the disk
+ * works while more arrive, and an fsync finds little to do. */
+void pack_start_writeback(int fd, uint32_t offset, uint32_t span);
 
 /* Scans a range of the pack file, and calls `found` for each intact body that starts in it. */
 void pack_search(const struct pack_name *name, int fd, struct pack_range range,

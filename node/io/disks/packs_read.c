@@ -1,12 +1,13 @@
 /* packs_read: loads bodies, and reads them back for the scrub and after a crash.
  *
- * A body that is in the page cache is read on the loop; all others on the disk's threads. A body
- * that cannot be read becomes bad: it is listed as missing but keeps its location, and becomes good
- * again if a later read succeeds. */
+ * A small body or a part of one is read on the loop if it is in the page cache; all others on the
+ * disk's threads. A body that cannot be read becomes bad: it is listed as missing but keeps its
+ * location, and becomes good again if a later read succeeds. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/bulk.h"
 #include "io/disks/packs.h"
 
 enum { INSPECT_BODIES = 64, INSPECT_BYTES = 4 << 20, CACHED_PAUSE_MS = 10000 };
@@ -84,7 +85,7 @@ static void read_run(struct job *job)
     if (fd < 0)
         return;
     struct slice key = blob_slice(read->key);
-    read->body = blob_new(read->part.size != 0 ? read->part.size : read->place.size);
+    read->body = bulk_new(read->part.size != 0 ? read->part.size : read->place.size);
     read->status = read->part.size != 0
                        ? pack_read_part(fd, part_offset(&read->place, key, read->part), read->body)
                        : pack_read_body(&read->name, fd, read->place.offset, key, read->body);
@@ -150,7 +151,8 @@ static void load(struct request *request, struct disk *disk)
         request_finish(request, -ENODATA);
         return;
     }
-    if (!background && load_cached(request, disk)) {
+    bool is_small = request->part.size != 0 || !is_bulk(request->place.size);
+    if (!background && is_small && load_cached(request, disk)) {
         request_finish(request, 0);
         return;
     }

@@ -3,10 +3,11 @@
  * A body waits until a disk has space in its queue, is appended to that disk's open pack, and
  * becomes a ticket. If the disk is full, fails or stalls, the body goes to another one. Each disk
  * has one writing thread, so the writes to a pack end in the order of their offsets. The loop
- * itself writes to the data directory while that is fast: waking a thread costs more, and if that
- * disk hangs, the database hangs too. */
+ * itself writes small bodies to the data directory while that is fast: waking a thread costs more,
+ * and if that disk hangs, the database hangs too. */
 #include <stdlib.h>
 
+#include "base/bulk.h"
 #include "io/disks/packs.h"
 
 enum {
@@ -106,6 +107,8 @@ static int write_body(struct write_job *write)
                              blob_slice(write->key), write->bytes);
     if (status == 0 && write->ends_extent)
         status = pack_end_extent(write->file->fd, write->staged.place.offset, write->staged.span);
+    else if (status == 0 && is_bulk(write->bytes.size))
+        pack_start_writeback(write->file->fd, write->staged.place.offset, write->staged.span);
     write->watch.after = pack_stamp_of(write->file->fd);
     write->space.available -= write->staged.span;
     write->space.used += write->staged.span;
@@ -261,7 +264,8 @@ static void write_begin(struct request *request, struct disk *disk)
     list_push_back(&disk->writes, &request->link);
     /* A punch holds the file's lock while it waits for the disk. */
     if (disk->number == DATA_DISK && priority_of(request) == JOB_CLIENT && !disk->writes_slowly &&
-        !write->ends_extent && !pack->tidying && lane_jobs(disk->lanes[LANE_WRITE]) == 0) {
+        !is_bulk(write->bytes.size) && !write->ends_extent && !pack->tidying &&
+        lane_jobs(disk->lanes[LANE_WRITE]) == 0) {
         write_run(&write->job);
         write_finish(write);
     } else {

@@ -4,9 +4,10 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <time.h>
 
-enum { LANE_THREADS_MAX = 8, STOP_WAIT_MS = 5000 };
+enum { LANE_THREADS_MAX = 8, STOP_WAIT_MS = 5000, STACK_SIZE = 8 << 20, BULK_NICE_INCREMENT = 5 };
 
 struct lane {
     struct list link; /* in workers->lanes */
@@ -15,6 +16,7 @@ struct lane {
     pthread_cond_t has_job;
     pthread_t threads[LANE_THREADS_MAX];
     unsigned thread_count, threads_max;
+    bool is_bulk;
     size_t unfinished; /* queued or running */
     size_t jobs;       /* also counts those in workers->ended; the loop's own */
 };
@@ -54,10 +56,22 @@ static struct job *lane_take(struct lane *lane)
     return NULL;
 }
 
+/* Lets event loops go first when the cores are busy. On Linux, the nice value belongs to the
+ * thread. SCHED_BATCH would make each job wait for the end of another program's time slice. */
+static void become_bulk_thread(void)
+{
+    errno = 0;
+    int nice_value = getpriority(PRIO_PROCESS, 0);
+    if (errno == 0)
+        setpriority(PRIO_PROCESS, 0, nice_value + BULK_NICE_INCREMENT);
+}
+
 static void *lane_thread(void *arg)
 {
     struct lane *lane = arg;
     struct workers *workers = lane->workers;
+    if (lane->is_bulk)
+        become_bulk_thread();
     pthread_mutex_lock(&workers->mutex);
     while (workers->state != WORKERS_STOPPED) {
         struct job *job = lane_take(lane);
@@ -187,16 +201,27 @@ struct lane *lane_new(struct workers *workers, unsigned threads_max)
     return lane;
 }
 
+struct lane *lane_new_bulk(struct workers *workers, unsigned threads_max)
+{
+    struct lane *lane = lane_new(workers, threads_max);
+    lane->is_bulk = true;
+    return lane;
+}
+
 /* Starts one more thread for the lane, if possible. The thread blocks all signals, which are for
  * the program's own threads. */
 static void lane_add_thread(struct lane *lane)
 {
     sigset_t all, before;
+    pthread_attr_t attributes;
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, STACK_SIZE); /* musl's default is too small */
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    if (pthread_create(&lane->threads[lane->thread_count], NULL, lane_thread, lane) == 0)
+    if (pthread_create(&lane->threads[lane->thread_count], &attributes, lane_thread, lane) == 0)
         lane->thread_count++;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
+    pthread_attr_destroy(&attributes);
 }
 
 void lane_submit(struct lane *lane, struct job *job, enum job_priority priority)

@@ -38,6 +38,8 @@ void workers_free(struct workers *workers);
 uint64_t workers_now_ms(void);
 
 struct lane *lane_new(struct workers *workers, unsigned threads_max);
+/* Like lane_new(), for jobs that keep a CPU busy. Its threads let other threads go first. */
+struct lane *lane_new_bulk(struct workers *workers, unsigned threads_max);
 void lane_submit(struct lane *lane, struct job *job, enum job_priority priority);
 /* Cancels the lane's jobs that have not started. Their `done` is still called. */
 void lane_cancel(struct lane *lane);

@@ -5,9 +5,11 @@
 #include "io/net/tcp.h"
 #include "io/net/tcp_window.h"
 
+#include <fcntl.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 enum { BACKLOG = 512, SWEEP_MS = 500, LOOK_MS = 1000 };
 
@@ -42,6 +44,8 @@ static struct tcp_conn *conn_new(struct tcp *tcp, uint64_t id)
     conn->id = id;
     uv_tcp_init(&tcp->driver->loop, &conn->handle);
     conn->handle.data = conn;
+    conn->handles = 1;
+    conn->stream.fd = -1;
     map_put(&tcp->conns, id_slice(&id), conn);
     list_push_back(&tcp->all, &conn->all);
     if (id & CONN_INBOUND)
@@ -52,12 +56,23 @@ static struct tcp_conn *conn_new(struct tcp *tcp, uint64_t id)
 static void on_closed(uv_handle_t *handle)
 {
     struct tcp_conn *conn = handle->data;
-    for (size_t i = 0; i < conn->out_count; i++)
-        blob_unref(&conn->out[i].blob);
-    free(conn->out);
-    buf_free(&conn->in);
-    tls_free(conn->tls);
+    if (--conn->handles > 0)
+        return;
+    for (size_t i = 0; i < conn->out.count; i++)
+        blob_unref(&conn->out.items[i].blob);
+    free(conn->out.items);
+    stream_close(&conn->stream);
     free(conn);
+}
+
+void tcp_conn_release(struct tcp_conn *conn)
+{
+    assert(conn->closing && !conn->is_lent);
+    if (!conn->connecting)
+        tcp_conn_write_last(conn);
+    list_remove(&conn->sending);
+    uv_close(conn->stream.fd >= 0 ? (uv_handle_t *)&conn->poll : (uv_handle_t *)&conn->handle,
+             on_closed);
 }
 
 static void greeting_ends(struct tcp_conn *conn)
@@ -89,26 +104,40 @@ void tcp_conn_close(struct tcp_conn *conn, bool tell)
         tcp->inbound_count--;
     if (conn->connecting)
         tcp->connecting_count--;
-    uv_close((uv_handle_t *)&conn->handle, on_closed);
+    if (!conn->is_lent)
+        tcp_conn_release(conn);
     if (tell)
         driver_event(tcp->driver, &(struct core_event){
                                       .type = EVENT_CLOSED, .conn = id, .status = conn->refusal});
 }
 
-static void set_patience(struct tcp_conn *conn, unsigned timeout_ms)
+static void set_patience(const struct tcp_conn *conn, unsigned timeout_ms)
 {
-    uv_os_fd_t fd;
-    if (uv_fileno((uv_handle_t *)&conn->handle, &fd) == 0)
-        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
+    setsockopt(conn->stream.fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms);
 }
 
-/* Connections that stay open for days: small frames leave at once, and a peer whose machine is
- * gone is noticed. */
-static void set_options(struct tcp_conn *conn)
+/* Moves the connected socket from libuv to the stream, because a libuv stream cannot be lent to
+ * another thread. Returns 0 or a negative errno. Connections stay open for days: small frames leave
+ * at once, and a peer whose machine is gone is noticed. */
+static int start_stream(struct tcp_conn *conn)
 {
+    uv_os_fd_t fd;
     uv_tcp_nodelay(&conn->handle, 1);
     uv_tcp_keepalive(&conn->handle, 1, 10);
+    int status = uv_fileno((uv_handle_t *)&conn->handle, &fd);
+    if (status == 0 && (fd = fcntl(fd, F_DUPFD_CLOEXEC, 0)) < 0)
+        status = -errno;
+    if (status == 0 && (status = uv_poll_init(&conn->tcp->driver->loop, &conn->poll, fd)) < 0)
+        close(fd);
+    if (status < 0)
+        return status;
+    conn->poll.data = conn;
+    conn->handles++;
+    conn->stream.fd = fd;
+    uv_close((uv_handle_t *)&conn->handle, on_closed);
     set_patience(conn, UNACKED_TIMEOUT_MS);
+    tcp_conn_go_on(conn);
+    return 0;
 }
 
 /* ---- peers that read slowly ---- */
@@ -121,9 +150,7 @@ static void on_look(uv_timer_t *timer)
     LIST_EACH(link, &tcp->sending)
     {
         struct tcp_conn *conn = container_of(link, struct tcp_conn, sending);
-        uv_os_fd_t fd;
-        enum tcp_window window =
-            uv_fileno((uv_handle_t *)&conn->handle, &fd) == 0 ? tcp_window_state(fd) : WINDOW_IDLE;
+        enum tcp_window window = tcp_window_state(conn->stream.fd);
         if (conn->unread != (window == WINDOW_CLOSED)) {
             conn->unread = !conn->unread;
             set_patience(conn, conn->unread ? UNREAD_TIMEOUT_MS : UNACKED_TIMEOUT_MS);
@@ -172,11 +199,12 @@ static void opening(struct tcp_conn *conn)
 
 void tcp_conn_opened(struct tcp_conn *conn)
 {
-    char *right = conn->tls ? tls_peer_scope(conn->tls) : NULL;
+    const struct tls *tls = conn->stream.tls;
+    char *right = tls ? tls_peer_scope(tls) : NULL;
     struct core_event event = {.type = EVENT_OPENED,
                                .conn = conn->id,
                                .from = conn->peer,
-                               .client_only = conn->tls && tls_is_client(conn->tls),
+                               .client_only = tls && tls_is_client(tls),
                                .right = right};
     conn->connecting = false;
     conn->tcp->connecting_count--;
@@ -213,13 +241,13 @@ static void on_inbound(uv_stream_t *listener, int status)
     }
     if (status == 0)
         status = uv_tcp_getpeername(&conn->handle, (struct sockaddr *)&peer, &size);
+    if (status == 0)
+        status = start_stream(conn);
     if (status < 0) {
         tcp_conn_close(conn, false);
         return;
     }
     address_from_socket((struct sockaddr *)&peer, &conn->peer);
-    set_options(conn);
-    tcp_conn_read(conn);
     opening(conn);
     if (tcp->driver->guard)
         wait_for_greeting(conn);
@@ -287,12 +315,10 @@ static void on_connected(uv_connect_t *request, int status)
     struct tcp_conn *conn = request->data;
     if (conn->closing)
         return;
-    if (status < 0) {
+    if (status < 0 || start_stream(conn) < 0) {
         tcp_conn_close(conn, true);
         return;
     }
-    set_options(conn);
-    tcp_conn_read(conn);
     tcp_greet(conn);
 }
 
@@ -327,55 +353,13 @@ void tcp_connect(struct tcp *tcp, uint64_t id, const struct address *to)
 
 /* ---- frames out, closing ---- */
 
-static void add_piece(struct tcp_conn *conn, struct tcp_piece piece)
-{
-    if (conn->out_count == conn->out_capacity) {
-        conn->out_capacity = conn->out_capacity ? 2 * conn->out_capacity : 8;
-        conn->out = base_realloc(conn->out, conn->out_capacity * sizeof *conn->out);
-    }
-    conn->out[conn->out_count++] = piece;
-}
-
-enum { GATHER_MAX = 4096, GATHER_SIZE = 32 * 1024 };
-
-static struct blob *gather_take(struct tcp *tcp)
-{
-    struct blob *blob = tcp->gather != NULL ? tcp->gather : blob_new(GATHER_SIZE);
-    tcp->gather = NULL;
-    return blob;
-}
-
-/* Small pieces are gathered in one buffer: a vector of thousands costs more than the copy. */
-static void add_out(struct tcp_conn *conn, struct blob **blob)
-{
-    if (*blob == NULL)
-        return;
-    size_t size = (*blob)->size;
-    conn->out_bytes += size;
-    if (size > GATHER_MAX) {
-        add_piece(conn, (struct tcp_piece){*blob, size, false});
-        *blob = NULL;
-        return;
-    }
-    struct tcp_piece *last = conn->out_count ? &conn->out[conn->out_count - 1] : NULL;
-    if (last == NULL || !last->gathering || last->blob->size - last->size < size) {
-        add_piece(conn, (struct tcp_piece){gather_take(conn->tcp), 0, true});
-        last = &conn->out[conn->out_count - 1];
-    }
-    memcpy(last->blob->data + last->size, (*blob)->data, size);
-    last->size += size;
-    blob_unref(blob);
-}
-
 void tcp_send(struct tcp *tcp, uint64_t id, struct blob **head, struct blob **body)
 {
     struct tcp_conn *conn = find(tcp, id);
     if (conn == NULL)
         return; /* it broke meanwhile, and the core has heard or will hear */
-    add_out(conn, head);
-    add_out(conn, body);
-    if (!list_linked(&conn->dirty))
-        list_push_back(&tcp->dirty, &conn->dirty);
+    tcp_conn_add(conn, head);
+    tcp_conn_add(conn, body);
     if (tcp_conn_unsent(conn) > OUT_BYTES_MAX) {
         driver_log(tcp->driver, 1, "closed the connection to %s: its peer does not read",
                    conn->peer.host);
@@ -386,10 +370,7 @@ void tcp_send(struct tcp *tcp, uint64_t id, struct blob **head, struct blob **bo
 void tcp_close(struct tcp *tcp, uint64_t id)
 {
     struct tcp_conn *conn = find(tcp, id);
-    if (conn == NULL)
-        return;
-    tcp_conn_write(conn); /* what was sent before, as far as the kernel takes it */
-    if (!conn->closing)
+    if (conn != NULL)
         tcp_conn_close(conn, false);
 }
 
@@ -432,7 +413,5 @@ void tcp_free(struct tcp *tcp)
     map_free(&tcp->conns);
     map_free(&tcp->plain);
     free(tcp->scratch);
-    free(tcp->scratch_said);
-    buf_free(&tcp->sealed);
     blob_unref(&tcp->gather);
 }

@@ -1,44 +1,46 @@
-/* tcp: a connection, for the two files that serve it. */
+/* tcp: a connection, for the files that serve it. */
 #ifndef TOYSTORE_IO_TCP_H
 #define TOYSTORE_IO_TCP_H
 
 #include "io/driver_priv.h"
-#include "secret/guard.h"
-#include "wire/frame.h"
-
-/* Bytes to send: a shared blob, or one of our own that small pieces are gathered in. */
-struct tcp_piece {
-    struct blob *blob;
-    size_t size;
-    bool gathering;
-};
+#include "io/net/stream.h"
 
 struct tcp_conn {
     struct tcp *tcp;
     uint64_t id;
-    uv_tcp_t handle;
+    uv_tcp_t handle; /* only to connect or accept; the stream then takes its socket */
     uv_connect_t connect;
+    uv_poll_t poll;
+    int events;       /* that `poll` waits for */
+    unsigned handles; /* of those two, that libuv has not finished closing */
     struct list all, dirty, turn, greeting, sending;
-    struct buf in; /* the beginning of a frame whose end has not come yet */
-    struct frame_scanner scanner;
-    struct tcp_piece *out; /* of this turn */
-    size_t out_count, out_capacity, out_bytes;
+    struct stream stream;
+    struct pieces out; /* for the stream, once it has sent what it has */
     struct address peer;
-    struct tls *tls; /* NULL: what is said can be read on the way */
     uint64_t connecting_since_ms;
     int refusal;     /* the status of EVENT_CLOSED */
     bool connecting; /* the core has not heard that it is open */
     bool closing;
-    bool paused;  /* not read while its answers are not */
-    bool unread;  /* the peer's window is closed: UNREAD_TIMEOUT_MS holds */
-    bool waiting; /* more frames have arrived than a turn takes */
+    bool paused;          /* not read while its answers are not */
+    bool unread;          /* the peer's window is closed: UNREAD_TIMEOUT_MS holds */
+    bool has_large_input; /* the socket probably has a part of a large frame */
+
+    /* While a bulk thread has the stream, the loop uses only its `fd` and whether it has `tls`. */
+    struct job job;
+    bool is_lent;
+    bool lent_reads;
+    size_t lent_unsent;
+    bool guard_changed; /* meanwhile */
 };
 
+/* ---- tcp.c ---- */
+
 void tcp_conn_opened(struct tcp_conn *conn); /* tells the core */
-/* Gives the frames in bytes that came, and keeps the rest. */
-void tcp_conn_arrived(struct tcp_conn *conn, struct slice bytes);
-/* Sends these as they are, and empties the buffer, which may stay. */
-void tcp_conn_send_now(struct tcp_conn *conn, struct buf *bytes);
+/* Closes; `tell`: the core hears of it. */
+void tcp_conn_close(struct tcp_conn *conn, bool tell);
+/* Ends a connection that is closing, once its stream is not lent. */
+void tcp_conn_release(struct tcp_conn *conn);
+void tcp_conn_sent(struct tcp_conn *conn); /* bytes were given to the kernel */
 
 /* ---- tls_handshake.c: who is it? ---- */
 
@@ -46,20 +48,22 @@ void tcp_conn_send_now(struct tcp_conn *conn, struct buf *bytes);
 void tcp_greet(struct tcp_conn *conn);
 /* It is closed: how is the next one to the same address to begin? */
 void tcp_greet_otherwise(struct tcp_conn *conn);
-/* The first bytes of an inbound connection under a guard. False: it is closed. */
-bool tcp_greeted(struct tcp_conn *conn, struct slice first);
-/* Bytes of a connection with TLS have come; or of one that begins, none. */
-void tcp_secured(struct tcp_conn *conn, struct slice bytes);
-/* Sends what is gathered so that nobody can read it on the way. */
-void tcp_secure(struct tcp_conn *conn);
-/* Closes; `tell`: the core hears of it. */
-void tcp_conn_close(struct tcp_conn *conn, bool tell);
-void tcp_conn_read(struct tcp_conn *conn);  /* begins to read */
-void tcp_conn_go_on(struct tcp_conn *conn); /* gives the next turn's share of frames */
-void tcp_conn_write(struct tcp_conn *conn); /* sends what is gathered */
-void tcp_conn_sent(struct tcp_conn *conn);  /* bytes were given to the kernel */
-/* Gives back what has been sent. */
-void tcp_pieces_free(struct tcp *tcp, struct tcp_piece *pieces, size_t count);
+/* Looks at the first bytes of an inbound connection under a guard. Returns true if they may be
+ * read now. */
+bool tcp_greeted(struct tcp_conn *conn);
+/* Closes the connection, and returns false, if the guard has changed and no longer accepts it. */
+bool tcp_conn_check_guard(struct tcp_conn *conn);
+
+/* ---- tcp_stream.c ---- */
+
+/* Queues bytes to send, and takes the reference. `*blob` may be NULL. */
+void tcp_conn_add(struct tcp_conn *conn, struct blob **blob);
+/* Gives the core one turn's share of the received frames. */
+void tcp_conn_go_on(struct tcp_conn *conn);
+/* Ends the connection's turn: sends, and then lends the stream, polls it, or closes it. */
+void tcp_conn_write(struct tcp_conn *conn);
+/* Sends as much as the socket takes at once. The stream must not be lent. */
+void tcp_conn_write_last(struct tcp_conn *conn);
 size_t tcp_conn_unsent(const struct tcp_conn *conn);
 
 #endif

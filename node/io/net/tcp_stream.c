@@ -1,323 +1,317 @@
-/* tcp_stream: frames out of a stream, and pieces into it.
+/* tcp_stream: moves a connection's frames between its stream and the core.
  *
- * Enters from libuv with bytes and from io/net/tcp.c with pieces; leaves to the core as EVENT_FRAME. */
+ * The loop sends and receives small frames itself. For a large frame it lends the whole stream to
+ * a bulk thread, which also does the TLS and the checksum, and does not touch the stream until the
+ * thread returns it. A thread keeps a stream for a few milliseconds at most, so a slow peer cannot
+ * occupy it. Nothing is read while received frames wait for the core. */
 #include "io/net/tcp.h"
 
+#include "base/bulk.h"
+#include "rules/chunk.h"
+
+#include <poll.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 
 enum {
-    SCRATCH_SIZE = 256 * 1024,
-    VECTOR_MAX = 256,
-    LARGE_FRAME = 64 * 1024,   /* is read to where it stays, */
-    LARGE_FRAME_MAX = 2 << 20, /* if it is not too large to believe its word */
-    BEHIND_SIZE = 4096         /* with so much of what comes behind it, which is copied */
+    LOOP_SCRATCH_SIZE = 2 * SMALL_VALUE_MAX,
+    LOOP_READS_MAX = 8, /* of one connection in one turn */
+    THREAD_SCRATCH_SIZE = 256 << 10,
+    THREAD_SEND_SIZE = 1 << 20, /* then it looks for replies */
+    THREAD_WAIT_MS = 1,         /* for the socket, in the middle of a frame */
+    THREAD_TURN_MS = 5,
+    GATHER_MAX = 4096,
+    GATHER_SIZE = SMALL_VALUE_MAX
 };
 
-/* ---- in ---- */
-
-/* How much of a large frame that has begun is still to come. */
-static size_t large_missing(const struct tcp_conn *conn)
+static void mark_dirty(struct tcp_conn *conn)
 {
-    size_t least = conn->scanner.least;
-    bool large = least >= LARGE_FRAME && least <= LARGE_FRAME_MAX;
-    return large && least > conn->in.size ? least - conn->in.size : 0;
+    if (!list_linked(&conn->dirty))
+        list_push_back(&conn->tcp->dirty, &conn->dirty);
 }
 
-/* All reads of the loop share one buffer; only the beginning of a frame is kept per connection, and
- * its end is read to behind it when it is large. */
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *ret)
+static void wait_for_turn(struct tcp_conn *conn)
 {
-    struct tcp_conn *conn = handle->data;
-    size_t missing = large_missing(conn);
-    (void)suggested;
-    if (conn->in.size > 0 && missing > 0 && conn->tls == NULL) {
-        buf_reserve(&conn->in, missing + BEHIND_SIZE);
-        *ret = uv_buf_init((char *)conn->in.blob->data + conn->in.size,
-                           (unsigned)(missing + BEHIND_SIZE));
-        return;
+    if (!list_linked(&conn->turn))
+        list_push_back(&conn->tcp->waiting, &conn->turn);
+}
+
+static bool may_read(const struct tcp_conn *conn)
+{
+    return !conn->paused && !stream_has_frames(&conn->stream);
+}
+
+static void fail(struct tcp_conn *conn)
+{
+    static const char *const reasons[] = {
+        [STREAM_TOO_LARGE] = "a frame is too large",
+        [STREAM_SPEAKS_TLS] = "it begins with TLS, so the peer uses a secret, but this node has "
+                              "none (--secret-file)",
+        [STREAM_GARBAGE] = "not MessagePack-RPC"};
+    struct driver *driver = conn->tcp->driver;
+    enum stream_failure failure = conn->stream.failure;
+    if (failure == STREAM_UNTRUSTED) {
+        conn->refusal = -EACCES;
+        stream_send(&conn->stream, 1); /* the alert */
+    } else if (failure != STREAM_ENDED) {
+        driver_log(driver, 2, "a connection of %s is closed: %s", conn->peer.host,
+                   reasons[failure]);
+    } else if (conn->connecting && conn->stream.tls && !guard_is_open(driver->guard)) {
+        conn->refusal = -EPROTO;
     }
-    if (conn->tcp->scratch == NULL)
-        conn->tcp->scratch = base_alloc(SCRATCH_SIZE);
-    *ret = uv_buf_init((char *)conn->tcp->scratch, SCRATCH_SIZE);
+    tcp_conn_close(conn, true);
 }
 
-static void give_frame(struct tcp_conn *conn, struct slice bytes)
+/* ---- on a bulk thread ---- */
+
+/* Returns false if the socket stays idle in the directions in which a large frame is unfinished. */
+static bool wait_for_socket(const struct stream *stream, bool reads)
 {
-    struct core_event event = {.type = EVENT_FRAME, .conn = conn->id, .bytes = blob_copy(bytes)};
-    driver_event(conn->tcp->driver, &event);
-    blob_unref(&event.bytes);
+    bool sends = stream_can_send(stream);
+    struct pollfd socket = {stream->fd, (short)((reads ? POLLIN : 0) | (sends ? POLLOUT : 0)), 0};
+    if (sends && !stream->blocked)
+        return true;
+    return (sends || (reads && stream_is_in_large_frame(stream))) &&
+           poll(&socket, 1, THREAD_WAIT_MS) > 0;
 }
 
-/* A large frame at the front of what was kept leaves as it lies there, without a copy. */
-static bool take_large(struct tcp_conn *conn, struct slice *bytes, size_t size)
+static void lent_run(struct job *job)
 {
-    struct blob *frame = conn->in.blob;
-    if (frame == NULL || bytes->data != frame->data || size < LARGE_FRAME ||
-        bytes->size - size > BEHIND_SIZE)
-        return false;
-    struct core_event event = {.type = EVENT_FRAME, .conn = conn->id, .bytes = frame};
-    conn->in = (struct buf){0};
-    buf_append(&conn->in, frame->data + size, bytes->size - size);
-    *bytes = buf_slice(&conn->in);
-    frame->size = size;
-    driver_event(conn->tcp->driver, &event);
-    blob_unref(&event.bytes);
-    return true;
-}
-
-/* Gives the whole frames at the front of `bytes`, a turn's share at most; the size of what is left,
- * or -EBADMSG. A peer that sends thousands at once would else have all their answers in memory
- * before the first one could be found not to be read. */
-static ssize_t give_frames(struct tcp_conn *conn, struct slice bytes)
-{
-    unsigned given = 0;
-    conn->waiting = false;
-    while (bytes.size > 0) {
-        if (given++ == FRAMES_PER_TURN) {
-            conn->waiting = true;
-            break;
-        }
-        ssize_t size = frame_scan(&conn->scanner, bytes);
-        if (size == 0)
-            break;
-        if (size < 0)
-            return size;
-        if (take_large(conn, &bytes, (size_t)size)) {
-            if (conn->closing)
-                return 0;
+    struct tcp_conn *conn = container_of(job, struct tcp_conn, job);
+    struct stream *stream = &conn->stream;
+    uint8_t scratch[THREAD_SCRATCH_SIZE];
+    bool reads = conn->lent_reads;
+    do {
+        stream_send(stream, THREAD_SEND_SIZE);
+        while (reads && stream_receive(stream, scratch, sizeof scratch) &&
+               !stream_has_frames(stream))
             continue;
-        }
-        give_frame(conn, slice_of(bytes.data, (size_t)size));
-        if (conn->closing)
-            return 0;
-        bytes = slice_of(bytes.data + size, bytes.size - (size_t)size);
-    }
-    return (ssize_t)bytes.size;
+    } while (stream->failure == STREAM_WORKS && !(reads && stream_has_frames(stream)) &&
+             workers_now_ms() - job->started_ms < THREAD_TURN_MS && wait_for_socket(stream, reads));
+    for (size_t i = stream->frames_taken; reads && i < stream->frame_count; i++)
+        chunk_checksum_ahead(blob_slice(stream->frames[i]));
 }
 
-static void keep_rest(struct tcp_conn *conn, size_t rest)
+static void lent_on_done(struct job *job)
 {
-    if (rest == 0) {
-        buf_free(&conn->in);
-    } else if (rest < conn->in.size) {
-        memmove(conn->in.blob->data, conn->in.blob->data + conn->in.size - rest, rest);
-        conn->in.size = rest;
+    struct tcp_conn *conn = container_of(job, struct tcp_conn, job);
+    const struct stream *stream = &conn->stream;
+    conn->is_lent = false;
+    if (conn->closing) {
+        tcp_conn_release(conn);
+        return;
     }
+    if (conn->tcp->driver->closing || !tcp_conn_check_guard(conn))
+        return;
+    conn->has_large_input = stream_has_frames(stream) && stream_is_in_large_frame(stream);
+    tcp_conn_go_on(conn);
 }
 
-/* What is left of `bytes` waits for more of them, or for the next turn. */
-static void after_frames(struct tcp_conn *conn, struct slice bytes, ssize_t rest)
-{
-    if (conn->closing)
-        return;
-    if (rest < 0) {
-        driver_log(conn->tcp->driver, 2, "a connection of %s is closed: %s", conn->peer.host,
-                   rest == -EMSGSIZE    ? "a frame is too large"
-                   : tls_is_handshake(bytes) ? "it begins with TLS, so the peer uses a secret, but "
-                                         "this node has none (--secret-file)"
-                                       : "not MessagePack-RPC");
-        tcp_conn_close(conn, true);
-        return;
-    }
-    if (conn->in.size == 0 && rest > 0) {
-        buf_reserve(&conn->in, max_size((size_t)rest, large_missing(conn)) + BEHIND_SIZE);
-        buf_append(&conn->in, bytes.data + bytes.size - rest, (size_t)rest);
-    } else if (conn->in.size > 0) {
-        keep_rest(conn, (size_t)rest);
-    }
-    if (conn->waiting) {
-        uv_read_stop((uv_stream_t *)&conn->handle);
-        if (!list_linked(&conn->turn))
-            list_push_back(&conn->tcp->waiting, &conn->turn);
-    }
-}
-
-static void on_read(uv_stream_t *stream, ssize_t got, const uv_buf_t *buffer)
-{
-    struct tcp_conn *conn = stream->data;
-    if (got == 0)
-        return;
-    if (got < 0) {
-        if (conn->connecting && conn->tls && !guard_is_open(conn->tcp->driver->guard))
-            conn->refusal = -EPROTO;
-        tcp_conn_close(conn, true);
-        return;
-    }
-    struct slice bytes = slice_of(buffer->base, (size_t)got);
-    if (conn->connecting && conn->tls == NULL && !tcp_greeted(conn, bytes))
-        return;
-    if (conn->tls)
-        tcp_secured(conn, bytes);
-    else
-        tcp_conn_arrived(conn, bytes);
-}
-
-void tcp_conn_arrived(struct tcp_conn *conn, struct slice bytes)
-{
-    if (conn->in.blob != NULL && bytes.data == conn->in.blob->data + conn->in.size) {
-        conn->in.size += bytes.size;
-        bytes = buf_slice(&conn->in);
-    } else if (conn->in.size > 0) {
-        buf_append(&conn->in, bytes.data, bytes.size);
-        bytes = buf_slice(&conn->in);
-    }
-    if (!conn->waiting) /* else it goes on with the next turn */
-        after_frames(conn, bytes, give_frames(conn, bytes));
-}
+/* ---- receiving ---- */
 
 void tcp_conn_go_on(struct tcp_conn *conn)
 {
-    struct slice bytes = buf_slice(&conn->in);
+    struct stream *stream = &conn->stream;
     list_remove(&conn->turn);
-    if (conn->paused)
-        return; /* goes on when its answers are read */
-    after_frames(conn, bytes, give_frames(conn, bytes));
-    if (!conn->closing && !conn->waiting)
-        tcp_conn_read(conn);
+    if (conn->is_lent)
+        return;
+    if (conn->connecting && stream->tls && tls_ready(stream->tls))
+        tcp_conn_opened(conn);
+    /* A peer that sends thousands of requests at once would otherwise have all their replies in
+     * memory before it could be found not to read them. */
+    for (unsigned i = 0; i < FRAMES_PER_TURN && !conn->paused && stream_has_frames(stream); i++) {
+        struct core_event event = {
+            .type = EVENT_FRAME, .conn = conn->id, .bytes = stream_take_frame(stream)};
+        driver_event(conn->tcp->driver, &event);
+        blob_unref(&event.bytes);
+    }
+    if (stream_has_frames(stream) && !conn->paused)
+        wait_for_turn(conn);
+    mark_dirty(conn);
 }
 
-void tcp_conn_read(struct tcp_conn *conn)
+/* A large frame is likely to follow another. */
+static bool expects_large_frame(const struct stream *stream)
 {
-    uv_read_start((uv_stream_t *)&conn->handle, on_alloc, on_read);
+    return stream_is_in_large_frame(stream) || is_bulk(stream->last_frame_size);
 }
 
-/* ---- out ---- */
+static void receive(struct tcp_conn *conn)
+{
+    struct tcp *tcp = conn->tcp;
+    struct stream *stream = &conn->stream;
+    if (tcp->scratch == NULL)
+        tcp->scratch = base_alloc(LOOP_SCRATCH_SIZE);
+    for (unsigned i = 0; i < LOOP_READS_MAX; i++) {
+        conn->has_large_input = expects_large_frame(stream);
+        if (conn->has_large_input || !stream_receive(stream, tcp->scratch, LOOP_SCRATCH_SIZE))
+            break;
+    }
+}
 
-struct tcp_write {
-    uv_write_t request;
-    struct tcp_piece *pieces;
-    size_t count;
-};
+static void on_socket(uv_poll_t *poll, int status, int events)
+{
+    struct tcp_conn *conn = poll->data;
+    if (status < 0) { /* libuv has stopped polling; a read or a write gets the error */
+        conn->events = 0;
+        events = UV_READABLE | UV_WRITABLE;
+    }
+    if (events & UV_WRITABLE)
+        conn->stream.blocked = false;
+    if ((events & UV_READABLE) && may_read(conn)) {
+        if (!list_linked(&conn->greeting) || conn->stream.tls || tcp_greeted(conn))
+            receive(conn);
+    }
+    if (!conn->closing)
+        tcp_conn_go_on(conn);
+}
+
+static void watch(struct tcp_conn *conn, int events)
+{
+    if (events == conn->events)
+        return;
+    conn->events = events;
+    if (events == 0)
+        uv_poll_stop(&conn->poll);
+    else
+        uv_poll_start(&conn->poll, events, on_socket);
+}
+
+/* ---- sending ---- */
+
+static void add_piece(struct pieces *pieces, struct piece piece)
+{
+    if (pieces->count == pieces->capacity) {
+        pieces->capacity = max_size(8, 2 * pieces->capacity);
+        pieces->items = base_realloc(pieces->items, pieces->capacity * sizeof *pieces->items);
+    }
+    pieces->items[pieces->count++] = piece;
+}
+
+static struct blob *gather_take(struct tcp *tcp)
+{
+    struct blob *blob = tcp->gather != NULL ? tcp->gather : blob_new(GATHER_SIZE);
+    tcp->gather = NULL;
+    return blob;
+}
+
+/* Small pieces are gathered in one buffer: a vector of thousands costs more than the copy. */
+void tcp_conn_add(struct tcp_conn *conn, struct blob **blob)
+{
+    struct pieces *out = &conn->out;
+    size_t size = blob_slice(*blob).size;
+    mark_dirty(conn);
+    out->bytes += size;
+    if (size > GATHER_MAX) {
+        add_piece(out, (struct piece){*blob, size, false});
+        *blob = NULL;
+    } else if (size > 0) {
+        const struct piece *end = out->count > 0 ? &out->items[out->count - 1] : NULL;
+        if (end == NULL || !end->gathering || GATHER_SIZE - end->size < size)
+            add_piece(out, (struct piece){gather_take(conn->tcp), 0, true});
+        struct piece *last = &out->items[out->count - 1];
+        memcpy(last->blob->data + last->size, (*blob)->data, size);
+        last->size += size;
+    }
+    blob_unref(blob);
+}
 
 size_t tcp_conn_unsent(const struct tcp_conn *conn)
 {
-    return conn->out_bytes + uv_stream_get_write_queue_size((const uv_stream_t *)&conn->handle);
+    return conn->out.bytes + (conn->is_lent ? conn->lent_unsent : stream_unsent(&conn->stream));
 }
 
-void tcp_pieces_free(struct tcp *tcp, struct tcp_piece *pieces, size_t count)
+/* Drops the pieces that the stream has sent. Once that is all of them, gives it the waiting ones. */
+static void refill(struct tcp_conn *conn)
 {
-    for (size_t i = 0; i < count; i++) {
-        if (pieces[i].gathering && tcp->gather == NULL)
-            tcp->gather = pieces[i].blob;
-        else
-            blob_unref(&pieces[i].blob);
+    struct stream *stream = &conn->stream;
+    for (size_t i = 0; i < stream->out_first; i++) {
+        struct piece *piece = &stream->out.items[i];
+        if (piece->gathering && conn->tcp->gather == NULL) {
+            conn->tcp->gather = piece->blob;
+            piece->blob = NULL;
+        }
+        blob_unref(&piece->blob);
     }
+    if (stream->out.bytes > 0)
+        return;
+    struct pieces empty = {stream->out.items, 0, stream->out.capacity, 0};
+    stream->out = conn->out;
+    stream->out_first = 0;
+    conn->out = empty;
 }
 
-/* A peer that asks and does not read its answers is not listened to. Only inbound ones: answers to
+static bool has_large_output(const struct stream *stream)
+{
+    for (size_t i = stream->out_first; i < stream->out.count; i++)
+        if (is_bulk(stream->out.items[i].size))
+            return true;
+    return false;
+}
+
+/* A peer that asks and does not read its replies is not listened to. Only inbound ones: replies to
  * our own requests are always read, or two nodes could wait for each other. */
 static void pause_or_go_on(struct tcp_conn *conn)
 {
-    size_t unsent = tcp_conn_unsent(conn);
-    if ((conn->id & CONN_INBOUND) == 0 || conn->closing)
-        return;
-    if (!conn->paused && unsent > OUT_PAUSE_BYTES) {
-        conn->paused = true;
-        uv_read_stop((uv_stream_t *)&conn->handle);
-    } else if (conn->paused && unsent < OUT_PAUSE_BYTES / 2) {
-        conn->paused = false;
-        if (!conn->waiting)
-            tcp_conn_read(conn);
-        else if (!list_linked(&conn->turn))
-            list_push_back(&conn->tcp->waiting, &conn->turn);
-    }
+    size_t limit = conn->paused ? OUT_PAUSE_BYTES / 2 : OUT_PAUSE_BYTES;
+    conn->paused = (conn->id & CONN_INBOUND) != 0 && tcp_conn_unsent(conn) > limit;
+    if (!conn->paused && stream_has_frames(&conn->stream))
+        wait_for_turn(conn);
 }
 
-static void on_written(uv_write_t *request, int status)
+static bool needs_thread(const struct tcp_conn *conn)
 {
-    struct tcp_write *write = container_of(request, struct tcp_write, request);
-    struct tcp_conn *conn = request->handle->data;
-    tcp_pieces_free(conn->tcp, write->pieces, write->count);
-    free(write->pieces);
-    free(write);
-    if (conn->closing)
-        return;
-    if (status < 0)
-        tcp_conn_close(conn, true);
-    else
-        pause_or_go_on(conn);
+    const struct stream *stream = &conn->stream;
+    return !conn->connecting && stream->failure == STREAM_WORKS &&
+           ((conn->has_large_input && may_read(conn)) ||
+            (!stream->blocked && has_large_output(stream)));
 }
 
-/* What the kernel did not take at once waits in libuv's queue, which owns the pieces then. */
-static void write_later(struct tcp_conn *conn, const struct tcp_piece *pieces, size_t count,
-                        size_t offset)
+static void lend(struct tcp_conn *conn)
 {
-    struct tcp_write *write = base_alloc(sizeof *write);
-    uv_buf_t *vector = base_alloc(count * sizeof *vector);
-    write->pieces = base_copy(pieces, count * sizeof *pieces);
-    write->count = count;
-    for (size_t i = 0; i < count; i++)
-        vector[i] =
-            uv_buf_init((char *)write->pieces[i].blob->data, (unsigned)write->pieces[i].size);
-    vector[0].base += offset;
-    vector[0].len -= offset;
-    int status = uv_write(&write->request, (uv_stream_t *)&conn->handle, vector, (unsigned)count,
-                          on_written);
-    free(vector);
-    if (status < 0) {
-        tcp_pieces_free(conn->tcp, write->pieces, count);
-        free(write->pieces);
-        free(write);
-        tcp_conn_close(conn, true);
-    }
+    watch(conn, 0);
+    conn->lent_reads = may_read(conn);
+    conn->lent_unsent = stream_unsent(&conn->stream);
+    conn->is_lent = true;
+    conn->job = (struct job){.run = lent_run, .done = lent_on_done};
+    if (conn->lent_unsent > 0)
+        tcp_conn_sent(conn);
+    offload_io(conn->tcp->driver, &conn->job);
 }
 
-/* Tries to send at once: in the usual case the kernel takes all. The number of bytes taken. */
-static ssize_t try_write(struct tcp_conn *conn, size_t first)
+static bool send_here(struct tcp_conn *conn)
 {
-    uv_buf_t vector[VECTOR_MAX];
-    unsigned count = 0;
-    for (size_t i = first; i < conn->out_count && count < VECTOR_MAX; i++)
-        vector[count++] = uv_buf_init((char *)conn->out[i].blob->data, (unsigned)conn->out[i].size);
-    return uv_try_write((uv_stream_t *)&conn->handle, vector, count);
+    struct stream *stream = &conn->stream;
+    if (stream->blocked || stream->failure == STREAM_ENDED || !stream_can_send(stream))
+        return false;
+    stream_send(stream, SIZE_MAX);
+    tcp_conn_sent(conn);
+    refill(conn);
+    return true;
 }
 
 void tcp_conn_write(struct tcp_conn *conn)
 {
-    size_t first = 0, offset = 0;
+    struct stream *stream = &conn->stream;
     list_remove(&conn->dirty);
-    if (conn->closing || conn->out_count == 0 || (conn->tls && !tls_ready(conn->tls)))
+    if (conn->is_lent || stream->fd < 0)
         return;
-    conn->out_bytes = 0; /* counted by libuv from here on */
-    if (conn->tls) {
-        tcp_secure(conn);
-        return;
-    }
-    while (first < conn->out_count && offset == 0 && !conn->connecting) {
-        ssize_t taken = try_write(conn, first);
-        if (taken < 0 && taken != UV_EAGAIN) {
-            tcp_conn_close(conn, true);
-            return;
-        }
-        size_t left = taken < 0 ? 0 : (size_t)taken;
-        if (left == 0)
-            break;
-        while (first < conn->out_count && left >= conn->out[first].size)
-            left -= conn->out[first++].size;
-        offset = left;
-    }
-    tcp_conn_sent(conn);
-    size_t count = conn->out_count;
-    conn->out_count = 0; /* what write_later takes is its own, also when the connection breaks */
-    tcp_pieces_free(conn->tcp, conn->out, first);
-    if (first < count)
-        write_later(conn, conn->out + first, count - first, offset);
+    refill(conn);
+    while (stream->failure != STREAM_UNTRUSTED && !needs_thread(conn) && send_here(conn))
+        continue;
     pause_or_go_on(conn);
+    if (stream->failure != STREAM_WORKS && (conn->paused || !stream_has_frames(stream)))
+        fail(conn);
+    else if (needs_thread(conn))
+        lend(conn);
+    else
+        watch(conn, (may_read(conn) ? UV_READABLE : 0) | (stream->blocked ? UV_WRITABLE : 0));
 }
 
-void tcp_conn_send_now(struct tcp_conn *conn, struct buf *bytes)
+void tcp_conn_write_last(struct tcp_conn *conn)
 {
-    struct tcp_piece piece = {.blob = bytes->blob, .size = bytes->size};
-    bytes->size = 0;
-    if (piece.size == 0 || conn->closing)
-        return;
-    uv_buf_t buffer = uv_buf_init((char *)piece.blob->data, (unsigned)piece.size);
-    ssize_t taken = uv_try_write((uv_stream_t *)&conn->handle, &buffer, 1);
-    size_t offset = taken > 0 ? (size_t)taken : 0;
-    tcp_conn_sent(conn);
-    if (offset < piece.size) {
-        bytes->blob = NULL;
-        write_later(conn, &piece, 1, offset);
-    }
-    pause_or_go_on(conn);
+    conn->stream.blocked = false;
+    do
+        refill(conn);
+    while (conn->stream.fd >= 0 && send_here(conn));
 }

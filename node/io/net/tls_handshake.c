@@ -1,15 +1,10 @@
-/* tls_handshake: the TLS handshake that authenticates peers when the cluster has a secret, and the
- * encryption and decryption of frames. */
+/* tls_handshake: the TLS handshake that authenticates peers when the cluster has a secret. */
 #include "io/net/tcp.h"
 
 #include <stdio.h>
+#include <sys/socket.h>
 
-enum {
-    PIECE_SIZE = 256 * 1024,
-    PART_SIZE = 128 * 1024,
-    REFUSED_EVERY_MS = 10000,
-    SLACK_SIZE = 4096
-};
+enum { REFUSED_EVERY_MS = 10000, FIRST_BYTES_MAX = 4096 };
 
 /* ---- outbound ---- */
 
@@ -28,9 +23,9 @@ void tcp_greet(struct tcp_conn *conn)
         tcp_conn_opened(conn);
         return;
     }
-    conn->tls = tls_new(guard, false);
-    if (conn->tls)
-        tcp_secured(conn, slice_of(NULL, 0));
+    conn->stream.tls = tls_new(guard, false);
+    if (conn->stream.tls)
+        stream_greet(&conn->stream);
     else
         tcp_conn_close(conn, true);
 }
@@ -46,9 +41,9 @@ void tcp_greet_otherwise(struct tcp_conn *conn)
     struct slice name = peer_name(conn, buffer, sizeof buffer);
     if (guard == NULL || !guard_is_open(guard))
         return;
-    if (conn->tls == NULL)
+    if (conn->stream.tls == NULL)
         map_remove(&tcp->plain, name);
-    else if (!tls_ready(conn->tls))
+    else if (conn->connecting)
         map_put(&tcp->plain, name, tcp);
 }
 
@@ -68,8 +63,9 @@ static void refuse(struct tcp_conn *conn, struct slice first)
         frame.type == FRAME_REQUEST) {
         frame_error(&answer, frame.id, TOYSTORE_MISMATCH,
                     "this cluster has a secret: give its file with --secret-file");
-        tcp_conn_send_now(conn, &answer);
-        buf_free(&answer);
+        struct blob *reply = buf_take(&answer);
+        tcp_conn_add(conn, &reply);
+        tcp_conn_write_last(conn);
     }
     if (tcp->refused_ms == 0 || now_ms - tcp->refused_ms >= REFUSED_EVERY_MS) {
         tcp->refused_ms = now_ms;
@@ -79,17 +75,24 @@ static void refuse(struct tcp_conn *conn, struct slice first)
     tcp_conn_close(conn, false);
 }
 
-bool tcp_greeted(struct tcp_conn *conn, struct slice first)
+bool tcp_greeted(struct tcp_conn *conn)
 {
     const struct guard *guard = conn->tcp->driver->guard;
-    if (tls_is_handshake(first)) {
-        conn->tls = tls_new(guard, true);
-        if (conn->tls == NULL)
+    uint8_t bytes[FIRST_BYTES_MAX];
+    ssize_t size = recv(conn->stream.fd, bytes, 1, MSG_PEEK);
+    if (size < 0 && (errno == EAGAIN || errno == EINTR))
+        return false;
+    if (size <= 0) {
+        tcp_conn_close(conn, false);
+    } else if (tls_is_handshake(slice_of(bytes, 1))) {
+        conn->stream.tls = tls_new(guard, true);
+        if (conn->stream.tls == NULL)
             tcp_conn_close(conn, false);
     } else if (guard_is_open(guard)) {
         tcp_conn_opened(conn);
     } else {
-        refuse(conn, first);
+        size = recv(conn->stream.fd, bytes, sizeof bytes, 0);
+        refuse(conn, slice_of(bytes, size > 0 ? (size_t)size : 0));
     }
     return !conn->closing;
 }
@@ -100,9 +103,17 @@ bool tcp_greeted(struct tcp_conn *conn, struct slice first)
  * its first bytes arrive. */
 static bool may_stay(const struct tcp_conn *conn, const struct guard *guard)
 {
-    if (conn->tls)
-        return tls_is_trusted(conn->tls, guard);
+    if (conn->stream.tls)
+        return tls_is_trusted(conn->stream.tls, guard);
     return guard_is_open(guard) || list_linked(&conn->greeting);
+}
+
+bool tcp_conn_check_guard(struct tcp_conn *conn)
+{
+    if (conn->guard_changed && !may_stay(conn, conn->tcp->driver->guard))
+        tcp_conn_close(conn, true);
+    conn->guard_changed = false;
+    return !conn->closing;
 }
 
 void tcp_guard_changed(struct tcp *tcp)
@@ -111,86 +122,10 @@ void tcp_guard_changed(struct tcp *tcp)
     LIST_EACH(link, &tcp->all)
     {
         struct tcp_conn *conn = container_of(link, struct tcp_conn, all);
-        if (!may_stay(conn, guard))
-            tcp_conn_close(conn, true);
+        conn->guard_changed = true;
+        if (!conn->is_lent) /* otherwise when it returns, before the core gets its frames */
+            tcp_conn_check_guard(conn);
     }
     if (!guard_is_open(guard))
         map_free(&tcp->plain);
-}
-
-/* ---- encryption and decryption ---- */
-
-/* Returns the buffer to decrypt into: the connection's own if a large frame is partly received,
- * otherwise the shared scratch buffer. */
-static uint8_t *decrypt_buffer(struct tcp_conn *conn, size_t *ret_size)
-{
-    struct tcp *tcp = conn->tcp;
-    size_t least = conn->scanner.least, kept = conn->in.size;
-    *ret_size = PIECE_SIZE;
-    if (kept > 0 && least > kept + SLACK_SIZE && least <= FRAME_SIZE_MAX) {
-        *ret_size = min_size(least - kept + SLACK_SIZE, PIECE_SIZE);
-        buf_reserve(&conn->in, least - kept + SLACK_SIZE);
-        return conn->in.blob->data + kept;
-    }
-    if (tcp->scratch_said == NULL)
-        tcp->scratch_said = base_alloc(PIECE_SIZE);
-    return tcp->scratch_said;
-}
-
-void tcp_secured(struct tcp_conn *conn, struct slice bytes)
-{
-    struct buf answer = {0};
-    ssize_t got;
-    do {
-        size_t capacity;
-        uint8_t *plain = decrypt_buffer(conn, &capacity);
-        got = tls_read(conn->tls, &bytes, plain, capacity, &answer);
-        tcp_conn_send_now(conn, &answer);
-        buf_free(&answer);
-        if (conn->connecting && tls_ready(conn->tls)) {
-            tcp_conn_opened(conn);
-            if (!conn->closing)
-                tcp_conn_write(conn);
-        }
-        if (got > 0 && !conn->closing)
-            tcp_conn_arrived(conn, slice_of(plain, (size_t)got));
-    } while (got > 0 && !conn->closing && tls_has_pending(conn->tls));
-    if (got < 0 && !conn->closing) {
-        conn->refusal = -EACCES;
-        tcp_conn_close(conn, true);
-    }
-}
-
-/* Encrypts and sends one part, so that encryption overlaps with the transfer and decryption of the
- * previous part. Returns false if the connection has failed. */
-static bool send_part(struct tcp_conn *conn, struct slice part, bool last)
-{
-    struct buf *sealed = &conn->tcp->sealed;
-    if (!tls_write(conn->tls, part, sealed)) {
-        sealed->size = 0;
-        return false;
-    }
-    if (last || sealed->size >= PART_SIZE)
-        tcp_conn_send_now(conn, sealed);
-    return !conn->closing;
-}
-
-void tcp_secure(struct tcp_conn *conn)
-{
-    struct tcp_piece *pieces = conn->out;
-    size_t count = conn->out_count;
-    bool good = true;
-    for (size_t i = 0; good && i < count; i++) {
-        struct slice rest = slice_of(pieces[i].blob->data, pieces[i].size);
-        while (good && rest.size > 0) {
-            size_t size = min_size(rest.size, PART_SIZE);
-            struct slice part = slice_of(rest.data, size);
-            rest = slice_of(rest.data + size, rest.size - size);
-            good = send_part(conn, part, rest.size == 0 && i + 1 == count);
-        }
-    }
-    conn->out_count = 0;
-    tcp_pieces_free(conn->tcp, pieces, count);
-    if (!good)
-        tcp_conn_close(conn, true);
 }

@@ -37,18 +37,27 @@ static uint64_t checksum(const struct stored *stored)
     return hash64(slice_of(stored, offsetof(struct stored, checksum)));
 }
 
-void log_mark_put(const char *database, const struct log_mark *mark)
+void log_mark_put(struct log_mark_file *file, const char *database, const struct log_mark *mark)
 {
     char path[PATH_MAX + 16];
-    struct stored stored = {.mark = *mark, .database = identity_of(database)};
-    stored.checksum = checksum(&stored);
     snprintf(path, sizeof path, "%s" LOG_MARK, database);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return;
-    if (pwrite(fd, &stored, sizeof stored, 0) != sizeof stored)
+    if (file->fd < 0) {
+        file->identity = identity_of(database);
+        file->fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    }
+    struct stored stored = {.mark = *mark, .database = file->identity};
+    stored.checksum = checksum(&stored);
+    if (file->fd >= 0 && pwrite(file->fd, &stored, sizeof stored, 0) != sizeof stored) {
         unlink(path);
-    close(fd);
+        log_mark_close(file);
+    }
+}
+
+void log_mark_close(struct log_mark_file *file)
+{
+    if (file->fd >= 0)
+        close(file->fd);
+    file->fd = -1;
 }
 
 void log_mark_remove(const char *database)

@@ -12,8 +12,14 @@ struct log_mark {
     uint64_t number, size;
 };
 
-/* Stores the mark in the file beside the database. Errors are ignored. */
-void log_mark_put(const char *database, const struct log_mark *mark);
+struct log_mark_file {
+    int fd; /* -1: closed */
+    uint64_t identity;
+};
+
+/* Stores the mark in the file beside the database, and leaves that open. Errors are ignored. */
+void log_mark_put(struct log_mark_file *file, const char *database, const struct log_mark *mark);
+void log_mark_close(struct log_mark_file *file);
 void log_mark_remove(const char *database);
 /* Returns true if the write-ahead log is corrupt only beyond the stored mark; see wal_is_torn(). */
 bool log_mark_torn(const char *database);

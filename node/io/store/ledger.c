@@ -4,10 +4,10 @@
  * Enters from io/driver.c with ACTION_LOAD, ACTION_COMMIT, ACTION_SCAN; leaves to the store, and
  * to the core as EVENT_LOADED, EVENT_COMMITTED, EVENT_SCANNED. */
 #include "io/store/ledger.h"
+#include "base/bulk.h"
 #include "io/recovery/quarantine.h"
 #include "io/store/rocks.h"
 #include "io/store/stores.h"
-#include "io/store/value_files.h"
 #include "wire/messages.h"
 
 #include <limits.h>
@@ -139,6 +139,8 @@ enum {
     TINY = 512,               /* a tombstone, a promise */
     SMALL = 2048,             /* records of this size are not worth a look at the disk each */
     UNMEASURED_MAX = 1 << 18, /* but together, after so many bytes, they are */
+    MEASURED_VALID_MS = 20,   /* for larger ones; another program may fill the disk */
+    LAST_RESERVE_SHARE = 8,   /* the part of the reserve that BATCH_DECIDES leaves */
     SHORT_RESERVES = 3,       /* see space_is_short() */
 };
 
@@ -153,6 +155,7 @@ void ledger_measure_room(struct ledger *ledger)
 {
     struct statvfs now;
     ledger->unmeasured = 0;
+    ledger->measured_ms = uv_now(&ledger->driver->loop);
     ledger->room = UINT64_MAX;
     if (ledger->data == NULL || statvfs(ledger->data, &now) < 0)
         return;
@@ -179,8 +182,12 @@ static bool too_much(struct ledger *ledger, const struct batch *batch)
     if (added <= TINY)
         return false;
     ledger->unmeasured += added;
-    if (added > SMALL || ledger->unmeasured > UNMEASURED_MAX || ledger->room < ledger->reserve)
+    bool is_recent = uv_now(&ledger->driver->loop) - ledger->measured_ms < MEASURED_VALID_MS;
+    if ((added > SMALL && !is_recent) || ledger->unmeasured > UNMEASURED_MAX ||
+        ledger->room < ledger->reserve + UNMEASURED_MAX)
         ledger_measure_room(ledger);
+    if (batch->need == BATCH_DECIDES)
+        return ledger->room < ledger->reserve / LAST_RESERVE_SHARE + added;
     if (batch->need != BATCH_ADDS)
         return false;
     if (added > SMALL)
@@ -225,9 +232,10 @@ void ledger_commit_action(struct ledger *ledger, struct action *action)
         ledger_waiters_add(&ledger->done, waiter);
         return;
     }
-    /* Only a sync deletes a replaced value file. Waiting for it paces a mass deletion. */
+    /* Only a sync deletes a replaced value file. Waiting for it paces a mass deletion. Earlier
+     * releases made a file of every record over 32 KiB. */
     if (action->batch.need == BATCH_REWRITES && space_is_short(ledger) &&
-        added_bytes(&action->batch) > VALUE_FILE_MIN)
+        is_bulk(added_bytes(&action->batch)))
         waiter.durable = true;
     bool shares = ledger_share_bodies(ledger, &action->batch);
     struct ledger_group *group = group_to_add(ledger);

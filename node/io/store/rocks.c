@@ -199,6 +199,7 @@ int rocks_open(struct rocks *rocks, const char *path, enum rocks_open how, char 
         return status;
     }
     pthread_rwlock_init(&rocks->lock, NULL);
+    log_sync_init(&rocks->logs);
     return 0;
 }
 
@@ -206,6 +207,7 @@ void rocks_close(struct rocks *rocks)
 {
     close_db(rocks);
     pthread_rwlock_destroy(&rocks->lock);
+    log_sync_free(&rocks->logs);
     rocks_options_free(rocks);
     free(rocks->path);
 }
@@ -226,7 +228,7 @@ static int reopen(struct rocks *rocks)
     pthread_rwlock_wrlock(&rocks->lock);
     if (rocks->db == NULL || atomic_load(&rocks->failed)) { /* else another thread was first */
         atomic_fetch_add(&rocks->openings, 1);
-        atomic_store(&rocks->logs_ended, 0);
+        log_sync_reset(&rocks->logs);
         close_db(rocks);
         status = open_db(rocks, error, sizeof error);
         if (status == 0)
@@ -375,76 +377,12 @@ uint64_t rocks_table_bytes(struct rocks *rocks)
     return total;
 }
 
-static int sync_log(int directory, uint64_t number, uint64_t *ret_size)
-{
-    struct stat st;
-    char name[32];
-    snprintf(name, sizeof name, "%06llu.log", (unsigned long long)number);
-    int fd = openat(directory, name, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return errno == ENOENT ? 0
-                               : -errno; /* its content is in a table by now, which was synced */
-    *ret_size =
-        fstat(fd, &st) == 0 ? (uint64_t)st.st_size : 0; /* that much at least is synced now */
-    int status = fdatasync(fd) < 0 ? -errno : 0;
-    close(fd);
-    return status;
-}
-
-struct logs {
-    uint64_t *numbers, newest;
-    size_t count;
-};
-
-/* Those from `first` on. */
-static void list_logs(DIR *directory, uint64_t first, struct logs *ret)
-{
-    *ret = (struct logs){0};
-    for (struct dirent *item; (item = readdir(directory)) != NULL;) {
-        char *end;
-        uint64_t number = strtoull(item->d_name, &end, 10);
-        if (end == item->d_name || strcmp(end, ".log") != 0 || number < first)
-            continue;
-        ret->numbers = base_realloc(ret->numbers, (ret->count + 1) * sizeof *ret->numbers);
-        ret->numbers[ret->count++] = number;
-        ret->newest = max_u64(ret->newest, number);
-    }
-}
-
-/* Syncs the logs itself. RocksDB's own call holds up writers, and aborts the process when a write
- * to the log has failed just before.
- *
- * Only the newest log is written to. The others, of which there may be many, are synced once: after
- * the listing that shows a newer one. */
-static int sync_logs(struct rocks *rocks)
-{
-    DIR *directory = opendir(rocks->path);
-    uint64_t ended = atomic_load(&rocks->logs_ended);
-    struct logs logs;
-    uint64_t size = 0;
-    int status = 0;
-    if (directory == NULL)
-        return -errno;
-    list_logs(directory, ended, &logs);
-    for (size_t i = 0; i < logs.count && status == 0; i++)
-        if ((status = sync_log(dirfd(directory), logs.numbers[i], &size)) == 0 &&
-            logs.numbers[i] == logs.newest)
-            log_mark_put(rocks->path, &(struct log_mark){logs.newest, size});
-    if (status == 0 && logs.newest != ended && fsync(dirfd(directory)) < 0)
-        status = -errno;
-    if (status == 0 && logs.newest > ended) /* another thread may have been faster, or slower */
-        atomic_store(&rocks->logs_ended, logs.newest);
-    free(logs.numbers);
-    closedir(directory);
-    return status;
-}
-
 int rocks_sync(struct rocks *rocks)
 {
     /* What a failed sync left unwritten, the next one would take for written. */
     int status = rocks_recover(rocks);
     if (status == 0)
-        status = sync_logs(rocks);
+        status = log_sync_run(&rocks->logs, rocks->path);
     if (status < 0)
         atomic_store(&rocks->failed, true); /* opening again writes what the log holds anew */
     return status;

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 #include <toystore/store.h>
 
+#include "io/store/log_sync.h"
 #include "base/base.h"
 
 /* One family a space, and one for the names of value files: (space, key) -> reference. */
@@ -29,7 +30,7 @@ struct rocks {
     atomic_ullong mend_at_ms; /* it could not be opened again, but to read: the next attempt */
     atomic_int mend_status;   /* and why */
     atomic_uint openings;     /* how often it was closed to be opened again */
-    atomic_ullong logs_ended; /* all logs with a lower number are written and synced */
+    struct log_sync logs;
     atomic_bool purge_cancelled; /* see rocks_purge_cancel() */
 };
 

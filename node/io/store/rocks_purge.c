@@ -298,6 +298,17 @@ static bool is_idle(struct rocks *rocks)
     return compactions == 0 && flushes == 0;
 }
 
+/* Makes RocksDB search its directory for obsolete files. Otherwise it deletes only those that it
+ * tracks, and it does not track a log that was empty when the database was opened. */
+static void delete_untracked(struct rocks *rocks)
+{
+    char *text = NULL;
+    rocksdb_disable_file_deletions(rocks->db, &text);
+    if (text == NULL)
+        rocksdb_enable_file_deletions(rocks->db, 0, &text);
+    rocksdb_free(text); /* the caller notices files that stay */
+}
+
 /* Polls until the files in `logs` and all obsolete tables are deleted; -EBUSY on a timeout. RocksDB
  * deletes obsolete files in the background, once no iterator uses them. A table that is not live
  * may also be the output of a running compaction, and then becomes live. */
@@ -313,6 +324,8 @@ static int wait_for_deletion(struct rocks *rocks, struct numbers *logs)
         if (tables.count == 0 && logs->count == 0)
             break;
         idle_ms = is_idle(rocks) ? idle_ms + DELETE_POLL_MS : 0;
+        if (idle_ms > 0)
+            delete_untracked(rocks);
         /* The output of a failed compaction may stay until the database is opened again. */
         if (idle_ms >= DELETE_IDLE_MS)
             atomic_store(&rocks->failed, true);

@@ -9,7 +9,9 @@
 
 #include "base/blob.h"
 
-enum { VALUE_FILE_MIN = 32 * 1024 }; /* larger values than this are files */
+/* Larger values than this are files. The record of a 32 KiB chunk, which is too small for a pack, is
+ * just below it: syncing a file takes three more fsyncs. */
+enum { VALUE_FILE_MIN = 32 * 1024 + 512 };
 
 /* What stands in the database in place of the value. */
 struct value_reference {

@@ -1,6 +1,7 @@
 /* The records of pax headers: any bytes are safe to read, and what pax.h writes is read back. */
 #include "fuzz.h"
 
+#include "cli/backup/origin.h"
 #include "cli/backup/owned.h"
 #include "cli/backup/pax_records.h"
 #include "vfs/pax.h"
@@ -12,6 +13,7 @@ void fuzz_one(struct slice bytes)
     struct pax_overrides global = {0};
     struct pax_records records;
     pax_records_read(bytes, &global, &records);
+    origin_decode(records.comment);
     if (records.overrides.set & VFS_SET_MTIME)
         assert(records.overrides.mtime.tv_nsec >= 0 &&
                records.overrides.mtime.tv_nsec < 1000000000);
@@ -28,6 +30,8 @@ void fuzz_example(struct prng *prng, struct buf *out)
     entry.attr.st_mtim.tv_sec = (time_t)prng_below(prng, 5) - 2;
     entry.attr.st_mtim.tv_nsec = (long)prng_below(prng, 4) * 250000000;
     pax_xattr(&entry.records, name, slice_of("a\0\n", 3));
+    uint64_t origin = prng_next(prng) >> prng_below(prng, 64);
+    origin_record(origin, &entry.records);
     struct buf header = {0};
     pax_begin(&header, &entry);
 
@@ -35,6 +39,7 @@ void fuzz_example(struct prng *prng, struct buf *out)
     struct pax_records records;
     bool valid = pax_records_read(buf_slice(&header), &global, &records);
     assert(valid && records.by_toystore && records.xattr_count == 1);
+    assert(origin_decode(records.comment) == origin);
     assert(records.has_mode && records.mode == 01750);
     assert(strcmp(records.xattrs[0].name, name) == 0 && records.xattrs[0].value.size == 3);
     assert(records.overrides.mtime.tv_sec == entry.attr.st_mtim.tv_sec &&

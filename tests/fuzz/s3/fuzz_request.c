@@ -13,13 +13,14 @@ static bool is_inside(const char *bucket, const char *key)
 static void check_rights(struct s3_request *request)
 {
     enum s3_needs needs = s3_route_of(request->operation)->needs;
-    request->identity = (struct s3_identity){"key", "b/in", false};
+    request->identity = (struct s3_identity){"key", {.below = {"b/in"}}};
     if (needs != S3_NEEDS_NOTHING && s3_rights_suffice(request)) {
         assert(request->key == NULL || is_inside(request->bucket, request->key));
-        assert(!request->source_key || is_inside(request->source_bucket, request->source_key));
+        assert(!request->source_key || is_inside(request->source_bucket, request->source_key) ||
+               !s3_allows(request, S3_READ, request->source_bucket, request->source_key));
         assert(needs != S3_NEEDS_PREFIX || is_inside(request->bucket, s3_query(request, "prefix")));
     }
-    request->identity = (struct s3_identity){"key", "", true};
+    request->identity = (struct s3_identity){"key", {.read_only = true}};
     if (needs != S3_NEEDS_NOTHING && s3_rights_suffice(request))
         assert(request->method == S3_GET || request->method == S3_HEAD);
 }

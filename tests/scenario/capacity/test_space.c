@@ -114,6 +114,37 @@ static bool only_the_short_device_counts(void)
     return stop(!expires_early());
 }
 
+static void make_witness(unsigned node, struct core_config *config)
+{
+    config->witness = node == 1;
+}
+
+/* Returns true if node 1 expires snapshots to get rid of an old version of a small file. */
+static bool expires_for_small_file(cluster_configure_fn *configure)
+{
+    static uint8_t bytes[30000];
+    struct toystore_request put = put_request_of("small", "");
+    put.value = (struct toystore_bytes){bytes, sizeof bytes};
+    cluster_configure(configure);
+    start();
+    cluster_configure(NULL);
+    for (unsigned i = 0; i < 3; i++) {
+        struct prng prng;
+        prng_seed(&prng, i);
+        prng_bytes(&prng, bytes, sizeof bytes);
+        assert_int_equal(cluster_call(0, &put)->status, TOYSTORE_OK);
+        cluster_run_ms(2 * MINUTE_US / 1000);
+    }
+    make_short(SPACE_METADATA);
+    return stop(expires_early());
+}
+
+static bool a_witness_expires_no_snapshot(void)
+{
+    assert_true(expires_for_small_file(NULL));
+    return !expires_for_small_file(make_witness);
+}
+
 static bool a_shared_body_counts_with_its_last_key(void)
 {
     char clone[PART_KEY_SIZE_MAX];
@@ -238,6 +269,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         RULE_TEST(an_absent_disk_postpones_expiry, expire_while_absent),
         RULE_TEST(only_the_short_device_counts, expire_any_device),
+        RULE_TEST(a_witness_expires_no_snapshot, witness_expires),
         RULE_TEST(a_shared_body_counts_with_its_last_key, expire_shared),
         RULE_TEST(a_missing_body_does_not_count, expire_any_device),
         RULE_TEST(the_limit_counts_what_it_frees, expire_shared),

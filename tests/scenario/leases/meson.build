@@ -1,4 +1,4 @@
-foreach name : ['renewal', 'second_name']
+foreach name : ['renewal', 'return', 'second_name']
   test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
                                       include_directories: include, link_with: scenario_lib,
                                       dependencies: [cmocka, rocksdb, threads]),

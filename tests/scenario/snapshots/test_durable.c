@@ -233,6 +233,22 @@ static bool lost_data_does_not_delay_a_snapshot(void)
     return cluster_answered() && is_listed_within(time_of(cluster_answer()), 0);
 }
 
+static void data_that_is_lost_during_the_barrier_does_not_delay_it(void **state)
+{
+    (void)state;
+    const char *key = store_chunk(1, 1);
+    cluster_body(0, key)->state = cluster_body(2, key)->state = MODEL_BAD;
+    cluster_lose(METHOD_BODY, true);
+    ask_to_take("s");
+    cluster_run_ms(1000);
+    assert_false(cluster_answered());
+    cluster_body(1, key)->state = MODEL_BAD;
+    cluster_lose(METHOD_BODY, false);
+    cluster_run_ms(2000);
+    assert_true(cluster_answered());
+    assert_true(is_listed_within(time_of(cluster_answer()), 0));
+}
+
 /* The stopped node may have the body, so the snapshot waits, but not for ever. */
 static void lost_data_and_a_stopped_node_do_not_stop_snapshots(void **state)
 {
@@ -288,6 +304,7 @@ int main(void)
         RULE_TEST(the_copy_of_a_replaced_version_is_durable, copy_unsynced),
         TEST(nothing_is_listed_without_confirmation),
         RULE_TEST(lost_data_does_not_delay_a_snapshot, lost_blocks),
+        TEST(data_that_is_lost_during_the_barrier_does_not_delay_it),
         TEST(lost_data_and_a_stopped_node_do_not_stop_snapshots),
         RULE_TEST(older_data_costs_nothing, journal_copies),
         cmocka_unit_test_teardown(older_members_are_not_asked, end),

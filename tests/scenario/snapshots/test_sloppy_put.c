@@ -133,6 +133,21 @@ static void a_snapshot_waits_for_the_admission(void)
     expect_snapshot(take(A, "s"), "sloppy");
 }
 
+/* Such a snapshot would have the other puts of that time: a name, for example, without its file. */
+static void no_minute_is_listed_between_a_put_and_its_admission(void)
+{
+    const uint64_t minute_us = MINUTE_MS * 1000ULL;
+    start();
+    put_sloppy("sloppy");
+    uint64_t now_us = snapshot_clock_now_us(cluster_core(A));
+    uint64_t between_us = (now_us / minute_us + 1) * minute_us;
+    cluster_run_ms((unsigned)((between_us - now_us) / 1000) + 1000);
+    heal();
+    cluster_run_ms(2 * MINUTE_MS);
+    assert_int_equal(get_at(A, "k", between_us)->status, TOYSTORE_EXPIRED);
+    expect_snapshot(between_us + minute_us, "sloppy");
+}
+
 static void a_put_is_admitted_while_history_is_off(void)
 {
     cluster_keeps_past(false);
@@ -154,6 +169,7 @@ int main(void)
         STORY(a_late_deletion_belongs_to_a_later_snapshot, 0),
         STORY(a_replaced_sloppy_put_stays_in_its_snapshot, 0),
         STORY(a_snapshot_waits_for_the_admission, WITHOUT(sloppy_unawaited)),
+        STORY(no_minute_is_listed_between_a_put_and_its_admission, 0),
         STORY(a_put_is_admitted_while_history_is_off, 0),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

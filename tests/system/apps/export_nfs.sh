@@ -29,7 +29,7 @@ EXPORT {
     Access_Type = RW;
     Squash = No_Root_Squash;
     Attr_Expiration_Time = 0;
-    FSAL { Name = VFS; }
+    FSAL { Name = VFS; fsid_type = Major64; }
 }
 END
 
@@ -53,6 +53,15 @@ kill_export() {
     wait "${pid_of[ganesha]}" "${pid_of[share]}" 2>/dev/null
 }
 
+# Another machine gives the mount another device number. Here, file systems take the lower numbers.
+use_up_device_numbers() { # HIGHEST
+    local point
+    while point=$(mktemp -d "$work/filler.XXXXXX") && mount -t tmpfs none "$point"; do
+        [ "$(stat -c %Ld "$point")" -lt "$1" ] || return 0
+    done
+    die "cannot mount a tmpfs"
+}
+
 begin_export 20
 head -c 20000000 /dev/urandom >"$work/large"
 echo small >"$work/small"
@@ -73,7 +82,9 @@ for how in end_export kill_export; do
     client=$!
     exec {pipe}<"$work/pipe"
     head -c 1000 <&"$pipe" >"$work/got"
+    device=$(stat -c %Ld "$share")
     $how
+    use_up_device_numbers "$device"
     begin_export 21
     cat <&"$pipe" >>"$work/got"
     exec {pipe}<&-

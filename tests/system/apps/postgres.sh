@@ -16,7 +16,8 @@ export PGHOST=$work/socket PGUSER=postgres PGDATABASE=postgres PGCONNECT_TIMEOUT
 mkdir -m 777 "$PGHOST"
 
 start_server() { # DATA
-    "${by[@]}" "$programs/postgres" -D "$1" -k "$PGHOST" -c listen_addresses= >>"$work/postgres.log" 2>&1 &
+    "${by[@]}" "$programs/postgres" -D "$1" -k "$PGHOST" -c listen_addresses= \
+        -c dynamic_shared_memory_type=sysv >>"$work/postgres.log" 2>&1 &
     pid_of[postgres]=$!
     wait_for 60 psql -qc "" || die "the server does not start in $1"
 }

@@ -93,6 +93,7 @@ rm -r nights/*.broken.*
 
 # The backups of a lost cluster outlast its successor's.
 umount "$m"
+wait "${pid_of[m]}" # or the successor may join the mount's cluster
 kill_node 1
 NOW="2030-01-17 02:00" PATH=$work/bin:$PATH sh "$nightly" "$work/nights" && fail "a night without a cluster succeeds"
 weeks_are "2029-W51 2030-W02 2030-W03"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Three nodes and a client under systemd, set up with the package and the guides' commands. They are upgraded
-# from the previous release, and return after a power outage without a command.
+# from the previous release, return after a power outage without a command, and are upgraded again while they work.
 # shellcheck source=tests/system/boot/machines.sh
 . "$(dirname "$0")/machines.sh"
 one=10.0.0.1 two=10.0.0.2 three=10.0.0.3 client=10.0.0.4
@@ -37,12 +37,20 @@ mount_disk() {
 
 step "packages"
 old_programs=$("$top/tests/system/upgrade/build_release.sh" "$BUILD") || exit
-mkdir "$work"/{old,new}
+mkdir "$work"/{old,new,next}
 release=$(basename "$(dirname "$old_programs")")
 git -C "$top" archive "${release#release-}" LICENSE meson.build fs/package fs/service | tar -x -C "$work/old"
 ln -s "$BUILD"/fs/{toystored,mount.toystore,cli/toystore} "$work/new"
 "$top/tests/system/boot/package.sh" "$work/old" "$old_programs" "$work/old" >"$work/package.log" 2>&1 || die "no old package"
 "$top/tests/system/boot/package.sh" "$top" "$work/new" "$work/new" >"$work/package.log" 2>&1 || die "no new package"
+# The second build is this one with another version number, which saves compiling it.
+version=$(toystored --version)
+next_version=9${version#* ?}
+for program in toystored mount.toystore toystore; do
+    strip -o "$work/next/$program" "$work/new/$program"
+    LC_ALL=C sed -i "s/${version#* }/$next_version/" "$work/next/$program"
+done
+"$top/tests/system/boot/package.sh" "$top" "$work/next" "$work/next" >"$work/package.log" 2>&1 || die "no second package"
 
 step "the previous release"
 for address in "${all[@]}"; do new_machine "$address" "machine${address##*.}"; done
@@ -60,7 +68,6 @@ head -c 3M /dev/urandom >"$work/files/before"
 on $client 'cp -r /run/work/files /mnt/toy && sync /mnt/toy/files/*' || die "cannot write"
 
 step "unattended upgrade"
-version=$(toystored --version)
 for address in "${all[@]}"; do
     cp "$(root_of "$address")$conf" "$work/conf"
     on_each 'DEBIAN_FRONTEND=noninteractive dpkg --install /run/work/new/*.deb' "$address"
@@ -70,6 +77,7 @@ for address in "${all[@]}"; do
         fail "$address: the old node still runs"
     files_are_there $client "the files are gone during the upgrade"
 done
+grep -q "/mnt/toy: .*unmount it one last time" "$work/commands-$client.log" || fail "the package does not report an old mount"
 on_each 'systemctl restart /mnt/toy' $one $client
 on $client "ss -ltn | grep -q $client:3001" || fail "a mount on a client does not have the default port"
 
@@ -80,6 +88,9 @@ on $two "echo 'disk = /var/lib/toystore/hdd2' >> $conf"
 follow operations.md "Add a disk"
 head -c 8M /dev/urandom >"$work/files/after"
 on $client 'cp /run/work/files/after /mnt/toy/files && sync /mnt/toy/files/after' || die "cannot write"
+# shellcheck disable=SC2016
+on $two 'ps -L -o nice= $(systemctl show --value -p MainPID toystored)' | grep -qw 5 ||
+    fail "the unit keeps bulk threads from lowering their priority"
 
 # The third node and the client know the seeds by name. The client's attempts are short.
 sed -i -E 's/^seed = 10\.0\.0\./seed = machine/' "$(root_of $three)$conf"
@@ -150,6 +161,39 @@ on_each 'toystore status --wait 90 && systemctl start toystore-backup' $client
 
 step "a mount that starts while its machine's node is down"
 on_each 'systemctl stop toystored && systemctl restart /mnt/toy && timeout 90 systemctl start toystored' $one
+
+step "an upgrade while SQLite writes on two machines"
+cp "$top/tests/system/handover/inserts.py" "$work"
+sql() { on $one "python3 -c \"import sqlite3; print(*sqlite3.connect('/mnt/toy/db').execute('$1').fetchone() or ())\""; }
+has_rows_of_both() { [ "$(sql 'select count(distinct writer) from t')" = 2 ]; }
+sql 'create table t(writer, n)' || die "no database"
+# A user's own cluster, mounted at an awkward path, which root cannot enter.
+as_user="setpriv --reuid 1000 --regid 1000 --clear-groups env HOME=/home/user"
+toystore secret >"$work/secret"
+on_each "mkdir -p '/home/user/my 1st' && install -m 600 /run/work/secret /home/user && chown -R 1000:1000 /home/user &&
+    chmod 666 /dev/fuse && systemd-run --quiet $as_user mount.toystore -f '/home/user/my 1st' \
+    --host 127.0.0.9 --secret-file /home/user/secret" $client
+await $client "a user cannot mount" "$as_user test -e '/home/user/my 1st/.toystore/status'"
+for address in $one $client; do
+    on "$address" "ln -s /mnt/toy/db /run/db-$address && systemd-run --quiet --unit inserts --remain-after-exit \
+        --property StandardOutput=file:/run/rows python3 /run/work/inserts.py /run/db-$address /run/enough"
+done
+wait_for 90 has_rows_of_both || die "SQLite does not write"
+reader=$(on $client systemctl show --value -p MainPID reader)
+for address in "${all[@]}"; do
+    on_each 'DEBIAN_FRONTEND=noninteractive dpkg --install /run/work/next/*.deb && toystore status --wait 90' "$address"
+done
+on $client "$as_user grep -qF '$next_version' '/home/user/my 1st/.toystore/status'" || fail "a user's mount keeps its version"
+on_each "$as_user fusermount3 -u '/home/user/my 1st'" $client
+rows=0
+for address in $one $client; do
+    on "$address" "grep -qF '$next_version' /mnt/toy/.toystore/status" || fail "$address: the mount keeps its version"
+    on_each 'mount -o remount,restart /mnt/toy && touch /run/enough' "$address"
+    await "$address" "SQLite has failed" test -s /run/rows
+    rows=$((rows + $(on "$address" cat /run/rows)))
+done
+[ "$(sql 'select count(*), max(n) from t') $(sql 'pragma integrity_check')" = "$rows $rows ok" ] || fail "rows are missing"
+[ "$(on $client systemctl show --value -p MainPID reader)" = "$reader" ] || fail "the upgrade has restarted a service"
 
 step "killed mounts"
 for address in $one $client; do

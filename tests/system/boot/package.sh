@@ -2,6 +2,7 @@
 # package.sh SOURCE PROGRAMS DIR: runs fs/package of the tree SOURCE with the three programs that are in the
 # directory PROGRAMS, and prints the path of the package. Nothing is compiled: stand-ins replace the build.
 # tests/system/platform/package.sh tests the package with a real build.
+# With REAL_DEPENDS=1 the package names the libraries that it needs, which takes some seconds.
 set -eu
 source=$(realpath "$1") PROGRAMS=$(realpath "$2")
 export PROGRAMS
@@ -17,7 +18,9 @@ cat >"$tree/fs/setup.sh" <<'END'
 setup_die() { echo "$*" >&2; exit 1; }
 install_packages() { :; }
 build() { :; }
-dpkg-shlibdeps() { echo shlibs:Depends=libc6; }
+dpkg-shlibdeps() { # the last argument names the library, which is not installed here
+    if [ -n "${REAL_DEPENDS:-}" ]; then command dpkg-shlibdeps "${@:1:$#-1}"; else echo shlibs:Depends=libc6; fi
+}
 dpkg-deb() { command dpkg-deb -Znone "$@"; }
 meson() {
     if [ "$1" = introspect ]; then

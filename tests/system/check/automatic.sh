@@ -27,7 +27,8 @@ start_node 2 --http 8001
 start_node 3
 age() { curl -s "http://127.0.0.1:8001/.toystore/metrics" | grep -E '^toystore_check_age_seconds 51[89]...$'; }
 wait_for 30 age || fail "the metrics lack the age of the check"
-status_has 3 '"check_result": *"clean"' || fail "a check has run before a week had passed"
+# A node that has just started reports "unknown" until it has read the result.
+wait_for 60 status_has 3 '"check_result": *"clean"' || fail "a check has run before a week had passed"
 
 echo $((8 * 86400)) >"$work/clock"
 wait_for 90 status_has 3 '"check_lost": *1\b' || fail "no check runs after a week"

@@ -5,6 +5,9 @@ chunk     deletes a chunk of the file, also from the snapshots
 page      likewise an extent page
 paged     likewise a chunk that only an extent page names
 stray     stores a chunk of the file that its record does not name
+annex     deletes all files of the only annex whose name begins with PATH, such as lists or versions
+version   deletes a chunk of each large file in that annex
+hidden    changes nothing, and prints the entries of the internal directory PATH
 """
 import os
 import socket
@@ -15,10 +18,12 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..', 'lib'))
 from register_load import pack, unpack
 
-GET, PUT, STORE, FETCH = 0, 1, 3, 4
+GET, PUT, LIST, STORE, FETCH = 0, 1, 2, 3, 4
 DELETE, INTERNAL = 2, 6
 NO_OP = [bytes(12), 0]
 EXTENT_SIZE = 48
+SMALL_MAX = 32 << 10
+SIZE = 4  # its place among the attributes
 
 host, action, path = sys.argv[1:]
 connection = socket.create_connection((host, 3001), 30)
@@ -33,10 +38,18 @@ def request(method, parameters):
     return result
 
 
+def submit(kind, key, change=0, value=b'', time_us=0):
+    return request('Call', [kind, os.fsencode(key), 0, time_us, 0, NO_OP, 0, [], change, INTERNAL,
+                            [0] * 9 + [NO_OP], value, b'', 0, True, False, [], 1, 0, False, []])
+
+
+def names(prefix):
+    return [os.fsdecode(entry[0]) for entry in submit(LIST, prefix)[5]]
+
+
 def call(kind, key, change=0, value=b'', time_us=0):
     """Returns the attributes and the value of the first version in the reply, if it has one."""
-    versions = request('Call', [kind, key.encode(), 0, time_us, 0, NO_OP, 0, [], change, INTERNAL,
-                                [0] * 9 + [NO_OP], value, b'', 0, True, False, [], 1, 0, False, []])[4]
+    versions = submit(kind, key, change, value, time_us)[4]
     return versions[0][2:4] if versions else None
 
 
@@ -57,8 +70,29 @@ def extents_and_pages(record):
     return record[at:at + extents * EXTENT_SIZE], record[at + extents * EXTENT_SIZE:]
 
 
+def damage_annex_entry(key):
+    file = file_id(key)
+    record = call(GET, f'.toystore/files/{file}') if path.startswith('versions') else None
+    if action == 'annex':
+        call(PUT, key, DELETE)
+        if record:
+            call(PUT, f'.toystore/files/{file}', DELETE)
+    elif record[0][SIZE] > SMALL_MAX:
+        extents = extents_and_pages(record[1])[0]
+        call(STORE, f'.toystore/chunks/{file}/{part_name(extents[16:])}', DELETE, time_us=1)
+
+
 def main():
     request('Hello', [1, 6, b'', b'', 0, os.urandom(12), 0])
+    if action == 'hidden':
+        print(*names(path))
+        return
+    if action in ('annex', 'version'):
+        annex, = (name for name in names('.toystore/dirs/' + '0' * 40) if name.startswith(path))
+        prefix = '.toystore/dirs/' + annex.partition('-')[2]
+        for name in names(prefix):
+            damage_annex_entry(f'{prefix}/{name}')
+        return
     key, *below = path.split('/')
     for name in below:
         key = f'.toystore/dirs/{file_id(key)}/{name}'

@@ -2,3 +2,4 @@ foreach name : ['clones', 'coded', 'coded_disks', 'coded_guards', 'coded_loses_t
   test('classes_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 400, env: system_env,
        depends: name == 'older_member' ? other_versions : [])
 endforeach
+test('bulk_threads', bash, args: [files('bulk_threads.sh')], suite: ['system', 'threads'], timeout: 400, env: system_env)

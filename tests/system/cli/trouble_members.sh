@@ -68,6 +68,7 @@ for i in 1 2; do says $i "$few" || fail "status of node $i: $(cat "$work/err")";
 wait_for 10 grep -Eq "warning: $few" "$work/n1.log" || fail "no warning in the log"
 ts 1 put while/two members || fail "put with two members"
 stop_node 4
+wait_for 30 says 1 "only 2 storage nodes are left .*; add a node" || fail "no remedy: $(cat "$work/err")"
 start_node 4
 outside="n4 has left the ring and stores nothing; .*$join"
 wait_for 20 says 4 "$outside" || fail "status of the one that left: $(cat "$work/err")"

@@ -35,5 +35,6 @@ done
 # Who is suspected may be busy: it says so itself, and nothing comes of it.
 grep -E "n[123] .* is dead" "$work"/n?.log && fail "a clock made somebody look dead"
 for i in 1 2 3; do echo 0 >"$work/clock$i"; done
-for i in 1 2 3; do wait_for 10 names_ahead "$i" '' || fail "node $i still names somebody"; done
+# Each message corrects a quarter of the estimate, so the jump of ten days needs 44 of them, or 9 s.
+for i in 1 2 3; do wait_for 30 names_ahead "$i" '' || fail "node $i still names somebody"; done
 put_everywhere well

@@ -7,7 +7,8 @@ HOSTs are where raw clients call.
 
 - Values: a key has one writer, raw or through a mount, which writes number after number, and now
   and then removes the key. Anybody reads: whole or not at all, never older than what was
-  acknowledged before the read began, never older than what this reader has seen.
+  acknowledged before the read began, never older than what this reader has seen. The writer's own
+  mount also shows a write before it is published; a kill or a failed close takes that one back.
 - Large files, replaced by rename: the same.
 - Lines appended by many to one file: those acknowledged are there once, the others at most once.
 - Names that many create at once, with O_EXCL, mkdir and if-absent puts: one winner.
@@ -205,7 +206,7 @@ class Key:
         return number in self.unknown and (
             self.unknown[number] is None or self.unknown[number] >= floor)
 
-    def seen(self, values, floor):
+    def seen(self, values, floor, place=None):
         """What was read, as the number to know from now on; or words that say what is wrong."""
         with self.lock:
             if not values or (self.files and values[0] == b''):
@@ -220,7 +221,10 @@ class Key:
             if number > self.tried or number in self.removals.keys() | self.never:
                 return '%s: number %d was never put' % (self.name, number)
             if number < floor and not self.late(number, floor):
-                return '%s: read %d after %d' % (self.name, number, floor)
+                return '%s: read %d after %d, which was %s' % (
+                    self.name, number, floor, 'only read' if floor in self.unknown else 'acknowledged')
+            if number in self.unknown and isinstance(place, Mount) and place is self.home:
+                return floor  # it may have come from the mount's memory, and not from the replicas
             if self.unknown.get(number, 0) is None:
                 self.unknown[number] = self.tried
             return max(number, floor)
@@ -291,7 +295,7 @@ class Torture:
             if values == [b''] and key.home is place:
                 self.count(name + ' reads')
                 continue
-            got = key.seen(values, floor if self.strict else 0)
+            got = key.seen(values, floor if self.strict else 0, place)
             if isinstance(got, str):
                 self.say('%s %s' % (name, got))
             else:

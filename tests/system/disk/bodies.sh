@@ -8,6 +8,10 @@ count_bodies() { bodies "$@" | wc -l; }
 # contents DIRECTORY...: the hashes and keys of the bodies, which are the same on all replicas.
 contents() { bodies "$@" | awk '{print $4, $5}' | sort; }
 
+# postpone_scrub I: for a test in which the next command must be the first to find some damage. The
+# scrub of the records would find it too, but it rests for 60 handoff intervals after a repair.
+postpone_scrub() { ts "$1" repair >/dev/null || die "repair fails before any damage"; }
+
 # damage_body LINE: changes eight bytes in the middle of a body.
 damage_body() {
     local file offset size

@@ -59,6 +59,7 @@ stop_node 2
 # A node alone, whose tokens say what is lost.
 mkdir "$work/alone"
 mount.toystore "$work/alone" --data "$work/d9" --host 127.0.0.20 || die "mount alone"
+keep_no_snapshots 127.0.0.20:3001 # or the files that are destroyed below would stay in one
 mkdir "$work/alone/d"
 write_files "$work/alone/d" 0 1500
 sums "$work/alone/d"

@@ -71,6 +71,9 @@ ts 1 snapshot before >/dev/null || die "no snapshot"
 # The snapshot has synced the nodes. Whole records would take 13 KB and 55 KB.
 expect_log_bytes unlink 4000
 expect_log_bytes write 36000 # one replica may always lag behind, and write whole records
+# Eight such writes become a chunk of 32 KiB. As a value file, it would cost three more fsyncs.
+# The file record may be one.
+[ "$(find "$work/d1/values" -type f | wc -l)" -lt $((files / 16)) ] || fail "small chunks are value files"
 
 umount "$work/m"
 for i in 1 2 3; do kill_node "$i"; done

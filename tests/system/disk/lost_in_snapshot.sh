@@ -12,8 +12,11 @@ ts 1 rm dir/old || die "rm"
 is_deleted() { [ "$(ts "$1" status --json | json_number deleted_chunks_kept)" = 1 ]; }
 for i in 1 2; do
     wait_for 60 is_deleted $i || die "node $i does not keep the chunk for the snapshot"
-    damage_body "$(bodies "$work/d$i" | head -n 1)"
+    stored[i]=$(bodies "$work/d$i" | head -n 1)
 done
+kill -STOP "${pid_of[1]}" # or it might repair its copy from the other one in between
+for i in 1 2; do damage_body "${stored[i]}"; done
+kill -CONT "${pid_of[1]}"
 
 said=$(ts 1 repair 2>&1) && fail "repair exits with 0"
 grep -q "toystore losses" <<<"$said" || fail "repair does not mention the loss: $said"

@@ -13,6 +13,7 @@ wait_for 10 whole 2 || die "node 2 has no copies"
 
 # Changed behind the back of a running node.
 mapfile -t stored < <(bodies "$work/d2")
+postpone_scrub 1
 damage_body "${stored[0]}"
 erase_body "${stored[1]}"
 out=$(ts 3 repair 2>"$work/repair.err") || fail "repair: status $?: $out $(cat "$work/repair.err")"

@@ -16,11 +16,11 @@ sync "$work/m/dir/in parts"
 files() { bodies "$work/d$1"; }
 mapfile -t before < <(files 1)
 [ "${#before[@]}" -ge 3 ] || die "the file is not in parts: ${before[*]}"
-damage_body "${before[1]}"
 ts 1 put whole <<<"whole"
 ts 1 put one <"$work/value" || die "put"
+wait_for 30 ts 1 status || fail "not all is well before the damage"
+damage_body "${before[1]}"
 damage_body "$(files 1 | sed -n "$((${#before[@]} + 1))p")"
-ts 1 status || fail "nobody has read the damaged copies yet"
 
 says() { # FILE WORDS...
     ts 1 "${@:2}" >"$work/out" 2>"$work/err"
@@ -57,15 +57,17 @@ for i in 1 2 3; do wait_for 30 settled "$i" 3 || die "node $i is not in the layo
 ts 1 put one <"$work/value" || die "put to three"
 whole() { [ "$(files 3 | wc -l)" -ge 1 ]; }
 wait_for 10 whole || die "node 3 has no copy"
-damage_body "$(files 3 | head -n 1)"
+body=$(files 3 | head -n 1)
+postpone_scrub 1
+damage_body "$body"
 ts 1 repair >"$work/out" 2>"$work/err" || fail "repair does not wait for what is mended: $(cat "$work/out" "$work/err")"
 grep -q "^n3: .* 1 damaged, 1 mended" "$work/out" || fail "repair tells no mending: $(cat "$work/out")"
 wait_for 30 ts 1 status || fail "not all is well"
 
 # While the other owners are away, the line says that they will mend it. They do.
-damage_body "$(files 3 | tail -n 1)"
 stop_node 1
 stop_node 2
+damage_body "$(files 3 | tail -n 1)"
 ts 3 repair >/dev/null 2>&1 && fail "repair of a damaged copy without the other owners ends well"
 mends() { ts 3 status 2>&1 >/dev/null | grep -q "^toystore: n3 has corrupt copies of .*; it repairs them from the other replicas"; }
 wait_for 20 mends || fail "status does not say that others will mend it: $(ts 3 status 2>&1 >/dev/null)"

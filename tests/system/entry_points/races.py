@@ -65,7 +65,8 @@ def directory_replaced_during_upload():
 def file_removed_during_upload():
     for old in b"small", LARGE:
         check(status_of("PUT", "removed", old), 201, "a new file")
-        status = upload_while("removed", lambda: os.unlink(f"{MOUNT}/removed"))
+        # Unlike an unlink in a mount, the command ends only after it has deleted the file record.
+        status = upload_while("removed", lambda: command(HOSTS[1], "rm", "removed"))
         check(status, 409, "a PUT over a file that was removed")
         check(status_of("GET", "removed"), 404, "that file")
 

@@ -48,8 +48,11 @@ wait_for 30 has_chunks -eq 80 || fail "$(chunks) chunks remain after the file wa
 
 start_put "$(host 2)" repaired
 kill_put
+# Until the node has read the connection to its end and stored what it received, the command is running.
+has_retired() { [ "$(field 2 sessions_retired)" -gt 0 ]; }
+wait_for 30 has_retired || fail "the session of the killed command is not retired"
 said=$(ts 1 repair 2>&1) || fail "repair after a killed command ends with status $?: $said"
-[[ $said == *"unreferenced chunk"* ]] || fail "repair does not report the freed chunks: $said"
+[[ $said == *"deleted "*" unreferenced chunk"* ]] || fail "repair does not report the freed chunks: $said"
 wait_for 5 has_chunks -eq 80 || fail "$(chunks) chunks remain after the repair"
 
 start_put "$(host 2)" at_node

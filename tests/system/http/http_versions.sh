@@ -105,7 +105,8 @@ expect 401 "$url/pub/small$first"
 login=$admin
 
 ts 1 snapshot --release first >/dev/null || fail "the snapshot is not released"
-is_gone() { [ "$(curl -sI -u "$login" -o /dev/null -w '%{http_code}' "$1")" = 410 ]; }
+head_status() { curl -sI -u "$login" -o /dev/null -w '%{http_code}' "$1"; }
+is_gone() { [ "$(head_status "$1")" = 410 ]; }
 wait_for 20 is_gone "$url/pub/small$first" || fail "a released snapshot is still served"
 has_versions pub/small three two
 
@@ -113,30 +114,33 @@ has_versions pub/small three two
 truncate -s 10G m/pub/sparse
 next_minute() { echo $(($(<clock) + 59 - (EPOCHSECONDS + $(<clock)) % 60)) >clock.new && mv clock.new clock; }
 automatic_snapshots() { ts 3 history --json | grep -o '"names": \[\]' | wc -l; }
-# Moves the clocks on until the number of automatic snapshots passes the test.
-until_automatic() { # OPERATOR NUMBER
+has_automatic() { test "$(automatic_snapshots)" "$@"; }
+newest_answers() { # STATUS: of the file in the newest snapshot
+    local newest
+    newest=$(ts 3 history --json | grep -o '"us": [0-9]*' | tail -n 1)
+    [ "$(head_status "$url/pub/sparse?snapshot=${newest#* }")" = "$1" ]
+}
+pass_minutes_until() { # COMMAND...
     local tries
     for ((tries = 0; tries < 30; tries++)); do
         next_minute
-        wait_for 3 has_automatic "$@" >/dev/null && return
+        wait_for 3 "$@" >/dev/null && return
     done
-    die "the number of automatic snapshots is $(automatic_snapshots), not $*"
+    die "never came true: $*; the number of automatic snapshots is $(automatic_snapshots)"
 }
-has_automatic() { test "$(automatic_snapshots)" "$@"; }
-until_automatic -eq 0 # the cluster may have taken one at its start
 ts 1 config retention default >/dev/null || die "no automatic snapshots"
-until_automatic -ge 1
+pass_minutes_until newest_answers 200 # the first minute that is listed may precede the file
 rm m/pub/sparse
 held=$url/pub/sparse$(queries pub/sparse)
-curl -s -u "$login" --limit-rate 100k -o sparse "$held" &
+curl -sf -u "$login" --limit-rate 100k -o sparse "$held" &
 download=$!
 wait_for 20 test -s sparse || die "the download does not begin"
-until_automatic -ge 2
+pass_minutes_until newest_answers 404
 ts 1 config retention none >/dev/null || die "automatic snapshots stay on"
-until_automatic -le 1
+pass_minutes_until has_automatic -le 1
 expect 200 -I "$held"
 kill $download
-until_automatic -eq 0
+pass_minutes_until has_automatic -eq 0
 
 # Without a quorum, the list is refused and not shortened.
 stop_node 1

@@ -145,7 +145,9 @@ def fail_over(source, target):
     target.run('receive', target.directory, '--promote')
     expect_equal(expected, facts(target.path), 'the promoted directory is not the last confirmed cut')
     change(target, 8)
+    demotions = source.run('log').count(f'demoted {source.directory} ')
     mirror(target, source, '--demote', '--discard-changes')
+    assert source.run('log').count(f'demoted {source.directory} ') == demotions + 1, 'the demotion is not logged once'
 
 
 def main():

@@ -63,6 +63,12 @@ refused 32 "not a directory" "$work/file"
 mkdir -p "$work/full/x"
 refused 32 "not empty" "$work/full"
 refused 32 "below the mount point" "$m" --data "$m/data"
+(
+    cd "$m" || die "no mount point"
+    for option in data disk secret-file http-cert s3-cert; do
+        refused 32 "--$option .* below the mount point" . --data "$work/outside" "--$option" ../outside
+    done
+)
 refused 32 "seed" "$m" --seed 127.0.0.9:7946 -o timeout=2
 grep -q "waiting for a seed" "$work/error" || fail "no notice of a seed that does not answer"
 refused 32 "nobody.invalid: no such host" "$m" --seed nobody.invalid -o timeout=2

@@ -94,6 +94,10 @@ kill_node 2
 kill_node 3
 # A wrong signature needs no other data than the keys, and would get 403 from an old copy of them.
 AWS_SECRET_ACCESS_KEY=wrong wait_for 60 answers_with 503 || fail "keys are used without a quorum"
+health_is() { [ "$(curl -s -o /dev/null -w '%{http_code}' "http://$(s3_address 1)/minio/health/$1")" = "$2" ]; }
+health_is live 200 || fail "a node without a quorum is not live"
+health_is ready 503 || fail "a node without a quorum is ready"
+health_is cluster 503 || fail "a cluster without a quorum is healthy"
 kill_node 1
 for i in 1 2 3; do start_s3_node $i --secret-file "$secret_file"; done
 wait_for 60 s3 2 GET / || fail "the key is lost after a restart"

@@ -3,3 +3,6 @@ foreach name : ['keys', 'requests']
 endforeach
 subdir('bucket')
 subdir('object')
+subdir('versions')
+subdir('copies')
+subdir('lifecycle')

@@ -108,17 +108,16 @@ def payloads():
 
 
 def unsupported_features():
-    for name in ("lifecycle", "website", "encryption", "object-lock", "replication", "logging",
-                 "notification", "publicAccessBlock", "ownershipControls", "not-invented-yet"):
+    for name in ("website", "encryption", "replication", "logging",
+                 "notification", "publicAccessBlock", "ownershipControls"):
         for method in "GET", "PUT", "DELETE":
             client.request(method, "/bucket", {name: ""}).expect(501, "NotImplemented")
-    client.request("PUT", "/bucket", {"versioning": ""}, body="<a/>").expect(501)
     client.request("PUT", "/bucket/kept", body="kept").expect(200)
-    for query in {"retention": ""}, {"legal-hold": ""}, {"restore": ""}, {"select": ""}:
+    for query in {"restore": ""}, {"select": ""}:
         for method in "GET", "PUT", "POST", "DELETE":
             client.request(method, "/bucket/kept", query, body="<a/>").expect(501)
     for name, value in {
-            "x-amz-server-side-encryption": "AES256", "x-amz-object-lock-mode": "COMPLIANCE",
+            "x-amz-server-side-encryption": "AES256",
             "x-amz-server-side-encryption-customer-key": "a2V5", "x-amz-grant-read": "id=x",
             "x-amz-storage-class": "GLACIER", "x-amz-website-redirect-location": "/",
             "x-amz-write-offset-bytes": "4", "content-range": "bytes 0-0/4",
@@ -145,7 +144,8 @@ def announce(sender, method, path, query, size, more=None):
 def limits():
     delete = {"delete": ""}
     announce(client, "PUT", "/bucket/huge", None, (5 << 30) + 1).expect(400, "EntityTooLarge")
-    announce(client, "POST", "/bucket", delete, (1 << 20) + 1).expect(400, "MaxMessageLengthExceeded")
+    announce(client, "POST", "/bucket", delete, (7 << 20) + 1).expect(400, "MaxMessageLengthExceeded")
+    announce(client, "PUT", "/bucket", {"cors": ""}, (1 << 20) + 1).expect(400, "MaxMessageLengthExceeded")
     announce(client, "PUT", "/absent/key", None, 1 << 30).expect(404, "NoSuchBucket")
     announce(anonymous, "PUT", "/bucket/key", None, 1 << 30).expect(403)
     announce(client, "PUT", "/absent/key", None, 5, {"expect": "100-continue"}).expect(404)
@@ -156,7 +156,7 @@ def limits():
     before = peak_memory()
     client.request("PUT", "/absent/key", body=bytes(30 << 20), payload=UNSIGNED).expect(404)
     target, headers, _ = client.sign("POST", "/bucket", delete)
-    client.send("POST", target, headers, iter([b" " * (5 << 20)])).expect(400)
+    client.send("POST", target, headers, iter([b" " * (8 << 20)])).expect(400)
     try:
         client.send("POST", target, headers, iter([b" " * (1 << 20)] * 2000))
         raise AssertionError("an endless document was read to its end")

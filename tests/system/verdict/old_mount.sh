@@ -10,7 +10,8 @@ wait_for 30 settled 1 1 || die "no node"
 MOUNT_TOYSTORE=$old/mount.toystore start_mount o --name old-mount --seed "$(host 1)"
 stop_node 1
 start_node 1 --http "$(host 1):8001"
-comes_to_say 0 '^toystore: old-mount runs an older release, so the cluster cannot activate'
+comes_to_say 0 '^toystore: old-mount runs an older release, so the cluster cannot activate.*needs one last unmount'
+mount.toystore none "$work/o" -o remount,restart 2>&1 | grep -q 'unmount it one last time' || fail "a handover is not refused"
 come_to_agree "advisory 0 upgrade_waits:old-mount" 1
 umount "$work/o"
 comes_to_say 0 'all is well'

@@ -276,6 +276,41 @@ static void a_commit_publishes_attributes_and_holes(void **state)
     assert_string_equal(last.names, "");
 }
 
+static void shared_reads_give_chunks_and_holes_in_order(void **state)
+{
+    (void)state;
+    enum { HOLE = 100000, PART = 250000, SIZE = 2 * PART + HOLE };
+    vfs_create(vfs, path("file", 0), VFS_EXCLUSIVE, NULL, keep, NULL);
+    assert_int_equal(ended(), 0);
+    struct vfs_file *file = last.result.file;
+    memset(buffer, 0, SIZE);
+    for (size_t i = 0; i < 2; i++) {
+        memcpy(buffer + i * (PART + HOLE), contents[i], PART);
+        vfs_write(file, i * (PART + HOLE), slice_of(contents[i], PART), keep, NULL);
+        assert_int_equal(ended(), 0);
+    }
+    vfs_commit(file, NULL, keep, NULL);
+    assert_int_equal(ended(), 0);
+    vfs_open(vfs, path("file", 0), keep, NULL);
+    assert_int_equal(ended(), 0);
+    file = last.result.file;
+    struct blob *pieces[3] = {NULL};
+    const size_t offsets[] = {1, PART, SIZE};
+    for (size_t i = 0; i < 3; i++) {
+        vfs_read_shared(file, offsets[i], SIZE, &pieces[i], keep, NULL);
+        assert_int_equal(ended(), 0);
+        assert_int_equal(last.result.size, pieces[i]->size);
+    }
+    vfs_close(file);
+    assert_int_equal(pieces[0]->size, PART - 1); /* the chunk itself, and not what follows it */
+    assert_int_equal(pieces[1]->size, HOLE + PART);
+    assert_int_equal(pieces[2]->size, 0);
+    for (size_t i = 0; i < 3; i++) {
+        assert_memory_equal(pieces[i]->data, buffer + offsets[i], pieces[i]->size);
+        blob_unref(&pieces[i]);
+    }
+}
+
 static void closing_without_a_commit_changes_nothing(void **state)
 {
     (void)state;
@@ -395,6 +430,7 @@ int main(void)
         TEST(overwriting_keeps_links_and_replacing_splits_them),
         TEST(each_kind_replaces_each_other),
         TEST(a_commit_publishes_attributes_and_holes),
+        TEST(shared_reads_give_chunks_and_holes_in_order),
         TEST(closing_without_a_commit_changes_nothing),
         TEST(a_listing_has_pages),
         TEST(a_failed_read_is_not_an_absent_file),

@@ -8,3 +8,6 @@ test('dentry_cache', executable('test_dentry_cache', 'test_dentry_cache.c', incl
                                 link_with: kernel_lib, dependencies: cmocka), suite: 'unit', timeout: 60)
 test('losses', executable('test_losses', 'test_losses.c', include_directories: [include, '..'],
                           link_with: [fs_lib, rules_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60)
+test('handover', executable('test_handover', 'test_handover.c', include_directories: [include, '..'],
+                            link_with: [kernel_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60,
+     args: meson.project_source_root() / 'tests/format-handover')

@@ -162,7 +162,7 @@ static void deltas_agree_with_a_model(void **state)
         assert_int_equal(store_rocksdb.write(store, writes, count), 0);
         for (size_t i = 0; i < count; i++)
             blob_unref(&values[i]);
-        if (step % 200 == 166)
+        if (prng_chance(&prng, 1, 25))
             assert_int_equal(rocksdb_records_purge(store, NULL, 0), 0);
         if (step % 10 == 0)
             check_all();

@@ -14,7 +14,8 @@ enum {
     HEAD_SIZE = AT_CHECKSUM + CHECKSUM_SIZE,
     HELLO_SIZE_MAX = 16 * 1024
 };
-#define TREE_BYTES_MAX (UINT64_C(1) << 33) /* the plan of about 100 million new files */
+#define TREE_BYTES_MAX   (UINT64_C(1) << 33) /* the plan of about 100 million new files */
+#define BUCKET_BYTES_MAX (UINT64_C(1) << 31)
 
 static void store_le(uint8_t *to, uint64_t number, size_t size)
 {
@@ -48,6 +49,8 @@ static uint64_t bytes_max_of(enum message_type type)
 {
     if (type == MESSAGE_PLAN || type == MESSAGE_LISTING || type == MESSAGE_NEEDS)
         return TREE_BYTES_MAX;
+    if (type >= MESSAGE_BUCKETS && type <= MESSAGE_SLOTS)
+        return BUCKET_BYTES_MAX;
     return type == MESSAGE_DATA    ? STREAM_FRAME_BYTES_MAX
            : type == MESSAGE_HELLO ? HELLO_SIZE_MAX
                                    : 0;
@@ -109,7 +112,8 @@ struct message hello_encode(const struct hello *hello, struct buf *out)
         wire_put_U64(out, hello->offers[i].confirmed);
         wire_put_U64(out, hello->offers[i].epoch);
     }
-    return (struct message){MESSAGE_HELLO, hello->source.directory, hello->overwrite,
+    return (struct message){MESSAGE_HELLO, hello->source.directory,
+                            (uint64_t)hello->knows_buckets << 32 | hello->overwrite,
                             buf_slice(out)};
 }
 
@@ -118,7 +122,8 @@ bool hello_decode(struct message message, struct hello *ret)
     struct cursor cursor = cursor_of(message.bytes);
     *ret = (struct hello){.mirror = take_u32(&cursor),
                           .source.directory = message.a,
-                          .overwrite = (uint32_t)message.b};
+                          .overwrite = (uint32_t)message.b,
+                          .knows_buckets = message.b >> 32 & 1};
     struct slice text = take_text(&cursor, sizeof ret->source.cluster - 1);
     memcpy(ret->source.cluster, text.data, text.size);
     text = take_text(&cursor, sizeof ret->directory - 1);

@@ -4,10 +4,12 @@
  *
  *   sender                        receiver
  *   HELLO    struct hello; a: source.directory; b: overwrite. Older senders leave both 0.
+ *                                 CAPABLE  only if bit 32 of HELLO's `b` is set: both know buckets
  *                                 WAIVE    only if HELLO had an `a`: no common cut is needed
  *                                 ACCEPT   a: the epoch << 32 | the mirror; b: its cut, or 0
  *   for each cut:
  *   BEGIN    a: the cut; b: 1 if nothing has changed since the receiver's cut
+ *   BUCKETS  after a CAPABLE; bytes: the buckets of the cut and their settings (buckets.h)
  *                                 CONFIRM  if nothing has changed there either; the cut is done
  *                                 BASE     a: the shape digest of its cut
  *   LIST     only if its own copy of that cut differs
@@ -17,8 +19,14 @@
  *   for each of these files, in ascending order of offsets; what is left out is a hole:
  *   DATA     a: offset; bytes
  *   KEEP     a: offset; b: size. The range is the same as in the file's basis.
- *   FILE_END a: the entry
- *                                 CONFIRM  a: the cut
+ *   FILE_END a: the entry; b: the file's origin (vfs/vfs_fingerprint.h), or 0
+ *   for each bucket with versioning; directly after BUCKETS if the receiver has the plan already:
+ *                                 HOLDINGS a: the bucket's entry; bytes: the digests of its slots
+ *   KEYS     bytes: some keys of the slots that differ. Repeated, each time followed by:
+ *                                 WANTED   bytes: the versions whose data is needed
+ *   DATA, FILE_END for each of them; b of FILE_END: 1 if the version cannot be read
+ *   SLOTS    bytes: a bit for each slot that differs
+ *                                 CONFIRM  a: the cut; b: the changes that locks have refused
  *   BYE
  *
  * Either side may send PING at any time. A message consists of one or more frames:
@@ -56,6 +64,12 @@ enum message_type {
     MESSAGE_CONFIRM,
     MESSAGE_BYE,
     MESSAGE_WAIVE,
+    MESSAGE_CAPABLE,
+    MESSAGE_BUCKETS,
+    MESSAGE_HOLDINGS,
+    MESSAGE_KEYS,
+    MESSAGE_WANTED,
+    MESSAGE_SLOTS,
     MESSAGE_TYPES
 };
 
@@ -92,6 +106,7 @@ struct hello {
     size_t offer_count;
     struct source source;
     uint32_t overwrite; /* the sender's --overwrite, or 0 */
+    bool knows_buckets;
 };
 
 /* Returns the message, whose bytes are appended to `out`, an empty buffer. */

@@ -8,10 +8,13 @@
 
 #define NOTES_DIRECTORY "mirror" /* for vfs_hidden() */
 
-#define NOTE_JOURNAL "journal" /* see journal.h */
-#define NOTE_DIGEST  "digest"  /* a cut and the version digest of its snapshot */
-#define NOTE_LOSSES  "losses"  /* see lost.h */
-#define NOTE_SOURCE  "source"  /* see struct source_record */
+#define NOTE_JOURNAL  "journal"  /* see journal.h */
+#define NOTE_DIGEST   "digest"   /* a cut and the version digest of its snapshot */
+#define NOTE_LOSSES   "losses"   /* see lost.h */
+#define NOTE_SOURCE   "source"   /* see struct source_record */
+#define NOTE_BUCKETS  "buckets"  /* a cut and its enum bucket_progress */
+#define NOTE_VERIFY   "verify"   /* while it exists, versions may have lost data */
+#define NOTE_REFUSALS "refusals" /* those of the last run; see struct import_outcome */
 
 /* Returns true if `name` is the file name of a note of this kind, and then sets *ret_path to the
  * hash of its receiver's path. */

@@ -6,6 +6,7 @@
 #include "cli/mirror/receive/admit.h"
 #include "cli/mirror/receive/lost.h"
 #include "cli/mirror/receive/notes.h"
+#include "cli/mirror/receive/public_buckets.h"
 #include "cli/mirror/receive/receiver_lock.h"
 #include "cli/mirror/receive/stage.h"
 #include "fs/core/store/keys.h"
@@ -19,6 +20,9 @@ const char *receive_usage_problem(const struct cli *cli)
         return "--promote and --demote exclude each other";
     if (cli->change.force && !cli->mirror.demote)
         return "--force needs --demote";
+    if (cli->lifecycle && !cli->mirror.promote)
+        return "--lifecycle needs --promote; on a receiver, the rules would delete what the source "
+               "keeps";
     if (!cli->mirror.promote && (isatty(STDIN_FILENO) || isatty(STDOUT_FILENO)))
         return "toystore mirror must start this command, and not on a terminal (ssh -T)";
     if (cli->mirror.promote && cli->mirror.overwrite)
@@ -33,8 +37,10 @@ static bool receive_file(struct link *link, struct stage_file *file)
 {
     struct message message;
     while (link_try_receive(link, &message)) {
-        if (message.type == MESSAGE_FILE_END && message.a == file->entry)
+        if (message.type == MESSAGE_FILE_END && message.a == file->entry) {
+            vfs_set_origin(file->stage->writing, message.b);
             return true;
+        }
         bool valid = message.type == MESSAGE_DATA ? stage_file_write(file, message.a, message.bytes)
                                                   : message.type == MESSAGE_KEEP &&
                                                         stage_file_keep(file, message.a, message.b);
@@ -121,24 +127,45 @@ static void receive_plan(struct link *link, struct goal *goal, const struct entr
 static void receive_cut(struct receiver *receiver, struct link *link, struct message begin,
                         struct suspects *suspects)
 {
-    if (begin.type != MESSAGE_BEGIN || begin.a == 0 || begin.a > UINT32_MAX)
-        link_stop_malformed(link);
     if (begin.b == 0 || suspects->scope != SUSPECT_NOTHING ||
         !receiver_confirm_unchanged(receiver, (uint32_t)begin.a)) {
         struct entry_list lost;
         receiver_require_cut(receiver, false);
         struct goal goal = {.base = receiver_base(receiver), .journal.cut = (uint32_t)begin.a};
         lost_find(goal.base, suspects, &lost);
+        if (suspects->scope != SUSPECT_NOTHING)
+            receive_buckets_suspect_loss(&receiver->buckets, &receiver->run);
         if (lost.count == 0) /* so that an interrupted run does not read the files again */
             suspects_settle(&receiver->run, suspects);
         receive_plan(link, &goal, &lost);
+        receive_buckets_expect(&receiver->buckets, &goal);
         receive_files(link, &goal);
+        public_buckets_announce(&goal);
         receiver_advance(receiver, &goal);
         suspects_settle(&receiver->run, suspects);
         free(lost.items);
         goal_free(&goal);
     }
-    link_send(link, (struct message){.type = MESSAGE_CONFIRM, .a = begin.a});
+}
+
+/* `postponed` is an interrupted cut whose buckets need the sender, or 0. */
+static void serve_cuts(struct receiver *receiver, struct link *link, bool knows_buckets,
+                       uint32_t postponed, struct suspects *suspects)
+{
+    struct cut_buckets *buckets = &receiver->buckets;
+    for (struct message begin; (begin = link_receive(link)).type != MESSAGE_BYE; postponed = 0) {
+        *buckets = (struct cut_buckets){.link = link, .cut = (uint32_t)begin.a};
+        if (begin.type != MESSAGE_BEGIN || begin.a == 0 || begin.a > UINT32_MAX ||
+            (knows_buckets &&
+             !bucket_list_decode(link_expect(link, MESSAGE_BUCKETS).bytes, &buckets->list)))
+            link_stop_malformed(link);
+        if (postponed != 0)
+            receiver_recover(receiver, postponed == begin.a);
+        if (postponed == 0 || receiver->cut.name.cut != postponed)
+            receive_cut(receiver, link, begin, suspects);
+        link_send(link, (struct message){MESSAGE_CONFIRM, begin.a, buckets->refusals, {0}});
+        bucket_list_free(&buckets->list);
+    }
 }
 
 /* ---- the two forms of the command ---- */
@@ -158,17 +185,39 @@ static void serve_sender(struct receiver *receiver)
     if (suspects.scope != SUSPECT_NOTHING)
         lost_remove_names(receiver_base(receiver));
     uint32_t interrupted = receiver_interrupted_cut(receiver, &mirror);
-    if (interrupted != 0 && mirror == run->name.mirror)
-        receiver_recover(receiver, hello_offers(&hello, mirror, interrupted));
+    if (mirror != run->name.mirror)
+        interrupted = 0;
+    bool is_wanted = interrupted != 0 && hello_offers(&hello, mirror, interrupted);
+    bool postpones = is_wanted && hello.knows_buckets &&
+                     receive_buckets_progress(run, interrupted) != BUCKETS_NONE;
+    if (interrupted != 0 && !postpones)
+        receiver_recover(receiver, is_wanted);
+    if (hello.knows_buckets)
+        link_send(link, (struct message){.type = MESSAGE_CAPABLE});
     bool is_common = hello_offers(&hello, run->name.mirror, receiver->cut.name.cut);
     if (hello.source.directory != 0 && !is_common)
         link_send(link, (struct message){.type = MESSAGE_WAIVE});
     uint64_t accepted = (uint64_t)run->name.epoch << 32 | run->name.mirror;
     link_send(link, (struct message){MESSAGE_ACCEPT, accepted, receiver->cut.name.cut, {0}});
-    for (struct message message; (message = link_receive(link)).type != MESSAGE_BYE;)
-        receive_cut(receiver, link, message, &suspects);
+    serve_cuts(receiver, link, hello.knows_buckets, postpones ? interrupted : 0, &suspects);
     buf_free(&suspects.paths);
     link_close(link);
+}
+
+/* Undoes an interrupted cut before a promotion. One whose files are all in place and whose versions
+ * have begun to arrive is kept instead, because locked versions cannot be taken back; `time` is
+ * then its. */
+static void end_interrupted_cut(struct receiver *receiver, uint32_t cut,
+                                char time[SNAPSHOT_TEXT_SIZE])
+{
+    receiver_recover(receiver, receive_buckets_progress(&receiver->run, cut) == BUCKETS_BEGUN);
+    if (receiver->cut.name.cut != cut)
+        return;
+    history_time_text(HISTORY_MINUTE_US, receiver->cut.time_us, time);
+    report_path(
+        receiver->run.directory,
+        "the last run was interrupted while it sent versions of S3 objects; all of its files are "
+        "here, but some of its versions and locks may be missing");
 }
 
 /* Fails over: returns the directory to its last confirmed cut, and makes it the mirror's source. */
@@ -198,8 +247,9 @@ static void promote(struct receiver *receiver)
     run->name.epoch = receiver->cut.name.epoch;
     suspects_fetch(run, &suspects);
     lost_remove_names(receiver_base(receiver));
-    if (receiver_interrupted_cut(receiver, &mirror) != 0 && mirror == run->name.mirror)
-        receiver_recover(receiver, false);
+    uint32_t interrupted = receiver_interrupted_cut(receiver, &mirror);
+    if (interrupted != 0 && mirror == run->name.mirror)
+        end_interrupted_cut(receiver, interrupted, time);
     else
         receiver_require_cut(receiver, true);
     note_remove(run, NOTE_JOURNAL); /* of a run that was killed just after its confirmation */
@@ -228,6 +278,8 @@ int run_receive(struct cli *cli)
         promote(&receiver);
     else
         serve_sender(&receiver);
+    if (cli->mirror.promote)
+        buckets_promote(&receiver.run);
     scanned_tree_close(&receiver.base);
     receiver_lock_release(receiver.run.lock);
     return EXIT_DONE;

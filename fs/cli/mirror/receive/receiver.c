@@ -1,6 +1,7 @@
 /* The receiver's directory; see receiver.h. */
 #include "cli/mirror/receive/receiver.h"
 
+#include "cli/client/change_log.h"
 #include "cli/mirror/format/codec.h"
 #include "cli/mirror/ranges.h"
 #include "cli/mirror/receive/apply.h"
@@ -176,8 +177,11 @@ static void apply_and_confirm(struct receiver *receiver, const struct goal *goal
                               struct inspection *live)
 {
     for (unsigned count = 1;; count++) {
+        buckets_clear_removed(&live->audit);
         apply_plan(&live->audit);
         inspection_end(live);
+        if (count == 1)
+            receive_buckets(&receiver->buckets, goal);
         if (goal->journal.cut == 0 || verify_and_confirm(receiver, goal))
             break;
         if (count == APPLICATIONS_MAX)
@@ -275,6 +279,7 @@ static void roll_back(struct receiver *receiver)
         }
         stage_file_begin(&file, &stage, i);
         stage_file_keep(&file, 0, goal.plan.tree.entries[file.entry].attr.size);
+        vfs_set_origin(stage.writing, vfs_origin(file.basis));
         stage_file_end(&file);
     }
     stage_close(&stage);
@@ -283,6 +288,16 @@ static void roll_back(struct receiver *receiver)
     if (receiver->cut.name.cut == 0) /* nothing was confirmed */
         note_remove(&receiver->run, NOTE_JOURNAL);
     goal_free(&goal);
+}
+
+static void demote(struct receiver *receiver)
+{
+    struct run *run = &receiver->run;
+    struct logged_change logged = change_describe("mirror", "demoted %s from source to receiver",
+                                                  *run->directory ? run->directory : "/");
+    change_log_begin(run->cli->remote, &logged);
+    cut_confirm(run, &receiver->cut, CUT_RECEIVED);
+    change_log_end(run->cli->remote, &logged, EXIT_DONE);
 }
 
 void receiver_require_cut(struct receiver *receiver, bool exactly)
@@ -314,7 +329,7 @@ void receiver_require_cut(struct receiver *receiver, bool exactly)
     goal_free(&goal);
     /* A former source becomes the receiver only now that nothing of it is lost unasked. */
     if (receiver->cut.name.cut != 0 && receiver->cut.name.state != CUT_RECEIVED)
-        cut_confirm(&receiver->run, &receiver->cut, CUT_RECEIVED);
+        demote(receiver);
     if (changed || exactly)
         roll_back(receiver);
 }

@@ -3,6 +3,7 @@
  *   stage     new objects are created in the staging directory     a kill keeps what is staged
  *   journal   the plan and the staged objects are recorded
  *   apply     the directory becomes the new tree                   the next run finishes this
+ *   import    the settings and versions of S3 buckets follow       the next run repeats this
  *   verify    a snapshot is taken, and compared with the plan
  *   confirm   the snapshot gets its name, and the old one is released, in one step
  *
@@ -13,12 +14,13 @@
 #define TOYSTORE_CLI_MIRROR_RECEIVE_RECEIVER_H
 
 #include "cli/mirror/cuts.h"
-#include "cli/mirror/receive/audit.h"
+#include "cli/mirror/receive/receive_buckets.h"
 
 struct receiver {
     struct run run;
     struct cut cut;           /* the last confirmed one; name.cut is 0 if there is none */
     struct scanned_tree base; /* of `cut`; see receiver_base() */
+    struct cut_buckets buckets;
 };
 
 /* Returns the scanned snapshot of the last confirmed cut, or an empty tree. */

@@ -6,6 +6,7 @@
 #include "cli/mirror/format/needs.h"
 #include "cli/mirror/receive/staging.h"
 #include "cli/mirror/window.h"
+#include "vfs/vfs_fingerprint.h"
 
 struct stage {
     struct scanned_tree *base;

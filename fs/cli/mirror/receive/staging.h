@@ -10,8 +10,9 @@
 
 #include "cli/mirror/format/plan.h"
 #include "cli/mirror/scanned_tree.h"
+#include "vfs/mirror_name.h"
 
-#define STAGING_PREFIX      ".toystore-mirror-"
+#define STAGING_PREFIX      MIRROR_STAGING_PREFIX
 #define STAGING_MARK_PREFIX "plan-"
 
 struct short_name {

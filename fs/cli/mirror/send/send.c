@@ -7,6 +7,7 @@
 #include "cli/client/loss_guard.h"
 #include "cli/mirror/cuts.h"
 #include "cli/mirror/overwrite_option.h"
+#include "cli/mirror/send/send_buckets.h"
 #include "cli/mirror/send/send_files.h"
 #include "cli/mirror/send/state_file.h"
 #include "cli/parse/size.h"
@@ -23,6 +24,8 @@ struct sender {
     struct source source;    /* when the run began */
     struct cut base;         /* the receiver's cut; name.cut is 0 if the source does not have it */
     struct scanned_tree old; /* of `base`; opened when it is needed */
+    bool receiver_knows_buckets;
+    const char *shortfall; /* what a confirmed cut lacks, or NULL */
 };
 
 /* Sets *ret to the limit in bytes per second, or to 0. Returns the message for a wrong value. */
@@ -111,6 +114,7 @@ static void make_hello(const struct sender *sender, const struct cuts *cuts, str
 {
     *ret = (struct hello){.mirror = sender->file.state.mirror,
                           .source = sender->source,
+                          .knows_buckets = true,
                           .overwrite = overwrite_code_parse(sender->run.cli->mirror.overwrite)};
     snprintf(ret->directory, sizeof ret->directory, "%s", sender->run.directory);
     for (size_t i = 0; i < cuts->count; i++) {
@@ -175,6 +179,9 @@ static struct cut connect_to_receiver(struct sender *sender)
     link_send(sender->link, hello_encode(&hello, &bytes));
     buf_free(&bytes);
     struct message accept = link_receive(sender->link);
+    sender->receiver_knows_buckets = accept.type == MESSAGE_CAPABLE;
+    if (sender->receiver_knows_buckets)
+        accept = link_receive(sender->link);
     bool waived = accept.type == MESSAGE_WAIVE;
     if (waived)
         accept = link_receive(sender->link);
@@ -247,6 +254,44 @@ static void send_changes(struct sender *sender, struct scanned_tree *new, uint64
     diff_free(&diff);
 }
 
+/* Exchanges the messages from BEGIN to CONFIRM. A tree's digest says nothing about its versions, so
+ * a cut with buckets never counts as unchanged. */
+static void transfer_cut(struct sender *sender, struct scanned_tree *new, uint32_t cut,
+                         uint64_t digest)
+{
+    struct link *link = sender->link;
+    struct buf buckets = {0};
+    unsigned unreadable = 0;
+    send_buckets_list(new, &buckets);
+    bool sends_buckets = buckets.size > 0 && sender->receiver_knows_buckets;
+    bool unchanged = !sends_buckets && is_unchanged(sender, digest);
+    link_send(link, (struct message){MESSAGE_BEGIN, cut, unchanged, {0}});
+    if (sender->receiver_knows_buckets)
+        link_send(link, (struct message){.type = MESSAGE_BUCKETS, .bytes = buf_slice(&buckets)});
+    struct message answer = link_receive(link);
+    if (answer.type == MESSAGE_BASE) {
+        send_changes(sender, new, answer.a);
+        answer = link_receive(link);
+    } else if (!unchanged && !sends_buckets) {
+        link_stop_malformed(link);
+    }
+    for (; answer.type == MESSAGE_HOLDINGS; answer = link_receive(link))
+        unreadable += send_bucket(link, new, answer);
+    if (answer.type != MESSAGE_CONFIRM || answer.a != cut)
+        link_stop_malformed(link);
+    if (buckets.size > 0 && !sends_buckets)
+        sender->shortfall =
+            "the receiver runs an older version, which takes no settings or versions of "
+            "S3 buckets; upgrade it";
+    else if (answer.b > 0)
+        sender->shortfall =
+            "the receiver has refused to delete or weaken locked versions; find out who "
+            "has changed them here";
+    else if (unreadable > 0)
+        sender->shortfall = "some versions cannot be read; restore or delete them";
+    buf_free(&buckets);
+}
+
 static void send_cut(struct sender *sender, struct cut cut)
 {
     struct scanned_tree new;
@@ -264,17 +309,7 @@ static void send_cut(struct sender *sender, struct cut cut)
     if (status != EXIT_DONE)
         run_exit(status);
     uint64_t digest = tree_version_digest(&new.tree);
-    bool unchanged = is_unchanged(sender, digest);
-    link_send(sender->link, (struct message){MESSAGE_BEGIN, cut.name.cut, unchanged, {0}});
-    struct message answer = link_receive(sender->link);
-    if (answer.type == MESSAGE_BASE) {
-        send_changes(sender, &new, answer.a);
-        answer = link_receive(sender->link);
-    } else if (!unchanged) {
-        link_stop_malformed(sender->link);
-    }
-    if (answer.type != MESSAGE_CONFIRM || answer.a != cut.name.cut)
-        link_stop_malformed(sender->link);
+    transfer_cut(sender, &new, cut.name.cut, digest);
     scanned_tree_close(&new);
     scanned_tree_close(&sender->old);
     cut_confirm(&sender->run, &cut, CUT_SENT);
@@ -315,6 +350,8 @@ int run_mirror(struct cli *cli)
     send_cut(&sender, take_cut(&sender.run));
     link_send(sender.link, (struct message){.type = MESSAGE_BYE});
     link_close(sender.link);
+    if (sender.shortfall)
+        run_stop(EXIT_NO, sender.run.directory, "all files are mirrored, but %s", sender.shortfall);
     run_record_end(EXIT_DONE);
     close(sender.file.fd);
     return EXIT_DONE;

@@ -4,6 +4,7 @@
 #include "cli/mirror/format/needs.h"
 #include "cli/mirror/ranges.h"
 #include "cli/mirror/window.h"
+#include "vfs/vfs_fingerprint.h"
 
 #include <stdlib.h>
 
@@ -51,7 +52,9 @@ static void send_file(struct link *link, struct opened new, struct opened old, u
     struct transfer transfer = {.link = link, .shown = offset, .kept.type = MESSAGE_KEEP};
     ranges_walk(new, old, offset, send_range, &transfer);
     send_kept(&transfer);
-    link_send(link, (struct message){.type = MESSAGE_FILE_END, .a = new.entry});
+    link_send(link, (struct message){.type = MESSAGE_FILE_END,
+                                     .a = new.entry,
+                                     .b = vfs_origin(new.reply->file)});
     run_progress.files++;
     show_progress(&transfer, new.scanned->tree.entries[new.entry].attr.size);
 }

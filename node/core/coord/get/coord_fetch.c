@@ -6,18 +6,25 @@
  * returns a copy, all other storage nodes are asked: they may be former replicas or hold a hint.
  *
  * An erasure-coded chunk is read in the same way from k replicas at once, and decoded here. For a
- * part of it, the first attempt asks only for the rows of the shards that contain the part's frames.
- * If that fails for any reason, the other attempts ask for whole shards, which replicas verify.
+ * part of it, the first attempt asks only for the rows of the shards that contain the part's
+ * frames. If that fails for any reason, the other attempts ask for whole shards, which replicas
+ * verify.
+ *
+ * A witness is asked for a file chunk only with all other nodes. If it and a data replica have only
+ * the head, and the other nodes are dead, the read fails at once: the chunk had a single body.
  *
  * In the masks of the quorum_call, `good` means that the replica has nothing for the key. */
+#include "core/coord/get/fetch_decode.h"
 #include "core/coord/get/read_load.h"
 #include "core/coord/quorum_call.h"
+#include "core/coord/stand_in.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/replica/replica.h"
 #include "rules/chunk.h"
 #include "rules/frames.h"
 #include "rules/key.h"
+#include "rules/lost_chunk.h"
 #include "rules/shards.h"
 
 #include <stdlib.h>
@@ -62,7 +69,9 @@ enum finding {
     FOUND_BUSY = 1,       /* a node's disk queue is full */
     FOUND_UNREADABLE = 2, /* a node has the key, but not an intact value */
     FOUND_DELETED = 4,    /* a node has a tombstone */
-    FOUND_SILENT = 8      /* a node did not answer, or is recovering */
+    FOUND_SILENT = 8,     /* a node did not answer, or is recovering */
+    FOUND_DEAD = 16, /* instead of that, in a partition with a witness: gossip says it is dead */
+    FOUND_DATA_NODE = 32 /* in such a partition: a data node has answered */
 };
 
 struct coord_fetch {
@@ -175,6 +184,7 @@ static void ask_next(struct core *core, struct coord_fetch *fetch)
     struct quorum_call *call = &fetch->call;
     const struct electorate *electorate = &call->tally.electorate;
     uint32_t reachable = electorate_reachable(core, call->partition, electorate);
+    reachable &= ~stand_in_witnesses(electorate, call->key);
     uint32_t queued = quorum_pending(call) & reachable, unasked = reachable & ~call->asked;
     if (unasked == 0 && queued == 0) {
         bool again = (fetch->findings & FOUND_BUSY) || asks_for_rows(fetch);
@@ -188,7 +198,8 @@ static void ask_next(struct core *core, struct coord_fetch *fetch)
             send_read(core, fetch, choose_replica(core, electorate, unasked));
     } else if (unasked != 0 && __builtin_popcount(queued) < needed + HEDGES_MAX) {
         unsigned fastest = fastest_replica(core, electorate, unasked);
-        if ((__builtin_popcount(queued) < needed || is_overdue(core, fetch, fastest)) && may_hedge(core, fetch))
+        if ((__builtin_popcount(queued) < needed || is_overdue(core, fetch, fastest)) &&
+            may_hedge(core, fetch))
             send_read(core, fetch, fastest);
     } else if (unasked == 0 && (call->good | call->failed) != 0 &&
                core->now_us - fetch->last_sent_us >= 1000ULL * REPLICA_TIMEOUT_MS &&
@@ -262,13 +273,14 @@ static bool decode_value(struct coord_fetch *fetch, struct arena *arena, struct 
     } else if (record->chunk.body_size != 0) {
         return false;
     }
-    bool whole = fetch->size == 0 || is_cut;
-    return chunk_cut(arena, record, whole ? 0 : fetch->offset, whole ? UINT64_MAX : fetch->size);
+    return fetch->size == 0 || is_cut ? chunk_unframe(arena, record)
+                                      : chunk_cut(arena, record, fetch->offset, fetch->size);
 }
 
-/* Ends the fetch and returns true if the record is a tombstone, or completes an intact value. */
+/* Ends the fetch and returns true if the record is a tombstone, or completes an intact value.
+ * `contents` is that value if it has been decoded already, and otherwise NULL. */
 static bool take(struct core *core, struct coord_fetch *fetch, struct slice bytes,
-                 struct blob *frame)
+                 struct blob *frame, const struct blob *contents)
 {
     struct arena arena = {0};
     struct record record = {0};
@@ -276,7 +288,10 @@ static bool take(struct core *core, struct coord_fetch *fetch, struct slice byte
     struct toystore_result result = {.status = TOYSTORE_OK};
     bool good = record_decode(&arena, bytes, &record) == 0 && record.has_register;
     bool gone = good && record.reg.version.kind == TOYSTORE_TOMBSTONE;
-    good = good && !gone && decode_value(fetch, &arena, &record, frame, &decoded);
+    if (contents != NULL)
+        record.reg.version.value = blob_slice(contents);
+    else
+        good = good && !gone && decode_value(fetch, &arena, &record, frame, &decoded);
     if (good) {
         result_versions(&arena, &record, &result);
         good = result.version_count == 1;
@@ -298,14 +313,20 @@ static void conclude(struct core *core, struct coord_fetch *fetch)
         return;
     bool exists = (fetch->findings & FOUND_BUSY) ||
                   (fetch->findings & (FOUND_UNREADABLE | FOUND_DELETED)) == FOUND_UNREADABLE;
+    unsigned findings = fetch->findings & ~(unsigned)(FOUND_DELETED | FOUND_DATA_NODE);
+    bool is_on_dead_node =
+        findings == (FOUND_UNREADABLE | FOUND_DEAD) && (fetch->findings & FOUND_DATA_NODE);
     if (!exists && electorate_has(&call->tally.electorate, call->good, QUORUM_READ))
         answer(core, call, &(struct toystore_result){.status = TOYSTORE_NOT_FOUND});
-    else if ((fetch->findings & ~(unsigned)FOUND_DELETED) == FOUND_UNREADABLE &&
+    else if ((findings == FOUND_UNREADABLE || is_on_dead_node) &&
              ++fetch->unreadable_passes == UNREADABLE_PASSES)
         answer(core, call,
                &(struct toystore_result){
                    .status = TOYSTORE_IO,
-                   .message = "no node can read a chunk of this file; see toystore status"});
+                   .message = is_on_dead_node
+                                  ? "a chunk of this file is only on a node that is down; see "
+                                    "toystore status"
+                                  : LOST_CHUNK_MESSAGE});
     else
         operation_move(core, &call->op, FETCH_PAUSE);
 }
@@ -324,6 +345,18 @@ static unsigned finding_of(const struct core *core, const struct rpc_answer *ans
     return may_be_kept_elsewhere(core, reply->record) ? FOUND_DELETED : FOUND_UNREADABLE;
 }
 
+static void note_finding(const struct core *core, struct coord_fetch *fetch, node_id from,
+                         unsigned finding)
+{
+    const struct quorum_call *call = &fetch->call;
+    if (stand_in_witnesses(&call->tally.electorate, call->key) == 0)
+        fetch->findings |= finding;
+    else if (finding == FOUND_SILENT)
+        fetch->findings |= members_alive(core, from) ? FOUND_SILENT : FOUND_DEAD;
+    else
+        fetch->findings |= finding | (view_is_witness(core, from) ? 0 : FOUND_DATA_NODE);
+}
+
 /* Ends the read in the replica's load, also if the fetch has ended meanwhile. */
 static void note_latency(struct core *core, uint64_t handle, uint64_t index,
                          const struct rpc_answer *answer)
@@ -337,12 +370,10 @@ static void note_latency(struct core *core, uint64_t handle, uint64_t index,
                   has_data ? max_u64(core->now_us - fetch->sent_us[quorum_member(index)], 1) : 0);
 }
 
-static void fetch_on_reply(struct core *core, uint64_t handle, uint64_t index,
-                           const struct rpc_answer *answer)
+static void take_reply(struct core *core, uint64_t handle, uint64_t index,
+                       const struct rpc_answer *answer, const struct blob *contents)
 {
     bool outsider = quorum_member(index) == QUORUM_OUTSIDER;
-    if (!outsider)
-        note_latency(core, handle, index, answer);
     struct replica_reply reply;
     struct coord_fetch *fetch =
         quorum_on_reply(core, &core->coord->fetches, handle, index, answer, &reply);
@@ -350,17 +381,28 @@ static void fetch_on_reply(struct core *core, uint64_t handle, uint64_t index,
         return;
     unsigned finding = finding_of(core, answer, &reply);
     if (finding == FOUND_UNREADABLE && reply.status == TOYSTORE_OK) {
-        if (take(core, fetch, reply.record, answer->frame))
+        if (take(core, fetch, reply.record, answer->frame, contents))
             return;
         if (!outsider)
             quorum_unreadable(&fetch->call, index);
     }
-    fetch->findings |= finding;
+    note_finding(core, fetch, answer->from, finding);
     fetch->outsiders_pending -= outsider;
     if (fetch->call.op.state == FETCH_ASK)
         ask_next(core, fetch);
     else
         conclude(core, fetch);
+}
+
+static void fetch_on_reply(struct core *core, uint64_t handle, uint64_t index,
+                           const struct rpc_answer *answer)
+{
+    const struct coord_fetch *fetch = pool_get(&core->coord->fetches, handle);
+    if (quorum_member(index) != QUORUM_OUTSIDER)
+        note_latency(core, handle, index, answer);
+    if (fetch == NULL || fetch->size != 0 ||
+        !fetch_decode(core, &fetch->shards, answer, take_reply, handle, index))
+        take_reply(core, handle, index, answer, NULL);
 }
 
 /* ---- states ---- */
@@ -406,7 +448,7 @@ static void fetch_all(struct core *core, struct operation *operation)
             quorum_send_outsider(core, call, nodes[i]);
             fetch->outsiders_pending++;
         } else {
-            fetch->findings |= FOUND_SILENT;
+            note_finding(core, fetch, nodes[i], FOUND_SILENT);
         }
     }
     free(nodes);

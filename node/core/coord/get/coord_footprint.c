@@ -34,9 +34,12 @@ static void answer_with_size(struct core *core, struct quorum_call *call, const 
     uint64_t size = chunk->stripe != 0      ? shard_size(chunk->body_size, chunk->stripe)
                     : chunk->body_size != 0 ? chunk->body_size
                                             : head->reg.version.value.size;
+    const struct layout *layout = view_newest(core);
+    unsigned copies = electorate->layouts[electorate->layout_count - 1].n -
+                      (layout->witnessed && key_is_file_chunk(call->key));
     struct toystore_version version = {
         .kind = TOYSTORE_INTERNAL,
-        .attributes.size = size * electorate->layouts[electorate->layout_count - 1].n,
+        .attributes.size = size * copies,
         .value = slice_to_public(chunk->origin.size > 0 ? chunk->origin : call->key)};
     answer(core, call, (struct toystore_result){.versions = &version, .version_count = 1});
 }

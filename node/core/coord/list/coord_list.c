@@ -116,19 +116,19 @@ static void add_member(struct coord_list *list, node_id id)
 }
 
 /* This node first, then all others in the order of their ids, beginning after this one's, so that
- * different askers ask different members. */
+ * different askers ask different members. Witnesses come last. */
 static void gather_members(const struct core *core, struct coord_list *list)
 {
     size_t most = 0;
     for (unsigned l = 0; l < list->layout_count; l++)
         most += list->layouts[l]->member_count;
     list->members = base_alloc(most * sizeof *list->members);
-    for (int pass = 0; pass < 3; pass++) /* itself, those after it, those before it */
+    for (int pass = 0; pass < 4; pass++) /* itself, those after it, those before it, witnesses */
         for (unsigned l = 0; l < list->layout_count; l++)
             for (size_t i = 0; i < list->layouts[l]->member_count; i++) {
-                node_id id = list->layouts[l]->members[i].id;
-                if ((pass == 0 && id == core->id) || (pass == 1 && id > core->id) ||
-                    (pass == 2 && id < core->id))
+                const struct layout_member *member = &list->layouts[l]->members[i];
+                node_id id = member->id;
+                if (pass == (id == core->id ? 0 : member->witness ? 3 : id > core->id ? 1 : 2))
                     add_member(list, id);
             }
 }
@@ -137,7 +137,8 @@ static void gather_members(const struct core *core, struct coord_list *list)
 static const struct list_member **asked_of(const struct coord_list *list,
                                            const struct layout *layout)
 {
-    const struct list_member **asked = base_alloc(layout->member_count * sizeof *asked);
+    const struct list_member **asked =
+        base_alloc(layout->member_count * sizeof(const struct list_member *));
     for (size_t m = 0; m < list->member_count; m++) {
         const struct list_member *member = &list->members[m];
         const struct layout_member *found = layout_find(layout, member->id);
@@ -301,13 +302,14 @@ static void on_listed(struct core *core, uint64_t handle, uint64_t index,
 
 static struct blob *pack_question(const struct core *core, const struct coord_list *list)
 {
-    struct lease_list_request question = {.layout_oldest = list->numbers[0],
-                                          .layout_newest = list->numbers[1],
-                                          .directory = list->directory,
-                                          .after = list->after,
-                                          .after_name = list->after_name,
-                                          .limit = list->page_limit,
-                                          .asker = dir_cache_requester(core, list->names, list->directory)};
+    struct lease_list_request question = {
+        .layout_oldest = list->numbers[0],
+        .layout_newest = list->numbers[1],
+        .directory = list->directory,
+        .after = list->after,
+        .after_name = list->after_name,
+        .limit = list->page_limit,
+        .asker = dir_cache_requester(core, list->names, list->directory)};
     return rpc_pack_lease_list_request(&question); /* a List leaves out the end */
 }
 

@@ -2,6 +2,7 @@
  * copy, then sends the others theirs all at once, answers at q and finishes the rest behind the
  * answer, with hints for owners that could not be reached. */
 #include "core/coord/put/coord_put.h"
+#include "core/coord/stand_in.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/replica/hint.h"
@@ -267,6 +268,8 @@ static void accept_answer(struct core *core, uint64_t handle, uint64_t index,
     struct coord_put *put = quorum_on_reply(core, &core->coord->puts, handle, index, answer, &reply);
     if (!put)
         return;
+    if (reply.status == TOYSTORE_NO_SPACE)
+        stand_in_on_no_space(core, answer->from);
     if (put->call.op.state == PUT_BEHIND) {
         if (reply.status == TOYSTORE_OK && put->chosen)
             send_settled(core, put, 1u << quorum_member(index));

@@ -91,6 +91,8 @@ static void keep_copy(struct core *core, struct coord_put *put)
     copies[count].version = version;
     /* A name of its own: the copy of a put that failed earlier may be deleted already. */
     copies[count].name = put->past.monotonic ? core_op_new(core) : version->op;
+    if (layout_has_witnesses(view_newest(core)) || layout_has_witnesses(view_oldest(core)))
+        copies[count].name.sequence |= CHUNK_OLD_VERSION;
     put->copies = copies;
     put->wants_copy = true;
 }

@@ -4,6 +4,7 @@
  * Leaves to: coord_leader.c and coord_round.c, which run it; then rpc_reply or the caller's done.
  */
 #include "core/coord/put/coord_put.h"
+#include "core/coord/stand_in.h"
 #include "core/coord/coord_own.h"
 #include "core/coord/lead.h"
 #include "core/lease/grant.h"
@@ -400,6 +401,22 @@ static bool is_ignorant(const struct core *core, const struct forward_request *f
            !(forward->attributes.flags & TOYSTORE_FLAG_KNOWS);
 }
 
+/* Returns OK unless the put needs a full witness. A repeated put may be in a register already, and
+ * has to be finished. */
+static enum toystore_status check_witness_space(const struct core *core,
+                                                const struct forward_request *forward)
+{
+    struct electorate electorate;
+    if (forward->again || (!view_oldest(core)->witnessed && !view_newest(core)->witnessed))
+        return TOYSTORE_OK;
+    view_electorate_key(core, forward->key, 0, 0, &electorate);
+    enum witness_need need = stand_in_needs_full_witness(
+        core, forward->key, (enum toystore_kind)forward->kind, forward->value.size, &electorate);
+    if (need == WITNESS_NO_OBSTACLE)
+        return TOYSTORE_OK;
+    return need == WITNESS_NEEDED ? TOYSTORE_NO_SPACE : TOYSTORE_BUSY;
+}
+
 void coord_put_handle(struct core *core, const struct rpc_request *request)
 {
     struct forward_request forward;
@@ -419,6 +436,8 @@ void coord_put_handle(struct core *core, const struct rpc_request *request)
         admit == ADMIT_STALE ? TOYSTORE_STALE : can_coordinate(core, forward.key, partition);
     if (status == TOYSTORE_OK && is_ignorant(core, &forward))
         status = TOYSTORE_BUSY;
+    if (status == TOYSTORE_OK)
+        status = check_witness_space(core, &forward);
     if (status != TOYSTORE_OK)
         forward_fail(core, request, partition, status);
     else

@@ -3,21 +3,30 @@
  *
  * A reachable replica has until the deadline, because its disk may have a long queue. A replica
  * whose queue is full is sent the chunk again after a growing pause, while it is needed for the
- * quorum. Neither case makes the store sloppy, or repeats a write that is queued or done. */
+ * quorum. Neither case makes the store sloppy, or repeats a write that is queued or done.
+ *
+ * A witness has no body of a file chunk, so it counts only in place of data replicas that are down
+ * (stand_in.h). Those get their hints with the acknowledgement, even if they may yet reply. */
 #include "core/coord/get/coord_get.h"
 #include "core/coord/put/sent_values.h"
 #include "core/coord/put/store_payload.h"
+#include "core/coord/stand_in.h"
 #include "core/retire/retire.h"
 #include "rules/key.h"
+#include "rules/put_flags.h"
 #include "rules/stripe.h"
 
 enum { BUSY_DOUBLINGS_MAX = 4, UNCODED_LOG_MS = 60000 };
+
+#define ONE_COPY_REFUSED "a data node is down, and the rewritten data would lose a copy"
 
 struct coord_store {
     struct quorum_call call;
     struct store_payload payload;
     unsigned w;
     bool strict, no_space;
+    bool rewrites;   /* STORE_REWRITES */
+    uint32_t down;   /* with a witness: data replicas that are not waited for */
     uint32_t stored; /* owners that have it, while fallbacks are asked */
     uint32_t busy;   /* replicas whose disk queue was full */
     unsigned resends;
@@ -86,7 +95,9 @@ static void answer(struct core *core, struct coord_store *store, enum toystore_s
     if (store->payload.kind == PAYLOAD_SHARDS && status != TOYSTORE_OK &&
         status != TOYSTORE_NO_SPACE)
         log_uncoded(core);
+    bool spares_old_data = status == TOYSTORE_UNAVAILABLE && store->rewrites && store->down != 0;
     struct toystore_result result = {.status = status,
+                                     .message = spares_old_data ? ONE_COPY_REFUSED : NULL,
                                      .op = op_to_public(store->payload.name),
                                      .sloppy = store->call.op.state == STORE_SLOPPY};
     quorum_answer(core, &store->call, &result);
@@ -112,6 +123,51 @@ static bool has_substitute(const struct coord_store *store)
     return store->payload.kind == PAYLOAD_SHARDS || store->payload.kind == PAYLOAD_LINK;
 }
 
+static uint32_t witnesses_of(const struct coord_store *store)
+{
+    const struct quorum_call *call = &store->call;
+    return store->payload.kind == PAYLOAD_TOMBSTONE
+               ? 0
+               : stand_in_witnesses(&call->tally.electorate, call->key);
+}
+
+static bool is_quorum(const struct coord_store *store, uint32_t members)
+{
+    const struct electorate *electorate = &store->call.tally.electorate;
+    if (witnesses_of(store) == 0)
+        return electorate_has(electorate, members, quorum_of(store));
+    return electorate_has_bodies(electorate, members, store->rewrites ? 0 : store->down);
+}
+
+/* Adds to store->down the data replicas that have died meanwhile, or have taken too long. */
+static void find_down_replicas(struct core *core, struct coord_store *store)
+{
+    const struct quorum_call *call = &store->call;
+    const struct electorate *electorate = &call->tally.electorate;
+    if (witnesses_of(store) == 0)
+        return;
+    uint32_t awaited = (quorum_pending(call) | store->busy) & ~electorate->witnesses;
+    store->down |= stand_in_down(core, call->partition, electorate) & awaited;
+    if (core->now_us < stand_in_due_us(call->begun_us, call->deadline_us))
+        return;
+    store->down |= awaited;
+    for (; awaited != 0; awaited &= awaited - 1)
+        stand_in_on_stall(core, electorate->members[__builtin_ctz(awaited)]);
+}
+
+static void note_reply(struct core *core, struct coord_store *store, unsigned member,
+                       enum toystore_status status)
+{
+    if (witnesses_of(store) == 0 || status == TOYSTORE_BUSY)
+        return;
+    if (stand_in_means_down(status)) {
+        store->down |= 1u << member & ~witnesses_of(store);
+        return;
+    }
+    store->down &= ~(1u << member);
+    stand_in_on_answer(core, store->call.tally.electorate.members[member]);
+}
+
 static void check(struct core *core, struct coord_store *store)
 {
     const struct quorum_call *call = &store->call;
@@ -122,16 +178,16 @@ static void check(struct core *core, struct coord_store *store)
         return;
     }
     if (electorate_enough(&call->tally.electorate, call->good, store->w) &&
-        electorate_has(&call->tally.electorate, call->good, quorum_of(store))) {
+        is_quorum(store, call->good)) {
         answer(core, store, TOYSTORE_OK, STORE_BEHIND);
         return;
     }
     open |= store->busy;
-    if (open != 0 && electorate_can(&call->tally.electorate, call->good, open, quorum_of(store)))
+    if (open != 0 && is_quorum(store, call->good | open))
         return;
     if (store->no_space)
         answer(core, store, TOYSTORE_NO_SPACE, STORE_DONE);
-    else if (has_substitute(store))
+    else if (has_substitute(store) || (store->rewrites && witnesses_of(store) != 0))
         answer(core, store, TOYSTORE_UNAVAILABLE, STORE_DONE);
     else
         store_move(core, store, store->strict ? STORE_PAUSE : STORE_SLOPPY);
@@ -184,7 +240,9 @@ static void store_on_timer(struct core *core, struct timer *timer)
     struct coord_store *store = container_of(timer, struct coord_store, call.timer);
     struct quorum_call *call = &store->call;
     uint32_t reachable = electorate_reachable(core, call->partition, &call->tally.electorate);
-    uint32_t silent = call->durable ? 0 : quorum_pending(call) & ~reachable;
+    find_down_replicas(core, store);
+    uint32_t patient = witnesses_of(store) != 0 ? ~witnesses_of(store) & ~store->down : 0;
+    uint32_t silent = call->durable ? 0 : quorum_pending(call) & ~reachable & ~patient;
     timer_set_after_ms(core, timer, REPLICA_TIMEOUT_MS, store_on_timer);
     if (call->op.state == STORE_BEHIND) {
         leave_hints(core, store, silent);
@@ -202,7 +260,7 @@ static void store_on_timer(struct core *core, struct timer *timer)
 
 static void note_busy(struct core *core, struct coord_store *store, unsigned member)
 {
-    unsigned pause_ms = COORD_PAUSE_MS << min_size(store->resends, BUSY_DOUBLINGS_MAX);
+    unsigned pause_ms = (unsigned)COORD_PAUSE_MS << min_size(store->resends, BUSY_DOUBLINGS_MAX);
     if (store->busy == 0)
         timer_set_after_ms(core, &store->call.timer, pause_ms, store_on_timer);
     store->busy |= 1u << member;
@@ -217,6 +275,8 @@ static void on_stored(struct core *core, uint64_t handle, uint64_t index,
     if (!store)
         return;
     store->no_space = store->no_space || reply.status == TOYSTORE_NO_SPACE;
+    note_reply(core, store, quorum_member(index),
+               answer->status == TOYSTORE_BUSY ? TOYSTORE_BUSY : reply.status);
     if (reply.status != TOYSTORE_OK && store->call.op.state == STORE_BEHIND)
         leave_hints(core, store, 1u << quorum_member(index));
     else if (reply.status == TOYSTORE_BUSY || answer->status == TOYSTORE_BUSY)
@@ -257,6 +317,9 @@ static void store_ask(struct core *core, struct operation *operation)
     if (store->payload.kind == PAYLOAD_VALUE)
         sent_values_use_for_chunk(core, call);
     bool few = !electorate_has(electorate, reachable, QUORUM_ACCEPT);
+    store->down = witnesses_of(store) != 0 ? stand_in_down(core, call->partition, electorate) : 0;
+    if (witnesses_of(store) != 0) /* a silent replica is not down yet */
+        reachable |= electorate_all(electorate) & ~store->down;
     payload_send(core, &store->payload, call, few ? electorate_all(electorate) : reachable);
     timer_set_after_ms(core, &call->timer, REPLICA_TIMEOUT_MS, store_on_timer);
 }
@@ -266,7 +329,7 @@ static void store_behind(struct core *core, struct operation *operation)
     struct coord_store *store = store_of(operation);
     const struct quorum_call *call = &store->call;
     uint32_t unasked = electorate_all(&call->tally.electorate) & ~call->asked;
-    leave_hints(core, store, (unasked | call->failed) & ~call->good);
+    leave_hints(core, store, (unasked | call->failed | store->down) & ~call->good);
     check(core, store);
 }
 
@@ -279,7 +342,12 @@ static void sloppy_check(struct core *core, struct coord_store *store)
     unsigned wanted = (unsigned)min_size(store->w, electorate->layouts[newest].left);
     unsigned have =
         (unsigned)(__builtin_popcount(store->stored) + __builtin_popcount(store->call.good));
-    if (have >= max_size(electorate->layouts[newest].w, wanted))
+    unsigned needed = (unsigned)max_size(electorate->layouts[newest].w, wanted);
+    unsigned bodies = have - (unsigned)__builtin_popcount(store->stored & witnesses_of(store));
+    uint32_t awaited = (electorate->layouts[0].mask | electorate->layouts[newest].mask) &
+                       ~store->stored & ~store->down & ~witnesses_of(store);
+    bool witness_counts = bodies > 0 && awaited == 0 && quorum_pending(&store->call) == 0;
+    if ((witness_counts ? have : bodies) >= needed)
         answer(core, store, TOYSTORE_OK, STORE_DONE);
     else if (quorum_pending(&store->call) == 0)
         store_move(core, store, STORE_PAUSE);
@@ -328,16 +396,17 @@ static const struct quorum_kind store_kind = {&store_table, PUT_DEADLINE_MS, on_
                                               view_taken};
 
 static void store_start(struct core *core, const struct toystore_request *request, struct op_id op,
-                        ask_done_fn *done, uint64_t handle)
+                        const struct encoded_value *value, ask_done_fn *done, uint64_t handle)
 {
     struct coord_store *store =
         quorum_new_for_request(core, &core->coord->stores, &store_kind, request, done, handle);
     if (!store)
         return;
     store->w = request->w;
+    store->rewrites = (request->attributes.flags & STORE_REWRITES) != 0;
     store->call.durable = request->durable;
     store->strict = request->exclusive || request_strict(core, request);
-    payload_init(core, &store->payload, &store->call, request, op);
+    payload_init(core, &store->payload, &store->call, request, op, value);
     store->call.waits_for_disk = store->payload.kind != PAYLOAD_TOMBSTONE;
     if (store->payload.kind != PAYLOAD_TOMBSTONE)
         session_stores(core, &op.session);
@@ -357,7 +426,7 @@ void coord_store(struct core *core, const struct toystore_request *request, stru
             return;
         }
     }
-    store_start(core, &named, op, done, handle);
+    store_encode(core, &named, op, store_start, done, handle);
 }
 
 void coord_store_init(struct coord *coord)

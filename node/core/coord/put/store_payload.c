@@ -1,15 +1,15 @@
 /* store_payload: see store_payload.h. */
 #include "core/coord/put/store_payload.h"
 
+#include "base/bulk.h"
+#include "core/coord/stand_in.h"
 #include "core/members/protocol.h"
 #include "core/rpc/transfer.h"
 #include "rules/chunk.h"
-#include "rules/frames.h"
 #include "rules/key.h"
+#include "rules/put_flags.h"
 #include "rules/shards.h"
 #include "wire/pack.h"
-
-enum { FRAMED_PAGE_MIN = 2048 };
 
 static struct transfer_request transfer_head(const struct quorum_call *call)
 {
@@ -19,23 +19,24 @@ static struct transfer_request transfer_head(const struct quorum_call *call)
                                      .durable = call->durable};
 }
 
-/* Encodes the record in place in a Transfer, whose item has the fields of transfer_item. A value is
- * thus copied once, and goes from here to the sockets and to this node's own disk. */
+/* Encodes a Transfer around the record's value; its item has the fields of transfer_item. A large
+ * value thus goes from the writer's buffer to the sockets, and to this node's own disk. */
 static struct blob *pack_transfer(const struct quorum_call *call, const struct record *record,
                                   struct slice *ret_record)
 {
-    const struct version *version = &record->reg.version;
+    struct slice value = record->reg.version.value;
     struct buf out = {0};
-    buf_reserve(&out, version->value.size + version->extra.size + call->key.size + 4096);
+    buf_reserve(&out, 1024);
     transfer_pack_head(&out, transfer_head(call));
     pack_array(&out, 3);
     pack_bytes(&out, call->key);
     size_t begun = pack_bytes_begin(&out);
-    record_encode(&out, record);
-    pack_bytes_end(&out, begun);
-    size_t size = out.size - begun;
+    size_t gap = record_encode_around(&out, record);
+    pack_bytes_end_around(&out, begun, value.size);
+    size_t size = out.size - begun + value.size;
     pack_bool(&out, false);
-    struct blob *packed = buf_take(&out);
+    struct blob *packed = bulk_insert(buf_slice(&out), gap, value);
+    buf_free(&out);
     *ret_record = slice_of(packed->data + begun, size);
     return packed;
 }
@@ -58,34 +59,20 @@ static void pack_tombstone(struct store_payload *payload, const struct quorum_ca
     set_record(payload, call, &record);
 }
 
-/* Returns true if the value is stored in frames, and so compressed. Small extent pages are too:
- * they shrink to a fifth, and scattered writes rewrite one after every few fsyncs. */
-static bool gets_frames(const struct core *core, const struct toystore_request *request)
-{
-    size_t least = core->config.body_min != 0 ? core->config.body_min : BODY_SIZE_MIN;
-    if (key_has_prefix(slice_public(request->key), KEY_PAGES))
-        least = min_size(least, FRAMED_PAGE_MIN);
-    return protocol_allows(core, PROTOCOL_FRAMES) && request->value.size >= least &&
-           request->extra.size == 0;
-}
-
 static void pack_value(const struct core *core, struct store_payload *payload,
-                       const struct quorum_call *call, const struct toystore_request *request)
+                       const struct quorum_call *call, const struct toystore_request *request,
+                       const struct encoded_value *value)
 {
-    struct arena arena = {0};
-    struct record record = {.has_register = true};
+    struct record record = {.has_register = true, .chunk.frames = value->table};
     struct version *version = &record.reg.version;
     *version = (struct version){.op = payload->name,
                                 .kind = TOYSTORE_INTERNAL,
                                 .attributes = request->attributes,
-                                .value = slice_public(request->value),
+                                .value = value->stored,
                                 .extra = slice_public(request->extra),
                                 .time_us = payload->time_us,
                                 .node = core->id};
-    if (gets_frames(core, request))
-        version->value = frames_encode(&arena, version->value,
-                                       (key_chunk_format(call->key) & CHUNK_UNCOMPRESSED) == 0,
-                                       &record.chunk.frames);
+    version->attributes.flags &= ~STORE_REWRITES;
     version->checksum = version_checksum(version);
     if (record.chunk.frames.size > 0 || payload->kind == PAYLOAD_SHARDS)
         chunk_set_identity(&record);
@@ -93,8 +80,9 @@ static void pack_value(const struct core *core, struct store_payload *payload,
         record.chunk.stripe = view_newest(core)->stripe;
         record.chunk.body_size = version->value.size;
     }
+    for (size_t i = 0; i < ELECTORATE_MAX && value->stripe == record.chunk.stripe; i++)
+        payload->shards[i] = blob_ref(value->shards[i]);
     set_record(payload, call, &record);
-    arena_free(&arena);
 }
 
 static uint64_t time_of(struct core *core, const struct toystore_request *request)
@@ -113,7 +101,8 @@ static uint64_t time_of(struct core *core, const struct toystore_request *reques
 }
 
 void payload_init(struct core *core, struct store_payload *payload, const struct quorum_call *call,
-                  const struct toystore_request *request, struct op_id name)
+                  const struct toystore_request *request, struct op_id name,
+                  const struct encoded_value *value)
 {
     *payload = (struct store_payload){.name = name, .time_us = time_of(core, request)};
     if (request->type == TOYSTORE_LINK) {
@@ -121,7 +110,7 @@ void payload_init(struct core *core, struct store_payload *payload, const struct
         payload->source = blob_copy(slice_public(request->value));
     } else if (request->change != TOYSTORE_DELETE) {
         payload->kind = key_is_coded(call->key) ? PAYLOAD_SHARDS : PAYLOAD_VALUE;
-        pack_value(core, payload, call, request);
+        pack_value(core, payload, call, request, value);
     }
 }
 
@@ -129,6 +118,9 @@ void payload_free(struct store_payload *payload)
 {
     blob_unref(&payload->packed);
     blob_unref(&payload->source);
+    blob_unref(&payload->head);
+    for (size_t i = 0; i < ELECTORATE_MAX; i++)
+        blob_unref(&payload->shards[i]);
 }
 
 void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_done_fn *answered)
@@ -161,32 +153,64 @@ void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_
                          params, answered);
 }
 
-static void send_shard(struct core *core, struct quorum_call *call, const struct record *whole,
-                       unsigned member)
+/* Returns the shard at `point`, and makes it if the replicas have changed since the encoding. */
+static struct blob *shard_at(const struct store_payload *payload, const struct record *whole,
+                             uint8_t point)
+{
+    struct buf shard = {0};
+    for (size_t i = 0; i < ELECTORATE_MAX; i++)
+        if (payload->shards[i] != NULL && payload->shards[i]->data[0] == point)
+            return blob_ref(payload->shards[i]);
+    shard_encode(&shard, whole->reg.version.value, whole->chunk.stripe, point);
+    return buf_take(&shard);
+}
+
+static void send_shard(struct core *core, const struct store_payload *payload,
+                       struct quorum_call *call, const struct record *whole, unsigned member)
 {
     struct record record = *whole;
-    struct buf shard = {0};
     struct slice encoded;
     int point = view_point(core, call->tally.electorate.members[member]);
     if (point < 0) /* it has left since this attempt began, which will end as stale */
         return;
-    shard_encode(&shard, whole->reg.version.value, whole->chunk.stripe, (uint8_t)point);
-    record.reg.version.value = buf_slice(&shard);
+    struct blob *shard = shard_at(payload, whole, (uint8_t)point);
+    record.reg.version.value = blob_slice(shard);
     quorum_send_one(core, call, member, pack_transfer(call, &record, &encoded));
-    buf_free(&shard);
+    blob_unref(&shard);
 }
 
-void payload_send(struct core *core, const struct store_payload *payload, struct quorum_call *call,
+/* Sends nothing if the value is too small to be a body. */
+static void send_heads(struct core *core, struct store_payload *payload, struct quorum_call *call,
+                       uint32_t witnesses)
+{
+    struct arena arena = {0};
+    struct slice head, body;
+    size_t body_min = core->config.body_min != 0 ? core->config.body_min : BODY_SIZE_MIN;
+    if (payload->head == NULL && chunk_split(&arena, payload->record, body_min, &head, &body))
+        payload->head = blob_copy(head);
+    arena_free(&arena);
+    for (; payload->head != NULL && witnesses != 0; witnesses &= witnesses - 1) {
+        struct transfer_item item = {.key = call->key, .record = blob_slice(payload->head)};
+        quorum_send_one(core, call, (unsigned)__builtin_ctz(witnesses),
+                        transfer_pack(transfer_head(call), &item));
+    }
+}
+
+void payload_send(struct core *core, struct store_payload *payload, struct quorum_call *call,
                   uint32_t members)
 {
     struct arena arena = {0};
+    uint32_t witnesses =
+        stand_in_witnesses(&call->tally.electorate, call->key) & members & ~call->asked;
+    if (payload->kind == PAYLOAD_VALUE && witnesses != 0)
+        send_heads(core, payload, call, witnesses);
     if (payload->kind != PAYLOAD_SHARDS) {
         quorum_send(core, call, members);
         return;
     }
     const struct record *whole = chunk_decode(&arena, payload->record);
     for (members &= ~call->asked; members != 0; members &= members - 1)
-        send_shard(core, call, whole, (unsigned)__builtin_ctz(members));
+        send_shard(core, payload, call, whole, (unsigned)__builtin_ctz(members));
     arena_free(&arena);
 }
 

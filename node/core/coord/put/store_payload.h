@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_CORE_STORE_PAYLOAD_H
 #define TOYSTORE_CORE_STORE_PAYLOAD_H
 
-#include "core/coord/quorum_call.h"
+#include "core/coord/put/store_encode.h"
 
 struct store_payload {
     enum { PAYLOAD_TOMBSTONE, PAYLOAD_VALUE, PAYLOAD_SHARDS, PAYLOAD_LINK } kind;
@@ -12,18 +12,22 @@ struct store_payload {
     struct blob *packed; /* contains `record`; of a value, it is the first Transfer */
     struct slice record; /* encoded; for shards, with the whole value; for a link, empty */
     struct blob *source; /* of a link: the key of the chunk that it shares */
-    bool sent;           /* `packed` was used for an attempt */
+    struct blob *head;   /* of a value with a body, for witnesses; NULL until one is sent it */
+    struct blob *shards[ELECTORATE_MAX]; /* those of struct encoded_value */
+    bool sent;                           /* `packed` was used for an attempt */
 };
 
-/* Compresses and encodes the request's value. `call` has its key and partition. */
+/* Packs the request, whose value has been encoded. `call` has its key and partition. */
 void payload_init(struct core *core, struct store_payload *payload, const struct quorum_call *call,
-                  const struct toystore_request *request, struct op_id name);
+                  const struct toystore_request *request, struct op_id name,
+                  const struct encoded_value *value);
 void payload_free(struct store_payload *payload);
 
 /* Begins the request of a new attempt of `call`. */
 void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_done_fn *answered);
-/* Sends it to those of `members` that have not been sent it. */
-void payload_send(struct core *core, const struct store_payload *payload, struct quorum_call *call,
+/* Sends it to those of `members` that have not been sent it. A witness gets only the head of a file
+ * chunk. */
+void payload_send(struct core *core, struct store_payload *payload, struct quorum_call *call,
                   uint32_t members);
 
 /* Varies the sequence of `*name` until the chunk's key, `text`, lies in the partition of `source`,

@@ -72,6 +72,9 @@ static void clear_attempt(struct coord_sum *sum)
     free(sum->places);
     free(sum->looks);
     free(sum->lines);
+    free(sum->twins);
+    sum->twins = NULL;
+    sum->twin_count = sum->twin_capacity = 0;
     map_free(&sum->visited);
     arena_free(&sum->arena);
     sum->questions = NULL;
@@ -310,12 +313,13 @@ static void select_on_all_replies(struct core *core, uint64_t handle,
         sum_retry(core, sum);
 }
 
+/* Asks witnesses only when the data nodes have not sufficed. */
 static void query_all_members(struct core *core, struct coord_sum *sum)
 {
     size_t count, kept = 0;
     node_id *ids = view_everybody(core, &count);
     for (size_t i = 0; i < count; i++)
-        if (rpc_reachable(core, ids[i]))
+        if (rpc_reachable(core, ids[i]) && (sum->attempt > 0 || !view_is_witness(core, ids[i])))
             ids[kept++] = ids[i];
     if (kept > 0)
         query_partitions(core, sum, ids, kept, select_on_all_replies);

@@ -25,6 +25,13 @@ struct sum_file {
     struct op_id file;
     uint64_t cookie; /* the position of its file record in the listing index */
     uint32_t line;
+    uint64_t twin; /* rules/annex.h; 0: none */
+};
+
+/* A file that counts only if no other has its twin number. */
+struct sum_twin {
+    uint64_t number, bytes;
+    uint32_t line;
 };
 
 /* A member that counts for a subset of the partitions. */
@@ -39,6 +46,7 @@ struct sum_member {
 struct sum_place {
     struct slice prefix; /* in the arena */
     uint32_t line;
+    bool is_annex; /* its subdirectories are annexes too, and do not count as directories */
 };
 
 /* A result line: one subdirectory with everything below it. Line 0 covers the other entries. */
@@ -88,6 +96,8 @@ struct coord_sum {
 
     struct sum_bucket drawers[SUM_BUCKETS];
     size_t drawer, record_count; /* drawer: the next bucket to distribute */
+    struct sum_twin *twins;
+    size_t twin_count, twin_capacity;
 };
 
 enum { SUM_NEW, SUM_WHO, SUM_WALK, SUM_FILES, SUM_PAUSE, SUM_DONE };
@@ -126,7 +136,7 @@ void sum_walk_continue(struct core *core, struct coord_sum *sum);
  * `line`. If `line` is 0, the directory gets a new line called `name`. */
 void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line,
                        struct slice name);
-void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t line);
+void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t line, uint64_t twin);
 
 /* ---- coord_sum_lookup.c ---- */
 extern const size_t sum_lookup_size;

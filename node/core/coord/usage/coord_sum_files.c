@@ -3,6 +3,7 @@
  * index order, so that a replica reads them sequentially (repair/file_sizes_serve.c). */
 #include "core/coord/usage/coord_sum.h"
 #include "core/view/view.h"
+#include "rules/annex.h"
 #include "rules/listing.h"
 
 #include <stdlib.h>
@@ -12,6 +13,7 @@ static int file_compare(const void *a, const void *b)
     const struct sum_file *one = a, *other = b;
     int order = compare_u64(one->cookie, other->cookie);
     order = order ? order : op_id_compare(&one->file, &other->file);
+    order = order ? order : compare_u64(one->twin, other->twin); /* a further name counts fully */
     return order ? order : compare_u64(one->line, other->line);
 }
 
@@ -53,6 +55,29 @@ static void distribute_bucket(struct core *core, struct coord_sum *sum)
     *drawer = (struct sum_bucket){0};
 }
 
+static void count_file(struct coord_sum *sum, uint32_t line, uint64_t bytes)
+{
+    sum->lines[line].files++;
+    sum->lines[line].bytes += bytes;
+}
+
+/* An annex is in line 0 unless it shares the line of the visible copy, which therefore is first. */
+static int twin_compare(const void *a, const void *b)
+{
+    const struct sum_twin *one = a, *other = b;
+    int order = compare_u64(one->number, other->number);
+    return order ? order : compare_u64(other->line, one->line);
+}
+
+static void count_twins(struct coord_sum *sum)
+{
+    if (sum->twin_count > 0)
+        qsort(sum->twins, sum->twin_count, sizeof *sum->twins, twin_compare);
+    for (size_t i = 0; i < sum->twin_count; i++)
+        if (i == 0 || sum->twins[i].number != sum->twins[i - 1].number)
+            count_file(sum, sum->twins[i].line, sum->twins[i].bytes);
+}
+
 static void request_sizes(struct core *core, struct coord_sum *sum);
 
 static void sizes_on_reply(struct core *core, uint64_t handle, uint64_t index,
@@ -74,9 +99,15 @@ static void sizes_on_reply(struct core *core, uint64_t handle, uint64_t index,
     for (size_t i = question->at; i < question->to && wire_get_U64(&cursor, &size); i++) {
         if (size == UINT64_MAX)
             continue;
-        struct sum_line *line = &sum->lines[sum->members[question->member].files[i].line];
-        line->files++;
-        line->bytes += stored_blocks(size);
+        const struct sum_file *file = &sum->members[question->member].files[i];
+        uint64_t bytes = stored_blocks(size & ~STORED_IS_VERSIONED);
+        if (file->twin != 0 && (size & STORED_IS_VERSIONED)) {
+            sum->twins = sum_array_append(sum->twins, &sum->twin_count, &sum->twin_capacity,
+                                          sizeof *sum->twins);
+            sum->twins[sum->twin_count - 1] = (struct sum_twin){file->twin, bytes, file->line};
+        } else {
+            count_file(sum, file->line, bytes);
+        }
     }
     sum_call_end(sum, question);
     request_sizes(core, sum);
@@ -118,8 +149,10 @@ static void request_sizes(struct core *core, struct coord_sum *sum)
                 return;
             send_request(core, sum, m, question);
         }
-    if (sum->open == 0)
-        sum_move(core, sum, SUM_DONE);
+    if (sum->open > 0)
+        return;
+    count_twins(sum);
+    sum_move(core, sum, SUM_DONE);
 }
 
 void sum_files(struct core *core, struct operation *operation)

@@ -36,7 +36,7 @@ void sum_lookup_add(struct coord_sum *sum, struct slice prefix, struct slice nam
     sum->looks =
         sum_array_append(sum->looks, &sum->look_count, &sum->look_capacity, sizeof *sum->looks);
     sum->looks[sum->look_count - 1] =
-        (struct sum_place){arena_copy(&sum->arena, buf_slice(&key)), line};
+        (struct sum_place){arena_copy(&sum->arena, buf_slice(&key)), line, false};
     buf_free(&key);
 }
 
@@ -52,7 +52,7 @@ static void count_entry(struct coord_sum *sum, const struct sum_lookup *lookup, 
         sum_directory_add(sum, buf_slice(&prefix), lookup->line, key_name(blob_slice(lookup->key)));
         buf_free(&prefix);
     } else if (kind == TOYSTORE_REFERENCE) {
-        sum_record_add(sum, &file, lookup->line);
+        sum_record_add(sum, &file, lookup->line, 0);
     } else if (kind != TOYSTORE_TOMBSTONE) {
         sum->lines[lookup->line].files++;
         sum->lines[lookup->line].bytes += stored_blocks(value.size);

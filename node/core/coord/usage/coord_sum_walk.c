@@ -3,18 +3,49 @@
  * is not counted twice. */
 #include "core/coord/usage/coord_sum.h"
 #include "core/view/view.h"
+#include "rules/annex.h"
 
 #include <stdlib.h>
 
 /* ---- results ---- */
 
-void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line, struct slice name)
+/* Returns false if the count has seen the prefix before. */
+static bool visit(struct coord_sum *sum, struct slice prefix)
 {
     struct hash128 hash = hash128(prefix);
     struct slice hash_key = slice_of(hash.bytes, sizeof hash.bytes);
     if (map_get(&sum->visited, hash_key) != NULL)
-        return;
+        return false;
     map_put(&sum->visited, hash_key, sum);
+    return true;
+}
+
+static void place_add(struct coord_sum *sum, struct slice prefix, uint32_t line, bool is_annex)
+{
+    sum->places =
+        sum_array_append(sum->places, &sum->place_count, &sum->place_capacity, sizeof *sum->places);
+    sum->places[sum->place_count - 1] =
+        (struct sum_place){arena_copy(&sum->arena, prefix), line, is_annex};
+}
+
+static void annexes_add(struct coord_sum *sum, struct slice owner, uint32_t line)
+{
+    for (enum annex_kind kind = ANNEX_VERSIONS; kind <= ANNEX_UPLOADS; kind++) {
+        struct buf prefix = {0};
+        annex_prefix(&prefix, owner, kind);
+        if (visit(sum, buf_slice(&prefix)))
+            place_add(sum, buf_slice(&prefix), line, true);
+        buf_free(&prefix);
+    }
+}
+
+void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line, struct slice name)
+{
+    if (!visit(sum, prefix))
+        return;
+    /* The annex of a directory below the top level is inside that of its bucket. */
+    bool has_annexes =
+        line == 0 && prefix.size > 0 && (sum->line_count == 0 || blob_slice(sum->key).size == 0);
     if (line == 0) { /* the root of the count, or one of its subdirectories */
         sum->lines =
             sum_array_append(sum->lines, &sum->line_count, &sum->line_capacity, sizeof *sum->lines);
@@ -23,12 +54,12 @@ void sum_directory_add(struct coord_sum *sum, struct slice prefix, uint32_t line
     } else {
         sum->lines[line].directories++;
     }
-    sum->places =
-        sum_array_append(sum->places, &sum->place_count, &sum->place_capacity, sizeof *sum->places);
-    sum->places[sum->place_count - 1] = (struct sum_place){arena_copy(&sum->arena, prefix), line};
+    place_add(sum, prefix, line, false);
+    if (has_annexes)
+        annexes_add(sum, prefix, line);
 }
 
-void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t line)
+void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t line, uint64_t twin)
 {
     char text[OP_TEXT_SIZE + 1];
     op_text(text, file);
@@ -36,7 +67,7 @@ void sum_record_add(struct coord_sum *sum, const struct op_id *file, uint32_t li
     struct sum_bucket *drawer = &sum->drawers[cookie / ((UINT64_MAX >> 1) / SUM_BUCKETS + 1)];
     drawer->files =
         sum_array_append(drawer->files, &drawer->count, &drawer->capacity, sizeof *drawer->files);
-    drawer->files[drawer->count - 1] = (struct sum_file){*file, cookie, line};
+    drawer->files[drawer->count - 1] = (struct sum_file){*file, cookie, line, twin};
     sum->record_count++;
 }
 
@@ -57,7 +88,13 @@ static bool add_directories(struct coord_sum *sum, const struct sum_place *place
         struct buf key = {0}, prefix = {0};
         key_join(&key, parent_prefix, directory.name);
         key_entries(&prefix, buf_slice(&key), directory.flags, &directory.file, slice_of(NULL, 0));
-        sum_directory_add(sum, buf_slice(&prefix), line, directory.name);
+        if (!place->is_annex)
+            sum_directory_add(sum, buf_slice(&prefix), line, directory.name);
+        else if (visit(sum, buf_slice(&prefix)))
+            place_add(sum, buf_slice(&prefix), line, true);
+        /* A restore or a mirror can put a bucket below the top level. */
+        if (directory.flags & FLAG_VERSIONED)
+            annexes_add(sum, buf_slice(&prefix), line ? line : (uint32_t)(sum->line_count - 1));
         buf_free(&key);
         buf_free(&prefix);
     }
@@ -73,11 +110,16 @@ static bool add_item(struct coord_sum *sum, const struct sum_call *question,
     sum->lines[place.line].files += item->files;
     sum->lines[place.line].bytes += item->bytes;
     struct cursor cursor = cursor_of(item->records.items);
+    uint64_t twin = 0;
     for (uint32_t i = 0; i < item->records.count; i++) {
+        static const uint8_t no_session[SESSION_SIZE];
         struct op_id file;
         if (!wire_get_OPID(&cursor, &file))
             return false;
-        sum_record_add(sum, &file, place.line);
+        bool is_twin_number = memcmp(file.session.bytes, no_session, SESSION_SIZE) == 0;
+        if (!is_twin_number)
+            sum_record_add(sum, &file, place.line, twin);
+        twin = is_twin_number ? file.sequence : 0;
     }
     return add_directories(sum, &place, &item->directories);
 }

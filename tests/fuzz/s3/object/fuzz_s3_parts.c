@@ -1,4 +1,5 @@
-/* The decoders of multipart uploads: table entries, part lists, part sizes and copy ranges. */
+/* The decoders of multipart uploads: table entries, part lists, part sizes, copy ranges and
+ * stored checksums. */
 #include "fuzz.h"
 
 #include "s3/object/parts.h"
@@ -25,11 +26,12 @@ static void check_list(struct slice bytes)
     size_t count;
     if (document && s3_part_list_parse(document, &parts, &count) == S3_OK) {
         char text[S3_OBJECT_CHECKSUM_SIZE];
+        struct s3_object_checksum checksum;
         unsigned number;
         assert(count > 0 && parts[0].number >= 1 && parts[count - 1].number <= S3_PARTS_MAX);
         s3_parts_etag(parts, count, text);
         assert(strtoul(strchr(text, '-') + 1, NULL, 10) == count);
-        s3_parts_checksum(parts, count, parts[0].checksum.kind, S3_COMPOSITE, text);
+        s3_parts_checksum(parts, count, parts[0].checksum.kind, S3_COMPOSITE, &checksum);
         assert(s3_part_list_match(parts, count, parts, count - 1, &number) == S3_INVALID_PART);
         assert(number == parts[count - 1].number);
     }
@@ -43,6 +45,9 @@ void fuzz_one(struct slice bytes)
     uint64_t first, last;
     check_entry(bytes);
     check_list(bytes);
+    struct s3_object_checksum stored = s3_checksum_xattr_parse(bytes, "etag-2");
+    assert(stored.parts <= S3_PARTS_MAX);
+    assert(!stored.sum.kind || !s3_checksum_xattr_parse(bytes, "another").sum.kind);
     if (s3_part_sizes_find(bytes, OBJECT_SIZE, 2, &place))
         assert(place.count <= S3_PARTS_MAX && place.offset + place.size <= OBJECT_SIZE);
     if (s3_copy_range_parse(bytes, &first, &last))
@@ -52,7 +57,7 @@ void fuzz_one(struct slice bytes)
 void fuzz_example(struct prng *prng, struct buf *out)
 {
     static const char *const texts[] = {
-        "500x3,7x1", "bytes=5-1048575",
+        "500x3,7x1", "bytes=5-1048575", "CRC32 JRTCyQ==-2 etag-2",
         "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber>"
         "<ETag>\"0123456789abcdef0123456789abcdef\"</ETag><ChecksumCRC32>JRTCyQ==</ChecksumCRC32>"
         "</Part><Part><ETag>x</ETag><PartNumber>9999</PartNumber></Part></"

@@ -24,7 +24,7 @@ def wait_until(condition):
 def test_create_and_delete():
     for name in "ab", "Upper", "a_b", "-ab", "ab-", "a..b", "a.-b", "10.0.0.1", "x" * 64:
         admin.request("PUT", "/" + name).expect(400, "InvalidBucketName")
-    admin.request("PUT", "/locked", headers={"x-amz-bucket-object-lock-enabled": "true"}).expect(501)
+    admin.request("PUT", "/locked", headers={"x-amz-bucket-object-lock-enabled": "perhaps"}).expect(400)
     admin.request("PUT", "/open", headers={"x-amz-acl": "public-read-write"}).expect(501)
     admin.request("PUT", "/tagged", body="<CreateBucketConfiguration><Tags/></CreateBucketConfiguration>").expect(501)
     inside.request("PUT", "/site").expect(403)

@@ -1,10 +1,12 @@
-"""listing.py whole|limited MOUNT ADDRESS...: see listing.sh."""
+"""listing.py whole|markers|limited MOUNT ADDRESS...: see listing.sh."""
 import concurrent.futures
 import hashlib
+import http.client
 import itertools
 import os
 import pathlib
 import random
+import re
 import sys
 import urllib.parse
 
@@ -125,21 +127,66 @@ def test_large_directory():
         (directory.parent / key).touch()
     assert listing("large", VERSIONS[0], {}) == keys
 
-    # A node reads the directory once for a whole listing, so a continuation lacks a key that is newer
-    # than the first page. It omits what has vanished. A new listing never uses the names of an old one.
+    # Only a page with a token may lack a key that is newer than the first page. It omits what has vanished.
     for version in VERSIONS[:2]:
         query, one_node = {"prefix": "flat/1", "max-keys": 400}, itertools.repeat(clients[0])
         abandoned, continued = (pages("large", version, query, nodes=one_node) for _ in range(2))
         found = next(continued)
         clients[1].request("DELETE", "/large/" + keys.pop(1500)).expect(204)
         clients[1].request("PUT", f"/large/flat/1900 {version[1]}").expect(200)
-        assert found + sum(continued, []) == model(keys, "flat/1", "", "")
+        added = [f"flat/1900 {version[1]}"] if version[2] else []
+        assert found + sum(continued, []) == model(keys + added, "flat/1", "", "")
         next(abandoned)
         keys += [f"flat/1900 {version[1]}", f"flat/1600 {version[1]}"]
         clients[1].request("PUT", "/large/" + keys[-1]).expect(200)
         assert listing("large", version, query, nodes=one_node) == model(keys, "flat/1", "", "")
     assert listing("large", VERSIONS[1], {"prefix": "flat/1", "max-keys": 150}) == model(keys, "flat/1", "", "")
     assert len(clients[2].request("GET", "/large", {"max-keys": 5000}).expect(200).texts("Key")) == 1000
+
+
+def scanned_entries(client):
+    link = http.client.HTTPConnection(client.address.split(":")[0], 8001, timeout=120)
+    link.request("GET", "/.toystore/metrics")
+    return int(re.search(rb"^toystore_s3_scanned_entries_total (\d+)", link.getresponse().read(), re.M)[1])
+
+
+def test_pages_by_marker():
+    """Each page shows all earlier changes, and a node reads the directory only for its first page."""
+    def page(client, version, marker):
+        query = {"prefix": "flat/0", "delimiter": "/", "max-keys": 20}
+        found = next(pages("large", version, query, marker, iter([client])))
+        assert found == model(keys, "flat/0", "/", marker)[:20], (version, marker, found)
+        return found[-1]
+
+    keys = [f"flat/{number:04}" for number in range(1000)]
+    marker = "flat/0099"
+    for client in clients:
+        marker = page(client, VERSIONS[0], marker)
+    before = sum(map(scanned_entries, clients))
+    for version, client in itertools.product(VERSIONS, clients):
+        added = [marker + " file", marker + " directory/file"]
+        for key in added:
+            rng.choice(clients).request("PUT", "/large/" + key).expect(200)
+        keys += added
+        page(client, version, marker)
+        marker = page(client, version, marker[:-3] + f"{int(marker[-3:]) + 25:03}")
+    # That was six pages for each node. A node that is slow to answer may cause a read.
+    assert before > 2100 and sum(map(scanned_entries, clients)) - before <= 2 * 2200 * len(clients)
+
+    # A file becomes a directory, which a mount then removes, behind the last page of an unfinished listing.
+    file = mount / "large/flat/0900"
+    page(clients[0], VERSIONS[0], "flat/0800")
+    file.unlink()
+    file.mkdir()
+    keys[900] += "/"
+    page(clients[0], VERSIONS[0], "flat/0870")
+    page(clients[0], VERSIONS[0], "flat/0890")
+    file.rmdir()
+    del keys[900]
+    page(clients[0], VERSIONS[0], "flat/0890")
+    file.touch()
+    for key in keys[999:]:
+        clients[0].request("DELETE", "/large/" + key).expect(204)
 
 
 def test_directories_come_and_go():
@@ -187,9 +234,12 @@ def test_limited_key():
 
 if sys.argv[1] == "limited":
     test_limited_key()
+elif sys.argv[1] == "markers":
+    test_pages_by_marker()
 else:
     test_against_model()
     test_control_characters()
     test_large_directory()
+    test_pages_by_marker()
     test_directories_come_and_go()
     test_bad_parameters()

@@ -83,6 +83,10 @@ class Bucket:
         objects = "".join(f"<Object><Key>{escape(key)}</Key></Object>" for key in keys)
         return self.request("POST", "", {"delete": ""}, body=f"<Delete>{objects}</Delete>", via=via)
 
+    def set_versioning(self, status):
+        body = f"<VersioningConfiguration><Status>{status}</Status></VersioningConfiguration>"
+        self.request("PUT", "", {"versioning": ""}, body=body).expect(200)
+
     def listing(self, prefix="", via=1):
         """Maps each key to its ETag."""
         response = self.request("GET", "", {"list-type": 2, "prefix": prefix}, via=via).expect(200)

@@ -84,6 +84,23 @@ def test_checksums_are_verified(bucket):
     equal(upload.complete(headers={"x-amz-checksum-crc32": crc}).expect(200).texts("ChecksumCRC32"), [crc])
 
 
+def test_long_upload_through_all_nodes(bucket):
+    """Nodes keep such an upload open, and must notice each other's parts, also replaced ones."""
+    upload = Upload(bucket, "key")
+    bodies = {number: data(5 * MIB, number) for number in (70, 200)} | {330: data(50000)}
+    for number in range(64, 330):
+        upload.part(number, bodies.get(number) or data(40000, number), via=number // 2).expect(200)
+        if number % 8 == 1:
+            upload.part(330, data(50000, number), via=number).expect(200)
+    upload.part(330, bodies[330]).expect(200)
+    upload.part(330, b"wrong", {"content-md5": "A" * 22 + "=="}).expect(400)
+    upload.part(331, b"x").expect(200)
+    equal(len(upload.request("GET").texts("Part")), 268)
+    upload.complete(sorted(bodies), via=1).expect(200)
+    upload.part(331, b"x").expect(404, "NoSuchUpload")
+    assert bucket.get("key", via=0).body == b"".join(bodies.values())
+
+
 def test_uploads_are_listed_only_by_s3(bucket):
     keys = ["a", "b", "b", "c/1", "c/2", "d<&"]
     started = [Upload(bucket, key) for key in keys]

@@ -275,13 +275,10 @@ def test_quotas(bucket):
     upload = Upload(bucket, "q/upload")
     upload.part(1, data(3 * MIB)).expect(403, "QuotaExceeded")
     wait_for(lambda: upload.part(1, data(MIB + MIB // 2)).status == 200)
-    bucket.put("q/fits", data(MIB + MIB // 2)).expect(200)
-    probe = Upload(bucket, "q/probe")
-    wait_for(lambda: probe.part(1, data(MIB), via=1).code == "QuotaExceeded")
-    upload.complete(via=1).expect(403, "QuotaExceeded")
-    bucket.put("q/fits", data(MIB, 1), via=1).expect(200)
-    bucket.delete("q/fits").expect(204)
-    wait_for(lambda: upload.complete().status == 200)
+    upload.part(1, data(MIB + MIB // 2, 1)).expect(200)  # in place of the earlier part
+    bucket.put("q/large", data(MIB)).expect(403, "QuotaExceeded")
+    upload.complete(via=1).expect(200)  # it does not count twice
+    bucket.put("q/upload", data(MIB, 1), via=1).expect(200)
 
 
 def test_snapshots_and_undelete(bucket):

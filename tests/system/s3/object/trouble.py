@@ -18,7 +18,10 @@ def older_member():
     for response in (bucket.put("plain", b"x", {"x-amz-meta-k": "v"}, via=1),
                      bucket.put("plain", data(MIB), via=1),
                      bucket.put("a/small", b"x", via=1),
-                     bucket.request("POST", "key", {"uploads": ""}, via=1)):
+                     bucket.request("POST", "key", {"uploads": ""}, via=1),
+                     bucket.request("PUT", "", {"lifecycle": ""}, via=1, body=(
+                         "<LifecycleConfiguration><Rule><Status>Enabled</Status><Expiration>"
+                         "<Days>1</Days></Expiration></Rule></LifecycleConfiguration>"))):
         assert "upgrade" in response.expect(503).texts("Message")[0]
     equal(bucket.listing(via=2), {"plain": etag_of(BODIES["plain"])})
 

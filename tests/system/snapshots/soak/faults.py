@@ -5,7 +5,7 @@ import signal
 import subprocess
 import time
 
-from cluster import NODES, SETTLE_S, STRIPE, Failure, mount_new_disk, say, wait_for
+from cluster import HAS_WITNESS, NODES, SETTLE_S, STRIPE, Failure, mount_new_disk, say, wait_for
 from workloads import CODED
 
 WRITING_MOUNTS = ("a", "b")
@@ -100,7 +100,7 @@ def fill_disk(soak, rand):
 
 def pull_disk(soak, rand):
     """The disk comes back, or a new one takes its place."""
-    cluster, node = soak.cluster, rand.choice(soak.cluster.members)
+    cluster, node = soak.cluster, rand.choice(soak.cluster.data_nodes())
     disk, shelf = rand.choice(cluster.disks(node)), f"{soak.work}/shelf"
     wait_for(SETTLE_S, lambda: os.path.exists(f"{disk}/DISK"), f"{node} to use {disk}")
     os.makedirs(shelf, exist_ok=True)
@@ -125,7 +125,7 @@ def add_or_remove_node(soak, rand):
     if len(cluster.members) == NODES:
         cluster.add_node()
         return
-    node = rand.choice(cluster.members)
+    node = rand.choice(cluster.data_nodes())
     cluster.must("leave", node=node)
     cluster.members.remove(node)
     cluster.stop(node, signal.SIGTERM)
@@ -138,12 +138,12 @@ def replace_node(soak, rand):
     cluster.stop(old)
     cluster.discard_disk(old)
     asked = cluster.members[0]
-    cluster.must("replace", old, cluster.add_node(), "--force", node=asked)
+    cluster.must("replace", old, cluster.add_node(old in cluster.witnesses), "--force", node=asked)
 
 
 def change_replication_factor(soak, rand):
     possible = [copies for copies in (2, 4) if STRIPE + copies - 1 <= len(soak.cluster.members)]
-    soak.cluster.must("config", "copies", rand.choice(possible))
+    soak.cluster.must("config", "copies", 2 if HAS_WITNESS else rand.choice(possible))
     linger(soak, rand, 10)
     soak.cluster.must("config", "copies", 3)
 
@@ -177,5 +177,7 @@ def inject_faults(soak):
         say(fault.__name__)
         fault(soak, rand)
         soak.cluster.wait_until_settled()
+        if HAS_WITNESS:
+            wait_for(SETTLE_S, soak.cluster.has_two_copies, "the second copy of new data")
         if soak.cluster.exited():
             return

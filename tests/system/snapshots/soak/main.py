@@ -50,27 +50,29 @@ class Soak:
 
     def problem(self, text):
         self.problems.append(text)
-        say("PROBLEM:", text)
+        print("FAIL:", text, flush=True)
 
     def guarded(self, name, action):
         try:
             action()
         except Failure as failure:
             self.problem(f"{name}: {failure}")
-        except Exception:
-            self.problem(f"{name}: {traceback.format_exc()}")
+        except Exception as error:
+            self.problem(f"{name}: {error!r}\n{traceback.format_exc()}")
 
 
 def set_up(soak):
     cluster = soak.cluster
     cluster.bootstrap(NODES)
-    cluster.must("config", "stripe", STRIPE)
+    if STRIPE:
+        cluster.must("config", "stripe", STRIPE)
     cluster.wait_until_settled()
     for name in ("a", "b", "reader"):
         cluster.start_mount(name)
     for name in WORKLOADS:
         os.makedirs(f"{soak.work}/a/tree/{name}")
-    cluster.must("class", CODED, "coded")
+    if STRIPE:
+        cluster.must("class", CODED, "coded")
     os.environ.update(re.findall(r"^(AWS_\w+)=(.*)$", cluster.must("key", "add", "soak").decode(), re.MULTILINE))
     for directory, size in QUOTAS.items():
         cluster.must("quota", directory, size)

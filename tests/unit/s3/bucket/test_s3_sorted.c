@@ -120,10 +120,11 @@ static void test_readers_that_compete_for_memory_miss_no_name(void **state)
         size_t index = prng_below(&prng, ARRAY_COUNT(readers));
         struct reader *reader = &readers[index];
         struct slice label = slice_of(&index, sizeof index);
-        reader->names = s3_sorted_take(pool, label, slice_str("d"));
+        reader->names = s3_sorted_take(pool, slice_str("d"), label, reader->after);
         for (uint64_t left = 1 + prng_below(&prng, 50); left > 0 && read_next(pool, reader); left--)
             assert_in_range(s3_name_pool_bytes(pool), 1, BYTES_MAX);
-        s3_sorted_keep(reader->names, reader->after, label, slice_str("d"));
+        s3_sorted_advance(reader->names, reader->after);
+        s3_sorted_keep(reader->names, slice_str("d"), label);
     }
     assert_in_range(readers[3].reads, 2, 20);
     s3_name_pool_free(pool);
@@ -135,25 +136,42 @@ static void test_kept_names_serve_only_their_listing_and_expire(void **state)
     struct s3_name_pool *pool = new_pool(S3_SORTED_BYTES_MAX);
     struct slice one = slice_str("one"), two = slice_str("two"), directory = slice_str("d");
     const char *name;
-    s3_sorted_keep(read_directory(pool, 10, ""), "0000004", one, directory);
-    assert_null(s3_sorted_take(pool, two, directory));
-    assert_null(s3_sorted_take(pool, one, slice_str("e")));
+    s3_sorted_keep(read_directory(pool, 10, "0000004"), directory, one);
+    assert_null(s3_sorted_take(pool, directory, two, "0000004"));
+    assert_null(s3_sorted_take(pool, slice_str("e"), one, "0000004"));
+    assert_null(s3_sorted_take(pool, directory, one, "0000003"));
+    assert_null(s3_sorted_take(pool, directory, slice_str(""), "0000004")); /* it has no position */
     pass_ms(S3_SORTED_KEEP_MS - 1);
 
-    struct s3_sorted *names = s3_sorted_take(pool, one, directory);
+    struct s3_sorted *names = s3_sorted_take(pool, directory, one, "0000004");
     assert_non_null(names);
     assert_int_equal(s3_sorted_next(names, "0000003", &name), S3_SORTED_UNKNOWN);
     assert_int_equal(s3_sorted_next(names, "0000004", &name), S3_SORTED_FOUND);
     assert_string_equal(name, "0000005");
-    s3_sorted_keep(names, "0000005", one, directory);
+    s3_sorted_keep(names, directory, one);
     pass_ms(S3_SORTED_KEEP_MS - 1);
     assert_int_not_equal(s3_name_pool_bytes(pool), 0);
     pass_ms(2);
     assert_int_equal(s3_name_pool_bytes(pool), 0);
+    s3_name_pool_free(pool);
+}
 
-    s3_sorted_keep(read_directory(pool, 10, ""), "", two, directory);
-    s3_sorted_forget(pool, two);
-    assert_int_equal(s3_name_pool_bytes(pool), 0);
+/* A name that is added behind a cut must not hide the names that the cut has dropped. */
+static void test_changes_do_not_extend_a_cut_list(void **state)
+{
+    (void)state;
+    enum { BYTES_MAX = 100 }; /* two names */
+    struct s3_name_pool *pool = new_pool(BYTES_MAX);
+    struct s3_sorted *names = read_directory(pool, 10, "");
+    const char *name;
+    s3_sorted_remove(names, (const char *[]){"absent", "0000000"}, 2);
+    s3_sorted_add(names, (const char *[]){"0000005x"}, 1);
+    assert_int_equal(s3_sorted_next(names, "", &name), S3_SORTED_FOUND);
+    assert_string_equal(name, "0000001");
+    assert_int_equal(s3_sorted_next(names, "0000001", &name), S3_SORTED_UNKNOWN);
+    s3_sorted_remove(names, (const char *[]){"0000001"}, 1);
+    s3_sorted_add(names, (const char *[]){"0000005x"}, 1);
+    assert_int_equal(s3_sorted_next(names, "", &name), S3_SORTED_UNKNOWN);
     s3_name_pool_free(pool);
 }
 
@@ -163,6 +181,7 @@ int main(void)
         cmocka_unit_test(test_a_huge_directory_is_read_once_for_each_window),
         cmocka_unit_test(test_readers_that_compete_for_memory_miss_no_name),
         cmocka_unit_test(test_kept_names_serve_only_their_listing_and_expire),
+        cmocka_unit_test(test_changes_do_not_extend_a_cut_list),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

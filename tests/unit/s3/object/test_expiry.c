@@ -8,6 +8,7 @@
 #include "../../store_double.h"
 
 #include "s3/object/upload.h"
+#include "vfs/vfs_annex.h"
 
 enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, DAY_MS = 24 * HOUR_MS };
 
@@ -100,8 +101,39 @@ static void only_idle_uploads_expire(void **state)
     store_close();
 }
 
+static void uploads_of_a_removed_bucket_expire(void **state)
+{
+    (void)state;
+    struct vfs_config config = {.face = double_face, .durable = true, .strict = 1};
+    struct vfs_attributes directory = {.set = VFS_SET_LIKE_PARENT, .attr.st_mode = S_IFDIR | 0777};
+    struct vfs_path path = {.text = "bucket"};
+    store_open();
+    store.protocol = 6;
+    vfs = vfs_new(&config);
+    void *expiry = s3_upload_expiry.create(&config);
+    uploads = NULL;
+    vfs_make(vfs, path, &directory, NULL, VFS_EXCLUSIVE, keep, NULL);
+    assert_int_equal(ended(), 0);
+    struct vfs_node *bucket = uploads;
+    uploads = NULL;
+    vfs_annex(bucket, ANNEX_UPLOADS, VFS_MISSING_IS_MADE, keep, NULL);
+    assert_int_equal(ended(), 0);
+    create("idle");
+    vfs_remove(vfs, path, VFS_RMDIR, NULL, keep, NULL);
+    assert_int_equal(ended(), 0);
+
+    assert_true(exists("idle"));
+    pass_ms((uint64_t)7 * DAY_MS + HOUR_MS);
+    assert_false(exists("idle"));
+
+    s3_upload_expiry.destroy(expiry);
+    vfs_abandon(vfs);
+    store_close();
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(only_idle_uploads_expire)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(only_idle_uploads_expire),
+                                       cmocka_unit_test(uploads_of_a_removed_bucket_expire)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,13 @@
+# S3 buckets in backups and mirrors. The decoders need no cluster, and have a fuzz target.
+bucket_decoder_sources = files(
+  '../backup/bucket_member.c',
+  '../mirror/format/buckets.c',
+  'saved_key.c',
+)
+bucket_sources = bucket_decoder_sources + files(
+  '../../s3/bucket/policy.c',
+  'bucket.c',
+  'import.c',
+  'import_settings.c',
+  'public.c',
+)

@@ -1,0 +1,322 @@
+/* Checks and repairs the version store; see check_versions.h.
+ *
+ * For each bucket, the names of the data files are read first, and then the lists. A list names a
+ * data file before it exists and until it is gone, but each difference is read again all the same,
+ * because the two reads are no snapshot. */
+#include "cli/cmd/check_versions.h"
+
+#include "cli/client/version_walk.h"
+#include "fs/core/store/keys.h"
+#include "vfs/vfs_annex.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+struct auditor {
+    struct store_io io;
+    enum versions_audit audit;
+    struct check_report *report;
+    struct map findings; /* a set: the last components of the paths that the node has found */
+    struct map data; /* of one bucket: name of a data file -> its place, until a list names it */
+    struct arena arena;
+    struct versions_outcome outcome;
+    size_t differences; /* between the lists and the data files of this bucket */
+    bool has_loss;      /* so a file without a name may be the only copy of something */
+};
+
+static void note_problem(struct auditor *auditor, const char *path, const struct reply *reply)
+{
+    if (reply && reply->why)
+        report_path(path, reply->why);
+    if (auditor->report->summary.problem.size == 0)
+        auditor->report->summary.problem = slice_str("some object versions could not be read");
+}
+
+/* Takes over `path`. */
+static void add_finding(struct auditor *auditor, uint32_t kind, char *path)
+{
+    struct check_report *report = auditor->report;
+    report->findings =
+        base_realloc(report->findings, (report->finding_count + 1) * sizeof *report->findings);
+    report->findings[report->finding_count++] = (struct check_finding){
+        .kind = kind, .path = arena_copy(&report->arena, slice_str(path)), .live = true};
+    ++*(kind == CHECK_LOST ? &report->summary.lost : &report->summary.unreachable);
+    auditor->has_loss = true;
+    auditor->differences++;
+    free(path);
+}
+
+static int change_key(struct auditor *auditor, struct vfs_node *bucket, const char *key,
+                      const struct versions_change *change)
+{
+    struct reply reply = {0};
+    versions_change(bucket, key, change, NULL, reply_store, &reply);
+    int error = store_io_wait(&auditor->io, &reply);
+    if (error < 0)
+        note_problem(auditor, key, &reply);
+    reply_clear(&reply);
+    return error;
+}
+
+/* ---- the data files of a bucket ---- */
+
+/* Adds the files of one page to auditor->data, and its directories to `places`. */
+static void take_page(struct auditor *auditor, const char *place, const struct reply *page,
+                      struct buf *places)
+{
+    for (size_t i = 0; i < page->count; i++) {
+        const char *name = page->entries[i].name;
+        size_t size = strlen(place) + strlen(name) + sizeof "/";
+        bool is_directory = S_ISDIR(page->entries[i].attr.st_mode);
+        char *text = arena_alloc(&auditor->arena, size);
+        snprintf(text, size, "%s%s%s", place, is_directory ? name : "", is_directory ? "/" : "");
+        if (is_directory)
+            buf_append(places, (const void *)&text, sizeof text);
+        else
+            map_put(&auditor->data, slice_str(name), text);
+    }
+}
+
+static int find_annex(const struct version_walk *walk, struct reply *ret)
+{
+    vfs_annex(walk->bucket, ANNEX_VERSIONS, VFS_MISSING_FAILS, reply_store, ret);
+    int error = store_io_wait(walk->io, ret);
+    if (error < 0 && error != -ENOENT)
+        note_problem(walk->arg, walk->bucket_name, ret);
+    return error;
+}
+
+static void read_data_names(struct version_walk *walk)
+{
+    struct auditor *auditor = walk->arg;
+    struct reply annex = {0};
+    struct buf places = {0}; /* pointers */
+    const char *place = "";
+    if (find_annex(walk, &annex) == 0)
+        buf_append(&places, (const void *)&place, sizeof(const char *));
+    for (uint64_t after = 0; after != 0 || places.size > 0;) {
+        struct reply page = {0};
+        if (after == 0) {
+            places.size -= sizeof(const char *);
+            memcpy((void *)&place, places.blob->data + places.size, sizeof(const char *));
+        }
+        vfs_list(walk->io->vfs, (struct vfs_path){.at = annex.node, .text = place}, after,
+                 VFS_LIST_NAMES, reply_store, &page);
+        if (store_io_wait(walk->io, &page) < 0)
+            note_problem(auditor, walk->bucket_name, &page);
+        take_page(auditor, place, &page, &places);
+        after = page.next;
+        reply_clear(&page);
+    }
+    buf_free(&places);
+    reply_clear(&annex);
+}
+
+/* Returns true if the key's list has the data file, or may have it among unfinished changes. */
+static bool may_be_listed(const struct version_walk *walk, const char *key,
+                          const struct object_version *version)
+{
+    struct version_history history;
+    struct reply reply = {0};
+    versions_read(walk->bucket, key, &history, reply_store, &reply);
+    bool is_listed = store_io_wait(walk->io, &reply) < 0 || history.is_untidy ||
+                     op_equal(&history.hidden.identity, &version->identity);
+    for (size_t i = 0; i < history.count; i++)
+        is_listed = is_listed || op_equal(&history.versions[i].identity, &version->identity);
+    version_history_free(&history);
+    reply_clear(&reply);
+    return is_listed;
+}
+
+static bool data_exists(const struct version_walk *walk, struct vfs_path path, struct reply *ret)
+{
+    vfs_stat(walk->io->vfs, path, reply_store, ret);
+    int error = store_io_wait(walk->io, ret);
+    if (error < 0 && error != -ENOENT)
+        note_problem(walk->arg, walk->bucket_name, ret);
+    return error == 0;
+}
+
+/* A data file outlives its list if the cluster loses that list. */
+static void check_unlisted(const struct version_walk *walk, struct vfs_path path, const char *place)
+{
+    struct auditor *auditor = walk->arg;
+    struct versions_change change = {.action = VERSIONS_RELIST};
+    struct reply before = {0};
+    struct reply after = {0};
+    char *key = data_exists(walk, path, &before)
+                    ? versions_describe_data(before.node, &change.version)
+                    : NULL;
+    change.version.place = place;
+    if (key && !may_be_listed(walk, key, &change.version) && data_exists(walk, path, &after)) {
+        char *shown = version_walk_path(walk->bucket_name, key, &change.version.id);
+        auditor->has_loss = true;
+        if (auditor->audit == VERSIONS_REPAIR &&
+            change_key(auditor, walk->bucket, key, &change) == 0) {
+            report_path(shown, "was missing from its version list, and is back");
+            auditor->differences++;
+            auditor->outcome.relisted++;
+            free(shown);
+        } else {
+            add_finding(auditor, CHECK_UNREACHABLE_FILE, shown);
+        }
+    }
+    free(key);
+    reply_clear(&before);
+    reply_clear(&after);
+}
+
+/* The nodes have found the same differences, but cannot name their versions. */
+static void drop_slot_findings(struct check_report *report, const char *bucket)
+{
+    char *path = version_walk_path(bucket, VERSION_SLOT_NAME, NULL);
+    size_t kept = 0;
+    for (size_t i = 0; i < report->finding_count; i++) {
+        const struct check_finding *finding = &report->findings[i];
+        if (key_has_prefix(finding->key, VERSION_SLOT_KEY) &&
+            slice_equal(finding->path, slice_str(path)))
+            --*(finding->kind == CHECK_LOST ? &report->summary.lost : &report->summary.unreachable);
+        else
+            report->findings[kept++] = *finding;
+    }
+    report->finding_count = kept;
+    free(path);
+}
+
+static void finish_bucket(struct version_walk *walk)
+{
+    struct auditor *auditor = walk->arg;
+    struct reply reply = {0};
+    if (walk->directory[0] == '\0' && walk->errors == 0 && find_annex(walk, &reply) == 0) {
+        MAP_EACH(entry, &auditor->data)
+        {
+            char *name = base_string(map_key(entry));
+            char *text = path_join(entry->value, name);
+            if (!store_io_failed(walk->io))
+                check_unlisted(walk, (struct vfs_path){.at = reply.node, .text = text},
+                               entry->value);
+            free(text);
+            free(name);
+        }
+    }
+    reply_clear(&reply);
+    if (auditor->audit == VERSIONS_REPAIR && !store_io_failed(walk->io)) {
+        vfs_annex_prune(walk->bucket, ANNEX_LISTS, reply_store, &reply);
+        store_io_wait(walk->io, &reply); /* it fails unless the bucket has no versions */
+        reply_clear(&reply);
+    }
+    if (auditor->differences > 0)
+        drop_slot_findings(auditor->report, walk->bucket_name);
+    auditor->differences = 0;
+    map_free(&auditor->data);
+    auditor->data = (struct map){0};
+    arena_free(&auditor->arena);
+}
+
+/* ---- the lists ---- */
+
+static void check_version(const struct version_walk *walk, const struct object_version *version)
+{
+    struct auditor *auditor = walk->arg;
+    struct check_report *report = auditor->report;
+    struct op_id identity = op_from_public(version->identity);
+    char name[OP_TEXT_SIZE + 1];
+    op_text(name, &identity);
+    bool is_found = map_get(&auditor->findings, slice_str(name)) != NULL;
+    bool exists = map_remove(&auditor->data, slice_str(name)) != NULL;
+    if (exists && !is_found)
+        return;
+    char *path = version_walk_path(walk->bucket_name, walk->key, &version->id);
+    for (size_t i = 0; is_found && i < report->finding_count; i++)
+        if (slice_equal(key_name(report->findings[i].path), slice_str(name)))
+            report->findings[i].path = arena_copy(&report->arena, slice_str(path));
+    struct reply reply = {0};
+    int error = exists ? 0 : version_walk_open(walk, version, &reply);
+    if (error == -EIO && reply.status == TOYSTORE_NOT_FOUND)
+        add_finding(auditor, CHECK_LOST, base_string(slice_str(path)));
+    else if (error < 0 && error != -ENOENT)
+        note_problem(auditor, path, &reply);
+    vfs_close(reply.file);
+    reply_clear(&reply);
+    free(path);
+}
+
+static void check_key(struct version_walk *walk, const struct reply *reply)
+{
+    struct auditor *auditor = walk->arg;
+    const struct version_history *history = &walk->history;
+    if (reply->error < 0) {
+        char *path = version_walk_path(walk->bucket_name, walk->key, NULL);
+        note_problem(auditor, path, reply);
+        free(path);
+        return;
+    }
+    store_io_note_progress(walk->io);
+    const struct object_version *version;
+    for (size_t at = 0; (version = version_walk_next_data(walk, &at)) != NULL;)
+        check_version(walk, version);
+    if (history->is_untidy && auditor->audit == VERSIONS_REPAIR)
+        change_key(auditor, walk->bucket, walk->key,
+                   &(struct versions_change){.action = VERSIONS_TIDY});
+    else
+        auditor->outcome.leftovers += history->is_untidy;
+}
+
+/* ---- file records without a name ---- */
+
+static void take_nameless(struct auditor *auditor)
+{
+    struct check_report *report = auditor->report;
+    bool frees = auditor->audit == VERSIONS_REPAIR && report->summary.problem.size == 0;
+    size_t kept = 0;
+    for (size_t i = 0; i < report->finding_count; i++) {
+        const struct check_finding *finding = &report->findings[i];
+        struct reply reply = {0};
+        bool is_leftover =
+            finding->kind == CHECK_UNREACHABLE_FILE && finding->want != NAMELESS_FILE;
+        report->summary.unreachable += is_leftover && auditor->has_loss;
+        if (!is_leftover || auditor->has_loss) {
+            report->findings[kept++] = *finding;
+            continue;
+        }
+        if (frees) {
+            versions_discard(auditor->io.vfs, op_to_public(key_file(finding->key)),
+                             finding->want == NAMELESS_VERSION_OF_WRITER, reply_store, &reply);
+            if (store_io_wait(&auditor->io, &reply) < 0)
+                note_problem(auditor, "a leftover of an object version", &reply);
+        }
+        auditor->outcome.leftovers += reply.size == 0;
+        reply_clear(&reply);
+    }
+    report->finding_count = kept;
+}
+
+struct versions_outcome check_versions(struct cli *cli, const char *path, enum versions_audit audit,
+                                       struct check_report *report)
+{
+    struct auditor auditor = {
+        .audit = audit, .report = report, .has_loss = report->summary.lost > 0};
+    struct version_walk walk = {.io = &auditor.io,
+                                .on_key = check_key,
+                                .before_bucket = read_data_names,
+                                .after_bucket = finish_bucket,
+                                .arg = &auditor};
+    struct reply top = {0};
+    for (size_t i = 0; i < report->finding_count; i++)
+        map_put(&auditor.findings, key_name(report->findings[i].path), &auditor);
+    if (report->summary.problem.size == 0) {
+        version_walk_open_io(&auditor.io, cli->remote);
+        vfs_stat(auditor.io.vfs, (struct vfs_path){.text = path, .flags = VFS_FOLLOW}, reply_store,
+                 &top);
+        if (store_io_wait(&auditor.io, &top) == 0)
+            version_walk_run(&walk, top.node);
+        if (top.error < 0 || walk.errors > 0 || store_io_failed(&auditor.io))
+            note_problem(&auditor, path, &top);
+        reply_clear(&top);
+    }
+    take_nameless(&auditor);
+    if (auditor.io.vfs)
+        store_io_close(&auditor.io);
+    map_free(&auditor.findings);
+    return auditor.outcome;
+}

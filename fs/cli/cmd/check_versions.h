@@ -1,0 +1,23 @@
+/* The part of check and repair that concerns object versions. The nodes check each data file like
+ * any other file; this compares the data files with the version lists that name them. */
+#ifndef TOYSTORE_CLI_CMD_CHECK_VERSIONS_H
+#define TOYSTORE_CLI_CMD_CHECK_VERSIONS_H
+
+#include "cli/cli.h"
+#include "cli/client/check_call.h"
+
+enum versions_audit { VERSIONS_CHECK, VERSIONS_REPAIR };
+
+struct versions_outcome {
+    size_t leftovers; /* of interrupted changes */
+    size_t relisted;
+};
+
+/* Completes the `report` of a check of `path`: adds lost and unlisted versions, gives findings in
+ * data files the paths of their versions, and takes out what interrupted changes have left, which
+ * is no damage. With VERSIONS_REPAIR it lists the unlisted
+ * versions again, removes the leftovers, and counts only those that remain. */
+struct versions_outcome check_versions(struct cli *cli, const char *path, enum versions_audit audit,
+                                       struct check_report *report);
+
+#endif

@@ -1,0 +1,133 @@
+/* toystore clock: shows the trusted time of object locks and lifecycle rules (vfs/trusted_clock.h),
+ * or confirms that the clocks are right. */
+#include "cli/cli.h"
+#include "cli/client/change_log.h"
+
+#include "base/utc.h"
+#include "verdict/fields.h"
+#include "vfs/internal_record.h"
+#include "vfs/trusted_clock.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define NS_PER_S INT64_C(1000000000)
+
+struct clock_command {
+    struct cli *cli;
+    struct store_face face;
+    struct logged_change logged;
+    struct clock_record record;
+    bool is_done, is_started;
+    int error;
+};
+
+static int64_t wall_ns(const struct clock_command *command)
+{
+    return command->face.wall_ns(command->face.arg);
+}
+
+static void format_time(int64_t time_ns, char ret[UTC_TEXT_SIZE])
+{
+    utc_text(time_ns > 0 ? (uint64_t)time_ns / 1000 : 0, true, ret);
+}
+
+static void clock_on_record(void *arg, int error, const char *why, struct slice value)
+{
+    struct clock_command *command = arg;
+    command->is_done = true;
+    command->is_started = value.size > 0;
+    if (error == 0 && command->is_started && !clock_record_decode(value, &command->record)) {
+        error = -EPROTO;
+        why = "a newer toystore wrote it; upgrade this one";
+    }
+    if (error < 0)
+        cli_complain("the trusted clock", why);
+    command->error = error;
+}
+
+static int confirm_edit(void *arg, struct slice value, struct buf *out)
+{
+    struct clock_command *command = arg;
+    struct clock_record record;
+    if (!clock_record_decode(value, &record))
+        return INTERNAL_RECORD_KEEP;
+    clock_record_confirm(&record, wall_ns(command));
+    clock_record_encode(&record, out);
+    return 0;
+}
+
+/* The command confirms this machine's clock. One wrong clock must not be enough to end all locks.
+ */
+static bool agrees_with_node(struct clock_command *command)
+{
+    json_t *report = cli_report(command->cli, "cluster", "1000");
+    if (report == NULL)
+        return false;
+    int64_t node_s = field_number(report, "now_s");
+    json_decref(report);
+    if (llabs(node_s - wall_ns(command) / NS_PER_S) <= TRUSTED_CLOCK_GRACE_S)
+        return true;
+    char own[UTC_TEXT_SIZE], node[UTC_TEXT_SIZE];
+    format_time(wall_ns(command), own);
+    utc_text((uint64_t)node_s * 1000000, true, node);
+    fprintf(stderr,
+            "toystore: not confirmed: this machine's clock shows %s, but the node's shows %s; "
+            "correct the wrong one first\n",
+            own, node);
+    command->cli->exit_status = EXIT_NO;
+    return false;
+}
+
+static int confirm(struct clock_command *command)
+{
+    struct cli *cli = command->cli;
+    char before[UTC_TEXT_SIZE], after[UTC_TEXT_SIZE];
+    if (!agrees_with_node(command))
+        return cli->exit_status;
+    format_time(command->record.passed_ns, before);
+    format_time(wall_ns(command), after);
+    command->logged =
+        change_describe("setting", "confirmed the time %s; the trusted time was %s", after, before);
+    change_log_begin(cli->remote, &command->logged);
+    command->is_done = false;
+    internal_record_update(&command->face, KEY_TRUSTED_CLOCK, INTERNAL_RECORD_DURABLE, confirm_edit,
+                           clock_on_record, command);
+    int status = remote_run(cli->remote, &command->is_done) ? cli_exit_of_errno(command->error)
+                                                            : cli_finish_put(cli, false);
+    return change_log_end(cli->remote, &command->logged, status);
+}
+
+static void print(const struct clock_command *command)
+{
+    char trusted[UTC_TEXT_SIZE], own[UTC_TEXT_SIZE];
+    int64_t now_ns = wall_ns(command);
+    struct trusted_time time = trusted_time_of(&command->record, now_ns);
+    int64_t trusted_ns = time.latest_ns > now_ns ? command->record.passed_ns : time.earliest_ns;
+    format_time(trusted_ns, trusted);
+    format_time(now_ns, own);
+    if (command->cli->json && command->is_started)
+        printf("{\"in_use\": true, \"trusted_s\": %lld, \"clock_s\": %lld}\n",
+               (long long)(trusted_ns / NS_PER_S), (long long)(now_ns / NS_PER_S));
+    else if (command->cli->json)
+        printf("{\"in_use\": false, \"trusted_s\": null, \"clock_s\": %lld}\n",
+               (long long)(now_ns / NS_PER_S));
+    else if (command->is_started)
+        printf("trusted time  %s\nthis machine  %s\n", trusted, own);
+    else
+        puts("not in use: no bucket has had object lock or lifecycle rules");
+}
+
+int run_clock(struct cli *cli)
+{
+    struct clock_command command = {.cli = cli, .face = remote_face(cli->remote)};
+    internal_record_read(&command.face, KEY_TRUSTED_CLOCK, clock_on_record, &command);
+    if (!remote_run(cli->remote, &command.is_done))
+        return cli_finish(cli, false);
+    int status = cli_exit_of_errno(command.error);
+    if (status == EXIT_DONE && cli->confirm && command.is_started)
+        status = confirm(&command);
+    if (status == EXIT_DONE)
+        print(&command);
+    return status;
+}

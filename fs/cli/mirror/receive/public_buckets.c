@@ -1,0 +1,47 @@
+/* Buckets that become public; see public_buckets.h. */
+#include "cli/mirror/receive/public_buckets.h"
+
+#include "cli/buckets/public.h"
+
+/* Returns true if an entry of the base, which may be TREE_NONE, is public under the name `name`. */
+static bool is_public_in_base(struct scanned_tree *base, uint32_t entry, const char *name)
+{
+    struct reply reply = {0};
+    if (entry == TREE_NONE || base->tree.entries[entry].node == NULL)
+        return false;
+    vfs_xattrs(scanned_tree_vfs(base, entry), scanned_tree_path(base, entry), reply_store, &reply);
+    scanned_tree_wait(base, &reply, &base->tree, entry);
+    bool is_public = bucket_is_public(name, reply.xattrs, reply.count);
+    reply_clear(&reply);
+    return is_public;
+}
+
+/* `before` is the entry of the base that has the name now. */
+static void check_bucket(const struct goal *goal, uint32_t entry, uint32_t before, const char *name)
+{
+    const struct plan_item *item = &goal->plan.items[entry];
+    if (name == NULL || !tree_is_directory(&goal->plan.tree, entry) ||
+        (!item->described && item->origin == before))
+        return;
+    struct arena arena = {0};
+    struct vfs_attributes new = {0};
+    if (item->described)
+        new = plan_attributes(&goal->plan, entry, &arena);
+    bool is_public = item->described ? bucket_is_public(name, new.xattrs, new.xattr_count)
+                                     : is_public_in_base(goal->base, item->origin, name);
+    if (is_public && !is_public_in_base(goal->base, before, name))
+        bucket_announce_public(name);
+    arena_free(&arena);
+}
+
+void public_buckets_announce(const struct goal *goal)
+{
+    const char *directory = goal->base->run->directory;
+    const struct tree *tree = &goal->plan.tree;
+    const struct tree_entry *top = &tree->entries[TREE_TOP];
+    check_bucket(goal, TREE_TOP, TREE_TOP, bucket_name_at(directory, ""));
+    for (uint32_t i = top->first_child;
+         *directory == '\0' && i < top->first_child + top->child_count; i++)
+        check_bucket(goal, i, tree_child(&goal->base->tree, TREE_TOP, tree->entries[i].name),
+                     bucket_name_at("", tree->entries[i].name));
+}

@@ -1,0 +1,326 @@
+/* Imports the buckets of a cut; see receive_buckets.h. */
+#include "cli/mirror/receive/receive_buckets.h"
+
+#include "cli/buckets/import.h"
+#include "cli/client/change_log.h"
+#include "cli/mirror/bucket_io.h"
+#include "cli/mirror/format/codec.h"
+#include "cli/mirror/receive/notes.h"
+#include "cli/mirror/receive/receiver_lock.h"
+
+#include <stdlib.h>
+
+struct bucket_receiver {
+    const struct run *run;
+    struct link *link;
+    struct import import;
+    struct bucket base; /* the same bucket in the last cut; its node is NULL if there is none */
+    struct map digests; /* of the own keys that the sender has not described */
+    bool suspects_loss, has_found_loss;
+    struct key_batch batch;
+    struct key_import keys[BUCKET_BATCH_KEYS_MAX];
+};
+
+/* ---- progress ---- */
+
+static void note_progress(const struct run *run, uint32_t cut, enum bucket_progress progress)
+{
+    struct buf bytes = {0};
+    wire_put_U64(&bytes, cut);
+    wire_put_U64(&bytes, progress);
+    note_write(run, NOTE_BUCKETS, buf_slice(&bytes));
+    buf_free(&bytes);
+}
+
+enum bucket_progress receive_buckets_progress(const struct run *run, uint32_t cut)
+{
+    struct blob *note = note_read(run, NOTE_BUCKETS);
+    struct cursor cursor = cursor_of(note ? blob_slice(note) : slice_str(""));
+    uint64_t progress =
+        take_u32(&cursor) == cut ? take_number(&cursor, BUCKETS_BEGUN) : BUCKETS_NONE;
+    blob_unref(&note);
+    return (enum bucket_progress)progress;
+}
+
+static void check_list(const struct cut_buckets *buckets, const struct goal *goal)
+{
+    const struct tree *tree = &goal->plan.tree;
+    for (size_t i = 0; i < buckets->list.count; i++) {
+        uint32_t entry = buckets->list.items[i].entry;
+        if (entry >= tree->count || !tree_is_directory(tree, entry))
+            link_stop_malformed(buckets->link);
+        if (entry == TREE_TOP && *goal->base->run->directory == '\0')
+            run_stop(EXIT_NO, "/",
+                     "the root of a store cannot take the settings and versions of an S3 bucket; "
+                     "receive it in a directory");
+    }
+}
+
+void receive_buckets_expect(const struct cut_buckets *buckets, const struct goal *goal)
+{
+    check_list(buckets, goal);
+    if (buckets->list.count > 0)
+        note_progress(goal->base->run, buckets->cut, BUCKETS_AWAITED);
+}
+
+void receive_buckets_suspect_loss(const struct cut_buckets *buckets, const struct run *run)
+{
+    if (buckets->list.count > 0)
+        note_write(run, NOTE_VERIFY, slice_str("1"));
+}
+
+/* ---- keys ---- */
+
+/* Call before each change. A failure has been printed, and keeps the cut from being confirmed. */
+static void check(const struct bucket_receiver *receiver)
+{
+    const struct bucket *bucket = &receiver->import.bucket;
+    if (store_io_failed(bucket->io))
+        run_exit(store_io_explain(bucket->io, bucket->path));
+    if (receiver->import.outcome->failures > 0)
+        run_stop(reply_is_outage(&bucket->call) ? EXIT_NO_QUORUM : EXIT_NO, bucket->path,
+                 "not all versions could be stored, so the cut is not confirmed");
+    receiver_lock_require(receiver->run->lock);
+}
+
+static void index_versions(const struct saved_key *saved, struct map *ret)
+{
+    for (size_t i = 0; i < saved->count; i++)
+        map_put(ret, slice_of(saved->versions[i].version.id.bytes, VERSION_ID_SIZE),
+                &saved->versions[i]);
+}
+
+/* Deletes the versions that the source does not have. One that the last cut lacks too was written
+ * on the receiver, and is a local change. */
+static void remove_surplus(struct bucket_receiver *receiver, struct key_import *key)
+{
+    struct map wanted = {0}, confirmed = {0};
+    struct saved_key in_base = {0};
+    index_versions(key->wanted, &wanted);
+    for (size_t i = key->own.count; i-- > 0;) {
+        const struct version_id *id = &key->own.versions[i].version.id;
+        if (map_get(&wanted, slice_of(id->bytes, sizeof id->bytes)))
+            continue;
+        if (in_base.key == NULL && receiver->base.node) {
+            if (bucket_read_key(&receiver->base, key->own.key, &in_base, NULL) < 0)
+                bucket_require(&receiver->base, key->own.key);
+            index_versions(&in_base, &confirmed);
+        }
+        if (!map_get(&confirmed, slice_of(id->bytes, sizeof id->bytes)) &&
+            !receiver->run->cli->mirror.discard_changes) {
+            bucket_report(&receiver->import.bucket, key->own.key, id, "created on the receiver");
+            run_stop(EXIT_NO, receiver->run->directory,
+                     "the receiver has local changes; save what you need of them, and run toystore "
+                     "receive with --discard-changes");
+        }
+        check(receiver);
+        key_import_remove(key, i);
+    }
+    map_free(&wanted);
+    map_free(&confirmed);
+    saved_key_free(&in_base);
+}
+
+static void begin_key(struct bucket_receiver *receiver, struct key_import *key,
+                      const struct saved_key *wanted)
+{
+    key_import_begin(key, &receiver->import, wanted);
+    check(receiver);
+}
+
+static void finish_key(struct bucket_receiver *receiver, struct key_import *key)
+{
+    check(receiver);
+    key_import_complete(key);
+    remove_surplus(receiver, key);
+    key_import_tie(key);
+    key_import_end(key);
+}
+
+static void receive_version(struct bucket_receiver *receiver, struct key_import *key, size_t at)
+{
+    struct message message;
+    bool is_whole = false;
+    key_import_stage(key, at);
+    while (link_try_receive(receiver->link, &message) && !(is_whole = message.type != MESSAGE_DATA))
+        key_import_write(key, message.a, message.bytes);
+    if (!is_whole || message.type != MESSAGE_FILE_END || message.b != 0)
+        key_import_discard(key); /* the sender reports a version that it cannot read */
+    if (!is_whole)
+        link_stop(receiver->link);
+    if (message.type != MESSAGE_FILE_END)
+        link_stop_malformed(receiver->link);
+    check(receiver);
+    key_import_store(key);
+}
+
+static void receive_batch(struct bucket_receiver *receiver, struct slice bytes)
+{
+    struct key_batch *batch = &receiver->batch;
+    struct buf wanted = {0};
+    if (!key_batch_decode(bytes, batch))
+        link_stop_malformed(receiver->link);
+    for (size_t i = 0; i < batch->count; i++) {
+        const struct saved_key *saved = &batch->keys[i];
+        struct key_import *key = &receiver->keys[i];
+        free(map_remove(&receiver->digests, slice_str(saved->key)));
+        begin_key(receiver, key, saved);
+        bool has_newest = saved->is_shown && key_import_needs(key, 0) && key_import_from_file(key);
+        for (size_t at = saved->count; at-- > (has_newest ? 1 : 0);)
+            if (key_import_needs(key, at))
+                wanted_version_append(&wanted, (struct wanted_version){i, at});
+    }
+    link_send(receiver->link,
+              (struct message){.type = MESSAGE_WANTED, .bytes = buf_slice(&wanted)});
+    struct cursor cursor = cursor_of(wanted.size > 0 ? buf_slice(&wanted) : slice_str(""));
+    for (struct wanted_version next;
+         cursor_has_more(&cursor) && wanted_version_take(&cursor, batch, &next);)
+        receive_version(receiver, &receiver->keys[next.key], next.version);
+    for (size_t i = 0; i < batch->count; i++)
+        finish_key(receiver, &receiver->keys[i]);
+    key_batch_clear(batch);
+    buf_free(&wanted);
+}
+
+/* A key in a slot that differs, which the sender has not described, has no versions there. */
+static void remove_undescribed(struct bucket_receiver *receiver, struct slice slots,
+                               size_t slot_count)
+{
+    if (slots.size != slot_count / 8 + 1)
+        link_stop_malformed(receiver->link);
+    uint8_t *differs = base_copy(slots.data, slots.size);
+    MAP_EACH(entry, &receiver->digests)
+    {
+        size_t slot = bucket_slot_of(map_key(entry), slot_count);
+        if ((differs[slot / 8] >> slot % 8 & 1) == 0)
+            continue;
+        char *name = base_string(map_key(entry));
+        struct saved_key none = {.key = name};
+        begin_key(receiver, receiver->keys, &none);
+        finish_key(receiver, receiver->keys);
+        free(name);
+    }
+    free(differs);
+}
+
+/* ---- buckets ---- */
+
+static void survey_key(void *arg, const struct saved_key *saved)
+{
+    struct bucket_receiver *receiver = arg;
+    bucket_note_digest(&receiver->digests, saved);
+    for (size_t i = 0; i < saved->count; i++)
+        if (saved->versions[i].data == SAVED_UNREADABLE)
+            receiver->has_found_loss = true;
+}
+
+static void receive_versions(struct bucket_receiver *receiver, uint32_t entry)
+{
+    struct buf slots = {0};
+    struct message message;
+    bucket_each_key(&receiver->import.bucket, survey_key, receiver);
+    size_t slot_count = bucket_slot_count(receiver->digests.count);
+    bucket_slots_encode(&receiver->digests, slot_count, &slots);
+    link_send(receiver->link, (struct message){MESSAGE_HOLDINGS, entry, 0, buf_slice(&slots)});
+    while ((message = link_receive(receiver->link)).type == MESSAGE_KEYS)
+        receive_batch(receiver, message.bytes);
+    if (message.type != MESSAGE_SLOTS)
+        link_stop_malformed(receiver->link);
+    remove_undescribed(receiver, message.bytes, slot_count);
+    map_free_with_values(&receiver->digests);
+    buf_free(&slots);
+}
+
+static void receive_settings(struct bucket_receiver *receiver, const struct bucket_settings *wanted)
+{
+    struct bucket *bucket = &receiver->import.bucket;
+    struct bucket_settings own;
+    bucket_read_settings(bucket, &own);
+    bucket_require(bucket, NULL);
+    bool has_new_rules = wanted->lifecycle.size > 0 &&
+                         (!own.lifecycle_paused || !slice_equal(own.lifecycle, wanted->lifecycle));
+    check(receiver);
+    if (import_settings(&receiver->import, wanted, IMPORT_FOLLOWS, true) && has_new_rules)
+        bucket_report(bucket, NULL, NULL,
+                      "its lifecycle rules are mirrored, but stay disabled on the receiver until "
+                      "toystore receive --promote --lifecycle");
+    check(receiver);
+}
+
+static void receive_bucket(struct bucket_receiver *receiver, struct scanned_tree *live,
+                           const struct goal *goal, const struct listed_bucket *listed)
+{
+    char *path = tree_path(&goal->plan.tree, listed->entry, receiver->run->directory);
+    uint32_t origin = goal->plan.items[listed->entry].origin;
+    struct reply found = {0};
+    vfs_stat(live->io.vfs, (struct vfs_path){.text = path}, reply_store, &found);
+    scanned_tree_wait(live, &found, &goal->plan.tree, listed->entry);
+    if (!S_ISDIR(found.attr.st_mode))
+        run_stop(EXIT_NO, path, "was changed on the receiver during the run; stop the writer");
+    receiver->import.bucket = (struct bucket){
+        .io = &live->io, .node = found.node, .path = path, .reads_data = receiver->suspects_loss};
+    receiver->base = (struct bucket){.io = &goal->base->io, .path = path};
+    if (origin != TREE_NONE && tree_is_bucket(&goal->base->tree, origin))
+        receiver->base.node = goal->base->tree.entries[origin].node;
+    receive_settings(receiver, &listed->settings);
+    if (listed->settings.versioning != BUCKET_UNVERSIONED)
+        receive_versions(receiver, listed->entry);
+    check(receiver);
+    bucket_close(&receiver->import.bucket);
+    bucket_close(&receiver->base);
+    reply_clear(&found);
+    free(path);
+}
+
+/* The source repeats a refused change in every run until the lock ends. Only the first one goes
+ * into the log, which would otherwise soon hold nothing else. */
+static void log_refusals(const struct run *run, const struct import_outcome *outcome)
+{
+    struct slice now = buf_slice(&outcome->refusals);
+    struct blob *note = note_read(run, NOTE_REFUSALS);
+    struct slice before = blob_slice(note);
+    struct map known = {0};
+    uint64_t count = 0;
+    for (size_t at = 0; at + sizeof count <= before.size; at += sizeof count)
+        map_put(&known, slice_of(before.data + at, sizeof count), note);
+    for (size_t at = 0; at < now.size; at += sizeof count)
+        count += map_get(&known, slice_of(now.data + at, sizeof count)) == NULL;
+    if (count > 0) {
+        struct logged_change logged = change_describe(
+            "mirror", "refused %llu change%s to locked versions in %s", (unsigned long long)count,
+            count == 1 ? "" : "s", *run->directory ? run->directory : "/");
+        change_log_begin(run->cli->remote, &logged);
+        change_log_end(run->cli->remote, &logged, EXIT_DONE);
+    }
+    if (count > 0 || now.size != before.size)
+        note_write(run, NOTE_REFUSALS, now);
+    map_free(&known);
+    blob_unref(&note);
+}
+
+void receive_buckets(struct cut_buckets *buckets, const struct goal *goal)
+{
+    if (buckets->list.count == 0 || buckets->cut != goal->journal.cut)
+        return;
+    struct bucket_receiver *receiver = base_alloc(sizeof *receiver);
+    struct import_outcome outcome = {0};
+    struct scanned_tree live;
+    receiver->run = goal->base->run;
+    receiver->link = buckets->link;
+    receiver->import.outcome = &outcome;
+    struct blob *verify = note_read(receiver->run, NOTE_VERIFY);
+    receiver->suspects_loss = verify != NULL;
+    blob_unref(&verify);
+    check_list(buckets, goal);
+    note_progress(receiver->run, buckets->cut, BUCKETS_BEGUN);
+    scanned_tree_open_live(&live, receiver->run, VFS_QUOTAS_ENFORCE);
+    for (size_t i = 0; i < buckets->list.count; i++)
+        receive_bucket(receiver, &live, goal, &buckets->list.items[i]);
+    scanned_tree_close(&live);
+    if (receiver->suspects_loss && !receiver->has_found_loss)
+        note_remove(receiver->run, NOTE_VERIFY);
+    log_refusals(receiver->run, &outcome);
+    buckets->refusals = import_refusal_count(&outcome);
+    buf_free(&outcome.refusals);
+    free(receiver);
+}

@@ -1,0 +1,23 @@
+/* extent_state: extent maps in the state of a handover (store/state_io.h). A stored segment is
+ * passed as the name of its chunk, and any other one with its bytes. */
+#ifndef TOYSTORE_FS_CHUNKS_EXTENT_STATE_H
+#define TOYSTORE_FS_CHUNKS_EXTENT_STATE_H
+
+#include "fs/core/chunks/extent_map.h"
+#include "fs/core/store/fs_priv.h"
+#include "fs/core/store/state_io.h"
+
+/* The segments that have been passed so far, so that maps still share them afterwards. Set `fs`,
+ * and zero the rest. */
+struct segment_table {
+    struct fs *fs;
+    struct segments all;
+    struct map numbers; /* while writing: a segment's address -> its position in `all`, from 1 */
+};
+
+void segment_table_free(struct segment_table *table);
+
+/* Writes `map`, or reads into it while it is empty. No segment may be on its way to the store. */
+void extent_map_state(struct state_io *io, struct segment_table *table, struct extent_map *map);
+
+#endif

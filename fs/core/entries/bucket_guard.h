@@ -1,0 +1,20 @@
+/* bucket_guard: the object versions and settings of a bucket are outside its directory, which may
+ * therefore look empty although it must stay (PROTOCOL 26). For an entry that has never had bucket
+ * settings, both functions call `done` with 0 before they return. */
+#ifndef TOYSTORE_FS_ENTRIES_BUCKET_GUARD_H
+#define TOYSTORE_FS_ENTRIES_BUCKET_GUARD_H
+
+#include "fs/core/store/fs_priv.h"
+
+/* Calls `done` with 0 if the entry `seen` at `key` has no versions, with -ENOTEMPTY if it has, and
+ * with another error if no quorum can tell. */
+void bucket_guard_check(struct fs *fs, struct slice key, const struct seen *seen,
+                        void (*done)(void *arg, int error), void *arg);
+
+/* Deletes the settings and the empty annexes of the directory `seen`, which has been removed from
+ * `key`. Always calls `done` with 0: no directory gets that FILEID again, so what remains after a
+ * failure has no effect. */
+void bucket_guard_forget(struct fs *fs, struct slice key, const struct seen *seen,
+                         void (*done)(void *arg, int error), void *arg);
+
+#endif

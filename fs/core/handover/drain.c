@@ -1,0 +1,190 @@
+/* drain: brings a file system to rest for a handover; see handover.h. Unlike fs_drain(), it ends
+ * nothing for good. */
+#include "fs/core/handover/handover.h"
+
+#include "fs/core/chunks/reclaim.h"
+#include "fs/core/content/content_state.h"
+#include "fs/core/inodes/inode_state.h"
+#include "fs/core/locks/handover.h"
+#include "fs/core/store/delegation.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { FAILURE_SIZE = 400, KEY_SHOWN_MAX = 200 };
+
+void fs_handover_begin(struct fs *fs)
+{
+    locks_set_mode(fs, LOCKS_LISTED, (struct toystore_op){0});
+}
+
+/* ---- publishing ---- */
+
+struct publishing {
+    struct fs *fs;
+    size_t pending;
+    char failure[FAILURE_SIZE]; /* the first one; "": none */
+    fs_handover_done_fn *done;
+    void *arg;
+};
+
+struct published_file {
+    struct publishing *publishing;
+    struct content *content; /* a reference */
+};
+
+static const char *describe_error(int error)
+{
+    if (error == -ENOSPC)
+        return "a storage node's disk is full; see toystore status";
+    if (error == -EIO || error == -ETIMEDOUT || error == -EHOSTUNREACH)
+        return "too few replicas answered; see toystore status";
+    return strerror(-error);
+}
+
+static void publishing_end(void *arg)
+{
+    struct publishing *publishing = arg;
+    publishing->done(publishing->arg, publishing->failure[0] ? publishing->failure : NULL);
+    free(publishing);
+}
+
+/* Returns true if the request was answered. Otherwise ends the publishing with `what` failed. */
+static bool publishing_check(struct publishing *publishing, const struct toystore_result *result,
+                             const char *what)
+{
+    if (result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND)
+        return true;
+    snprintf(publishing->failure, sizeof publishing->failure, "cannot %s: %s", what,
+             describe_error(error_of(result)));
+    publishing_end(publishing);
+    return false;
+}
+
+static void publishing_on_quorum(void *arg, const struct toystore_result *result)
+{
+    if (publishing_check(arg, result, "reach the cluster"))
+        publishing_end(arg);
+}
+
+/* Without a quorum, neither the new worker nor the fallback could start. The key is new, so that no
+ * lease answers for it. */
+static void publishing_check_quorum(struct publishing *publishing)
+{
+    struct fs *fs = publishing->fs;
+    struct toystore_op unused = fs->face.op_new(fs->face.arg);
+    struct file_key key;
+    file_lock_key(&key, &unused);
+    fs_get(fs, file_key_slice(&key), 1, publishing_on_quorum, publishing);
+}
+
+static void publishing_on_delegations_ended(void *arg, const struct toystore_result *result)
+{
+    if (publishing_check(arg, result, "publish the delegated directories"))
+        publishing_check_quorum(arg);
+}
+
+static void publishing_count_down(struct publishing *publishing)
+{
+    struct fs *fs = publishing->fs;
+    if (--publishing->pending > 0)
+        return;
+    dir_times_flush(fs);
+    if (publishing->failure[0])
+        fs_pause(fs, 0, publishing_end, publishing);
+    else if (fs_delegates(fs))
+        delegation_get(fs, KEY_DELEGATION_END, NULL, publishing_on_delegations_ended, publishing);
+    else
+        publishing_check_quorum(publishing);
+}
+
+static void file_on_published(void *arg, int error)
+{
+    struct published_file file = *(struct published_file *)arg;
+    struct publishing *publishing = file.publishing;
+    struct slice name = key_last_of(file.content->key);
+    free(arg);
+    if (error < 0 && publishing->failure[0] == '\0')
+        snprintf(publishing->failure, sizeof publishing->failure,
+                 "cannot publish the open file %.*s: %s", (int)min_size(name.size, KEY_SHOWN_MAX),
+                 (const char *)name.data, describe_error(error));
+    content_unref(file.content);
+    publishing_count_down(publishing);
+}
+
+void fs_handover_publish(struct fs *fs, fs_handover_done_fn *done, void *arg)
+{
+    struct publishing *publishing = base_alloc(sizeof *publishing);
+    *publishing = (struct publishing){.fs = fs, .pending = 1, .done = done, .arg = arg};
+    struct list *link = fs->contents->all.next;
+    while (link != &fs->contents->all) {
+        struct content *content = content_ref(container_of(link, struct content, link));
+        if (content_dirty(content)) {
+            struct published_file file = {publishing, content_ref(content)};
+            publishing->pending++;
+            content_publish(content, file_on_published, base_copy(&file, sizeof file));
+        }
+        link = content->link.next;
+        content_unref(content);
+    }
+    publishing_count_down(publishing);
+}
+
+/* ---- waiting ---- */
+
+void fs_handover_hold_deletions(struct fs *fs, bool is_held)
+{
+    reclaim_hold(fs, is_held);
+}
+
+const char *fs_handover_unfinished(const struct fs *fs)
+{
+    if (!locks_are_settled(fs))
+        return "the update of lock records";
+    if (fs->store.under_way != locks_watch_count(fs) || fs->store.pauses > 0 ||
+        fs->chunks->burials > 0 || !list_empty(&fs->chunks->send_queue) ||
+        !list_empty(&fs->decided))
+        return "requests to the storage nodes";
+    if (dir_times_are_pending(fs))
+        return "the update of directory times";
+    LIST_EACH(link, &fs->contents->all)
+    {
+        if (!content_is_at_rest(container_of(link, struct content, link)))
+            return "the publication of open files";
+    }
+    return NULL;
+}
+
+/* No record refers to the chunks of an unlinked file. Older members cannot be asked for their open
+ * files, so the sweep would delete those chunks once the old worker's session has ended. */
+const char *fs_handover_obstacle(struct fs *fs)
+{
+    if (fs_allows(fs, PROTOCOL_IN_USE))
+        return NULL;
+    LIST_EACH(link, &fs->contents->all)
+    {
+        const struct content *content = container_of(link, struct content, link);
+        if ((content_nameless(content) || content->doomed_ns != 0) &&
+            !extent_map_in_memory(&content->view.extents))
+            return "a large file is open but unlinked, and the cluster can keep its data only with "
+                   "protocol version 6; upgrade all members first, or close the file";
+    }
+    return NULL;
+}
+
+bool fs_handover_park_locks(struct fs *fs, struct toystore_op placeholder)
+{
+    locks_set_mode(fs, LOCKS_PARKED, placeholder);
+    return locks_are_held(fs);
+}
+
+bool fs_handover_is_adopting_locks(const struct fs *fs)
+{
+    return locks_are_busy(fs);
+}
+
+void fs_handover_resume(struct fs *fs)
+{
+    reclaim_hold(fs, false);
+    locks_set_mode(fs, LOCKS_SERVING, (struct toystore_op){0});
+}

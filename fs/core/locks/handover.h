@@ -1,0 +1,29 @@
+/* The locks of a mount during a handover.
+ *
+ * The old worker's session ends with its process, and the new worker's is not known yet. So the old
+ * worker *parks* its locks: it rewrites its entries in each lock record under a random placeholder
+ * session. No member has that session, so the nodes retire it only after another mount has asked
+ * about it for 60 probe intervals (PROTOCOL 8). The next worker takes the placeholder's entries for
+ * its own, and rewrites them under its session. */
+#ifndef TOYSTORE_FS_LOCKS_HANDOVER_H
+#define TOYSTORE_FS_LOCKS_HANDOVER_H
+
+#include "fs/core/locks/locks.h"
+#include "fs/core/store/state_io.h"
+
+/* Starts rewriting the lock records for `mode`. LOCKS_PARKED needs settled locks in LOCKS_LISTED,
+ * and uses `placeholder`, which the other modes ignore. */
+void locks_set_mode(struct fs *fs, enum locks_mode mode, struct toystore_op placeholder);
+/* Returns true if every record matches the mode, and no request is queued or being answered. */
+bool locks_are_settled(const struct fs *fs);
+/* Returns true if a lock record is being read or written. */
+bool locks_are_busy(const struct fs *fs);
+bool locks_are_held(const struct fs *fs);
+/* Returns the number of watches in flight. They end only when their record changes. */
+size_t locks_watch_count(const struct fs *fs);
+
+/* Passes the parked locks of an inode, whose content has been passed. After reading, the locks stay
+ * parked until locks_set_mode() with LOCKS_SERVING. */
+void locks_state(struct state_io *io, struct inode *inode);
+
+#endif

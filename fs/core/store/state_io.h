@@ -1,0 +1,54 @@
+/* state_io: the encoding of the state that a mount passes to its next worker in a handover.
+ *
+ * One function describes a structure for both directions: it calls the functions below on each
+ * member, and they either append the member or assign to it. The state consists of nested *groups*.
+ * A reader skips the end of a group that it does not know, and reads zeroes beyond the end of a
+ * shorter one. So a new field goes at the end of its group, and zero must be a safe value for it.
+ * Any other change needs a new HANDOVER_FORMAT (mount/handover/state.h). */
+#ifndef TOYSTORE_FS_STORE_STATE_IO_H
+#define TOYSTORE_FS_STORE_STATE_IO_H
+
+#include <toystore/toystore.h>
+
+#include "base/buf.h"
+
+struct state_io {
+    struct buf *out; /* NULL: the state is being read */
+    struct slice in; /* the rest of the current group */
+    bool has_failed; /* the input is malformed; all further fields read as zero */
+};
+
+static inline bool state_is_read(const struct state_io *io)
+{
+    return io->out == NULL;
+}
+
+/* Marks the input as malformed unless `holds`. Returns false if it is malformed, for any reason. */
+bool state_require(struct state_io *io, bool holds);
+
+struct state_group {
+    size_t start;      /* in the output */
+    struct slice rest; /* the input after the group */
+};
+struct state_group state_begin(struct state_io *io);
+void state_end(struct state_io *io, struct state_group group);
+
+/* These write their argument and return it, or ignore it and return the value that they read. */
+uint64_t state_number(struct state_io *io, uint64_t value);
+size_t state_count(struct state_io *io, size_t count);             /* of the items that follow */
+struct slice state_bytes(struct state_io *io, struct slice bytes); /* borrowed from the input */
+
+/* Passes an integer, a bool or an enum. */
+#define STATE_FIELD(io, field)                                                                     \
+    do {                                                                                           \
+        uint64_t state_value = state_number(io, (uint64_t)(field));                                \
+        (field) = (__typeof__(field))state_value;                                                  \
+    } while (0)
+
+/* When these read, the old value must own nothing. NULL stays NULL. */
+void state_blob(struct state_io *io, struct blob **blob);
+void state_text(struct state_io *io, char **text);
+void state_op(struct state_io *io, struct toystore_op *op);
+void state_attributes(struct state_io *io, struct toystore_attributes *attributes);
+
+#endif

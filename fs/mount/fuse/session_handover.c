@@ -1,0 +1,282 @@
+/* session_handover: see session_handover.h. A drain has three stages:
+ *
+ *   PREPARING  Calls are still served. Files are published, delegations end, change replay stops,
+ *              and the kernel's cached directory entries run out.
+ *   FINISHING  No request is read. Those in progress end, except the waits for locks, which are
+ *              *parked*: kept as raw requests for the next worker. Files are published again.
+ *   PARKING    The locks go to the placeholder session, and watched directories are listed.
+ *
+ * A thread of this process that is in the kernel may wait for a lock whose holder waits for a
+ * request that we have not read. So requests are read for as long as such a thread is busy, and the
+ * work after them is repeated. Lock requests are parked at once, because they cause more such work.
+ */
+#include "mount/fuse/session_priv.h"
+
+#include "fs/core/handover/handover.h"
+#include "mount/fuse/dentry_cache.h"
+#include "mount/fuse/handover_wire.h"
+#include "mount/notify/notify.h"
+#include "mount/snapshot_fs.h"
+#include "mount/watchdog.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+int session_device_fd(const struct session *session)
+{
+    return fuse_session_fd(session->fuse);
+}
+
+/* ---- the request for a handover ---- */
+
+static void answer(struct session *session, uint64_t unique, bool has_failed, const char *message)
+{
+    struct buf reply = {0};
+    wire_answer_handover(&reply, unique, has_failed, message);
+    if (write(session_device_fd(session), buf_slice(&reply).data, reply.size) < 0)
+        session->config.log(session->config.arg, 3, "the request for a handover was abandoned");
+    buf_free(&reply);
+}
+
+bool session_intercept(struct session *session, struct slice request)
+{
+    struct session_drain *drain = &session->drain;
+    uint64_t unique;
+    uint32_t uid;
+    if (drain->stage >= DRAIN_FINISHING) {
+        if (wire_may_park(request, buf_slice(&session->ops.parked))) {
+            buf_append(&session->ops.parked, request.data, request.size);
+            return true;
+        }
+        drain->needs_publishing = drain->needs_baselines = true;
+        fs_handover_hold_deletions(session->ops.fs, false);
+    }
+    if (!wire_asks_for_handover(request, &unique, &uid))
+        return false;
+    if (uid != 0 && uid != getuid()) {
+        answer(session, unique, true, "only root and the mount's owner may ask for a handover");
+    } else if (session->ending) {
+        answer(session, unique, true, "the mount is ending");
+    } else if (drain->asker != 0) {
+        answer(session, unique, true, "another handover is in progress; try again after it");
+    } else {
+        drain->asker = unique;
+        session->config.asked(session->config.arg);
+    }
+    return true;
+}
+
+void session_unpark(struct session *session)
+{
+    if (session->drain.stage != DRAIN_NONE || session->unmounted)
+        return;
+    struct buf parked = session->ops.parked;
+    struct slice rest = buf_slice(&parked), request;
+    session->ops.parked = (struct buf){0};
+    while ((request = wire_next_request(&rest)).size > 0)
+        session_replay(session, request);
+    buf_free(&parked);
+}
+
+/* ---- the drain ---- */
+
+static void drain_on_published(void *arg, const char *failure)
+{
+    struct session_drain *drain = arg;
+    drain->publishing--;
+    if (failure && drain->stage != DRAIN_NONE && drain->failure[0] == '\0')
+        snprintf(drain->failure, sizeof drain->failure, "%s", failure);
+}
+
+static void drain_publish(struct session *session)
+{
+    session->drain.needs_publishing = false;
+    session->drain.publishing++;
+    fs_handover_publish(session->ops.fs, drain_on_published, &session->drain);
+}
+
+static void drain_begin(struct session *session)
+{
+    session->drain.stage = DRAIN_PREPARING;
+    session->ops.is_handing_over = true;
+    notify_stop_replay(session->ops.notify);
+    fs_handover_begin(session->ops.fs);
+    drain_publish(session);
+}
+
+static bool has_busy_thread(struct session *session)
+{
+    return invalidate_busy(session->pages) || invalidate_busy(session->names) ||
+           invalidate_busy(session->mappings) || notify_is_replaying(session->ops.notify);
+}
+
+/* Returns a phrase for what the session still waits for, or NULL. */
+static const char *drain_advance(struct session *session)
+{
+    struct session_drain *drain = &session->drain;
+    struct ops *ops = &session->ops;
+    if (drain->stage == DRAIN_PREPARING) {
+        if (drain->publishing > 0)
+            return "the publication of open files";
+        if (!dentry_cache_is_empty(ops->dentries))
+            return "the expiry of cached directory entries";
+        drain->stage = DRAIN_FINISHING;
+        drain->needs_publishing = drain->needs_baselines = true;
+        device_watch(&session->io, false);
+    }
+    ops_park_lock_waits(ops);
+    drain->busy_steps = has_busy_thread(session) ? drain->busy_steps + 1 : 0;
+    if (drain->busy_steps > 1)
+        device_read_requests(&session->io);
+    if (drain->busy_steps > 0)
+        return "the writeback of the kernel's cache";
+    if (!ops_have_replied(ops) || !device_is_idle(&session->io))
+        return "the system calls in progress";
+    if (drain->needs_publishing && drain->publishing == 0)
+        drain_publish(session);
+    if (drain->publishing > 0)
+        return "the publication of open files";
+    fs_handover_hold_deletions(ops->fs, true);
+    if (drain->needs_baselines)
+        notify_pause(ops->notify);
+    drain->needs_baselines = false;
+    return snapshot_fs_is_idle(ops->pasts) ? fs_handover_unfinished(ops->fs)
+                                           : "the reads of snapshots";
+}
+
+enum drain_result session_drain_step(struct session *session, const char **ret_text)
+{
+    struct session_drain *drain = &session->drain;
+    *ret_text = session->ending ? "the mount is ending" : drain->failure;
+    if (**ret_text != '\0')
+        return DRAIN_FAILS;
+    if (drain->stage == DRAIN_NONE)
+        drain_begin(session);
+    if ((*ret_text = drain_advance(session)) != NULL)
+        return DRAIN_WAITS;
+    *ret_text = notify_has_baselines(session->ops.notify)
+                    ? fs_handover_obstacle(session->ops.fs)
+                    : "cannot list the directories that programs watch; see toystore status";
+    if (*ret_text != NULL)
+        return DRAIN_FAILS;
+    return drain->stage == DRAIN_PARKING ? DRAIN_AT_REST : DRAIN_WANTS_PARK;
+}
+
+bool session_park_locks(struct session *session, struct toystore_op placeholder)
+{
+    session->drain.stage = DRAIN_PARKING;
+    return fs_handover_park_locks(session->ops.fs, placeholder);
+}
+
+void session_refuse_handover(struct session *session, const char *reason)
+{
+    struct session_drain drain = session->drain;
+    session->drain = (struct session_drain){.publishing = drain.publishing};
+    session->ops.is_handing_over = false;
+    fs_handover_resume(session->ops.fs);
+    notify_resume(session->ops.notify);
+    if (session->unmounted)
+        return;
+    if (drain.stage >= DRAIN_FINISHING)
+        device_watch(&session->io, true);
+    session_unpark(session);
+    answer(session, drain.asker, true, reason);
+}
+
+/* ---- the state ---- */
+
+static struct slice numbers_of(const struct ino32 *numbers)
+{
+    return slice_of(numbers->large, numbers->count * sizeof *numbers->large);
+}
+
+int session_write_state(struct session *session, struct handover_state *state)
+{
+    struct ops *ops = &session->ops;
+    struct buf files = {0}, views = {0}, watches = {0}, whole = {0};
+    fs_handover_state(&(struct state_io){.out = &files}, ops->fs);
+    snapshot_fs_state(&(struct state_io){.out = &views}, ops->pasts);
+    notify_save(ops->notify, &watches);
+    state->session = (struct handover_session){.init_request = buf_slice(&session->init_request),
+                                               .init_reply = buf_slice(&session->init_reply),
+                                               .generation = ops->generation,
+                                               .device = session->device,
+                                               .asker = session->drain.asker,
+                                               .parked = buf_slice(&ops->parked),
+                                               .inode_numbers = numbers_of(&ops->inodes),
+                                               .offsets = numbers_of(&ops->offsets),
+                                               .files = buf_slice(&files),
+                                               .views = buf_slice(&views),
+                                               .watches = buf_slice(&watches)};
+    handover_state_encode(state, &whole);
+    /* The size of a group has 32 bits. */
+    int file = whole.size <= UINT32_MAX ? handover_file_new(buf_slice(&whole)) : -EFBIG;
+    state->session = (struct handover_session){0};
+    buf_free(&files);
+    buf_free(&views);
+    buf_free(&watches);
+    buf_free(&whole);
+    if (file < 0)
+        return file;
+    /* A thread that entered the kernel now could keep this process from exiting. */
+    invalidate_close(session->pages);
+    invalidate_close(session->names);
+    invalidate_close(session->mappings);
+    return file;
+}
+
+static void restore_numbers(struct ino32 *numbers, struct slice array)
+{
+    for (size_t at = 0; at < array.size; at += sizeof(uint64_t)) {
+        uint64_t large;
+        memcpy(&large, array.data + at, sizeof large);
+        ino32_small(numbers, large);
+    }
+}
+
+bool session_read_state(struct session *session)
+{
+    const struct handover_session *state = session->config.resumed;
+    struct ops *ops = &session->ops;
+    struct state_io files = {.in = state->files}, views = {.in = state->views};
+    ops->generation = state->generation;
+    session->device = state->device;
+    session->drain.asker = state->asker;
+    restore_numbers(&ops->inodes, state->inode_numbers);
+    restore_numbers(&ops->offsets, state->offsets);
+    buf_append(&session->init_reply, state->init_reply.data, state->init_reply.size);
+    session_replay(session, state->init_request); /* its reply goes to /dev/null */
+    fs_handover_state(&files, ops->fs);
+    if (!files.has_failed)
+        snapshot_fs_state(&views, ops->pasts);
+    return session->init_answered && !files.has_failed && !views.has_failed &&
+           notify_state_is_valid(ops->fs, state->watches);
+}
+
+void session_take_device(struct session *session, int device, int namespace)
+{
+    int result = dup3(device, session_device_fd(session), O_CLOEXEC);
+    assert(result >= 0); /* both are open */
+    close(device);
+    session->has_inherited_device = true;
+    session->config.namespace = namespace;
+    watchdog_set_device(session->device);
+    fs_handover_resume(session->ops.fs);
+}
+
+bool session_is_adopting_locks(const struct session *session)
+{
+    return fs_handover_is_adopting_locks(session->ops.fs);
+}
+
+void session_finish_handover(struct session *session, bool has_failed, const char *message)
+{
+    struct slice parked = session->config.resumed->parked;
+    session->config.resumed = NULL;
+    fs_handover_release_unused(session->ops.fs);
+    buf_append(&session->ops.parked, parked.data, parked.size);
+    session_unpark(session);
+    answer(session, session->drain.asker, has_failed, message);
+    session->drain.asker = 0;
+}

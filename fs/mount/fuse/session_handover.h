@@ -1,0 +1,40 @@
+/* session_handover: moves a FUSE session to another process. Call these on the node's thread. */
+#ifndef TOYSTORE_FS_MOUNT_FUSE_SESSION_HANDOVER_H
+#define TOYSTORE_FS_MOUNT_FUSE_SESSION_HANDOVER_H
+
+#include "mount/fuse/session.h"
+#include "mount/handover/state.h"
+
+/* ---- the old worker, after session_config.asked ---- */
+
+enum drain_result {
+    DRAIN_WAITS,      /* for the work that `ret_text` names */
+    DRAIN_WANTS_PARK, /* only session_park_locks() is missing */
+    DRAIN_AT_REST,
+    DRAIN_FAILS /* for the reason in `ret_text` */
+};
+
+/* Begins or advances the drain; call it about once a millisecond. The text is borrowed. */
+enum drain_result session_drain_step(struct session *session, const char **ret_text);
+/* Starts parking the locks under a random session. Returns false if none is held. */
+bool session_park_locks(struct session *session, struct toystore_op placeholder);
+/* Returns a file with `state` and the session's own part of it, or a negative errno. Call it right
+ * after a step that has found the session at rest. After a success the session must not go on. */
+int session_write_state(struct session *session, struct handover_state *state);
+int session_device_fd(const struct session *session);
+/* Goes back to serving, and answers the request for the handover with `reason`. */
+void session_refuse_handover(struct session *session, const char *reason);
+
+/* ---- the new worker, whose session_config.resumed is set ---- */
+
+/* Restores the state, without any effect on the kernel or the store. Returns false if the state is
+ * malformed; the process must then exit without freeing the session. */
+bool session_read_state(struct session *session);
+/* Takes over the FUSE device, and starts adopting the locks. `namespace` is the mount point's. */
+void session_take_device(struct session *session, int device, int namespace);
+bool session_is_adopting_locks(const struct session *session);
+/* Call this after session_serve(). Starts the parked requests, and answers the request for the
+ * handover. The state is not used afterwards. */
+void session_finish_handover(struct session *session, bool has_failed, const char *message);
+
+#endif

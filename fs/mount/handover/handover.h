@@ -1,0 +1,77 @@
+/* handover: replaces the process that serves a mount, without unmounting it. fs/README.md has the
+ * steps. leave.c is the old worker's part, and take_over.c the new one's.
+ *
+ * Call these on the main thread. */
+#ifndef TOYSTORE_FS_MOUNT_HANDOVER_HANDOVER_H
+#define TOYSTORE_FS_MOUNT_HANDOVER_HANDOVER_H
+
+#include "mount/command_line.h"
+#include "mount/handover/channel.h"
+#include "mount/handover/state.h"
+
+#include <signal.h>
+
+struct mount_losses;
+struct session;
+
+struct handover {
+    enum handover_role role;
+    int channel;                 /* to the supervisor; -1: this process will become it */
+    char **argv;                 /* an unparsed copy, with space for one more argument */
+    int executable;              /* this process's own; -1: unknown */
+    const char *obstacle;        /* why this mount can never hand over; NULL: it can */
+    struct handover_state state; /* the launch; in a new worker also the rest, until it serves */
+    struct slice mapped;         /* the bytes of that state */
+    char config_copy[32];        /* the path of a file with launch.config; "": none */
+};
+
+/* The parts of a running mount. */
+struct handover_parts {
+    const struct mount_options *options;
+    struct toystore *node;
+    struct session *session;
+    struct mount_losses *losses;
+    int marker;    /* see supervision_begin(); -1: none */
+    int namespace; /* see mount/namespace.h */
+};
+
+/* ---- take_over.c ---- */
+
+/* Finds this process's role. Call it before the arguments are parsed. In a process that a handover
+ * has started, it also loads the state, and fails with a message in `error` if it cannot. */
+int handover_init(struct handover *handover, int *argc, char **argv, char *error,
+                  size_t error_size);
+void handover_free(struct handover *handover);
+/* Returns true if this process is to take over a mount, and has not done so yet. */
+static inline bool handover_is_pending(const struct handover *handover)
+{
+    return handover->mapped.size > 0;
+}
+/* In the first process: notes all that a later worker needs beside the arguments. */
+void handover_note_launch(struct handover *handover, const struct mount_options *options,
+                          const char *mountpoint);
+/* Reports the failure to the process that has started this one, and exits without any cleanup. */
+_Noreturn void handover_reject(const struct handover *handover, const char *reason);
+
+/* Gives the options the old worker's data directory and current seeds. */
+void handover_adjust_options(const struct handover *handover, struct mount_options *options);
+/* The whole job of ROLE_CHECK. */
+_Noreturn void handover_check(const struct handover *handover, const struct mount_options *options);
+/* Makes a node that has not started yet the successor of the old worker's. */
+void handover_prepare_node(const struct handover *handover, struct toystore *node);
+/* Restores the state, waits for the supervisor's permission, and serves. Sets parts->marker and
+ * parts->namespace. Returns only if this process has become the worker. */
+void handover_take_over(struct handover *handover, struct handover_parts *parts);
+
+/* ---- leave.c ---- */
+
+/* Checks both executables, brings the mount to rest, and passes its state to the supervisor. A
+ * pending one of `signals` cancels that. Returns false if this process goes on serving. Otherwise
+ * the caller stops a storage node, and calls handover_exit(). */
+bool handover_leave(struct handover *handover, const struct handover_parts *parts,
+                    const sigset_t *signals);
+/* Ends the worker: a client vanishes without leaving the cluster, so that its member keeps blocking
+ * the sweep and newer protocol versions. The first process becomes the supervisor. */
+_Noreturn void handover_exit(const struct handover *handover);
+
+#endif

@@ -1,0 +1,375 @@
+/* leave: the old worker's part of a handover. The main thread drives it, and runs each step on the
+ * node's thread. Until the state is written, any failure leaves this process serving.
+ *
+ * Parked locks last for the cluster's patience (patience.h). The new worker must be ready within
+ * the first half of that time, so that the fallback has the second. */
+#include "mount/handover/handover.h"
+
+#include "mount/fuse/session_handover.h"
+#include "mount/handover/patience.h"
+#include "mount/losses.h"
+#include "mount/watchdog.h"
+
+#include "core/lease/key_cache.h"
+#include "core/members/members.h"
+#include "core/state/state.h"
+#include "node_thread.h"
+#include "secret/secrets.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define MS 1000000ull
+
+enum {
+    EXIT_FAILED = 32,
+    START_MS_MIN = 10000,   /* for a check or a new worker, however short -o timeout is */
+    PATIENCE_MS_MIN = 2000, /* with less, no worker could adopt the locks in time */
+    FALLBACK_GRACE_MS = 40000
+};
+
+struct leaving {
+    struct handover *handover;
+    const struct handover_parts *parts;
+    struct handover_state state; /* borrows the launch */
+    struct patience patience;
+    struct toystore_op placeholder;
+    uint64_t deadline_ns; /* of the drain */
+    uint64_t parked_ns;   /* when the parking of locks began; 0: none is held */
+    enum drain_result result;
+    bool may_save, is_returning_leases;
+    int file;          /* the state; -1: not written yet */
+    char reason[1000]; /* of a failure, or else what the drain waits for */
+};
+
+static uint64_t start_ms(const struct leaving *leaving)
+{
+    return max_u64(leaving->parts->options->timeout_s * 1000ull, START_MS_MIN);
+}
+
+/* ---- on the node's thread ---- */
+
+static void describe_member(void *arg)
+{
+    struct leaving *leaving = arg;
+    struct handover_member *own = &leaving->state.member;
+    struct toystore *node = leaving->parts->node;
+    const struct core *core = driver_core(node->driver);
+    own->id = core->id;
+    own->incarnation = core->self.incarnation;
+    memcpy(own->session.session, core->session.bytes, sizeof own->session.session);
+    own->cluster = slice_of(core->self.cluster, sizeof core->self.cluster);
+    own->protocol = core->protocol.speaks;
+    own->rpc_port = toystore_rpc_port(node);
+    own->gossip_port = toystore_gossip_port(node);
+    while (own->seed_count > 0)
+        free(own->seeds[--own->seed_count]);
+    for (size_t i = 0; i < members_count(core) && own->seed_count < TOYSTORE_SEEDS_MAX; i++) {
+        const struct member *member = members_at(core, i);
+        const struct address *at = &member->gossip;
+        char seed[HOST_SIZE_MAX + 16];
+        if (!member->storing || member->id == core->id || !members_alive(core, member->id))
+            continue;
+        snprintf(seed, sizeof seed, strchr(at->host, ':') ? "[%s]:%u" : "%s:%u", at->host,
+                 at->port);
+        own->seeds[own->seed_count++] = base_string(slice_str(seed));
+    }
+}
+
+static void park_locks(struct leaving *leaving)
+{
+    const struct patience *patience = &leaving->patience;
+    leaving->result = DRAIN_WAITS;
+    if (!session_park_locks(leaving->parts->session, leaving->placeholder))
+        return;
+    leaving->parked_ns = toystore_now_ns();
+    leaving->deadline_ns =
+        min_u64(leaving->deadline_ns, leaving->parked_ns + patience->ms / 4 * MS);
+    if (patience->unknown[0] != '\0')
+        snprintf(leaving->reason, sizeof leaving->reason,
+                 "files are locked, and %s does not say how long it would keep the locks; %s",
+                 patience->unknown,
+                 patience->has_answered
+                     ? "see toystore status, and upgrade the storage nodes first"
+                     : "it does not answer, so ask again once toystore status shows it as back or "
+                       "as down");
+    else if (patience->ms < PATIENCE_MS_MIN)
+        snprintf(leaving->reason, sizeof leaving->reason,
+                 "files are locked, and the cluster would keep the locks for only %u ms; raise "
+                 "--probe-interval",
+                 (unsigned)patience->ms);
+    else
+        return;
+    leaving->result = DRAIN_FAILS;
+}
+
+static void step(void *arg)
+{
+    struct leaving *leaving = arg;
+    struct session *session = leaving->parts->session;
+    const char *text = NULL;
+    leaving->result = session_drain_step(session, &text);
+    if (text)
+        snprintf(leaving->reason, sizeof leaving->reason, "%s", text);
+    if (leaving->result == DRAIN_WANTS_PARK)
+        park_locks(leaving);
+    if (leaving->result != DRAIN_AT_REST || !leaving->may_save)
+        return;
+    describe_member(leaving);
+    leaving->file = session_write_state(session, &leaving->state);
+    if (leaving->file >= 0)
+        return;
+    snprintf(leaving->reason, sizeof leaving->reason, "cannot write the mount's state: %s",
+             strerror(-leaving->file));
+    leaving->result = DRAIN_FAILS;
+}
+
+static void refuse(void *arg)
+{
+    const struct leaving *leaving = arg;
+    char line[1100];
+    snprintf(line, sizeof line, "the handover has failed, and this version goes on serving: %s",
+             leaving->reason);
+    node_log(leaving->parts->node, LOG_WARNING, line);
+    session_refuse_handover(leaving->parts->session, leaving->reason);
+}
+
+static void start_lease_return(void *arg)
+{
+    struct leaving *leaving = arg;
+    key_cache_return_leases(driver_core(leaving->parts->node->driver));
+    leaving->is_returning_leases = true;
+}
+
+static void check_lease_return(void *arg)
+{
+    struct leaving *leaving = arg;
+    leaving->is_returning_leases =
+        key_cache_is_returning(driver_core(leaving->parts->node->driver));
+}
+
+/* ---- on the main thread ---- */
+
+static bool fail(struct leaving *leaving, const char *reason)
+{
+    snprintf(leaving->reason, sizeof leaving->reason, "%s", reason);
+    return false;
+}
+
+/* Lets an executable try the options and `state`: the open file `fd`, or the new one if that is -1.
+ * Returns false with a phrase in `reason` if it fails. */
+static bool passes_check(const struct leaving *leaving, int fd, int state, char *reason,
+                         size_t reason_size)
+{
+    static char argument[] = HANDOVER_CHECK_ARGUMENT;
+    struct program program = {leaving->state.launch.executable, fd, leaving->handover->argv};
+    struct candidate candidate;
+    char **end = program.argv;
+    while (*end != NULL)
+        end++;
+    *end = argument;
+    bool passes = candidate_start(&candidate, &program, ROLE_CHECK, state,
+                                  toystore_now_ns() + start_ms(leaving) * MS, reason, reason_size);
+    *end = NULL;
+    if (passes)
+        candidate_kill(&candidate);
+    return passes;
+}
+
+static bool is_same_file(const char *path, int fd)
+{
+    struct stat named, opened;
+    return stat(path, &named) == 0 && fstat(fd, &opened) == 0 && named.st_dev == opened.st_dev &&
+           named.st_ino == opened.st_ino;
+}
+
+/* Checks the new executable with a state that has no session. Also checks this process's own, which
+ * the supervisor and the fallback run: an upgrade may have removed a library that it needs. */
+static bool check_executables(struct leaving *leaving)
+{
+    const char *path = leaving->state.launch.executable;
+    int own = leaving->handover->executable;
+    struct buf bytes = {0};
+    char reason[700];
+    node_call_on_thread(leaving->parts->node, describe_member, leaving);
+    handover_state_encode(&leaving->state, &bytes);
+    int file = handover_file_new(buf_slice(&bytes));
+    buf_free(&bytes);
+    if (file < 0)
+        return fail(leaving, strerror(-file));
+    bool passes = false;
+    if (!passes_check(leaving, -1, file, reason, sizeof reason))
+        snprintf(leaving->reason, sizeof leaving->reason, "%.200s %s%s", path, reason,
+                 strcmp(reason, "exited with status 1") == 0
+                     ? "; if it is of a release without handovers, unmount and mount again"
+                     : "");
+    else if (!is_same_file(path, own) && !passes_check(leaving, own, file, reason, sizeof reason))
+        snprintf(leaving->reason, sizeof leaving->reason,
+                 "there would be no fallback, because the old executable %s; reinstall the "
+                 "libraries that it needs, or unmount and mount again",
+                 reason);
+    else
+        passes = true;
+    close(file);
+    return passes;
+}
+
+/* Without --secret-file, a worker has a secret only if the default file is readable when it starts.
+ * If that has changed, the cluster would refuse both the new worker and the fallback, or a storing
+ * mount would lose its authentication. */
+static bool check_default_secret(struct leaving *leaving)
+{
+    bool has_secret = leaving->parts->node->secret_file != NULL;
+    struct secrets secrets;
+    if (leaving->parts->options->more.secret_file || has_secret == (access(SECRET_FILE, R_OK) == 0))
+        return true;
+    if (has_secret)
+        return fail(leaving, "it has read its secret from " SECRET_FILE
+                             ", which is now missing or unreadable; restore that file");
+    if (secrets_read(SECRET_FILE, &secrets, leaving->reason, sizeof leaving->reason) != 0)
+        return false;
+    return secrets.open ||
+           fail(leaving, "it has no secret, but the new version would use " SECRET_FILE
+                         "; add the line 'open' to that file until all members have the secret");
+}
+
+/* Returns true if one of `signals` has come within `ms`. It stays pending. */
+static bool is_signalled(const sigset_t *signals, long ms)
+{
+    int signal = sigtimedwait(signals, NULL, &(struct timespec){.tv_nsec = ms * 1000000});
+    return signal > 0 && kill(getpid(), signal) == 0;
+}
+
+static bool drain_and_save(struct leaving *leaving, const sigset_t *signals)
+{
+    const struct handover_parts *parts = leaving->parts;
+    leaving->deadline_ns = toystore_now_ns() + parts->options->timeout_s * 1000ull * MS;
+    while (leaving->file < 0) {
+        if (is_signalled(signals, leaving->may_save ? 0 : 1) ||
+            toystore_stop_reason(parts->node)[0] != '\0')
+            return fail(leaving, "the mount is ending");
+        node_call_on_thread(parts->node, step, leaving);
+        if (leaving->result == DRAIN_FAILS)
+            return false;
+        leaving->may_save = leaving->result == DRAIN_AT_REST;
+        if (leaving->may_save && leaving->file < 0 &&
+            !mount_losses_save(parts->losses, &leaving->state.member.has_lost))
+            return fail(leaving, "the list of files that this mount has lost is neither delivered "
+                                 "nor stored on this machine; see its log");
+        if (leaving->result == DRAIN_WAITS && toystore_now_ns() > leaving->deadline_ns) {
+            char reason[300];
+            snprintf(reason, sizeof reason, "timed out waiting for %.200s; see toystore status",
+                     leaving->reason);
+            return fail(leaving, reason);
+        }
+    }
+    return true;
+}
+
+/* A client exits without leaving the cluster. Its leases would then delay each change of a name
+ * that it has cached by up to 2 s, on every mount, and in its own successor too. */
+static void return_leases(struct leaving *leaving)
+{
+    struct toystore *node = leaving->parts->node;
+    toystore_ask_always(node, true);
+    node_call_on_thread(node, start_lease_return, leaving);
+    while (leaving->is_returning_leases && toystore_stop_reason(node)[0] == '\0') {
+        nanosleep(&(struct timespec){.tv_nsec = MS}, NULL);
+        node_call_on_thread(node, check_lease_return, leaving);
+    }
+}
+
+/* Returns the time by which the new worker must be ready. A client without locks is in a hurry too:
+ * once the cluster has forgotten it, nothing protects its unlinked files. */
+static uint64_t worker_deadline_ns(const struct leaving *leaving)
+{
+    uint64_t now_ns = toystore_now_ns(), half_ms = leaving->patience.ms / 2;
+    uint64_t deadline_ns = now_ns + start_ms(leaving) * MS;
+    if (leaving->parked_ns != 0)
+        return min_u64(deadline_ns, leaving->parked_ns + half_ms * MS);
+    if (leaving->state.launch.data == NULL)
+        return min_u64(deadline_ns, now_ns + max_u64(half_ms, START_MS_MIN) * MS);
+    return deadline_ns;
+}
+
+static void send_state(const struct leaving *leaving, int channel)
+{
+    const struct handover_parts *parts = leaving->parts;
+    struct channel_message message = {
+        .fds = {leaving->file, leaving->handover->executable, session_device_fd(parts->session)},
+        .fd_count = 3};
+    if (leaving->state.has_marker)
+        message.fds[message.fd_count++] = parts->marker;
+    if (leaving->state.has_namespace)
+        message.fds[message.fd_count++] = parts->namespace;
+    snprintf(message.text, sizeof message.text, "H%llu %llu %s",
+             (unsigned long long)worker_deadline_ns(leaving),
+             (unsigned long long)start_ms(leaving) + FALLBACK_GRACE_MS,
+             leaving->state.launch.executable);
+    watchdog_stop();
+    if (channel_send(channel, &message) == 0)
+        return;
+    node_log(parts->node, LOG_ERROR,
+             "cannot pass the mount to its supervisor; unmount it and mount it again");
+    _exit(EXIT_FAILED);
+}
+
+static bool prepare(struct leaving *leaving, int ends[2])
+{
+    struct handover *handover = leaving->handover;
+    uint8_t *session = leaving->placeholder.session;
+    if (handover->obstacle)
+        return fail(leaving, handover->obstacle);
+    if (getentropy(session, sizeof leaving->placeholder.session) != 0 ||
+        (handover->role == ROLE_FIRST &&
+         socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0))
+        return fail(leaving, strerror(errno));
+    if (!check_default_secret(leaving) || !check_executables(leaving))
+        return false;
+    leaving->patience =
+        patience_ask(leaving->parts->node, leaving->parts->options->config.probe_interval_ms);
+    return true;
+}
+
+bool handover_leave(struct handover *handover, const struct handover_parts *parts,
+                    const sigset_t *signals)
+{
+    int ends[2] = {-1, -1}; /* of the first process's channel to its later self */
+    struct leaving leaving = {.handover = handover,
+                              .parts = parts,
+                              .state = {.launch = handover->state.launch,
+                                        .has_marker = parts->marker >= 0,
+                                        .has_namespace = parts->namespace >= 0},
+                              .file = -1};
+    bool leaves = prepare(&leaving, ends) && drain_and_save(&leaving, signals);
+    if (leaves && leaving.state.launch.data == NULL)
+        return_leases(&leaving);
+    if (leaves)
+        send_state(&leaving, handover->role == ROLE_FIRST ? ends[0] : handover->channel);
+    else if (toystore_stop_reason(parts->node)[0] == '\0')
+        node_call_on_thread(parts->node, refuse, &leaving);
+    if (ends[0] >= 0)
+        close(ends[0]);
+    if (ends[1] >= 0 && leaves)
+        handover->channel = ends[1];
+    else if (ends[1] >= 0)
+        close(ends[1]);
+    leaving.state.launch = (struct handover_launch){0};
+    handover_state_free(&leaving.state);
+    return leaves;
+}
+
+_Noreturn void handover_exit(const struct handover *handover)
+{
+    if (handover->role != ROLE_FIRST)
+        _exit(0);
+    /* The exec ends the threads, frees the memory, and closes the node's sockets. */
+    program_become_supervisor(&(struct program){NULL, handover->executable, handover->argv},
+                              handover->channel);
+    perror("mount.toystore: cannot start the supervisor; unmount and mount again");
+    _exit(EXIT_FAILED);
+}

@@ -1,0 +1,43 @@
+/* mount_priv: the state of the process mount.toystore, shared by its main file and mount_node.c. */
+#ifndef TOYSTORE_FS_MOUNT_MOUNT_PRIV_H
+#define TOYSTORE_FS_MOUNT_MOUNT_PRIV_H
+
+#include "mount/background.h"
+#include "mount/command_line.h"
+#include "mount/handover/handover.h"
+#include "mount/ports.h"
+
+#include <signal.h>
+#include <stdatomic.h>
+
+struct mount {
+    struct mount_options options;
+    struct background background;
+    char *mountpoint, *fuse_options, *secret_file;
+    int namespace;
+    int marker; /* see supervision_begin() */
+    struct handover handover;
+    atomic_bool is_asked; /* for a handover */
+    struct toystore *node;
+    struct mount_ports ports;
+    struct session *session;
+    struct mount_losses *losses;
+    struct http *http;
+    struct s3_server *s3;
+    struct clock_keeper *clock_keeper;
+};
+
+/* ---- mount.toystore.c ---- */
+
+/* Logs to standard error or to syslog. `arg` is the mount, and `level` goes from 0 (error) to 3. */
+void log_line(void *arg, int level, const char *line);
+
+/* ---- mount_node.c ---- */
+
+/* Starts the node, and once more if the cluster shows that its ports are a storage node's. Returns
+ * 0 once it serves, or a negative errno with a message in `error`. One of `signals` cancels it. */
+int mount_node_join(struct mount *mount, const sigset_t *signals, char *error, size_t error_size);
+/* Stops and frees the node and its servers, also after a failed start. */
+void mount_node_free(struct mount *mount);
+
+#endif

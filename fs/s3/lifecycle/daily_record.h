@@ -1,0 +1,55 @@
+/* daily_record: the cluster's record of the daily run of lifecycle rules, and its rules. Pure.
+ *
+ * The record spares the nodes double work, and adds up what several attempts have deleted. No
+ * deletion depends on it: each is conditional, so two nodes that both run do no harm. */
+#ifndef TOYSTORE_FS_S3_LIFECYCLE_DAILY_RECORD_H
+#define TOYSTORE_FS_S3_LIFECYCLE_DAILY_RECORD_H
+
+#include "base/buf.h"
+
+#define KEY_LIFECYCLE ".toystore/config/lifecycle"
+
+/* Never renumber. */
+enum lifecycle_total {
+    /* Of all attempts of the day. */
+    TOTAL_OBJECTS,
+    TOTAL_VERSIONS,
+    TOTAL_MARKERS,
+    TOTAL_UPLOADS,
+    TOTAL_INTERRUPTIONS,
+    /* Of the last attempt. */
+    TOTAL_BUCKETS,
+    TOTAL_LOCKED,
+    TOTAL_FAILURES,
+    TOTAL_COUNT
+};
+
+enum daily_state { DAILY_DONE, DAILY_RUNNING, DAILY_FAILED };
+
+struct daily_record {
+    uint64_t day; /* since the epoch */
+    enum daily_state state;
+    uint64_t owner;    /* of the last attempt; random */
+    uint64_t until_s;  /* no other attempt begins before this time */
+    uint64_t attempts; /* on this day */
+    uint64_t totals[TOTAL_COUNT];
+};
+
+/* A value that is empty or malformed gives a record of day 0. */
+void daily_record_decode(struct slice value, struct daily_record *ret);
+void daily_record_encode(const struct daily_record *record, struct buf *out);
+
+struct daily_time {
+    uint64_t now_s;  /* the earliest that it can be */
+    uint64_t most_s; /* the latest; a record from beyond it was made with a wrong clock */
+    uint64_t day_s;
+};
+/* Begins an attempt of `owner` if one is due, and then returns true. */
+bool daily_record_claim(struct daily_record *record, uint64_t owner, struct daily_time time);
+/* Sets the state, and with it the time of the next attempt. */
+void daily_record_set(struct daily_record *record, enum daily_state state, struct daily_time time);
+/* Writes the text for the log. `failure` describes the first one. */
+void daily_record_describe(const struct daily_record *record, const char *failure, char *ret,
+                           size_t size);
+
+#endif

@@ -1,0 +1,24 @@
+/* lifecycle: what the rest of the S3 server needs of lifecycle rules (PROTOCOL 24). */
+#ifndef TOYSTORE_FS_S3_LIFECYCLE_LIFECYCLE_H
+#define TOYSTORE_FS_S3_LIFECYCLE_LIFECYCLE_H
+
+#include "s3/object/object.h"
+
+/* The length of a day for the deletions. Tests link their own definition (day.c). */
+int64_t s3_lifecycle_day_s(void);
+
+/* Adds the header x-amz-expiration if a rule will delete the request's object, which has these
+ * attributes and stored tags. `tags` may be NULL. */
+void s3_lifecycle_reply(struct s3_request *request, const struct stat *attr,
+                        const struct slice *tags);
+
+/* Likewise, for the object that the request has just stored. */
+void s3_lifecycle_reply_stored(struct s3_request *request, uint64_t size,
+                               const struct s3_metadata *metadata);
+
+/* Takes part in the cluster's daily run of the rules, for as long as the node runs. Call on the
+ * node's thread. */
+struct s3_lifecycle *s3_lifecycle_start(struct toystore *node, const struct vfs_config *config);
+void s3_lifecycle_free(struct s3_lifecycle *daily); /* after the node has stopped; accepts NULL */
+
+#endif

@@ -1,0 +1,190 @@
+/* The step of the reaper that expires current objects; see reaper.h. It walks the directories that
+ * a rule reaches depth first, with one page of each in memory. In a versioned bucket, a delete
+ * marker takes the place of an expired object. */
+#include "s3/lifecycle/reaper.h"
+
+#include "s3/object/object.h"
+#include "s3/versions/versioned.h"
+#include "vfs/vfs_snapshots.h"
+
+#include <stdlib.h>
+
+static void walk(struct reaper *reaper);
+
+static struct vfs_path path_of(const struct reaper *reaper, const char *key)
+{
+    return (struct vfs_path){.at = reaper->bucket, .text = key};
+}
+
+static bool is_due(const struct reaper *reaper, const struct stat *attr, const struct slice *tags)
+{
+    return reaper_is_due(reaper, (struct lifecycle_subject){
+                                     .kind = LIFECYCLE_CURRENT,
+                                     .key = reaper->key,
+                                     .size = S_ISREG(attr->st_mode) ? (uint64_t)attr->st_size : 0,
+                                     .tags = tags,
+                                     .since_s = lifecycle_written_s(attr)});
+}
+
+/* ---- one object ---- */
+
+static void object_on_deleted(void *arg, const struct vfs_result *result)
+{
+    struct reaper *reaper = arg;
+    reaper->totals[TOTAL_OBJECTS] += result->error == 0;
+    reaper->directory->has_deleted |= result->error == 0;
+    reaper_continue(reaper, result, walk);
+}
+
+static void object_delete(struct reaper *reaper, const struct vfs_result *found)
+{
+    bool is_directory = S_ISDIR(found->attr.st_mode);
+    if (is_directory || reaper->versioning == BUCKET_UNVERSIONED) {
+        vfs_remove(reaper->vfs, path_of(reaper, reaper->key),
+                   is_directory ? VFS_RMDIR : VFS_UNLINK_UNWRITTEN,
+                   &(struct vfs_condition){.if_version = found->version}, object_on_deleted,
+                   reaper);
+        return;
+    }
+    struct versions_change change = {
+        .action = VERSIONS_MARK,
+        .version = {.is_marker = true, .created_ns = reaper->time.latest_ns},
+        .placement.if_version = found->version,
+        .on_adoption = s3_keep_etag,
+        .now_ns = reaper->time.earliest_ns};
+    if (reaper->versioning == BUCKET_VERSIONING_ENABLED)
+        change.version.id = version_id_new(reaper->face);
+    versions_change(reaper->bucket, reaper->key, &change, NULL, object_on_deleted, reaper);
+}
+
+/* A name with siblings stays until a user resolves it: the rule has seen only one of them. */
+static void object_on_inspected(void *arg, const struct vfs_result *found)
+{
+    struct reaper *reaper = arg;
+    struct s3_object_info object;
+    if (s3_object_find(found, reaper->key, &object) == 0 && !found->siblings &&
+        found->version.sequence != 0 && is_due(reaper, &found->attr, reaper_tags_of(found)) &&
+        !(object.kind == S3_OBJECT_DIRECTORY && vfs_has_quota(found->node)))
+        object_delete(reaper, found);
+    else
+        reaper_continue(reaper, found, walk);
+}
+
+static void object_inspect(struct reaper *reaper)
+{
+    vfs_inspect(reaper->vfs, path_of(reaper, reaper->key), object_on_inspected, reaper);
+}
+
+/* ---- directories ---- */
+
+static void enter(struct reaper *reaper)
+{
+    struct reaper_directory *directory = base_alloc(sizeof *directory);
+    directory->parent = reaper->directory;
+    directory->path = base_string(slice_str(reaper->key));
+    reaper->directory = directory;
+}
+
+static void confirm_object(struct reaper *reaper)
+{
+    reaper_confirm(reaper, object_inspect);
+}
+
+static void leave_on_pruned(void *arg, const struct vfs_result *result)
+{
+    reaper_continue(arg, result, walk);
+}
+
+static void empty_on_pruned(void *arg, const struct vfs_result *result)
+{
+    reaper_continue(arg, result, result->error == 0 ? confirm_object : walk);
+}
+
+/* An implicit directory goes with its last entry. Any other is the object "NAME/", and expires once
+ * it has been empty for long enough. vfs_prune() also reads the quotas, for vfs_has_quota(). */
+static void leave(struct reaper *reaper)
+{
+    bool has_deleted = reaper->directory->has_deleted, is_empty = reaper->directory->is_empty;
+    reaper_set_key(reaper, reaper->directory->path, slice_str(""));
+    reaper_pop_directory(reaper);
+    if (reaper->directory == NULL)
+        reaper_next_step(reaper);
+    else if (has_deleted || is_empty)
+        vfs_prune(reaper->vfs, path_of(reaper, reaper->key), S3_XATTR_IMPLICIT, 0,
+                  is_empty ? empty_on_pruned : leave_on_pruned, reaper);
+    else
+        walk(reaper);
+}
+
+/* Notes an entry that may have expired, or a directory that may have such entries, with a "/". */
+static void note_entry(struct reaper *reaper, const struct vfs_entry *entry)
+{
+    struct reaper_directory *directory = reaper->directory;
+    bool is_directory = S_ISDIR(entry->attr.st_mode);
+    size_t start = directory->names.size;
+    buf_append(&directory->names, entry->name, strlen(entry->name));
+    buf_append(&directory->names, "/", is_directory);
+    struct slice all = buf_slice(&directory->names);
+    reaper_set_key(reaper, directory->path, slice_of(all.data + start, all.size - start));
+    bool is_candidate = strlen(reaper->key) <= S3_KEY_MAX && s3_name_is_visible(entry->name) &&
+                        lifecycle_reaches(&reaper->rules, LIFECYCLE_CURRENT, reaper->key);
+    if (is_directory)
+        is_candidate = is_candidate && !(entry->node && vfs_is_staging(entry->node));
+    else
+        is_candidate = is_candidate && S_ISREG(entry->attr.st_mode) &&
+                       (entry->error < 0 || is_due(reaper, &entry->attr, NULL));
+    if (is_candidate)
+        buf_append(&directory->names, "", 1);
+    else
+        directory->names.size = start;
+}
+
+static void walk_on_listed(void *arg, const struct vfs_result *page)
+{
+    struct reaper *reaper = arg;
+    struct reaper_directory *directory = reaper->directory;
+    directory->is_listed = page->error < 0 || page->next == 0;
+    directory->is_empty =
+        page->error == 0 && page->count == 0 && page->next == 0 && directory->next == 0;
+    directory->next = page->next;
+    directory->names.size = directory->at = 0;
+    for (size_t i = 0; page->error == 0 && i < page->count; i++)
+        note_entry(reaper, &page->entries[i]);
+    reaper_set_key(reaper, directory->path, slice_str(""));
+    reaper_continue(reaper, page, walk);
+}
+
+static void list(struct reaper *reaper)
+{
+    vfs_list(reaper->vfs, path_of(reaper, reaper->directory->path), reaper->directory->next,
+             VFS_LIST_BRIEF, walk_on_listed, reaper);
+}
+
+static void walk(struct reaper *reaper)
+{
+    struct reaper_directory *directory = reaper->directory;
+    if (directory->at == directory->names.size) {
+        (directory->is_listed ? leave : list)(reaper);
+        return;
+    }
+    const char *name = (const char *)buf_slice(&directory->names).data + directory->at;
+    directory->at += strlen(name) + 1;
+    reaper_set_key(reaper, directory->path, slice_str(name));
+    if (s3_key_is_directory(name)) {
+        enter(reaper);
+        list(reaper);
+    } else {
+        confirm_object(reaper);
+    }
+}
+
+void reaper_objects(struct reaper *reaper)
+{
+    if (!lifecycle_reaches(&reaper->rules, LIFECYCLE_CURRENT, "")) {
+        reaper_next_step(reaper);
+        return;
+    }
+    reaper_set_key(reaper, "", slice_str(""));
+    enter(reaper);
+    list(reaper);
+}

@@ -1,0 +1,107 @@
+/* Versioning and object lock, as the other operations use them. The version store
+ * (vfs/versions/versions.h) has the rules; these files translate requests and results.
+ *
+ * A key that ends with "/" is a directory, and has only the version null in every bucket. */
+#ifndef TOYSTORE_FS_S3_VERSIONS_VERSIONED_H
+#define TOYSTORE_FS_S3_VERSIONS_VERSIONED_H
+
+#include "s3/object/object_priv.h"
+#include "vfs/versions/versions.h"
+
+/* The lock that an upload's object will get, like "OFF 2030-01-02T03:04:05.000Z COMPLIANCE". */
+#define S3_XATTR_UPLOAD_LOCK S3_XATTR_PREFIX "upload-lock"
+
+static inline bool s3_is_versioned(const struct s3_request *request, const char *key)
+{
+    return request->settings.versioning != BUCKET_UNVERSIONED && !s3_key_is_directory(key);
+}
+
+/* ---- configuration.c ---- */
+
+typedef void s3_step_fn(void *arg);
+/* Sets the request's `settings`, and for a change under object lock its times. Then calls `next`,
+ * perhaps before returning, or ends the request. */
+void s3_settings_load(struct s3_request *request, s3_step_fn *next, void *arg);
+/* Turns versioning and object lock on for a bucket that has just been created. Then calls `next`
+ * with the request, or ends the request. */
+void s3_lock_bucket(struct s3_request *request, struct vfs_node *bucket, s3_step_fn *next);
+/* Calls `next` if a bucket that CreateBucket has found has object lock, and else ends the request.
+ */
+void s3_require_lock(struct s3_request *request, struct vfs_node *bucket, s3_step_fn *next);
+/* Removes the request's bucket if it has neither entries nor versions, and then its settings. */
+void s3_bucket_remove(struct s3_request *request, vfs_done_fn *done, void *arg);
+
+/* ---- inspect.c: these end the request if a version is missing or is a delete marker ---- */
+
+/* Like vfs_inspect() or vfs_inspect_open() of the request's key, for its versionId if it has one.
+ * Adds the headers that describe the version. */
+void s3_object_inspect(struct s3_request *request, enum versions_access access, vfs_done_fn *done,
+                       void *arg);
+/* Like vfs_inspect_open() of the request's copy source, which is in `bucket`. */
+void s3_source_inspect(struct s3_request *request, struct vfs_node *bucket, vfs_done_fn *done,
+                       void *arg);
+/* Parses a version ID. Ends the request and returns false if it is malformed. */
+bool s3_version_parse(struct s3_request *request, const char *text, struct version_id *ret);
+const char *s3_version_text(struct s3_request *request, const struct version_id *id);
+/* Ends a request that has named a delete marker, or has found one as the current version. */
+void s3_fail_marker(struct s3_request *request, const struct object_version *marker);
+
+/* ---- store.c ---- */
+
+/* For `on_adoption`. The ETag of a large file that a mount has written is derived from its FILEID,
+ * which a clone does not share, so it is stored with the clone. */
+struct vfs_xattr s3_keep_etag(const struct vfs_result *file);
+/* Returns a change with the request's time and its rights over locks. */
+struct versions_change s3_version_change(struct s3_request *request, enum versions_action action);
+/* Chooses the ID of the version that the request will store, for its response. An `upload` always
+ * gives the same ID, so a repeated completion adds no second version. Call it again after
+ * s3_settings_load(). */
+void s3_version_choose(struct s3_request *request, const char *upload);
+/* Like vfs_install() of the writer's file, in a versioned bucket. */
+void s3_version_install(struct s3_writer *writer, const struct vfs_placement *placement,
+                        vfs_done_fn *done, void *arg);
+/* Like vfs_set() of extended attributes, for the version that s3_object_inspect() has found. */
+void s3_version_set(struct s3_request *request, const struct vfs_attributes *attributes,
+                    vfs_done_fn *done, void *arg);
+
+/* ---- lock.c ---- */
+
+/* Reads the x-amz-object-lock-* headers into metadata->lock. Ends the request and returns false if
+ * they are invalid, or if the object cannot be locked. */
+bool s3_lock_take(struct s3_metadata *metadata, struct s3_request *request);
+/* These store metadata->lock among an upload's attributes, and take it from there. */
+void s3_lock_save(struct s3_metadata *metadata);
+void s3_lock_restore(struct s3_metadata *metadata, const struct vfs_result *upload);
+void s3_lock_reply(struct s3_request *request, const struct version_lock *lock);
+
+/* ---- delete.c ---- */
+
+/* One DeleteObject in a versioned bucket. It must last as long as the request. */
+struct s3_version_delete {
+    struct s3_request *request;
+    const char *key;
+    const char *version; /* NULL: add a delete marker */
+    /* Evaluates the request's conditions; NULL if there are none. */
+    bool (*holds)(void *arg, const struct s3_object_info *object);
+    void (*done)(void *arg, enum s3_error error, const char *why); /* `why` may be NULL */
+    void *arg;
+
+    const char *marker; /* result: the ID of the delete marker that was added or deleted; or NULL */
+
+    struct version_id id;
+    struct object_version found;
+    unsigned tries;
+};
+void s3_version_delete(struct s3_version_delete *removal);
+
+/* ---- list.c ---- */
+
+struct s3_listed;
+struct s3_page;
+struct s3_walk_query;
+/* Like s3_walk(), with an item for each version. `after` is the version-id-marker, or NULL. */
+void s3_walk_versions(struct s3_request *request, const struct s3_walk_query *query,
+                      const char *after, void (*done)(void *arg, const struct s3_page *page),
+                      void *arg);
+
+#endif

@@ -1,0 +1,155 @@
+/* witness: the part of a verdict that is about witnesses (PROTOCOL 25). With one, writes go on
+ * while a data node is down, and get one copy. These warnings last until that data has two again.
+ */
+#include "verdict/verdict_priv.h"
+
+#include <stdio.h>
+
+/* A node that gossip has declared dead, or that does not answer. */
+static bool is_down(const struct judged_member *member)
+{
+    return member == NULL || member->status == NULL;
+}
+
+static bool is_data_node(const struct judged_member *member)
+{
+    return field_is(member->entry, "role", "data") && field_is_true(member->entry, "in_ring");
+}
+
+bool member_is_witness(const struct judged_member *member)
+{
+    return field_is(member->entry, "role", "witness") || field_is(member->entry, "role", "standby");
+}
+
+struct ring_roles ring_roles_of(const struct judgement *judgement)
+{
+    const json_t *members = json_object_get(judgement->layout, "members");
+    struct ring_roles roles = {0};
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *placed = json_array_get(members, i);
+        bool is_up = !is_down(member_with(judgement, "id", field_text(placed, "id")));
+        if (field_is(placed, "role", "standby")) {
+            roles.standby++;
+        } else if (field_is(placed, "role", "witness")) {
+            roles.witnesses++;
+            roles.witnesses_up += is_up;
+        } else {
+            roles.data++;
+            roles.data_up += is_up;
+        }
+    }
+    long long places = field_number(judgement->layout, "replicas") - (roles.witnesses > 0);
+    roles.data_copies = min_size(places > 0 ? (size_t)places : 0, roles.data);
+    return roles;
+}
+
+void format_roles(const struct ring_roles *roles, char ret[NAMES_SIZE])
+{
+    char witnesses[NAMES_SIZE / 2] = "a witness";
+    if (roles->witnesses == 0 && roles->standby == 1)
+        snprintf(witnesses, sizeof witnesses, "a witness on standby");
+    else if (roles->witnesses == 0)
+        snprintf(witnesses, sizeof witnesses, "%zu witnesses on standby", roles->standby);
+    else if (roles->witnesses > 1 || roles->witnesses_up == 0)
+        snprintf(witnesses, sizeof witnesses, "%zu of %zu witness%s", roles->witnesses_up,
+                 roles->witnesses, roles->witnesses == 1 ? "" : "es");
+    snprintf(ret, NAMES_SIZE, "%zu of %zu data node%s and %s", roles->data_up, roles->data,
+             roles->data == 1 ? "" : "s", witnesses);
+}
+
+/* Formats the names of the data nodes that are up, or down, except the marked ones. */
+static void format_data_nodes(const struct judgement *judgement, bool down, char ret[NAMES_SIZE])
+{
+    json_t *names = json_array();
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        if (is_data_node(member) && is_down(member) == down && !member->is_marked)
+            json_array_append_new(names, json_string(member->name));
+    }
+    format_names(names, ret);
+    json_decref(names);
+}
+
+static void judge_down_nodes(struct judgement *judgement, const struct ring_roles *roles)
+{
+    char up[NAMES_SIZE], rest[2 * NAMES_SIZE];
+    size_t down = roles->data - roles->data_up;
+    if (down == 0 || roles->data_up == 0 || roles->witnesses_up == 0 ||
+        down + 1 < roles->data_copies ||
+        field_is(judgement_survey(judgement), "reads", "no_quorum"))
+        return;
+    format_data_nodes(judgement, false, up);
+    snprintf(rest, sizeof rest,
+             roles->data_up == 1 ? " down: new data has only one copy, on %s; do not stop %s"
+                                 : " down: some new data has only one copy, on %s; stop none of %s",
+             up, roles->data_up == 1 ? up : "them");
+    for (size_t i = 0; i < judgement->member_count; i++)
+        judgement->members[i].is_marked =
+            is_data_node(&judgement->members[i]) && is_down(&judgement->members[i]);
+    warning_add_for_marked(judgement, "single_copy", WARNING_CONDITION, "is", "are", rest);
+}
+
+static bool has_hints_waiting(const struct judgement *judgement, const char *id)
+{
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const json_t *hints = json_object_get(judgement->members[i].status, "hints_for");
+        for (size_t at = 0; at < json_array_size(hints); at++)
+            if (field_is(json_array_get(hints, at), "id", id))
+                return true;
+    }
+    return false;
+}
+
+static bool is_fetching(const struct judgement *judgement, const struct judged_member *member)
+{
+    return field_number(member->status, "partitions_unheld") != 0 ||
+           field_number(member->status, "partitions_uncompared") != 0 ||
+           field_number(member->status, "chunks_to_fetch") != 0 ||
+           has_hints_waiting(judgement, member->id);
+}
+
+static void judge_fetching_nodes(struct judgement *judgement, const struct ring_roles *roles)
+{
+    char others[NAMES_SIZE], rest[2 * NAMES_SIZE];
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        struct judged_member *member = &judgement->members[i];
+        member->is_marked = roles->data_up > 1 && is_data_node(member) && !is_down(member) &&
+                            is_fetching(judgement, member);
+    }
+    format_data_nodes(judgement, false, others);
+    snprintf(rest, sizeof rest,
+             " still fetching data: do not stop %s; wait for that with toystore status --wait "
+             "SECONDS",
+             others[0] != '\0' ? others : "any data node");
+    warning_add_for_marked(judgement, "still_fetching", WARNING_CONDITION, "is", "are", rest);
+}
+
+/* With more data nodes than copies, the administrator has chosen an even number on purpose. */
+static void judge_standby(struct judgement *judgement, const struct ring_roles *roles)
+{
+    long long copies = field_number(judgement->layout, "replicas");
+    size_t wanted = max_size(roles->data | 1, 3); /* more than the data nodes, or it stays idle */
+    if (roles->standby > 0 && copies % 2 == 0 && (long long)roles->data <= copies &&
+        wanted > roles->data)
+        warning_add(judgement, "witness_standby", WARNING_PLAIN, NULL,
+                    "the witness is on standby and protects nothing, because the cluster keeps "
+                    "%lld copies; run toystore config copies %zu",
+                    copies, wanted);
+}
+
+void judge_witnesses(struct judgement *judgement)
+{
+    struct ring_roles roles = ring_roles_of(judgement);
+    if (roles.witnesses == 0) {
+        judge_standby(judgement, &roles);
+        return;
+    }
+    if (roles.data < 2)
+        warning_add(judgement, "one_data_node", WARNING_PLAIN, NULL,
+                    "%s; add a data node (toystored --data DIR --seed HOST)",
+                    roles.data == 0 ? "there is no data node: large files cannot be stored"
+                                    : "there is only one data node: large files have only one "
+                                      "copy, and writes stop if it or the witness fails");
+    judge_down_nodes(judgement, &roles);
+    judge_fetching_nodes(judgement, &roles);
+}

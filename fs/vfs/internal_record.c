@@ -1,0 +1,128 @@
+/* internal_record: see internal_record.h. */
+#include "vfs/internal_record.h"
+
+#include "fs/core/store/fs_priv.h"
+#include "fs/core/store/keys.h"
+
+#include <stdlib.h>
+
+enum { TRIES_MAX = 100 };
+
+struct access {
+    struct store_face face;
+    char *key;
+    enum internal_record_sync sync;
+    internal_record_edit_fn *edit; /* NULL: a read */
+    internal_record_done_fn *done;
+    void *arg;
+    struct buf next;
+    unsigned tries;
+    int submit_error;
+};
+
+static void access_end(struct access *access, int error, const char *why, struct slice value)
+{
+    access->done(access->arg, error, error < 0 && why == NULL ? strerror(-error) : why, value);
+    buf_free(&access->next);
+    free(access->key);
+    free(access);
+}
+
+static void access_fail(struct access *access, const struct toystore_result *result)
+{
+    bool has_message = result->message && result->message[0];
+    access_end(access, error_of(result),
+               has_message ? result->message : toystore_status_meaning(result->status),
+               slice_of(NULL, 0));
+}
+
+static void access_on_refused(void *arg)
+{
+    struct access *access = arg;
+    access_end(access, access->submit_error, NULL, slice_of(NULL, 0));
+}
+
+static void access_submit(struct access *access, struct toystore_request request,
+                          toystore_done_fn *done)
+{
+    const struct store_face *face = &access->face;
+    request.key = bytes_of(slice_str(access->key));
+    request.strict = 1;
+    access->submit_error = face->submit(face->arg, &request, done, access);
+    if (access->submit_error < 0)
+        face->after(face->arg, 0, access_on_refused, access);
+}
+
+static void access_read(void *arg);
+
+static void access_on_put(void *arg, const struct toystore_result *result)
+{
+    struct access *access = arg;
+    if (result->status == TOYSTORE_OK)
+        access_end(access, 0, NULL, buf_slice(&access->next));
+    else if (result->status != TOYSTORE_CONFLICT)
+        access_fail(access, result);
+    else if (++access->tries < TRIES_MAX)
+        access->face.after(access->face.arg, access->tries - 1, access_read, access);
+    else
+        access_end(access, -EAGAIN, "other clients keep changing it; try again", slice_of(NULL, 0));
+}
+
+static void access_on_read(void *arg, const struct toystore_result *result)
+{
+    struct access *access = arg;
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
+        access_fail(access, result);
+        return;
+    }
+    if (result->sloppy) {
+        access_end(access, -EIO, "too few replicas answered", slice_of(NULL, 0));
+        return;
+    }
+    bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
+    struct slice value = exists ? slice_from(result->versions[0].value) : slice_of(NULL, 0);
+    access->next.size = 0;
+    int verdict =
+        access->edit ? access->edit(access->arg, value, &access->next) : INTERNAL_RECORD_KEEP;
+    if (verdict != 0 || (!exists && access->next.size == 0)) {
+        access_end(access, verdict < 0 ? verdict : 0, NULL, value);
+        return;
+    }
+    access_submit(access,
+                  (struct toystore_request){
+                      .type = TOYSTORE_PUT,
+                      .change = access->next.size ? TOYSTORE_SET : TOYSTORE_DELETE,
+                      .condition = exists ? TOYSTORE_IF_MATCH : TOYSTORE_IF_ABSENT,
+                      .match = exists ? &result->versions[0].op : NULL,
+                      .match_count = exists,
+                      .exclusive = true,
+                      .durable = access->sync == INTERNAL_RECORD_DURABLE,
+                      .kind = access->next.size ? TOYSTORE_INTERNAL : TOYSTORE_TOMBSTONE,
+                      .value = bytes_of(buf_slice(&access->next))},
+                  access_on_put);
+}
+
+static void access_read(void *arg)
+{
+    access_submit(arg, (struct toystore_request){.type = TOYSTORE_GET}, access_on_read);
+}
+
+void internal_record_update(const struct store_face *face, const char *key,
+                            enum internal_record_sync sync, internal_record_edit_fn *edit,
+                            internal_record_done_fn *done, void *arg)
+{
+    struct access *access = base_alloc(sizeof *access);
+    *access = (struct access){.face = *face,
+                              .key = base_string(slice_str(key)),
+                              .sync = sync,
+                              .edit = edit,
+                              .done = done,
+                              .arg = arg};
+    access_read(access);
+}
+
+void internal_record_read(const struct store_face *face, const char *key,
+                          internal_record_done_fn *done, void *arg)
+{
+    internal_record_update(face, key, INTERNAL_RECORD_UNSYNCED, NULL, done, arg);
+}

@@ -1,0 +1,83 @@
+/* trusted_clock: the time by which object locks end and lifecycle rules delete (PROTOCOL 24).
+ *
+ * One internal record holds a time that has certainly passed. It starts at the wall clock, and from
+ * then on advances only by the time that running nodes and mounts measure with their monotonic
+ * clocks. A wall clock is believed only while it is close to the record. So no jump of any or all
+ * clocks ends a lock early, also not across restarts, until an administrator confirms the time.
+ *
+ * Callbacks run exactly once, and never before the function that took them returns. */
+#ifndef TOYSTORE_FS_VFS_TRUSTED_CLOCK_H
+#define TOYSTORE_FS_VFS_TRUSTED_CLOCK_H
+
+#include "base/buf.h"
+#include "fs/core/store/store_face.h"
+
+#define KEY_TRUSTED_CLOCK ".toystore/config/clock"
+
+enum {
+    TRUSTED_CLOCK_TICK_S = 10,   /* between two advances of the record */
+    TRUSTED_CLOCK_GRACE_S = 60,  /* a wall clock that is at most this far from it is believed */
+    TRUSTED_CLOCK_DOUBT_S = 900, /* a larger difference needs an administrator */
+    TRUSTED_CLOCK_SETBACKS_MAX = 8
+};
+
+/* Times that a wall clock has shown while it was behind. Files may be dated with them. */
+struct clock_setback {
+    int64_t from_ns, to_ns, behind_ns;
+};
+
+/* All times are since the epoch. */
+struct clock_record {
+    int64_t passed_ns;
+    uint64_t confirmations; /* so far; each one voids what the processes have measured */
+    struct clock_setback setbacks[TRUSTED_CLOCK_SETBACKS_MAX];
+    size_t setback_count;
+};
+
+struct trusted_time {
+    /* It is at least this late. A lock has ended, or an object has expired, only by this time. */
+    int64_t earliest_ns;
+    /* It is at most this late. Count a new retention period from here, and date versions by it. */
+    int64_t latest_ns;
+    struct clock_record record;
+};
+
+/* ---- the rules, without I/O (trusted_clock_rules.c) ---- */
+
+bool clock_record_decode(struct slice value, struct clock_record *ret);
+void clock_record_encode(const struct clock_record *record, struct buf *out);
+struct trusted_time trusted_time_of(const struct clock_record *record, int64_t wall_ns);
+/* Returns the latest time at which a file with the time stamp `stamp_ns` can have been written. */
+int64_t trusted_time_of_stamp(const struct trusted_time *time, int64_t stamp_ns);
+
+/* What one process has measured. The zero value has no measurement. */
+struct clock_estimate {
+    int64_t passed_ns;
+    uint64_t at_ns; /* monotonic */
+    uint64_t confirmations;
+};
+/* Advances the estimate to the monotonic time `now_ns`, and merges it with the record, which has
+ * just been read. Returns true if the record has changed and should be stored. */
+bool clock_record_advance(struct clock_record *record, struct clock_estimate *estimate,
+                          uint64_t now_ns, int64_t wall_ns);
+/* Makes `wall_ns` the trusted time. */
+void clock_record_confirm(struct clock_record *record, int64_t wall_ns);
+
+/* ---- the record (trusted_clock.c) ---- */
+
+/* With an `error`, `why` has the cause in words and `time` is NULL; a guard must then refuse. */
+typedef void trusted_clock_done_fn(void *arg, int error, const char *why,
+                                   const struct trusted_time *time);
+/* Reads the time, with one get that a lease usually answers. `face` must be live. -ENOENT: the
+ * clock has not been started, so no bucket has ever had object lock or lifecycle rules. */
+void trusted_clock_read(const struct store_face *face, trusted_clock_done_fn *done, void *arg);
+/* Like trusted_clock_read(), but starts the clock at the wall clock if it has not been started. */
+void trusted_clock_start(const struct store_face *face, trusted_clock_done_fn *done, void *arg);
+
+/* ---- trusted_clock_keeper.c ---- */
+
+/* Advances the record for as long as the node runs. Call before it runs, or on its thread. */
+struct clock_keeper *clock_keeper_start(struct toystore *node);
+void clock_keeper_free(struct clock_keeper *keeper); /* after the node was freed; accepts NULL */
+
+#endif

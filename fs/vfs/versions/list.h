@@ -1,0 +1,153 @@
+/* The version list of one key, and the rules that derive and change its history. No I/O.
+ *
+ * A change that involves the visible file takes three steps: it notes an *intent* in the list,
+ * replaces the file by a compare-and-swap, and resolves the intent. The second step commits it, so
+ * a reader derives the outcome of an intent from the visible file, and needs no repair. */
+#ifndef TOYSTORE_FS_VFS_VERSIONS_LIST_H
+#define TOYSTORE_FS_VFS_VERSIONS_LIST_H
+
+#include "base/arena.h"
+#include "fs/core/store/keys.h"
+#include "vfs/versions/versions.h"
+
+/* The numbers of these two enums are stored. */
+enum entry_state {
+    ENTRY_STORED,
+    ENTRY_ADDED,   /* a version only if the intent has happened */
+    ENTRY_REMOVED, /* a version unless the intent has happened */
+    ENTRY_TRASH    /* no version; its data file may still exist */
+};
+
+enum intent_kind {
+    INTENT_NONE,
+    INTENT_REMOVES, /* has happened if there is no visible file */
+    INTENT_SHOWS,   /* has happened if the visible file is a copy of `shown` */
+    INTENT_IMPORTS  /* has not happened until its writer resolves it */
+};
+
+struct list_entry {
+    struct object_version version;
+    enum entry_state state;
+};
+
+struct intent {
+    enum intent_kind kind;
+    struct toystore_op id;
+    struct toystore_op shown; /* the identity of a version */
+    int64_t began_ns;         /* by its writer's clock; only shortens a wait */
+};
+
+struct version_list {
+    struct list_entry *entries; /* by `order`, the oldest first; has room for one more */
+    size_t count;
+    struct intent intent;
+    struct arena arena;
+};
+
+/* The value of XATTR_VERSION. A long version list has one too, with a zero identity. */
+struct version_stamp {
+    struct version_id id;
+    struct toystore_op identity;
+    struct toystore_op bucket; /* FILEID */
+    struct slice key;
+};
+
+/* A *label* is an extended attribute of a data file, with this prefix and a unique name. It repeats
+ * the lock, order and time of the list's entry, so that these survive the loss of the list. A data
+ * file always has a label with its current lock, and may have others. */
+#define XATTR_LABEL "toystore.label."
+
+/* What the key's path leads to. */
+struct visible_file {
+    enum {
+        VISIBLE_NONE,
+        VISIBLE_FILE,
+        VISIBLE_DIRECTORY, /* or the path leads through a file */
+        VISIBLE_SPECIAL    /* a symbolic link or special file, which is no object */
+    } kind;
+    struct toystore_op version; /* as in vfs_result, of a file of any kind but a directory */
+    uint64_t size;
+    bool has_other_names;
+    int64_t changed_ns;
+    int64_t placed_ns;           /* the latest time at which it can have got this path */
+    struct version_id id;        /* from its stamp, if it has one for this key */
+    struct toystore_op identity; /* likewise */
+};
+
+/* ---- list_format.c ---- */
+
+/* An empty value gives an empty list. Returns false, and an empty list, if it is malformed. */
+bool version_list_decode(struct slice value, struct version_list *ret);
+void version_list_encode(const struct version_list *list, struct buf *out);
+void version_list_free(struct version_list *list);
+bool version_stamp_decode(struct slice value, struct version_stamp *ret); /* borrows the key */
+void version_stamp_encode(const struct version_stamp *stamp, struct buf *out);
+void version_label_encode(const struct object_version *version, struct buf *out);
+/* Sets the order, time and lock of `*version` from the labels among `xattrs`. The lock is at least
+ * as strong as each of them, and has a legal hold if there is none or one is malformed. */
+void version_labels_apply(struct slice xattrs, struct object_version *version);
+struct version_id version_id_of_op(const struct toystore_op *op);
+/* Turns a key into the path of its list, in place. */
+void versions_name_encode(char *key);
+
+/* ---- history.c ---- */
+
+bool intent_has_happened(const struct intent *intent, const struct visible_file *file);
+/* Ends the list's intent with this outcome. */
+void version_list_resolve(struct version_list *list, bool has_happened);
+/* Returns the entry with this identity, in any state, or NULL. */
+struct list_entry *version_list_find(const struct version_list *list,
+                                     const struct toystore_op *identity);
+/* Returns the newest ENTRY_STORED, or the one with `id` if that is not NULL; or else NULL. */
+struct list_entry *version_list_stored(const struct version_list *list,
+                                       const struct version_id *id);
+/* Fills in `*ret`, which the caller frees. */
+void version_history_derive(const struct version_list *list, const struct visible_file *file,
+                            struct version_history *ret);
+/* Likewise, with only the stored versions, in the order of the list. */
+void version_history_of_list(const struct version_list *list, const struct visible_file *file,
+                             struct version_history *ret);
+const struct object_version *version_history_find(const struct version_history *history,
+                                                  const struct version_id *id); /* or NULL */
+
+/* ---- plan.c ---- */
+
+enum plan_work {
+    WORK_NOTHING,
+    WORK_LIST,    /* only the list changes */
+    WORK_LOCK,    /* likewise, after `entry`'s data has got a label with its new lock */
+    WORK_REMOVE,  /* removes the visible file */
+    WORK_INSTALL, /* the caller's file becomes the visible file, and then `entry`'s data */
+    WORK_ADOPT,   /* likewise, with a clone of the visible file */
+    WORK_RESTORE, /* a clone of `entry`'s data becomes the visible file */
+    WORK_IMPORT,  /* the caller's file becomes `entry`'s data */
+    WORK_SHARE,   /* a clone of the visible file replaces `entry`'s data */
+    WORK_TAG      /* changes extended attributes, and no list */
+};
+
+struct plan_input {
+    const struct versions_change *change;
+    struct toystore_op identity; /* that the last plan gave to the change's own version */
+    struct toystore_op fresh;    /* for a new entry; an identity is never used twice */
+    uint64_t size;               /* of the caller's file */
+    bool has_file;               /* the caller's file has not been used up */
+    bool is_installed;           /* that file is the visible one: an earlier call got so far */
+    bool is_path_blocked;        /* a restore has failed for that reason */
+    struct toystore_op stray;    /* a copy that this change installed after losing its intent */
+};
+
+struct plan {
+    enum plan_work work;
+    bool is_last;       /* otherwise another plan must follow */
+    bool keeps_current; /* the visible file is the copy of a version that stays */
+    struct list_entry entry;
+    struct object_version subject; /* what versions_change() returns */
+};
+
+/* Decides the next step of a change, and applies it to `list`, which has no intent. Unless the work
+ * is WORK_LIST or WORK_LOCK, entries are left ENTRY_ADDED or ENTRY_REMOVED for an intent. Returns 0
+ * or an error of versions_change(). */
+int version_plan_make(struct version_list *list, const struct visible_file *file,
+                      const struct plan_input *input, struct plan *ret);
+
+#endif

@@ -1,0 +1,52 @@
+/* See vfs_uploads.h. */
+#include "vfs/vfs_uploads.h"
+
+#include "fs/core/quotas/quotas.h"
+#include "vfs/vfs_priv.h"
+
+struct names_call {
+    struct vfs_call call;
+    uint64_t after;
+};
+
+static void names_on_listed(void *arg, const struct toystore_result *result)
+{
+    struct vfs_call *call = arg;
+    size_t count = result->status == TOYSTORE_OK ? result->entry_count : 0;
+    struct vfs_entry *entries = arena_alloc(&call->arena, (count + 1) * sizeof *entries);
+    for (size_t i = 0; i < count; i++)
+        entries[i] =
+            (struct vfs_entry){.name = vfs_text(call, slice_from(result->entries[i].name))};
+    call->result.entries = entries;
+    call->result.count = count;
+    call->result.next = count > 0 && result->more ? result->entries[count - 1].cookie : 0;
+    vfs_finish(call, result->status == TOYSTORE_NOT_FOUND ? 0 : error_of(result));
+}
+
+static void names_start(struct vfs_call *call)
+{
+    struct file_key hidden_root;
+    dirs_key(&hidden_root, &(struct toystore_op){0});
+    struct toystore_request request = {.type = TOYSTORE_LIST,
+                                       .key = bytes_of(file_key_slice(&hidden_root)),
+                                       .after = container_of(call, struct names_call, call)->after};
+    fs_submit(call->vfs->fs, &request, names_on_listed, call);
+}
+
+void vfs_hidden_names(struct vfs *vfs, uint64_t after, vfs_done_fn *done, void *arg)
+{
+    struct names_call *names = base_alloc(sizeof *names);
+    vfs_call_init(&names->call, NULL, vfs, (struct vfs_path){0}, done, arg);
+    names->after = after;
+    vfs_call_start(&names->call, names_start);
+}
+
+void vfs_discount(struct vfs_node *directory, unsigned files, uint64_t bytes)
+{
+    quotas_discount(directory->vfs->fs, vfs_node_prefix(directory), files, bytes);
+}
+
+void vfs_discount_end(struct vfs *vfs, bool freed)
+{
+    quotas_discount_end(vfs->fs, freed);
+}

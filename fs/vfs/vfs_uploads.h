@@ -1,0 +1,18 @@
+/* What unfinished uploads need from the vfs besides annexes (vfs_annex.h). */
+#ifndef TOYSTORE_FS_VFS_VFS_UPLOADS_H
+#define TOYSTORE_FS_VFS_VFS_UPLOADS_H
+
+#include "vfs/vfs.h"
+
+/* Lists one page of the names of hidden directories, for vfs_hidden(). The result is that of
+ * vfs_list(), but an entry has only its name. */
+void vfs_hidden_names(struct vfs *vfs, uint64_t after, vfs_done_fn *done, void *arg);
+
+/* Lets the quota checks of this vfs disregard `files` files and `bytes` bytes in `directory`,
+ * because the change that is being checked will free them. Replaces any earlier discount. Other
+ * clients learn nothing of it, so a change that then fails has freed nothing. */
+void vfs_discount(struct vfs_node *directory, unsigned files, uint64_t bytes);
+/* Ends the discount, if any. With `freed`, accounts for it as removed. */
+void vfs_discount_end(struct vfs *vfs, bool freed);
+
+#endif

@@ -1,0 +1,19 @@
+/* fetch_decode: decodes the shards of a large chunk, and decompresses it, as work (state/work.h).
+ * The reply that makes this possible is held back meanwhile, as if the network had delayed it. */
+#ifndef TOYSTORE_CORE_FETCH_DECODE_H
+#define TOYSTORE_CORE_FETCH_DECODE_H
+
+#include "core/rpc/rpc.h"
+#include "rules/shards.h"
+
+/* Takes the reply, with the chunk's contents, or with NULL if they could not be decoded. */
+typedef void fetch_decoded_fn(struct core *core, uint64_t handle, uint64_t index,
+                              const struct rpc_answer *answer, const struct blob *contents);
+
+/* Returns true if a reply to a Get, with the earlier `shards`, gives a large chunk that needs
+ * decoding. `decoded` then gets the reply in a later step. */
+bool fetch_decode(struct core *core, const struct shard_set *shards,
+                  const struct rpc_answer *answer, fetch_decoded_fn *decoded, uint64_t handle,
+                  uint64_t index);
+
+#endif

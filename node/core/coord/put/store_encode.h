@@ -1,0 +1,26 @@
+/* store_encode: compresses, checksums and codes the value of an immutable key, before it is stored.
+ * A large value is encoded as work (state/work.h), so that the event loop does not read it. */
+#ifndef TOYSTORE_CORE_STORE_ENCODE_H
+#define TOYSTORE_CORE_STORE_ENCODE_H
+
+#include "core/coord/quorum_call.h"
+
+struct encoded_value {
+    struct slice stored; /* the value, or its compressed frames */
+    struct slice table;  /* of the frames; empty: the value is not framed */
+    /* The shards for today's replicas, if any were made. */
+    unsigned stripe;
+    struct blob *shards[ELECTORATE_MAX];
+};
+
+/* `request` and `value` are borrowed until it returns. */
+typedef void store_encoded_fn(struct core *core, const struct toystore_request *request,
+                              struct op_id op, const struct encoded_value *value, ask_done_fn *done,
+                              uint64_t handle);
+
+/* Encodes the request's value, and passes it to `encoded` with the other arguments: at once if it
+ * is small or there is none, and otherwise in a later step. */
+void store_encode(struct core *core, const struct toystore_request *request, struct op_id op,
+                  store_encoded_fn *encoded, ask_done_fn *done, uint64_t handle);
+
+#endif

@@ -1,0 +1,51 @@
+/* stand_in: decides when a data replica counts as down, so that the partition's witness stands in
+ * for it and a file chunk is acknowledged with fewer bodies (PROTOCOL 25).
+ *
+ * That costs redundancy, so a replica that is merely slow or briefly silent is waited for. It is
+ * down if gossip has declared it dead, if it is recovering, if a request to it has failed, or if it
+ * has not confirmed within the caller's patience. */
+#ifndef TOYSTORE_CORE_COORD_STAND_IN_H
+#define TOYSTORE_CORE_COORD_STAND_IN_H
+
+#include "core/state/state.h"
+#include "rules/electorate.h"
+
+enum { STAND_IN_PATIENCE_MS = 10000 };
+
+/* Returns the witnesses of `electorate` that store no body of `key`. If there are none, the
+ * ordinary quorums apply. */
+uint32_t stand_in_witnesses(const struct electorate *electorate, struct slice key);
+
+/* Returns the time at which a request stops waiting for data replicas: after STAND_IN_PATIENCE_MS,
+ * or half of its time if that is less. */
+uint64_t stand_in_due_us(uint64_t begun_us, uint64_t deadline_us);
+
+/* Returns the data replicas that are known to be down before they are asked. */
+uint32_t stand_in_down(const struct core *core, uint32_t partition,
+                       const struct electorate *electorate);
+
+/* Returns true if this status of a reply, or of a failed call, shows that a data replica is down.
+ * A replica that is full or busy, or lacks the chunk, is not. */
+bool stand_in_means_down(enum toystore_status status);
+
+/* Notes that a data replica has not confirmed in time. Otherwise each further chunk would wait that
+ * long too. The replica counts as down for STAND_IN_PATIENCE_MS, or until stand_in_on_answer(). */
+void stand_in_on_stall(struct core *core, node_id id);
+void stand_in_on_answer(struct core *core, node_id id);
+
+/* Notes that a replica has refused a record for lack of space. */
+void stand_in_on_no_space(struct core *core, node_id id);
+
+/* Says whether a put of new data needs a witness that is full. Such a put must not reach a replica,
+ * or its outcome would be unknown. The asker and the coordinator both check, because either may be
+ * the first to know. A put that passes both is accepted from the witness's reserve. */
+enum witness_need {
+    WITNESS_NO_OBSTACLE,
+    WITNESS_MAY_BE_NEEDED, /* a data replica is silent, and the put must wait for its fate */
+    WITNESS_NEEDED
+};
+enum witness_need stand_in_needs_full_witness(const struct core *core, struct slice key,
+                                              enum toystore_kind kind, size_t value_size,
+                                              const struct electorate *electorate);
+
+#endif

@@ -1,0 +1,10 @@
+/* retire_delay: the time after which a session that no member has is retired on request. */
+#ifndef TOYSTORE_CORE_RETIRE_RETIRE_DELAY_H
+#define TOYSTORE_CORE_RETIRE_RETIRE_DELAY_H
+
+#include <stdint.h>
+
+/* Returns that time for a node with this probe interval, from the first request on. */
+uint64_t retire_delay_ms(uint64_t probe_interval_ms);
+
+#endif

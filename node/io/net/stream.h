@@ -1,0 +1,72 @@
+/* stream: the frames of one connected socket, with or without TLS.
+ *
+ * A stream knows nothing of the event loop, and never blocks. It belongs to one thread at a time:
+ * to the loop, or to a bulk thread while it moves large frames (tcp_stream.c). */
+#ifndef TOYSTORE_IO_NET_STREAM_H
+#define TOYSTORE_IO_NET_STREAM_H
+
+#include "secret/guard.h"
+#include "wire/frame.h"
+
+/* The first `size` bytes of a blob: a shared one, or one in which small pieces are gathered. */
+struct piece {
+    struct blob *blob;
+    size_t size;
+    bool gathering;
+};
+
+struct pieces {
+    struct piece *items;
+    size_t count, capacity;
+    size_t bytes; /* not sent yet */
+};
+
+enum stream_failure {
+    STREAM_WORKS,
+    STREAM_ENDED,      /* the peer has closed it, or it broke */
+    STREAM_UNTRUSTED,  /* TLS has failed */
+    STREAM_TOO_LARGE,  /* a frame */
+    STREAM_SPEAKS_TLS, /* the peer does, and this side does not */
+    STREAM_GARBAGE
+};
+
+struct stream {
+    int fd;          /* -1: not connected yet */
+    struct tls *tls; /* NULL: plaintext */
+    enum stream_failure failure;
+
+    struct buf in; /* the start of a frame whose end has not arrived */
+    struct frame_scanner scanner;
+    struct blob **frames; /* received; those before `frames_taken` are gone */
+    size_t frames_taken, frame_count, frame_capacity;
+    size_t last_frame_size;
+
+    struct pieces out; /* only the loop drops these blobs, which other streams may share */
+    size_t out_first, out_offset; /* where the unsent bytes begin */
+    struct buf sealed;            /* TLS records, which go out before `out` */
+    size_t sealed_sent;
+    bool blocked; /* the socket took no more */
+};
+
+/* Reads from the socket once, and adds the complete frames to `frames`. `scratch` is working
+ * memory, and half its size bounds a read that is not part of a large frame. Returns true if the
+ * socket may have more. */
+bool stream_receive(struct stream *stream, uint8_t *scratch, size_t scratch_size);
+/* Returns the oldest received frame, which the caller then owns, or NULL. */
+struct blob *stream_take_frame(struct stream *stream);
+bool stream_has_frames(const struct stream *stream);
+/* Returns true if a part of a large frame has arrived. */
+bool stream_is_in_large_frame(const struct stream *stream);
+
+/* Sends until the socket is full, nothing is left or about `most` bytes have gone. */
+void stream_send(struct stream *stream, size_t most);
+/* Returns true if stream_send() has something to send; `out` waits for the TLS handshake. */
+bool stream_can_send(const struct stream *stream);
+size_t stream_unsent(const struct stream *stream);
+
+/* Begins the TLS handshake of a client. */
+void stream_greet(struct stream *stream);
+/* Closes the socket, and frees everything but the stream itself. */
+void stream_close(struct stream *stream);
+
+#endif

@@ -1,0 +1,33 @@
+/* offload: the bulk threads, which handle the bytes of large values for the event loop.
+ *
+ * They start on demand. Their queues are bounded by their callers: a connection has one job at
+ * most, and a request of the core or of a mount has one for each large value. */
+#ifndef TOYSTORE_IO_OFFLOAD_H
+#define TOYSTORE_IO_OFFLOAD_H
+
+#include "io/disks/workers.h"
+
+struct driver;
+struct work;
+
+struct offload {
+    struct workers *workers;
+    struct lane *io;       /* these jobs may wait for a descriptor, briefly */
+    struct lane *computes; /* these never wait */
+    struct lane *requests; /* scheduled like the loop, since a small request may wait for it */
+    uint64_t trimmed_ms;
+};
+
+void offload_init(struct offload *offload, uv_loop_t *loop);
+/* Runs the core's work, and answers with EVENT_WORKED. */
+void offload_work(struct driver *driver, struct work *work);
+/* Runs a job of the program, which must not block. Call it on the loop's thread. */
+void offload_job(struct driver *driver, struct job *job);
+/* Like offload_job(), for a job that may wait for a descriptor for a few milliseconds. */
+void offload_io(struct driver *driver, struct job *job);
+/* Like offload_io(), for a job that reads the program's next request, which may be a small one. */
+void offload_request(struct driver *driver, struct job *job);
+/* Call it in each turn of the loop. It frees unused bulk buffers now and then. */
+void offload_trim(struct offload *offload, uint64_t now_ms);
+
+#endif

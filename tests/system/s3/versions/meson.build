@@ -1,0 +1,3 @@
+foreach name : ['versions', 'upkeep']
+  test('s3_' + name, bash, args: files(name + '.sh'), suite: 'system', timeout: 600, env: system_env)
+endforeach

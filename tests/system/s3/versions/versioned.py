@@ -1,0 +1,77 @@
+"""What the tests of versions share."""
+
+import json
+import time
+
+from common import Bucket, toystore
+
+BYPASS = {"x-amz-bypass-governance-retention": "true"}
+
+
+def set_versioning(bucket, status="Enabled"):
+    body = f"<VersioningConfiguration><Status>{status}</Status></VersioningConfiguration>"
+    return bucket.request("PUT", "", {"versioning": ""}, body=body)
+
+
+def enable_lock(bucket, rule=""):
+    set_versioning(bucket).expect(200)
+    body = f"<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>{rule}</ObjectLockConfiguration>"
+    bucket.request("PUT", "", {"object-lock": ""}, body=body).expect(200)
+
+
+def date_in(seconds):
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + seconds))
+
+
+def lock_headers(mode, seconds=3600):
+    return {"x-amz-object-lock-mode": mode, "x-amz-object-lock-retain-until-date": date_in(seconds)}
+
+
+def put(bucket, key, body=b"", headers=None, via=0):
+    """Returns the new version's ID."""
+    return bucket.put(key, body, headers, via).expect(200).headers["x-amz-version-id"]
+
+
+def get(bucket, key, version, via=1):
+    return bucket.get(key, query={"versionId": version}, via=via)
+
+
+def delete(bucket, key, version, headers=None, via=2):
+    return bucket.request("DELETE", key, {"versionId": version}, headers, via=via)
+
+
+def entries(bucket, via=1, **query):
+    """Yields the elements of all pages of ListObjectVersions."""
+    marker = {}
+    while True:
+        page = bucket.request("GET", "", {"versions": "", **query, **marker}, via=via).expect(200).xml
+        yield from (item for item in page if item.tag in ("Version", "DeleteMarker", "CommonPrefixes"))
+        if page.findtext("IsTruncated") != "true":
+            return
+        marker = {"key-marker": page.findtext("NextKeyMarker"),
+                  "version-id-marker": page.findtext("NextVersionIdMarker")}
+
+
+def history(bucket, via=1, **query):
+    """Returns (key, ID) for each version, (key, ID, "marker") for each marker, and each common prefix."""
+    return [item.findtext("Prefix") or
+            (item.findtext("Key"), item.findtext("VersionId")) + (("marker",) if item.tag == "DeleteMarker" else ())
+            for item in entries(bucket, via, **query)]
+
+
+def latest(bucket, via=1):
+    """What Bucket.listing() must return, by ListObjectVersions."""
+    return {item.findtext("Key"): item.findtext("ETag") for item in entries(bucket, via)
+            if item.tag == "Version" and item.findtext("IsLatest") == "true"}
+
+
+def report(*words):
+    return json.loads(toystore(*words, "--json"))
+
+
+def versioned(name=None):
+    bucket = Bucket(name)
+    if name:
+        bucket.request("PUT", "").expect(200)
+    set_versioning(bucket).expect(200)
+    return bucket
