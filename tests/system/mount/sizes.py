@@ -11,6 +11,7 @@ import threading
 writer, reader = sys.argv[1:]
 ROUNDS = 150
 failures = []
+random.seed(1)
 
 
 def read_whole(path):
