@@ -1,16 +1,13 @@
 #!/usr/bin/env bash
-# lint.sh TOP BUILD: runs shellcheck, clang-format and clang-tidy on the files that were added after the
-# first release. A file that was only moved counts as old. Without the git history the test is skipped.
-top=$1 build=$2 release=3154f3d
+# lint.sh TOP BUILD [--quick]: runs shellcheck, clang-format and clang-tidy on the files that were added after
+# the first release. A file that was only moved counts as old. Without the git history the test is skipped.
+# With --quick, clang-tidy leaves out the static analyzer, and checks a file once even if several targets compile it.
+top=$1 build=$2 mode=${3:-} release=3154f3d
 cd "$top" || exit 1
 git cat-file -e "$release^{commit}" 2>/dev/null || { echo "SKIP: this checkout has no history" && exit 77; }
 for tool in shellcheck clang-format clang-tidy; do
     command -v $tool >/dev/null || { echo "SKIP: $tool is not installed" && exit 77; }
 done
-# Use only the CPU time that other tests leave. The kernel may schedule each session as a group.
-renice -n 19 $$ >/dev/null
-read -r _ _ _ _ _ session _ </proc/$$/stat
-[ "$session" != $$ ] || [ ! -w /proc/self/autogroup ] || echo 19 >/proc/self/autogroup
 # git does not recognize a file that was moved into a subfolder and has also changed much.
 was_moved() { # FILE
     local name=${1##*/}
@@ -33,12 +30,29 @@ while read -r file; do
         scripts+=("$file")
     fi
 done < <(git diff --name-only --diff-filter=A -M -l 0 "$release")
-printf '%s\0' "${scripts[@]}" | xargs -0 -P 2 -n 16 shellcheck || exit 1
-clang-format --dry-run -Werror "${new[@]}" || exit 1
-# The analyzer follows fewer paths than it would by default, which takes a fifth of the time.
-search=(--extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=max-nodes=20000)
-[ -z "${TOYSTORE_LONG:-}" ] || search=()
-# gcc has warnings that clang does not know. One file at a time: of a second one, clang-tidy 14 says
-# that its va_list is not initialized.
-printf '%s\0' "${sources[@]}" | xargs -0 -P 2 -n 1 \
-    clang-tidy -p "$build" --quiet ${search[@]+"${search[@]}"} --extra-arg=-Wno-unknown-warning-option 2>/dev/null
+
+tidy=(--quiet --extra-arg=-Wno-unknown-warning-option) # gcc has warnings that clang does not know
+if [ "$mode" = --quick ]; then
+    database=$(mktemp -d) || exit 1
+    trap 'rm -rf "$database"' EXIT
+    # The product comes before the tests, so the first command of a file is the one that users run.
+    python3 -c '
+import json, sys
+first = {}
+for command in json.load(sys.stdin):
+    first.setdefault(command["file"], command)
+json.dump(list(first.values()), sys.stdout)' <"$build/compile_commands.json" >"$database/compile_commands.json" || exit 1
+    tidy+=(-p "$database" '--checks=-clang-analyzer-*')
+elif [ -n "${TOYSTORE_LONG:-}" ]; then
+    tidy+=(-p "$build")
+else
+    # The analyzer follows fewer paths than it would by default, which takes a fifth of the time.
+    tidy+=(-p "$build" --extra-arg={-Xclang,-analyzer-config,-Xclang,max-nodes=20000})
+fi
+
+status=0
+printf '%s\0' "${scripts[@]}" | xargs -0 -P "$(nproc)" -n 16 shellcheck || status=1
+clang-format --dry-run -Werror "${new[@]}" || status=1
+# One file at a time: of a second one, clang-tidy 14 says that its va_list is not initialized.
+printf '%s\0' "${sources[@]}" | xargs -0 -P "$(nproc)" -n 1 clang-tidy "${tidy[@]}" 2>/dev/null || status=1
+exit $status

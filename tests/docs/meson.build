@@ -11,6 +11,7 @@ test('rooms_core', files('rooms.sh'), suite: 'docs',
   args: [source, 'node/core', 'node/README.md', core_lib])
 test('rooms_fs', files('rooms.sh'), suite: 'docs', args: [source, 'fs', 'fs/README.md', fs_lib])
 test('skips', files('skips.sh'), suite: 'docs', args: [source, meson.project_build_root()], timeout: 120)
-# tests/run runs the suite `background` beside the system tests.
-test('lint', files('lint.sh'), suite: ['docs', 'background'], args: [source, meson.project_build_root()],
-     timeout: 1500, priority: 2)
+test('gate', files('gate.sh'), suite: 'docs', args: source, timeout: 120)
+# The linters would take the processors from tests that have deadlines.
+test('lint', files('lint.sh'), suite: 'lint', args: [source, meson.project_build_root()], timeout: 1500,
+     is_parallel: false)

@@ -2,13 +2,8 @@
 # skips.sh TOP BUILD: a skip fails CI unless tests/skips.txt allows it. Runs .ci/run and tests/run on a small
 # project, whose tests end in each of the possible ways, and checks that the real list is up to date.
 top=$1 build=$2
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-status=0
-fail() {
-    echo "FAIL: $*"
-    status=1
-}
+# shellcheck source=tests/docs/sample_project.sh
+. "$(dirname "$0")/sample_project.sh"
 
 known=$(meson introspect --tests "$build")
 while IFS=: read -r names reason; do
@@ -18,33 +13,18 @@ while IFS=: read -r names reason; do
     done
 done < <(grep '^[^#]' "$top/tests/skips.txt")
 
-cd "$work" || exit 1
-mkdir .ci fs tests
-cp "$top/.ci/run" .ci
-cp "$top/fs/setup.sh" fs
-cp "$top"/tests/{run,results.py} tests
-: >fs/packages
-cat >meson.build <<'END'
-project('sample')
-bash = find_program('bash')
+make_sample_project "$top" <<'END'
 test('passes', bash, args: ['-c', 'true'], suite: 'docs')
 test('tried', bash, args: ['-c', 'eval "$TRIED"'], suite: 'docs')
+test('lint', bash, args: ['-c', 'true'], suite: 'lint')
 END
-
-# ends STATUS TEXT COMMAND...: the test "tried" runs $TRIED. The output stays out of this test's own.
-ends() {
-    BUILD=$work/build "${@:3}" >out 2>&1
-    [ $? = "$1" ] && grep -qF -- "$2" out && return
-    fail "${*:3} does not exit with $1 and print '$2':"
-    sed 's/^/    /' out
-}
 
 printf '# comment\nother tried: no such device\n' >tests/skips.txt
 export TRIED='echo "SKIP: no such device"; echo "a later line"; exit 77'
-ends 0 'skipped: tried: no such device' .ci/run docs
+ends 0 'skipped: sample:docs / tried: no such device' .ci/run docs
 TRIED='echo "SKIP: no such tool"; exit 77'
 ends 1 'tried was skipped, which tests/skips.txt does not allow: no such tool' .ci/run docs
-ends 0 '1 passed, 0 failed, 1 skipped' tests/run docs
+ends 0 '2 passed, 0 failed, 1 skipped' tests/run docs
 
 # judges STATUS TEXT NAME RESULT OUTPUT: the other cases need no run of meson.
 judges() {
@@ -63,4 +43,4 @@ echo 'tried' >tests/skips.txt
 judges 1 'is not of the form' tried OK ''
 rm tests/skips.txt
 judges 1 'tests/skips.txt' tried OK ''
-exit $status
+finish
