@@ -6,8 +6,8 @@
  * first and completely, so a directory that has files but not this one is somebody else's.
  *
  * Every release checks that format before it opens the database. A directory starts in format 1,
- * which all releases read, and changes to format 2 when its cluster has activated protocol version
- * 6: until then the node can be downgraded. */
+ * which all releases read, and has the format of its cluster's active protocol version from then on
+ * (format_of_protocol()). The release that speaks that version can therefore still open it. */
 #include "directory.h"
 
 #include "base/base.h"
@@ -28,7 +28,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { FIRST_FORMAT = 1, DIRECTORY_FORMAT = 2, DIRECTORY_FORMAT_PROTOCOL = 6 };
+enum { FIRST_FORMAT = 1, DIRECTORY_FORMAT = 3 };
 enum { HOLDER_WAIT_MS = 10000, HOLDER_PAUSE_MS = 50 };
 
 /* Like mkdir -p; the last directory is the node's alone. */
@@ -191,19 +191,30 @@ static int claim(const struct toystore_config *config, const char *store, char *
     return check_label(config, store, &label, error, error_size);
 }
 
+/* These pairs are released, and must not change. */
+static unsigned format_of_protocol(unsigned version)
+{
+    static const unsigned first_version[DIRECTORY_FORMAT + 1] = {[2] = 6, [3] = 7};
+    unsigned format = DIRECTORY_FORMAT;
+    while (version < first_version[format])
+        format--;
+    return format;
+}
+
 /* Overwrites one digit in place. That is atomic, and keeps the file's inode number, by which a node
  * tells its directory from a copy (add_place() in node.c). */
 int directory_note_protocol(const char *data, unsigned version)
 {
     _Static_assert(DIRECTORY_FORMAT <= 9, "the format is one digit");
-    const char digit = '0' + DIRECTORY_FORMAT;
+    const unsigned format = format_of_protocol(version);
+    const char digit = (char)('0' + format);
     char path[PATH_MAX];
     struct label label = {0};
-    if (version < DIRECTORY_FORMAT_PROTOCOL)
+    if (format == FIRST_FORMAT)
         return 0;
     snprintf(path, sizeof path, "%s/CLUSTER", data);
     int status = read_label(path, &label);
-    if (status < 0 || label.format >= DIRECTORY_FORMAT)
+    if (status < 0 || label.format >= format)
         return status;
     if (label.format == 0)
         return -EUCLEAN;

@@ -254,7 +254,7 @@ static void judge_admission(struct judgement *judgement, struct judged_member *m
 /* ---- older releases ---- */
 
 #define UPGRADE_ADVICE                                                                             \
-    "upgrade toystore there, and restart each node. A mount from before protocol version 6 "       \
+    "upgrade toystore there, and restart each node. A mount from before protocol version 7 "       \
     "cannot hand over, and needs one last unmount"
 
 /* The other reasons to wait are over within seconds, or have a warning of their own. */

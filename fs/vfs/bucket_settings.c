@@ -101,7 +101,7 @@ static int change_edit(void *arg, struct slice value, struct buf *out)
     if (value.size == 0 && next.versioning == BUCKET_UNVERSIONED && !needs_clock)
         return INTERNAL_RECORD_KEEP;
     if (!fs_allows(call->bucket->vfs->fs, PROTOCOL_BUCKET_SETTINGS)) {
-        call->refusal = "versioning, object lock and lifecycle rules need protocol version 6; "
+        call->refusal = "versioning, object lock and lifecycle rules need protocol version 7; "
                         "upgrade all nodes and mounts";
         return -EOPNOTSUPP;
     }

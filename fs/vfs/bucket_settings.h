@@ -65,7 +65,7 @@ typedef int bucket_settings_edit_fn(void *arg, struct bucket_settings *settings)
 void bucket_settings_read(struct vfs_node *bucket, bucket_settings_done_fn *done, void *arg);
 /* Changes the settings durably, and passes the new ones to `done`. Starts the trusted clock before
  * it stores object lock or lifecycle rules. Errors: that of `edit`; -EPERM from
- * bucket_settings_check(); -EOPNOTSUPP while a member is older than protocol version 6. */
+ * bucket_settings_check(); -EOPNOTSUPP while a member is older than protocol version 7. */
 void bucket_settings_change(struct vfs_node *bucket, bucket_settings_edit_fn *edit,
                             bucket_settings_done_fn *done, void *arg);
 

@@ -9,7 +9,7 @@
 
 /* Finds an annex of `bucket`, a top-level directory, for use as `at`. An installation in it fails
  * with -ENOENT if the bucket has been removed. -EOPNOTSUPP: it must be made, and a member is older
- * than protocol version 6. */
+ * than protocol version 7. */
 void vfs_annex(struct vfs_node *bucket, enum annex_kind kind, enum vfs_missing missing,
                vfs_done_fn *done, void *arg);
 

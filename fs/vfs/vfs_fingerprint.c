@@ -62,9 +62,6 @@ struct hash128 vfs_fingerprint(const struct vfs_result *inspected)
     return fingerprint;
 }
 
-/* The first protocol version all of whose speakers advance the content version. */
-enum { CONTENT_VERSION_PROTOCOL = 6 };
-
 static void append_u64(struct buf *out, uint64_t number)
 {
     uint64_t little = htole64(number);
@@ -84,10 +81,9 @@ static struct hash128 hash_and_free(struct buf *text)
     return hash;
 }
 
-static bool counts_writes(const struct vfs *vfs)
+static bool has_origins(const struct vfs *vfs)
 {
-    const struct store_face *face = &vfs->config.face;
-    return face->protocol(face->arg) >= CONTENT_VERSION_PROTOCOL;
+    return fs_allows(vfs->fs, PROTOCOL_ORIGINS);
 }
 
 static uint64_t origin_of(const struct toystore_op *file,
@@ -115,7 +111,7 @@ struct hash128 vfs_content_stamp(const struct vfs_result *inspected)
     const struct toystore_attributes *attributes =
         view ? &view->attributes : &inode->seen.attributes;
     struct buf text = {0};
-    if (!counts_writes(inspected->node->vfs)) {
+    if (!has_origins(inspected->node->vfs)) {
         append_op(&text, &inspected->version);
         return hash_and_free(&text);
     }
@@ -129,7 +125,7 @@ struct hash128 vfs_content_stamp(const struct vfs_result *inspected)
 uint64_t vfs_origin(const struct vfs_file *file)
 {
     const struct content *content = vfs_content(file);
-    if (content->view.attributes.size <= VFS_SMALL_MAX || !counts_writes(file->vfs))
+    if (content->view.attributes.size <= VFS_SMALL_MAX || !has_origins(file->vfs))
         return 0;
     return origin_of(&content->file, &content->view.attributes, blob_slice(content->view.xattrs));
 }
@@ -137,7 +133,7 @@ uint64_t vfs_origin(const struct vfs_file *file)
 void vfs_set_origin(struct vfs_file *file, uint64_t origin)
 {
     /* An older mount would keep the origin when it writes. */
-    file->origin = counts_writes(file->vfs) ? origin : 0;
+    file->origin = has_origins(file->vfs) ? origin : 0;
 }
 
 void vfs_store_origin(struct vfs_file *file)

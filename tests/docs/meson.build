@@ -5,6 +5,7 @@ test('links', files('links.sh'), suite: 'docs', args: source)
 test('guides', files('guides.sh'), suite: 'docs', args: source)
 test('mentions', files('mentions.sh'), suite: 'docs', args: source)
 test('versions', files('versions.sh'), suite: 'docs', args: source)
+test('released_protocol', files('released_protocol.sh'), suite: 'docs', args: source)
 test('release', files('release.sh'), suite: 'docs', args: source)
 test('content_owner', files('content_owner.sh'), suite: 'docs', args: source)
 test('rooms_core', files('rooms.sh'), suite: 'docs',

@@ -81,20 +81,22 @@ void bucket_export_begin(struct bucket_export *ret, struct copier *copier, struc
 
 /* ---- removed versions ---- */
 
-static void write_member(struct copier *copier, enum bucket_member_kind kind, uint64_t number,
-                         struct buf *contents)
+static void write_member(struct bucket_export *export, enum bucket_member_kind kind,
+                         uint64_t number, struct buf *contents)
 {
     char name[BUCKET_MEMBER_NAME_SIZE];
+    if (contents->size > 0 && export->members++ == 0)
+        copy_notice(export->copier);
     bucket_member_name(kind, number, NULL, name);
-    copy_list(copier, name, contents);
+    copy_list(export->copier, name, contents);
 }
 
-static void write_settings(struct copier *copier, const char *path, struct slice settings)
+static void write_settings(struct bucket_export *export, const char *path, struct slice settings)
 {
     struct buf contents = {0};
     pack_bytes(&contents, slice_str(path));
     pack_bytes(&contents, settings);
-    write_member(copier, BUCKET_MEMBER_SETTINGS, hash64(slice_str(path)), &contents);
+    write_member(export, BUCKET_MEMBER_SETTINGS, hash64(slice_str(path)), &contents);
 }
 
 /* Lists the versions that still have an old stamp as removed, except in the buckets `spared`. */
@@ -112,7 +114,7 @@ static void write_removed(struct bucket_export *export, const struct map *spared
             continue;
         index_remove(&export->before, *name);
         if (!slice_equal(bucket, listed) || list.size > REMOVED_LIST_SIZE)
-            write_member(export->copier, BUCKET_MEMBER_REMOVED, export->lists++, &list);
+            write_member(export, BUCKET_MEMBER_REMOVED, export->lists++, &list);
         listed = bucket;
         if (id_text == NULL || !version_id_parse(id_text + 2, &id))
             continue;
@@ -121,7 +123,7 @@ static void write_removed(struct bucket_export *export, const struct map *spared
         pack_bytes(&list, slice_of(key + 2, (size_t)(id_text - key - 2)));
         pack_bytes(&list, slice_of(id.bytes, sizeof id.bytes));
     }
-    write_member(export->copier, BUCKET_MEMBER_REMOVED, export->lists++, &list);
+    write_member(export, BUCKET_MEMBER_REMOVED, export->lists++, &list);
     paths_free(names);
 }
 
@@ -142,7 +144,7 @@ void bucket_export_removed(struct bucket_export *export, const struct scan *scan
         if (entry_is_bucket(entry))
             map_put(&present, slice_str(entry->path), entry);
         else if (name && index_get(&export->before, name)) /* a plain directory has replaced it */
-            write_settings(export->copier, entry->path, slice_str(""));
+            write_settings(export, entry->path, slice_str(""));
         free(name);
     }
     write_removed(export, &present);
@@ -188,7 +190,7 @@ static void fail(struct exporter *exporter, const char *key, const struct versio
 static void need_settings_member(struct exporter *exporter)
 {
     if (!exporter->has_settings_member)
-        write_settings(exporter->copier, exporter->bucket.path,
+        write_settings(exporter->export, exporter->bucket.path,
                        buf_slice(&exporter->bucket.settings));
     exporter->has_settings_member = true;
 }
@@ -233,7 +235,7 @@ static void write_data(struct exporter *exporter, const char *key, uint64_t numb
     if (tar_output_position(copier->output) != start && !store_io_failed(copier->io)) {
         struct buf contents = {0};
         pack_nil(&contents);
-        write_member(copier, BUCKET_MEMBER_VOID, number, &contents);
+        write_member(exporter->export, BUCKET_MEMBER_VOID, number, &contents);
     }
     bool was_deleted =
         !remote_is_past(bucket->io->remote) && (error == -ENOENT || error == -ESTALE);
@@ -279,7 +281,7 @@ static void export_key(struct exporter *exporter, const char *key, bool trusts_f
         need_settings_member(exporter);
         pack_bytes(&contents, slice_str(bucket->path));
         saved_key_encode(&saved, &contents);
-        write_member(exporter->copier, BUCKET_MEMBER_KEY, number, &contents);
+        write_member(exporter->export, BUCKET_MEMBER_KEY, number, &contents);
         for (size_t i = saved.count; i-- > 0 && can_continue(exporter->copier);)
             if (saved.versions[i].data == SAVED_FOLLOWS)
                 write_data(exporter, key, number, &saved.versions[i]);

@@ -15,6 +15,7 @@ struct bucket_export {
     struct map buckets;         /* path -> struct vfs_node, a reference; those of the last scan */
     struct index copied;        /* the files of buckets that this archive has */
     uint64_t lists;             /* of removed versions, so far */
+    uint64_t members;           /* so far, without those of data */
 };
 
 /* Takes the stamps of buckets out of the index. */

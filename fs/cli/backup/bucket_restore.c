@@ -6,6 +6,7 @@
 #include "cli/backup/bucket_restore.h"
 
 #include "cli/buckets/import.h"
+#include "wire/messages.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,7 +27,9 @@ struct bucket_restore {
     bool activates_rules;
     struct store_io io; /* durable and strict, unlike that of the files */
     struct import_outcome outcome;
-    struct map known; /* path in the archive -> struct known */
+    struct map known;   /* path in the archive -> struct known */
+    bool is_supported;  /* by all members of the cluster, when the command began */
+    struct map skipped; /* if not: the set of the buckets' paths in the archive */
 
     char *path; /* of the open bucket, in the archive; NULL: none */
     char *store_path;
@@ -46,6 +49,7 @@ struct bucket_restore *bucket_restore_new(struct extraction *extraction, bool ac
     struct vfs_config config = {.face = remote_face(remote), .durable = true, .strict = 1};
     restore->extraction = extraction;
     restore->activates_rules = activates_rules;
+    restore->is_supported = config.face.protocol(config.face.arg) >= PROTOCOL_BUCKET_SETTINGS;
     restore->io = (struct store_io){.remote = remote, .vfs = vfs_new(&config)};
     return restore;
 }
@@ -260,6 +264,12 @@ static void stage_data(struct bucket_restore *restore, struct tar_reader *reader
 void bucket_restore_decoded(struct bucket_restore *restore, struct tar_reader *reader,
                             struct bucket_member *member)
 {
+    if (!restore->is_supported) {
+        if (member->path)
+            map_put(&restore->skipped, slice_str(member->path), restore);
+        bucket_member_free(member);
+        return;
+    }
     settle(restore);
     if (member->kind != BUCKET_MEMBER_DATA && member->kind != BUCKET_MEMBER_VOID)
         close_key(restore);
@@ -372,6 +382,20 @@ static void finish_rules(struct bucket_restore *restore, const char *path, bool 
                             "objects, restore with --lifecycle, or enable them through S3");
 }
 
+static void report_skipped(const struct bucket_restore *restore)
+{
+    const char *top = restore->extraction->top_path;
+    char **paths = paths_sorted(&restore->skipped);
+    for (char **path = paths; *path; path++) {
+        char *store_path = **path ? path_join(top, *path) : base_string(slice_str(top));
+        report_path(store_path,
+                    "the settings and versions of this S3 bucket were not restored, because a "
+                    "member runs an older version of toystore; upgrade it, and restore again");
+        free(store_path);
+    }
+    paths_free(paths);
+}
+
 bool bucket_restore_finish(struct bucket_restore *restore, bool has_succeeded)
 {
     unsigned failures = restore->extraction->failures;
@@ -384,10 +408,13 @@ bool bucket_restore_finish(struct bucket_restore *restore, bool has_succeeded)
         fprintf(stderr, "toystore: object locks have refused %zu change%s\n", refusals,
                 refusals == 1 ? "" : "s");
     paths_free(paths);
+    report_skipped(restore);
     close_bucket(restore);
     store_io_close(&restore->io);
     settle(restore);
-    bool is_done = refusals == 0 && restore->extraction->failures == failures;
+    bool is_done =
+        refusals == 0 && restore->skipped.count == 0 && restore->extraction->failures == failures;
+    map_free(&restore->skipped);
     map_free_with_values(&restore->known);
     buf_free(&restore->outcome.refusals);
     free(restore);

@@ -3,6 +3,9 @@
  * Versions are added to those that a bucket has. Those that an incremental archive lists as removed
  * are deleted at its end, like files, unless they are locked (cli/buckets/import.h). Lifecycle
  * rules stay paused until the whole command has succeeded, and are then activated only on request.
+ *
+ * A cluster with an older member cannot store any of this. The files are then restored as usual,
+ * and the command fails at its end.
  */
 #ifndef TOYSTORE_CLI_BACKUP_BUCKET_RESTORE_H
 #define TOYSTORE_CLI_BACKUP_BUCKET_RESTORE_H

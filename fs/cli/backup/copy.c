@@ -59,6 +59,17 @@ static void write_header(struct tar_output *output, const struct pax_entry *memb
     buf_free(&header);
 }
 
+void copy_notice(struct copier *copier)
+{
+    struct pax_entry member = {.path = BACKUP_NOTICE, .attr.st_mode = S_IFREG | 0600};
+    struct buf comment = {0};
+    directory_settings_encode_unreadable(&comment);
+    pax_comment(&member.records, buf_slice(&comment));
+    write_header(copier->output, &member);
+    buf_free(&member.records);
+    buf_free(&comment);
+}
+
 void copy_list(struct copier *copier, const char *name, struct buf *list)
 {
     struct pax_entry member = {.path = name,

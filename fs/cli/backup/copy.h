@@ -25,6 +25,8 @@ struct copier {
 /* Copies the entries marked SCAN_CHANGED into the archive, and marks those that no longer exist
  * SCAN_VANISHED. Stops early if the store or the output fails. */
 void copy_changed(struct copier *copier, struct scan *scan);
+/* Writes the member BACKUP_NOTICE (format.h). */
+void copy_notice(struct copier *copier);
 /* Writes a list, such as one of deletions (format.h), into the archive as the member `name`, unless
  * it is empty, and frees the list. */
 void copy_list(struct copier *copier, const char *name, struct buf *list);

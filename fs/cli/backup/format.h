@@ -12,6 +12,9 @@
  * directory before the directory.
  *
  * The members below BACKUP_BUCKETS hold the settings and versions of S3 buckets (bucket_member.h).
+ * Releases before 0.3.0 would restore them as files, and report success. BACKUP_NOTICE therefore
+ * comes before them. Its comment is a directory's settings that cannot be decoded, so those
+ * releases print its name and fail. Later ones skip it.
  *
  * A real file below a directory ".toystore" is archived with "./" in front of its name. */
 #ifndef TOYSTORE_CLI_BACKUP_FORMAT_H
@@ -23,5 +26,6 @@
 /* Anywhere: paths earlier in the archive or the chain that were renamed during this backup. */
 #define BACKUP_MOVED   BACKUP_RESERVED "/moved"
 #define BACKUP_BUCKETS BACKUP_RESERVED "/buckets/"
+#define BACKUP_NOTICE  BACKUP_BUCKETS "restore-with-toystore-0.3.0-or-later"
 
 #endif

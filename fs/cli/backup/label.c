@@ -164,6 +164,11 @@ void directory_settings_encode(struct buf *out, const struct directory_settings 
     dump(out, SETTINGS_PREFIX, settings_json(settings));
 }
 
+void directory_settings_encode_unreadable(struct buf *out)
+{
+    dump(out, SETTINGS_PREFIX, json_array());
+}
+
 bool directory_settings_decode(struct slice comment, struct directory_settings *ret)
 {
     json_t *json;

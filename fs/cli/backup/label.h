@@ -51,6 +51,8 @@ void label_encode(struct buf *out, const struct label *label);
 /* Leaves *ret alone if the comment is that of another program. */
 void label_decode(struct slice comment, struct label *ret);
 void directory_settings_encode(struct buf *out, const struct directory_settings *settings);
+/* Appends settings that directory_settings_decode() rejects in every release; see BACKUP_NOTICE. */
+void directory_settings_encode_unreadable(struct buf *out);
 /* Returns false if the comment is malformed; that of another program means no settings. */
 bool directory_settings_decode(struct slice comment, struct directory_settings *ret);
 

@@ -238,6 +238,10 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     if (member->number == 0)
         label_decode(records.global_comment, &reader->label);
     reader->source.is_summing &= reader->label.has_checksum;
+    if (records.by_toystore && name && strcmp(name, BACKUP_NOTICE) == 0) {
+        member_free(member);
+        return NULL;
+    }
     member->has_settings = reader->label.has_settings;
     if (member->has_settings && !directory_settings_decode(records.comment, &member->settings))
         valid = member->has_settings = false;

@@ -2,6 +2,7 @@
  * record, which is changed by a conditional put. A secret key is printed only by `key add`. */
 #include "cli/client/change_log.h"
 #include "cli/client/lookup.h"
+#include "cli/client/snapshot_settings.h"
 #include "cli/parse/key_pair.h"
 #include "cli/path_argument.h"
 #include "s3/auth/access_keys.h"
@@ -19,7 +20,7 @@ enum { TRIES_MAX = 100, ID_SIZE = 20, SECRET_SIZE = 40 };
 
 /* ---- the record ---- */
 
-struct record {
+struct key_record {
     enum toystore_status status;
     struct toystore_op op; /* its version; unset if there is no record */
     struct s3_access_keys keys;
@@ -28,7 +29,7 @@ struct record {
 
 static void record_on_read(void *arg, const struct toystore_result *result)
 {
-    struct record *record = arg;
+    struct key_record *record = arg;
     bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
     record->status = result->status;
     if (exists)
@@ -39,11 +40,11 @@ static void record_on_read(void *arg, const struct toystore_result *result)
 
 /* Reads and decodes the record of all S3 access keys, with a quorum. Returns the exit status. The
  * caller frees ret->keys whatever the result. */
-static int record_read(struct cli *cli, struct record *ret)
+static int record_read(struct cli *cli, struct key_record *ret)
 {
     struct toystore_request get = {
         .type = TOYSTORE_GET, .key = cli_key(S3_ACCESS_KEYS_RECORD), .strict = 1};
-    *ret = (struct record){.decoded = false};
+    *ret = (struct key_record){.decoded = false};
     if (!remote_call(cli->remote, &get, record_on_read, ret))
         return cli_finish(cli, false);
     if (ret->status != TOYSTORE_OK && ret->status != TOYSTORE_NOT_FOUND)
@@ -56,10 +57,10 @@ static int record_read(struct cli *cli, struct record *ret)
 
 static void record_on_written(void *arg, const struct toystore_result *result)
 {
-    ((struct record *)arg)->status = result->status;
+    ((struct key_record *)arg)->status = result->status;
 }
 
-static bool record_write(struct cli *cli, struct record *record)
+static bool record_write(struct cli *cli, struct key_record *record)
 {
     struct buf value = {0};
     s3_access_keys_encode(&record->keys, &value);
@@ -86,7 +87,7 @@ typedef const char *change_fn(struct s3_access_keys *keys, const struct s3_acces
 static int record_change(struct cli *cli, change_fn *change, const struct s3_access_key *key,
                          struct logged_change *logged)
 {
-    struct record record;
+    struct key_record record;
     unsigned tries = 0;
     do {
         int status = record_read(cli, &record);
@@ -197,7 +198,7 @@ static void print_table(const struct s3_access_keys *keys)
 
 static int list_keys(struct cli *cli)
 {
-    struct record record;
+    struct key_record record;
     int status = record_read(cli, &record);
     if (status == EXIT_DONE && cli->json) {
         json_t *all = json_array();
@@ -371,6 +372,14 @@ static int add_encoded(struct cli *cli, const struct s3_grant *grant, const char
     return status;
 }
 
+static bool all_members_know_grants(struct cli *cli)
+{
+    return cli_is_ready(cli) &&
+           cluster_must_allow(cli, PROTOCOL_GRANTS,
+                              "cannot add a key with --append-only, --bypass-governance or "
+                              "several directories");
+}
+
 static int add_key(struct cli *cli)
 {
     struct s3_grant grant = {.read_only = cli->secret.reads_only,
@@ -385,9 +394,14 @@ static int add_key(struct cli *cli)
     bool read_only = true;
     const char *problem = s3_grant_encode(&grant, &encoded, &read_only);
     char *below = base_string(buf_slice(&encoded));
-    if (problem)
+    if (problem) {
         cli_complain("key add", problem);
-    status = problem ? EXIT_USAGE : add_encoded(cli, &grant, below, read_only);
+        status = EXIT_USAGE;
+    } else if (s3_grant_is_extended(below) && !all_members_know_grants(cli)) {
+        status = cli->exit_status;
+    } else {
+        status = add_encoded(cli, &grant, below, read_only);
+    }
     free(below);
     buf_free(&encoded);
     return status;

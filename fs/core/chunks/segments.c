@@ -247,7 +247,8 @@ static void send_one(struct send *send)
         .type = TOYSTORE_STORE,
         .key = bytes_of(file_key_slice(&key)),
         .kind = TOYSTORE_INTERNAL,
-        .attributes.flags = send->segment->rewrites ? STORE_REWRITES : 0,
+        .attributes.flags =
+            send->segment->rewrites && fs_allows(fs, PROTOCOL_WITNESSES) ? STORE_REWRITES : 0,
         .value = {send->segment->data, send->segment->size},
         .durable = send->segment->durable,
         .deadline_ms = fs->config.timeout_ms,

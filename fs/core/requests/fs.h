@@ -156,7 +156,8 @@ void fs_unlink(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *don
 void fs_unlink_version(struct fs *fs, uint64_t parent, const char *name,
                        const struct toystore_op *version, fs_done_fn *done, void *arg);
 /* Like fs_unlink_version(), which can miss a write to a file record just before the name goes. This
- * call cannot. It costs one more put, and may change the file's version even if it fails. */
+ * call cannot, once protocol version 7 is active. It costs one more put, and may change the file's
+ * version even if it fails. */
 void fs_unlink_unwritten(struct fs *fs, uint64_t parent, const char *name,
                          const struct toystore_op *version, fs_done_fn *done, void *arg);
 void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg);

@@ -485,7 +485,7 @@ static void unlink_version(struct burying *burying, const struct toystore_op *ve
     if (burying == NULL)
         return;
     burying->only_version = *version;
-    burying->seals = seals;
+    burying->seals = seals && fs_allows(burying->fs, PROTOCOL_SEALED_FILES);
     bury_look(burying);
 }
 

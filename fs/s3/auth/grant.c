@@ -55,6 +55,11 @@ static void encode_directories(char role, const struct s3_directories *directori
     }
 }
 
+bool s3_grant_is_extended(const char *below)
+{
+    return strncmp(below, EXTENDED, strlen(EXTENDED)) == 0;
+}
+
 static bool are_valid(const struct s3_directories *directories)
 {
     struct buf name = {0};
@@ -62,7 +67,7 @@ static bool are_valid(const struct s3_directories *directories)
     S3_DIRECTORIES_EACH(path, directories)
     {
         valid = valid && access_scope_format(false, slice_str(path), &name) &&
-                strncmp(path, EXTENDED, strlen(EXTENDED)) != 0;
+                !s3_grant_is_extended(path);
     }
     buf_free(&name);
     return valid;
@@ -140,8 +145,7 @@ static bool decode_extended(const char *at, struct s3_grant *grant)
 void s3_grant_decode(const char *below, bool read_only, struct s3_grant *ret)
 {
     *ret = (struct s3_grant){0};
-    if (read_only && strncmp(below, EXTENDED, strlen(EXTENDED)) == 0 &&
-        decode_extended(below + strlen(EXTENDED), ret))
+    if (read_only && s3_grant_is_extended(below) && decode_extended(below + strlen(EXTENDED), ret))
         return;
     *ret = (struct s3_grant){.read_only = read_only};
     bool added = below[0] == '\0' || s3_directories_add(&ret->below, slice_str(below));

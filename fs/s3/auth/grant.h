@@ -38,7 +38,10 @@ bool s3_directories_add(struct s3_directories *directories, struct slice path);
 /* Appends the directory of the grant's record to `out`, and sets the record's flag. Returns NULL,
  * or the rule that the grant breaks. */
 const char *s3_grant_encode(const struct s3_grant *grant, struct buf *out, bool *ret_read_only);
-/* The inverse. `below` is that of a record that passes s3_access_key_check(). */
+/* Returns true if a record with this directory spells out a grant, which older nodes refuse. */
+bool s3_grant_is_extended(const char *below);
+/* The inverse of s3_grant_encode(). `below` is that of a record that passes s3_access_key_check().
+ */
 void s3_grant_decode(const char *below, bool read_only, struct s3_grant *ret);
 
 /* Returns "read-only", "append-only" or "read-write". */

@@ -175,7 +175,7 @@ static void completion_take_checksums(struct completion *completion, size_t room
         return;
     for (size_t i = 0; i < completion->count; i++)
         buf_append(&all, completion->parts[i].checksum.bytes, s3_checksum_info(kind)->size);
-    if (all.size <= room)
+    if (all.size <= room && s3_stores_checksums(completion->request))
         s3_metadata_set(completion->writer->metadata, S3_XATTR_PART_CHECKSUMS, buf_slice(&all));
     buf_free(&all);
 }

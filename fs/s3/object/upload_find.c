@@ -4,7 +4,7 @@
  * key. Its ID does not say into which, so these places are tried in turn:
  *
  *   BUCKET    the bucket's annex, unless a directory inside the bucket had a quota
- *   SHARED    S3_UPLOADS_DIRECTORY, for uploads from before protocol version 6; it counts nowhere
+ *   SHARED    S3_UPLOADS_DIRECTORY, for uploads from before protocol version 7; it counts nowhere
  *   NESTED    the annex that a new upload with this key would get
  *   SEARCHED  any other annex of the bucket, because quotas or directories have changed since */
 #include "s3/object/upload.h"

@@ -74,6 +74,7 @@ static void absorb_reply(struct core *core, struct survey *survey, const struct 
 {
     struct surveyed_node outsider = {0}, *node = survey_node(survey, answer->from);
     struct survey_reply full;
+    struct survey_hints_reply hints;
     struct missing_reply counts;
     node = node != NULL && node->answer == ANSWER_AWAITED ? node : &outsider;
     if (answer->status == TOYSTORE_NO_METHOD && !protocol_allows(core, PROTOCOL_BODIES)) {
@@ -95,7 +96,8 @@ static void absorb_reply(struct core *core, struct survey *survey, const struct 
         return;
     node->answer = ANSWER_FULL;
     node->entries = full.partitions;
-    note_hinted(survey, &full.hinted);
+    if (survey_hints_reply_decode(answer->result, &hints))
+        note_hinted(survey, &hints.hinted);
     note_removals(survey, &full.removals);
 }
 

@@ -66,7 +66,7 @@ static void describe_partitions(struct core *core, struct buf *out)
  * the filler runs, the bodies that its last pass has skipped may have given way to others. A chunk
  * that no file needs does not lower the tolerance, but a removal waits for a writer that may still
  * publish it. A node with a failing device claims no complete copy. */
-static void count_missing(const struct core *core, bool removes, struct survey_reply *reply)
+static void count_missing(const struct core *core, bool removes, struct survey_hints_reply *reply)
 {
     struct body_counts counts = body_status_counts(core);
     struct filler_status filler = filler_status(core);
@@ -94,7 +94,8 @@ static uint32_t list_hinted(const struct core *core, struct buf *ids)
 static void serve_reply(struct core *core, uint64_t handle, enum toystore_status status)
 {
     struct survey_serve *serve = pool_get(&core->survey_serves->open, handle);
-    struct survey_reply reply = {.status = status, .partitions = buf_slice(&serve->partitions)};
+    struct survey_hints_reply reply = {.status = status,
+                                       .partitions = buf_slice(&serve->partitions)};
     struct buf removals = {0}, hinted = {0}, out = {0};
     if (view_oldest(core)->number != serve->request.oldest ||
         view_newest(core)->number != serve->request.newest)
@@ -104,7 +105,7 @@ static void serve_reply(struct core *core, uint64_t handle, enum toystore_status
     reply.removals.items = buf_slice(&removals);
     reply.hinted.count = list_hinted(core, &hinted);
     reply.hinted.items = buf_slice(&hinted);
-    survey_reply_encode(&out, &reply);
+    survey_hints_reply_encode(&out, &reply);
     rpc_reply(core, &serve->origin, &out);
     buf_free(&removals);
     buf_free(&hinted);

@@ -290,18 +290,18 @@ static bool a_data_directory_keeps_its_role(void)
     return cluster_stops_itself(B);
 }
 
-static void a_witness_waits_for_protocol_6(void **state)
+static void a_witness_waits_for_protocol_7(void **state)
 {
     (void)state;
     witnesses = 1U << W;
     cluster_configure(give_role);
-    cluster_speak(5);
+    cluster_speak(PROTOCOL_WITNESSES - 1);
     cluster_start(2);
     cluster_speak(0);
     assert_int_equal(cluster_begin(), W);
     cluster_run_ms(20000);
     assert_int_equal(view_newest(cluster_core(A))->member_count, 2);
-    assert_true(cluster_says(W, "status", "a witness needs protocol version 6"));
+    assert_true(cluster_says(W, "status", "a witness needs protocol version 7"));
     for (unsigned node = A; node <= B; node++) {
         cluster_end(node);
         cluster_restart(node);
@@ -373,7 +373,7 @@ int main(void)
         cmocka_unit_test(a_full_witness_finishes_a_put_from_its_reserve),
         cmocka_unit_test(a_refusal_of_the_witness_stops_the_puts_that_need_it),
         cmocka_unit_test(the_witness_outlives_both_data_nodes),
-        cmocka_unit_test(a_witness_waits_for_protocol_6),
+        cmocka_unit_test(a_witness_waits_for_protocol_7),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,7 +36,7 @@ mount_disk() {
 }
 
 step "packages"
-old_programs=$("$top/tests/system/upgrade/build_release.sh" "$BUILD") || exit
+old_programs=$("$top/tests/system/upgrade/build_release.sh" "$BUILD" previous) || exit
 mkdir "$work"/{old,new,next}
 release=$(basename "$(dirname "$old_programs")")
 git -C "$top" archive "${release#release-}" LICENSE meson.build fs/package fs/service | tar -x -C "$work/old"

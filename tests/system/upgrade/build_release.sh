@@ -1,8 +1,14 @@
 #!/usr/bin/env bash
-# build_release.sh BUILD: builds the three programs of the previous release from this repository's history,
-# unless BUILD has them already, and prints their directory. Exits with 77 in a checkout without history.
+# build_release.sh BUILD [PROTOCOL]: builds the three programs of the release with this protocol version from this
+# repository's history, unless BUILD has them already, and prints their directory. PROTOCOL may be "previous"; without
+# it, all releases below are built. Exits with 77 in a checkout without history.
 set -u
-release=c23a15547469b437c0793d33a3e0af0834fa1368
+releases=([5]=c23a15547469b437c0793d33a3e0af0834fa1368 [6]=1b805b21a39527c292e1f039585d590b3e631075)
+if [ $# = 1 ]; then
+    for protocol in "${!releases[@]}"; do "$0" "$1" "$protocol" || exit; done
+    exit
+fi
+release=${releases[${2/previous/-1}]:?no release has protocol version $2}
 top=$(realpath "$(dirname "$0")/../../..")
 # shellcheck source=/dev/null
 . "$top/fs/setup.sh"

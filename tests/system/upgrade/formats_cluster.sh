@@ -1,19 +1,8 @@
 #!/usr/bin/env bash
-# Opens the sample of protocol version 5 (see sample.sh): six nodes with a 4+2 stripe, of which node 1 has
-# two disks. It has clones, compressed and coded files, a named snapshot, a quota, S3 objects, an unfinished
-# multipart upload, an access key, and a mirror with its state file.
-. "$(dirname "$0")/sample.sh"
-host() { echo "127.0.77.$1"; } # the addresses that the sample's members had
-node=$(host 1):3001 http=$(host 1):8001
-export AWS_ACCESS_KEY_ID=sample-key AWS_SECRET_ACCESS_KEY=sample-key-for-tests
-
-start_nodes() {
-    local i
-    start_s3_node 1 --disk "$data/disk1a" --disk "$data/disk1b" --http "$http"
-    for i in 2 3 4 5 6; do start_node $i; done
-    for i in 1 2 3 4 5 6; do wait_for 60 settled $i 6 || die "node $i does not come up"; done
-    ts 1 status --wait 60 >/dev/null || fail "the cluster does not become healthy"
-}
+# formats_cluster.sh SAMPLE: opens a sample of a cluster. It has clones, compressed and coded files, a named snapshot,
+# a quota, S3 objects, an unfinished multipart upload, an access key, and a mirror with its state file.
+# shellcheck source=tests/system/upgrade/cluster_sample.sh
+. "$(dirname "$0")/cluster_sample.sh"
 
 check_s3() {
     python3 - "$(s3_address 1)" <<'END' || fail "the S3 objects differ"
@@ -34,20 +23,12 @@ for key, upload in zip(uploads.texts("Upload/Key"), uploads.texts("Upload/Upload
 END
 }
 
-open_sample() {
-    local i
-    unpack_sample format-4
-    for i in 1 2 3 4 5 6; do mv "$data/n$i" "$work/d$i"; done
-    start_nodes
-    start_mount m --seed "$(host 1)" --host "$(host 9)" -o acl
-    wait_for 60 speaks_newest || fail "the newest protocol version does not become active"
-}
-
-open_sample
+open_sample "$1"
 check_tree "$m" manifest.jsonl
 check_snapshot
 check_s3
-check_interfaces
+check_interfaces # while a loss gives a warning, and so a metric
+expect_health
 ts 1 --json quota | grep -q '"path": "photos", "bytes": 52428800' || fail "the quota is gone"
 ts 1 class | grep archive | grep -q coded || fail "the class is gone"
 ts 1 mirror docs --state "$data/docs.mirror" -- toystore --node "$(host 2):3001" receive docs-mirror ||
@@ -57,11 +38,13 @@ end_mount
 for i in 1 2 3 4 5 6; do kill_node $i; done
 rm -r "$data" "$work"/d[1-6]
 
-open_sample
+open_sample "$1"
+expect_health
 change_and_move_everything
 end_mount
 for i in 1 2 3 4 5 6; do stop_node $i || fail "node $i ends with status $?"; done
 start_nodes
+ts 1 status --wait 60 >/dev/null || fail "the cluster does not become healthy again"
 start_mount m --seed "$(host 1)" --host "$(host 9)" -o acl
 check_tree "$m/all" manifest.jsonl more
 remove_everything

@@ -1,9 +1,15 @@
-foreach name : ['formats', 'formats_cluster']
+foreach name : ['formats', 'formats_commands']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
+endforeach
+foreach name, sample : {'formats_cluster': 'format-4', 'formats_cluster_6': 'format-5'}
+  test(name, bash, args: [files('formats_cluster.sh'), sample], suite: 'system', timeout: 300, env: system_env)
 endforeach
 foreach name : ['later_versions', 'status_refused', 'upgrade']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
        env: system_env, depends: other_versions)
 endforeach
-test('upgrade_release', bash, args: [files('release.sh')], suite: 'system', timeout: 600, priority: 1,
-     env: system_env)
+foreach protocol : ['5', '6']
+  test('upgrade_release_' + protocol, bash, args: [files('release.sh'), protocol], suite: 'system', timeout: 600,
+       priority: 1, env: system_env)
+endforeach
+test('features_wait', bash, args: [files('features_wait.sh')], suite: 'system', timeout: 600, env: system_env)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Upgrades a cluster of the previous release (build_release.sh) by "Rolling upgrade" in the operations guide,
-# while mounts, S3 and the command line of both releases write (load.py). No request may fail.
+# release.sh PROTOCOL: upgrades a cluster of the release with that protocol version (build_release.sh) by "Upgrade" in the
+# operations guide, while mounts, S3 and the command line of both releases write (load.py). No request may fail.
 #
 # Machines 1 to 4 have a node, and machines 1 and 3 a mount. Another mount, "last", stays old to the end.
 # Node 9 is a second cluster, which receives a mirror. At each stage, a snapshot, an incremental backup and a
@@ -8,13 +8,14 @@
 # shellcheck source=tests/system/s3/lib.sh
 . "$(dirname "$0")/../s3/lib.sh"
 here=$(realpath "$(dirname "$0")")
-old=$("$here/build_release.sh" "$BUILD") || exit
+old_protocol=${1:?usage: release.sh PROTOCOL}
+old=$("$here/build_release.sh" "$BUILD" "$old_protocol") || exit
 new=$work/new secret_file=$work/secret
 mkdir "$new" "$work/backups"
 ln -s "$BUILD"/fs/{toystored,mount.toystore,cli/toystore} "$new"
 (umask 077 && "$old/toystore" secret >"$secret_file")
 options=(--secret-file "$secret_file" --probe-interval 1000)
-old_protocol=5 new_protocol=$(sed -n 's/^#define PROTOCOL_HIGH //p' "$here/../../../node/wire/messages.h")
+new_protocol=$(sed -n 's/^#define PROTOCOL_HIGH //p' "$here/../../../node/wire/messages.h")
 
 # installed[MACHINE]: the directory of its programs. ts runs the command line of the node's machine.
 installed=([1]=$old [2]=$old [3]=$old [4]=$old [9]=$old)
@@ -146,7 +147,7 @@ for words in "class data/coded coded" "class archive coded" "quota data/limited 
     ts 1 $words >/dev/null || die "$words exits with $?"
 done
 is_well 1
-wait_for 120 write_coded m1 archive/old || die "the previous release does not code"
+wait_for 120 write_coded m1 archive/old || die "the old release does not code"
 : >"$work/journal"
 for name in m1 m3 last; do start_writer $name mount "$work/$name"; done
 start_clients 4 "$old"
@@ -158,7 +159,7 @@ install 2 "$new" kill
 run_jobs half 4 "$new" # an old sender and a new receiver
 stop_clients
 start_clients 2 "$old"
-install 1 "$old" # the previous release reads what this one has stored
+install 1 "$old" # the old release reads what this one has stored
 install 3 "$new"
 install 4 "$new"
 install 1 "$new"

@@ -7,6 +7,7 @@
 #   manifest.jsonl    the output of manifest.py in a mount with -o acl
 #   snapshot.jsonl    the same for the snapshot named "released" (optional in the oldest samples)
 #   metrics.txt, status-keys.txt    the names of all metrics and status keys, one per line (likewise)
+#   COMMAND.json      the output of toystore --json COMMAND, for formats_commands.sh (likewise)
 # shellcheck source=tests/system/s3/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../s3/lib.sh"
 tests=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
@@ -27,11 +28,10 @@ check_snapshot() {
     [ ! -e "$directory/snapshot.jsonl" ] || check_tree "$m/.toystore/at/released" snapshot.jsonl
 }
 
+prints_names() { ! grep -vxFf <("$2") "$directory/$1"; }
 check_names() { # LIST COMMAND: the command prints every line of the list
-    local missing
-    [ -e "$directory/$1" ] || return 0
-    missing=$(grep -vxFf <("$2") "$directory/$1")
-    [ -z "$missing" ] || fail "$sample: names in $1 no longer exist: $missing"
+    [ ! -e "$directory/$1" ] || wait_for 30 prints_names "$@" ||
+        fail "$sample: names in $1 no longer exist: $(prints_names "$@")"
 }
 metric_names() { curl -sf "http://$http/.toystore/metrics" | sed '/^#/d; s/[{ ].*//'; }
 status_keys() {

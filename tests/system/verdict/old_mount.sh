@@ -3,7 +3,7 @@
 # shellcheck source=/dev/null
 . "$(dirname "$0")/common.sh"
 : "${work:?}"
-old=$("$(dirname "$0")/../upgrade/build_release.sh" "$BUILD") || exit
+old=$("$(dirname "$0")/../upgrade/build_release.sh" "$BUILD" previous) || exit
 
 TOYSTORED=$old/toystored start_node 1
 wait_for 30 settled 1 1 || die "no node"

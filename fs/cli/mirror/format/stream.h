@@ -4,7 +4,8 @@
  *
  *   sender                        receiver
  *   HELLO    struct hello; a: source.directory; b: overwrite. Older senders leave both 0.
- *                                 CAPABLE  only if bit 32 of HELLO's `b` is set: both know buckets
+ *                                 CAPABLE  only if bit 32 of HELLO's `b` is set, and if the
+ *                                          receiver's cluster can store buckets
  *                                 WAIVE    only if HELLO had an `a`: no common cut is needed
  *                                 ACCEPT   a: the epoch << 32 | the mirror; b: its cut, or 0
  *   for each cut:

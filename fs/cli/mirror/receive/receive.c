@@ -1,5 +1,6 @@
 /* toystore receive: reads the sender's messages (stream.h), and takes the steps in receiver.h. */
 #include "cli/client/change_log.h"
+#include "cli/client/snapshot_settings.h"
 #include "cli/backup/passes.h"
 #include "cli/mirror/link.h"
 #include "cli/mirror/overwrite_option.h"
@@ -149,14 +150,14 @@ static void receive_cut(struct receiver *receiver, struct link *link, struct mes
 }
 
 /* `postponed` is an interrupted cut whose buckets need the sender, or 0. */
-static void serve_cuts(struct receiver *receiver, struct link *link, bool knows_buckets,
+static void serve_cuts(struct receiver *receiver, struct link *link, bool takes_buckets,
                        uint32_t postponed, struct suspects *suspects)
 {
     struct cut_buckets *buckets = &receiver->buckets;
     for (struct message begin; (begin = link_receive(link)).type != MESSAGE_BYE; postponed = 0) {
         *buckets = (struct cut_buckets){.link = link, .cut = (uint32_t)begin.a};
         if (begin.type != MESSAGE_BEGIN || begin.a == 0 || begin.a > UINT32_MAX ||
-            (knows_buckets &&
+            (takes_buckets &&
              !bucket_list_decode(link_expect(link, MESSAGE_BUCKETS).bytes, &buckets->list)))
             link_stop_malformed(link);
         if (postponed != 0)
@@ -181,6 +182,7 @@ static void serve_sender(struct receiver *receiver)
         link_stop_malformed(link);
     run->lock = receiver_lock_acquire(run, RECEIVER_LOCK_YIELDS);
     admit_sender(receiver, &hello);
+    bool takes_buckets = hello.knows_buckets && cluster_allows(run->cli, PROTOCOL_BUCKET_SETTINGS);
     suspects_fetch(run, &suspects);
     if (suspects.scope != SUSPECT_NOTHING)
         lost_remove_names(receiver_base(receiver));
@@ -188,18 +190,18 @@ static void serve_sender(struct receiver *receiver)
     if (mirror != run->name.mirror)
         interrupted = 0;
     bool is_wanted = interrupted != 0 && hello_offers(&hello, mirror, interrupted);
-    bool postpones = is_wanted && hello.knows_buckets &&
-                     receive_buckets_progress(run, interrupted) != BUCKETS_NONE;
+    bool postpones =
+        is_wanted && takes_buckets && receive_buckets_progress(run, interrupted) != BUCKETS_NONE;
     if (interrupted != 0 && !postpones)
         receiver_recover(receiver, is_wanted);
-    if (hello.knows_buckets)
+    if (takes_buckets)
         link_send(link, (struct message){.type = MESSAGE_CAPABLE});
     bool is_common = hello_offers(&hello, run->name.mirror, receiver->cut.name.cut);
     if (hello.source.directory != 0 && !is_common)
         link_send(link, (struct message){.type = MESSAGE_WAIVE});
     uint64_t accepted = (uint64_t)run->name.epoch << 32 | run->name.mirror;
     link_send(link, (struct message){MESSAGE_ACCEPT, accepted, receiver->cut.name.cut, {0}});
-    serve_cuts(receiver, link, hello.knows_buckets, postpones ? interrupted : 0, &suspects);
+    serve_cuts(receiver, link, takes_buckets, postpones ? interrupted : 0, &suspects);
     buf_free(&suspects.paths);
     link_close(link);
 }

@@ -281,8 +281,8 @@ static void transfer_cut(struct sender *sender, struct scanned_tree *new, uint32
         link_stop_malformed(link);
     if (buckets.size > 0 && !sends_buckets)
         sender->shortfall =
-            "the receiver runs an older version, which takes no settings or versions of "
-            "S3 buckets; upgrade it";
+            "the receiver or a member of its cluster runs an older version, which takes no "
+            "settings or versions of S3 buckets; upgrade it";
     else if (answer.b > 0)
         sender->shortfall =
             "the receiver has refused to delete or weaken locked versions; find out who "

@@ -118,7 +118,7 @@ assert copy.rule_states() == ["Enabled"]
 # ---- an older receiver gets the files, and the run says what is missing
 relay = f"{os.environ['BUILD']}/tests/system/mirror/older_peer | {' '.join(near.command)} receive old"
 says(far.run("mirror", "source", "--state", "old.state", "--", "sh", "-c", relay, status=1),
-     "the receiver runs an older version")
+     "the receiver or a member of its cluster runs an older version")
 assert near.run("get", "old/later") == "after the refusal"
 
 # ---- a promotion keeps a cut whose locked versions have begun to arrive

@@ -5,10 +5,10 @@ here=$(realpath "$(dirname "$0")")
 . "$here/../lib.sh"
 export WORK=$work PYTHONPATH=$PYTHONPATH:$here/../object
 
-has_versions() { [ "$(ts "$1" status --json | json_number protocol)" -ge 6 ]; }
+has_versions() { [ "$(ts "$1" status --json | json_number protocol)" -ge 7 ]; }
 
 start_s3_cluster 3
 start_mount m --seed "$(host 1)"
-for i in 1 2 3; do wait_for 60 has_versions "$i" || die "node $i does not speak protocol 6"; done
+for i in 1 2 3; do wait_for 60 has_versions "$i" || die "node $i does not speak protocol 7"; done
 python3 "$here/versions.py" || fail "versions"
 python3 "$here/locks.py" || fail "locks"

@@ -108,7 +108,7 @@ static void uploads_of_a_removed_bucket_expire(void **state)
     struct vfs_attributes directory = {.set = VFS_SET_LIKE_PARENT, .attr.st_mode = S_IFDIR | 0777};
     struct vfs_path path = {.text = "bucket"};
     store_open();
-    store.protocol = 6;
+    store.protocol = PROTOCOL_BUCKET_SETTINGS;
     vfs = vfs_new(&config);
     void *expiry = s3_upload_expiry.create(&config);
     uploads = NULL;
