@@ -215,6 +215,7 @@ static void a_conditional_delete_misses_no_write(void **state)
     (void)state;
     int error = -ECANCELED;
     size_t refusals = 0;
+    store.protocol = PROTOCOL_SEALED_FILES;
     for (size_t steps = 0; error == -ECANCELED; steps++) {
         begin_file("a");
         uint64_t handle = open_file(b.fs, "a", O_WRONLY);
@@ -244,6 +245,21 @@ static void a_conditional_delete_misses_no_write(void **state)
     assert_true(refusals >= 3);
 }
 
+static void no_record_is_sealed_beside_an_older_member(void **state)
+{
+    (void)state;
+    int error = 1;
+    store.protocol = PROTOCOL_SEALED_FILES - 1;
+    begin_file("a");
+    struct toystore_op version = record().op;
+    fs_unlink_unwritten(a.fs, FS_ROOT, "a", &version, note_answer, &error);
+    while (double_answer_one())
+        assert_false(record().value && (record().attributes.flags & FLAG_CLOSING));
+    pump();
+    assert_int_equal(error, 0);
+    end_file();
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, finish)
@@ -252,6 +268,7 @@ int main(void)
         TEST(who_adds_a_name_leaves_the_doubt_of_others),
         TEST(two_mounts_lose_nothing),
         TEST(a_conditional_delete_misses_no_write),
+        TEST(no_record_is_sealed_beside_an_older_member),
         TEST(a_death_in_company_takes_nothing_that_was_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
