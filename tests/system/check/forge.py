@@ -83,7 +83,7 @@ def damage_annex_entry(key):
 
 
 def main():
-    request('Hello', [1, 6, b'', b'', 0, os.urandom(12), 0])
+    request('Hello', [1, 255, b'', b'', 0, os.urandom(12), 0])  # any protocol version
     if action == 'hidden':
         print(*names(path))
         return
