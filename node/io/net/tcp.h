@@ -30,7 +30,8 @@ struct tcp_conn {
     bool is_lent;
     bool lent_reads;
     size_t lent_unsent;
-    bool guard_changed; /* meanwhile */
+
+    bool guard_changed; /* while it was lent or connecting; see tcp_guard_changed() */
 };
 
 /* ---- tcp.c ---- */

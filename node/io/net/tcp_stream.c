@@ -115,8 +115,11 @@ void tcp_conn_go_on(struct tcp_conn *conn)
     list_remove(&conn->turn);
     if (conn->is_lent)
         return;
-    if (conn->connecting && stream->tls && tls_ready(stream->tls))
+    if (conn->connecting && stream->tls && tls_ready(stream->tls)) {
+        if (!tcp_conn_check_guard(conn))
+            return;
         tcp_conn_opened(conn);
+    }
     /* A peer that sends thousands of requests at once would otherwise have all their replies in
      * memory before it could be found not to read them. */
     for (unsigned i = 0; i < FRAMES_PER_TURN && !conn->paused && stream_has_frames(stream); i++) {

@@ -99,13 +99,12 @@ bool tcp_greeted(struct tcp_conn *conn)
 
 /* ---- a change of the secret ---- */
 
-/* Returns true if `guard` accepts the connection. A peer that has sent nothing yet is checked when
- * its first bytes arrive. */
+/* Returns true if `guard` accepts the connection, whose handshake, if any, has ended. */
 static bool may_stay(const struct tcp_conn *conn, const struct guard *guard)
 {
     if (conn->stream.tls)
         return tls_is_trusted(conn->stream.tls, guard);
-    return guard_is_open(guard) || list_linked(&conn->greeting);
+    return guard_is_open(guard);
 }
 
 bool tcp_conn_check_guard(struct tcp_conn *conn)
@@ -116,6 +115,10 @@ bool tcp_conn_check_guard(struct tcp_conn *conn)
     return !conn->closing;
 }
 
+/* The core gets no event of a connection that the current guard has not accepted. A lent connection
+ * is therefore checked when it returns. One in its TLS handshake is checked when the handshake
+ * ends, because the peer's certificate is not known before, and OpenSSL verifies it against the
+ * former guard. One that has not begun a handshake begins it under the new guard. */
 void tcp_guard_changed(struct tcp *tcp)
 {
     const struct guard *guard = tcp->driver->guard;
@@ -123,7 +126,7 @@ void tcp_guard_changed(struct tcp *tcp)
     {
         struct tcp_conn *conn = container_of(link, struct tcp_conn, all);
         conn->guard_changed = true;
-        if (!conn->is_lent) /* otherwise when it returns, before the core gets its frames */
+        if (!conn->is_lent && !conn->connecting)
             tcp_conn_check_guard(conn);
     }
     if (!guard_is_open(guard))
