@@ -3,11 +3,21 @@
 # A test runs in network, mount and process namespaces of its own: ports never clash, two runs do
 # not see each other, and whatever it leaves behind (mounts, processes) ends with it.
 # A test that kills a process ends with toystore check; see check_after_kills.
+# Its wall clock starts at a fixed second of a minute; see lib/clock.sh.
 # Needs BUILD, the build directory.
 
 set -u
 : "${BUILD:?BUILD must name the build directory}"
+system_tests=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
 if [ -z "${TOYSTORE_IN_NAMESPACE:-}" ]; then
+    # The nodes keep their data there, and toystore status reports a disk that is this full.
+    full_percent=$(df --output=pcent "${TMPDIR:-/tmp}" | tr -cd 0-9)
+    if [ "${full_percent:-0}" -ge 85 ]; then
+        echo "FAIL: ${TMPDIR:-/tmp} is $full_percent % full, and the tests need it below 85 %;" \
+            "free some space, or set TMPDIR to another directory" >&2
+        exit 1
+    fi
+    . "$system_tests/lib/clock.sh"
     map=()
     [ "$(id -u)" = 0 ] || map=(--map-root-user)
     TOYSTORE_IN_NAMESPACE=1 exec unshare "${map[@]}" --net --mount --propagation slave --pid \
@@ -15,13 +25,26 @@ if [ -z "${TOYSTORE_IN_NAMESPACE:-}" ]; then
 fi
 ip link set lo up
 
+# The host's toystore mounts would be candidates for a command without --node, and a stalled one would
+# block it. Detaches them in this namespace only: an unmount does not propagate from a slave mount.
+# In a user namespace, the kernel refuses to unmount inherited mounts, so they are covered instead.
+detach_inherited_mounts() {
+    local point
+    findmnt --raw --noheadings --types fuse.toystore --output TARGET | tac | while read -r point; do
+        printf -v point %b "$point"
+        umount --lazy --no-canonicalize --internal-only "$point" 2>/dev/null ||
+            mount --no-canonicalize -t tmpfs -o ro none "$point"
+    done
+    # Keeps later mounts out. Covered mounts must still follow the host, which may unmount them.
+    grep -q ' fuse.toystore ' /proc/mounts || mount --make-rprivate /
+}
+[ $$ != 1 ] || detach_inherited_mounts
+
 PATH=$BUILD/node:$BUILD/fs:$BUILD/fs/cli:$PATH
 work=$(mktemp -d "${TMPDIR:-/tmp}/toystore-test.XXXXXX")
 export XDG_STATE_HOME=$work/state-home # the programs' notes of data directories and ports
 declare -A pid_of=() within=() # within[NODE or mount]: what runs its process somewhere else
 repeat= # the command that repeats this run, set by tests that draw a random seed
-
-system_tests=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
 
 # kill [-SIGNAL] PID...: the builtin, but it notes a SIGKILL, and how to start an ended node again.
 kill() {
@@ -69,6 +92,7 @@ finish() {
         done
         echo "--- failures" # once more: a CI log often shows only the end of the output
         cat "$work/failures" 2>/dev/null
+        [ -z "${TOYSTORE_CLOCK_NOTE:-}" ] || echo "$TOYSTORE_CLOCK_NOTE"
         [ -z "$repeat" ] || echo "to repeat this run: $repeat"
     fi
     local m
@@ -82,6 +106,7 @@ finish() {
     wait 2>/dev/null
     umount -l "$work"/d* 2>/dev/null # a test's small disk
     rm -rf "$work"
+    [ $$ != 1 ] || rm -f "${TOYSTORE_CLOCK_LIBRARY:-}"
     exit "$status"
 }
 trap finish EXIT
@@ -127,6 +152,11 @@ wait_for() {
 }
 
 host() { echo "127.0.0.$(($1 + 1))"; } # node 1 is 127.0.0.2
+
+# Options for a test that needs no quick failure detection. With the probe interval of start_node
+# and start_mount, members on a busy machine suspect each other.
+# shellcheck disable=SC2034
+production_probes=(--probe-interval 1000)
 
 # start_node I [options]: a storing node in $work/dI; node 1 founds, the others are seeded by it
 # unless a --seed is given. TOYSTORED may name another build. Fast gossip, as fits the loopback.

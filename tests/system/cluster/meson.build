@@ -30,3 +30,10 @@ foreach name, arguments : torture
   test(name, bash, args: [files('torture.sh')] + arguments, suite: 'system',
        timeout: 300, is_parallel: false, env: system_env)
 endforeach
+
+# lib/clock.sh preloads this into every process of a test. A sanitizer's runtime must be loaded first, so
+# sanitized builds use the real clock.
+if get_option('b_sanitize') == 'none'
+  shared_module('clock_shift', '../lib/faults.c', name_prefix: 'lib', c_args: '-DSHIFT_ONLY',
+                dependencies: dependency('dl'))
+endif

@@ -9,13 +9,17 @@
  *               "writeback 5" fails only a writer's syncs, as when the kernel has lost its pages.
  * FAULTS_POWER  when set, each file that was synced notes in its attribute user.synced how much
  *               of it that was: what a power loss would leave (power_loss.py)
- * FAULTS_CLOCK  a file with a number: by so many seconds the wall clock is ahead */
+ * FAULTS_CLOCK  a file with a number: by so many seconds the wall clock is ahead
+ *
+ * TOYSTORE_CLOCK_SHIFT_US puts the wall clock further ahead, for every process of a test; see
+ * clock.sh. With SHIFT_ONLY, this file becomes libclock_shift.so, which does nothing else. */
 #undef _FILE_OFFSET_BITS /* pwrite and pwrite64 are two names here, as they are in the library */
 #undef _FORTIFY_SOURCE   /* it would define read and pread itself */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,6 +49,9 @@ typedef ssize_t vector_flags_fn(int, const struct iovec *, int, off64_t, int);
 typedef int fallocate_fn(int, int, off64_t, off64_t);
 typedef int sync_fn(int);
 typedef int clock_fn(clockid_t, struct timespec *);
+typedef int wait_fn(pthread_cond_t *, pthread_mutex_t *, const struct timespec *);
+
+#ifndef SHIFT_ONLY
 
 /* The text of a file that a variable names, past the faults of its own; false: none. */
 static bool text_of(const char *variable, char *text, size_t size)
@@ -260,7 +267,23 @@ int syncfs(int fd)
     return real(fd);
 }
 
+#endif
+
 /* ---- the wall clock ---- */
+
+static long long shift_us;
+
+__attribute__((constructor)) static void read_shift(void)
+{
+    const char *text = getenv("TOYSTORE_CLOCK_SHIFT_US");
+    shift_us = text != NULL ? atoll(text) : 0;
+}
+
+static struct timespec add_us(struct timespec time, long long us)
+{
+    long long ns = time.tv_nsec + us % 1000000 * 1000 + 1000000000;
+    return (struct timespec){time.tv_sec + us / 1000000 + ns / 1000000000 - 1, ns % 1000000000};
+}
 
 static int real_clock(clockid_t clock, struct timespec *now)
 {
@@ -268,6 +291,12 @@ static int real_clock(clockid_t clock, struct timespec *now)
     return real(clock, now);
 }
 
+#ifdef SHIFT_ONLY
+static long long ahead_s(void)
+{
+    return 0;
+}
+#else
 /* Read again every 20 ms: a node looks at its clock with each event. */
 static long long ahead_s(void)
 {
@@ -284,12 +313,13 @@ static long long ahead_s(void)
     errno = saved;
     return ahead;
 }
+#endif
 
 int clock_gettime(clockid_t clock, struct timespec *now)
 {
     int status = real_clock(clock, now);
     if (status == 0 && (clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE))
-        now->tv_sec += ahead_s();
+        *now = add_us(*now, shift_us + ahead_s() * 1000000);
     return status;
 }
 
@@ -309,4 +339,23 @@ time_t time(time_t *ret)
     if (ret != NULL)
         *ret = now.tv_sec;
     return now.tv_sec;
+}
+
+/* The kernel compares a deadline with the real wall clock. A deadline on the monotonic clock, which
+ * counts from the boot, is far smaller than one on the wall clock. */
+int pthread_cond_timedwait(pthread_cond_t *cond, pthread_mutex_t *mutex,
+                           const struct timespec *deadline)
+{
+    enum { WALL_MIN_S = 1000000000 };
+    static wait_fn *real;
+    if (real == NULL) {
+        void *found = NULL;
+#ifdef __GLIBC__ /* before 2.36, dlsym() returns an older version with another pthread_cond_t */
+        found = dlvsym(RTLD_NEXT, "pthread_cond_timedwait", "GLIBC_2.3.2");
+#endif
+        found = found != NULL ? found : dlsym(RTLD_NEXT, "pthread_cond_timedwait");
+        memcpy(&real, &found, sizeof real);
+    }
+    struct timespec unshifted = add_us(*deadline, deadline->tv_sec > WALL_MIN_S ? -shift_us : 0);
+    return real(cond, mutex, &unshifted);
 }
