@@ -1,8 +1,8 @@
 /* The mount that stands in for a node; see default_mount.h. A command must never reach the wrong
- * cluster, so mounts of two clusters are refused, and so is a mount that does not name its own. */
+ * cluster, so mounts of two clusters are refused, and so is a mount that does not name its own or
+ * does not answer. */
 #include "cli/default_mount.h"
 
-#include <fcntl.h>
 #include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,31 +10,39 @@
 
 static const char remedy[] = "run the command inside a mount, or name a node with --node";
 
-/* Opens the toystore mount points of /etc/fstab, which mounts those with x-systemd.automount. */
-static void trigger_automounts(void)
+static int refuse_unknown(const char *point, int error)
 {
-    FILE *fstab = setmntent("/etc/fstab", "re");
-    for (const struct mntent *line; fstab != NULL && (line = getmntent(fstab)) != NULL;) {
-        bool is_ours =
-            strcmp(line->mnt_type, "toystore") == 0 || strcmp(line->mnt_type, "fuse.toystore") == 0;
-        int fd = is_ours ? open(line->mnt_dir, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
-        if (fd >= 0)
-            close(fd);
-    }
-    if (fstab != NULL)
-        endmntent(fstab);
-}
-
-static int refuse_unknown(const struct mount_entry *mount, int error)
-{
-    fprintf(stderr, "toystore: %s: cannot ask this mount for its cluster: %s\n", mount->point,
-            error == -ENOTCONN || error == -ECONNABORTED ? "its process has ended; mount it again"
-            : error == -EOPNOTSUPP                       ? "it is too old; name a node with --node"
-                                                         : strerror(-error));
+    const char *why = strerror(-error);
+    if (error == -ENOTCONN || error == -ECONNABORTED)
+        why = "its process has ended; mount it again";
+    else if (error == -EOPNOTSUPP)
+        why = "it is too old; name a node with --node";
+    else if (error == -ETIME)
+        why = "it does not answer; resume or restart its process, or name a node with --node";
+    fprintf(stderr, "toystore: %s: cannot ask this mount for its cluster: %s\n", point, why);
     return -1;
 }
 
-static int find_only_cluster(struct local_path *path, struct mount_identity *ret)
+/* Opens the toystore mount points of /etc/fstab, which mounts those with x-systemd.automount.
+ * Returns 0, or -1 after naming one that does not answer. */
+static int trigger_automounts(unsigned timeout_ms)
+{
+    FILE *fstab = setmntent("/etc/fstab", "re");
+    int result = 0;
+    if (fstab == NULL)
+        return 0;
+    for (const struct mntent *line; result == 0 && (line = getmntent(fstab)) != NULL;) {
+        bool is_ours =
+            strcmp(line->mnt_type, "toystore") == 0 || strcmp(line->mnt_type, "fuse.toystore") == 0;
+        if (is_ours && local_call(local_open_directory, line->mnt_dir, timeout_ms, NULL) == -ETIME)
+            result = refuse_unknown(line->mnt_dir, -ETIME);
+    }
+    endmntent(fstab);
+    return result;
+}
+
+static int find_only_cluster(struct local_path *path, unsigned timeout_ms,
+                             struct mount_identity *ret)
 {
     const struct mount_entry *chosen = NULL;
     int result = 0;
@@ -45,7 +53,7 @@ static int find_only_cluster(struct local_path *path, struct mount_identity *ret
             mount_table_find(&path->mounts, mount->point) != mount)
             continue;
         path->mount = mount;
-        int error = local_path_identify(path, &other);
+        int error = local_path_identify(path, timeout_ms, &other);
         if (error == 0 && chosen == NULL) {
             chosen = mount;
             *ret = other;
@@ -57,7 +65,7 @@ static int find_only_cluster(struct local_path *path, struct mount_identity *ret
                     chosen->point, mount->point, remedy);
             result = -1;
         } else if (error < 0 && error != -EACCES) { /* EACCES: it is another user's */
-            result = refuse_unknown(mount, error);
+            result = refuse_unknown(mount->point, error);
         }
         mount_identity_free(&other);
     }
@@ -65,11 +73,9 @@ static int find_only_cluster(struct local_path *path, struct mount_identity *ret
     return result;
 }
 
-int default_mount_find(bool only_here, struct local_path *ret_path,
+int default_mount_find(bool only_here, unsigned timeout_ms, struct local_path *ret_path,
                        struct mount_identity *ret_identity)
 {
-    if (!only_here)
-        trigger_automounts();
     local_path_free(ret_path);
     mount_identity_free(ret_identity);
     *ret_identity = (struct mount_identity){0};
@@ -79,9 +85,16 @@ int default_mount_find(bool only_here, struct local_path *ret_path,
     const struct mount_entry *here =
         directory != NULL ? mount_table_find(&ret_path->mounts, directory) : NULL;
     free(directory);
-    if (error < 0 || here == NULL || !mount_entry_is_toystore(here))
-        return only_here ? 0 : find_only_cluster(ret_path, ret_identity);
-    ret_path->mount = here;
-    error = local_path_identify(ret_path, ret_identity);
-    return error < 0 ? refuse_unknown(here, error) : 1;
+    if (error == 0 && here != NULL && mount_entry_is_toystore(here)) {
+        ret_path->mount = here;
+        error = local_path_identify(ret_path, timeout_ms, ret_identity);
+        return error < 0 ? refuse_unknown(here->point, error) : 1;
+    }
+    if (only_here)
+        return 0;
+    if (trigger_automounts(timeout_ms) < 0)
+        return -1;
+    local_path_free(ret_path);
+    local_path_resolve("/", false, ret_path); /* reads the mount table again */
+    return find_only_cluster(ret_path, timeout_ms, ret_identity);
 }

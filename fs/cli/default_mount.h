@@ -5,11 +5,11 @@
 #include "cli/local_path.h"
 
 /* Finds the mount that contains the working directory. Otherwise, unless `only_here`, finds any
- * mount, if all belong to one cluster.
+ * mount, if all belong to one cluster. Waits `timeout_ms` for the answer of a mount.
  * Returns 1, and sets ret_path->mount and *ret_identity; 0 if there is no mount; and -1
  * after printing why the cluster is in doubt. Both results must be zeroed or freeable, and the
  * caller frees them whatever the outcome. */
-int default_mount_find(bool only_here, struct local_path *ret_path,
+int default_mount_find(bool only_here, unsigned timeout_ms, struct local_path *ret_path,
                        struct mount_identity *ret_identity);
 
 #endif

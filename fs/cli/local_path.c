@@ -2,16 +2,12 @@
  * or a put does not exist, and the last symbolic link may be the file that is meant. */
 #include "cli/local_path.h"
 
-#include "base/buf.h"
 #include "cli/parse/path.h"
 
-#include <fcntl.h>
 #include <jansson.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <sys/xattr.h>
 #include <unistd.h>
 
 enum { SYMLINKS_MAX = 40 /* as in Linux */ };
@@ -33,25 +29,11 @@ static char *join(const char *directory, struct slice name)
     return joined;
 }
 
-static int read_file(const char *file, struct buf *ret)
-{
-    char piece[4096];
-    ssize_t size;
-    int fd = open(file, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return -errno;
-    while ((size = read(fd, piece, sizeof piece)) > 0)
-        buf_append(ret, piece, (size_t)size);
-    int error = size < 0 ? -errno : 0;
-    close(fd);
-    return error;
-}
-
 static int read_mounts(struct local_path *path)
 {
     static const char file[] = "/proc/self/mountinfo";
     struct buf text = {0};
-    int error = read_file(file, &text);
+    int error = local_read_file(file, &text);
     mount_table_free(&path->mounts);
     path->mount = NULL;
     if (error == 0 && !mount_table_parse(buf_slice(&text), &path->mounts))
@@ -83,27 +65,50 @@ static void go_up(struct local_path *path)
         *slash = '\0';
 }
 
+/* Makes a call on `file`, which lies in `mount`, of any type. `mount` may be NULL. */
+static int call(const struct mount_entry *mount, local_call_fn *function, const char *file,
+                struct buf *ret)
+{
+    if (mount != NULL && mount_entry_is_toystore(mount))
+        return local_call_in_mount(function, file, mount->point, ret);
+    return local_call(function, file, LOCAL_CALL_TIMEOUT_MS, ret);
+}
+
+static int call_lstat(const struct mount_entry *mount, const char *file, struct stat *ret)
+{
+    struct buf attr = {0};
+    *ret = (struct stat){0};
+    int error = call(mount, local_lstat, file, &attr);
+    if (error == 0)
+        memcpy(ret, buf_slice(&attr).data, sizeof *ret);
+    buf_free(&attr);
+    return error;
+}
+
 /* Opens the directory to trigger an automount, and reads the mount table again. */
 static int trigger_automount(struct local_path *path)
 {
-    int fd = open(path->resolved, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return errno == ENOENT ? 0 : -errno;
-    close(fd);
+    int error = call(NULL, local_open_directory, path->resolved, NULL);
+    if (error < 0)
+        return error == -ENOENT ? 0 : error;
     return read_mounts(path);
 }
 
 static int follow_link(struct path_walk *walk)
 {
-    char target[PATH_MAX] = "";
+    struct buf link = {0};
     if (++walk->links > SYMLINKS_MAX)
         return -ELOOP;
-    if (readlink(walk->path->resolved, target, sizeof target - 1) < 0)
-        return -errno;
+    int error = call(walk->path->mount, local_read_link, walk->path->resolved, &link);
+    if (error < 0)
+        return error;
+    char *target = base_string(buf_slice(&link));
+    buf_free(&link);
     go_up(walk->path);
     if (target[0] == '/')
         walk->path->resolved[0] = '\0';
     char *text = join(target, slice_str(walk->rest));
+    free(target);
     free(walk->text);
     walk->rest = walk->text = text;
     return 0;
@@ -125,9 +130,10 @@ static int go_down(struct path_walk *walk, struct slice name)
     if (path->mount != NULL &&
         (mount_entry_rest(path->mount, resolved)[0] == '\0' || (is_last && !walk->follow_last)))
         return 0;
-    if (lstat(resolved, &attr) != 0) {
-        walk->dead_end = -errno;
-        return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
+    int error = call_lstat(mount, resolved, &attr);
+    if (error < 0) {
+        walk->dead_end = error;
+        return error == -ENOENT || error == -ENOTDIR ? 0 : error;
     }
     if (S_ISLNK(attr.st_mode)) {
         path->last_is_local_link = path->last_is_local_link || (is_last && path->mount == NULL);
@@ -145,12 +151,18 @@ static int go_down(struct path_walk *walk, struct slice name)
  * machine has renamed it or a later mount hides it. */
 static int start_at_working_directory(struct local_path *path)
 {
-    struct stat here, named;
+    struct stat here, named = {0};
     char *directory = getcwd(NULL, 0);
     free(path->resolved);
     path->resolved = directory ? directory : base_string(slice_str("."));
-    if (directory == NULL || stat(".", &here) != 0 || stat(directory, &named) != 0)
+    if (directory == NULL)
         return -errno;
+    const struct mount_entry *mount = mount_table_find(&path->mounts, directory);
+    int error = call_lstat(mount, ".", &here);
+    if (error == 0)
+        error = call_lstat(mount, directory, &named);
+    if (error < 0)
+        return error;
     if (here.st_dev != named.st_dev || here.st_ino != named.st_ino)
         return -ESTALE;
     if (strcmp(directory, "/") == 0)
@@ -208,21 +220,34 @@ static int decode_identity(struct slice text, struct mount_identity *ret)
     return ret->cluster != NULL && ret->node != NULL ? 0 : -EBADMSG;
 }
 
-static int identify_by_attribute(const char *point, struct mount_identity *ret)
+static int ask_mount(local_call_fn *function, const char *file, const char *point,
+                     unsigned timeout_ms, struct buf *ret)
 {
-    char text[2 * PATH_MAX] = "";
-    ssize_t size = getxattr(point, "toystore.mount", text, sizeof text - 1);
-    if (size < 0)
-        return -errno;
+    if (timeout_ms == LOCAL_PATH_WAIT_FOR_CLUSTER)
+        return local_call_in_mount(function, file, point, ret);
+    return local_call(function, file, timeout_ms, ret);
+}
+
+static int identify_by_attribute(const char *point, unsigned timeout_ms, struct mount_identity *ret)
+{
+    struct buf value = {0};
+    int error = ask_mount(local_read_identity, point, point, timeout_ms, &value);
+    if (error < 0)
+        return error;
+    char *text = base_string(buf_slice(&value));
     const char *colon = strrchr(text, ':'); /* "ino" is last, and too large for jansson */
     ret->ino = colon ? strtoull(colon + 1, NULL, 10) : 0;
-    return decode_identity(slice_of(text, (size_t)size), ret);
+    error = decode_identity(buf_slice(&value), ret);
+    free(text);
+    buf_free(&value);
+    return error;
 }
 
 /* Reads the mount's identity from .toystore/status, for older mounts that lack the attribute. That
  * file exists only where the whole store is visible; without such a mount of the same file system,
  * returns -EOPNOTSUPP. */
-static int identify_by_status(const struct local_path *path, struct mount_identity *ret)
+static int identify_by_status(const struct local_path *path, unsigned timeout_ms,
+                              struct mount_identity *ret)
 {
     for (size_t i = 0; i < path->mounts.count; i++) {
         const struct mount_entry *whole = &path->mounts.entries[i];
@@ -232,9 +257,9 @@ static int identify_by_status(const struct local_path *path, struct mount_identi
         struct buf text = {0};
         struct stat attr = {0};
         char *file = join(whole->point, slice_str(".toystore/status"));
-        int error = read_file(file, &text);
-        if (error == 0 && whole != path->mount && stat(path->mount->point, &attr) != 0)
-            error = -errno;
+        int error = ask_mount(local_read_file, file, whole->point, timeout_ms, &text);
+        if (error == 0 && whole != path->mount)
+            error = call_lstat(path->mount, path->mount->point, &attr);
         if (error == 0)
             error = decode_identity(buf_slice(&text), ret);
         ret->ino = attr.st_ino;
@@ -245,13 +270,14 @@ static int identify_by_status(const struct local_path *path, struct mount_identi
     return -EOPNOTSUPP;
 }
 
-int local_path_identify(const struct local_path *path, struct mount_identity *ret)
+int local_path_identify(const struct local_path *path, unsigned timeout_ms,
+                        struct mount_identity *ret)
 {
     *ret = (struct mount_identity){0};
-    int error = identify_by_attribute(path->mount->point, ret);
+    int error = identify_by_attribute(path->mount->point, timeout_ms, ret);
     if (error != -ENODATA && error != -EOPNOTSUPP && error != -EACCES)
         return error;
-    int fallback = identify_by_status(path, ret);
+    int fallback = identify_by_status(path, timeout_ms, ret);
     return fallback == -EOPNOTSUPP && error == -EACCES ? error : fallback;
 }
 

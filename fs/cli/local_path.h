@@ -1,8 +1,9 @@
 /* Follows a path of this machine to find out whether it leads into a toystore mount, and asks that
- * mount for its cluster. */
+ * mount for its cluster. No function waits without limit for a mount; see local_call.h. */
 #ifndef TOYSTORE_CLI_LOCAL_PATH_H
 #define TOYSTORE_CLI_LOCAL_PATH_H
 
+#include "cli/local_call.h"
 #include "cli/parse/mountinfo.h"
 
 struct local_path {
@@ -18,7 +19,8 @@ struct local_path {
 /* Resolves the local path `text` into *ret, and finds the toystore mount that it lies in, if any.
  * Walks like the kernel, except that missing components are kept as they are. A last component that
  * is a symbolic link in a toystore mount is followed only with `follow_last`. Returns 0 or a
- * negative errno; the caller frees *ret either way. */
+ * negative errno; -ETIME if the mount that contains ret->resolved does not answer. The caller frees
+ * *ret either way. */
 int local_path_resolve(const char *text, bool follow_last, struct local_path *ret);
 void local_path_free(struct local_path *path);
 
@@ -30,9 +32,14 @@ struct mount_identity {
     uint64_t ino;      /* of the directory at the mount point */
 };
 
+enum { LOCAL_PATH_WAIT_FOR_CLUSTER = 0 };
+
 /* Asks the mount path->mount for its cluster, node address and secret file. Returns 0 or a negative
- * errno; -EOPNOTSUPP for an older mount of a subdirectory, which cannot answer. */
-int local_path_identify(const struct local_path *path, struct mount_identity *ret);
+ * errno; -EOPNOTSUPP for an older mount of a subdirectory, which cannot answer; -ETIME if the mount
+ * does not answer within `timeout_ms`. A mount of a subdirectory may need its cluster for the
+ * answer; with LOCAL_PATH_WAIT_FOR_CLUSTER, the call waits like local_call_in_mount(). */
+int local_path_identify(const struct local_path *path, unsigned timeout_ms,
+                        struct mount_identity *ret);
 void mount_identity_free(struct mount_identity *identity);
 
 #endif

@@ -71,6 +71,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'command.c',
   'default_mount.c',
   'help.c',
+  'local_call.c',
   'local_path.c',
   'path_argument.c',
   'render.c',

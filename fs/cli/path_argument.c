@@ -40,6 +40,13 @@ static bool refuse_unreadable(struct cli *cli, const struct path_argument *path,
     if (error == -ENOTCONN || error == -ECONNABORTED)
         return refuse(cli, path, EXIT_NO_QUORUM,
                       "cannot read %s: the mount's process has ended; mount it again", object);
+    if (error == -ETIME) {
+        const struct mount_entry *mount = mount_table_find(&path->local.mounts, object);
+        return refuse(cli, path, EXIT_NO_QUORUM,
+                      "the mount at %s does not answer; resume or restart its process, or name "
+                      "the file by its key and a node with --node",
+                      mount != NULL ? mount->point : object);
+    }
     if (path->local.mount != NULL && (error == -EIO || error == -ETIMEDOUT))
         return refuse(cli, path, EXIT_NO_QUORUM,
                       "cannot read %s: the mount reports \"%s\"; see toystore status", object,
@@ -83,7 +90,7 @@ static bool take_mounted(struct cli *cli, enum path_role role, struct path_argum
                       path->local.resolved);
     if (strstr(mount->root, "//deleted") != NULL)
         return refuse(cli, path, EXIT_NO, "the directory mounted at %s was deleted", mount->point);
-    int error = local_path_identify(&path->local, &path->identity);
+    int error = local_path_identify(&path->local, LOCAL_PATH_WAIT_FOR_CLUSTER, &path->identity);
     if (error < 0)
         return refuse_unreadable(cli, path, mount->point, error);
     select_cluster(cli, path);
@@ -188,10 +195,12 @@ bool path_argument_resolve(struct cli *cli, const struct command *command,
     return true;
 }
 
-bool path_argument_use_default_mount(struct cli *cli, struct path_argument *path)
+bool path_argument_use_default_mount(struct cli *cli, unsigned timeout_ms,
+                                     struct path_argument *path)
 {
     /* A script that waits for this machine's node must not get the answer of some mount. */
-    int found = default_mount_find(cli_machine_has_node(), &path->local, &path->identity);
+    int found =
+        default_mount_find(cli_machine_has_node(), timeout_ms, &path->local, &path->identity);
     if (found < 0)
         cli->exit_status = EXIT_NO_QUORUM;
     if (found > 0) {

@@ -31,8 +31,10 @@ struct path_argument {
 bool path_argument_resolve(struct cli *cli, const struct command *command,
                            struct path_argument *ret);
 /* For a command whose path is in no mount: selects the node and secret file of this machine's mount
- * (default_mount.h), as if the path led into it. Changes nothing if there is no mount. */
-bool path_argument_use_default_mount(struct cli *cli, struct path_argument *path);
+ * (default_mount.h), as if the path led into it. Changes nothing if there is no mount. Fails if a
+ * mount does not answer within `timeout_ms`. */
+bool path_argument_use_default_mount(struct cli *cli, unsigned timeout_ms,
+                                     struct path_argument *path);
 /* Returns true if checking the path needs a connection to a node, even for a command that otherwise
  * needs none. */
 bool path_argument_needs_node(const struct path_argument *path);

@@ -52,6 +52,15 @@ static bool use_guard(const struct cli *cli, struct guard **guard)
     return found;
 }
 
+/* Returns how long a mount may take to name its cluster. A command with a deadline waits no longer
+ * than that, except that a working mount always gets enough time. */
+static unsigned mount_timeout_ms(bool has_deadline)
+{
+    enum { MOUNT_TIMEOUT_MIN_MS = 1000 };
+    unsigned left_ms = has_deadline ? remote_left_ms() : LOCAL_CALL_TIMEOUT_MS;
+    return (unsigned)min_u64(max_u64(left_ms, MOUNT_TIMEOUT_MIN_MS), LOCAL_CALL_TIMEOUT_MS);
+}
+
 /* Sets cli->remote, or returns an exit status. If no node answers on this machine, a mount may stand
  * in for it. The caller frees *guard. */
 static int connect_to_node(struct cli *cli, const struct command *command,
@@ -60,13 +69,15 @@ static int connect_to_node(struct cli *cli, const struct command *command,
     char error[400];
     if (!use_guard(cli, guard))
         return EXIT_USAGE;
-    if (command->run == run_status && cli->change.wait_s > 0)
+    bool has_deadline = command->run == run_status && cli->change.wait_s > 0;
+    if (has_deadline)
         remote_give_up_after(cli->change.wait_s * 1000);
     if (cli->node == cli_node && !command->changes_this_node) {
         cli->remote = cli_connect_once(cli, error, sizeof error);
         if (cli->remote != NULL)
             return EXIT_DONE;
-        if (!remote_refused() && !path_argument_use_default_mount(cli, path))
+        if (!remote_refused() &&
+            !path_argument_use_default_mount(cli, mount_timeout_ms(has_deadline), path))
             return cli->exit_status;
         if (path->selects_node && !use_guard(cli, guard))
             return EXIT_USAGE;
@@ -108,7 +119,8 @@ static int run(struct cli *cli, const struct command *command)
     int status;
     if (!path_argument_resolve(cli, command, &path))
         status = cli->exit_status;
-    else if (needs_secret_of_mount(cli, command) && !path_argument_use_default_mount(cli, &path))
+    else if (needs_secret_of_mount(cli, command) &&
+             !path_argument_use_default_mount(cli, LOCAL_CALL_TIMEOUT_MS, &path))
         status = cli->exit_status;
     else if (command->offline && !path_argument_needs_node(&path))
         status = command->run(cli);

@@ -13,6 +13,7 @@ cli_tests = [
   'log',
   'quota',
   'ring_plan',
+  'stalled_mount',
   'status_bars',
   'status_verdict',
   'top',
