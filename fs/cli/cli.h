@@ -111,7 +111,8 @@ int run_rm(struct cli *cli);
 int run_ls(struct cli *cli);
 /* check.c: */
 int run_check(struct cli *cli);
-int check_after_repair(struct cli *cli);
+/* With `retries`, repeats for a few seconds a check that a storage node does not answer. */
+int check_after_repair(struct cli *cli, bool retries);
 /* clock.c: */
 int run_clock(struct cli *cli);
 /* config.c: */

@@ -5,10 +5,13 @@
 #include "cli/client/lookup.h"
 #include "cli/cmd/check_versions.h"
 #include "cli/cmd/lost_found.h"
+#include "cli/cmd/repair.h"
 #include "wire/values.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <time.h>
+#include <unistd.h>
 
 static const char *const kind_words[CHECK_KINDS] = {[CHECK_LOST] = "lost",
                                                     [CHECK_UNAVAILABLE] = "unavailable",
@@ -208,10 +211,41 @@ int run_check(struct cli *cli)
 }
 
 /* Standard output has the lines of the nodes, which scripts read, so this uses standard error. */
-int check_after_repair(struct cli *cli)
+/* The protocol has only a text for this cause; see check_fail_at_node(). */
+static bool lacks_answer(const struct check_report *report)
+{
+    static const char words[] = " does not answer;";
+    struct slice problem = report->summary.problem;
+    return problem.size > 0 && memmem(problem.data, problem.size, words, strlen(words)) != NULL;
+}
+
+static time_t monotonic_s(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec;
+}
+
+/* A node that has just taken part in the repair is probably only suspected. */
+static void retry_unanswered(struct cli *cli, struct check_report *report)
+{
+    time_t end_s = monotonic_s() + REPAIR_RETURN_S;
+    if (lacks_answer(report))
+        fprintf(stderr, "toystore: a storage node does not answer; checking again for up to %d s\n",
+                REPAIR_RETURN_S);
+    while (lacks_answer(report) && monotonic_s() < end_s) {
+        sleep(1);
+        check_report_free(report);
+        check_call(cli->remote, "", "", report);
+    }
+}
+
+int check_after_repair(struct cli *cli, bool retries)
 {
     struct check_report report;
     check_call(cli->remote, "", "", &report);
+    if (retries)
+        retry_unanswered(cli, &report);
     size_t relisted = check_versions(cli, "", VERSIONS_REPAIR, &report).relisted;
     if (lost_found_repair(cli, &report) + relisted > 0) {
         check_report_free(&report);

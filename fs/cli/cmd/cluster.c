@@ -80,7 +80,7 @@ int run_repair(struct cli *cli)
     int scrubbed = repair_run(cli->remote, cli->node, cli->json);
     if (scrubbed == EXIT_NO_QUORUM)
         return scrubbed;
-    return check_after_repair(cli) == EXIT_DONE ? scrubbed : EXIT_NO;
+    return check_after_repair(cli, scrubbed == EXIT_DONE) == EXIT_DONE ? scrubbed : EXIT_NO;
 }
 
 /* ---- leave, remove ---- */

@@ -26,6 +26,7 @@ struct site {
     long long passes_before; /* of the node's fetching of missing chunks */
     long long lost_before;   /* files that the node had found lost */
     json_t *troubles;      /* lines that say what could not be repaired; NULL: nothing */
+    enum { REPLICA_NOT_MISSED, REPLICA_AWAITED, REPLICA_RETURNED } outage;
     bool done;
 };
 
@@ -122,15 +123,30 @@ static json_t *list_departed(struct remote *remote, const json_t *members)
     return departed;
 }
 
+static bool needs_repair(const json_t *member, const json_t *departed)
+{
+    return field_is_true(member, "storing") && strcmp(text(member, "state"), "left") != 0 &&
+           !list_has_text(departed, text(member, "id"));
+}
+
+/* Returns the name of a dead member that needs a repair, or NULL. */
+static const char *find_dead(const json_t *members, const json_t *departed)
+{
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        if (needs_repair(member, departed) && strcmp(text(member, "state"), "dead") == 0)
+            return text(member, "name");
+    }
+    return NULL;
+}
+
 static void find_sites(struct round *round, json_t *members, const json_t *departed)
 {
     size_t i;
     json_t *member;
     json_array_foreach(members, i, member)
     {
-        if (!json_is_true(json_object_get(member, "storing")) || round->count == MEMBERS_MAX ||
-            strcmp(text(member, "state"), "left") == 0 ||
-            list_has_text(departed, text(member, "id")))
+        if (!needs_repair(member, departed) || round->count == MEMBERS_MAX)
             continue;
         if (strcmp(text(member, "state"), "dead") == 0) {
             fprintf(stderr,
@@ -327,16 +343,36 @@ static bool has_recorded_losses(struct site *site, bool still)
     return !is_checking || still;
 }
 
-/* An owner that takes a damaged copy from the others recovers its partition, and is compared then.
- */
+/* Returns true if the node has done all that it can. A replica that is recovering a partition can
+ * compare it afterwards, so the command waits for it while there is progress. The same holds for a
+ * replica that this node cannot reach although the command can: it may only be suspected. */
 static bool is_done(const struct round *round, struct site *site)
 {
     const json_t *p = site->progress;
     bool still = stands_still(site);
-    long long vain = number(p, "absent") + (still ? number(p, "recovering") : 0);
+    long long absent = number(p, "absent");
+    long long vain = still ? absent + number(p, "recovering") : round->unreached > 0 ? absent : 0;
     bool frees = round->unreached == 0 && strcmp(text(p, "sweep"), "running") == 0;
     return !frees && number(p, "left") <= vain && !json_is_true(json_object_get(p, "reading")) &&
            has_fetched(site) && is_mended(site, still) && has_recorded_losses(site, still);
+}
+
+/* A node gives up freeing chunks while it cannot reach another replica. Once that replica has
+ * returned, begins the node's round again, but only once. */
+static void follow_outage(struct round *round, struct site *site, bool terminal)
+{
+    bool is_blocked = strcmp(text(site->progress, "sweep"), "blocked") == 0;
+    bool misses_replica = number(site->progress, "absent") > 0;
+    if (site->outage == REPLICA_NOT_MISSED && is_blocked && misses_replica) {
+        site->outage = REPLICA_AWAITED;
+        if (!terminal)
+            fprintf(stderr, "toystore: %s cannot reach another replica; waiting for it\n",
+                    text(site->progress, "name"));
+    } else if (site->outage == REPLICA_AWAITED && !misses_replica) {
+        site->outage = REPLICA_RETURNED;
+        site->moved_s = 0;
+        site_ask(round, site, true);
+    }
 }
 
 /* One look at everybody. False: nothing is left to wait for. */
@@ -348,6 +384,8 @@ static bool look(struct round *round, bool json, bool terminal)
         if (site->done)
             continue;
         site_ask(round, site, false);
+        if (!site->done && round->unreached == 0)
+            follow_outage(round, site, terminal);
         if (site->done)
             continue;
         site->done = is_done(round, site);
@@ -387,21 +425,48 @@ static int end(struct round *round, bool json, bool terminal)
     return status;
 }
 
-int repair_run(struct remote *remote, const char *node, bool json)
+/* Returns the node's list of members, or NULL after printing the cause. */
+static json_t *read_members(struct remote *remote, const char *node)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *told = NULL;
-    struct round round = {.sites = base_alloc(MEMBERS_MAX * sizeof *round.sites)};
-    bool alive = remote_report(remote, "members", slice_str(""), &status, &told);
-    json_t *members = alive && status == TOYSTORE_OK ? json_loads(told, 0, NULL) : NULL;
-    free(told);
-    if (members == NULL) {
+    char *body = NULL;
+    bool alive = remote_report(remote, "members", slice_str(""), &status, &body);
+    json_t *members = alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
+    free(body);
+    if (members == NULL)
         fprintf(stderr, "toystore: %s: %s\n", node,
                 alive ? toystore_status_meaning(status) : remote_error(remote));
-        free(round.sites);
+    return members;
+}
+
+/* A busy node may be listed as dead until it refutes that. Takes `members`, and returns a list
+ * without dead storage nodes, or else the last one. Fails like read_members(). */
+static json_t *wait_for_dead(struct remote *remote, const char *node, json_t *members,
+                             const json_t *departed)
+{
+    uint64_t end_ms = watch_now_ms() + REPAIR_RETURN_S * UINT64_C(1000);
+    const char *dead = find_dead(members, departed);
+    if (dead != NULL)
+        fprintf(stderr, "toystore: %s does not answer; waiting up to %d s\n", dead,
+                REPAIR_RETURN_S);
+    while (find_dead(members, departed) != NULL && watch_now_ms() < end_ms) {
+        nanosleep(&(struct timespec){0, POLL_MS * 1000000L}, NULL);
+        json_decref(members);
+        members = read_members(remote, node);
+    }
+    return members;
+}
+
+int repair_run(struct remote *remote, const char *node, bool json)
+{
+    json_t *members = read_members(remote, node);
+    json_t *departed = list_departed(remote, members);
+    members = wait_for_dead(remote, node, members, departed);
+    if (members == NULL) {
+        json_decref(departed);
         return 3;
     }
-    json_t *departed = list_departed(remote, members);
+    struct round round = {.sites = base_alloc(MEMBERS_MAX * sizeof *round.sites)};
     find_sites(&round, members, departed);
     json_decref(departed);
     json_decref(members);

@@ -19,6 +19,7 @@ disk_tests = [
   'power_loss',
   'refetch_pause',
   'repair',
+  'repair_suspicion',
   'restored_first_node',
   'several_disks',
   'slow_disk',
