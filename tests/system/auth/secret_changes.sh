@@ -10,10 +10,10 @@ write_secret() { # LINE...
 (umask 077 && echo "$one" >"$work/former")
 write_secret "$one" open
 
-start_node 1 --secret-file "$secret_file" --http 8001
-for i in 2 3; do start_node $i --secret-file "$secret_file"; done
+start_node 1 "${production_probes[@]}" --secret-file "$secret_file" --http 8001
+for i in 2 3; do start_node $i "${production_probes[@]}" --secret-file "$secret_file"; done
 for i in 1 2 3; do wait_for 30 settled $i 3 || die "no cluster"; done
-start_mount m --seed "$(host 1)" --secret-file "$secret_file"
+start_mount m "${production_probes[@]}" --seed "$(host 1)" --secret-file "$secret_file"
 write_on() {
     local n=0
     while [ ! -e "$work/enough" ]; do

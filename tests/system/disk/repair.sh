@@ -3,7 +3,7 @@
 # is mended; what cannot be reached is told, by the exit status, too.
 . "$(dirname "$0")/../lib.sh"
 . "$(dirname "$0")/bodies.sh"
-start_cluster 3
+start_cluster 3 "${production_probes[@]}"
 for i in 1 2 3; do
     head -c 100000 /dev/urandom >"$work/value$i"
     ts 1 put "dir/file$i" <"$work/value$i" || die "put: status $?"
@@ -49,7 +49,7 @@ grep -q "^n3: 1024 partitions compared, 0 wait " <<<"$out" || fail "repair does 
 
 kill_node 3
 absent() { ts 1 members --json | tr -d ' \n' | grep -q '"name":"n3",[^}]*"state":"dead"'; }
-wait_for 20 absent || die "node 3 is not found dead"
+wait_for 60 absent || die "node 3 is not found dead"
 ts 1 repair >"$work/repair.out" 2>&1
 [ $? = 1 ] || fail "a dead owner is not told by the status: $(cat "$work/repair.out")"
 grep -q 'n3 is dead' "$work/repair.out" || fail "the dead member is not named: $(cat "$work/repair.out")"
