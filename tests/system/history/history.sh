@@ -1,19 +1,31 @@
 #!/usr/bin/env bash
 # The past: what stood at a moment is read as it was, whole, whatever has become of it since.
 . "$(dirname "$0")/../lib.sh"
+
+# A minute lasts longer than the test, so a snapshot is taken only where the test steps the clock.
+minute_s=590
+echo 0 >"$work/clock"
+export FAULTS_CLOCK=$work/clock LD_PRELOAD=$BUILD/tests/system/libfaults.so ASAN_OPTIONS=verify_asan_link_order=0
+# Steps to 100 s after the next full minute, when that minute is due to be sealed.
+next_minute() {
+    echo $(($(cat "$work/clock") + minute_s - $(date +%s) % minute_s + 100)) >"$work/clock.new"
+    mv "$work/clock.new" "$work/clock"
+}
+next_minute
 start_cluster 3
 start_mount mount --seed "$(host 1)"
 top=$work/mount
 mkdir "$top/docs" # older than the past
 head -c 12000000 /dev/urandom >"$top/docs/inside"
 sync "$top"
-"$KEEP_PAST" "$(host 1)" 2 || die "the past is not kept"
+"$KEEP_PAST" "$(host 1)" $minute_s || die "the past is not kept"
 
 has_moments() { ts "$1" history | grep -q '\..*\.'; } # with seconds
+gets_moments() { wait_for 2 has_moments "$1" || { next_minute && false; }; }
 for i in 1 2 3; do # each keeps from now on what it is to keep
-    wait_for 60 has_moments "$i" || die "node $i has no moment that can be read"
+    wait_for 60 gets_moments "$i" || die "node $i has no moment that can be read"
 done
-ts 1 config retention 1m:110m || die "no schedule" # by default, a minute of 2 s is kept for 20 s
+ts 1 config retention 1m:110m || die "no schedule" # by default, a snapshot is kept for ten minutes
 newest() { ts 1 history | awk 'END { print $1 }'; }
 passed() { [[ "$(newest)" > "$1" ]]; }
 now() { date -u +%Y-%m-%dT%H.%M.%S; }
@@ -21,6 +33,7 @@ now() { date -u +%Y-%m-%dT%H.%M.%S; }
 moment() {
     local done_at
     done_at=$(now)
+    next_minute
     wait_for 30 passed "$done_at" >&2 || die "no moment comes behind $done_at"
     ts 1 history | awk -v after="$done_at" '$1 > after { print $1; exit }'
 }
@@ -85,22 +98,16 @@ ts 1 undelete docs && fail "what is there is made again"
 ts 1 config retention 1m:30m || die "no schedule" # each snapshot is read below
 
 # A moment in the middle of a deletion has a part of it.
-half_deleted() {
-    local counts
-    rm -rf "$top/docs/many"
-    mkdir "$top/docs/many" && touch "$top/docs/many/"{1..40}
-    moment >/dev/null
-    rm "$top/docs/many/"{1..30}
-    minute=$((EPOCHSECONDS / 2))
-    while [ $((EPOCHSECONDS / 2)) = $minute ]; do sleep 0.01; done
-    rm -r "$top/docs/many"
-    moment >/dev/null
-    counts=$(for then in $(ts 1 history | awk '{ print $1 }'); do
-        ts 1 ls --at "$then" docs/many 2>/dev/null | wc -l
-    done | xargs)
-    [[ " $counts" =~ " 40 10 0"[\ 0]*$ ]]
-}
-wait_for 100 half_deleted || die "no moment has ten of docs/many after one with all"
+mkdir "$top/docs/many" && touch "$top/docs/many/"{1..40}
+moment >/dev/null
+rm "$top/docs/many/"{1..30}
+moment >/dev/null
+rm -r "$top/docs/many"
+moment >/dev/null
+counts=$(for then in $(ts 1 history | awk '{ print $1 }'); do
+    ts 1 ls --at "$then" docs/many 2>/dev/null | wc -l
+done | xargs)
+[[ " $counts" =~ " 40 10 0"$ ]] || die "no moment has ten of docs/many after one with all: $counts"
 ts 1 undelete docs/many || fail "docs/many does not come back"
 count() { ls "$top/docs/many" 2>/dev/null | wc -l; }
 has() { [ "$(count)" = "$1" ]; }
@@ -133,12 +140,17 @@ ts 1 get --at "$then" docs/large | cmp - "$top/docs/large" || fail "another file
 mkdir -p "$top/moves/here"
 echo inside >"$top/moves/here/file"
 began=$(moment)
-python3 -c 'import os, sys, time
+python3 -c 'import os, sys
 os.chdir(sys.argv[1])
-end = time.time() + 8
-while time.time() < end:
+while not os.path.exists(sys.argv[2] + "/enough"):
     os.rename("here", "there")
-    os.rename("there", "here")' "$top/moves" || fail "the directory cannot be renamed"
+    os.rename("there", "here")
+    open(sys.argv[2] + "/renaming", "w").close()' "$top/moves" "$work" &
+pid_of[renamer]=$!
+wait_for 30 test -e "$work/renaming" || fail "the renames do not begin"
+for i in 1 2 3 4; do moment >/dev/null; done
+touch "$work/enough"
+wait "${pid_of[renamer]}" || fail "the directory cannot be renamed"
 ended=$(moment)
 moments=$(ts 1 history | awk -v from="$began" -v to="$ended" '$1 > from && $1 < to { print $1 }')
 [ -n "$moments" ] || fail "no moment between $began and $ended"
