@@ -210,7 +210,6 @@ int run_check(struct cli *cli)
     return status;
 }
 
-/* Standard output has the lines of the nodes, which scripts read, so this uses standard error. */
 /* The protocol has only a text for this cause; see check_fail_at_node(). */
 static bool lacks_answer(const struct check_report *report)
 {
@@ -240,6 +239,7 @@ static void retry_unanswered(struct cli *cli, struct check_report *report)
     }
 }
 
+/* Standard output has the lines of the nodes, which scripts read, so this uses standard error. */
 int check_after_repair(struct cli *cli, bool retries)
 {
     struct check_report report;
