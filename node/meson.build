@@ -408,13 +408,12 @@ options_lib = static_library('options', 'options.c', include_directories: includ
 release_lib = static_library('release', vcs_tag(command: [find_program('release'), 'program'],
   input: 'release.c.in', output: 'release.c'), include_directories: include, pic: true)
 
+# The command line links these too.
+node_client_sources = files('host.c', 'loss_spool.c', 'state_directory.c')
 # The embedding API: fs/meson.build makes it, since it has the file layer in it.
-node_sources = files(
+node_sources = node_client_sources + files(
   'directory.c',
-  'loss_spool.c',
-  'state_directory.c',
   'unmounted.c',
-  'host.c',
   'libtoystore.c',
   'requests.c',
   'node.c',

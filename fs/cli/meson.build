@@ -13,9 +13,6 @@ cli_parse_sources = files(
   'parse/when.c',
   )
 cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sources + files(
-  '../../node/host.c',
-  '../../node/loss_spool.c',
-  '../../node/state_directory.c',
   'cli.c',
   'client/change_log.c',
   'client/check_call.c',
@@ -29,7 +26,6 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'client/loss_guard.c',
   'client/loss_record.c',
   'client/remote.c',
-  'client/remote_methods.c',
   'client/results.c',
   'client/setting.c',
   'client/snapshot_settings.c',
@@ -78,5 +74,10 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'toystore.c',
   'watch.c',
   )
-toystore_cli = executable('toystore', cli_sources, include_directories: include,
-  link_with: [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, release_lib, base_lib], dependencies: [jansson, libarchive, openssl], install: true)
+# The only source that names protocol versions. Tests compile it again for an older command line.
+cli_hello_source = files('client/remote_methods.c')
+cli_objects = [node_lib.extract_objects(node_client_sources), s3_text_lib.extract_objects(s3_policy_source)]
+cli_libs = [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, release_lib, base_lib]
+cli_deps = [jansson, libarchive, openssl]
+toystore_cli = executable('toystore', cli_sources, cli_hello_source, objects: cli_objects,
+  include_directories: include, link_with: cli_libs, dependencies: cli_deps, install: true)

@@ -29,18 +29,19 @@ fuzz_targets = {
   'verdict': [verdict_lib],
   'xattr': [fs_lib, wire_lib],
 }
-fuzz_include = [include, include_directories('../unit'), include_directories('..')]
-fuzz_also = {'core': files('../sim/body_model.c', '../sim/disk.c')}
+fuzz_objects = {'core': disk_model_objects}
 fuzz_dependencies = {'secret': openssl, 'verdict': jansson}
+
 libfuzzer = '-fsanitize=fuzzer-no-link' in get_option('c_args')
-fuzz_programs = []
+fuzz_include = [include, include_directories('.', '../unit', '..')]
+fuzz_driver = declare_dependency(include_directories: fuzz_include,
+  link_whole: static_library('fuzz_driver', libfuzzer ? 'fuzz_libfuzzer.c' : 'fuzz_main.c',
+    include_directories: fuzz_include),
+  link_args: libfuzzer ? ['-fsanitize=fuzzer'] : [])
+fuzz_programs = {}
 foreach name, libs : fuzz_targets
-  target = executable('fuzz_' + name, 'fuzz_' + name + '.c', fuzz_also.get(name, []),
-    libfuzzer ? 'fuzz_libfuzzer.c' : 'fuzz_main.c', include_directories: fuzz_include,
-    link_with: libs, dependencies: fuzz_dependencies.get(name, []), link_args: libfuzzer ? ['-fsanitize=fuzzer'] : [])
-  fuzz_programs += target
-  test('fuzz ' + name, target, suite: 'fuzz', timeout: 60,
-    args: libfuzzer ? ['-max_len=8192'] : [])
+  fuzz_programs += {name: executable('fuzz_' + name, 'fuzz_' + name + '.c', objects: fuzz_objects.get(name, []),
+    link_with: libs, dependencies: [fuzz_driver, fuzz_dependencies.get(name, [])])}
 endforeach
 subdir('backup')
 subdir('classes')
@@ -49,4 +50,10 @@ subdir('disks')
 subdir('mirror')
 subdir('platform')
 subdir('s3')
-alias_target('fuzz_targets', fuzz_programs)
+
+all_fuzz_programs = []
+foreach name, program : fuzz_programs
+  all_fuzz_programs += program
+  test('fuzz ' + name, program, suite: 'fuzz', timeout: 60, args: libfuzzer ? ['-max_len=8192'] : [])
+endforeach
+alias_target('fuzz_targets', all_fuzz_programs)

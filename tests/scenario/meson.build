@@ -1,8 +1,10 @@
 # The driver that all scenarios share, compiled once.
 scenario_lib = static_library('scenario', 'cluster.c', 'mounted.c', 'rule.c',
-                              '../sim/body_model.c', '../sim/broken.c', '../sim/disk.c',
+                              objects: [disk_model_objects, broken_rule_objects],
                               include_directories: [include, include_directories('..')],
                               link_with: [fs_lib, core_lib, store_lib], dependencies: cmocka)
+# Each program under its path, such as 'capacity/guards'. The broken builds link its object again.
+scenarios = {}
 # Stories of a few whole nodes on virtual time: one line each.
 foreach name : [
   'admin_log',
@@ -40,17 +42,17 @@ foreach name : [
   'told',
   'unheld',
   ]
-  test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
-                                      include_directories: include, link_with: scenario_lib,
-                                      dependencies: [cmocka, rocksdb, threads]),
-       suite: 'scenario', timeout: 120)
+  program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
+                       link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
+  scenarios += {name: program}
+  test('scenario_' + name, program, suite: 'scenario', timeout: 120)
 endforeach
 # With the file layer on top.
 foreach name : ['bury', 'check_passes', 'losses', 'parent', 'rename_races', 'renamed', 'round_trips', 'sum', 'quota']
-  test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
-                                      include_directories: include, link_with: scenario_lib,
-                                      dependencies: [cmocka, rocksdb, threads]),
-       suite: 'scenario', timeout: 120)
+  program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
+                       link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
+  scenarios += {name: program}
+  test('scenario_' + name, program, suite: 'scenario', timeout: 120)
 endforeach
 subdir('capacity')
 subdir('consensus')

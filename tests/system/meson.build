@@ -4,28 +4,35 @@ bash = find_program('bash')
 system_env = {'BUILD': meson.project_build_root()}
 
 # Programs that tests of several folders use. Scripts find them in $BUILD/tests/system.
-shared_module('faults', 'lib/faults.c', name_prefix: 'lib', dependencies: dependency('dl'))
+shared_module('faults', objects: faults_lib.extract_all_objects(recursive: false),
+  name_prefix: 'lib', dependencies: dependency('dl'))
 keep_past = executable('keep_past', 'lib/keep_past.c', include_directories: include,
   link_with: [node_libs], dependencies: [uv, openssl, rocksdb, threads])
 
-# Programs of other versions: these files alone know which protocol versions they speak.
+# Programs of other versions: these files alone know which protocol versions they speak. All other objects are
+# those of the product.
+toystored_objects = toystored.extract_objects(toystored_sources)
 versioned = files('../../node/core/members/protocol.c', '../../node/core/rpc/rpc_hello.c',
   '../../node/core/swim/swim_wire.c', '../../node/wire/messages.c')
 versioned_deps = [node_deps, msgpack.partial_dependency(includes: true, compile_args: true)]
 # Nodes of versions to come: one that still speaks the present one, and one that does not.
 other_versions = []
 foreach name, speaks : {'toystored_old': [1, 1], 'toystored_next': [1, 8], 'toystored_after_next': [9, 9]}
-  other_versions += executable(name, toystored_sources + versioned, build_by_default: plain,
+  program = executable(name, versioned, objects: toystored_objects, build_by_default: plain,
     include_directories: include, link_with: http_libs + node_libs, dependencies: http_deps + versioned_deps,
     c_args: ['-DPROTOCOL_LOW=@0@'.format(speaks[0]), '-DPROTOCOL_HIGH=@0@'.format(speaks[1])])
+  other_versions += program
+  if name == 'toystored_old'
+    toystored_old = program
+  endif
 endforeach
-only_first = ['-DPROTOCOL_LOW=1', '-DPROTOCOL_HIGH=1']
-other_versions += executable('mount_old', mount_sources + versioned, build_by_default: plain,
-  include_directories: include,
-  link_with: http_libs + [fs_lib, kernel_lib] + node_libs, dependencies: [fuse] + http_deps + versioned_deps, c_args: only_first)
-other_versions += executable('toystore_old', cli_sources + versioned[3], build_by_default: plain,
-  include_directories: include, link_with: [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, release_lib, base_lib],
-  dependencies: [jansson, libarchive, openssl] + versioned_deps, c_args: only_first)
+other_versions += executable('mount_old', build_by_default: plain,
+  objects: [mount_toystore.extract_objects(mount_sources), toystored_old.extract_objects(versioned)],
+  link_with: http_libs + [fs_lib, kernel_lib] + node_libs, dependencies: [fuse] + http_deps + versioned_deps)
+other_versions += executable('toystore_old', cli_hello_source, build_by_default: plain,
+  objects: [toystore_cli.extract_objects(cli_sources), cli_objects, toystored_old.extract_objects(versioned[3])],
+  include_directories: include, link_with: cli_libs, dependencies: cli_deps + versioned_deps,
+  c_args: ['-DPROTOCOL_LOW=1', '-DPROTOCOL_HIGH=1'])
 
 subdir('apps')
 subdir('auth')

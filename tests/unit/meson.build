@@ -87,8 +87,9 @@ test('api', executable('test_api', 'test_api.c', include_directories: include,
      env: {'TSAN_OPTIONS': 'suppressions=' + meson.current_source_dir() / 'tsan.supp'})
 test('resolve', executable('test_resolve', 'test_resolve.c', include_directories: include,
                            link_with: io_lib, dependencies: [cmocka, uv]), suite: 'unit')
-test('output', executable('test_output', 'test_output.c', '../../fs/cli/backup/tar_output.c',
-                          '../../fs/cli/backup/checksum.c', '../../fs/vfs/pax.c',
+test('output', executable('test_output', 'test_output.c',
+                          objects: [toystore_cli.extract_objects(backup_output_sources),
+                                    fs_lib.extract_objects('vfs/pax.c')],
                           include_directories: [include, include_directories('../../fs')],
                           link_with: base_lib, dependencies: cmocka), suite: 'unit')
 test('trusted_clock', executable('test_trusted_clock', 'test_trusted_clock.c', include_directories: include,

@@ -6,7 +6,8 @@ backup_decoder_sources = files(
   'owned.c',
   'pax_records.c',
 )
-backup_sources = backup_decoder_sources + files(
+backup_output_sources = files('checksum.c', 'tar_output.c') # with a unit test
+backup_sources = backup_decoder_sources + backup_output_sources + files(
   'acl_text.c',
   'backup.c',
   'bucket_access.c',
@@ -16,7 +17,6 @@ backup_sources = backup_decoder_sources + files(
   'chain.c',
   'chain_store.c',
   'changes.c',
-  'checksum.c',
   'copy.c',
   'deletions.c',
   'extract.c',
@@ -33,7 +33,6 @@ backup_sources = backup_decoder_sources + files(
   'selection.c',
   'settings.c',
   'settings_restore.c',
-  'tar_output.c',
   'tar_reader.c',
   'tar_source.c',
   'undelete.c',

@@ -5,7 +5,6 @@ bucket_decoder_sources = files(
   'saved_key.c',
 )
 bucket_sources = bucket_decoder_sources + files(
-  '../../s3/bucket/policy.c',
   'bucket.c',
   'import.c',
   'import_settings.c',

@@ -1,8 +1,8 @@
-s3_text_sources += files(
+s3_policy_source = files('policy.c') # the command line links it too
+s3_text_sources += s3_policy_source + files(
   'cors_rules.c',
   'form_parser.c',
   'form_policy.c',
-  'policy.c',
   'sorted.c',
   'token.c',
   )

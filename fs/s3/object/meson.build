@@ -1,11 +1,11 @@
 # Objects and multipart uploads.
 s3_text_sources += files('parts.c', 'stored_checksum.c', 'tags.c')
-s3_sources += files(
+s3_expiry_source = files('expiry.c') # with a unit test
+s3_sources += s3_expiry_source + files(
   'attributes.c',
   'checksums.c',
   'conditions.c',
   'delete.c',
-  'expiry.c',
   'get.c',
   'info.c',
   'metadata.c',

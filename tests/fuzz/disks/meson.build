@@ -1,8 +1,4 @@
 foreach name : ['disk_label', 'pack_header', 'body_index']
-  target = executable('fuzz_' + name, 'fuzz_' + name + '.c',
-    libfuzzer ? '../fuzz_libfuzzer.c' : '../fuzz_main.c',
-    include_directories: [fuzz_include, include_directories('..')], link_with: io_lib,
-    dependencies: uv, link_args: libfuzzer ? ['-fsanitize=fuzzer'] : [])
-  fuzz_programs += target
-  test('fuzz ' + name, target, suite: 'fuzz', timeout: 60, args: libfuzzer ? ['-max_len=8192'] : [])
+  fuzz_programs += {name: executable('fuzz_' + name, 'fuzz_' + name + '.c',
+    link_with: io_lib, dependencies: [fuzz_driver, uv])}
 endforeach

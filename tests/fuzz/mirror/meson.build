@@ -1,8 +1,5 @@
 foreach name : ['mirror_plan', 'mirror_state', 'mirror_stream']
-  target = executable('fuzz_' + name, 'fuzz_' + name + '.c', mirror_decoder_sources,
-    libfuzzer ? '../fuzz_libfuzzer.c' : '../fuzz_main.c',
-    include_directories: [fuzz_include, include_directories('..')],
-    link_with: [fs_lib, wire_lib, base_lib], link_args: libfuzzer ? ['-fsanitize=fuzzer'] : [])
-  fuzz_programs += target
-  test('fuzz ' + name, target, suite: 'fuzz', timeout: 60, args: libfuzzer ? ['-max_len=8192'] : [])
+  fuzz_programs += {name: executable('fuzz_' + name, 'fuzz_' + name + '.c',
+    objects: toystore_cli.extract_objects(mirror_decoder_sources),
+    link_with: [fs_lib, wire_lib, base_lib], dependencies: fuzz_driver)}
 endforeach

@@ -1,7 +1,7 @@
 # Large and slow disks.
 foreach name : ['background', 'guards', 'missing_chunks', 'rebalance', 'slow_chunks', 'space']
-  test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
-                                      include_directories: include, link_with: scenario_lib,
-                                      dependencies: [cmocka, rocksdb, threads]),
-       suite: 'scenario', timeout: 120)
+  program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
+                       link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
+  scenarios += {'capacity/' + name: program}
+  test('scenario_' + name, program, suite: 'scenario', timeout: 120)
 endforeach

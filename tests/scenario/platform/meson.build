@@ -1,4 +1,4 @@
-test('scenario_expect', executable('scenario_expect', 'test_expect.c',
-                                   include_directories: include, link_with: scenario_lib,
-                                   dependencies: [cmocka, rocksdb, threads]),
-     suite: 'scenario', timeout: 120)
+program = executable('scenario_expect', 'test_expect.c', include_directories: include,
+                     link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
+scenarios += {'platform/expect': program}
+test('scenario_expect', program, suite: 'scenario', timeout: 120)

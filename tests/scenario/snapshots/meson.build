@@ -1,6 +1,6 @@
 foreach name : ['durable', 'late_put', 'sloppy_put', 'stalled_put', 'stamps']
-  test('scenario_' + name, executable('scenario_' + name, 'test_' + name + '.c',
-                                      include_directories: include, link_with: scenario_lib,
-                                      dependencies: [cmocka, rocksdb, threads]),
-       suite: 'scenario', timeout: 120)
+  program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
+                       link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
+  scenarios += {'snapshots/' + name: program}
+  test('scenario_' + name, program, suite: 'scenario', timeout: 120)
 endforeach

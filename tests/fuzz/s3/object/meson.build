@@ -1,8 +1,4 @@
 foreach name : ['s3_parts', 's3_tags']
-  target = executable('fuzz_' + name, 'fuzz_' + name + '.c',
-    libfuzzer ? '../../fuzz_libfuzzer.c' : '../../fuzz_main.c',
-    include_directories: [fuzz_include, include_directories('../..')], link_with: s3_text_lib,
-    link_args: libfuzzer ? ['-fsanitize=fuzzer'] : [])
-  fuzz_programs += target
-  test('fuzz ' + name, target, suite: 'fuzz', timeout: 60, args: libfuzzer ? ['-max_len=8192'] : [])
+  fuzz_programs += {name: executable('fuzz_' + name, 'fuzz_' + name + '.c',
+    link_with: s3_text_lib, dependencies: fuzz_driver)}
 endforeach

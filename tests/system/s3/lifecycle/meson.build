@@ -1,5 +1,5 @@
 test('s3_lifecycle', bash, args: files('expiry.sh'), suite: 'system', timeout: 300, env: system_env)
 
 # For test suites that wait for lifecycle rules; see tests/README.md.
-executable('toystored_short_day', toystored_sources, 'short_day.c', build_by_default: false,
+executable('toystored_short_day', 'short_day.c', objects: toystored_objects, build_by_default: false,
   include_directories: include, link_with: http_libs + node_libs, dependencies: http_deps + node_deps)
