@@ -12,16 +12,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsigned seed);
 size_t LLVMFuzzerMutate(uint8_t *data, size_t size, size_t size_max);
 
-/* FUZZ_SECONDS as libFuzzer's own option, unless files are to be run. */
+/* If FUZZ_SECONDS is set, that time replaces the options -runs and -seed: libFuzzer draws a seed,
+ * and prints it. The last of two equal options counts. */
 int LLVMFuzzerInitialize(int *argc, char ***argv)
 {
-    static char seconds[60], *arguments[ARGUMENTS_MAX + 2];
+    static char seconds[60], any_runs[] = "-runs=-1", any_seed[] = "-seed=0";
+    static char *arguments[ARGUMENTS_MAX + 4];
     const char *wanted = getenv("FUZZ_SECONDS");
-    if (*argc > ARGUMENTS_MAX)
+    if (!wanted || *argc > ARGUMENTS_MAX)
         return 0;
-    snprintf(seconds, sizeof seconds, "-max_total_time=%d", wanted ? atoi(wanted) : 1);
+    snprintf(seconds, sizeof seconds, "-max_total_time=%d", atoi(wanted));
     memcpy(arguments, *argv, (size_t)*argc * sizeof *arguments);
     arguments[(*argc)++] = seconds;
+    arguments[(*argc)++] = any_runs;
+    arguments[(*argc)++] = any_seed;
     *argv = arguments;
     return 0;
 }

@@ -1,8 +1,9 @@
-/* The driver without coverage: examples, mutated, from a seed, for some seconds.
+/* The fuzz driver without coverage. It runs mutated examples from consecutive seeds, or the FILEs.
  *
- *     fuzz_NAME [--seconds S] [--seed N] [FILE]...      files are run instead
+ *     fuzz_NAME [--runs N | --seconds S] [--seed N] [FILE]...
  *
- * Without --seconds, FUZZ_SECONDS says how long; else it is one.
+ * It stops after N inputs, so every machine runs the same ones. --seconds, or else FUZZ_SECONDS,
+ * replaces that count with a time.
  */
 #include "fuzz.h"
 
@@ -12,7 +13,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { MUTATIONS_MAX = 8, EXAMPLE_TURNS = 64, INSERT_MAX = 32 };
+enum { MUTATIONS_MAX = 8, EXAMPLE_TURNS = 64, INSERT_MAX = 32, DEFAULT_RUNS = 10000 };
 
 /* What a crash is told by; a handler may only read these. */
 static char reproduce[128];
@@ -135,12 +136,15 @@ static int run_file(const char *path)
 int main(int argc, char **argv)
 {
     const char *wanted = getenv("FUZZ_SECONDS");
-    uint64_t seed = 1, seconds = wanted ? strtoull(wanted, NULL, 10) : 1, rounds = 0;
+    uint64_t seed = 1, seconds = wanted ? strtoull(wanted, NULL, 10) : 0;
+    uint64_t runs = DEFAULT_RUNS, inputs = 0;
     for (; argc > 2 && argv[1][0] == '-'; argc -= 2, argv += 2) {
         if (strcmp(argv[1], "--seed") == 0)
             seed = strtoull(argv[2], NULL, 10);
         else if (strcmp(argv[1], "--seconds") == 0)
             seconds = strtoull(argv[2], NULL, 10);
+        else if (strcmp(argv[1], "--runs") == 0)
+            runs = strtoull(argv[2], NULL, 10);
         else
             return 2;
     }
@@ -153,11 +157,12 @@ int main(int argc, char **argv)
     struct sigaction action = {.sa_handler = on_crash, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGABRT, &action, NULL);
     sigaction(SIGSEGV, &action, NULL);
-    for (uint64_t end = now_ms() + seconds * 1000; now_ms() < end; seed++, rounds++) {
+    uint64_t end_ms = now_ms() + seconds * 1000;
+    for (; seconds > 0 ? now_ms() < end_ms : inputs < runs; seed++, inputs += EXAMPLE_TURNS + 1) {
         snprintf(reproduce, sizeof reproduce, "\nfails with --seed %llu\n",
                  (unsigned long long)seed);
         fuzz_round(seed);
     }
-    printf("%llu inputs\n", (unsigned long long)(rounds * (EXAMPLE_TURNS + 1)));
+    printf("%llu inputs\n", (unsigned long long)inputs);
     return 0;
 }

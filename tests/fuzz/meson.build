@@ -1,6 +1,6 @@
-# Fuzz targets: one line a decoder. In the normal build each is a short test from a fixed seed; with
-# CC=clang and -Dc_args=-fsanitize=fuzzer-no-link each is a libFuzzer program. FUZZ_SECONDS says how
-# long each runs.
+# Fuzz targets: one line a decoder. In the normal build each is a short test; with CC=clang and
+# -Dc_args=-fsanitize=fuzzer-no-link each is a libFuzzer program. Both run a fixed number of inputs from a
+# fixed seed. If FUZZ_SECONDS is set, they run for that time instead.
 fuzz_targets = {
   'admin_list': [rules_lib],
   'acl': [fs_lib],
@@ -51,9 +51,23 @@ subdir('mirror')
 subdir('platform')
 subdir('s3')
 
+# The number of inputs that take about a second in the normal build.
+usual_runs = 1000000
+fewer_runs = {'core': 2000, 'verdict': 20000, 'options': 50000}
+foreach name : ['admin_list', 'backup_label', 'cursor', 'frames', 'handover', 'loss_list', 's3_cors', 's3_form',
+                's3_form_policy', 's3_lifecycle', 's3_payload', 's3_policy', 's3_request', 's3_tags', 's3_versions',
+                's3_xml', 'secret']
+  fewer_runs += {name: 200000}
+endforeach
 all_fuzz_programs = []
 foreach name, program : fuzz_programs
   all_fuzz_programs += program
-  test('fuzz ' + name, program, suite: 'fuzz', timeout: 60, args: libfuzzer ? ['-max_len=8192'] : [])
+  runs = fewer_runs.get(name, usual_runs)
+  if libfuzzer
+    arguments = ['-max_len=8192', '-seed=1', '-runs=@0@'.format(runs / 10)]
+  else
+    arguments = ['--runs', '@0@'.format(plain ? runs : runs / 4)]
+  endif
+  test('fuzz ' + name, program, args: arguments, suite: 'fuzz', timeout: 60)
 endforeach
 alias_target('fuzz_targets', all_fuzz_programs)
