@@ -1,18 +1,19 @@
 #!/usr/bin/env bash
-# compare.sh [NODES [SECONDS [SEED [options of compare]]]]: random calls in a mount of so many nodes
+# compare.sh [NODES [COUNT [SEED [options of compare]]]]: random calls in a mount of so many nodes
 # and in a plain directory beside it, which must behave alike. It says which calls show a difference.
-# Two run at a time, in directories of their own. COMPARE_SECOND=1: the calls go to two mounts of the
+# COUNT is the number of seeds of each job; with TOYSTORE_LONG, the jobs run for 30 minutes instead.
+# Two jobs run at a time, in directories of their own. COMPARE_SECOND=1: the calls go to two mounts of the
 # directory, and should be some more (--steps 90), since all files are synced at the end.
 # COMPARE_OPTIONS has mount options for all mounts, such as delegate.
 args=("$@")
 . "$(dirname "$0")/../lib.sh"
-nodes=${args[0]:-1} seconds=${args[1]:-25} seed=${args[2]:-1}
+nodes=${args[0]:-1} budget=(--count "${args[1]:-250}") seed=${args[2]:-1}
 jobs=${COMPARE_JOBS:-2}
 options=(${COMPARE_OPTIONS:+-o "$COMPARE_OPTIONS"})
 if [ -n "${TOYSTORE_LONG:-}" ]; then
-    seconds=1800 seed=${args[2]:-$((RANDOM * 32768 + RANDOM))000000}
+    budget=(--seconds 1800) seed=${args[2]:-$((RANDOM * 32768 + RANDOM))000000}
 fi
-echo "seed $seed, $nodes nodes, $seconds s"
+echo "seed $seed, $nodes nodes, ${budget[*]}"
 if [ "$nodes" = 1 ]; then
     start_mount mount --data "$work/data" --host "$(host 1)" "${options[@]}"
 else
@@ -38,7 +39,7 @@ chmod 755 "$work"
 
 known=(--seeds "$(dirname "$0")/compare/seeds${COMPARE_SECOND:+_of_two}") # the first one runs them
 for ((i = 0; i < jobs; i++)); do
-    "$BUILD/tests/system/files/compare" "${known[@]}" --seed $((seed + i * 100000)) --seconds "$seconds" \
+    "$BUILD/tests/system/files/compare" "${known[@]}" --seed $((seed + i * 100000)) "${budget[@]}" \
         "${args[@]:3}" "$work/mount" "$work/plain" "${second[@]}" >"$work/out$i" 2>&1 &
     pid_of[job$i]=$! known=()
 done

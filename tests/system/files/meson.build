@@ -27,7 +27,7 @@ foreach name, nodes : {'compare': '1', 'compare_three': '3'}
        timeout: 300, env: system_env, depends: compare)
 endforeach
 test('compare_two_mounts', bash, suite: 'system', timeout: 300, depends: compare,
-     args: [files('compare.sh'), '3', '25', '1', '--steps', '90'],
+     args: [files('compare.sh'), '3', '50', '1', '--steps', '90'],
      env: {'BUILD': meson.project_build_root(), 'COMPARE_SECOND': '1'})
 
 drop_pages = executable('drop_pages', 'drop_pages.c',

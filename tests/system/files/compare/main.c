@@ -30,6 +30,7 @@ static const char usage[] =
     "other is compared.\n"
     "  --seed N        draw the calls from this one (default: another one each time)\n"
     "  --steps K       so many calls (default: 60)\n"
+    "  --count N       run so many seeds (default: 1)\n"
     "  --seconds S     go on with the next seeds for so long\n"
     "  --seeds FILE    first run those in the file, lines of a seed and its number of steps\n"
     "  --only 3,9,14   of the sequence only these calls: as a report says\n"
@@ -47,7 +48,7 @@ enum { KINDS_MAX = 200 };
 struct job {
     struct place place;
     struct wishes wishes;
-    uint64_t seed;
+    uint64_t seed, count;
     size_t steps;
     long seconds;
     const char *seeds, *only;
@@ -189,11 +190,19 @@ static uint64_t number(const char *text, uint64_t max)
 
 static void read_options(struct job *job, int argc, char **argv)
 {
-    static const struct option options[] = {
-        {"seed", 1, NULL, 's'},  {"steps", 1, NULL, 'k'},   {"seconds", 1, NULL, 't'},
-        {"seeds", 1, NULL, 'f'}, {"only", 1, NULL, 'o'},    {"calls", 1, NULL, 'c'},
-        {"ticks", 0, NULL, 'i'}, {"without", 1, NULL, 'w'}, {"each", 1, NULL, 'e'},
-        {"old", 0, NULL, 'm'},   {"pass", 1, NULL, 'p'},    {0}};
+    static const struct option options[] = {{"seed", 1, NULL, 's'},
+                                            {"steps", 1, NULL, 'k'},
+                                            {"seconds", 1, NULL, 't'},
+                                            {"seeds", 1, NULL, 'f'},
+                                            {"only", 1, NULL, 'o'},
+                                            {"calls", 1, NULL, 'c'},
+                                            {"ticks", 0, NULL, 'i'},
+                                            {"without", 1, NULL, 'w'},
+                                            {"each", 1, NULL, 'e'},
+                                            {"old", 0, NULL, 'm'},
+                                            {"pass", 1, NULL, 'p'},
+                                            {"count", 1, NULL, 'n'},
+                                            {0}};
     int option;
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
         switch (option) {
@@ -202,6 +211,9 @@ static void read_options(struct job *job, int argc, char **argv)
             break;
         case 'k':
             job->steps = (size_t)number(optarg, STEPS_MAX);
+            break;
+        case 'n':
+            job->count = number(optarg, UINT32_MAX);
             break;
         case 't':
             job->seconds = (long)number(optarg, 1000000);
@@ -321,10 +333,11 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &start);
     if (job.seeds != NULL)
         run_file(&job);
+    uint64_t first = job.seed;
     do {
         run_seed(&job, job.seed++, job.steps);
         clock_gettime(CLOCK_MONOTONIC, &now);
-    } while (now.tv_sec - start.tv_sec < job.seconds);
+    } while (job.seed - first < job.count || now.tv_sec - start.tv_sec < job.seconds);
 
     printf("\n%u sequences of up to %zu calls, %u differ\n", job.sequences, job.steps, job.differ);
     for (size_t i = 0; i < job.kinds_count; i++)
