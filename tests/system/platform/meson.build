@@ -7,11 +7,11 @@ foreach name : ['advertise', 'expect', 'full_of_small_files']
        env: {'BUILD': meson.project_build_root()})
 endforeach
 
-foreach name : ['install', 'quickstart']
-  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
-       priority: name in ['quickstart'] ? 1 : 0, env: system_env)
-endforeach
+test('install', bash, args: [files('install.sh')], suite: 'system', timeout: 300, env: system_env)
 
-# Builds the programs once more, as a release.
-test('package', bash, args: [files('package.sh')], suite: 'system', timeout: 600,
-     env: system_env)
+# These two compile the programs again, which would take the processors from tests that have deadlines. They run
+# alone, and first, so that they need not wait for a long test to end.
+foreach name, timeout : {'quickstart': 300, 'package': 600}
+  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: timeout, is_parallel: false, priority: 2,
+       env: system_env)
+endforeach
