@@ -1,7 +1,7 @@
 # What is written for people agrees with the tables and the tree.
 source = meson.project_source_root()
 test('man_pages', files('man_pages.sh'), suite: 'docs', args: source)
-test('links', files('links.sh'), suite: 'docs', args: source)
+test('doc_links', files('links.sh'), suite: 'docs', args: source)
 test('guides', files('guides.sh'), suite: 'docs', args: source)
 test('mentions', files('mentions.sh'), suite: 'docs', args: source)
 test('versions', files('versions.sh'), suite: 'docs', args: source)
@@ -13,6 +13,9 @@ test('rooms_core', files('rooms.sh'), suite: 'docs',
 test('rooms_fs', files('rooms.sh'), suite: 'docs', args: [source, 'fs', 'fs/README.md', fs_lib])
 test('skips', files('skips.sh'), suite: 'docs', args: [source, meson.project_build_root()], timeout: 120)
 test('gate', files('gate.sh'), suite: 'docs', args: source, timeout: 120)
+test('stages', files('stages.sh'), suite: 'docs', args: source, timeout: 120)
+test('failed', files('failed.sh'), suite: 'docs', args: source, timeout: 120)
+test('test_list', files('test_list.py'), suite: 'docs', args: meson.project_build_root())
 # The linters would take the processors from tests that have deadlines.
 test('lint', files('lint.sh'), suite: 'lint', args: [source, meson.project_build_root()], timeout: 1500,
      is_parallel: false)

@@ -12,10 +12,10 @@ finish() { exit $status; }
 # make_sample_project TOP: creates and enters the project. Standard input has the tests for its meson.build.
 make_sample_project() {
     cd "$work" || exit 1
-    mkdir .ci fs tests
+    mkdir -p .ci fs tests
     cp "$1/.ci/run" .ci
     cp "$1/fs/setup.sh" fs
-    cp "$1"/tests/{run,results.py} tests
+    cp -r "$1"/tests/{run,runner,stages.txt} tests
     touch fs/packages tests/skips.txt
     printf '%s\n' "project('sample')" "bash = find_program('bash')" "$(cat)" >meson.build
 }

@@ -29,7 +29,7 @@ ends 0 '2 passed, 0 failed, 1 skipped' tests/run docs
 # judges STATUS TEXT NAME RESULT OUTPUT: the other cases need no run of meson.
 judges() {
     printf '{"name": "p:s / %s", "result": "%s", "stdout": "%s"}\n' passes OK '' "${@:3}" >log
-    ends "$1" "$2" python3 tests/results.py --allowed-skips tests/skips.txt log
+    ends "$1" "$2" python3 tests/runner/results.py --allowed-skips tests/skips.txt log
 }
 judges 0 '2 passed, 0 failed' tried OK 'no such device'
 judges 1 'FAILED: p:s / tried: TIMEOUT' tried TIMEOUT 'SKIP: no such device'

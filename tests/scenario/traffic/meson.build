@@ -3,5 +3,5 @@ foreach name : ['anti_entropy', 'deltas', 'hints', 'former_replica', 'small_chan
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
   scenarios += {'traffic/' + name: program}
-  test('scenario_' + name, program, suite: 'scenario', timeout: 120)
+  test('scenario_traffic_' + name, program, suite: 'scenario', timeout: 120)
 endforeach

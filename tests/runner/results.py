@@ -52,7 +52,8 @@ class Run:
 def read_runs(path: str) -> list[Run]:
     runs = []
     with open(path, encoding="utf-8", errors="replace") as log:
-        for test in map(json.loads, log):
+        # If meson was killed, its last line can be incomplete.
+        for test in (json.loads(line) for line in log if line.endswith("\n")):
             lines = [line for stream in ("stdout", "stderr") for line in test.get(stream, "").strip().splitlines()]
             runs.append(Run(test["name"], test["result"], lines))
     return runs
@@ -116,4 +117,5 @@ def main() -> int:
     return report(runs, read_runs(options.repetitions) if options.repetitions else [], options.allowed_skips)
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())

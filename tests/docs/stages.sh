@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# stages.sh TOP: tests/run --all is the stages in turn. A stage, or a folder of system tests, runs alone and builds
+# only what it needs. A bad argument fails before anything is built. All of this runs on a small project.
+# shellcheck source=tests/docs/planned_project.sh
+. "$(dirname "$0")/planned_project.sh"
+
+make_planned_project "$1" <<'END'
+lint lint
+module unit
+api unit,threads
+decoder fuzz
+links docs
+disk system disk
+leaves system,leaks mount
+mirror system mirror
+release system upgrade
+keys system s3
+later system added_later
+soak soak snapshots
+pods containers containers
+END
+
+run 2 'the stages are: lint plain address ' tests/run --stage nothing
+run 2 'the stages are: lint plain address ' tests/run --stage
+run 2 'the folders are: system/added_later system/containers system/disk ' tests/run system/nothing
+run 2 'unit scenario sim fuzz docs system' tests/run nothing
+run 2 'does not go with a folder' tests/run --stage plain system/s3
+run 2 '--containers does not go with' tests/run --containers --stage plain
+[ ! -e build ] || fail "a bad argument has started a build"
+
+run 0 '2 passed, 0 failed' tests/run system/s3 system/disk/
+ran 'plain/keys plain/disk'
+built 'plain/keys plain/disk'
+
+# Each stage alone. A folder that no stage names is in the last one.
+declare -A tests_of=(
+    [lint]='plain/lint'
+    [plain]='plain/module plain/api plain/decoder plain/links'
+    [address]='sanitized/module sanitized/api sanitized/decoder sanitized/leaves'
+    [threads]='threads/api'
+    [libfuzzer]='libfuzzer/decoder'
+    [system-cluster]='plain/disk'
+    [system-mount]='plain/leaves'
+    [system-snapshots]='plain/mirror'
+    [system-release]='plain/release'
+    [system-other]='plain/keys plain/later'
+)
+mapfile -t stages < <(sed -n 's/^\([^# ]\+\) .*/\1/p' tests/stages.txt)
+[ ${#stages[@]} = ${#tests_of[@]} ] || fail "tests/stages.txt has other stages: ${stages[*]}"
+for stage in "${stages[@]}"; do
+    find build -name '*.built' -delete
+    run 0 ' passed, 0 failed' tests/run --strict --stage "$stage"
+    ran "${tests_of[$stage]}"
+    built "${tests_of[$stage]} $([ "$stage" != system-release ] || echo plain/releases)"
+done
+
+# A stage that fails does not stop the others, and repeats nothing.
+PLAN_disk=1 run 1 '16 passed, 1 failed' tests/run --all --strict
+ran "${tests_of[*]}"
+[ "$(sed -n 's/^== stage \(.*\): tests$/\1/p' out | xargs)" = "${stages[*]}" ] || fail "--all has another order"
+[ "$(tail -n 1 out)" = '16 passed, 1 failed' ] || fail "the totals are not the last line"
+
+# A suite selects its tests in every stage, or in the given ones.
+run 0 '3 passed, 0 failed' tests/run fuzz
+ran 'plain/decoder sanitized/decoder libfuzzer/decoder'
+run 0 '1 passed, 0 failed' tests/run --stage address fuzz
+ran 'sanitized/decoder'
+run 0 '7 passed, 0 failed' tests/run --long system
+started 'disk leaves mirror release keys later soak'
+finish
