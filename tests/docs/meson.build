@@ -16,6 +16,7 @@ test('gate', files('gate.sh'), suite: 'docs', args: source, timeout: 120)
 test('stages', files('stages.sh'), suite: 'docs', args: source, timeout: 120)
 test('failed', files('failed.sh'), suite: 'docs', args: source, timeout: 120)
 test('test_list', files('test_list.py'), suite: 'docs', args: meson.project_build_root())
+test('fixed_seeds', files('fixed_seeds.py'), suite: 'docs', args: meson.project_build_root())
 # The linters would take the processors from tests that have deadlines.
 test('lint', files('lint.sh'), suite: 'lint', args: [source, meson.project_build_root()], timeout: 1500,
      is_parallel: false)

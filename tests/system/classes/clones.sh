@@ -71,7 +71,7 @@ holds b files/b
 echo "a quota counts a clone in full"
 says 0 "" quota limited 30M
 cp "$m/files/original" "$m/limited/one" || fail "the first clone is refused"
-over_quota() { ! cp "$m/files/original" "$m/limited/$RANDOM" 2>"$work/error" && grep -q "quota" "$work/error"; }
+over_quota() { ! cp "$m/files/original" "$m/limited/$EPOCHREALTIME" 2>"$work/error" && grep -q "quota" "$work/error"; }
 wait_for 60 over_quota || fail "clones exceed the quota"
 
 echo "a clone outlives its original and a node"

@@ -67,7 +67,7 @@ head -c $((4 * MIB)) /dev/urandom >"$work/four"
 for name in 1 2; do head -c $((4 * MIB)) /dev/zero >"$a/over/$name"; done
 echo small >"$a/over/small"
 ts 1 quota over 1M || fail "no second quota"
-refuses() { ! touch "$1/$RANDOM$RANDOM"; }
+refuses() { ! touch "$1/$EPOCHREALTIME"; }
 wait_for 20 refuses "$a/over" || fail "a quota that is exceeded already refuses nothing"
 cp "$work/four" "$a/over/1" && cmp "$work/four" "$b/over/1" || fail "a file cannot be overwritten"
 echo tiny >"$a/over/small" || fail "a small file cannot be overwritten"
@@ -89,7 +89,7 @@ ts 1 quota few none || fail "the quota of files does not end"
 
 # The quota may have refused the last write just below its limit. `put` is counted, but never refused.
 ts 1 put photos/beyond <"$work/four" || fail "put is refused"
-http_refuses() { [ "$(curl -s -o "$work/said" -w '%{http_code}' -T "$work/a.count" "http://127.0.0.1:8080/photos/$RANDOM")" = 507 ]; }
+http_refuses() { [ "$(curl -s -o "$work/said" -w '%{http_code}' -T "$work/a.count" "http://127.0.0.1:8080/photos/$EPOCHREALTIME")" = 507 ]; }
 # Only a recount finds that put, and a counter pauses for 20 times the duration of its last count.
 wait_for 90 http_refuses || fail "HTTP does not refuse with 507: $(cat "$work/said")"
 
