@@ -58,6 +58,12 @@ started 'links lint one two unlisted'
 trace_matches '^\+lint -lint '
 nothing_is_flaky
 
+# A warning fails the gate, even in a source that no test of the gate needs.
+echo 'int main(void) { int unused; return 0; }' >spare.c
+echo "add_languages('c')
+executable('spare', 'spare.c', build_by_default: false)" >>meson.build
+run 1 'unused variable' .ci/run
+
 echo 'feature: one module' >tests/default.txt
 run 1 "'module' is not a system test" tests/run
 finish
