@@ -32,6 +32,7 @@ foreach name : [
   'orphans',
   'past',
   'put',
+  'restart',
   'retire',
   'retried',
   'sealing',

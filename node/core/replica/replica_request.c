@@ -24,6 +24,7 @@ enum toystore_status replica_status(int error)
     case 0:
         return TOYSTORE_OK;
     case -EBUSY:
+    case -ESHUTDOWN: /* the disk has not failed, and the node may soon be back */
         return TOYSTORE_BUSY;
     case -ENOSPC:
         return TOYSTORE_NO_SPACE;

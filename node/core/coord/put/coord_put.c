@@ -187,6 +187,9 @@ static void reply_repair(struct core *core, struct coord_put *put, enum toystore
 
 void put_answer(struct core *core, struct coord_put *put, enum toystore_status status)
 {
+    /* A node that stops refuses commits. The asker must try again, and IO would end its put. */
+    if (status == TOYSTORE_IO && core->clean_marked)
+        status = TOYSTORE_BUSY;
     operation_answer(core, &put->call.op, toystore_status_word(status));
     timer_cancel(core, &put->call.deadline);
     timer_cancel(core, &put->call.timer);
