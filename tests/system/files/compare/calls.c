@@ -45,7 +45,8 @@ uint64_t file_identity(int directory, const char *path, const struct stat *stat)
     struct statfs system;
     int mount;
     int known = directory == AT_FDCWD ? statfs(".", &system) : fstatfs(directory, &system);
-    if (known == 0 && system.f_type == FUSE_SUPER_MAGIC)
+    /* statfs fails only in a mount, while none of its storage nodes runs. */
+    if ((known < 0 && errno == EIO) || (known == 0 && system.f_type == FUSE_SUPER_MAGIC))
         return stat->st_ino;
     if (name_to_handle_at(directory, path, &it.handle, &mount, AT_EMPTY_PATH) < 0)
         return 0;
