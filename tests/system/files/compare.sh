@@ -6,6 +6,8 @@
 # directory, and should be some more (--steps 90), since all files are synced at the end.
 # COMPARE_OPTIONS has mount options for all mounts, such as delegate.
 args=("$@")
+# shellcheck disable=SC2034 # lib.sh reads it
+real_clock=1 # the kernel gives the plain files their times
 . "$(dirname "$0")/../lib.sh"
 nodes=${args[0]:-1} budget=(--count "${args[1]:-250}") seed=${args[2]:-1}
 jobs=${COMPARE_JOBS:-2}
