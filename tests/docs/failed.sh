@@ -37,6 +37,15 @@ printf '{"name": "sample:unit / third", "result": "OK", "std' >>build/plain/meso
 run 0 '5 passed, 0 failed' tests/run --failed
 ran 'plain/second plain/third sanitized/first sanitized/second sanitized/third'
 
+# Ctrl-C, which signals the process group, ends the running test and the run.
+# shellcheck disable=SC2016
+PLAN_second=ctrl-c run 130 'tests/run: interrupted' \
+    setsid bash -c 'RUN_GROUP=$$ exec env --default-signal=INT tests/run --stage plain --stage address unit'
+[ ! -e "/proc/$(<pid)" ] || fail "a test outlives Ctrl-C"
+! grep -q Traceback out || fail "Ctrl-C prints a traceback"
+! grep -q sanitized builds || fail "the run goes on after Ctrl-C"
+run 0 '5 passed, 0 failed' tests/run --failed
+
 # A skip has failed only with --strict.
 PLAN_one=77 run 0 '1 passed, 0 failed, 1 skipped' tests/run system/s3
 run 0 'no test is left' tests/run --failed

@@ -27,6 +27,7 @@ read -ra statuses <<<"${!plan:-}"
 echo "output of run $run of $1"
 echo "-$1" >>trace
 [ "${statuses[run - 1]:-}" != interrupt ] || { kill -TERM $PPID && exec sleep 60; } # the parent is meson
+[ "${statuses[run - 1]:-}" != ctrl-c ] || { echo $$ >pid && kill -INT -- "-$RUN_GROUP" && exec sleep 60; }
 exit "${statuses[run - 1]:-0}"
 END
     mkdir -p bin tests/system/upgrade

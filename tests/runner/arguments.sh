@@ -20,7 +20,7 @@ system_folders() {
 usage() {
     cat <<END
 usage: tests/run [--all | --long] [--strict] [--lint] [--stage STAGE]... [SUITE | system/FOLDER]...
-       tests/run --failed [--strict]
+       tests/run --failed [--strict] [--lint]
        tests/run --platforms [STAGE...]
        tests/run --containers [--strict]
 

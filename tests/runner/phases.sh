@@ -7,6 +7,7 @@
 
 logs=$(mktemp -d) || exit 1
 trap 'rm -rf "$logs"' EXIT
+trap 'trap - INT; echo "tests/run: interrupted. tests/run --failed runs the tests that have not passed." >&2; kill -INT $$' INT
 # meson's JSON logs: of all phases, and of the tests that were repeated.
 results=$logs/results repetitions=$logs/repetitions
 touch "$results" "$repetitions"
@@ -41,6 +42,17 @@ build_for() {
     [ ${#planned[@]} = 0 ] || build_targets "$1" "${planned[@]}"
 }
 
+# meson_test ARGUMENT...: runs meson test, and leaves out its summary. Ctrl-C ends all running tests. Meson by itself
+# would end one of them and go on; it ends them all on SIGTERM.
+meson_test() {
+    local summary='^(ninja: .*|Ok: .*|Expected Fail: .*|Fail: .*|Unexpected Pass: .*|Skipped: .*|Timeout: .*|Full log .*|)$'
+    {
+        (trap - INT QUIT && exec meson test "$@" </dev/null) &
+        trap 'kill $!' INT
+        wait || wait
+    } | (trap '' INT && exec grep --line-buffered -vE "$summary")
+}
+
 # run_tests TITLE BUILD SELECTION...: runs the tests, if there are any, and appends meson's log to $results.
 # The variable `meson_option` may have one more option.
 run_tests() {
@@ -54,9 +66,8 @@ run_tests() {
     done
     while [ -e "$directory/meson-logs/run-$number.json" ]; do number=$((number + 1)); done
     local log=$directory/meson-logs/run-$number.json
-    meson test -C "$directory" --no-rebuild --logbase "run-$number" --print-errorlogs \
-        --timeout-multiplier "$multiplier" ${meson_option:+"$meson_option"} "${suite_options[@]}" "${planned[@]}" </dev/null |
-        grep --line-buffered -vE '^(ninja: .*|Ok: .*|Expected Fail: .*|Fail: .*|Unexpected Pass: .*|Skipped: .*|Timeout: .*|Full log .*|)$'
+    meson_test -C "$directory" --no-rebuild --logbase "run-$number" --print-errorlogs \
+        --timeout-multiplier "$multiplier" ${meson_option:+"$meson_option"} "${suite_options[@]}" "${planned[@]}"
     # If meson was interrupted, its log lacks the tests that had not started.
     [ -s "$log" ] && [ "$(wc -l <"$log")" = ${#planned[@]} ] ||
         setup_die "meson did not run all tests of this phase: see $log. tests/run --failed runs the others."
