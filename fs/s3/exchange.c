@@ -150,6 +150,12 @@ struct vfs *s3_vfs(struct s3_request *request)
     return exchange->vfs;
 }
 
+bool s3_cluster_allows(struct s3_request *request, unsigned version)
+{
+    const struct store_face *face = vfs_face(s3_vfs(request));
+    return face->protocol(face->arg) >= version;
+}
+
 void s3_keep_open(struct s3_request *request, struct vfs_file *upload)
 {
     struct s3_exchange *exchange = s3_exchange_of(request);

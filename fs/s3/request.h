@@ -96,6 +96,8 @@ const char *s3_query(const struct s3_request *request, const char *name);       
 /* Returns the request's vfs, which no other request uses meanwhile: strict quorum, durable, quotas
  * enforced. It is reused afterwards, so release all references to its nodes (s3_defer() helps). */
 struct vfs *s3_vfs(struct s3_request *request);
+/* Returns true if the cluster has this protocol version active, such as PROTOCOL_GRANTS. */
+bool s3_cluster_allows(struct s3_request *request, unsigned version);
 /* Takes over `upload`, which is open for reading in s3_vfs(). If this UploadPart succeeds, the file
  * stays open for the next one with the same uploadId, which then need not load it (parking.h). */
 void s3_keep_open(struct s3_request *request, struct vfs_file *upload);

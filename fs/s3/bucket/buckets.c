@@ -1,6 +1,7 @@
 /* Creating and deleting buckets, their tags, and the fixed answers about them. */
 #include "s3/bucket/settings.h"
 #include "s3/versions/versioned.h"
+#include "wire/messages.h"
 
 #define REGION "us-east-1" /* what clients assume; signatures may name any region */
 
@@ -139,6 +140,8 @@ static void create_on_inspected(void *arg, const struct vfs_result *result)
             request, S3_INVALID_BUCKET_NAME,
             "A new bucket's name must be a host name of 3 to 63 lowercase letters, digits, "
             "dots and hyphens, and not an IP address.");
+    else if (wants_lock(request) && !s3_cluster_allows(request, PROTOCOL_BUCKET_SETTINGS))
+        s3_fail_write(request, &(struct vfs_result){.error = -EOPNOTSUPP}); /* creates nothing */
     else
         vfs_stat(s3_vfs(request), (struct vfs_path){0}, create_on_root, creation);
 }

@@ -12,17 +12,11 @@
 static const enum s3_checksum_kind computed_kinds[S3_CHECKSUMS_MAX] = {S3_CHECKSUM_CRC32,
                                                                        S3_CHECKSUM_CRC64NVME};
 
-bool s3_stores_checksums(struct s3_request *request)
-{
-    const struct store_face *face = vfs_face(s3_vfs(request));
-    return face->protocol(face->arg) >= PROTOCOL_OBJECT_CHECKSUMS;
-}
-
 void s3_writer_store_checksum(struct s3_writer *writer)
 {
     char value[S3_CHECKSUM_XATTR_SIZE];
     bool stores = writer->checksum.sum.kind != S3_CHECKSUM_NONE && writer->file &&
-                  s3_stores_checksums(writer->request);
+                  s3_cluster_allows(writer->request, PROTOCOL_OBJECT_CHECKSUMS);
     if (writer->size <= VFS_SMALL_MAX && writer->upload == NULL)
         for (size_t i = 0; i < ARRAY_COUNT(computed_kinds); i++)
             stores = stores && writer->checksum.sum.kind != computed_kinds[i];

@@ -67,8 +67,6 @@ unsigned s3_directories_kept(struct s3_request *request, const char *key);
 
 enum { S3_CHECKSUMS_MAX = 2 }; /* of one object */
 
-/* Returns false while the cluster has a member that knows no stored checksums. */
-bool s3_stores_checksums(struct s3_request *request);
 /* Adds the writer's checksum to its metadata, once its size and ETag are set. */
 void s3_writer_store_checksum(struct s3_writer *writer);
 /* Returns the checksum that is stored for the object's current contents, or one of kind NONE. */

@@ -10,6 +10,7 @@
 #include "s3/object/upload.h"
 #include "s3/versions/versioned.h"
 #include "vfs/vfs_uploads.h"
+#include "wire/messages.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -175,7 +176,7 @@ static void completion_take_checksums(struct completion *completion, size_t room
         return;
     for (size_t i = 0; i < completion->count; i++)
         buf_append(&all, completion->parts[i].checksum.bytes, s3_checksum_info(kind)->size);
-    if (all.size <= room && s3_stores_checksums(completion->request))
+    if (all.size <= room && s3_cluster_allows(completion->request, PROTOCOL_OBJECT_CHECKSUMS))
         s3_metadata_set(completion->writer->metadata, S3_XATTR_PART_CHECKSUMS, buf_slice(&all));
     buf_free(&all);
 }

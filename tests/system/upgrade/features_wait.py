@@ -38,6 +38,8 @@ def upload_across(first: Site, second: Site) -> None:
 
 def features_are_refused() -> None:
     says(far.s3("PUT", "/plain", {"versioning": ""}, None, VERSIONING).expect(503).body.decode(), "is too old")
+    far.s3("PUT", "/locked", None, {"x-amz-bucket-object-lock-enabled": "true"}).expect(503)
+    far.s3("HEAD", "/locked").expect(404)
     for options in GRANTS:
         says(far.run("key", "add", "limited", *options, status=3), "a member runs an older version")
     assert put_with_checksum("/plain/summed") is None
