@@ -20,6 +20,7 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,6 +51,7 @@ typedef int fallocate_fn(int, int, off64_t, off64_t);
 typedef int sync_fn(int);
 typedef int clock_fn(clockid_t, struct timespec *);
 typedef int wait_fn(pthread_cond_t *, pthread_mutex_t *, const struct timespec *);
+typedef int semaphore_fn(sem_t *, const struct timespec *);
 
 #ifndef SHIFT_ONLY
 
@@ -358,4 +360,12 @@ int pthread_cond_timedwait(pthread_cond_t *cond, pthread_mutex_t *mutex,
     }
     struct timespec unshifted = add_us(*deadline, deadline->tv_sec > WALL_MIN_S ? -shift_us : 0);
     return real(cond, mutex, &unshifted);
+}
+
+/* Python's multiprocessing waits with this. Its deadline is always on the wall clock. */
+int sem_timedwait(sem_t *semaphore, const struct timespec *deadline)
+{
+    REAL("sem_timedwait", semaphore_fn)
+    struct timespec unshifted = add_us(*deadline, -shift_us);
+    return real(semaphore, &unshifted);
 }
