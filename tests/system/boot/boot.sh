@@ -39,7 +39,7 @@ step "packages"
 old_programs=$("$top/tests/system/upgrade/build_release.sh" "$BUILD" previous) || exit
 mkdir "$work"/{old,new,next}
 release=$(basename "$(dirname "$old_programs")")
-git -C "$top" archive "${release#release-}" LICENSE meson.build fs/package fs/service | tar -x -C "$work/old"
+git -C "$top" archive "${release#release-}" LICENSE meson.build fs/package fs/service node/release | tar -x -C "$work/old"
 ln -s "$BUILD"/fs/{toystored,mount.toystore,cli/toystore} "$work/new"
 "$top/tests/system/boot/package.sh" "$work/old" "$old_programs" "$work/old" >"$work/package.log" 2>&1 || die "no old package"
 "$top/tests/system/boot/package.sh" "$top" "$work/new" "$work/new" >"$work/package.log" 2>&1 || die "no new package"
