@@ -132,7 +132,7 @@ run_node 9
 wait_for 60 settled 1 1 || die "node 1 does not come up"
 for i in 2 3 4; do run_node $i; done
 for i in 1 2 3 4; do wait_for 120 settled $i 4 || die "node $i does not join"; done
-for i in 1 9; do wait_for 60 speaks $i $old_protocol || die "node $i does not reach protocol version $old_protocol"; done
+for i in 1 9; do wait_for 60 speaks $i "$old_protocol" || die "node $i does not reach protocol version $old_protocol"; done
 ts 1 config stripe 2 >/dev/null || die "config stripe exits with $?"
 run_mount m1 "$old" 1
 run_mount m3 "$old" 3
@@ -173,7 +173,7 @@ cp "$work/journal" "$work/journal.now"
 verify journal.now last/data
 verify journal.waiting last/.toystore/at/waiting/data
 ts 1 status 2>&1 | grep -q 'last runs an older release' || fail "status does not name the old mount"
-for i in 1 2 3 4; do speaks $i $old_protocol || fail "node $i has not waited for the old mount"; done
+for i in 1 2 3 4; do speaks $i "$old_protocol" || fail "node $i has not waited for the old mount"; done
 
 echo "$SECONDS s: the last old mount ends"
 stop_writer last
