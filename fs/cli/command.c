@@ -60,6 +60,15 @@ const char **command_option_text(struct cli *cli, enum cli_option_id id)
     return option_place(cli, id);
 }
 
+bool command_is_offline(const struct cli *cli, const struct command *command)
+{
+    const struct cli_option *flag = &cli_options[command->offline_with];
+    if (command->offline_with == CLI_OPTION_NONE)
+        return command->offline;
+    assert(flag->type == CLI_FLAG);
+    return *(const bool *)((const char *)cli + flag->offset);
+}
+
 static bool read_seconds(const char *spelling, const char *text, unsigned *ret)
 {
     char *end;

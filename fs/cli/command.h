@@ -43,6 +43,7 @@ struct command {
     const char *name;
     int (*run)(struct cli *cli); /* returns the exit status */
     bool offline;                /* needs no node */
+    enum cli_option_id offline_with; /* needs no node if this flag is given */
     bool changes_this_node;      /* so a mount must not stand in for the machine's node */
     struct {
         int min, max;
@@ -64,6 +65,8 @@ extern const struct command commands[]; /* ends with a NULL name */
 /* Returns the command with this name, or NULL if there is none. */
 const struct command *command_find(const char *name);
 bool command_accepts(const struct command *command, enum cli_option_id id);
+/* Returns true if the command, with the options in `cli`, needs no node. */
+bool command_is_offline(const struct cli *cli, const struct command *command);
 /* Returns a pointer to the member of `cli` that holds the value of a text option. */
 const char **command_option_text(struct cli *cli, enum cli_option_id id);
 /* Parses the command line into `cli`, and returns the command to run. Returns NULL if the program

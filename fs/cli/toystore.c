@@ -122,7 +122,7 @@ static int run(struct cli *cli, const struct command *command)
     else if (needs_secret_of_mount(cli, command) &&
              !path_argument_use_default_mount(cli, LOCAL_CALL_TIMEOUT_MS, &path))
         status = cli->exit_status;
-    else if (command->offline && !path_argument_needs_node(&path))
+    else if (command_is_offline(cli, command) && !path_argument_needs_node(&path))
         status = command->run(cli);
     else
         status = run_connected(cli, command, &path);

@@ -28,6 +28,14 @@ static bool may_begin(const struct chain_position *position, const struct chain_
     return record->chain == 0 && !position->is_directory;
 }
 
+/* A release without labels drops the link from the index, so the next later one starts a chain. */
+static bool resumes_after_rollback(const struct chain_position *position,
+                                   const struct chain_link *link)
+{
+    return position->file != NULL && position->after_unlabelled &&
+           link->chain != position->record.chain && chain_link_follows(link, FOLLOWS_UNLABELLED);
+}
+
 static void explain(const struct chain_position *position, const struct chain_link *link,
                     const char *file)
 {
@@ -62,7 +70,16 @@ bool chain_admits(const struct chain_position *position, const struct label *lab
                 file);
         return false;
     }
+    if (label->state == LABEL_BLANK && (position->is_directory || position->is_check)) {
+        fprintf(stderr,
+                "toystore: %s: has no members and no label, so it may be a backup that was zeroed; "
+                "use another copy, or remove it if it is an empty archive of an earlier version or "
+                "another program\n",
+                file);
+        return false;
+    }
     if (link->chain == 0 || continues(&position->record, link) ||
+        resumes_after_rollback(position, link) ||
         (position->file == NULL && may_begin(position, link)))
         return true;
     explain(position, link, file);
@@ -87,6 +104,7 @@ void chain_advance(struct chain_position *position, const struct label *label, c
     position->record =
         (struct chain_record){.chain = link->chain, .number = link->number, .id = link->id};
     position->file = file;
+    position->after_unlabelled = false;
 }
 
 /* An archive that cannot be read ends the check, because it also ends the restore. */

@@ -1,8 +1,9 @@
 /* Decides whether an archive may be restored next, from its label and from what was restored
  * before.
  *
- * Archives that belong to no chain are always admitted. So is a single archive that the user names,
- * unless the target's record shows that it does not continue the last restore there. */
+ * Archives that belong to no chain are admitted. So is a single archive that the user names, unless
+ * the target's record shows that it does not continue the last restore there. A blank archive
+ * (LABEL_BLANK) is admitted only alone, and never passes a check. */
 #ifndef TOYSTORE_CLI_BACKUP_CHAIN_H
 #define TOYSTORE_CLI_BACKUP_CHAIN_H
 
@@ -18,7 +19,8 @@ struct chain_record {
 struct chain_position {
     struct chain_record record;
     const char *file; /* of record.id, if this command has restored it; borrowed */
-    bool after_unlabelled;
+    bool after_unlabelled; /* an archive without a label has come since `file` */
+    bool is_check;         /* restore --check */
     bool is_directory; /* the user has named a directory of archives */
     bool replays;      /* and it has the archive record.id, so earlier ones do no harm */
 };

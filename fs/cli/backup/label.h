@@ -29,8 +29,15 @@ struct directory_settings {
     uint8_t class[CLASS_SETTINGS];
 };
 
+enum label_state {
+    LABEL_NONE, /* the archive is from an earlier version or another program */
+    LABEL_VALID,
+    LABEL_MALFORMED,
+    LABEL_BLANK /* no label and no members: such an archive is empty, or a backup that was zeroed */
+};
+
 struct label {
-    enum { LABEL_NONE, LABEL_VALID, LABEL_MALFORMED } state;
+    enum label_state state;
     struct chain_link link;
     bool whole_store;              /* "./" is the root of a store */
     bool has_checksum;             /* one follows the end marker, if the archive has members */

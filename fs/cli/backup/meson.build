@@ -35,5 +35,6 @@ backup_sources = backup_decoder_sources + backup_output_sources + files(
   'settings_restore.c',
   'tar_reader.c',
   'tar_source.c',
+  'tar_trailer.c',
   'undelete.c',
 )

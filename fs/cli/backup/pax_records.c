@@ -177,6 +177,13 @@ static struct slice comment_of(struct slice records)
     return slice_of(NULL, 0);
 }
 
+struct slice pax_records_first_comment(struct slice blocks)
+{
+    if (blocks.size <= PAX_BLOCK)
+        return slice_of(NULL, 0);
+    return comment_of(slice_of(blocks.data + PAX_BLOCK, blocks.size - PAX_BLOCK));
+}
+
 bool pax_records_read(struct slice headers, struct pax_overrides *global, struct pax_records *ret)
 {
     bool valid = true;
@@ -200,8 +207,8 @@ bool pax_records_read(struct slice headers, struct pax_overrides *global, struct
                 read_header(records, global, NULL) && read_header(records, &ret->overrides, NULL);
         if (type == 'x' || type == 'X')
             valid &= read_header(records, &ret->overrides, ret);
-        if (type == 'g' || type == 'x')
-            *(type == 'g' ? &ret->global_comment : &ret->comment) = comment_of(records);
+        if (type == 'x')
+            ret->comment = comment_of(records);
         ret->by_toystore |= memcmp(headers.data, PAX_HEADER_NAME, sizeof PAX_HEADER_NAME) == 0;
         headers = slice_of(headers.data + padded, headers.size - (size_t)padded);
     }

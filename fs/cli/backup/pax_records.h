@@ -19,7 +19,7 @@ struct pax_records {
     struct pax_overrides overrides;
     struct vfs_xattr *xattrs; /* names and values are owned */
     size_t xattr_count;
-    struct slice comment, global_comment; /* borrowed from the headers; may be empty */
+    struct slice comment; /* borrowed from the headers; may be empty */
     bool by_toystore, has_mode;
     mode_t mode; /* the permission bits of the ustar header */
 };
@@ -29,5 +29,8 @@ struct pax_records {
  * to the next. Returns false if a record is malformed. The caller owns ret->xattrs in either
  * case. */
 bool pax_records_read(struct slice headers, struct pax_overrides *global, struct pax_records *ret);
+/* Returns the comment in the records that follow the first block of `blocks`, without checking that
+ * block. It is borrowed from `blocks`, and empty if there is none. */
+struct slice pax_records_first_comment(struct slice blocks);
 
 #endif

@@ -201,6 +201,9 @@ static int begin_archive(struct extraction *extraction, const struct restore_req
         status = open_target(extraction, request);
     if (status != EXIT_DONE)
         return status;
+    if (label->state == LABEL_BLANK && !chain->position.is_directory)
+        report_path(file, "has no members, so nothing is restored; unless it is an empty archive of "
+                          "an earlier version or another program, it was zeroed");
     extraction->is_increment = link->follows_count > chain_link_follows(link, FOLLOWS_NOTHING);
     chain_begin(&chain->position, label);
     if (link->chain != 0)
@@ -265,13 +268,16 @@ static int restore_only(struct extraction *extraction, const struct restore_requ
 {
     struct selection selection;
     struct label last;
-    int status = selection_read(&selection, chain->files, chain->count, request->only)
+    int status = selection_read(&selection, chain->files, chain->count, request->only,
+                                verification_of(request))
                      ? open_target(extraction, request)
                      : EXIT_NO;
     if (status == EXIT_DONE) {
         if (tar_reader_peek(chain->files[chain->count - 1], &last))
             restore_top_settings(extraction, request, &last);
-        bool complete = selection_extract(&selection, extraction, verification_of(request));
+        /* With --accept-loss, the first reading has printed the warnings. */
+        bool complete = selection_extract(&selection, extraction,
+                                          request->accepts_loss ? VERIFY_NOTHING : VERIFY_REQUIRE);
         implied_finish(extraction, true);
         extraction_finish(extraction, complete);
         status = complete && extraction->failures == 0 ? EXIT_DONE : EXIT_NO;
@@ -326,13 +332,15 @@ static int restore_chain(struct cli *cli, const struct restore_request *request,
 static int check_chain(struct chain *chain)
 {
     bool intact = true;
+    chain->position.is_check = true;
     for (size_t i = 0; i < chain->count; i++) {
         struct tar_reader *reader = tar_reader_open(chain->files[i], NULL, VERIFY_REQUIRE);
         if (reader == NULL)
             return EXIT_NO;
         for (struct member *member; (member = tar_reader_next(reader)) != NULL;)
             member_free(member);
-        intact &= chain_admits(&chain->position, tar_reader_label(reader), chain->files[i]);
+        intact &= !tar_reader_is_broken(reader) &&
+                  chain_admits(&chain->position, tar_reader_label(reader), chain->files[i]);
         chain_advance(&chain->position, tar_reader_label(reader), chain->files[i]);
         intact &= tar_reader_close(reader);
     }

@@ -123,13 +123,13 @@ static void read_member(struct reading *reading, struct member *member)
 }
 
 bool selection_read(struct selection *selection, char *const *files, size_t file_count,
-                    const char *path)
+                    const char *path, enum verification verification)
 {
     *selection = (struct selection){
         .path = path, .files = files, .file_count = file_count, .deleted_by = file_count};
     for (size_t i = 0; i < file_count; i++) {
         struct reading reading = {.selection = selection, .file = i};
-        struct tar_reader *reader = tar_reader_open(files[i], NULL, VERIFY_NOTHING);
+        struct tar_reader *reader = tar_reader_open(files[i], NULL, verification);
         if (reader == NULL)
             return false;
         for (struct member *member; (member = tar_reader_next(reader)) != NULL;) {

@@ -19,10 +19,10 @@ struct selection {
 };
 
 /* Reads the archives in order, and selects their members at or below `path`. Prints the cause and
- * returns false if an archive is broken or none has the path. The caller frees the selection
- * whatever the result. */
+ * returns false if an archive is broken or none has the path. Each archive is verified, because a
+ * corrupt one may hide a later state of the path. The caller frees the selection in any case. */
 bool selection_read(struct selection *selection, char *const *files, size_t file_count,
-                    const char *path);
+                    const char *path, enum verification verification);
 /* Restores the selected members into the store, and any missing directories above them. Returns
  * false if an archive is broken. Other failures are counted in `extraction`. */
 bool selection_extract(const struct selection *selection, struct extraction *extraction,

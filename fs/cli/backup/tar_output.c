@@ -213,11 +213,12 @@ int tar_output_end(struct tar_output *output)
                       checksum_of_block(output->blocks, slice_of(output->block, output->buffered)),
                   text);
     pax_global_comment(&checksum, slice_str(text));
-    append(output, slice_of(zeros, 2 * 512)); /* the end-of-archive marker */
+    append(output, slice_of(zeros, TAR_END_MARKER_SIZE));
     append(output, buf_slice(output->is_empty ? &output->label : &checksum));
     buf_free(&checksum);
-    if (output->buffered > 0)
-        tar_output_write(output, slice_of(zeros, sizeof output->block - output->buffered));
+    while (output->error == 0 &&
+           (output->buffered > 0 || tar_output_position(output) < TAR_OUTPUT_SIZE_MIN))
+        append(output, slice_of(zeros, sizeof output->block - output->buffered));
     if (output->error == 0 && output->target)
         inherit_permissions(output);
     if (output->error == 0)

@@ -8,7 +8,12 @@
 
 #include "base/buf.h"
 
-enum { TAR_OUTPUT_BLOCK = 20 * 512 }; /* the default of tar(1) */
+enum {
+    TAR_END_MARKER_SIZE = 2 * 512,
+    TAR_OUTPUT_BLOCK = 20 * 512, /* the default of tar(1) */
+    /* One block of zeros is an empty archive of GNU tar. A zeroed backup must differ from that. */
+    TAR_OUTPUT_SIZE_MIN = 2 * TAR_OUTPUT_BLOCK
+};
 
 struct tar_output {
     int fd;
@@ -33,7 +38,7 @@ bool tar_output_can_truncate(const struct tar_output *output);
 void tar_output_truncate(struct tar_output *output, uint64_t position);
 /* Returns true if another program reads the output, and may lose it after the last write. */
 bool tar_output_is_piped(const struct tar_output *output);
-/* Writes the end-of-archive marker and the checksum, pads the last block, and syncs the file. */
+/* Writes the end-of-archive marker and the checksum, pads the archive, and syncs the file. */
 int tar_output_end(struct tar_output *output);
 /* After tar_output_end(): durably gives the file its final name, with `suffix` appended. */
 int tar_output_publish(struct tar_output *output, const char *suffix);

@@ -9,6 +9,7 @@
 #include "cli/backup/paths.h"
 #include "cli/backup/tar_output.h"
 #include "cli/backup/tar_source.h"
+#include "cli/backup/tar_trailer.h"
 
 #include "fs/core/store/acl.h"
 #include "vfs/pax.h"
@@ -22,8 +23,8 @@
 
 enum {
     LIBARCHIVE_XATTR_NAME_MAX = 128,
-    CHECKSUM_HEADER_SIZE = 2 * PAX_BLOCK,
-    TRAILER_SIZE = 24 * PAX_BLOCK /* the end marker, the checksum, their padding, and one header */
+    /* The end marker, the checksum or label, their padding, and the beginning of another backup. */
+    TRAILER_SIZE = TAR_OUTPUT_SIZE_MIN + TAR_END_MARKER_SIZE + PAX_BLOCK
 };
 
 enum reader_state {
@@ -46,6 +47,7 @@ struct tar_reader {
     bool quiet;
     bool in_member;   /* a header has been read, and data may follow */
     bool lost_header; /* one was corrupt, or the end marker is missing */
+    bool by_toystore; /* the last member was written by some release of ours */
     uint64_t members;
     unsigned problems;
 };
@@ -224,6 +226,14 @@ static struct member *member_new(struct archive_entry *entry, const struct pax_r
     return member;
 }
 
+/* Decodes the label from the first header blocks of the archive. */
+static void read_label(struct tar_reader *reader, struct slice headers)
+{
+    if (trailer_is_global_header(headers))
+        reader->label.state = LABEL_MALFORMED;
+    label_decode(pax_records_first_comment(headers), &reader->label);
+}
+
 /* Builds a member from libarchive's entry and its raw header blocks. Returns NULL, after reporting
  * it, if the member has no name, or ".." in its name or hard link target. */
 static struct member *read_member(struct tar_reader *reader, struct archive_entry *entry,
@@ -236,7 +246,8 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     const char *symlink = archive_entry_symlink(entry), *why = NULL;
     member->number = reader->members++;
     if (member->number == 0)
-        label_decode(records.global_comment, &reader->label);
+        read_label(reader, headers);
+    reader->by_toystore = records.by_toystore;
     reader->source.is_summing &= reader->label.has_checksum;
     if (records.by_toystore && name && strcmp(name, BACKUP_NOTICE) == 0) {
         member_free(member);
@@ -275,87 +286,111 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     return member;
 }
 
-/* Returns the comment of the checksum at the beginning of *rest, and advances *rest past it and its
- * padding. Returns an empty slice if there is none. */
-static struct slice take_checksum(struct slice *rest)
+/* ---- the end ---- */
+
+/* Reports that the archive has changed since it was written; with VERIFY_WARN only as a warning. */
+static void fail_verification(struct tar_reader *reader, const char *why)
 {
-    static const uint8_t zeros[PAX_BLOCK];
-    struct pax_overrides global = {0};
-    struct pax_records records;
-    if (rest->size < CHECKSUM_HEADER_SIZE)
-        return slice_of(NULL, 0);
-    pax_records_read(slice_of(rest->data, CHECKSUM_HEADER_SIZE), &global, &records);
-    xattrs_free(records.xattrs, records.xattr_count);
-    struct slice text = records.global_comment;
-    if (text.size < sizeof CHECKSUM_PREFIX ||
-        memcmp(text.data, CHECKSUM_PREFIX, strlen(CHECKSUM_PREFIX)) != 0)
-        return slice_of(NULL, 0);
-    size_t at = CHECKSUM_HEADER_SIZE;
-    while (at + PAX_BLOCK <= rest->size && memcmp(rest->data + at, zeros, PAX_BLOCK) == 0)
-        at += PAX_BLOCK;
-    *rest = slice_of(rest->data + at, rest->size - at);
-    return text;
+    if (reader->verification == VERIFY_NOTHING)
+        return;
+    bool is_required = reader->verification == VERIFY_REQUIRE;
+    fprintf(stderr, "toystore: %s: %s%s\n", reader->file, why,
+            is_required ? "; use another copy, or restore it anyway with --accept-loss" : "");
+    reader->problems += is_required;
 }
 
-static void verify_checksum(struct tar_reader *reader, struct slice stored, uint64_t computed)
+/* A second backup, as `cat 1.tar 2.tar` makes, would be ignored in silence. Other data may follow a
+ * backup on a device. */
+static void refuse_second_backup(struct tar_reader *reader, struct slice rest)
 {
-    char text[CHECKSUM_TEXT_SIZE];
-    checksum_text(computed, text);
-    if (slice_equal(stored, slice_str(text)))
-        return;
-    const char *why = stored.size > 0
-                          ? "does not match its checksum, so files from it may be corrupt; use "
-                            "another copy, or restore it anyway with --accept-loss"
-                          : "has lost its checksum, so it was truncated or edited; use another "
-                            "copy, or restore it anyway with --accept-loss";
-    if (reader->verification == VERIFY_REQUIRE)
-        report(reader, reader->file, why);
-    else
-        report_path(reader->file,
-                    "fails the test of its checksum, so files from it may be corrupt");
-}
-
-/* Looks behind the end marker: for the checksum, for the label of an archive without members, and
- * for a second backup, as `cat 1.tar 2.tar` makes, which would be ignored in silence. */
-static void read_trailer(struct tar_reader *reader)
-{
-    if (reader->members > 0 && reader->label.state == LABEL_NONE)
-        return;
-    bool verifies = reader->source.is_summing && reader->members > 0;
-    uint64_t computed = verifies ? tar_source_checksum(&reader->source) : 0;
-    struct slice rest = tar_source_trailer(&reader->source, reader->tar, TRAILER_SIZE);
-    struct slice stored = take_checksum(&rest);
-    if (verifies)
-        verify_checksum(reader, stored, computed);
-    uint64_t offset = reader->source.window_start + reader->source.window.size - rest.size;
-    bool is_own = reader->members == 0 && offset == 2 * PAX_BLOCK;
-    struct pax_records records;
-    if (rest.size < PAX_BLOCK || memcmp(rest.data, PAX_GLOBAL_NAME, sizeof PAX_GLOBAL_NAME) != 0)
-        return;
-    if (is_own) {
-        pax_records_read(rest, &reader->global, &records);
-        label_decode(records.global_comment, &reader->label);
-        xattrs_free(records.xattrs, records.xattr_count);
-    }
-    size_t next = TAR_OUTPUT_BLOCK - 2 * PAX_BLOCK; /* from the label to the end of the padding */
-    if (!is_own || (rest.size > next && rest.data[next] != '\0'))
+    if (trailer_is_backup(rest))
         report(reader, reader->file,
                "another backup follows its end marker, and was not read; restore them one by one");
 }
 
-/* Marks the reader as ended, and reports a missing end marker or a corrupt rest of the compressed
- * stream. libarchive also reports the end of the archive when the file stops between two
- * members. */
-static void reach_end(struct tar_reader *reader, struct slice end_marker)
+/* Verifies the checksum behind the end marker of an archive that has a label and members. */
+static void end_labelled(struct tar_reader *reader)
 {
+    char computed[CHECKSUM_TEXT_SIZE] = "";
+    if (reader->source.is_summing)
+        checksum_text(tar_source_checksum(&reader->source), computed);
+    struct slice rest = tar_source_trailer(&reader->source, reader->tar, TRAILER_SIZE);
+    struct slice stored = slice_of(NULL, 0);
+    if (reader->label.has_checksum || reader->label.state == LABEL_MALFORMED)
+        stored = trailer_take_comment(&rest);
+    if (reader->source.is_summing && !slice_equal(stored, slice_str(computed)))
+        fail_verification(reader,
+                          stored.size > 0
+                              ? "does not match its checksum, so files from it may be corrupt"
+                              : "has lost its checksum, so it was truncated, zeroed or edited, and "
+                                "files from it may be corrupt or missing");
+    else
+        refuse_second_backup(reader, rest);
+}
+
+/* A backup of an earlier release has no checksum, but only zeros follow its end marker. */
+static void end_unlabelled(struct tar_reader *reader)
+{
+    if (reader->by_toystore && reader->verification != VERIFY_NOTHING &&
+        (tar_source_trailer(&reader->source, reader->tar, TRAILER_SIZE).size > 0 ||
+         !tar_source_ends_in_zeros(&reader->source, reader->tar)))
+        fail_verification(reader, "has data behind its end marker, so a header was zeroed or "
+                                  "another archive follows, and files may be missing");
+}
+
+/* Tells an intact archive without members from a backup whose beginning was zeroed or cut off.
+ * `headers` are the blocks up to and including the end marker. */
+static void end_without_members(struct tar_reader *reader, struct slice headers)
+{
+    const char *why = NULL;
+    bool begins_with_zeros = trailer_skip_zeros(headers).size == 0;
+    read_label(reader, headers);
+    struct slice rest = tar_source_trailer(&reader->source, reader->tar, TRAILER_SIZE);
+    uint64_t size = tar_source_size(&reader->source);
+    if (reader->label.state != LABEL_NONE) {
+        why = "has no members behind its label, so it was truncated or zeroed; use another copy";
+    } else if (rest.size > 0) {
+        if (size - rest.size == TAR_END_MARKER_SIZE)
+            label_decode(trailer_take_comment(&rest), &reader->label);
+        if (reader->label.state == LABEL_NONE)
+            why = "has data behind its end marker, so its beginning was zeroed; use another copy, "
+                  "or extract what is left with tar --ignore-zeros";
+        else
+            refuse_second_backup(reader, rest);
+    } else if (begins_with_zeros && !trailer_is_size_of_empty_archive(size)) {
+        why = "has only zeros in place of its first headers, so it was zeroed; use another copy";
+    } else {
+        reader->label.state = LABEL_BLANK;
+    }
+    if (why == NULL)
+        return;
+    if (reader->label.state == LABEL_NONE)
+        reader->label.state = LABEL_MALFORMED;
+    report(reader, reader->file, why);
+    reader->state = READER_BROKEN;
+}
+
+/* Marks the reader as ended, and verifies what follows the last member. `headers` are the blocks
+ * that libarchive has consumed since then. It also reports the end of the archive when the file
+ * stops before a header, and takes one block of zeros for an end marker. */
+static void reach_end(struct tar_reader *reader, struct slice headers)
+{
+    bool has_marker =
+        headers.size >= PAX_BLOCK &&
+        trailer_skip_zeros(slice_of(headers.data + headers.size - PAX_BLOCK, PAX_BLOCK)).size == 0;
     reader->state = READER_ENDED;
-    reader->lost_header |= end_marker.size == 0;
-    if (end_marker.size > 0)
-        read_trailer(reader);
-    if (end_marker.size == 0)
+    reader->lost_header |= !has_marker;
+    if (reader->members == 0 && (has_marker || trailer_is_global_header(headers)))
+        end_without_members(reader, headers);
+    else if (!has_marker)
         report(reader, reader->file,
                "has no end marker: it is truncated, and files may be missing");
-    else if (!tar_source_finish(&reader->source, reader->tar))
+    else if (reader->label.state == LABEL_NONE)
+        end_unlabelled(reader);
+    else
+        end_labelled(reader);
+    if (has_marker && reader->state == READER_ENDED &&
+        !tar_source_finish(&reader->source, reader->tar))
         give_up(reader);
 }
 

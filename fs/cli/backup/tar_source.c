@@ -1,6 +1,8 @@
 /* The bytes of an archive; see tar_source.h. */
 #include "cli/backup/tar_source.h"
 
+#include "cli/backup/tar_trailer.h"
+
 #include <archive.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -92,9 +94,11 @@ bool tar_source_open(struct tar_source *source, int fd, struct archive *tar)
 {
     struct stat st;
     struct archive_entry *stream;
-    bool seekable = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && lseek(fd, 0, SEEK_CUR) == 0;
+    mode_t mode = fstat(fd, &st) == 0 ? st.st_mode : 0;
+    bool seekable = S_ISREG(mode) && lseek(fd, 0, SEEK_CUR) == 0;
     *source = (struct tar_source){.fd = fd,
                                   .file_size = seekable ? (uint64_t)st.st_size : 0,
+                                  .is_device = S_ISBLK(mode) || S_ISCHR(mode),
                                   .decompressor = archive_read_new(),
                                   .in_header = true};
     archive_read_support_filter_all(source->decompressor);
@@ -144,7 +148,6 @@ uint64_t tar_source_checksum(const struct tar_source *source)
 
 struct slice tar_source_trailer(struct tar_source *source, struct archive *tar, size_t size)
 {
-    static const uint8_t zeros[512];
     const void *data;
     tar_source_begin_header(source, tar);
     while (source->window_start + source->window.size < source->header_start + size &&
@@ -153,16 +156,29 @@ struct slice tar_source_trailer(struct tar_source *source, struct archive *tar, 
     source->in_header = false;
     struct slice rest = buf_slice(&source->window);
     size_t from = (size_t)(source->header_start - source->window_start);
-    while (from + sizeof zeros <= rest.size && memcmp(rest.data + from, zeros, sizeof zeros) == 0)
-        from += sizeof zeros;
-    return from < rest.size ? slice_of(rest.data + from, rest.size - from) : slice_of(NULL, 0);
+    return trailer_skip_zeros(slice_of(rest.data + from, rest.size - from));
+}
+
+uint64_t tar_source_size(const struct tar_source *source)
+{
+    return source->window_start + source->window.size;
+}
+
+bool tar_source_ends_in_zeros(struct tar_source *source, struct archive *tar)
+{
+    const void *data;
+    la_ssize_t size;
+    while (!source->is_device && !source->failed && (size = on_read(tar, source, &data)) > 0)
+        if (trailer_skip_zeros(slice_of(data, (size_t)size)).size > 0)
+            return false;
+    return true;
 }
 
 bool tar_source_finish(struct tar_source *source, struct archive *tar)
 {
     const void *data;
     if (source->decompressor == NULL || archive_filter_count(source->decompressor) <= 1)
-        return true;
+        return !source->failed;
     while (!source->failed && on_read(tar, source, &data) > 0)
         continue;
     return !source->failed;

@@ -11,6 +11,7 @@ struct archive;
 struct tar_source {
     int fd;
     uint64_t file_size;           /* 0 unless it is a regular file */
+    bool is_device;               /* so unrelated data may follow the archive */
     struct archive *decompressor; /* NULL: an uncompressed regular file, which can be skipped in */
     struct buf window;            /* the last bytes that the tar reader was given */
     uint64_t window_start;        /* their position in the archive */
@@ -31,10 +32,15 @@ void tar_source_begin_header(struct tar_source *source, struct archive *tar);
 struct slice tar_source_end_header(struct tar_source *source, struct archive *tar);
 /* Returns the checksum of all bytes before the last header. Requires `is_summing`. */
 uint64_t tar_source_checksum(const struct tar_source *source);
-/* After the end marker: returns what follows it, up to `size` bytes and without leading blocks of
- * zeros. The bytes are valid until the next read. */
+/* After the end marker: reads at least `size` more bytes, or up to the end of the file, and returns
+ * them without their leading zeros. The bytes are valid until the next read. */
 struct slice tar_source_trailer(struct tar_source *source, struct archive *tar, size_t size);
-/* Reads a compressed stream to its end. False: it is corrupt, see archive_error_string(tar). */
+/* Returns how many bytes have been read, after decompression. */
+uint64_t tar_source_size(const struct tar_source *source);
+/* After tar_source_trailer(): returns false if a later byte is not zero. Reads no more of a device. */
+bool tar_source_ends_in_zeros(struct tar_source *source, struct archive *tar);
+/* Reads a compressed stream to its end. Returns false if it is corrupt or a read has failed; see
+ * archive_error_string(tar). */
 bool tar_source_finish(struct tar_source *source, struct archive *tar);
 /* Returns how many bytes of the file have been read, before decompression. */
 uint64_t tar_source_progress(const struct tar_source *source);

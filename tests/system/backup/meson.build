@@ -1,5 +1,5 @@
 foreach name : ['against_tar', 'chains', 'increments', 'index', 'live', 'outage', 'restore_edges',
-                'settings', 'snapshots']
+                'settings', 'snapshots', 'zeroed']
   test('backup_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system',
        timeout: 300, env: {'BUILD': meson.project_build_root()})
 endforeach
