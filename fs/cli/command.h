@@ -41,10 +41,10 @@ enum { COMMAND_OPTIONS_MAX = 6, COMMAND_EXAMPLES_MAX = 3 };
 
 struct command {
     const char *name;
-    int (*run)(struct cli *cli); /* returns the exit status */
-    bool offline;                /* needs no node */
+    int (*run)(struct cli *cli);     /* returns the exit status */
+    bool offline;                    /* needs no node */
     enum cli_option_id offline_with; /* needs no node if this flag is given */
-    bool changes_this_node;      /* so a mount must not stand in for the machine's node */
+    bool changes_this_node;          /* so a mount must not stand in for the machine's node */
     struct {
         int min, max;
     } operands;

@@ -189,6 +189,7 @@ int backup_write(struct cli *cli, const struct backup_request *request, bool *re
 
 struct command {
     struct cli *cli;
+    struct index_cluster cluster;
     struct index index;
     struct index_file index_file;
     bool is_increment, is_piped;
@@ -238,19 +239,37 @@ static uint64_t new_id(void)
     return max_u64(id >> 1, FOLLOWS_UNLABELLED + 1);
 }
 
-static bool open_index(struct command *command, const char *directory)
+static int open_index(struct command *command, const char *directory)
 {
-    const struct cli *cli = command->cli;
-    if (!index_file_open(&command->index_file, cli->index, directory, &command->index))
-        return false;
+    struct cli *cli = command->cli;
+    int status = index_cluster_read(cli, &command->cluster);
+    if (status == EXIT_DONE)
+        status = index_file_open(&command->index_file, cli->index, &command->cluster, directory,
+                                 &command->index);
+    if (status != EXIT_DONE)
+        return status;
     struct chain_link *link = &command->index.next;
     link->chain = link->chain != 0 ? link->chain : new_id();
     link->id = new_id();
     command->is_increment = command->index.stamps.count > 0;
     if (!index_file_is_named(&command->index_file, cli->argv[1]))
-        return chain_may_replace(link, cli->argv[1]);
+        return chain_may_replace(link, cli->argv[1]) ? EXIT_DONE : EXIT_NO;
     report_path(cli->index, "the archive and its index must be different files");
-    return false;
+    return EXIT_NO;
+}
+
+/* backup --check: prints the cluster's id, also if the index is from another cluster. */
+static int check_index(struct cli *cli, const char *name)
+{
+    struct index_cluster cluster;
+    int status = index_cluster_read(cli, &cluster);
+    if (status != EXIT_DONE)
+        return status;
+    if (cli->json)
+        printf("{\"cluster\": \"%s\"}\n", cluster.id);
+    else
+        puts(cluster.id);
+    return index_file_check(name, &cluster);
 }
 
 static void on_time_recorded(void *arg, const struct toystore_result *result)
@@ -288,8 +307,6 @@ static int back_up(struct command *command, const char *directory)
                                      .arg = command};
     time_t began = time(NULL);
     bool written;
-    /* A fallback node that has never seen a file would report it as deleted. */
-    remote_be_strict(cli->remote);
     int status = check_losses(command);
     if (status == EXIT_DONE)
         status = backup_write(cli, &request, &written);
@@ -308,17 +325,23 @@ int backup_command(struct cli *cli)
         fprintf(stderr, "toystore: backup takes either --at or --live, not both\n");
         return EXIT_USAGE;
     }
-    if (cli->confirm && (cli->live || cli->at || cli->index || cli->argc > 2)) {
-        fprintf(stderr, "toystore: backup --confirm takes only the INDEX\n");
+    if ((cli->confirm || cli->check) &&
+        (cli->live || cli->at || cli->index || cli->argc > 2 || cli->confirm == cli->check)) {
+        fprintf(stderr, "toystore: backup %s takes only the INDEX\n",
+                cli->confirm ? "--confirm" : "--check");
         return EXIT_USAGE;
     }
     if (cli->confirm)
         return index_file_confirm(cli->argv[1]) ? EXIT_DONE : EXIT_NO;
     if (!cli_is_ready(cli))
         return EXIT_NO_QUORUM;
-    int status = cli->index == NULL || open_index(&command, directory)
-                     ? back_up(&command, directory)
-                     : EXIT_NO;
+    /* A fallback node that has never seen a file would report it as deleted. */
+    remote_be_strict(cli->remote);
+    if (cli->check)
+        return check_index(cli, cli->argv[1]);
+    int status = cli->index ? open_index(&command, directory) : EXIT_DONE;
+    if (status == EXIT_DONE)
+        status = back_up(&command, directory);
     index_file_close(&command.index_file);
     index_free(&command.index);
     if (*directory == '\0' && cli->at == NULL)

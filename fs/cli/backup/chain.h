@@ -18,11 +18,11 @@ struct chain_record {
 
 struct chain_position {
     struct chain_record record;
-    const char *file; /* of record.id, if this command has restored it; borrowed */
+    const char *file;      /* of record.id, if this command has restored it; borrowed */
     bool after_unlabelled; /* an archive without a label has come since `file` */
     bool is_check;         /* restore --check */
-    bool is_directory; /* the user has named a directory of archives */
-    bool replays;      /* and it has the archive record.id, so earlier ones do no harm */
+    bool is_directory;     /* the user has named a directory of archives */
+    bool replays;          /* and it has the archive record.id, so earlier ones do no harm */
 };
 
 /* Returns false, after printing the reason, if restoring the archive now may lose changes. */

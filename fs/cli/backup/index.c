@@ -1,7 +1,11 @@
 /* The index of incremental backups; see index.h.
  *
  * The encoding is a sequence of NUL-terminated strings: MAGIC, the directory, the link of the next
- * archive, and then a path and a stamp for each file. With MAGIC_UNCHAINED there is no link. */
+ * archive, and then a path and a stamp for each file. With MAGIC_UNCHAINED there is no link.
+ *
+ * Every release ignores text behind the numbers of a stamp. What an older format has no place for
+ * therefore follows the stamp of the top directory: CLUSTER_TAG and the cluster's id, and with
+ * MAGIC_UNCHAINED also LINK_TAG and the link. An older release drops both when it writes. */
 #include "cli/backup/index.h"
 
 #include "cli/backup/owned.h"
@@ -11,6 +15,8 @@
 
 #define MAGIC_UNCHAINED "toystore backup index 1"
 #define MAGIC           "toystore backup index 2"
+#define CLUSTER_TAG     " cluster="
+#define LINK_TAG        " link="
 
 static int64_t ns_of(struct timespec time)
 {
@@ -113,6 +119,20 @@ static bool parse_stamp(const char *text, struct stamp *ret)
                   &ret->content_version) >= 6;
 }
 
+static bool parse_tags(const char *text, struct index *index)
+{
+    const char *cluster = strstr(text, CLUSTER_TAG), *link = strstr(text, LINK_TAG);
+    if (cluster) {
+        cluster += strlen(CLUSTER_TAG);
+        size_t size = strcspn(cluster, " ");
+        if (size == 0 || size >= sizeof index->cluster)
+            return false;
+        memcpy(index->cluster, cluster, size);
+        index->cluster[size] = '\0';
+    }
+    return link == NULL || chain_link_decode(slice_str(link + strlen(LINK_TAG)), &index->next);
+}
+
 enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *ret)
 {
     struct field path = {0}, line = {0};
@@ -133,7 +153,8 @@ enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *re
     }
     for (int got; verdict == INDEX_VALID && (got = read_field(in, &path)) != 0;) {
         struct stamp stamp;
-        if (got > 0 && read_field(in, &line) > 0 && parse_stamp(line.text, &stamp))
+        if (got > 0 && read_field(in, &line) > 0 && parse_stamp(line.text, &stamp) &&
+            (path.text[0] != '\0' || parse_tags(line.text, ret)))
             index_put(ret, path.text, stamp);
         else
             verdict = INDEX_CORRUPT;
@@ -143,21 +164,31 @@ enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *re
     return verdict;
 }
 
-void index_encode(FILE *out, const char *directory, const struct index *index)
+void index_encode(FILE *out, enum index_format format, const char *directory,
+                  const struct index *index)
 {
-    struct buf link = {0};
-    chain_link_encode(&link, &index->next);
-    fprintf(out, "%s%c%s%c%.*s%c", MAGIC, 0, directory, 0, (int)link.size,
-            (const char *)buf_slice(&link).data, 0);
-    buf_free(&link);
+    bool chained = format == INDEX_FORMAT_CHAINED;
+    struct buf encoded = {0};
+    chain_link_encode(&encoded, &index->next);
+    buf_append(&encoded, "", 1);
+    const char *link = (const char *)buf_slice(&encoded).data;
+    fprintf(out, "%s%c%s%c", chained ? MAGIC : MAGIC_UNCHAINED, 0, directory, 0);
+    if (chained)
+        fprintf(out, "%s%c", link, 0);
     MAP_EACH(entry, &index->stamps)
     {
         const struct stamp *stamp = entry->value;
         fwrite(entry->key, 1, entry->key_size, out);
         fprintf(out,
-                "%c%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRId64 " %" PRId64 " %" PRIo32 " %" PRIu32
-                "%c",
+                "%c%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRId64 " %" PRId64 " %" PRIo32
+                " %" PRIu32,
                 0, stamp->inode, stamp->size, stamp->links, stamp->ctime_ns, stamp->mtime_ns,
-                stamp->mode, stamp->content_version, 0);
+                stamp->mode, stamp->content_version);
+        if (entry->key_size == 0 && index->cluster[0] != '\0')
+            fprintf(out, CLUSTER_TAG "%s", index->cluster);
+        if (entry->key_size == 0 && !chained)
+            fprintf(out, LINK_TAG "%s", link);
+        fputc(0, out);
     }
+    buf_free(&encoded);
 }

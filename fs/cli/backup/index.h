@@ -20,9 +20,18 @@ struct stamp {
     uint32_t content_version; /* differs after a write, even if the writer's clock stood still */
 };
 
+enum { INDEX_CLUSTER_SIZE = 65 };
+
+/* Each release reads the formats up to its own. Both formats hold everything in struct index. */
+enum index_format {
+    INDEX_FORMAT_UNCHAINED, /* that of protocol version 5 */
+    INDEX_FORMAT_CHAINED
+};
+
 struct index {
     struct map stamps;      /* clean path -> struct stamp */
     struct chain_link next; /* of the next archive, without its id; chain 0: not chosen yet */
+    char cluster[INDEX_CLUSTER_SIZE]; /* its id; "" in the index of a release before 0.3.0 */
 };
 
 struct stamp stamp_of(const struct stat *attr, uint32_t content_version);
@@ -46,7 +55,9 @@ enum index_verdict { INDEX_VALID, INDEX_NOT_AN_INDEX, INDEX_CORRUPT };
  * whatever the verdict, and checks ferror(). */
 enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *ret);
 /* Writes the index, and the name of the directory that was backed up, to `out`. The caller checks
- * ferror(). */
-void index_encode(FILE *out, const char *directory, const struct index *index);
+ * ferror(). The cluster and the link can be lost if the index has no stamp of "", which every
+ * complete backup leaves. */
+void index_encode(FILE *out, enum index_format format, const char *directory,
+                  const struct index *index);
 
 #endif

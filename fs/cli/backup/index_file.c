@@ -3,6 +3,7 @@
 
 #include "cli/backup/tar_output.h"
 #include "cli/backup/paths.h"
+#include "cli/cli.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
@@ -50,7 +51,7 @@ static bool publish_draft(struct index_file *file, const struct index *index, co
     int fd = fileno(file->draft);
     if (ftruncate(fd, 0) != 0)
         return fail(file, "write", errno);
-    index_encode(file->draft, file->directory, index);
+    index_encode(file->draft, file->cluster->format, file->directory, index);
     if (fflush(file->draft) != 0 || ferror(file->draft) || fsync(fd) != 0 ||
         rename(file->draft_name, name) != 0)
         return fail(file, "write", errno);
@@ -60,20 +61,21 @@ static bool publish_draft(struct index_file *file, const struct index *index, co
     return error == 0 || fail(file, "write", -error);
 }
 
-/* Reads the index file `name` into *ret, and checks that it is for the directory being backed up.
- * Returns 1 on success, 0 if the file does not exist, and -1, after printing the reason, if it is
- * unusable. */
-static int read_index(const struct index_file *file, const char *name, struct index *ret)
+/* Reads the index file `name` into *ret, and checks that it is for the directory and the cluster
+ * being backed up. Returns an exit status; a file that does not exist only clears *ret_exists. */
+static int read_index(const struct index_file *file, const char *name, struct index *ret,
+                      bool *ret_exists)
 {
     FILE *in = fopen(name, "re");
-    if (in == NULL && errno == ENOENT)
-        return 0;
+    *ret_exists = in != NULL || errno != ENOENT;
+    if (!*ret_exists)
+        return EXIT_DONE;
     if (in == NULL) {
         fail(file, "read", errno);
-        return -1;
+        return EXIT_NO;
     }
     char *directory;
-    int result = -1;
+    int status = EXIT_NO;
     enum index_verdict verdict = index_decode(in, &directory, ret);
     /* Released versions stored the directory as it was typed, as in "docs/". */
     char *clean = directory ? path_clean(directory) : NULL;
@@ -86,41 +88,57 @@ static int read_index(const struct index_file *file, const char *name, struct in
     else if (verdict != INDEX_VALID)
         report_path(name, "the index is corrupt; remove it to start over with a full backup");
     else
-        result = 1;
+        status = file->cluster ? index_cluster_check(file->cluster, name, clean, ret) : EXIT_DONE;
     free(clean);
     free(directory);
     fclose(in);
-    return result;
+    return status;
 }
 
-static struct index_file file_of(const char *name, const char *directory)
+static struct index_file file_of(const char *name, const struct index_cluster *cluster,
+                                 const char *directory)
 {
     return (struct index_file){.name = name,
                                .directory = directory,
+                               .cluster = cluster,
                                .draft_name = with_suffix(name, ".new"),
                                .pending_name = with_suffix(name, ".pending")};
 }
 
-bool index_file_open(struct index_file *file, const char *name, const char *directory,
-                     struct index *ret)
+int index_file_open(struct index_file *file, const char *name, const struct index_cluster *cluster,
+                    const char *directory, struct index *ret)
 {
-    *file = file_of(name, directory);
-    *ret = (struct index){.next = {.number = 1, .follows = {FOLLOWS_NOTHING}, .follows_count = 1}};
-    int found = lock_draft(file) ? read_index(file, name, ret) : -1;
-    if (found < 0)
-        return false;
     struct index pending = {0};
-    int interrupted = read_index(file, file->pending_name, &pending);
-    bool usable = interrupted == 0;
-    if (interrupted > 0) {
+    bool exists = false, is_interrupted = false;
+    *file = file_of(name, cluster, directory);
+    *ret = (struct index){.next = {.number = 1, .follows = {FOLLOWS_NOTHING}, .follows_count = 1}};
+    int status = lock_draft(file) ? read_index(file, name, ret, &exists) : EXIT_NO;
+    if (status == EXIT_DONE)
+        status = read_index(file, file->pending_name, &pending, &is_interrupted);
+    memcpy(ret->cluster, cluster->id, sizeof ret->cluster);
+    if (status == EXIT_DONE && is_interrupted) {
         /* Stored at once, because this backup will overwrite INDEX.pending. */
         index_merge(ret, &pending);
-        usable = publish_draft(file, ret, name) && lock_draft(file);
-        if (usable)
+        status = publish_draft(file, ret, name) && lock_draft(file) ? EXIT_DONE : EXIT_NO;
+        if (status == EXIT_DONE)
             unlink(file->pending_name);
     }
     index_free(&pending);
-    return usable;
+    return status;
+}
+
+int index_file_check(const char *name, const struct index_cluster *cluster)
+{
+    struct index_file file = file_of(name, cluster, NULL);
+    struct index index = {0}, pending = {0};
+    bool exists = false;
+    int status = read_index(&file, name, &index, &exists);
+    index_free(&index);
+    if (status == EXIT_DONE)
+        status = read_index(&file, file.pending_name, &pending, &exists);
+    index_free(&pending);
+    index_file_close(&file);
+    return status;
 }
 
 bool index_file_is_named(const struct index_file *file, const char *name)
@@ -147,12 +165,14 @@ bool index_file_commit(struct index_file *file)
 
 bool index_file_confirm(const char *name)
 {
-    struct index_file file = file_of(name, NULL);
+    struct index_file file = file_of(name, NULL, NULL);
     struct index pending = {0};
-    int found = lock_draft(&file) ? read_index(&file, file.pending_name, &pending) : -1;
-    if (found == 0)
+    bool exists = false;
+    bool usable =
+        lock_draft(&file) && read_index(&file, file.pending_name, &pending, &exists) == EXIT_DONE;
+    if (usable && !exists)
         report_path(name, "no complete backup with this index waits for a confirmation");
-    bool confirmed = found > 0 && index_file_commit(&file);
+    bool confirmed = usable && exists && index_file_commit(&file);
     index_free(&pending);
     index_file_close(&file);
     return confirmed;

@@ -10,22 +10,26 @@
  * Nothing tells a backup whether the reader of a pipe has kept the archive. It therefore ends after
  * step 1, and leaves step 3 to index_file_confirm().
  *
- * Functions that return false have printed the reason. */
+ * Functions that fail have printed the reason. */
 #ifndef TOYSTORE_CLI_BACKUP_INDEX_FILE_H
 #define TOYSTORE_CLI_BACKUP_INDEX_FILE_H
 
-#include "cli/backup/index.h"
+#include "cli/backup/index_cluster.h"
 
 struct index_file {
-    const char *name, *directory; /* borrowed */
+    const char *name, *directory;        /* borrowed */
+    const struct index_cluster *cluster; /* borrowed; NULL: not checked */
     char *draft_name, *pending_name;
     FILE *draft; /* INDEX.new, locked against other backups; NULL once it has been renamed */
 };
 
-/* Locks and reads the index of backups of `directory`; *ret is empty if the file does not exist.
- * The caller closes `file` and frees *ret whatever the result. */
-bool index_file_open(struct index_file *file, const char *name, const char *directory,
-                     struct index *ret);
+/* Locks and reads the index of backups of `directory` in `cluster`; *ret has no stamps if the file
+ * does not exist. Returns an exit status. The caller closes `file` and frees *ret in any case. */
+int index_file_open(struct index_file *file, const char *name, const struct index_cluster *cluster,
+                    const char *directory, struct index *ret);
+/* Returns the exit status with which index_file_open() would accept the contents of the index
+ * `name`, for its own directory. Changes nothing. */
+int index_file_check(const char *name, const struct index_cluster *cluster);
 /* True if `name` is another spelling of the index's own name, whether or not it exists. */
 bool index_file_is_named(const struct index_file *file, const char *name);
 bool index_file_prepare(struct index_file *file, const struct index *index);

@@ -5,6 +5,7 @@ backup_decoder_sources = files(
   'origin.c',
   'owned.c',
   'pax_records.c',
+  'tar_trailer.c',
 )
 backup_output_sources = files('checksum.c', 'tar_output.c') # with a unit test
 backup_sources = backup_decoder_sources + backup_output_sources + files(
@@ -22,6 +23,7 @@ backup_sources = backup_decoder_sources + backup_output_sources + files(
   'extract.c',
   'extract_job.c',
   'implied.c',
+  'index_cluster.c',
   'index_file.c',
   'omissions.c',
   'passes.c',
@@ -35,6 +37,5 @@ backup_sources = backup_decoder_sources + backup_output_sources + files(
   'settings_restore.c',
   'tar_reader.c',
   'tar_source.c',
-  'tar_trailer.c',
   'undelete.c',
 )

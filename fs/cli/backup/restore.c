@@ -202,8 +202,9 @@ static int begin_archive(struct extraction *extraction, const struct restore_req
     if (status != EXIT_DONE)
         return status;
     if (label->state == LABEL_BLANK && !chain->position.is_directory)
-        report_path(file, "has no members, so nothing is restored; unless it is an empty archive of "
-                          "an earlier version or another program, it was zeroed");
+        report_path(file,
+                    "has no members, so nothing is restored; unless it is an empty archive of "
+                    "an earlier version or another program, it was zeroed");
     extraction->is_increment = link->follows_count > chain_link_follows(link, FOLLOWS_NOTHING);
     chain_begin(&chain->position, label);
     if (link->chain != 0)

@@ -28,7 +28,8 @@ bool trailer_is_backup(struct slice blocks)
     return has_name(blocks, PAX_GLOBAL_NAME) || has_name(blocks, PAX_HEADER_NAME);
 }
 
-/* No checksum covers these blocks, so they are compared with what the writer makes of their comment.
+/* No checksum covers these blocks, so they are compared with what the writer makes of their
+ * comment.
  */
 struct slice trailer_take_comment(struct slice *rest)
 {

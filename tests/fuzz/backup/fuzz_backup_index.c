@@ -16,27 +16,32 @@ static enum index_verdict decode(struct slice bytes, char **ret_directory, struc
     return verdict;
 }
 
-static void encode(const char *directory, const struct index *index, struct buf *out)
+static void encode(enum index_format format, const char *directory, const struct index *index,
+                   struct buf *out)
 {
     char *text = NULL;
     size_t size = 0;
     FILE *file = open_memstream(&text, &size);
     assert(file != NULL);
-    index_encode(file, directory, index);
+    index_encode(file, format, directory, index);
     fclose(file);
     buf_append(out, text, size);
     free(text);
 }
 
-static void check_round_trip(const char *directory, const struct index *index)
+static void check_round_trip(enum index_format format, const char *directory,
+                             const struct index *index)
 {
     struct buf encoded = {0};
     struct index again;
     char *directory_again;
-    encode(directory, index, &encoded);
+    bool has_top = index_get(index, "") != NULL;
+    encode(format, directory, index, &encoded);
     enum index_verdict verdict = decode(buf_slice(&encoded), &directory_again, &again);
     assert(verdict == INDEX_VALID && strcmp(directory, directory_again) == 0);
-    assert(memcmp(&again.next, &index->next, sizeof again.next) == 0);
+    if (has_top || format == INDEX_FORMAT_CHAINED)
+        assert(memcmp(&again.next, &index->next, sizeof again.next) == 0);
+    assert(strcmp(again.cluster, index->cluster) == 0);
     assert(again.stamps.count == index->stamps.count);
     MAP_EACH(entry, &index->stamps)
     {
@@ -54,8 +59,10 @@ void fuzz_one(struct slice bytes)
     char *directory;
     if (bytes.size == 0)
         return;
-    if (decode(bytes, &directory, &index) == INDEX_VALID)
-        check_round_trip(directory, &index);
+    if (decode(bytes, &directory, &index) == INDEX_VALID) {
+        check_round_trip(INDEX_FORMAT_UNCHAINED, directory, &index);
+        check_round_trip(INDEX_FORMAT_CHAINED, directory, &index);
+    }
     index_free(&index);
     free(directory);
 }
@@ -63,12 +70,14 @@ void fuzz_one(struct slice bytes)
 void fuzz_example(struct prng *prng, struct buf *out)
 {
     static const char *const paths[] = {"", "a", "a/b", "two\nlines", "\377"};
-    struct index index = {.next = {.chain = 7, .number = 2, .follows = {9}, .follows_count = 1}};
+    struct index index = {.next = {.chain = 7, .number = 2, .follows = {9}, .follows_count = 1},
+                          .cluster = "0123456789abcdef"};
     for (uint64_t count = prng_below(prng, 5); count > 0; count--)
         index_put(&index, paths[prng_below(prng, ARRAY_COUNT(paths))],
                   (struct stamp){.inode = prng_next(prng),
                                  .ctime_ns = (int64_t)prng_next(prng),
                                  .mode = S_IFREG | 0644});
-    encode("docs", &index, out);
+    encode(prng_below(prng, 2) ? INDEX_FORMAT_CHAINED : INDEX_FORMAT_UNCHAINED, "docs", &index,
+           out);
     index_free(&index);
 }

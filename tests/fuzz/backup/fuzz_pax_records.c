@@ -4,6 +4,7 @@
 #include "cli/backup/origin.h"
 #include "cli/backup/owned.h"
 #include "cli/backup/pax_records.h"
+#include "cli/backup/tar_trailer.h"
 #include "vfs/pax.h"
 
 #include <stdlib.h>
@@ -14,6 +15,8 @@ void fuzz_one(struct slice bytes)
     struct pax_records records;
     pax_records_read(bytes, &global, &records);
     origin_decode(records.comment);
+    struct slice rest = bytes, comment = trailer_take_comment(&rest);
+    assert(comment.size == 0 ? rest.size == bytes.size : rest.size + comment.size < bytes.size);
     if (records.overrides.set & VFS_SET_MTIME)
         assert(records.overrides.mtime.tv_nsec >= 0 &&
                records.overrides.mtime.tv_nsec < 1000000000);
@@ -45,6 +48,8 @@ void fuzz_example(struct prng *prng, struct buf *out)
     assert(records.overrides.mtime.tv_sec == entry.attr.st_mtim.tv_sec &&
            records.overrides.mtime.tv_nsec == entry.attr.st_mtim.tv_nsec);
     xattrs_free(records.xattrs, records.xattr_count);
+    if (prng_below(prng, 4) == 0)
+        pax_global_comment(out, slice_str(name));
     buf_append(out, buf_slice(&header).data, header.size);
     buf_free(&header);
     buf_free(&entry.records);

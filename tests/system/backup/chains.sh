@@ -137,9 +137,5 @@ exits 0 "" restore c/2.tar opened
 mkdir old && tar -C old -xf "$released/c23a1554.tar.xz" && rm -r "$m/t"
 exits 0 "" restore old t
 [ "$(cd "$m/t" && echo * d/* && cat link)" = $'d link same d/one d/two\ntwo' ] || fail "the old chain"
-rm "$m/t/same" && echo new >"$m/t/new"
-exits 1 "earlier version" backup old/2.tar t --index old/index
-exits 0 "" backup old/3.tar t --index old/index
-exits 0 "" restore old continued && same continued
 exits 0 "" restore old/2.tar older-alone
-refused "full backup" old/3.tar
+exits 1 "names no cluster" backup old/3.tar t --index old/index

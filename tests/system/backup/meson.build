@@ -1,9 +1,14 @@
-foreach name : ['against_tar', 'chains', 'increments', 'index', 'live', 'outage', 'restore_edges',
-                'settings', 'snapshots', 'zeroed']
+foreach name : ['against_tar', 'chains', 'increments', 'index', 'live', 'other_cluster', 'outage',
+                'restore_edges', 'settings', 'snapshots', 'zeroed']
   test('backup_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system',
        timeout: 300, env: {'BUILD': meson.project_build_root()})
 endforeach
 
 foreach name : ['backup', 'backup_changes']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
+endforeach
+
+foreach protocol : ['5', '6']
+  test('backup_rollback_' + protocol, bash, args: [files('rollback.sh'), protocol], suite: 'system',
+       timeout: 600, env: system_env)
 endforeach
