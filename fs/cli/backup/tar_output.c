@@ -216,8 +216,8 @@ int tar_output_end(struct tar_output *output)
     append(output, slice_of(zeros, TAR_END_MARKER_SIZE));
     append(output, buf_slice(output->is_empty ? &output->label : &checksum));
     buf_free(&checksum);
-    while (output->error == 0 &&
-           (output->buffered > 0 || tar_output_position(output) < TAR_OUTPUT_SIZE_MIN))
+    uint64_t size_min = output->is_empty ? 0 : TAR_OUTPUT_SIZE_MIN;
+    while (output->error == 0 && (output->buffered > 0 || tar_output_position(output) < size_min))
         append(output, slice_of(zeros, sizeof output->block - output->buffered));
     if (output->error == 0 && output->target)
         inherit_permissions(output);

@@ -11,7 +11,7 @@
 enum {
     TAR_END_MARKER_SIZE = 2 * 512,
     TAR_OUTPUT_BLOCK = 20 * 512, /* the default of tar(1) */
-    /* One block of zeros is an empty archive of GNU tar. A zeroed backup must differ from that. */
+    /* Of an archive with members. If it is zeroed, it must differ from an empty one of GNU tar. */
     TAR_OUTPUT_SIZE_MIN = 2 * TAR_OUTPUT_BLOCK
 };
 

@@ -85,8 +85,9 @@ def check_own_archives():
             if data != bytes(2 * BLOCK):  # also an empty archive of bsdtar
                 expect(1, what, "-", f"alone-{name}-{number}", data=data)
         intact = Path("chain", name).read_bytes()
-        expect(1, f"{name}: all zeros", "-", "zeros", says="zeroed", data=bytes(len(intact)))
         expect(0, f"{name}: cut in its padding", "--check", "-", data=intact[:-BLOCK])
+    for name in "chain/1.tar", "small.tar":
+        expect(1, f"{name}: all zeros", "-", "zeros", says="zeroed", data=bytes(os.path.getsize(name)))
     compressed = gzip.compress(Path("chain/1.tar").read_bytes())
     for at in range(0, len(compressed) - 64, 64):
         expect(1, f"compressed, zeroed at {at}", "--check", "-", data=zero(compressed, at, at + 64))

@@ -20,6 +20,7 @@ echo '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration
 s3 1 PUT '/t?versioning' @versioning >/dev/null || die "no versioning"
 for _ in 1 2; do s3 1 PUT /t/object @versioning >/dev/null || die "no version"; done
 for n in 2 3; do ts 1 backup --live "chain/$n.tar" t --index index || die "backup $n: status $?"; done
+ts 1 backup --live small.tar t/directory || die "the small backup: status $?"
 tar -tf chain/2.tar | grep -q '^.toystore/buckets/' || die "the archive has no bucket members"
 
 python3 -B "$tests/zeroed.py" "$(host 1)" || fail "zeroed.py"
