@@ -2,6 +2,7 @@
  * loss that arrives or grows after a listing has a higher number than any in that listing. */
 #include "cli/cli.h"
 #include "cli/client/change_log.h"
+#include "cli/client/loss_guard.h"
 #include "cli/client/loss_record.h"
 #include "cli/printable.h"
 
@@ -24,6 +25,8 @@ static bool parse_number(const char *text, uint64_t *ret)
 const char *losses_usage_problem(const struct cli *cli)
 {
     uint64_t number;
+    if (cli->check && (cli->acknowledge || cli->argc > 1 || cli->json))
+        return "--check takes no NUMBER and no other option";
     if (cli->acknowledge != (cli->argc > 1))
         return cli->acknowledge
                    ? "--acknowledge needs the NUMBER of the last loss that you have seen"
@@ -130,6 +133,8 @@ static int list_losses(struct cli *cli, struct loss_list *record, struct loss_li
         return cli->exit_status;
     loss_record_deliver(cli->remote, DEADLINE_MS, cluster, undelivered);
     warn_of_undelivered(undelivered);
+    if (cli->check)
+        return undelivered->count > 0 ? EXIT_NO_QUORUM : loss_guard_check(cli, "backup");
     enum toystore_status status = loss_record_read(cli->remote, DEADLINE_MS, record);
     if (status != TOYSTORE_OK)
         return fail(cli, "read", status);
