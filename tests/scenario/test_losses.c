@@ -91,6 +91,57 @@ static void a_record_is_lost_only_if_every_copy_is_corrupt(void **state)
     assert_recorded(0, "unreadable", "f");
 }
 
+static void corrupt_every_copy(const char *key)
+{
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = bytes_text(key), .r = 3};
+    for (unsigned node = 0; node < 3; node++)
+        cluster_corrupt(node, key);
+    cluster_ask(0, &get);
+}
+
+static void a_dropped_name_is_recorded_after_a_crash_of_every_node(void **state)
+{
+    unsigned drops = 0;
+    (void)state;
+    cluster_start(3);
+    assert_int_equal(cluster_put(0, "f", "text"), TOYSTORE_OK);
+    cluster_run_ms(1000);
+    corrupt_every_copy("f");
+    for (unsigned ms = 0; ms < SETTLE_MS && drops < 3; ms++) {
+        cluster_run_ms(1);
+        drops = 0;
+        for (unsigned node = 0; node < 3; node++)
+            drops += cluster_says(node, "status", "\"lost_files_checking\": true");
+    }
+    assert_int_equal(drops, 3);
+    cluster_run_ms(5);
+    for (unsigned node = 0; node < 3; node++) {
+        assert_true(cluster_says(node, "status", "\"lost_files_found\": 0"));
+        cluster_kill(node);
+    }
+    for (unsigned restart = 0; restart < 2; restart++) {
+        for (unsigned node = 0; node < 3; node++)
+            cluster_restart(node);
+        cluster_run_ms(SETTLE_MS);
+        assert_recorded(0, "unreadable", "f");
+        for (unsigned node = 0; restart == 0 && node < 3; node++)
+            cluster_kill(node);
+    }
+    assert_true(cluster_says(0, "status", "\"lost_files_found\": 0"));
+}
+
+static void a_record_of_losses_that_is_dropped_is_a_loss(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    losses_keep(cluster_core(0), LOSS_UNREADABLE, slice_str("f"), "a reason");
+    cluster_run_ms(SETTLE_MS);
+    corrupt_every_copy(KEY_LOSSES);
+    cluster_run_ms(SETTLE_MS);
+    assert_true(count_recorded(0) > 0);
+    assert_string_equal(record.items[0].cause, "earlier");
+}
+
 static void small_bodies(unsigned node, struct core_config *config)
 {
     (void)node;
@@ -179,6 +230,8 @@ int main(void)
         cmocka_unit_test_teardown(a_loss_without_a_quorum_outlasts_the_restart_of_its_node, stop),
         cmocka_unit_test_teardown(concurrent_losses_are_all_recorded, stop),
         cmocka_unit_test_teardown(a_record_is_lost_only_if_every_copy_is_corrupt, stop),
+        cmocka_unit_test_teardown(a_dropped_name_is_recorded_after_a_crash_of_every_node, stop),
+        cmocka_unit_test_teardown(a_record_of_losses_that_is_dropped_is_a_loss, stop),
         cmocka_unit_test_teardown(a_chunk_that_no_file_uses_is_no_loss, stop),
         cmocka_unit_test_teardown(a_safe_removal_is_no_loss, stop),
         cmocka_unit_test_teardown(the_removal_of_a_majority_is_recorded, stop),

@@ -46,6 +46,7 @@ struct lost_data {
     struct blob **keys;
     size_t count, at, end; /* [at, end) are being examined */
     struct map found;      /* the ids that this round will have reported */
+    struct map examined;   /* the keys that it has taken from `dropped` */
     char *names[FILES_MAX];
     enum loss_cause causes[FILES_MAX];
     size_t name_count;
@@ -71,6 +72,7 @@ static void round_clear(struct lost_data *lost)
     free(lost->keys);
     free(lost->marks);
     set_clear(&lost->found);
+    set_clear(&lost->examined);
     lost->keys = NULL;
     lost->marks = NULL;
     lost->mark_count = lost->at = lost->end = 0;
@@ -88,8 +90,9 @@ void lost_data_free(struct lost_data *lost)
 
 void lost_data_report(const struct core *core, struct json *json)
 {
-    json_u64(json, "lost_files_found", core->reports->lost->files);
-    json_bool(json, "lost_files_checking", core->reports->lost->is_running);
+    const struct lost_data *lost = core->reports->lost;
+    json_u64(json, "lost_files_found", lost->files);
+    json_bool(json, "lost_files_checking", lost->is_running || lost->dropped.count > 0);
 }
 
 /* ---- what has been reported ---- */
@@ -123,6 +126,49 @@ static void save_reported(struct core *core)
     disk_commit(core, &batch, false, (struct resume){0});
 }
 
+/* ---- dropped keys in the store ----
+ *
+ * Nothing else shows that such a key has existed, and its path can take a walk of the whole tree to
+ * find. Invariant: the store has the key, or its note, or the pending loss. */
+
+static struct slice dropped_meta_key(struct slice key, struct buf *room)
+{
+    room->size = 0;
+    buf_append(room, META_DROPPED, strlen(META_DROPPED));
+    buf_append(room, key.data, key.size);
+    return buf_slice(room);
+}
+
+void lost_data_restore_dropped(struct core *core, struct slice meta_key)
+{
+    size_t head = strlen(META_DROPPED);
+    set_add(&core->reports->lost->dropped, slice_of(meta_key.data + head, meta_key.size - head));
+}
+
+static void save_dropped(struct core *core, struct slice key)
+{
+    struct batch batch = {0};
+    struct buf room = {0};
+    batch_put(&batch, TOYSTORE_META, dropped_meta_key(key, &room), slice_str("1"));
+    disk_commit(core, &batch, true, (struct resume){0});
+    buf_free(&room);
+}
+
+static void forget_examined(struct core *core)
+{
+    const struct lost_data *lost = core->reports->lost;
+    struct batch batch = {0};
+    struct buf room = {0};
+    MAP_EACH(entry, &lost->examined)
+    {
+        if (map_get(&lost->dropped, map_key(entry)) == NULL)
+            batch_remove(&batch, TOYSTORE_META, dropped_meta_key(map_key(entry), &room));
+    }
+    if (room.size > 0)
+        disk_commit(core, &batch, false, (struct resume){0});
+    buf_free(&room);
+}
+
 /* ---- the end of a round ---- */
 
 static void round_on_paths(struct core *core)
@@ -144,6 +190,7 @@ static void round_on_paths(struct core *core)
         losses_save(core); /* first, so that a crash cannot keep only the note */
         save_reported(core);
     }
+    forget_examined(core);
     bool has_more = lost->at < lost->count;
     round_clear(lost);
     if (has_more)
@@ -158,7 +205,8 @@ static void settle(struct lost_data *lost, struct map *set)
     for (; lost->at < lost->end; lost->at++) {
         struct hash128 token = key_token(blob_slice(lost->keys[lost->at]));
         set_add(set, id_of(&token));
-        map_remove(&lost->dropped, blob_slice(lost->keys[lost->at]));
+        if (map_remove(&lost->dropped, blob_slice(lost->keys[lost->at])) != NULL)
+            set_add(&lost->examined, blob_slice(lost->keys[lost->at]));
     }
 }
 
@@ -319,8 +367,15 @@ void lost_data_update(struct core *core)
 void lost_data_add(struct core *core, struct slice key)
 {
     struct lost_data *lost = core->reports->lost;
-    if (lost->dropped.count < DROPPED_MAX)
-        set_add(&lost->dropped, key);
-    else
+    if (slice_equal(key, slice_str(KEY_LOSSES))) { /* or it would read as empty from now on */
+        losses_add(core, LOSS_EARLIER, slice_of(NULL, 0),
+                   "the record of losses was corrupt; search the logs of mounts and nodes for "
+                   "\"data lost\"");
+    } else if (lost->dropped.count >= DROPPED_MAX) {
         losses_add(core, LOSS_UNREADABLE, key, "no node has a readable copy of it");
+    } else if (map_get(&lost->dropped, key) == NULL) {
+        set_add(&lost->dropped, key);
+        save_dropped(core, key);
+    }
+    losses_save(core);
 }

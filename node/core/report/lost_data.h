@@ -6,15 +6,19 @@
 #include "core/report/report.h"
 
 #define META_LOST_DATA "lost_data"
+#define META_DROPPED   "dropped/" /* then a key from lost_data_add() that is not yet reported */
 
 struct lost_data *lost_data_new(void);
 void lost_data_free(struct lost_data *lost);
 /* Restores, from the value of META_LOST_DATA, which findings have been reported. */
 void lost_data_restore(struct core *core, struct slice value);
+/* Restores one finding from its key, which begins with META_DROPPED. */
+void lost_data_restore_dropped(struct core *core, struct slice meta_key);
 
 /* Starts to examine the new findings, if there are any. Call it after each report of the disks. */
 void lost_data_update(struct core *core);
-/* Notes a finding that will not be made again: `key` was corrupt, and no replica has it. */
+/* Notes a finding that will not be made again: `key` was corrupt, and no replica has it. Call
+ * this before the key is dropped, so that the note is durable first. */
 void lost_data_add(struct core *core, struct slice key);
 /* Adds to the status report how many files were found lost, and whether more are being examined. */
 void lost_data_report(const struct core *core, struct json *json);
