@@ -1,50 +1,156 @@
-/* loss_guard: see loss_guard.h. */
+/* loss_guard: see loss_guard.h. The caller may be reading a snapshot, but losses concern the
+ * present, so each entry point switches the remote to it meanwhile. */
 #include "cli/client/loss_guard.h"
 
+#include "cli/client/loss_pending.h"
 #include "cli/client/loss_record.h"
+#include "cli/client/store_io.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { DEADLINE_MS = 10000 };
+enum { DEADLINE_MS = 10000, PENDING_WAIT_MS = 8000, PENDING_POLL_MS = 200, CLUSTER_TEXT_SIZE = 65 };
 
-enum toystore_status loss_guard_find(struct cli *cli, unsigned long long *ret_number)
+struct guard_check {
+    struct cli *cli;
+    uint64_t at_us;     /* the snapshot that the caller reads */
+    struct store_io io; /* of the current files */
+    struct loss_list losses;
+    const struct loss *found; /* the last one that stops the copy, or NULL */
+    const char *path;         /* see loss_may_explain() */
+};
+
+static const struct removals no_removals = {.directory = ""};
+
+static struct guard_check *check_begin(struct cli *cli)
 {
-    struct loss_list *record = base_alloc(sizeof *record);
-    uint64_t at_us = remote_at_us(cli->remote);
+    struct guard_check *check = base_alloc(sizeof *check);
+    check->cli = cli;
+    check->at_us = remote_at_us(cli->remote);
     remote_be_at(cli->remote, 0);
-    enum toystore_status status = loss_record_read(cli->remote, DEADLINE_MS, record);
-    remote_be_at(cli->remote, at_us);
-    *ret_number = 0;
-    for (size_t i = 0; status == TOYSTORE_OK && i < record->count; i++)
-        if (loss_next_path(&record->items[i], NULL) == NULL)
-            *ret_number = record->items[i].number;
-    loss_list_clear(record);
-    free(record);
+    store_io_open(&check->io, cli->remote);
+    return check;
+}
+
+static void check_end(struct guard_check *check)
+{
+    store_io_close(&check->io);
+    remote_be_at(check->cli->remote, check->at_us);
+    loss_list_clear(&check->losses);
+    free(check);
+}
+
+static enum path_state probe_path(void *arg, const char *path)
+{
+    struct store_io *io = arg;
+    struct reply reply = {0};
+    if (store_io_failed(io))
+        return PATH_IS_MISSING_OR_UNREADABLE;
+    vfs_stat(io->vfs, (struct vfs_path){.text = path}, reply_store, &reply);
+    enum path_state state = store_io_wait(io, &reply) < 0 ? PATH_IS_MISSING_OR_UNREADABLE
+                            : S_ISDIR(reply.attr.st_mode) ? PATH_IS_DIRECTORY
+                                                          : PATH_IS_FILE;
+    reply_clear(&reply);
+    return state;
+}
+
+static enum toystore_status find_loss(struct guard_check *check, const struct removals *removals)
+{
+    enum toystore_status status = loss_record_read(check->cli->remote, DEADLINE_MS, &check->losses);
+    for (size_t i = check->losses.count; status == TOYSTORE_OK && !check->found && i-- > 0;) {
+        const struct loss *loss = &check->losses.items[i];
+        if (loss_is_unnamed(loss) ||
+            loss_may_explain(loss, removals, probe_path, &check->io, &check->path))
+            check->found = loss;
+    }
     return status;
+}
+
+static int refuse_unchecked(const char *copy, const char *failure, const char *cause)
+{
+    fprintf(stderr,
+            "toystore: refused: %s, so the %s could take lost files for deleted ones%s%s; see "
+            "toystore status, and try again\n",
+            failure, copy, *cause != '\0' ? ": " : "", cause);
+    return EXIT_NO_QUORUM;
+}
+
+static int check_record(struct guard_check *check, const char *copy,
+                        const struct removals *removals)
+{
+    enum toystore_status status = find_loss(check, removals);
+    const char *error = remote_error(check->cli->remote);
+    if (status != TOYSTORE_OK)
+        return refuse_unchecked(
+            copy, "cannot read the record of losses",
+            status == TOYSTORE_STOPPING && *error ? error : toystore_status_meaning(status));
+    if (check->found == NULL)
+        return EXIT_DONE;
+    unsigned long long number = check->found->number;
+    fprintf(stderr,
+            "toystore: refused: loss %llu of this cluster %s%s, so the %s would take lost files "
+            "for deleted ones, and may have their only copies. See toystore losses, restore the "
+            "missing files from the %s first, and then run: toystore losses --acknowledge %llu\n",
+            number,
+            check->path != NULL             ? "names "
+            : loss_is_unnamed(check->found) ? "names no files"
+                                            : "names only some of its files",
+            check->path != NULL ? check->path : "", copy, copy, number);
+    return EXIT_NO;
+}
+
+static int deliver_spooled(struct guard_check *check, const char *copy)
+{
+    char cluster[CLUSTER_TEXT_SIZE];
+    if (!cli_cluster_id(check->cli, cluster, sizeof cluster))
+        return check->cli->exit_status;
+    loss_record_deliver(check->cli->remote, DEADLINE_MS, cluster, &check->losses);
+    return check->losses.count == 0
+               ? EXIT_DONE
+               : refuse_unchecked(copy, "cannot record a loss that waits on this machine", "");
+}
+
+/* A loss that is only possible would list paths, so it cannot stop a copy that removes nothing. */
+static int wait_for_members(struct guard_check *check, const char *copy,
+                            const struct removals *removals)
+{
+    enum pending_state tolerated = removals_are_empty(removals) ? PENDING_POSSIBLE : PENDING_NONE;
+    uint64_t until_ms = store_io_now_ms(&check->io) + PENDING_WAIT_MS;
+    char cause[PENDING_TEXT_SIZE];
+    while (loss_pending_ask(check->cli->remote, cause) > tolerated) {
+        if (*remote_error(check->cli->remote) != '\0' || store_io_now_ms(&check->io) >= until_ms)
+            return refuse_unchecked(copy, cause, remote_error(check->cli->remote));
+        store_io_sleep(&check->io, PENDING_POLL_MS);
+    }
+    return EXIT_DONE;
 }
 
 int loss_guard_check(struct cli *cli, const char *copy)
 {
-    unsigned long long number;
-    enum toystore_status status = loss_guard_find(cli, &number);
-    if (status != TOYSTORE_OK) {
-        fprintf(stderr,
-                "toystore: refused: cannot read the record of losses, so the %s could take lost "
-                "files for deleted ones: %s; see toystore status, and try again\n",
-                copy,
-                status == TOYSTORE_STOPPING && *remote_error(cli->remote)
-                    ? remote_error(cli->remote)
-                    : toystore_status_meaning(status));
-        return EXIT_NO_QUORUM;
-    }
-    if (number == 0)
-        return EXIT_DONE;
-    fprintf(stderr,
-            "toystore: refused: loss %llu of this cluster names no files, so the %s would take "
-            "lost files for deleted ones, and may have their only copies. See toystore losses, "
-            "restore the missing files from the %s first, and then run: toystore losses "
-            "--acknowledge %llu\n",
-            number, copy, copy, number);
-    return EXIT_NO;
+    struct guard_check *check = check_begin(cli);
+    int status = check_record(check, copy, &no_removals);
+    check_end(check);
+    return status;
+}
+
+int loss_guard_check_removals(struct cli *cli, const char *copy, const struct removals *removals)
+{
+    struct guard_check *check = check_begin(cli);
+    int status = deliver_spooled(check, copy);
+    if (status == EXIT_DONE)
+        status = wait_for_members(check, copy, removals);
+    if (status == EXIT_DONE)
+        status = check_record(check, copy, removals);
+    check_end(check);
+    return status;
+}
+
+enum toystore_status loss_guard_find(struct cli *cli, const struct removals *removals,
+                                     unsigned long long *ret_number)
+{
+    struct guard_check *check = check_begin(cli);
+    enum toystore_status status = find_loss(check, removals);
+    *ret_number = check->found != NULL ? check->found->number : 0;
+    check_end(check);
+    return status;
 }

@@ -1,18 +1,27 @@
 /* loss_guard: keeps a mirror or an incremental backup from passing on a loss as a deletion.
  *
- * A file whose data is lost is still listed, and fails the copy by being unreadable. A loss that
- * names no path may have taken the names themselves, which looks exactly like a deletion. */
+ * A file whose data is lost is still listed, and fails the copy by being unreadable. A lost name
+ * looks exactly like a deletion. Until a loss is acknowledged, it therefore stops each copy that
+ * would remove a name that the loss may have taken (loss_match.h). A loss without paths may also
+ * have set any file back, so it stops every copy.
+ *
+ * The checks return EXIT_DONE, or print the reason and return EXIT_NO, or EXIT_NO_QUORUM if they
+ * cannot tell. `copy` is "mirror" or "backup". */
 #ifndef TOYSTORE_CLI_CLIENT_LOSS_GUARD_H
 #define TOYSTORE_CLI_CLIENT_LOSS_GUARD_H
 
 #include "cli/cli.h"
+#include "cli/client/loss_match.h"
 
-/* Returns EXIT_DONE if the current record of losses has no loss without paths. Otherwise prints the
- * reason, and returns EXIT_NO, or EXIT_NO_QUORUM if the record cannot be read. `copy` is "mirror"
- * or "backup". Call it again after listing the files: a loss can also happen during the listing. */
+/* Checks only that the current record of losses has no loss without paths. */
 int loss_guard_check(struct cli *cli, const char *copy);
+/* Checks all losses. Call it after listing the files, and before passing on the first change. It
+ * delivers the losses that wait on this machine, and waits a few seconds for those of members. */
+int loss_guard_check_removals(struct cli *cli, const char *copy, const struct removals *removals);
+
 /* Reads the current record of losses, and prints nothing. With TOYSTORE_OK, *ret_number is the last
- * loss without paths, or 0 if there is none. */
-enum toystore_status loss_guard_find(struct cli *cli, unsigned long long *ret_number);
+ * loss that has no paths or may explain one of the removals, or 0 if there is none. */
+enum toystore_status loss_guard_find(struct cli *cli, const struct removals *removals,
+                                     unsigned long long *ret_number);
 
 #endif

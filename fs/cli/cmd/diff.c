@@ -72,11 +72,18 @@ static unsigned side_report_omissions(const struct diff_side *side)
     return count;
 }
 
-/* A loss that names no files looks like a deletion (loss_guard.h). Returns an exit status. */
+/* A lost name looks like a deletion (loss_guard.h). Returns an exit status. */
 static int account_for_losses(struct cli *cli, struct diff_list *list)
 {
     unsigned long long number;
-    enum toystore_status status = loss_guard_find(cli, &number);
+    struct removals removals = {.directory = cli->argc > 2 ? cli->argv[2] : ""};
+    for (size_t i = 0; i < list->count; i++) {
+        const char *below = list->lines[i].path + strlen(removals.directory);
+        if (list->lines[i].kind == DIFF_REMOVED)
+            removals_add(&removals, below + (*below == '/'), false);
+    }
+    enum toystore_status status = loss_guard_find(cli, &removals, &number);
+    removals_free(&removals);
     if (status != TOYSTORE_OK)
         run_stop(EXIT_NO_QUORUM, cli->argv[0],
                  "cannot read the record of losses: %s; see toystore status",
@@ -87,8 +94,8 @@ static int account_for_losses(struct cli *cli, struct diff_list *list)
         if (list->lines[i].kind == DIFF_REMOVED)
             list->lines[i].kind = DIFF_MISSING;
     fprintf(stderr,
-            "toystore: loss %llu of this cluster names no files, so either side may lack files "
-            "that nobody removed; see toystore losses\n",
+            "toystore: loss %llu of this cluster names no files or may explain a removal, so "
+            "either side may lack files that nobody removed; see toystore losses\n",
             number);
     return EXIT_NO;
 }

@@ -15,7 +15,7 @@ receiver=(toystore --node "$(host 2)" receive docs)
 mirror() { near mirror docs --state state -- "$@" "${receiver[@]}"; } # [WRAPPER...]
 is_mirrored() { [ "$(far ls docs | xargs)" = "$1" ] || fail "the mirror has $(far ls docs | xargs)"; }
 
-# ---- a loss with paths stops nothing
+# ---- a loss with a path outside of the mirrored directory stops no run
 head -c 200000 /dev/urandom | near put corrupt || die "put"
 near snapshot durable >/dev/null || die "snapshot"
 damage_body "$(bodies "$work/d1" | head -n 1)"

@@ -1,0 +1,40 @@
+/* See increment_guard.h. */
+#include "cli/backup/increment_guard.h"
+
+#include "cli/client/loss_guard.h"
+
+#include <stdlib.h>
+
+/* `now` is NULL if the path is missing. A stamp without a kind says nothing about the old entry. */
+static bool is_removed(const struct stamp *before, const struct scan_entry *now)
+{
+    if (now == NULL || before->mode == 0)
+        return now == NULL;
+    return !stamp_same_kind(before, &now->stamp) ||
+           (S_ISDIR(before->mode) && before->inode != 0 && before->inode != now->stamp.inode);
+}
+
+int increment_guard_check(struct cli *cli, const char *directory, const struct scan *scan,
+                          const struct index *index, bool has_buckets)
+{
+    if (index->stamps.count == 0 || scan->errors > 0) /* no deletions are listed */
+        return EXIT_DONE;
+    struct removals removals = {.directory = directory, .has_buckets = has_buckets};
+    struct map present = {0};
+    for (size_t i = 0; i < scan->count; i++)
+        if (scan->entries[i].mark != SCAN_VANISHED)
+            map_put(&present, slice_str(scan->entries[i].path), &scan->entries[i]);
+    MAP_EACH(known, &index->stamps)
+    {
+        const struct stamp *before = known->value;
+        if (!is_removed(before, map_get(&present, map_key(known))))
+            continue;
+        char *path = base_string(map_key(known));
+        removals_add(&removals, path, !S_ISDIR(before->mode) && before->links != 1);
+        free(path);
+    }
+    int status = loss_guard_check_removals(cli, "backup", &removals);
+    removals_free(&removals);
+    map_free(&present);
+    return status;
+}
