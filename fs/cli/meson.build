@@ -13,6 +13,10 @@ cli_parse_sources = files(
   'parse/when.c',
   )
 cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sources + files(
+  'access/barrier.c',
+  'access/parents.c',
+  'backup/extract_access.c',
+  'backup/increment_guard.c',
   'cli.c',
   'client/change_log.c',
   'client/check_call.c',
@@ -24,6 +28,8 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'client/job_record.c',
   'client/lookup.c',
   'client/loss_guard.c',
+  'client/loss_match.c',
+  'client/loss_pending.c',
   'client/loss_record.c',
   'client/remote.c',
   'client/results.c',

@@ -97,6 +97,7 @@ test('trusted_clock', executable('test_trusted_clock', 'test_trusted_clock.c', i
 test('verdict', executable('test_verdict', 'test_verdict.c', include_directories: include,
                            link_with: verdict_lib, dependencies: [cmocka, jansson]), suite: 'unit')
 subdir('cli')
+subdir('copies')
 subdir('disks')
 subdir('entry_points')
 subdir('files')

@@ -8,6 +8,7 @@
 #include "cli/backup/bucket_access.h"
 #include "cli/backup/bucket_restore.h"
 #include "cli/backup/deletions.h"
+#include "cli/backup/extract_access.h"
 #include "cli/backup/extract_job.h"
 
 #include "fs/core/store/acl.h"
@@ -158,14 +159,24 @@ static void note_deletion(void *arg, const char *path)
     map_put(&extraction->deletions, slice_str(path), extraction);
 }
 
+static void extract_other_file(struct extraction *extraction, const struct member *member)
+{
+    struct job job;
+    int error = job_begin(&job, extraction, member);
+    if (error == 0)
+        error = member->kind == MEMBER_HARD_LINK ? job_make_hard_link(&job)
+                : member_is_directory(member)    ? job_make_directory(&job, extraction->existing)
+                                                 : job_make_special(&job);
+    record_job(&job, error);
+    job_free(&job);
+}
+
 void extract_member(struct extraction *extraction, struct tar_reader *reader,
                     const struct member *member)
 {
-    if (member->kind == MEMBER_FILE && S_ISREG(member->attr.st_mode)) {
-        extract_regular_file(extraction, reader, member);
-        return;
-    }
-    finish_commits(extraction);
+    bool is_regular = member->kind == MEMBER_FILE && S_ISREG(member->attr.st_mode);
+    if (!is_regular)
+        finish_commits(extraction);
     if (member->kind == MEMBER_DELETION_LIST) {
         extraction->is_increment = true;
         tar_reader_deletions(reader, note_deletion, extraction);
@@ -177,26 +188,29 @@ void extract_member(struct extraction *extraction, struct tar_reader *reader,
     }
     if (extraction->keeps_top && *member->path == '\0' && member_is_directory(member))
         return;
-    struct job job;
-    int error = job_begin(&job, extraction, member);
-    if (error == 0)
-        error = member->kind == MEMBER_HARD_LINK ? job_make_hard_link(&job)
-                : member_is_directory(member)    ? job_make_directory(&job, extraction->existing)
-                                                 : job_make_special(&job);
-    record_job(&job, error);
-    job_free(&job);
+    struct narrowed_member room = {0};
+    member = extract_access_limit(extraction, member, &room);
+    if (member == NULL)
+        extraction->failures++;
+    else if (is_regular)
+        extract_regular_file(extraction, reader, member);
+    else
+        extract_other_file(extraction, member);
+    narrowed_member_free(&room);
 }
 
 void extract_enclosing_directory(struct extraction *extraction, const struct member *member)
 {
     struct job job;
+    struct narrowed_member room = {0};
     finish_commits(extraction);
-    int error = job_begin(&job, extraction, member);
+    int error = job_begin(&job, extraction, extract_access_limit(extraction, member, &room));
     if (error == 0)
         error = job_make_directory(&job, VFS_EXCLUSIVE);
     if (error != -EEXIST)
         record_job(&job, error);
     job_free(&job);
+    narrowed_member_free(&room);
 }
 
 /* ---- the end of an archive ---- */

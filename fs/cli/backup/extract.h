@@ -8,6 +8,7 @@
 #ifndef TOYSTORE_CLI_BACKUP_EXTRACT_H
 #define TOYSTORE_CLI_BACKUP_EXTRACT_H
 
+#include "cli/access/barrier.h"
 #include "cli/backup/settings_restore.h"
 #include "cli/backup/tar_reader.h"
 #include "cli/client/store_io.h"
@@ -41,6 +42,8 @@ struct extraction {
     bool has_leftovers;     /* an archive of the chain has kept files that it deletes */
     char *parent_path;      /* the directory of the previous member */
     struct vfs_node *parent;
+    struct barriers barriers_above, barriers_within; /* see extract_access.h and struct label */
+    bool has_narrowed;                               /* and has printed that */
     struct commit commits[COMMITS_MAX];
     uint64_t commits_started, commits_ended;
 };

@@ -38,6 +38,8 @@ void overlay_announce(const struct store_io *io);
 
 /* Completes the zeroed `reply` like vfs_stat() of the top. */
 void overlay_stat_top(struct store_io *io, struct reply *reply);
+/* Likewise for the top or a directory above it, by its path in the store. */
+void overlay_stat_path(struct store_io *io, const char *path, struct reply *reply);
 /* Corrects a completed page of vfs_list() for `directory`, whose path below the top is `path`. May
  * turn the page into an error. Does nothing if `io` has no overlay. */
 void overlay_edit_page(struct store_io *io, struct vfs_node *directory, const char *path,

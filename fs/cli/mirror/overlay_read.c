@@ -224,3 +224,8 @@ void overlay_stat_top(struct store_io *io, struct reply *reply)
 {
     overlay_stat(io->overlay, io->overlay->top, reply);
 }
+
+void overlay_stat_path(struct store_io *io, const char *path, struct reply *reply)
+{
+    overlay_stat(io->overlay, path, reply);
+}

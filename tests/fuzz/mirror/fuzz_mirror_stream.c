@@ -48,7 +48,7 @@ void fuzz_one(struct slice bytes)
 void fuzz_example(struct prng *prng, struct buf *out)
 {
     static struct hello hello = {
-        7, "photos/2026", {{7, 1, true, 3}, {7, 2, false, 3}}, 2, {"cluster", 5}, 0, true};
+        7, "photos/2026", {{7, 1, true, 3}, {7, 2, false, 3}}, 2, {"cluster", 5}, 0, true, true};
     uint64_t position = 0;
     if (prng_below(prng, 3) == 0) {
         hello_encode(&hello, out);

@@ -113,7 +113,8 @@ struct message hello_encode(const struct hello *hello, struct buf *out)
         wire_put_U64(out, hello->offers[i].epoch);
     }
     return (struct message){MESSAGE_HELLO, hello->source.directory,
-                            (uint64_t)hello->knows_buckets << 32 | hello->overwrite,
+                            (uint64_t)hello->narrows_top << 33 |
+                                (uint64_t)hello->knows_buckets << 32 | hello->overwrite,
                             buf_slice(out)};
 }
 
@@ -123,7 +124,8 @@ bool hello_decode(struct message message, struct hello *ret)
     *ret = (struct hello){.mirror = take_u32(&cursor),
                           .source.directory = message.a,
                           .overwrite = (uint32_t)message.b,
-                          .knows_buckets = message.b >> 32 & 1};
+                          .knows_buckets = message.b >> 32 & 1,
+                          .narrows_top = message.b >> 33 & 1};
     struct slice text = take_text(&cursor, sizeof ret->source.cluster - 1);
     memcpy(ret->source.cluster, text.data, text.size);
     text = take_text(&cursor, sizeof ret->directory - 1);

@@ -4,6 +4,7 @@
  *
  *   sender                        receiver
  *   HELLO    struct hello; a: source.directory; b: overwrite. Older senders leave both 0.
+ *            Bit 33 of `b` is `narrows_top`.
  *                                 CAPABLE  only if bit 32 of HELLO's `b` is set, and if the
  *                                          receiver's cluster can store buckets
  *                                 WAIVE    only if HELLO had an `a`: no common cut is needed
@@ -108,6 +109,7 @@ struct hello {
     struct source source;
     uint32_t overwrite; /* the sender's --overwrite, or 0 */
     bool knows_buckets;
+    bool narrows_top; /* see send/top_access.h */
 };
 
 /* Returns the message, whose bytes are appended to `out`, an empty buffer. */

@@ -1,6 +1,7 @@
 /* Admits a sender; see admit.h. */
 #include "cli/mirror/receive/admit.h"
 
+#include "cli/access/parents.h"
 #include "cli/mirror/receive/notes.h"
 #include "cli/mirror/receive/overwrite.h"
 #include "cli/mirror/receive/staging.h"
@@ -133,6 +134,20 @@ static void change_mirror(struct receiver *receiver, uint32_t mirror)
     run->name.mirror = mirror;
 }
 
+/* An older sender describes its top directory as it is, even if the parents of that are private. */
+static void protect_unnarrowed_top(const struct run *run)
+{
+    struct scanned_tree live;
+    struct reply call = {0};
+    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
+    if (parents_make_private(
+            &live.io, run->directory,
+            "a sender before 0.3.0 ignores the permissions of its source's parents", &call) < 0)
+        scanned_tree_wait(&live, &call, &live.tree, TREE_TOP);
+    reply_clear(&call);
+    scanned_tree_close(&live);
+}
+
 void admit_sender(struct receiver *receiver, const struct hello *hello)
 {
     struct run *run = &receiver->run;
@@ -169,6 +184,8 @@ void admit_sender(struct receiver *receiver, const struct hello *hello)
         change_mirror(receiver, mirror);
     run->name.mirror = mirror;
     overwrite_store_record(run, record, &known);
+    if (!hello->narrows_top && strchr(hello->directory, '/') != NULL)
+        protect_unnarrowed_top(run);
     if (!has_cut)
         staging_create(run); /* so that a sender that loses its state file finds this mirror */
 }

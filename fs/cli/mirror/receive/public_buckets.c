@@ -3,6 +3,8 @@
 
 #include "cli/buckets/public.h"
 
+#include <stdlib.h>
+
 /* Returns true if an entry of the base, which may be TREE_NONE, is public under the name `name`. */
 static bool is_public_in_base(struct scanned_tree *base, uint32_t entry, const char *name)
 {
@@ -34,11 +36,29 @@ static void check_bucket(const struct goal *goal, uint32_t entry, uint32_t befor
     arena_free(&arena);
 }
 
+/* The bucket's ACL or policy covers a mirror inside it, whatever the permissions of its files. */
+static void check_enclosing_bucket(const struct run *run)
+{
+    struct scanned_tree live;
+    struct reply reply = {0};
+    char *name = base_string(slice_of(run->directory, strcspn(run->directory, "/")));
+    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
+    vfs_xattrs(live.io.vfs, (struct vfs_path){.text = name}, reply_store, &reply);
+    scanned_tree_wait(&live, &reply, &live.tree, TREE_TOP);
+    if (bucket_name_at(name, "") != NULL && bucket_is_public(name, reply.xattrs, reply.count))
+        bucket_announce_public(name);
+    reply_clear(&reply);
+    scanned_tree_close(&live);
+    free(name);
+}
+
 void public_buckets_announce(const struct goal *goal)
 {
     const char *directory = goal->base->run->directory;
     const struct tree *tree = &goal->plan.tree;
     const struct tree_entry *top = &tree->entries[TREE_TOP];
+    if (strchr(directory, '/') != NULL && goal->base->tree.entries[TREE_TOP].node == NULL)
+        check_enclosing_bucket(goal->base->run);
     check_bucket(goal, TREE_TOP, TREE_TOP, bucket_name_at(directory, ""));
     for (uint32_t i = top->first_child;
          *directory == '\0' && i < top->first_child + top->child_count; i++)

@@ -3,13 +3,16 @@
  * Invariant: the source has a snapshot of the receiver's cut. It holds the last cut that it knows
  * to be confirmed, and the one that it is sending, and the receiver has one of these two. So the
  * receiver's word settles whatever a kill has left open. */
+#include "cli/access/parents.h"
 #include "cli/backup/passes.h"
 #include "cli/client/loss_guard.h"
 #include "cli/mirror/cuts.h"
 #include "cli/mirror/overwrite_option.h"
 #include "cli/mirror/send/send_buckets.h"
 #include "cli/mirror/send/send_files.h"
+#include "cli/mirror/send/send_guard.h"
 #include "cli/mirror/send/state_file.h"
+#include "cli/mirror/send/top_access.h"
 #include "cli/parse/size.h"
 #include "fs/core/store/keys.h"
 
@@ -24,6 +27,7 @@ struct sender {
     struct source source;    /* when the run began */
     struct cut base;         /* the receiver's cut; name.cut is 0 if the source does not have it */
     struct scanned_tree old; /* of `base`; opened when it is needed */
+    struct slice top_xattrs; /* of the cut that is being sent; see top_access_narrow() */
     bool receiver_knows_buckets;
     const char *shortfall; /* what a confirmed cut lacks, or NULL */
 };
@@ -115,6 +119,7 @@ static void make_hello(const struct sender *sender, const struct cuts *cuts, str
     *ret = (struct hello){.mirror = sender->file.state.mirror,
                           .source = sender->source,
                           .knows_buckets = true,
+                          .narrows_top = true,
                           .overwrite = overwrite_code_parse(sender->run.cli->mirror.overwrite)};
     snprintf(ret->directory, sizeof ret->directory, "%s", sender->run.directory);
     for (size_t i = 0; i < cuts->count; i++) {
@@ -229,7 +234,9 @@ static bool is_unchanged(struct sender *sender, uint64_t digest)
     if (state->cut == sender->base.name.cut)
         return state->digest == digest;
     open_base(sender);
-    return tree_version_digest(&sender->old.tree) == digest;
+    /* Without the state file, it is unknown whether the sender of the base has narrowed its top. */
+    return tree_version_digest(&sender->old.tree) == digest &&
+           top_access_narrow(&sender->old).data == NULL;
 }
 
 static void send_changes(struct sender *sender, struct scanned_tree *new, uint64_t their_digest)
@@ -245,7 +252,10 @@ static void send_changes(struct sender *sender, struct scanned_tree *new, uint64
             link_stop_malformed(sender->link);
         theirs = &listing.tree;
     }
+    send_guard_require(theirs, &sender->old.tree, new);
     diff_compute(&sender->old, new, theirs, &diff);
+    if (sender->top_xattrs.data != NULL)
+        diff.items[TREE_TOP].xattrs = sender->top_xattrs;
     plan_encode(theirs, &new->tree, diff.items, &bytes);
     plan_free(&listing);
     link_send(sender->link, (struct message){.type = MESSAGE_PLAN, .bytes = buf_slice(&bytes)});
@@ -308,7 +318,10 @@ static void send_cut(struct sender *sender, struct cut cut)
         cuts_release(&sender->run, CUT_SENDING);
     if (status != EXIT_DONE)
         run_exit(status);
-    uint64_t digest = tree_version_digest(&new.tree);
+    sender->top_xattrs = top_access_narrow(&new);
+    if (sender->top_xattrs.data != NULL && sender->base.name.cut == 0)
+        parents_announce_narrowed(sender->run.directory);
+    uint64_t digest = top_access_digest(&new.tree, sender->top_xattrs);
     transfer_cut(sender, &new, cut.name.cut, digest);
     scanned_tree_close(&new);
     scanned_tree_close(&sender->old);

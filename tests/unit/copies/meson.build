@@ -1,0 +1,9 @@
+# The pure rules that mirrors, backups and restores share.
+foreach name, sources : {
+  'barrier': files('../../../fs/cli/access/barrier.c'),
+  'loss_match': files('../../../fs/cli/client/loss_match.c', '../../../fs/cli/backup/paths.c')}
+  test(name, executable('test_' + name, 'test_' + name + '.c', sources,
+                        include_directories: [include, include_directories('../../../fs')],
+                        link_with: [fs_lib, rules_lib, wire_lib, base_lib], dependencies: [cmocka, jansson]),
+       suite: 'unit')
+endforeach
