@@ -187,7 +187,7 @@ static struct rights rights_intersect(const struct rights *file, const struct ri
     struct rights both = {0};
     size_t count = file->count + barrier->count;
     for (size_t turn = 0; turn < 2 * count; turn++) { /* first the groups, then the users */
-        size_t i = turn % count;
+        size_t i = turn < count ? turn : turn - count;
         const struct access_entry *entry =
             i < file->count ? &file->entries[i] : &barrier->entries[i - file->count];
         if (entry->is_group != (turn < count))

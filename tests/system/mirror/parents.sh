@@ -67,6 +67,12 @@ copies_are_read_by ""
 chmod 755 near/home near/home/alice
 copies_are_read_by "1000 1001 1002 1003"
 
+# ---- S3 ignores file permissions
+mkdir far/public
+setfattr -n user.s3.acl -v public-read far/public
+says 0 "this S3 bucket is public" near mirror $source --state public.state -- \
+    toystore --node "$(host 2)" receive public/docs
+
 # ---- a sender and an archive that say nothing about the parents
 # shellcheck disable=SC2016 # the inner shell expands them
 says 0 "older: created with mode 700" near mirror $source --state older.state -- \

@@ -36,8 +36,6 @@ static void find_removals(const struct tree *theirs, const struct tree *old, con
                      !is_directory && (before == NULL || before->identity.has_record));
         free(path);
     }
-    for (uint32_t i = 0; i < old->count; i++)
-        removals->has_buckets |= tree_is_bucket(old, i);
     free(in_old);
     free(in_new);
 }
@@ -46,6 +44,8 @@ void send_guard_require(const struct tree *theirs, const struct tree *old,
                         const struct scanned_tree *new)
 {
     struct removals removals = {.directory = new->run->directory};
+    for (uint32_t i = 0; i < old->count; i++)
+        removals.has_buckets |= tree_is_bucket(old, i);
     find_removals(theirs, old, &new->tree, &removals);
     int status = loss_guard_check_removals(new->run->cli, "mirror", &removals);
     removals_free(&removals);
