@@ -2,6 +2,7 @@
  * which the archive and the index become durable. */
 #include "cli/backup/backup.h"
 
+#include "cli/access/parents.h"
 #include "cli/backup.h"
 #include "cli/backup/chain.h"
 #include "cli/backup/index_file.h"
@@ -85,6 +86,29 @@ static int publish(struct copier *copier, const struct backup_request *request, 
     return EXIT_NO;
 }
 
+/* If the barriers cannot be read, the archive is incomplete, and only root can reach its restore.
+ */
+static void read_barriers(struct copier *copier, struct label *label)
+{
+    struct reply call = {0};
+    int error =
+        parents_visit(copier->io, copier->directory, barriers_add, &label->barriers_above, &call);
+    if (error == 0)
+        error = access_inspect(copier->io, copier->directory, &call);
+    if (error < 0) {
+        fprintf(stderr, "toystore: %s: cannot read the permissions of its parents: %s\n",
+                copier->directory, call.why != NULL ? call.why : strerror(-error));
+        label->barriers_above = (struct barriers){.count = 1};
+        copier->failures++;
+    }
+    label->has_barriers = true;
+    label->barriers_within = label->barriers_above;
+    if (error == 0)
+        barriers_add(&label->barriers_within, &call.attr,
+                     access_acl_among(call.xattrs, call.count));
+    reply_clear(&call);
+}
+
 /* Reads the quotas and classes, and gives the output its label. Snapshots do not have them, so they
  * are the current ones. If they cannot be read, the archive is incomplete. */
 static void prepare_label(struct cli *cli, const struct backup_request *request,
@@ -103,6 +127,8 @@ static void prepare_label(struct cli *cli, const struct backup_request *request,
     for (size_t i = 0; i < CLASS_SETTINGS; i++)
         if (label.top.class[i] == CLASS_INHERITED)
             label.top.class[i] = inherited[i];
+    if (!label.whole_store)
+        read_barriers(copier, &label);
     if (request->index)
         label.link = request->index->next;
     struct buf text = {0};
@@ -121,6 +147,8 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
                             .io = &io,
                             .output = output,
                             .index = request->index,
+                            .cli = cli,
+                            .directory = request->directory,
                             .progress.verb = "written"};
     store_io_open(&io, cli->remote);
     int status = open_top(cli, &io, request->directory, &top);
@@ -130,7 +158,9 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
         passes_run(&copier, top.node);
     }
     settings_free(&settings);
-    if (output->error < 0)
+    if (copier.refusal != EXIT_DONE)
+        status = copier.refusal;
+    else if (output->error < 0)
         status = cli_complain_of_file(request->file, output->error);
     else if (status == EXIT_DONE && (store_io_failed(&io) || !snapshot_was_kept(cli, &copier)))
         status = store_io_explain(&io, request->command);

@@ -17,6 +17,9 @@ struct copier {
     struct tar_output *output;
     struct index *index; /* receives the stamp of each entry that was copied; may be NULL */
     const struct settings *settings;
+    struct cli *cli; /* these two are for increment_guard.h */
+    const char *directory;
+    int refusal; /* its exit status; nothing is written after a refusal */
     struct progress progress;
     unsigned failures; /* entries that could not be copied; each was printed */
     uint64_t vanished; /* entries that were listed, but gone when they were to be read */

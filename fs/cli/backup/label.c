@@ -114,6 +114,14 @@ static bool settings_of(json_t *json, struct directory_settings *ret)
     return true;
 }
 
+/* `json` is NULL if the label has no barriers. */
+static bool barriers_of(json_t *json, struct label *ret)
+{
+    ret->has_barriers = json != NULL;
+    return json == NULL || (barriers_decode(json_array_get(json, 0), &ret->barriers_above) &&
+                            barriers_decode(json_array_get(json, 1), &ret->barriers_within));
+}
+
 /* ---- text ---- */
 
 void chain_link_encode(struct buf *out, const struct chain_link *link)
@@ -137,6 +145,10 @@ void label_encode(struct buf *out, const struct label *label)
         json_object_set_new(json, "link", link_json(&label->link));
     if (label->has_settings)
         json_object_set_new(json, "settings", settings_json(&label->top));
+    if (label->has_barriers)
+        json_object_set_new(json, "barriers",
+                            json_pack("[o,o]", barriers_encode(&label->barriers_above),
+                                      barriers_encode(&label->barriers_within)));
     dump(out, LABEL_PREFIX, json);
 }
 
@@ -149,6 +161,7 @@ void label_decode(struct slice comment, struct label *ret)
     *ret = (struct label){.state = LABEL_VALID};
     if (json_unpack(json, "{s:b, s?b, s?o, s?o}", "whole_store", &whole_store, "checksum",
                     &has_checksum, "link", &link, "settings", &settings) != 0 ||
+        !barriers_of(json_object_get(json, "barriers"), ret) ||
         (link && !link_of(link, &ret->link)) || (settings && !settings_of(settings, &ret->top))) {
         *ret = (struct label){.state = LABEL_MALFORMED};
     } else {

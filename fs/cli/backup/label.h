@@ -4,6 +4,7 @@
 #define TOYSTORE_CLI_BACKUP_LABEL_H
 
 #include "base/buf.h"
+#include "cli/access/barrier.h"
 #include "fs/core/classes/class_list.h"
 
 enum {
@@ -43,6 +44,8 @@ struct label {
     bool has_checksum;             /* one follows the end marker, if the archive has members */
     bool has_settings;             /* a directory without a comment has no quota or class */
     struct directory_settings top; /* of "./", including the class that it inherits */
+    bool has_barriers;             /* the next two are known; never for a whole store */
+    struct barriers barriers_above, barriers_within; /* above "./"; those and "./" itself */
 };
 
 bool chain_link_follows(const struct chain_link *link, uint64_t id);

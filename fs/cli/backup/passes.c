@@ -4,6 +4,7 @@
 #include "cli/backup/bucket_export.h"
 #include "cli/backup/changes.h"
 #include "cli/backup/format.h"
+#include "cli/backup/increment_guard.h"
 #include "cli/backup/omissions.h"
 
 #include "fs/core/store/fs_priv.h"
@@ -32,7 +33,8 @@ struct passes {
 
 static bool can_continue(const struct copier *copier)
 {
-    return !store_io_failed(copier->io) && copier->output->error == 0;
+    return !store_io_failed(copier->io) && copier->output->error == 0 &&
+           copier->refusal == EXIT_DONE;
 }
 
 static void note_sighting(struct passes *passes, const struct scan_entry *entry)
@@ -85,6 +87,13 @@ static void first_pass(struct passes *passes, struct index *index)
               needs_attributes ? VFS_LIST_BRIEF : VFS_LIST_NAMES, true);
     passes->scanned_ms = store_io_now_ms(copier->io);
     report_omissions(copier, &scan);
+    copier->refusal = increment_guard_check(copier->cli, copier->directory, &scan, index,
+                                            passes->buckets.before.stamps.count > 0);
+    if (copier->refusal != EXIT_DONE) {
+        copier->failures++; /* so that no version is listed as removed */
+        scan_free(&scan);
+        return;
+    }
     settings_stamp(copier->settings, &scan, true);
     changes_select_deleted(&scan, index, CHANGES_MISSING, &deleted);
     changes_mark(&scan, index);

@@ -6,6 +6,7 @@
 #include "cli/backup/bucket_access.h"
 #include "cli/backup/bucket_restore.h"
 #include "cli/backup/chain_store.h"
+#include "cli/backup/extract_access.h"
 #include "cli/backup/implied.h"
 #include "cli/backup/selection.h"
 #include "cli/cli.h"
@@ -197,6 +198,8 @@ static int begin_archive(struct extraction *extraction, const struct restore_req
 {
     const struct chain_link *link = &label->link;
     int status = check_next(extraction->io, request, chain, label, file);
+    if (status == EXIT_DONE)
+        status = extract_access_begin(extraction, label, true);
     if (status == EXIT_DONE && extraction->top == NULL)
         status = open_target(extraction, request);
     if (status != EXIT_DONE)
@@ -264,6 +267,21 @@ static int restore_all(struct extraction *extraction, const struct restore_reque
     return status == EXIT_DONE && extraction->failures > 0 ? EXIT_NO : status;
 }
 
+/* The last archive says which users the source has kept out. */
+static int open_target_of_selection(struct extraction *extraction,
+                                    const struct restore_request *request,
+                                    const struct chain *chain)
+{
+    struct label last;
+    const char *file = chain->files[chain->count - 1];
+    if (!tar_reader_peek(file, &last)) {
+        report_path(file, "changed while it was being read");
+        return EXIT_NO;
+    }
+    int status = extract_access_begin(extraction, &last, false);
+    return status == EXIT_DONE ? open_target(extraction, request) : status;
+}
+
 static int restore_only(struct extraction *extraction, const struct restore_request *request,
                         const struct chain *chain)
 {
@@ -271,7 +289,7 @@ static int restore_only(struct extraction *extraction, const struct restore_requ
     struct label last;
     int status = selection_read(&selection, chain->files, chain->count, request->only,
                                 verification_of(request))
-                     ? open_target(extraction, request)
+                     ? open_target_of_selection(extraction, request, chain)
                      : EXIT_NO;
     if (status == EXIT_DONE) {
         if (tar_reader_peek(chain->files[chain->count - 1], &last))

@@ -134,7 +134,8 @@ static int list_losses(struct cli *cli, struct loss_list *record, struct loss_li
     loss_record_deliver(cli->remote, DEADLINE_MS, cluster, undelivered);
     warn_of_undelivered(undelivered);
     if (cli->check)
-        return undelivered->count > 0 ? EXIT_NO_QUORUM : loss_guard_check(cli, "backup");
+        return loss_guard_check_removals(
+            cli, "backup", &(struct removals){.directory = "", .is_whole_copy = true});
     enum toystore_status status = loss_record_read(cli->remote, DEADLINE_MS, record);
     if (status != TOYSTORE_OK)
         return fail(cli, "read", status);

@@ -34,6 +34,9 @@ void fuzz_example(struct prng *prng, struct buf *out)
         .link = {.chain = prng_next(prng), .number = 3, .id = prng_next(prng)},
         .has_settings = true,
         .top = {.quota_bytes = prng_next(prng), .class = {(uint8_t)prng_below(prng, 3)}}};
+    struct stat parent = {.st_mode = (mode_t)prng_below(prng, ACCESSPERMS), .st_uid = 1};
+    label.has_barriers = true;
+    barriers_add(&label.barriers_above, &parent, slice_of(NULL, 0));
     for (uint64_t id = prng_below(prng, 2 * FOLLOWS_MAX); id <= 2 * FOLLOWS_MAX; id++)
         chain_link_allow(&label.link, id);
     if (prng_below(prng, 2) == 0)

@@ -1,6 +1,6 @@
 foreach name : ['backup_index', 'backup_label', 'pax_records']
   fuzz_programs += {name: executable('fuzz_' + name, 'fuzz_' + name + '.c',
-    objects: toystore_cli.extract_objects(backup_decoder_sources),
+    objects: toystore_cli.extract_objects(backup_decoder_sources, 'access/barrier.c'),
     link_with: [fs_lib, wire_lib, base_lib], dependencies: [fuzz_driver, jansson])}
 endforeach
 

@@ -121,6 +121,8 @@ done
 chmod +x bin/*
 night() { NOW=2030-01-$1 FAILING=${2:-} PATH=$work/bin:$PATH sh "$nightly" "$work/nights"; }
 weeks_are() { [ "$(cd nights && echo *)" = "$1" ] || fail "the weeks are $(echo nights/*)"; }
+says 1 "no old backup is deleted" night 01
+acknowledge_losses 1
 says 0 "" night 01
 says 0 "" night 07
 says 3 "cannot read the record of losses" night 14 losses
