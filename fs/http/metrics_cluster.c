@@ -53,9 +53,12 @@ static void add_verdict(struct metrics_page *page, const struct cluster_view *vi
         metrics_printf(page, "toystore_cluster_verdict_age_seconds %.3f\n", view->age_s);
     add_gauge(page, "cluster_healthy", json_object_get(verdict, "healthy"),
               "1 if toystore status exits with 0.");
+    add_gauge(page, "cluster_can_stop_nodes",
+              json_object_get(json_object_get(verdict, "tolerance"), "can_stop"),
+              "Storage nodes that can still fail while reads and writes go on.");
     add_gauge(page, "cluster_can_fail_nodes",
               json_object_get(json_object_get(verdict, "tolerance"), "can_fail"),
-              "Storage nodes that can still fail without a loss of data.");
+              "Storage nodes that can still be lost without a loss of data.");
     add_gauge(page, "cluster_nodes", json_object_get(verdict, "nodes"),
               "Storage nodes in the cluster's newest layout.");
     add_gauge(page, "cluster_nodes_up", json_object_get(verdict, "nodes_up"),

@@ -18,11 +18,15 @@ groups:
       - alert: ToystoreTrouble
         expr: max by (what, text) (toystore_trouble) > 0
         annotations: {summary: "{{ $labels.text }}"}
-      # With one copy, no node can ever fail.
+      # With one copy, no node can ever fail. Members of an earlier release have only the second metric.
       - alert: ToystoreNoNodeCanFail
+        expr: (max(toystore_cluster_can_stop_nodes) or max(toystore_cluster_can_fail_nodes)) < 1 and max(toystore_cluster_copies) > 1
+        for: 15m
+        annotations: {summary: "the failure of one more node may stop reads or writes; run toystore status"}
+      - alert: ToystoreNoNodeCanBeLost
         expr: max(toystore_cluster_can_fail_nodes) < 1 and max(toystore_cluster_copies) > 1
         for: 15m
-        annotations: {summary: "the failure of one more node may lose data; run toystore status"}
+        annotations: {summary: "the loss of one more node may lose data; run toystore status"}
       - alert: ToystoreSingleCopy
         expr: max by (id, node) (toystore_cluster_warning{id=~"single_copy|one_data_node"}) > 0
         for: 5m

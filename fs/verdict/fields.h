@@ -17,6 +17,13 @@ static inline long long field_number(const json_t *report, const char *name)
     return json_integer_value(json_object_get(report, name));
 }
 
+/* Like field_number(), but a negative number counts as 0. */
+static inline size_t field_count(const json_t *object, const char *name)
+{
+    long long value = field_number(object, name);
+    return value > 0 ? (size_t)value : 0;
+}
+
 static inline bool field_is_true(const json_t *report, const char *name)
 {
     return json_is_true(json_object_get(report, name));

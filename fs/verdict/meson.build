@@ -8,6 +8,7 @@ verdict_lib = static_library('toystore_verdict', files(
   'records.c',
   'secrets.c',
   'summary.c',
+  'tolerance.c',
   'verdict.c',
   'warnings.c',
   'witness.c',

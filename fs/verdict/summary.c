@@ -4,19 +4,13 @@
 
 #include <stdio.h>
 
-static size_t count_of(const json_t *report, const char *name)
-{
-    long long value = field_number(report, name);
-    return value > 0 ? (size_t)value : 0;
-}
-
 /* Returns how full the device is that stops this node's writes first, or -1. An older node reports
  * only the total of its disks. */
 static int node_percent_full(const json_t *status)
 {
-    size_t size = count_of(status, "disk_bytes"), free = count_of(status, "disk_free_bytes");
+    size_t size = field_count(status, "disk_bytes"), free = field_count(status, "disk_free_bytes");
     if (json_is_integer(json_object_get(status, "full_percent")))
-        return (int)min_size(count_of(status, "full_percent"), 100);
+        return (int)min_size(field_count(status, "full_percent"), 100);
     return size > 0 && free <= size ? (int)((double)(size - free) * 100 / (double)size) : -1;
 }
 
@@ -75,9 +69,9 @@ static const char *describe_failing_reads(const struct judgement *judgement, siz
     const json_t *layout = judgement->layout;
     const char *reads = json_string_value(json_object_get(judgement_survey(judgement), "reads"));
     size_t members = json_array_size(json_object_get(layout, "members"));
-    size_t stripe = count_of(layout, "stripe");
+    size_t stripe = field_count(layout, "stripe");
     if (reads == NULL && stripe != 0) {
-        size_t shards = min_size(stripe + count_of(layout, "replicas") - 1, members);
+        size_t shards = min_size(stripe + field_count(layout, "replicas") - 1, members);
         if (shards < stripe + absent)
             reads = "too_few_shards";
         else if (judgement->verdict->lacks_chunks || warning_count(judgement, "disk_absent") > 0)
@@ -126,12 +120,8 @@ static const char *describe_availability(const struct judgement *judgement, size
     if (roles.witnesses + roles.standby > 0)
         return describe_with_witnesses(judgement, &roles, absent);
     size_t members = json_array_size(json_object_get(layout, "members"));
-    size_t copies = min_size(count_of(layout, "replicas"), members);
-    size_t writes = count_of(layout, "write_quorum"), reads = count_of(layout, "read_quorum");
-    if (members < count_of(layout, "replicas")) /* reads need only overlap every write */
-        reads = copies + 1 - min_size(writes, copies);
-    size_t quorum = max_size(writes, reads);
-    size_t wanted = min_size(max_size(copies / 2 + 1, quorum), copies);
+    struct layout_quorums quorums = layout_quorums_of(layout);
+    size_t copies = quorums.replicas, wanted = quorums.service;
     if (absent + wanted > copies)
         return copies == members || members - absent < wanted ? "reads and writes fail"
                                                               : "some reads and writes fail";
@@ -155,29 +145,11 @@ void judge_tolerance(struct judgement *judgement)
     if (json_array_size(judgement->warnings) > 0 || copies == 0 ||
         json_object_get(survey, "can_lose_replicated") == NULL)
         return;
-    if (count_of(survey, "can_lose_replicated") < (copies - 1) / 2 ||
+    if (field_count(survey, "can_lose_replicated") < (copies - 1) / 2 ||
         !field_is(survey, "reads", "ok"))
         warning_add(judgement, "tolerance_reduced", WARNING_CONDITION, NULL,
                     "some data has fewer confirmed copies than it should; stop no node, and if "
                     "this lasts, run toystore repair");
-}
-
-static json_t *describe_tolerance(const json_t *survey, bool has_full_witness)
-{
-    if (json_object_get(survey, "can_lose_replicated") == NULL)
-        return json_pack("{s:n, s:n, s:s}", "can_fail", "replicated", "text",
-                         "fault tolerance unknown");
-    json_t *coded = json_object_get(survey, "can_lose_coded");
-    size_t replicated = count_of(survey, "can_lose_replicated");
-    size_t least = coded ? min_size(replicated, count_of(survey, "can_lose_coded")) : replicated;
-    bool stops_writes = least > 0 && ((json_object_get(survey, "can_lose_writable") != NULL &&
-                                       count_of(survey, "can_lose_writable") < least) ||
-                                      has_full_witness);
-    return json_pack("{s:I, s:I, s:O*, s:o*, s:o}", "can_fail", (json_int_t)least, "replicated",
-                     (json_int_t)replicated, "coded", coded, "stops_writes",
-                     stops_writes ? json_true() : NULL, "text",
-                     json_sprintf("%zu more node%s can fail%s", least, least == 1 ? "" : "s",
-                                  stops_writes ? " without data loss, but writes then stop" : ""));
 }
 
 static json_t *describe_last_check(const json_t *status)
@@ -185,7 +157,7 @@ static json_t *describe_last_check(const json_t *status)
     json_t *result = json_object_get(status, "check_result");
     json_t *age_s = json_object_get(status, "check_age_seconds"), *text;
     char age[AGE_TEXT_SIZE];
-    format_age((int64_t)count_of(status, "check_age_seconds"), age);
+    format_age((int64_t)field_count(status, "check_age_seconds"), age);
     if (age_s == NULL)
         text = json_sprintf("last check: %s", result != NULL ? text_of(result) : "unknown");
     else
@@ -231,11 +203,9 @@ void write_summary(struct judgement *judgement)
     size_t absent = min_size(count_absent(judgement), nodes);
     int full = percent_full(judgement);
     struct ring_roles roles = ring_roles_of(judgement);
-    json_t *tolerance =
-        describe_tolerance(judgement_survey(judgement),
-                           roles.witnesses > 0 && warning_count(judgement, "witness_full") > 0);
+    json_t *tolerance = describe_tolerance(judgement);
     const char *healthy_state = json_array_size(judgement->advisories) > 0 ? "advisory" : "well";
-    verdict->copies = count_of(judgement->layout, "replicas");
+    verdict->copies = field_count(judgement->layout, "replicas");
     write_brief(judgement, nodes, absent, full);
     json_t *summary = nodes == 0
                           ? json_string(verdict->brief)

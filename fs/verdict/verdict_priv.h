@@ -89,6 +89,19 @@ void format_roles(const struct ring_roles *roles, char ret[NAMES_SIZE]);
 /* Warns while new data has one copy, and about witnesses that should not be on standby. */
 void judge_witnesses(struct judgement *judgement);
 
+/* ---- tolerance.c ---- */
+
+/* Of a replicated partition in a layout without witnesses. */
+struct layout_quorums {
+    size_t replicas;
+    size_t put;     /* acknowledge a put */
+    size_t service; /* are needed for both reads and writes */
+};
+
+struct layout_quorums layout_quorums_of(const json_t *layout);
+/* Returns the verdict's "tolerance". Call this after all warnings have been added. */
+json_t *describe_tolerance(const struct judgement *judgement);
+
 /* ---- the other steps ---- */
 
 void judge_troubles(struct judgement *judgement); /* nodes.c: the members' own warnings */

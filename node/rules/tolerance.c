@@ -25,6 +25,16 @@ static int spare_answers(const struct electorate *electorate, unsigned at, uint3
            (int)(electorate->layouts[at].n - electorate->layouts[at].q + 1);
 }
 
+/* Returns the number of `members` beyond the read and write quorums of a layout. Coded data needs
+ * no more: without enough shards, a writer stores copies. */
+static int spare_voters(const struct electorate *electorate, unsigned at, uint32_t members,
+                        uint32_t full)
+{
+    uint32_t voters = members & electorate->layouts[at].mask;
+    return min_int(count(voters) - (int)electorate->layouts[at].r,
+                   count(voters & ~full) - (int)electorate->layouts[at].q);
+}
+
 uint32_t tolerance_compare(const struct electorate *electorate, uint32_t members,
                            const uint64_t digests[ELECTORATE_MAX])
 {
@@ -65,8 +75,7 @@ static void add_partition(struct tolerance *sum, const struct electorate *electo
     int spare = INT_MAX;
     for (unsigned at = 0; at < electorate->layout_count; at++) {
         spare = min_int(spare, spare_answers(electorate, at, sound));
-        sum->writable = min_int(sum->writable, count(sound & electorate->layouts[at].mask) -
-                                                   (int)electorate->layouts[at].q);
+        sum->writable = min_int(sum->writable, spare_voters(electorate, at, sound, known->full));
     }
     sum->unanswered += spare < 0;
     sum->unreadable += !electorate_has(electorate, serving, QUORUM_READ);

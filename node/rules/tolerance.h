@@ -16,6 +16,7 @@ struct replica_evidence {
     uint32_t compared;   /* has every acknowledged key; see tolerance_compare() */
     uint32_t has_bodies; /* has the body of each of its heads */
     uint32_t hinted;     /* another node has hints for it */
+    uint32_t full;       /* refuses new data */
     bool is_empty;       /* the compared replicas have no keys */
 };
 
@@ -26,7 +27,7 @@ struct tolerance {
     /* So many more nodes can be lost for good, whichever they are, and all acknowledged data is
      * still there. Negative: some of it may exist only on nodes that do not count. */
     int replicated, coded; /* `coded` is INT_MAX without a stripe */
-    int writable;          /* so many more can fail before writes stop */
+    int writable;          /* so many more can fail, and each partition keeps all quorums */
     /* Numbers of partitions: */
     uint32_t unanswered;  /* in which too few replicas answer to meet every write quorum */
     uint32_t undecodable; /* in which fewer than k replicas of coded data answer */

@@ -57,6 +57,7 @@ unit_tests = {
   'record_cache': [store_lib],
   'secret': [secret_lib, base_lib],
   'siblings': [fs_lib, wire_lib],
+  'tolerance': [rules_lib],
   'replica': [core_lib],
   'replica_rules': [core_lib],
   'rpc': [core_lib],

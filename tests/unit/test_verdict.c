@@ -251,6 +251,69 @@ static void failing_disks_on_most_nodes_endanger_writes(void **state)
     assert_non_null(strstr(verdict.brief, "some writes may fail"));
 }
 
+static void expect_tolerance(int can_stop, int can_fail, const char *text)
+{
+    verdict_clear(&verdict);
+    verdict_make(&(struct verdict_evidence){cluster, &records, NULL}, &verdict);
+    const json_t *tolerance = json_object_get(verdict.json, "tolerance");
+    assert_int_equal(field_number(tolerance, "can_stop"), can_stop);
+    assert_int_equal(field_number(tolerance, "can_fail"), can_fail);
+    if (text != NULL)
+        assert_string_equal(strrchr(field_text(verdict.json, "summary"), ';'), text);
+}
+
+static void a_node_can_fail_only_if_service_goes_on(void **state)
+{
+    (void)state;
+    json_t *survey = json_object_get(cluster, "tolerance");
+    json_object_set_new(survey, "can_lose_writable", json_integer(1));
+    expect_tolerance(1, 1, "; 1 more node can fail");
+    json_object_set_new(survey, "can_lose_coded", json_integer(0));
+    expect_tolerance(0, 0, "; 0 more nodes can fail");
+    json_object_set_new(survey, "can_lose_coded", json_integer(2));
+    json_object_set_new(survey, "can_lose_writable", json_integer(0));
+    expect_tolerance(0, 1, "; 0 more nodes can fail, but data survives the loss of 1");
+    json_object_set_new(survey, "can_lose_writable", json_integer(1));
+    json_object_set_new(report_of("n2"), "troubles",
+                        json_pack("[{s:s, s:s}]", "what", "disk_failing", "member", "n2"));
+    expect_tolerance(0, 1, NULL);
+}
+
+static json_t *layout_with(int nodes, int copies, int writes, int reads)
+{
+    json_t *members = json_array();
+    for (int i = 0; i < nodes; i++)
+        json_array_append_new(members, json_integer(i));
+    return json_pack("{s:o, s:i, s:i, s:i}", "members", members, "replicas", copies, "write_quorum",
+                     writes, "read_quorum", reads);
+}
+
+/* Such a survey lacks "can_lose_writable". */
+static void the_survey_of_an_earlier_release_promises_no_more(void **state)
+{
+    static const struct {
+        int nodes, copies, writes, reads, can_lose, can_stop;
+    } cases[] = {{1, 3, 2, 2, 0, 0}, {2, 3, 2, 2, 1, 0}, {3, 1, 1, 1, 0, 0}, {3, 2, 2, 1, 1, 0},
+                 {4, 4, 3, 2, 2, 1}, {4, 4, 3, 2, 1, 0}, {5, 5, 3, 3, 2, 2}, {3, 3, 3, 1, 2, 0},
+                 {3, 3, 1, 3, 1, 0}, {3, 3, 2, 2, 1, 1}};
+    (void)state;
+    json_t *layouts = json_object_get(json_object_get(cluster, "ring"), "layouts");
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        json_array_set_new(
+            layouts, 0,
+            layout_with(cases[i].nodes, cases[i].copies, cases[i].writes, cases[i].reads));
+        json_object_set_new(json_object_get(cluster, "tolerance"), "can_lose_replicated",
+                            json_integer(cases[i].can_lose));
+        expect_tolerance(cases[i].can_stop, cases[i].can_lose, NULL);
+    }
+    json_array_insert_new(layouts, 0, layout_with(2, 3, 2, 2)); /* the third node is joining */
+    expect_tolerance(0, 1, NULL);
+    json_array_remove(layouts, 0);
+    json_object_set_new(report_of("n2"), "troubles",
+                        json_pack("[{s:s, s:s}]", "what", "disk_full", "member", "n2"));
+    expect_tolerance(0, 1, NULL);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -268,6 +331,8 @@ int main(void)
         TEST(coded_reads_fail_only_if_there_is_coded_data),
         TEST(delayed_writes_do_not_prove_a_restart),
         TEST(failing_disks_on_most_nodes_endanger_writes),
+        TEST(a_node_can_fail_only_if_service_goes_on),
+        TEST(the_survey_of_an_earlier_release_promises_no_more),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -65,8 +65,8 @@ static void print_tolerance(const json_t *tolerance)
             replicated == 1 ? "" : "s");
     if (json_object_get(tolerance, "coded") != NULL)
         fprintf(stderr, ", and coded data %lld", field_number(tolerance, "coded"));
-    if (field_is_true(tolerance, "stops_writes"))
-        fputs(", but writes then stop", stderr);
+    if (field_number(tolerance, "can_stop") < field_number(tolerance, "can_fail"))
+        fputs(", but reads or writes then stop", stderr);
     fputc('\n', stderr);
 }
 

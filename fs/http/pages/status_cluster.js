@@ -26,14 +26,15 @@ function warning_item(warning) {
 }
 
 function show_overview(report) {
-    const {can_fail, replicated, coded, stops_writes} = report.tolerance;
+    const {can_stop, can_fail, replicated, coded} = report.tolerance;
     const classes = `replicated: ${known(replicated, count)}, erasure-coded: ${known(coded, count)}`;
     const witnesses = report.witnesses ? report.witnesses.active + report.witnesses.standby : 0;
     show("overview",
          fact("Storage nodes up", `${count(report.nodes_up)} of ${count(report.nodes)}`,
               report.witnesses ? `including ${plural(witnesses, "witness", "witnesses")}` : ""),
-         fact("Nodes that can fail", known(can_fail, count),
-              stops_writes ? "without data loss, but writes then stop" : coded === undefined ? "" : classes),
+         fact("Nodes that can fail", known(can_stop, count), "while reads and writes go on"),
+         fact("Nodes that can be lost", known(can_fail, count),
+              coded === undefined ? "without losing data" : `without losing data (${classes})`),
          fact("Copies", known(report.copies, count), ""),
          fact("Full", known(report.percent_full, percent), "where writes would stop first"));
 }

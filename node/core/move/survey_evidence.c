@@ -77,6 +77,7 @@ static void absorb_reply(struct core *core, struct survey *survey, const struct 
     struct survey_hints_reply hints;
     struct missing_reply counts;
     node = node != NULL && node->answer == ANSWER_AWAITED ? node : &outsider;
+    node->is_full = members_condition(core, answer->from)->disk_full;
     if (answer->status == TOYSTORE_NO_METHOD && !protocol_allows(core, PROTOCOL_BODIES)) {
         node->answer = older_answer(core, survey, answer->from); /* its records have their values */
         return;
@@ -165,6 +166,8 @@ static struct replica_evidence evidence_now(const void *arg, uint32_t partition,
             known.unknown |= 1U << i;
         if (node->is_hinted)
             known.hinted |= 1U << i;
+        if (node->is_full)
+            known.full |= 1U << i;
         if (node->stuck == 0 && node->untried == 0)
             known.has_bodies |= 1U << i;
     }

@@ -23,7 +23,7 @@ struct surveyed_node {
     node_id id;
     enum node_answer answer;
     uint64_t stuck, untried; /* chunks whose bodies it lacks */
-    bool may_be_removed, is_hinted;
+    bool may_be_removed, is_hinted, is_full;
     struct slice entries; /* of an ANSWER_FULL, while that is read */
 };
 

@@ -28,8 +28,7 @@ void report_tolerance_fields(const struct core *core, struct json *json,
     json_i64(json, "can_lose_replicated", now->replicated > 0 ? now->replicated : 0);
     if (view_oldest(core)->stripe != 0)
         json_i64(json, "can_lose_coded", now->coded > 0 ? now->coded : 0);
-    if (now->writable < now->replicated)
-        json_i64(json, "can_lose_writable", now->writable > 0 ? now->writable : 0);
+    json_i64(json, "can_lose_writable", now->writable > 0 ? now->writable : 0);
     if (!tolerance_keeps_all(&result->at_best))
         json_bool(json, "needs_absent_nodes", true);
     bool is_witnessed = view_newest(core)->witnessed && result->other_view.node == 0;

@@ -57,6 +57,7 @@ def check_healthy_cluster():
     browser.wait("members, and no warnings", lambda: texts("#members tr") and not texts("#warnings-section"))
     shows("#health", "3 of 3 nodes")
     shows("#overview div", "Nodes that can fail 1")
+    shows("#overview div", "Nodes that can be lost 1")
     assert len(texts(".node")) == 3 and browser.evaluate("document.querySelectorAll('.arc.pale').length") == 3
     shows(".node", IMAGE, f"{work}/d1 ok metadata and chunks")
     shows(".node", SCRIPT, f"{work}/d2 ok metadata", f"{work}/hdd ok chunks", " MiB")
@@ -78,10 +79,12 @@ def check_reports_that_cannot_be_trusted():
         wait_for_banner("bad", "State unknown")
         has_nothing_green()
     replace_report("return Response.json({...report, snapshots: null, mirrors: null, percent_full: null,"
-                   "tolerance: {can_fail: null}})")
+                   "tolerance: {can_stop: null, can_fail: null}})")
     wait_for_banner("good", "All is well")
     assert texts("#snapshots") == texts("#mirrors") == ["unknown"]
-    shows("#overview", "Nodes that can fail unknown", "Full unknown")
+    shows("#overview", "Nodes that can fail unknown", "Nodes that can be lost unknown", "Full unknown")
+    replace_report("return Response.json({...report, tolerance: {can_stop: 0, can_fail: 1}})")
+    shows("#overview", "Nodes that can fail 0", "Nodes that can be lost 1")
     # The computer sleeps for an hour, and its next request hangs.
     replace_report("window.hangs = true; await new Promise(() => {})")
     browser.wait("a hanging request", lambda: browser.evaluate("window.hangs"))

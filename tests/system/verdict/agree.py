@@ -1,6 +1,6 @@
 """agree.py HOST...: compares the verdicts of the command, the two routes and the metrics of each member.
 
-Prints "STATE CAN_FAIL [ID:NODE ...]" if they are all the same, and fails otherwise.
+Prints "STATE [CAN_STOP/]CAN_FAIL [ID:NODE ...]" if they are all the same, and fails otherwise.
 """
 import concurrent.futures
 import json
@@ -15,15 +15,17 @@ def fetch(host, name):
         return reply.read().decode()
 
 
-def essence(state, can_fail, warnings):
-    return " ".join([state, str(can_fail), *sorted({f"{id}:{node or ''}" for id, node in warnings})])
+def essence(state, can_stop, can_fail, warnings):
+    numbers = str(can_fail) if can_stop == can_fail else f"{can_stop}/{can_fail}"
+    return " ".join([state, numbers, *sorted({f"{id}:{node or ''}" for id, node in warnings})])
 
 
 def of_json(verdict):
     assert verdict["healthy"] == (verdict["state"] != "warning"), verdict
     assert ("all is well" in verdict["summary"]) == (not verdict["warnings"]), verdict
     warnings = [(warning["id"], warning["node"]) for warning in verdict["warnings"]]
-    return essence(verdict["state"], verdict["tolerance"]["can_fail"], warnings)
+    tolerance = verdict["tolerance"]
+    return essence(verdict["state"], tolerance["can_stop"], tolerance["can_fail"], warnings)
 
 
 def of_command(host):
@@ -52,7 +54,7 @@ def of_metrics(host):
     if values["verdict_known"] != "1":
         return "unknown"
     state = "warning" if values["healthy"] == "0" else "advisory" if warnings else "well"
-    return essence(state, values.get("can_fail_nodes"), warnings)
+    return essence(state, values.get("can_stop_nodes"), values.get("can_fail_nodes"), warnings)
 
 
 with concurrent.futures.ThreadPoolExecutor(16) as pool:

@@ -28,6 +28,8 @@ await_status 1 "the witness n3 is over 85 % full"
 rm "$work/d3/filler"
 fill 3 2048
 await_status 1 "the witness n3 is full: writes stop if a data node fails"
+says_none_can_fail() { ts 1 status --json | grep "; 0 more nodes can fail"; }
+wait_for 30 says_none_can_fail || fail "a node can fail beside a full witness"
 status_says 1 "reads and writes go on" >/dev/null || fail "status: $(status_says 1 .)"
 ! status_says 1 "(9[0-9]|100) % full," >/dev/null || [ "$(df --output=pcent "$work" | tr -dc 0-9)" -ge 85 ] ||
     fail "the percentage includes the witness"

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/common.sh"
 
 start_cluster 2 "${options[@]}" --replicas 2
-stops_writes() { ts 1 status --json | grep "1 more node can fail without data loss, but writes then stop"; }
+stops_writes() { ts 1 status --json | grep "0 more nodes can fail, but data survives the loss of 1"; }
 wait_for 30 stops_writes || fail "two nodes claim that one can fail"
 start_mount m --seed "$(host 1)" --seed "$(host 2)"
 write_or_fail first 3000
