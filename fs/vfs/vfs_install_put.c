@@ -94,10 +94,14 @@ static void install_on_link_confirmed(void *arg, int error, const struct links_r
 
 void install_confirm(struct install *install)
 {
+    const struct published *base = &vfs_content(install->file)->base;
     struct seen file = install_own_file(install);
     if (has_other_names(install))
         links_confirm(install->fs, &file, install->base.call.key, install_on_link_confirmed,
                       install);
+    else if (base->born && links_name_is_late(install->fs, &base->record_op, install->record_ns))
+        links_confirm_late(install->fs, &base->file, &base->record_op, install->base.call.key,
+                           install_on_link_confirmed, install);
     else
         install_on_link_confirmed(install, 0, NULL);
 }
@@ -215,6 +219,7 @@ static void install_on_published(void *arg, int error)
 void install_record(struct install *install)
 {
     struct content *content = vfs_content(install->file);
+    install->record_ns = fs_now_ns(install->fs);
     if (!content->base.born) {
         content_name_record(content, install->base.call.key);
         install->file->claim = RECORD_OURS;

@@ -14,6 +14,7 @@ struct install {
     /* Of the current try. */
     struct seen target;     /* the name's entry; kind TOMBSTONE: none */
     struct toystore_op put; /* the version of our entry */
+    uint64_t record_ns;     /* when RECORD began */
     struct vfs_node *dead;  /* borrowed: the directory or an ancestor, if it has been removed */
     bool is_synced;         /* the file's record and all that it names are durable */
     bool is_confirmed;      /* vfs_confirm() has ended while the name had an entry */

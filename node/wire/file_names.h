@@ -8,7 +8,10 @@
 #include "wire/file_pieces.h"
 
 enum {
-    FILE_NAMES_SIZE_MAX = 256 * 1024 /* bytes of all names: the record must fit into a value */
+    FILE_NAMES_SIZE_MAX = 256 * 1024, /* bytes of all names: the record must fit into a value */
+    /* A name that follows its record by more than this is *late*: a repair may have linked the
+     * file into lost+found meanwhile, where it may have been deleted. */
+    FILE_NAME_LATE_MS = 5000
 };
 
 enum file_name_found {

@@ -131,7 +131,7 @@ struct update {
     int more;         /* change in the number of names that are not in doubt */
     int count_arg;    /* argument of links_adjust_bucket_count() or links_set_bucket_count() */
     bool confirm;     /* argument of links_adjust_bucket_count() */
-    struct toystore_op sealed; /* links_seal(): the version that the record must have */
+    struct toystore_op expected; /* the version for links_seal() and links_confirm_late() */
     unsigned tries;
     links_done_fn *done;
     void *arg;
@@ -279,6 +279,31 @@ void links_confirm(struct fs *fs, const struct seen *file, struct slice key, lin
     update_begin(update);
 }
 
+/* A new session shows a stall that the clock has missed, as in a paused virtual machine. */
+bool links_name_is_late(struct fs *fs, const struct toystore_op *record_op, uint64_t record_ns)
+{
+    struct toystore_op session = fs_session(fs);
+    return fs_now_ns(fs) - record_ns > FILE_NAME_LATE_MS * 1000000ULL ||
+           !session_equal(record_op, &session);
+}
+
+static int edit_confirm_late(struct update *update, struct file_names *names)
+{
+    return op_equal(&update->version.op, &update->expected) ? NOTHING_TO_PUT
+                                                            : edit_confirm(update, names);
+}
+
+void links_confirm_late(struct fs *fs, const struct toystore_op *file,
+                        const struct toystore_op *record_op, struct slice key, links_done_fn *done,
+                        void *arg)
+{
+    struct update *update =
+        update_new(fs, &(struct seen){.file = *file}, LINKS_CONFIRM, key, done, arg);
+    update->edit = edit_confirm_late;
+    update->expected = *record_op;
+    update_begin(update);
+}
+
 /* ---- removing a name ---- */
 
 static int edit_doubt(struct update *update, struct file_names *names)
@@ -317,14 +342,14 @@ static int edit_seal(struct update *update, struct file_names *names)
 {
     (void)names;
     update->version.attributes.flags |= FLAG_CLOSING;
-    return op_equal(&update->version.op, &update->sealed) ? 0 : -ECANCELED;
+    return op_equal(&update->version.op, &update->expected) ? 0 : -ECANCELED;
 }
 
 void links_seal(struct fs *fs, const struct seen *file, links_done_fn *done, void *arg)
 {
     struct update *update = update_new(fs, file, LINKS_IN_DOUBT, slice_of(NULL, 0), done, arg);
     update->edit = edit_seal;
-    update->sealed = file->record_op;
+    update->expected = file->record_op;
     update_begin(update);
 }
 

@@ -56,6 +56,14 @@ void links_add(struct fs *fs, const struct seen *file, struct slice key, struct 
  * deleted meanwhile, and the reference must be deleted. */
 void links_confirm(struct fs *fs, const struct seen *file, struct slice key, links_done_fn *done,
                    void *arg);
+/* Returns true if a repair may have found the record `record_op`, which this process began to put
+ * at `record_ns`, without its first name. Call this after that name was put. */
+bool links_name_is_late(struct fs *fs, const struct toystore_op *record_op, uint64_t record_ns);
+/* Like links_confirm(), for such a late name. Puts nothing if the record still has the version
+ * `record_op`. */
+void links_confirm_late(struct fs *fs, const struct toystore_op *file,
+                        const struct toystore_op *record_op, struct slice key, links_done_fn *done,
+                        void *arg);
 /* Marks the name `key` as in doubt in the file record, before that name is deleted. Puts nothing if
  * the file has no other name. May call `done` before returning. A deleted file is not an error. */
 void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,

@@ -80,6 +80,7 @@ struct publication {
     bool replaces;                 /* the put of the record under way replaces the base's */
     struct toystore_op made_from;  /* see chunks/file_record.h */
     struct toystore_op put_record; /* a record that this publication has put for a small file */
+    uint64_t put_record_ns;        /* when the last put of a record was sent */
     struct toystore_op put_record_from; /* the version of the entry that it was made from */
     bool included;                      /* the base already contains the frozen changes */
     bool others_record;                 /* put_record replaced a record of another mount */

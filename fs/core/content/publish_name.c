@@ -20,6 +20,19 @@ static void name_on_link_confirmed(void *arg, int error, const struct links_reco
         publish_end(publication, error);
 }
 
+/* If the record is gone, so is the data, and the next lookup deletes the name. After any other
+ * error the record may have the changes, which must not be applied twice. */
+static void name_on_late_confirmed(void *arg, int error, const struct links_record *record)
+{
+    struct publication *publication = arg;
+    (void)record;
+    if (error == -ENOENT)
+        publication->why = "another client deleted it, perhaps in lost+found, while this mount "
+                           "was stalled";
+    publication->last_try = publication->last_try || error < 0;
+    publish_end(publication, error == -ENOENT ? -EIO : error);
+}
+
 static void name_on_put(void *arg, const struct toystore_result *result)
 {
     struct publication *publication = arg;
@@ -53,6 +66,10 @@ static void name_on_put(void *arg, const struct toystore_result *result)
     if (base->reference && base->name_count > 0)
         links_confirm(publication->fs, &(struct seen){.file = base->file},
                       publication->content->key, name_on_link_confirmed, publication);
+    else if (base->reference &&
+             links_name_is_late(publication->fs, &base->record_op, publication->put_record_ns))
+        links_confirm_late(publication->fs, &base->file, &base->record_op,
+                           publication->content->key, name_on_late_confirmed, publication);
     else
         publish_end(publication, 0);
 }

@@ -330,6 +330,7 @@ void publish_record(struct publication *publication)
     if (!S_ISCHR(mode) && !S_ISBLK(mode)) /* of a device it says which one */
         request.attributes.rdev = fs_allows(fs, PROTOCOL_SUMS) ? holes_of(&publication->target) : 0;
     publish_durably(publication, &request);
+    publication->put_record_ns = fs_now_ns(fs);
     fs_submit(fs, &request, record_put, publication);
     buf_free(&value);
 }

@@ -100,6 +100,8 @@ void backlog_add(struct core *core, struct held_name *name, bool only_touched)
         list_push_back(&backlog->dirty, &name->dirty);
         backlog->names++;
     }
+    if (name->unpublished_since_us == 0)
+        name->unpublished_since_us = core->now_us;
     backlog->bytes += name->now.shown.value.size;
     if (name->now.shown.kind == TOYSTORE_DIRECTORY)
         backlog->levels = (unsigned)max_u64(backlog->levels, new_levels(name->subdir));
@@ -122,6 +124,8 @@ static void publication_free(struct core *core, struct publication *publication,
     name->publication = NULL;
     if (!done)
         backlog_add(core, name, publication->only_touched);
+    else if (!list_linked(&name->dirty))
+        name->unpublished_since_us = 0;
     list_remove(&publication->link);
     timer_cancel(core, &publication->pause);
     held_version_clear(&publication->version);
@@ -233,6 +237,7 @@ static void batch_take(struct delegations *all, struct held_name *name)
     struct backlog *backlog = &all->backlog;
     list_remove(&name->dirty);
     if (name->now.shown.kind == TOYSTORE_TOMBSTONE && name->stored_file.sequence == 0) {
+        name->unpublished_since_us = 0;
         if (name->subdir == NULL && name->stored_op.sequence == 0 && name->conflict_key == NULL)
             table_remove_name(all, name);
         return;

@@ -38,6 +38,7 @@ struct held_name {
     uint64_t cookie;
     struct held_version now;
     bool only_touched;               /* the waiting change only raises a directory's times */
+    uint64_t unpublished_since_us;   /* 0: the replicas have `now` */
     struct publication *publication; /* in the running batch; may be NULL */
     /* The version that the replicas have, and its FILEID, which is zero for an absent entry. */
     struct toystore_op stored_op, stored_file;
@@ -118,7 +119,8 @@ struct publication {
     struct held_version version;
     unsigned wave;
     bool only_touched;
-    bool in_doubt; /* a put with an unknown outcome may still be applied */
+    bool in_doubt;    /* a put with an unknown outcome may still be applied */
+    bool was_retired; /* the session in which the mount has made the change */
     unsigned tries;
     struct timer pause;
 };

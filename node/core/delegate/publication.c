@@ -3,7 +3,10 @@
  * disk, because the mount has already reported the change as done.
  *
  * The condition fails only if the holder was late and a visitor has changed the name. The visitor's
- * version then stays, and the holder's becomes a conflict file. A late delete is dropped. */
+ * version then stays, and the holder's becomes a conflict file. A late delete is dropped.
+ *
+ * The record of a large file precedes its name. If the name is late, a repair may have taken the
+ * file for unreachable. The record must then list the name, and a deleted record is a loss. */
 #include "core/delegate/delegate_priv.h"
 #include "core/losses/losses.h"
 #include "rules/retention.h"
@@ -18,7 +21,7 @@ static void publication_put(struct core *core, struct operation *operation);
 static void publication_read(struct core *core, struct operation *operation);
 static void publication_read_record(struct core *core, struct operation *operation);
 
-/* READ finds out why a put has failed. LIST adds a conflict file's name to its file record. */
+/* READ finds out why a put has failed. LIST adds a late name to its file record. */
 #define PUBLICATION_STATES(S)                                                                      \
     S(NEW, NULL, TO(PUT))                                                                          \
     S(PUT, publication_put, TO(READ) | TO(LIST))                                                   \
@@ -32,13 +35,14 @@ static struct publication *publication_of(struct operation *operation)
     return container_of(operation, struct publication, op);
 }
 
-/* Checks the invariant: a name has one publication at a time, and only a conflict file needs its
- * record changed. */
+/* Checks the invariant: a name has one publication at a time, and only a reference has a file
+ * record. */
 static bool publication_holds(struct operation *operation)
 {
     const struct publication *publication = publication_of(operation);
     return publication->name->publication == publication &&
-           (operation->state != PUBLICATION_LIST || publication->name->conflict_key != NULL);
+           (operation->state != PUBLICATION_LIST ||
+            publication->version.shown.kind == TOYSTORE_REFERENCE);
 }
 
 OPERATION_TABLE_THAT(publication_table, "publication", PUBLICATION_STATES, publication_holds)
@@ -48,14 +52,14 @@ static struct publication *publication_find(struct core *core, uint64_t handle)
     return pool_get(&core->delegations->backlog.publications, handle);
 }
 
+/* `deed` is what another client has done, so that `change` has no effect. */
 static void report_loss(struct core *core, const struct publication *publication,
-                        const char *change)
+                        const char *change, const char *deed)
 {
     const struct held_name *name = publication->name;
     struct blob *path = table_whole_path(name->dir, table_stored_key(name));
     losses_add(core, LOSS_OVERRIDDEN, blob_slice(path),
-               "%s was not applied: another client changed it while this mount was stalled",
-               change);
+               "%s was not applied: another client %s while this mount was stalled", change, deed);
     blob_unref(&path);
 }
 
@@ -78,7 +82,7 @@ static void strict_get(struct core *core, struct slice key, ask_done_fn *done, u
     coord_get(core, &get, done, handle);
 }
 
-/* ---- the file record of a conflict file ---- */
+/* ---- the file record of a late name ---- */
 
 static struct slice record_key(const struct publication *publication, char text[PART_KEY_SIZE_MAX])
 {
@@ -95,8 +99,22 @@ static void record_on_put(struct core *core, uint64_t handle, const struct toyst
         read_later(core, publication);
 }
 
-/* Lists the conflict file's name in its record, which would otherwise be deleted once its listed
- * names have gone. A record that is missing or cannot take the name is left alone. */
+/* Returns false if no cleanup can have missed the name: a repair puts all names in doubt before it
+ * adds one. The mount itself confirms the names of a file with link buckets. */
+static bool must_list(const struct publication *publication, const struct file_names *names)
+{
+    if (publication->name->conflict_key != NULL)
+        return true;
+    for (size_t i = 0; i < names->count; i++)
+        if (file_name_is_bucket(names->items[i].key))
+            return false;
+    const struct file_name *listed = file_names_find(names, table_stored_key(publication->name));
+    return listed == NULL || !listed->sure;
+}
+
+/* Puts the record with the name listed. A cleanup that has read the name before it existed, and is
+ * about to delete the record, then gets a conflict. A record that cannot take the name is left
+ * alone. */
 static void record_on_read(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct publication *publication = publication_find(core, handle);
@@ -108,6 +126,7 @@ static void record_on_read(struct core *core, uint64_t handle, const struct toys
     struct file_names names;
     if (result->status == TOYSTORE_OK &&
         file_names_open(&arena, slice_public(result->versions[0].value), &names) == 0 &&
+        must_list(publication, &names) &&
         file_names_add(&names, table_stored_key(publication->name)) == 0) {
         char text[PART_KEY_SIZE_MAX];
         struct buf value = {0};
@@ -119,8 +138,9 @@ static void record_on_read(struct core *core, uint64_t handle, const struct toys
         ask_put(core, &put, NULL, record_on_put, handle);
         buf_free(&value);
     } else {
-        if (result->status == TOYSTORE_NOT_FOUND) /* the other client has deleted the file */
-            report_loss(core, publication, "the new name");
+        if (result->status == TOYSTORE_NOT_FOUND)
+            report_loss(core, publication, "the new name",
+                        "deleted the file, perhaps in lost+found,");
         backlog_on_published(core, publication, false);
     }
     arena_free(&arena);
@@ -135,6 +155,14 @@ static void publication_read_record(struct core *core, struct operation *operati
 
 /* ---- the put ---- */
 
+/* The retirement shows a stall that the clock has missed, as in a paused virtual machine. */
+static bool is_late(const struct core *core, const struct publication *publication)
+{
+    const struct held_name *name = publication->name;
+    return name->conflict_key != NULL || publication->was_retired ||
+           core->now_us - name->unpublished_since_us > FILE_NAME_LATE_MS * 1000ULL;
+}
+
 /* Notes that the replicas have the publication's version, as `op`. */
 static void publication_succeed(struct core *core, struct publication *publication,
                                 struct toystore_op op)
@@ -143,7 +171,7 @@ static void publication_succeed(struct core *core, struct publication *publicati
     const struct toystore_version *version = &publication->version.shown;
     name->stored_op = op;
     name->stored_file = version->attributes.file;
-    if (name->conflict_key != NULL && version->kind == TOYSTORE_REFERENCE)
+    if (version->kind == TOYSTORE_REFERENCE && is_late(core, publication))
         operation_move(core, &publication->op, PUBLICATION_LIST);
     else
         backlog_on_published(core, publication, false);
@@ -165,6 +193,7 @@ static void publication_on_put(struct core *core, uint64_t handle,
         backlog_on_published(core, publication, true);
     } else if (result->status == TOYSTORE_CONFLICT || result->status == TOYSTORE_RETIRED) {
         take_new_op(core, publication);
+        publication->was_retired = publication->was_retired || result->status == TOYSTORE_RETIRED;
         publication->in_doubt = false;
         operation_move(core, &publication->op, PUBLICATION_READ);
     } else {
@@ -200,7 +229,9 @@ static void publication_put(struct core *core, struct operation *operation)
 
 void publication_start(struct core *core, struct publication *publication)
 {
-    if (memcmp(publication->version.shown.op.session, core->session.bytes, SESSION_SIZE) != 0)
+    publication->was_retired =
+        memcmp(publication->version.shown.op.session, core->session.bytes, SESSION_SIZE) != 0;
+    if (publication->was_retired)
         take_new_op(core, publication);
     publication->op.table = &publication_table;
     operation_move(core, &publication->op, PUBLICATION_PUT);
@@ -211,7 +242,7 @@ void publication_start(struct core *core, struct publication *publication)
 static void drop_change(struct core *core, struct publication *publication, const char *change)
 {
     if (!publication->only_touched)
-        report_loss(core, publication, change);
+        report_loss(core, publication, change, "changed it");
     backlog_on_published(core, publication, false);
 }
 
