@@ -231,6 +231,7 @@ core_names = [
   'core/check/scan_serve.c',
   'core/check/scan_stream.c',
   'core/check/schedule.c',
+  'core/check/silent_mounts.c',
   'core/check/suspects.c',
   'core/check/versions.c',
   'core/check/views.c',

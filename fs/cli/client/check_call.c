@@ -22,6 +22,14 @@ static void fail(struct call *call, struct slice why)
     call->report->summary.problem = arena_copy(&call->report->arena, why);
 }
 
+static void note_grace(struct check_report *report, const struct check_finding *finding)
+{
+    report->grace.files++;
+    report->grace.seconds = max_u64(report->grace.seconds, finding->have);
+    if (finding->entry.size > 0)
+        report->grace.mount = finding->entry;
+}
+
 static bool take_result(struct check_report *report, const struct check_reply *reply)
 {
     struct cursor cursor = cursor_of(arena_copy(&report->arena, reply->findings.items));
@@ -35,7 +43,10 @@ static bool take_result(struct check_report *report, const struct check_reply *r
         struct check_finding *finding = &report->findings[report->finding_count];
         if (!check_finding_read(&cursor, finding) || finding->kind >= CHECK_UNREFERENCED)
             return false;
-        report->finding_count++;
+        if (finding->kind == CHECK_UNREACHABLE_FILE && finding->have > 0)
+            note_grace(report, finding);
+        else
+            report->finding_count++;
     }
     return true;
 }
@@ -95,9 +106,9 @@ void check_call(struct remote *remote, const char *path, const char *prefix,
             break;
         if (!call.reply.done)
             nanosleep(&(struct timespec){0, (long)ms * 1000000}, NULL);
+        uint32_t first = (uint32_t)(ret->finding_count + ret->grace.files);
         ask(remote, &call,
-            &(struct check_request){
-                .action = CHECK_POLL, .id = call.reply.id, .first = (uint32_t)ret->finding_count});
+            &(struct check_request){.action = CHECK_POLL, .id = call.reply.id, .first = first});
     }
     if (has_drawn)
         fputc('\n', stderr);

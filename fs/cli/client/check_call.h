@@ -10,6 +10,12 @@ struct check_report {
     struct check_summary summary; /* its `problem` also says why there is no result */
     struct check_finding *findings;
     size_t finding_count;
+    /* Files without a name that a silent mount may still name. They are not among the findings. */
+    struct {
+        size_t files;
+        uint64_t seconds;   /* until the last such mount has had its time to return */
+        struct slice mount; /* the name of one; may be empty */
+    } grace;
 };
 
 /* Checks the directory at `path`, whose entries are below `prefix`, or with "" the whole store.

@@ -80,6 +80,22 @@ static bool has_loss_in_snapshots(const struct check_report *report)
     return false;
 }
 
+static void print_grace(FILE *out, const char *lead, const struct check_report *report)
+{
+    struct slice mount = report->grace.mount;
+    bool is_one = report->grace.files == 1;
+    if (report->grace.files == 0)
+        return;
+    fprintf(out, "%s%zu file%s without a name may belong to a mount that is paused or cut off",
+            lead, report->grace.files, is_one ? "" : "s");
+    if (mount.size > 0)
+        fprintf(out, ", such as %.*s", (int)mount.size, (const char *)mount.data);
+    fprintf(out,
+            "; unless it returns, toystore repair puts %s into " LOST_FOUND " after about %" PRIu64
+            " s\n",
+            is_one ? "the file" : "the files", report->grace.seconds);
+}
+
 static void print_findings(FILE *out, const char *lead, const struct check_report *report)
 {
     const struct check_summary *summary = &report->summary;
@@ -101,6 +117,7 @@ static void print_findings(FILE *out, const char *lead, const struct check_repor
                 "with a wrong link count; toystore repair corrects that");
     print_count(out, lead, summary, summary->unreachable,
                 "unreachable; toystore repair puts them into " LOST_FOUND);
+    print_grace(out, lead, report);
 }
 
 static void print_problem(const struct check_summary *summary)
@@ -170,6 +187,7 @@ static void print_json(const struct check_report *report, size_t leftovers)
         json_u64(&json, "degraded", summary->degraded);
         json_u64(&json, "wrong_links", summary->wrong_links);
         json_u64(&json, "unreachable", summary->unreachable);
+        json_u64(&json, "files_in_grace", report->grace.files);
         json_u64(&json, "unreferenced_chunks", summary->unreferenced_chunks);
         json_u64(&json, "unreferenced_bytes", summary->unreferenced_bytes);
         json_u64(&json, "unfinished_versions", leftovers);

@@ -17,6 +17,7 @@ struct repair {
     struct arena arena; /* for one finding */
     enum { HOME_UNKNOWN, HOME_FOUND, HOME_UNUSABLE } home_state;
     struct lookup home; /* lost+found */
+    bool has_adopted_file;
 
     /* The result of the last request. */
     enum toystore_status status;
@@ -199,6 +200,16 @@ static bool correct_links(struct repair *repair, const struct check_finding *fin
     return relist(repair, finding->key, &record, finding->entry);
 }
 
+static void print_adoption(const struct check_finding *finding, struct slice key)
+{
+    fprintf(stderr, "had no name, and is now " LOST_FOUND "/%.*s", (int)key_name(key).size,
+            (const char *)key_name(key).data);
+    if (finding->kind == CHECK_UNREACHABLE_FILE && finding->entry.size > 0)
+        fprintf(stderr, "; the mount %.*s wrote it, and then stopped answering",
+                (int)finding->entry.size, (const char *)finding->entry.data);
+    fputc('\n', stderr);
+}
+
 /* Returns true if the store may have changed. */
 static bool repair_finding(struct repair *repair, const struct check_finding *finding)
 {
@@ -215,10 +226,10 @@ static bool repair_finding(struct repair *repair, const struct check_finding *fi
         is_done = adopt_directory(repair, finding, &key);
     else
         return false;
+    repair->has_adopted_file |= is_done && finding->kind == CHECK_UNREACHABLE_FILE;
     fprintf(stderr, "toystore: %.*s: ", (int)finding->path.size, (const char *)finding->path.data);
     if (is_done && key.size > 0)
-        fprintf(stderr, "had no name, and is now " LOST_FOUND "/%.*s\n", (int)key_name(key).size,
-                (const char *)key_name(key).data);
+        print_adoption(finding, key);
     else if (is_done)
         fputs("corrected its link count\n", stderr);
     else if (repair->status == TOYSTORE_CONFLICT || repair->status == TOYSTORE_NOT_FOUND)
@@ -236,6 +247,11 @@ size_t lost_found_repair(struct cli *cli, const struct check_report *report)
         count += repair_finding(&repair, &report->findings[i]);
         arena_free(&repair.arena);
     }
+    if (repair.has_adopted_file)
+        fputs("toystore: a file in " LOST_FOUND " may belong to a mount that is paused or cut off, "
+              "and then gets its name when that mount returns; delete it only if no such mount "
+              "will\n",
+              stderr);
     lookup_free(&repair.home);
     return count;
 }

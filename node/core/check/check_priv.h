@@ -314,6 +314,31 @@ struct suspect_file *suspects_find_file(const struct suspects *suspects, const s
 int suspects_end_pass(struct check *check);
 void suspects_clear(struct suspects *suspects);
 
+/* ---- silent_mounts.c ---- */
+
+/* A session that has created, or last written, the record of a file without a name. */
+struct file_writer {
+    struct session session;
+    struct slice mount; /* its name, if it was retired because it was silent */
+    uint64_t grace_us;  /* that it still has to return */
+    struct file_writer *next_unread;
+};
+
+struct silent_mounts {
+    struct map by_session; /* of struct file_writer, in the check's arena */
+    struct file_writer *unread;
+    bool all_answer; /* every mount that is not retired is known, and has answered */
+};
+
+/* Lists the writers of the suspects that have no name. Returns false if there are none. */
+bool silent_mounts_collect(struct check *check);
+/* Finds out which of those writers may return, and then calls check_continue(). */
+void silent_mounts_read(struct core *core, struct check *check);
+/* If the suspect is a file without a name, gives its finding the silent mount and its grace. */
+void silent_mounts_describe(const struct check *check, const struct suspect *suspect,
+                            struct check_finding *finding);
+void silent_mounts_free(struct silent_mounts *silent);
+
 /* ---- findings.c ---- */
 
 /* Turns the suspects into check->result, for the views in `listed`. */
@@ -363,6 +388,7 @@ struct check {
     size_t next_suspect_file;
     struct map record_copies; /* the keys of chunks that hold old file records; a set */
     struct suspects suspects;
+    struct silent_mounts silent;
 
     struct check_result result;
     struct map lost_files; /* see lost_files_note() */

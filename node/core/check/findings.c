@@ -42,6 +42,7 @@ static void add(struct collector *collector, const struct suspect *suspect, stru
         finding->item.have = suspect->have;
         finding->item.want = suspect->want;
     }
+    silent_mounts_describe(collector->check, suspect, &finding->item);
     buf_free(&id);
 }
 
@@ -141,7 +142,8 @@ void findings_make(struct check *check, view_set listed)
         finding->item.snapshots.count = views_name(&check->views, finding->views, &names);
         finding->item.snapshots.items = arena_copy(&check->arena, buf_slice(&names));
         items[result->finding_count++] = finding->item;
-        if (finding->item.kind != CHECK_UNREACHABLE_FILE || finding->item.want == NAMELESS_FILE)
+        if (finding->item.kind != CHECK_UNREACHABLE_FILE ||
+            (finding->item.want == NAMELESS_FILE && finding->item.have == 0))
             ++*counter_of(&result->summary, finding->item.kind);
         buf_free(&names);
         free(finding);

@@ -30,8 +30,9 @@ enum {
     S(SETTINGS, run_read_settings, TO(WRITERS) | TO(STORE))                                        \
     S(WRITERS, run_ask_writers, TO(NAMES) | TO(PAUSE) | TO(STORE))                                 \
     S(NAMES, run_read_names, TO(FILES) | TO(STORE))                                                \
-    S(FILES, run_read_files, TO(PAUSE) | TO(CONCLUDE) | TO(STORE))                                 \
+    S(FILES, run_read_files, TO(PAUSE) | TO(MOUNTS) | TO(CONCLUDE) | TO(STORE))                    \
     S(PAUSE, NULL, TO(WRITERS) | TO(STORE))                                                        \
+    S(MOUNTS, run_read_mounts, TO(CONCLUDE) | TO(STORE))                                           \
     S(CONCLUDE, run_read_settings, TO(SETTINGS) | TO(LOSSES) | TO(STORE))                          \
     S(LOSSES, run_record_losses, TO(STORE))                                                        \
     S(STORE, run_store, TO(DONE))                                                                  \
@@ -39,7 +40,7 @@ enum {
 enum { RUN_STATES(OPERATION_ENUM) };
 
 static operation_enter_fn run_read_settings, run_ask_writers, run_read_names, run_read_files,
-    run_record_losses, run_store;
+    run_read_mounts, run_record_losses, run_store;
 
 static struct check *check_of(struct operation *operation)
 {
@@ -126,6 +127,7 @@ static void free_passes(struct check *check)
     check_names_free(check);
     checked_file_free(&check->file);
     suspects_clear(&check->suspects);
+    silent_mounts_free(&check->silent);
     directories_free(&check->directories);
     fetches_free(&check->fetches);
     map_free(&check->record_copies);
@@ -273,7 +275,7 @@ static void end_pass(struct core *core, struct check *check)
     }
     int settle_ms = suspects_end_pass(check);
     if (settle_ms < 0 || check->pass == CHECK_PASSES) {
-        run_move(core, check, RUN_CONCLUDE);
+        run_move(core, check, silent_mounts_collect(check) ? RUN_MOUNTS : RUN_CONCLUDE);
         return;
     }
     if (check->pass == 1)
@@ -283,7 +285,13 @@ static void end_pass(struct core *core, struct check *check)
     run_pause(core, check, next_us);
 }
 
-/* ---- LOSSES and STORE ---- */
+/* ---- MOUNTS, LOSSES and STORE ---- */
+
+static void run_read_mounts(struct core *core, struct operation *operation)
+{
+    timer_cancel(core, &check_of(operation)->timer);
+    silent_mounts_read(core, check_of(operation));
+}
 
 static void run_record_losses(struct core *core, struct operation *operation)
 {
@@ -316,6 +324,8 @@ void check_continue(struct core *core, struct check *check)
         run_move(core, check, RUN_FILES);
     else if (!has_failed && state == RUN_FILES && check_files_continue(core, check))
         end_pass(core, check);
+    else if (!has_failed && state == RUN_MOUNTS)
+        run_move(core, check, RUN_CONCLUDE);
     else if (check->problem[0] != '\0')
         run_move(core, check, RUN_STORE);
 }

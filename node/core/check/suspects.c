@@ -7,13 +7,16 @@
 
 #include <stdlib.h>
 
-enum { SUSPECTS_OF_KIND_MAX = 200000 };
+enum { SUSPECTS_OF_KIND_MAX = 200000, NAMELESS_SETTLE_MS = 20000 };
+
+static_assert(NAMELESS_SETTLE_MS > 2 * FILE_NAME_LATE_MS,
+              "a name that is not late in a mount, nor in its backlog, must precede any repair");
 
 /* How long a state must last, because correct writers pass through it: a put is acknowledged before
  * its last replica has it, and a record stays for up to 15 s after its last name. */
 static const int settle_ms[CHECK_KINDS] = {[CHECK_DEGRADED] = 5000,
                                            [CHECK_WRONG_LINKS] = 20000,
-                                           [CHECK_UNREACHABLE_FILE] = 20000,
+                                           [CHECK_UNREACHABLE_FILE] = NAMELESS_SETTLE_MS,
                                            [CHECK_UNREACHABLE_DIRECTORY] = 20000};
 
 enum { OP_BYTES = SESSION_SIZE + sizeof(uint64_t) };

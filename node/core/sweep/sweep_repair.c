@@ -4,10 +4,10 @@
  * processes that have ended from the mounts that may return. */
 #include "core/sweep/sweep_repair.h"
 
-#include "core/ask/ask.h"
 #include "core/members/protocol.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
+#include "core/sweep/grace.h"
 #include "core/view/view.h"
 
 enum {
@@ -47,8 +47,7 @@ static void repair_on_session_read(struct core *core, uint64_t index,
                                    const struct toystore_result *result)
 {
     struct retire *retire = core->retire;
-    if (result->status == TOYSTORE_OK && result->version_count == 1 &&
-        slice_equal(slice_public(result->versions[0].extra), slice_str(SESSION_ENDED_MARK)))
+    if (grace_has_ended(result))
         map_put(&retire->sweep.repair.ended, slice_of(retire->list[index].bytes, SESSION_SIZE),
                 retire);
     retire->sweep.busy = false;
@@ -60,15 +59,12 @@ static bool read_next_session(struct core *core)
 {
     struct retire *retire = core->retire;
     struct sweep_repair *repair = &retire->sweep.repair;
-    char key[SESSION_KEY_SIZE];
     repair->examined = max_size(repair->examined, retire->sweep.upto);
     if (repair->examined >= retire->count)
         return false;
-    retire_key(key, &retire->list[repair->examined]);
+    size_t index = repair->examined++;
     retire->sweep.busy = true;
-    ask(core,
-        &(struct toystore_request){.type = TOYSTORE_GET, .key = {key, strlen(key)}, .strict = 1},
-        NULL, repair_on_session_read, repair->examined++);
+    grace_read_session(core, &retire->list[index], repair_on_session_read, index);
     return true;
 }
 
@@ -137,5 +133,5 @@ void sweep_repair_report(struct core *core, struct json *json)
     if (kept[KEPT_UNKNOWN] + kept[KEPT_UNTIL_FENCED] > 0)
         json_text(json, "undecided_record",
                   key_part(key, KEY_FILES, &sweep->repair.undecided, NULL).data);
-    json_u64(json, "grace_seconds", retire_probes_us(core, 2 * SWEEP_PROBES) / 1000000);
+    json_u64(json, "grace_seconds", grace_max_us(core) / 1000000);
 }

@@ -1,4 +1,4 @@
-foreach name : ['delegate', 'visitor']
+foreach name : ['delegate', 'late_name', 'visitor']
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
   scenarios += {'delegate/' + name: program}

@@ -1,0 +1,33 @@
+/* grace: the time that a silent mount gets to return after its session was retired (PROTOCOL 8,
+ * "Orphaned chunks"). A process that is known to have ended gets none. */
+#ifndef TOYSTORE_CORE_SWEEP_GRACE_H
+#define TOYSTORE_CORE_SWEEP_GRACE_H
+
+#include "core/ask/ask.h"
+#include "core/retire/retire_priv.h"
+
+/* Returns the longest grace. The sweep ages sessions in groups, and gives some only half of it. */
+static inline uint64_t grace_max_us(const struct core *core)
+{
+    return retire_probes_us(core, 2 * SWEEP_PROBES);
+}
+
+/* Reads the record of the session's retirement, whose value is the name of its member. */
+static inline void grace_read_session(struct core *core, const struct session *session,
+                                      ask_done_fn *done, uint64_t handle)
+{
+    char key[SESSION_KEY_SIZE];
+    retire_key(key, session);
+    ask(core,
+        &(struct toystore_request){.type = TOYSTORE_GET, .key = {key, strlen(key)}, .strict = 1},
+        NULL, done, handle);
+}
+
+/* Returns true if the result of grace_read_session() says that the process has ended. */
+static inline bool grace_has_ended(const struct toystore_result *result)
+{
+    return result->status == TOYSTORE_OK && result->version_count == 1 &&
+           slice_equal(slice_public(result->versions[0].extra), slice_str(SESSION_ENDED_MARK));
+}
+
+#endif
