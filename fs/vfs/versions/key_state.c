@@ -34,7 +34,8 @@ int key_state_note(struct key_state *state, const struct vfs_result *result)
 {
     if (result->error < 0) {
         state->call.result.status = result->status;
-        state->call.result.why = vfs_text(&state->call, slice_str(result->why));
+        state->call.result.why = /* without one, vfs_finish() explains the error */
+            result->why != NULL ? vfs_text(&state->call, slice_str(result->why)) : NULL;
     }
     return result->error;
 }
