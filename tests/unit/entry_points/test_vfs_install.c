@@ -8,7 +8,9 @@
 
 #include "../store_double.h"
 
+#include "fs/core/store/keys.h"
 #include "vfs/vfs_install.h"
+#include "wire/file_names.h"
 
 #include <stdio.h>
 
@@ -347,6 +349,36 @@ static void edits_merge_until_the_file_is_gathered(void **state)
     assert_int_equal(keys_with("/chunks/"), 4);
 }
 
+static bool puts_reference(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_PUT && request->kind == TOYSTORE_REFERENCE;
+}
+
+static int install_with_stall(const char *name, bool deletes_record)
+{
+    struct file_key key;
+    stage(one, slice_of(contents[0], LARGE));
+    store.holds = puts_reference;
+    start_install(one, name, (struct vfs_placement){0});
+    pass_ms(FILE_NAME_LATE_MS + 1000);
+    const struct double_version *entry = map_get(&store.versions, slice_str(name));
+    assert_non_null(entry);
+    file_record_key(&key, &entry->attributes.file);
+    if (deletes_record)
+        double_set(&store.versions, file_key_slice(&key), NULL);
+    let_all_go();
+    return end_install(one);
+}
+
+/* During the stall, a repair may link the file into lost+found, where it may be deleted. */
+static void a_late_name_needs_its_record(void **state)
+{
+    (void)state;
+    assert_int_equal(install_with_stall("kept", false), 0);
+    assert_true(holds("kept", slice_of(contents[0], LARGE)));
+    assert_int_equal(install_with_stall("deleted", true), -ETIMEDOUT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -357,6 +389,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_unacknowledged_entry_does_not_revive_its_directory,
                                         begin, end),
         cmocka_unit_test_setup_teardown(edits_merge_until_the_file_is_gathered, begin, end),
+        cmocka_unit_test_setup_teardown(a_late_name_needs_its_record, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
