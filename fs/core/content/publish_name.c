@@ -21,7 +21,8 @@ static void name_on_link_confirmed(void *arg, int error, const struct links_reco
 }
 
 /* If the record is gone, so is the data, and the next lookup deletes the name. After any other
- * error the record may have the changes, which must not be applied twice. */
+ * error the record probably has the changes. They must not be applied twice, nor be overwritten
+ * from a base that lacks them, so the next publication has to read the record. */
 static void name_on_late_confirmed(void *arg, int error, const struct links_record *record)
 {
     struct publication *publication = arg;
@@ -29,6 +30,8 @@ static void name_on_late_confirmed(void *arg, int error, const struct links_reco
     if (error == -ENOENT)
         publication->why = "another client deleted it, perhaps in lost+found, while this mount "
                            "was stalled";
+    else if (error < 0)
+        publication->content->base.record_op = (struct toystore_op){0};
     publication->last_try = publication->last_try || error < 0;
     publish_end(publication, error == -ENOENT ? -EIO : error);
 }
