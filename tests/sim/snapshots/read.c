@@ -279,11 +279,13 @@ static void check_shows_present(struct sim *sim, const struct known_snapshot *sn
 }
 
 /* A hold yields to a full disk, and lapses if its node cannot renew it for 30 s. */
+/* The flavour "conflicts" may cut a holder off for more than ten shortened minutes. */
 static bool is_held(const struct sim *sim, const struct known_snapshot *snapshot)
 {
     const struct sim_node *holder = snapshot->holder;
     return holder != NULL && holder->life == snapshot->holder_life && node_answers(holder) &&
-           !sim->disk_was_full && sim->plan.pause_max_us < 10 * SECOND;
+           !sim->disk_was_full && sim->plan.pause_max_us < 10 * SECOND &&
+           (sim->plan.flavour != FLAVOUR_CONFLICTS || sim->plan.minute_us == 0);
 }
 
 struct known_snapshot *snapshots_read_listed(struct sim *sim, size_t known_count, size_t wanted)
