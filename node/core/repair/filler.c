@@ -3,7 +3,9 @@
  * head, and attaches it if the head is still there. A body that nobody supplies stays listed, and
  * the next pass tries again. For a coded chunk it gathers k shards, decodes and verifies the value,
  * and computes this node's own shard. A pass ends by asking orphans.c which of the bodies that it
- * could not fetch are needed at all. */
+ * could not fetch are needed at all.
+ *
+ * Whatever has asked for a body, only fill_on_spare_copies() lets it make snapshots expire. */
 #include "core/repair/filler.h"
 
 #include "core/members/members.h"
@@ -38,7 +40,8 @@ struct fill {
     enum { FILL_QUEUED, FILL_RUNNING } state;
     bool unanswered;     /* a node that may have the body did not say */
     bool on_absent_disk; /* a node has a shard that it cannot read now */
-    bool is_urgent;      /* it is stored even if snapshots then expire */
+    bool is_listed;      /* by the running pass; otherwise it was only hurried */
+    bool is_urgent;      /* it has no spare copy, and is stored even if snapshots then expire */
 };
 
 struct lost_keys {
@@ -208,8 +211,9 @@ static void fill_on_spare_copies(struct core *core, uint64_t handle,
                                  const struct rpc_answer *answers, size_t count)
 {
     struct fill *fill = pool_get(&core->filler->fills, handle);
-    if (!fill->is_urgent && spare_copies_exist(blob_slice(fill->head), answers, count)) {
-        core->filler->pass.paused++;
+    if (spare_copies_exist(blob_slice(fill->head), answers, count) ||
+        spare_copies_are_undecided(core, blob_slice(fill->key), answers, count)) {
+        core->filler->pass.paused += fill->is_listed;
         note_waiting(core->filler, fill->key);
         fill_end(core, fill);
         return;
@@ -297,12 +301,11 @@ static void fill_on_reply(struct core *core, uint64_t handle, uint64_t index,
         ask_next(core, fill);
         return;
     }
-    const struct replica_incoming fetched = {
-        .record = blob_slice(fill->head),
-        .body = reply.body,
-        .in = fill->frame,
-        .background = true,
-        .spares_snapshots = !fill->is_urgent && !retention_is_off(&core->retention)};
+    const struct replica_incoming fetched = {.record = blob_slice(fill->head),
+                                             .body = reply.body,
+                                             .in = fill->frame,
+                                             .background = true,
+                                             .is_urgent = fill->is_urgent};
     replica_run_immutable(core, blob_slice(fill->key), &fetched, only_read, fill_on_stored, handle,
                           0);
 }
@@ -373,7 +376,7 @@ static void fill_on_head(struct core *core, struct replica_work *work)
     }
     fill->head = blob_copy(work->entry.record);
     list_sources(core, fill, &replicas);
-    if (core->filler->pass.paused > 0 && !fill->is_urgent) /* saves fetching it in vain */
+    if (core->filler->pass.paused > 0) /* saves fetching it in vain */
         fill_pause(core, fill);
     else
         ask_next(core, fill);
@@ -400,8 +403,13 @@ static void list_on_page(struct core *core, const struct core_event *event, stru
     struct filler *filler = core->filler;
     (void)resume;
     filler->pass.unavailable += event->status != 0;
-    for (size_t i = 0; i < event->pair_count; i++)
-        filler->pass.unavailable += fill_queue(filler, event->pairs[i].value) == NULL;
+    for (size_t i = 0; i < event->pair_count; i++) {
+        struct fill *fill = fill_queue(filler, event->pairs[i].value);
+        if (fill != NULL)
+            fill->is_listed = true;
+        else
+            filler->pass.unavailable++;
+    }
     blob_unref(&filler->after);
     bool more = event->status == 0 && event->more && event->pair_count > 0;
     if (more)
@@ -538,7 +546,6 @@ void filler_hurry(struct core *core, struct slice key)
     struct fill *fill = can_fill(core) ? fill_queue(filler, key) : NULL;
     if (fill == NULL || fill->state != FILL_QUEUED)
         return;
-    fill->is_urgent = true;
     list_remove(&fill->link);
     list_push_back(filler->queue.next, &fill->link); /* before the first */
     pump(core);

@@ -26,7 +26,8 @@ void filler_free(struct filler *filler);
 void filler_wake(struct core *core);
 /* Starts a pass at once, or as soon as the current one ends, as for `toystore repair`. */
 void filler_retry(struct core *core);
-/* Fetches this body before the others, because an fsync waits for it. */
+/* Fetches this body before the others, because an fsync or a snapshot waits for it. The fetch still
+ * pauses before it would make snapshots expire, unless the chunk has no spare copy. */
 void filler_hurry(struct core *core, struct slice key);
 void filler_on_report(struct core *core, const struct body_report *report);
 void filler_on_member(struct core *core, const struct member *member); /* it is alive */

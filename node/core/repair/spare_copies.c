@@ -52,3 +52,20 @@ bool spare_copies_exist(struct slice head, const struct rpc_answer *answers, siz
         copies += confirms(&answers[i]);
     return copies > needed;
 }
+
+bool spare_copies_are_undecided(struct core *core, struct slice key,
+                                const struct rpc_answer *answers, size_t count)
+{
+    bool is_undecided = false;
+    for (size_t i = 0; i < count; i++) {
+        struct keeps_reply reply;
+        bool is_decoded =
+            answers[i].status == TOYSTORE_OK && keeps_reply_decode(answers[i].result, &reply);
+        uint32_t status = is_decoded ? reply.status : answers[i].status;
+        if (is_decoded && status == TOYSTORE_STALE)
+            view_adopt(core, view_partition_of(core, key), &reply.view, answers[i].from,
+                       REPLICA_TIMEOUT_MS, NULL, 0);
+        is_undecided = is_undecided || status == TOYSTORE_STALE || status == TOYSTORE_BUSY;
+    }
+    return is_undecided;
+}

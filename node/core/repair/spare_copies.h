@@ -11,5 +11,9 @@ bool spare_copies_ask(struct core *core, struct slice key, members_done_fn *done
 /* Whether those answers confirm more bodies than are needed to read the chunk with this encoded
  * head. A node that has not answered has none. */
 bool spare_copies_exist(struct slice head, const struct rpc_answer *answers, size_t count);
+/* Whether a replica was busy, or has a newer view, which this call adopts. It may well have the
+ * body, so the question must be repeated before snapshots are given up. */
+bool spare_copies_are_undecided(struct core *core, struct slice key,
+                                const struct rpc_answer *answers, size_t count);
 
 #endif

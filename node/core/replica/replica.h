@@ -69,13 +69,16 @@ struct replica_incoming {
     struct blob *in;     /* the blob that contains them, or NULL */
     bool durable;        /* has_body counts only an fsynced body */
     bool background;     /* clients go first at the disk */
-    bool spares_snapshots; /* fails with -EDQUOT if the body would make snapshots expire */
+    bool is_urgent;      /* the body is a writer's, or has no spare copy; see below */
     bool listed;         /* the body store lists the key as missing, even if there is no head */
 };
 
 /* Like replica_run(), for an immutable key whose record may change. The record is not decoded. A
  * body that comes with the operation, or is still inside the stored record, goes to the body store
- * if the key ends with its head; if that fails, so does the operation. */
+ * if the key ends with its head; if that fails, so does the operation.
+ *
+ * Only an urgent body may take so much space that snapshots expire. Any other is then left out: a
+ * whole record is stored as a head, and a fetched body fails with -EDQUOT. */
 void replica_run_immutable(struct core *core, struct slice key,
                            const struct replica_incoming *incoming, replica_work_fn *work,
                            replica_work_fn *done, uint64_t handle, uint64_t index);

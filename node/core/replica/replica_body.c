@@ -55,6 +55,9 @@ static void stage_on_done(struct core *core, const struct core_event *event, str
     op->body.stage_status = event->status;
     op->body.staged = event->status == 0;
     op->body.ticket = event->ticket;
+    /* The head is stored alone, and the filler decides whether the body is worth the snapshots. */
+    if (event->status == -EDQUOT && op->work.incoming.size > 0 && op->body.state != BODY_IN_RECORD)
+        op->body.bytes = slice_of(NULL, 0);
     begin_work(core, op);
 }
 
@@ -82,6 +85,8 @@ static void stage_if_needed(struct core *core, struct replica_op *op)
     }
     /* The commit frees the value file, which may be durable: so must the body be. */
     unsigned converts = body->state == BODY_IN_RECORD ? BODY_DURABLE | BODY_REPLACES : 0;
+    if (converts != 0) /* a conversion takes no further space */
+        body->flags &= ~(unsigned)BODY_SPARES_SNAPSHOTS;
     body_stage(core, op->work.key, body->bytes, body->in, body->flags | converts,
                resume_to(stage_on_done, op->handle, 0));
 }
@@ -201,7 +206,7 @@ void replica_body_init(struct replica_op *op, const struct replica_incoming *inc
     op->body.may_stage = true;
     op->body.flags = (incoming->durable ? BODY_DURABLE : 0) |
                      (incoming->background ? BODY_BACKGROUND : 0) |
-                     (incoming->spares_snapshots ? BODY_SPARES_SNAPSHOTS : 0);
+                     (incoming->is_urgent ? 0 : BODY_SPARES_SNAPSHOTS);
     op->body.state = incoming->listed ? BODY_MISSING : BODY_NONE;
     if (incoming->body.size == 0)
         return;

@@ -521,7 +521,8 @@ static void run_request(struct core *core, const struct replica_request *own, st
         replica_run_immutable(core, key,
                               &(struct replica_incoming){.record = own->hint_put.record,
                                                          .in = own->frame,
-                                                         .durable = own->hint_put.durable},
+                                                         .durable = own->hint_put.durable,
+                                                         .is_urgent = true},
                               request_work, request_done, own->handle, 0);
     else if (own->method == METHOD_PREPARE)
         replica_run_raw(core, key, request_work, request_done, own->handle, 0);

@@ -132,11 +132,15 @@ void replica_transfer(struct core *core, const struct rpc_request *request)
         note_hints(core, own->transfer.records.count);
     static const struct op_id nobody;
     uint32_t count = own->transfer.records.count;
+    /* The sender of a durable transfer may drop its own copy next. */
+    bool is_urgent = own->transfer.reason == TRANSFER_IMMUTABLE || own->transfer.durable;
     own->open = count;
     for (uint32_t i = 0; i < count; i++) {
         struct slice key = own->items[i].key;
-        const struct replica_incoming incoming = {
-            .record = own->items[i].record, .in = own->frame, .durable = own->transfer.durable};
+        const struct replica_incoming incoming = {.record = own->items[i].record,
+                                                  .in = own->frame,
+                                                  .durable = own->transfer.durable,
+                                                  .is_urgent = is_urgent};
         if (key_is_immutable(key))
             replica_run_immutable(core, key, &incoming, transfer_work, transfer_done, own->handle,
                                   i);

@@ -8,6 +8,8 @@ static struct action *request(struct core *core, enum body_call_kind kind, struc
 {
     assert(core->config.storing);
     struct action *action = core_act(core, ACTION_BODY);
+    if (retention_is_off(&core->retention))
+        flags &= ~(unsigned)BODY_SPARES_SNAPSHOTS;
     action->resume = resume;
     action->key = blob_copy(key);
     action->body_call = (struct body_call){.kind = kind, .flags = flags};
@@ -68,7 +70,12 @@ void body_scrub(struct core *core)
 
 void body_drain(struct core *core, struct slice path, struct resume resume)
 {
-    request(core, BODY_DRAIN, path, 0, resume);
+    request(core, BODY_DRAIN, path, BODY_SPARES_SNAPSHOTS, resume);
+}
+
+void body_update_drains(struct core *core)
+{
+    body_drain(core, slice_of(NULL, 0), (struct resume){0});
 }
 
 void batch_body(struct batch *batch, enum body_change_kind kind, struct slice key, uint64_t ticket)

@@ -18,8 +18,8 @@
 /* Writes `body`, which lies in the blob `in`, to a disk. EVENT_BODY has a ticket, which must be
  * used exactly once: by batch_body() in a commit, whether that succeeds or not, or by
  * body_unstage(). A crash forgets all tickets. `flags` are BODY_DURABLE, BODY_BACKGROUND,
- * BODY_REPLACES and BODY_SPARES_SNAPSHOTS. Errors: -ENOSPC, -EBUSY if the queues are full, -EIO if
- * no disk works. */
+ * BODY_REPLACES and BODY_SPARES_SNAPSHOTS, which has no effect while history is off. Errors:
+ * -ENOSPC, -EBUSY if the queues are full, -EIO if no disk works. */
 void body_stage(struct core *core, struct slice key, struct slice body, struct blob *in,
                 unsigned flags, struct resume resume);
 void body_unstage(struct core *core, uint64_t ticket);
@@ -60,8 +60,10 @@ void body_scrub(struct core *core);
 
 /* Starts to move all bodies off the disk at `path`, also after a restart. Errors in EVENT_BODY:
  * -ENOENT if there is no such disk, -ENOSPC if the other disks would run so short that snapshots
- * expire. */
+ * expire, or with history off, if they would be too full for background work. */
 void body_drain(struct core *core, struct slice path, struct resume resume);
+/* Tells the running drains whether history is off now, by a BODY_DRAIN without a path. */
+void body_update_drains(struct core *core);
 
 /* Sets the batch's one body change. The batch must also have a write. */
 void batch_body(struct batch *batch, enum body_change_kind kind, struct slice key, uint64_t ticket);

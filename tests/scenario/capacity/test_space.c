@@ -5,11 +5,13 @@
 #include "chunk_load.h"
 
 #include "../../sim/body_model.h"
+#include "core/rpc/transfer.h"
 #include "rules/history_edit.h"
 
 enum { CHUNK_SIZE = 100000, POOL_SIZE = 1000000, MINUTE_US = 10000000, PATIENCE_MS = 45000 };
 
 static char key[PART_KEY_SIZE_MAX];
+static uint8_t chunk_bytes[CHUNK_SIZE];
 
 static void turn_on(struct history_settings *settings)
 {
@@ -29,14 +31,13 @@ static struct toystore_bytes key_of(uint64_t sequence, char text[PART_KEY_SIZE_M
 
 static void start(void)
 {
-    static uint8_t bytes[CHUNK_SIZE];
     struct prng prng;
     prng_seed(&prng, 1);
-    prng_bytes(&prng, bytes, sizeof bytes);
+    prng_bytes(&prng, chunk_bytes, sizeof chunk_bytes);
     cluster_start(3);
     put_settings(turn_on);
     struct toystore_request store = chunk_request(TOYSTORE_STORE, 0, key);
-    store.value = (struct toystore_bytes){bytes, sizeof bytes};
+    store.value = (struct toystore_bytes){chunk_bytes, sizeof chunk_bytes};
     assert_int_equal(cluster_call(0, &store)->status, TOYSTORE_OK);
     cluster_run_ms(100);
 }
@@ -230,6 +231,79 @@ static bool an_unconfirmed_copy_is_no_spare(void)
     return stop(has_body(1));
 }
 
+static enum toystore_status sync_chunk(void)
+{
+    struct toystore_bytes name = bytes_text(key);
+    struct toystore_request sync = {
+        .type = TOYSTORE_SYNC, .keys = &name, .key_count = 1, .deadline_ms = 10000};
+    return cluster_call(0, &sync)->status;
+}
+
+static bool an_fsync_ends_the_pause_only_for_a_last_copy(void)
+{
+    start();
+    lose_body_on_tight_disks();
+    assert_int_equal(sync_chunk(), TOYSTORE_OK);
+    cluster_run_ms(1000);
+    if (has_body(1))
+        return stop(false);
+    assert_true(cluster_says(1, "status", "has paused fetching 1 missing"));
+    cluster_kill(2);
+    assert_int_equal(sync_chunk(), TOYSTORE_OK);
+    return stop(has_body(1));
+}
+
+/* The snapshot asks again and again, because only node 0 confirms the chunk to it. */
+static bool a_snapshot_does_not_end_the_pause(void)
+{
+    start();
+    cluster_lose_where(METHOD_DURABLE, 0, 2, true);
+    cluster_lose_where(METHOD_DURABLE, 1, 2, true);
+    lose_body_on_tight_disks();
+    return stop(!has_body(1));
+}
+
+static enum toystore_status repair_status;
+
+static void repair_on_reply(struct core *core, uint64_t handle, uint64_t index,
+                            const struct rpc_answer *answer)
+{
+    (void)core, (void)handle, (void)index;
+    repair_status = transfer_status(answer);
+}
+
+/* Sends node 1 the chunk with its value, as a node does that has not converted it yet. */
+static void send_whole_chunk(struct core *core, const struct core_event *event,
+                             struct resume resume)
+{
+    struct entry entry;
+    struct record record;
+    struct buf whole = {0};
+    (void)event, (void)resume;
+    assert_true(cluster_stored(0, key, &entry, &record));
+    record.chunk.body_size = 0;
+    record.reg.version.value = slice_of(chunk_bytes, sizeof chunk_bytes);
+    record_encode(&whole, &record);
+    uint32_t partition = view_partition_of(core, slice_str(key));
+    struct transfer_request head = {
+        .view = view_of(core, partition), .partition = partition, .reason = TRANSFER_REPAIR};
+    rpc_call(core, cluster_id(1), METHOD_TRANSFER,
+             transfer_pack(head, &(struct transfer_item){slice_str(key), buf_slice(&whole), false}),
+             SYNC_TIMEOUT_MS, repair_on_reply, 0, 0);
+    buf_free(&whole);
+}
+
+static bool a_repair_with_the_value_does_not_end_the_pause(void)
+{
+    start();
+    lose_body_on_tight_disks();
+    repair_status = TOYSTORE_TIMEOUT;
+    cluster_resume(0, resume_to(send_whole_chunk, 0, 0));
+    cluster_run_ms(100);
+    assert_int_equal(repair_status, TOYSTORE_OK);
+    return stop(!has_body(1));
+}
+
 /* ---- older contents ---- */
 
 static bool a_forced_removal_waits_for_the_audit(void)
@@ -276,6 +350,9 @@ int main(void)
         RULE_TEST(a_refetch_pauses_until_there_is_space, refetch_unpaused),
         RULE_TEST(a_last_copy_is_refetched, refetch_always_pauses),
         RULE_TEST(an_unconfirmed_copy_is_no_spare, refetch_always_pauses),
+        RULE_TEST(an_fsync_ends_the_pause_only_for_a_last_copy, refetch_unpaused),
+        RULE_TEST(a_snapshot_does_not_end_the_pause, refetch_unpaused),
+        RULE_TEST(a_repair_with_the_value_does_not_end_the_pause, refetch_unpaused),
         RULE_TEST(decommissions_wait_for_an_older_disk, outdated_trusted),
         RULE_TEST(a_forced_removal_waits_for_the_audit, unverified_counts),
     };
