@@ -125,6 +125,7 @@ static void tick(struct core *core, struct timer *timer)
     if (working && minute_us != 0)
         pause_us = min_u64(pause_us, minute_us / TICKS_PER_MINUTE);
     timer_set(core, timer, core->now_us + pause_us, tick);
+    overdue_tick(core);
     if (cache->loaded_by == 0)
         return;
     holds_tick(core);

@@ -48,6 +48,8 @@ bool history_describe_named_space(const struct core *core, char *ret, size_t siz
 bool history_describe_expiry(const struct core *core, char *ret, size_t size);
 /* The same for the snapshots that have lost versions, unless that has been acknowledged. */
 bool history_describe_gaps(const struct core *core, char *ret, size_t size);
+/* The same for an automatic snapshot that is overdue, with the probable cause and its remedy. */
+bool history_describe_overdue(const struct core *core, char *ret, size_t size);
 
 /* Records the free space and the absent disks, which decide about early expiry. */
 void history_on_disk_report(struct core *core, const struct body_report *report);

@@ -187,16 +187,28 @@ struct keeper {
     bool busy;
     uint64_t next_us; /* monotonic: no attempt begins earlier */
     struct history_clocks clocks;
+    enum keeper_step {
+        KEEPER_FENCE,
+        KEEPER_BARRIER,
+        KEEPER_LIST
+    } reached; /* by the last attempt */
 };
 void keeper_tick(struct core *core);
 bool keeper_is_first(const struct core *core);
+
+struct overdue {
+    uint64_t last_time_us, step_us; /* of the settings that `due_us` follows from; step 0: none */
+    uint64_t due_us, checked_us;    /* monotonic; 0 before the first check */
+    bool is_overdue;
+};
+void overdue_tick(struct core *core);
 
 struct space {
     bool busy;
     uint64_t next_us;                        /* monotonic, like the other times */
     struct pool_space reported[SPACE_POOLS]; /* by the body store */
     bool metadata_takes_bodies;
-    bool has_absent_disk;
+    bool has_absent_disk, has_draining_disk;
     struct shortage {
         uint64_t since_us; /* 0: the pool has free space */
         size_t spared;     /* automatic snapshots that a brief shortage leaves */
@@ -241,6 +253,7 @@ struct history {
     struct verify verify;
     struct holds holds;
     struct keeper keeper;
+    struct overdue overdue;
     struct space space;
     struct purge purge;
 };

@@ -48,6 +48,8 @@ static void keeper_on_updated(struct core *core, uint64_t handle, enum toystore_
 static void keeper_on_durable(struct core *core, uint64_t at_us, bool durable)
 {
     core->history->keeper.clocks.sealed_us = durable ? at_us : 0;
+    if (durable)
+        core->history->keeper.reached = KEEPER_LIST;
     settings_update(core, advance, keeper_on_updated, 0);
 }
 
@@ -57,6 +59,7 @@ static void keeper_on_fenced(struct core *core, uint64_t at_us, const struct rpc
     struct seal_outcome outcome = seal_evaluate(core, answers, count);
     outcome.fenced = outcome.fenced && audit_covers(core, at_us);
     core->history->keeper.clocks = (struct history_clocks){.highest_us = outcome.highest_us};
+    core->history->keeper.reached = outcome.fenced ? KEEPER_BARRIER : KEEPER_FENCE;
     if (outcome.fenced && protocol_allows(core, PROTOCOL_DURABLE_SNAPSHOTS))
         barrier_begin(core, at_us, keeper_on_durable);
     else

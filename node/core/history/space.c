@@ -8,6 +8,7 @@
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
 #include "core/replica/retained.h"
+#include "core/state/body_store.h"
 #include "core/view/view.h"
 
 #include <stdio.h>
@@ -93,9 +94,14 @@ void history_on_disk_report(struct core *core, const struct body_report *report)
     struct space *space = &core->history->space;
     memcpy(space->reported, report->pools, sizeof space->reported);
     space->metadata_takes_bodies = report->metadata_takes_bodies;
-    space->has_absent_disk = false;
-    for (size_t i = 0; i < report->disk_count; i++)
-        space->has_absent_disk = space->has_absent_disk || report->disks[i].state == DISK_ABSENT;
+    bool was_draining = space->has_draining_disk;
+    space->has_absent_disk = space->has_draining_disk = false;
+    for (size_t i = 0; i < report->disk_count; i++) {
+        space->has_absent_disk |= report->disks[i].state == DISK_ABSENT;
+        space->has_draining_disk |= report->disks[i].state == DISK_DRAINING;
+    }
+    if (space->has_draining_disk && !was_draining)
+        body_update_drains(core);
 }
 
 static struct pool_space pool_space(const struct core *core, enum space_pool pool)
@@ -307,6 +313,8 @@ static bool may_matter(const struct core *core, enum space_pool pool)
 void space_tick(struct core *core)
 {
     struct space *space = &core->history->space;
+    if (space->has_draining_disk)
+        body_update_drains(core);
     if (space->busy || core->now_us < space->next_us ||
         core->history->cache.settings.minute_us == 0)
         return;

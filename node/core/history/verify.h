@@ -14,6 +14,7 @@ struct verify {
     struct list waiting, next; /* calls for the running walk, and those that came later */
     struct journal_mark mark;  /* of the running walk */
     uint64_t began_us;
+    uint64_t squeezed_us;     /* when a node that is short of space last took a repair */
     struct blob *after;       /* the last row of the page; NULL: it is the last page */
     struct verify_page *page; /* NULL: none is open */
     uint32_t pages;           /* counts them, so that late replies are ignored */

@@ -4,7 +4,7 @@
  * of them it has fsynced. A key is verified once a quorum of every live layout has.
  * The other keys are repaired and asked for again, in passes: a chunk's head is sent to the
  * replicas that lack it, which fetch the body, and a register is read by quorum and synced. A key
- * is given up if it cannot be repaired: see is_lost() and lacks_space(). */
+ * is given up if it cannot be repaired: see is_lost() and is_beyond_repair(). */
 #include "core/coord/stand_in.h"
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
@@ -126,14 +126,41 @@ static bool is_lost(const struct core *core, const struct verify_page *page,
     return possible < key->sources;
 }
 
-/* Returns true if all replicas have answered, and those without the key have no space for it. */
-static bool lacks_space(const struct core *core, const struct electorate *replicas, uint32_t good,
-                        uint32_t short_of_space)
+/* Returns true if a key that a full replica refuses need not wait for a silent one. A read could
+ * miss a register that only a minority has, so it waits until that node has synced it unasked. A
+ * chunk is read from any body, and further writes would keep such entries young for ever. */
+static bool can_skip_silent(const struct verify_page *page, const struct page_key *key)
 {
-    for (unsigned i = 0; i < replicas->member_count; i++)
-        if (((good | short_of_space) & 1u << i) == 0 && !gone_is(core, replicas->members[i]))
+    return key->entry.is_old || (key_is_immutable(key->entry.key) &&
+                                 count_sources(page, key) >= max_u64(key->sources, 1));
+}
+
+/* Returns true if no replica outside `good` can take the key: each is short of space, gone, silent,
+ * or a witness that has the head. */
+static bool is_beyond_repair(const struct core *core, const struct verify_page *page,
+                             const struct page_key *key, const struct electorate *replicas,
+                             uint32_t good)
+{
+    const struct verify *verify = &core->history->verify;
+    uint32_t witnesses = stand_in_witnesses(replicas, key->entry.key);
+    bool has_full = false;
+    bool has_silent = false;
+    for (size_t n = 0; n < page->node_count; n++) {
+        int index = electorate_index(replicas, page->nodes[n].id);
+        enum durable_result result = key->copies[n].result;
+        if (index < 0 || (good >> index & 1) != 0 ||
+            ((witnesses >> index & 1) != 0 && result == DURABLE_LACKS_BODY))
+            continue;
+        if (result != DURABLE_UNKNOWN && page->nodes[n].short_of_space)
+            has_full = true;
+        else if (!rpc_reachable(core, page->nodes[n].id))
+            has_silent = true;
+        else
             return false;
-    return core->now_us > core->history->verify.began_us + SPACE_PATIENCE_MS * 1000ull;
+    }
+    return (!has_silent || (has_full && can_skip_silent(page, key))) &&
+           core->now_us >
+               max_u64(verify->began_us, verify->squeezed_us) + SPACE_PATIENCE_MS * 1000ULL;
 }
 
 /* Applies the rule of a Sync to a chunk of which witnesses have only the head (PROTOCOL 25). */
@@ -154,20 +181,18 @@ static bool has_bodies(const struct core *core, const struct verify_page *page,
 static void judge_key(const struct core *core, const struct verify_page *page, struct page_key *key)
 {
     struct electorate replicas;
-    uint32_t good = 0, short_of_space = 0;
+    uint32_t good = 0;
     view_electorate_key(core, key->entry.key, 0, 0, &replicas);
     for (size_t n = 0; n < page->node_count; n++) {
         int index = electorate_index(&replicas, page->nodes[n].id);
         if (index >= 0 && counts(key, &key->copies[n]))
             good |= 1u << index;
-        if (index >= 0 && page->nodes[n].short_of_space && key->copies[n].result != DURABLE_UNKNOWN)
-            short_of_space |= 1u << index;
     }
     bool has_witness = key->sources > 0 && stand_in_witnesses(&replicas, key->entry.key) != 0;
     if (has_witness ? has_bodies(core, page, key, &replicas, good)
                     : electorate_has(&replicas, good, QUORUM_BODIES))
         key->state = KEY_VERIFIED;
-    else if (is_lost(core, page, key) || lacks_space(core, &replicas, good, short_of_space))
+    else if (is_lost(core, page, key) || is_beyond_repair(core, page, key, &replicas, good))
         key->state = KEY_GIVEN_UP;
 }
 
@@ -203,7 +228,11 @@ static void page_on_reply(struct core *core, uint64_t number, uint64_t n,
     for (uint32_t i = 0; i < node->asked_count; i++) {
         uint32_t result;
         good = good && wire_get_U32(&cursor, &result) && result <= DURABLE_ON_ABSENT_DISK;
-        page->keys[node->asked[i]].copies[n].result = good ? result : DURABLE_UNKNOWN;
+        struct copy *copy = &page->keys[node->asked[i]].copies[n];
+        if (good && reply.short_of_space && result == DURABLE_HAS &&
+            copy->result == DURABLE_LACKS_BODY)
+            core->history->verify.squeezed_us = core->now_us;
+        copy->result = good ? result : DURABLE_UNKNOWN;
     }
     node->short_of_space = good && reply.short_of_space;
     node->asked_count = 0;

@@ -78,11 +78,13 @@ void health_emit(const struct health_sink *sink, enum health_kind kind, const st
     sink->callback(sink->arg, &trouble);
 }
 
-static void find_expired_snapshots(const struct core *core, const struct health_sink *sink)
+static void find_snapshot_problems(const struct core *core, const struct health_sink *sink)
 {
     char text[400];
     if (history_describe_expiry(core, text, sizeof text))
         health_emit(sink, HEALTH_snapshots_expired, &(struct member){.id = 0}, "%s", text);
+    if (history_describe_overdue(core, text, sizeof text))
+        health_emit(sink, HEALTH_snapshots_overdue, &(struct member){.id = 0}, "%s", text);
     char gaps[1400];
     if (history_describe_gaps(core, gaps, sizeof gaps))
         health_emit(sink, HEALTH_snapshot_gaps, &(struct member){.id = 0}, "%s", gaps);
@@ -243,7 +245,7 @@ void health_for_each_warning(struct core *core, health_warning_fn *callback, voi
 {
     struct health_sink sink = {callback, arg};
     health_check_devices(core, &sink);
-    find_expired_snapshots(core, &sink);
+    find_snapshot_problems(core, &sink);
     health_check_data(core, &sink);
     find_delegation_problems(core, &sink);
     find_damaged_store(core, &sink);
