@@ -42,9 +42,9 @@ static void explain_refusal(const struct core *core, const struct survey_result 
                  (unsigned)max_u64(best->unanswered, 1), partitions);
     else
         snprintf(message, size,
-                 "%s cannot get %llu of its chunks from the running nodes, or has a failing disk, "
-                 "so this member may have their last copy; if it cannot be brought back, add "
-                 "--accept-loss",
+                 "%s cannot get %llu of its chunks from the running nodes, or has a failing disk "
+                 "or a stalled drain (see toystore status), so this member may have their last "
+                 "copy; if it cannot be brought back, add --accept-loss",
                  name_of(core, result->stuck), (unsigned long long)result->stuck.chunks);
 }
 
@@ -61,8 +61,8 @@ static bool explain_wait(const struct core *core, const struct survey_result *re
                  name_of(core, result->silent));
     else if (result->fetching.node != 0)
         snprintf(message, size,
-                 "%s has yet to fetch %llu chunks, and this member may have the last copy of "
-                 "some; wait until toystore disks shows none missing, or add --accept-loss",
+                 "%s has yet to fetch or verify %llu chunks, and this member may have the last "
+                 "copy of some; wait until it has (see toystore disks), or add --accept-loss",
                  name_of(core, result->fetching), (unsigned long long)result->fetching.chunks);
     else if (tolerance_keeps_all(&result->now))
         return false;

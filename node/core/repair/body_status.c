@@ -44,6 +44,16 @@ static uint64_t count_on_absent_disks(const struct body_report *report)
     return min_u64(count, report->missing);
 }
 
+/* The bodies of a disk without a --disk option are verified only by being moved. */
+static uint64_t count_undrained(const struct body_report *report)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < report->disk_count; i++)
+        if (report->disks[i].state == DISK_DRAINING && report->disks[i].problem[0] != '\0')
+            count += report->disks[i].unverified;
+    return count;
+}
+
 static uint64_t count_unneeded(const struct filler_status *filler)
 {
     return filler->skipped + filler->unpublished + filler->abandoned;
@@ -92,6 +102,7 @@ struct body_counts body_status_counts(const struct core *core)
     counts.lost = min_u64(filler.lost, listed);
     counts.to_fetch = listed - min_u64(counts.lost + count_unneeded(&filler), listed);
     counts.unneeded = min_u64(filler.unpublished + filler.abandoned, listed);
+    counts.undrained = min_u64(count_undrained(report), counts.unverified);
     counts.missing = counts.on_absent_disks + counts.lost + counts.to_fetch;
     counts.blocked =
         min_u64(filler.no_space ? UINT64_MAX : filler.unavailable + filler.paused, counts.to_fetch);
@@ -152,11 +163,11 @@ static void reply_missing(struct core *core, const struct rpc_origin *origin,
 {
     struct body_counts counts = body_status_counts(core);
     bool is_current = event != NULL || !body_status_can_measure(core);
-    RPC_REPLY(
-        core, origin, missing_reply,
-        {.status = is_current ? TOYSTORE_OK : TOYSTORE_BUSY,
-         .blocked = counts.blocked + body_status_on_failing_devices(core),
-         .untried = counts.to_fetch - counts.blocked + counts.on_absent_disks + counts.unverified});
+    uint64_t blocked = counts.blocked + counts.undrained;
+    RPC_REPLY(core, origin, missing_reply,
+              {.status = is_current ? TOYSTORE_OK : TOYSTORE_BUSY,
+               .blocked = blocked + body_status_on_failing_devices(core),
+               .untried = counts.to_fetch + counts.on_absent_disks + counts.unverified - blocked});
 }
 
 void body_status_handle_missing(struct core *core, const struct rpc_request *request)

@@ -16,6 +16,7 @@ struct body_counts {
     uint64_t to_fetch;          /* the filler has yet to fetch them from other nodes */
     uint64_t blocked;           /* of to_fetch: a node did not answer, or the disks are full */
     uint64_t unverified;        /* not in `missing`, but a disk may have lost them */
+    uint64_t undrained;         /* of unverified: on a disk whose drain has stalled */
     uint64_t unneeded;          /* not in `missing`: incomplete, and no file refers to them */
 };
 

@@ -99,6 +99,7 @@ static void reply(struct core *core, const struct rpc_origin *origin, bool outda
              min_u64(report->scrub_asked && !progress.reading ? 1000 : progress.permille,
                      body_scrub_permille(report)));
     json_u64(&json, "read", progress.read);
+    json_u64(&json, "chunks_scrubbed", report->scrubbed);
     json_u64(&json, "damaged", core->replica->damaged + bodies.corrupt);
     json_u64(&json, "mended", core->replica->mended + bodies.repaired);
     json_u64(&json, "damaged_now", tree_marked_count(core) + bodies.lost);

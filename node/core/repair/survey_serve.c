@@ -65,7 +65,8 @@ static void describe_partitions(struct core *core, struct buf *out)
 /* A chunk that seemed lost may be on an absent disk of the leaver, so it counts as blocked. While
  * the filler runs, the bodies that its last pass has skipped may have given way to others. A chunk
  * that no file needs does not lower the tolerance, but a removal waits for a writer that may still
- * publish it. A node with a failing device claims no complete copy. */
+ * publish it. A node with a failing device or a stalled drain claims no complete copy, and is not
+ * waited for. */
 static void count_missing(const struct core *core, bool removes, struct survey_hints_reply *reply)
 {
     struct body_counts counts = body_status_counts(core);
@@ -75,8 +76,9 @@ static void count_missing(const struct core *core, bool removes, struct survey_h
     uint64_t missing = filler.running ? listed - unneeded : 0;
     uint64_t wanted = counts.missing + (removes ? min_u64(filler.unpublished, listed) : 0);
     reply->blocked = counts.blocked + counts.lost + counts.on_absent_disks;
-    reply->untried = max_u64(missing, wanted) - reply->blocked + counts.unverified;
-    reply->blocked += body_status_on_failing_devices(core);
+    reply->untried =
+        max_u64(missing, wanted) - reply->blocked + counts.unverified - counts.undrained;
+    reply->blocked += counts.undrained + body_status_on_failing_devices(core);
 }
 
 static uint32_t list_hinted(const struct core *core, struct buf *ids)

@@ -89,14 +89,15 @@ static void find_filling_device(const struct core *core, const struct health_sin
     if (fullest.space.size == 0 || core->condition.disk_full)
         return;
     unsigned percent = space_full_percent(fullest.space);
+    bool has_snapshots = !retention_is_off(&core->retention);
     name_device(&fullest, device);
     if (core->config.witness && percent >= FILLING_PERCENT)
         emit_full_witness(sink, &core->self, false);
     else if (percent >= NEARLY_FULL_PERCENT)
         health_emit(sink, HEALTH_disk_nearly_full, &core->self,
-                    "%s of %s is over %d %% full, so snapshots expire early, and writes will stop "
-                    "when it is full; %s",
-                    device, core->self.name, NEARLY_FULL_PERCENT, remedy_for(core, &fullest));
+                    "%s of %s is over %d %% full, %sand writes will stop when it is full; %s",
+                    device, core->self.name, NEARLY_FULL_PERCENT,
+                    has_snapshots ? "so snapshots expire early, " : "", remedy_for(core, &fullest));
     else if (percent >= FILLING_PERCENT)
         health_emit(sink, HEALTH_disk_filling, &core->self,
                     "%s of %s is over %d %% full, and snapshots expire early from %d %%; %s",

@@ -143,7 +143,7 @@ static void drain_on_started(struct core *core, const struct core_event *event,
 {
     struct pool *drains = &core->reports->drains;
     struct rpc_origin origin = *(struct rpc_origin *)pool_get(drains, resume.handle);
-    char text[200];
+    char text[250];
     pool_delete(drains, resume.handle);
     if (event->status == 0) {
         report_reply_disks(core, &origin);
@@ -151,11 +151,12 @@ static void drain_on_started(struct core *core, const struct core_event *event,
         rpc_fail(core, &origin, TOYSTORE_NOT_FOUND,
                  "the node has no such disk for chunks; use a path from toystore disks");
     } else if (event->status == -ENOSPC) {
-        rpc_fail(
-            core, &origin, TOYSTORE_NO_SPACE,
-            "the node's other disks have too little free space: they must stay below 89 % full, or "
-            "snapshots would expire early; add a disk (--disk), or "
-            "decommission the node (toystore leave)");
+        snprintf(text, sizeof text,
+                 "the node's other disks have too little free space: they must stay below %s; add "
+                 "a disk (--disk), or decommission the node (toystore leave)",
+                 retention_is_off(&core->retention) ? "95 % full"
+                                                    : "89 % full, or snapshots would expire early");
+        rpc_fail(core, &origin, TOYSTORE_NO_SPACE, text);
     } else {
         snprintf(text, sizeof text, "cannot start to drain the disk (error %d); see the node's log",
                  -event->status);

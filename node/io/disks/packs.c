@@ -95,7 +95,7 @@ static void packs_request(struct bodies *bodies, const struct action *action)
         else if (call->kind == BODY_FLUSH)
             flush_begin(request);
         else if (call->kind == BODY_DRAIN)
-            request_finish(request, drain_begin(packs, blob_slice(action->key)));
+            request_finish(request, drain_begin(packs, blob_slice(action->key), call->flags));
         else
             read_begin(request);
     }

@@ -267,6 +267,7 @@ struct packs {
     size_t disk_count;
     struct disk_label label; /* of this node's disks, without a number */
     bool quarantine;         /* aside-DATE exists */
+    bool history_is_off;     /* as of the last BODY_DRAIN, so drains have no snapshots to spare */
     struct mount_notes mounts;
     struct prng prng;
     uint32_t probe_interval_ms;
@@ -308,6 +309,8 @@ struct pool_space disk_space_usable(const struct disk *disk);
  * snapshots would expire early. Negative: they are beyond that point. */
 int64_t disk_headroom(const struct disk *disk);
 int64_t packs_headroom(const struct packs *packs, const struct disk *except);
+/* Returns the bytes that background work may write to all disks but `except` with history off. */
+int64_t packs_background_space(const struct packs *packs, const struct disk *except);
 /* Returns the bytes that draining the disk adds to the file systems of the others. */
 uint64_t disk_bytes_to_move(const struct disk *disk);
 int packs_measure(struct bodies *bodies, struct slice key, struct body_usage *ret,
@@ -512,7 +515,8 @@ int disk_purged(const struct disk *disk, uint64_t generation);
 void scrub_ask(struct disk *disk);
 void scrub_on_tick(struct disk *disk, uint64_t elapsed_ms);
 void scrub_advance(struct disk *disk);
-int drain_begin(struct packs *packs, struct slice path);
+/* Serves BODY_DRAIN. Its `flags` apply to all drains, and with an empty `path` it starts none. */
+int drain_begin(struct packs *packs, struct slice path, unsigned flags);
 /* Writes to `text` why the disk's drain cannot finish. Leaves `text` alone if nothing hinders
  * it. */
 void drain_problem(const struct disk *disk, char *text, size_t size);

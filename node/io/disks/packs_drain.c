@@ -9,7 +9,7 @@
 enum { MOVES_MAX = 16 };
 
 /* Whether the other disks can take this disk's bodies, and those of the drains under way, without
- * running so short that snapshots expire. */
+ * running so short that snapshots expire or that the drain stalls. */
 static bool others_have_space(const struct disk *disk)
 {
     const struct packs *packs = disk->packs;
@@ -17,12 +17,16 @@ static bool others_have_space(const struct disk *disk)
     for (size_t i = 0; i < packs->disk_count; i++)
         if (packs->disks[i] == disk || packs->disks[i]->drain.state != DRAIN_OFF)
             needed += disk_bytes_to_move(packs->disks[i]);
-    return packs_headroom(packs, disk) > (int64_t)needed;
+    return (packs->history_is_off ? packs_background_space(packs, disk)
+                                  : packs_headroom(packs, disk)) > (int64_t)needed;
 }
 
-int drain_begin(struct packs *packs, struct slice path)
+int drain_begin(struct packs *packs, struct slice path, unsigned flags)
 {
     struct disk *disk = NULL;
+    packs->history_is_off = (flags & BODY_SPARES_SNAPSHOTS) == 0;
+    if (path.size == 0)
+        return 0;
     while (path.size > 1 && path.data[path.size - 1] == '/')
         path.size--;
     for (size_t i = 0; i < packs->disk_count; i++) {
@@ -53,6 +57,8 @@ int drain_begin(struct packs *packs, struct slice path)
 
 void drain_problem(const struct disk *disk, char *text, size_t size)
 {
+    if (disk->drain.error == -EDQUOT && disk->packs->history_is_off)
+        return; /* it goes on at the next tick */
     if (disk->drain.error == -EDQUOT)
         snprintf(text, size,
                  "the other disks are 89 %% full, and snapshots expire at 90 %%; add a disk, or "
@@ -103,8 +109,9 @@ static void move_on_read(struct request *read, int status)
         move_end(disk_by_number(read->packs, read->source.disk), status < 0 ? status : -ENOENT);
         return;
     }
+    unsigned spares = read->packs->history_is_off ? 0 : BODY_SPARES_SNAPSHOTS;
     struct request *stage = request_new(read->packs, BODY_STAGE, blob_slice(read->key),
-                                        BODY_DURABLE | BODY_BACKGROUND | BODY_SPARES_SNAPSHOTS);
+                                        BODY_DURABLE | BODY_BACKGROUND | spares);
     stage->body = blob_ref(read->body);
     stage->bytes = blob_slice(read->body);
     stage->source = read->source;

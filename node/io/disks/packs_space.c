@@ -149,12 +149,17 @@ static int64_t headroom_of(struct pool_space space)
            (int64_t)(space.size / SPACE_SHORT_SHARE + space.size / MARGIN_SHARE);
 }
 
+static int64_t background_space_of(struct pool_space space)
+{
+    return (int64_t)space.free - (int64_t)(space.size / BACKGROUND_SHARE);
+}
+
 int64_t disk_headroom(const struct disk *disk)
 {
     struct pool_space space = device_space(disk);
     if (is_on_metadata_device(disk)) /* it is a pool by itself */
         return headroom_of(space);
-    return (int64_t)space.free - (int64_t)(space.size / BACKGROUND_SHARE);
+    return background_space_of(space);
 }
 
 int64_t packs_headroom(const struct packs *packs, const struct disk *except)
@@ -172,6 +177,19 @@ int64_t packs_headroom(const struct packs *packs, const struct disk *except)
         on_disks += headroom > 0 ? headroom : 0;
     }
     return headroom_of(all) < on_disks ? headroom_of(all) : on_disks;
+}
+
+int64_t packs_background_space(const struct packs *packs, const struct disk *except)
+{
+    int64_t bytes = 0;
+    for (size_t i = 0; i < packs->disk_count; i++) {
+        const struct disk *disk = packs->disks[i];
+        if (first_on(packs, disk->device, except) != disk)
+            continue;
+        int64_t on_disk = background_space_of(device_space(disk));
+        bytes += on_disk > 0 ? on_disk : 0;
+    }
+    return bytes;
 }
 
 uint64_t disk_bytes_to_move(const struct disk *disk)

@@ -303,7 +303,8 @@ int check(unsigned number, unsigned flags)
 
 int call(enum body_call_kind kind, const char *disk, uint64_t ticket)
 {
-    return request((struct action){.body_call = {.kind = kind, .ticket = ticket}},
+    unsigned flags = kind == BODY_DRAIN ? BODY_SPARES_SNAPSHOTS : 0;
+    return request((struct action){.body_call = {.kind = kind, .flags = flags, .ticket = ticket}},
                    slice_str(path_of(disk)));
 }
 

@@ -384,6 +384,19 @@ static void background_work_stops_before_snapshots_expire(void **state)
     assert_int_equal(call(BODY_DRAIN, "a", 0), 0);
 }
 
+static void a_drain_spares_no_snapshots_while_history_is_off(void **state)
+{
+    (void)state;
+    start("abc");
+    struct packs *packs = pretend_free_mib(700, 100, 100);
+    struct slice path = slice_str(packs->disks[1]->path);
+    packs->disks[1]->bytes = 110 << 20;
+    assert_int_equal(drain_begin(packs, path, 0), -ENOSPC);
+    packs->disks[1]->bytes = 90 << 20;
+    assert_int_equal(drain_begin(packs, path, BODY_SPARES_SNAPSHOTS), -ENOSPC);
+    assert_int_equal(drain_begin(packs, path, 0), 0);
+}
+
 static void a_drain_counts_no_space_on_an_absent_disk(void **state)
 {
     (void)state;
@@ -458,6 +471,7 @@ int main(void)
         TEST(a_drain_waits_for_an_unreadable_body),
         TEST(space_counts_each_file_system_once),
         TEST(background_work_stops_before_snapshots_expire),
+        TEST(a_drain_spares_no_snapshots_while_history_is_off),
         TEST(a_drain_counts_no_space_on_an_absent_disk),
         TEST(a_body_is_measured_on_its_own_device),
         TEST(without_holes_a_pack_is_measured_as_a_whole),
