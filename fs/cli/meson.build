@@ -38,6 +38,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'client/snapshot_time.c',
   'client/store_io.c',
   'client/version_walk.c',
+  'client/waiting.c',
   'cmd/change.c',
   'cmd/check.c',
   'cmd/check_versions.c',

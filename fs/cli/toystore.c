@@ -1,6 +1,7 @@
 /* toystore(1): parses the command line (command.h), connects to one node, and runs the command. */
 #include "cli/command.h"
 #include "cli/client/snapshot_time.h"
+#include "cli/client/waiting.h"
 #include "cli/path_argument.h"
 #include "secret/guard.h"
 
@@ -70,8 +71,10 @@ static int connect_to_node(struct cli *cli, const struct command *command,
     if (!use_guard(cli, guard))
         return EXIT_USAGE;
     bool has_deadline = command->run == run_status && cli->change.wait_s > 0;
-    if (has_deadline)
+    if (has_deadline) {
         remote_give_up_after(cli->change.wait_s * 1000);
+        waiting_for("the cluster to become healthy");
+    }
     if (cli->node == cli_node && !command->changes_this_node) {
         cli->remote = cli_connect_once(cli, error, sizeof error);
         if (cli->remote != NULL)

@@ -1,6 +1,7 @@
 /* watch: see watch.h. */
 #include "watch.h"
 
+#include "cli/client/waiting.h"
 #include "verdict/fields.h"
 
 #include <stdio.h>
@@ -101,10 +102,11 @@ void watch_show(struct watch *watch, const struct health *health)
         add(out, health_condition(health)); /* the node that was asked takes no part in it */
     if (watch->said && strcmp(watch->said, out) == 0)
         return;
-    if (watch->terminal && watch->lines > 0)
+    if (watch->terminal && watch->lines > 0 && watch->notices == waiting_lines())
         printf("\033[%uA\033[J", watch->lines);
     fputs(out, stdout);
     fflush(stdout);
+    watch->notices = waiting_lines();
     watch->lines = 0;
     for (const char *at = out; *at; at++)
         watch->lines += *at == '\n';

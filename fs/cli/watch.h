@@ -13,6 +13,7 @@
 struct watch {
     bool terminal;
     unsigned lines;   /* drawn last, to be drawn over */
+    unsigned notices; /* waiting_lines() when they were drawn */
     time_t said_at_s; /* by the monotonic clock */
     char *said;
 };

@@ -2,10 +2,10 @@
 #include "cli/client/check_call.h"
 
 #include "cli/client/remote_priv.h"
+#include "cli/client/waiting.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { POLL_MIN_MS = 10, POLL_MAX_MS = 200, BAR_WIDTH = 30 };
@@ -89,12 +89,26 @@ static void draw(const struct check_reply *reply)
             permille / 10);
 }
 
+static bool pause_unless_stalled(struct call *call, struct stall *stall, unsigned ms)
+{
+    const struct check_reply *reply = &call->reply;
+    if (stall_ms(stall, (uint64_t)reply->pass << 32 | reply->permille) > WAITING_STALLED_MS) {
+        fail(call, slice_str("the check has stopped making progress; see toystore status"));
+        return false;
+    }
+    waiting_for("the check of the files (%u %% done)", (unsigned)reply->permille / 10);
+    waiting_sleep(ms);
+    return true;
+}
+
 void check_call(struct remote *remote, const char *path, const char *prefix,
                 struct check_report *ret)
 {
     struct call call = {.report = ret};
     bool is_terminal = isatty(STDERR_FILENO) == 1, has_drawn = false;
+    struct stall stall = {0};
     *ret = (struct check_report){0};
+    waiting_for("the check of the files");
     ask(remote, &call,
         &(struct check_request){
             .action = CHECK_START, .path = slice_str(path), .prefix = slice_str(prefix)});
@@ -104,12 +118,13 @@ void check_call(struct remote *remote, const char *path, const char *prefix,
         has_drawn = is_terminal;
         if (call.reply.done && call.reply.findings.count == 0)
             break;
-        if (!call.reply.done)
-            nanosleep(&(struct timespec){0, (long)ms * 1000000}, NULL);
+        if (!call.reply.done && !pause_unless_stalled(&call, &stall, (unsigned)ms))
+            break;
         uint32_t first = (uint32_t)(ret->finding_count + ret->grace.files);
         ask(remote, &call,
             &(struct check_request){.action = CHECK_POLL, .id = call.reply.id, .first = first});
     }
+    waiting_end();
     if (has_drawn)
         fputc('\n', stderr);
 }

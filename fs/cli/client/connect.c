@@ -1,11 +1,11 @@
 /* Connects to the node that the command line names, or else to this machine's service. */
 #include "cli/cli.h"
+#include "cli/client/waiting.h"
 #include "host.h"
 #include "options.h"
 
 #include <stdio.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #define SERVICE_FILE "/etc/toystore/toystored.conf"
@@ -70,9 +70,11 @@ struct remote *cli_connect(struct cli *cli, char *error, size_t error_size)
     struct remote *remote = cli_connect_once(cli, error, error_size);
     unsigned refusals = remote_refused();
     while (remote == NULL && refusals < REFUSALS_SURE && remote_left_ms() > 0) {
-        nanosleep(&(struct timespec){0, CONNECT_MS * 1000000L}, NULL);
+        waiting_because(error);
+        waiting_sleep(CONNECT_MS);
         remote = cli_connect_once(cli, error, error_size);
         refusals = remote_refused() ? refusals + 1 : 0;
     }
+    waiting_because("");
     return remote;
 }

@@ -2,7 +2,9 @@
  * older node has no such report, so the command then asks each member. */
 #include "cli/client/health.h"
 
+#include "base/hash.h"
 #include "cli/client/loss_record.h"
+#include "cli/client/waiting.h"
 #include "verdict/fields.h"
 
 #include <stdio.h>
@@ -79,6 +81,27 @@ static bool read_records(struct remote *remote, struct verdict_records *records)
            remote_run(remote, &is_read);
 }
 
+/* Leaves out the counters that the writes of clients change, unless a node is catching up. */
+static uint64_t mark_work(json_t *reports)
+{
+    uint64_t mark = 0;
+    for (void *at = json_object_iter(reports); at != NULL;
+         at = json_object_iter_next(reports, at)) {
+        json_t *report = json_object_iter_value(at);
+        json_t *status = json_is_string(report) ? json_loads(text_of(report), JSON_ALLOW_NUL, NULL)
+                                                : json_incref(report);
+        long long unheld = field_number(status, "partitions_unheld");
+        const long long counters[] = {unheld, unheld != 0 ? field_number(status, "keys") : 0,
+                                      field_number(status, "chunks_fetched"),
+                                      field_number(status, "keys_to_give"),
+                                      field_number(status, "live_layouts")};
+        if (field_number(status, "keys") != 0 || unheld != 0) /* clients come and go */
+            mark += hash64(slice_of(counters, sizeof counters));
+        json_decref(status);
+    }
+    return mark;
+}
+
 static void judge(struct remote *remote, struct health *health, struct verdict_evidence evidence)
 {
     char patience[16];
@@ -87,10 +110,22 @@ static void judge(struct remote *remote, struct health *health, struct verdict_e
     if (evidence.cluster == NULL)
         evidence.cluster = ask_each_member(remote, health->status);
     verdict_make(&evidence, &health->verdict);
+    health->work_mark = mark_work(json_object_get(evidence.cluster, "reports"));
     if (json_is_integer(
             json_object_get(json_object_get(health->verdict.json, "tolerance"), "can_fail")))
         json_object_update(health->status, json_object_get(evidence.cluster, "tolerance"));
     json_decref(evidence.cluster);
+}
+
+static const char *cause_of_wait(const struct health *health)
+{
+    const json_t *obstacle = health_obstacle(health, OBSTACLE_ANY);
+    const json_t *first = json_array_get(json_object_get(health->verdict.json, "warnings"), 0);
+    if (obstacle != NULL)
+        return field_text(obstacle, "line");
+    if (*health_condition(health) != '\0')
+        return health_condition(health);
+    return field_is_true(first, "advisory") ? "" : field_text(first, "line");
 }
 
 void health_ask(struct remote *remote, struct health *ret)
@@ -107,6 +142,7 @@ void health_ask(struct remote *remote, struct health *ret)
         judge(remote, ret, (struct verdict_evidence){NULL, &records, undelivered});
     if (*remote_error(remote) != '\0')
         health_free(ret);
+    waiting_because(cause_of_wait(ret));
     verdict_records_clear(&records);
     loss_list_clear(undelivered);
     free(undelivered);
@@ -145,4 +181,25 @@ void health_print_warnings(const struct health *health, enum health_warnings whi
 const char *health_condition(const struct health *health)
 {
     return field_text(json_array_get(health->verdict.conditions, 0), "line");
+}
+
+const json_t *health_obstacle(const struct health *health, enum obstacle kind)
+{
+    static const struct {
+        const char *id;
+        enum obstacle kind;
+    } obstacles[] = {
+        {"disk_unmeasured", OBSTACLE_BROKEN_STORE}, {"disk_failing", OBSTACLE_BROKEN_STORE},
+        {"store_damaged", OBSTACLE_BROKEN_STORE},   {"disk_full", OBSTACLE_FULL_STORE},
+        {"witness_full", OBSTACLE_FULL_STORE},      {"chunks_no_space", OBSTACLE_ANY},
+        {"member_refused", OBSTACLE_ANY},           {"witness_refused", OBSTACLE_ANY},
+        {"change_postponed", OBSTACLE_ANY},         {"member_absent", OBSTACLE_ANY},
+        {"member_unknown", OBSTACLE_ANY},           {"member_waited_for", OBSTACLE_ANY},
+        {"change_waiting", OBSTACLE_ANY},           {"copies_damaged", OBSTACLE_ANY}};
+    const json_t *warnings = json_object_get(health->verdict.json, "warnings");
+    for (size_t i = 0; i < ARRAY_COUNT(obstacles) && obstacles[i].kind <= kind; i++)
+        for (size_t at = 0; at < json_array_size(warnings); at++)
+            if (field_is(json_array_get(warnings, at), "id", obstacles[i].id))
+                return json_array_get(warnings, at);
+    return NULL;
 }

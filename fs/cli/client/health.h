@@ -10,9 +10,11 @@ struct health {
      * answered, and the verdict is empty. */
     json_t *status;
     struct verdict verdict;
+    uint64_t work_mark; /* changes while any node makes progress with a rebalance */
 };
 
-/* Also delivers the losses that wait on this machine. */
+/* Also delivers the losses that wait on this machine, and makes the verdict's most telling warning
+ * the cause of the command's wait, if it has one (waiting.h). */
 void health_ask(struct remote *remote, struct health *ret);
 void health_free(struct health *health);
 
@@ -21,5 +23,14 @@ enum health_warnings { ALL_WARNINGS, WITHOUT_CONDITIONS };
 void health_print_warnings(const struct health *health, enum health_warnings which);
 /* Returns what the cluster is waiting for or working on, or "". */
 const char *health_condition(const struct health *health);
+
+/* Each kind includes those before it. */
+enum obstacle {
+    OBSTACLE_BROKEN_STORE, /* a node answers, but its data directory or a disk fails */
+    OBSTACLE_FULL_STORE,
+    OBSTACLE_ANY /* also a node that is down or refused, and a change that is held back */
+};
+/* Returns a warning of this kind, which can stop work until an administrator acts, or NULL. */
+const json_t *health_obstacle(const struct health *health, enum obstacle kind);
 
 #endif

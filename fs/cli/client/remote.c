@@ -4,6 +4,7 @@
 
 #include "cli/client/dial.h"
 #include "cli/client/results.h"
+#include "cli/client/waiting.h"
 #include "fs/core/store/backend_snapshot.h"
 #include "fs/core/store/fs_types.h"
 
@@ -116,6 +117,8 @@ static void call_answered(struct pending *pending, const struct frame *frame)
     struct remote_result decoded;
     remote_result_decode(frame, &decoded);
     pending->done(pending->done_arg, &decoded.result);
+    if (decoded.result.status == TOYSTORE_OK || decoded.result.status == TOYSTORE_NOT_FOUND)
+        waiting_on_reply(); /* the file layer retries a request that has failed */
     remote_result_free(&decoded);
 }
 
@@ -254,6 +257,8 @@ static bool take_frame(struct remote *remote, struct slice bytes)
         if (pending->id != frame.id)
             continue;
         list_remove(link);
+        if (pending->answered != call_answered && !frame.failed)
+            waiting_on_reply();
         pending->answered(pending, &frame);
         free(pending);
         return true;
@@ -366,6 +371,21 @@ bool remote_poll(struct remote *remote, struct pollfd *others, int wait_ms)
     return connection_on_events(remote, all[0].revents);
 }
 
+/* Like poll(), but explains a long wait to the user. */
+static int poll_explaining(const struct remote *remote, struct pollfd *poller, int wait_ms)
+{
+    for (;; wait_ms -= WAITING_TICK_MS) {
+        uint64_t began_ms = now_ns(NULL) / 1000000;
+        int n = poll(poller, 1, wait_ms < WAITING_TICK_MS ? wait_ms : WAITING_TICK_MS);
+        if (n < 0)
+            return n;
+        waiting_on_silence(remote->node,
+                           list_empty(&remote->pending) ? 0 : now_ns(NULL) / 1000000 - began_ms);
+        if (n > 0 || wait_ms <= WAITING_TICK_MS)
+            return n;
+    }
+}
+
 bool remote_run(struct remote *remote, const bool *finished)
 {
     while (!*finished) {
@@ -375,7 +395,7 @@ bool remote_run(struct remote *remote, const bool *finished)
         bool ends = give_up_ns != 0 && remote_left_ms() < (unsigned)wait;
         wait = ends ? (int)remote_left_ms() : wait;
         struct pollfd poller = connection_poller(remote);
-        int n = poll(&poller, 1, wait);
+        int n = poll_explaining(remote, &poller, wait);
         if (n < 0 && errno != EINTR)
             return remote_lost(remote, strerror(errno));
         if (n == 0 && (wait == answer_wait_ms(remote) || ends))
@@ -423,6 +443,7 @@ static struct remote *open_with(const char *node, const struct guard *with, unsi
         return NULL;
     struct remote *remote = base_alloc(sizeof *remote);
     remote->fd = fd;
+    snprintf(remote->node, sizeof remote->node, "%s", node);
     remote_be_patient(remote, patience_ms);
     list_init(&remote->pending);
     list_init(&remote->timers_set);

@@ -32,6 +32,7 @@ struct remote {
     uint64_t at_us;  /* see remote_be_at() */
     struct frame_scanner scanner;
     struct list pending, timers_set;
+    char node[300]; /* its address, as it was given */
     char error[200];
 };
 

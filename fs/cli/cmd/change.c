@@ -1,14 +1,15 @@
 /* change: enters from toystore.c, leaves to a node by remote.h and to the terminal by watch.h. */
 #include "change.h"
 
+#include "base/hash.h"
 #include "cli/client/change_log.h"
+#include "cli/client/waiting.h"
 #include "cli/watch.h"
 #include "verdict/fields.h"
 
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -18,15 +19,10 @@ enum {
     NO_NODE = 3,
     UNKNOWN = 4,
     POLL_MS = 250,
+    WORK_POLLS = 10, /* a forced removal asks for the nodes' progress this rarely */
     JOIN_S = 60,
     FORCE_NO_WAIT_MS = 10000
 };
-
-static void pause_a_little(void)
-{
-    struct timespec pause = {.tv_nsec = POLL_MS * 1000000L};
-    nanosleep(&pause, NULL);
-}
 
 static int lost(const char *node, const struct remote *remote)
 {
@@ -62,24 +58,42 @@ static int refused(enum toystore_status status)
     }
 }
 
-/* A node answers a forced removal with BUSY until it knows that no chunk would be lost. */
+/* A node answers a forced removal with BUSY until it knows that no chunk would be lost. The last
+ * such answer stands if neither it nor the nodes' work has changed for a while. */
 static bool send_change(struct remote *remote, const char *what, const char *member,
                         const struct change_options *options, enum toystore_status *ret_status,
                         char **ret_message)
 {
     uint64_t end = watch_now_ms() + FORCE_NO_WAIT_MS;
-    for (unsigned tries = 0;; tries++) {
+    struct stall stall = {0};
+    uint64_t work_mark = 0;
+    unsigned limit_ms = WAITING_STALLED_MS;
+    waiting_for("the cluster to accept the change");
+    for (unsigned tries = 1;; tries++) {
         if (!remote_change(remote, what, member, options->force, options->accept_loss, ret_status,
                            ret_message))
             return false;
         if (*ret_status != TOYSTORE_BUSY || !options->force ||
             (options->no_wait && watch_now_ms() > end))
             return true;
-        if (tries == 1000 / POLL_MS && !options->no_wait)
-            fprintf(stderr, "toystore: %s: waiting: %s\n", member, *ret_message);
+        if (tries % WORK_POLLS == 0) {
+            struct health health;
+            health_ask(remote, &health);
+            work_mark = health.work_mark;
+            limit_ms = health_obstacle(&health, OBSTACLE_FULL_STORE) != NULL ? WAITING_BLOCKED_MS
+                                                                             : WAITING_STALLED_MS;
+            health_free(&health);
+        }
+        if (stall_ms(&stall, work_mark + hash64(slice_str(*ret_message))) > limit_ms) {
+            fprintf(stderr, "toystore: %s was not removed: no progress for %u s\n", member,
+                    limit_ms / 1000);
+            return true;
+        }
+        waiting_for("proof that removing %s loses no data", member);
+        waiting_because(*ret_message);
         free(*ret_message);
         *ret_message = NULL;
-        pause_a_little();
+        waiting_sleep(POLL_MS);
     }
 }
 
@@ -89,7 +103,9 @@ static int ask_unlogged(struct remote *remote, const char *node, const char *wha
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *message = NULL;
     int result = DONE;
-    if (!send_change(remote, what, member, options, &status, &message)) {
+    bool is_alive = send_change(remote, what, member, options, &status, &message);
+    waiting_end();
+    if (!is_alive) {
         fprintf(stderr,
                 "toystore: %s: %s; the node may have accepted the change, and it is safe to repeat "
                 "the command\n",
@@ -162,27 +178,45 @@ static bool is_settled(const struct health *health)
     return !health->verdict.moves;
 }
 
-/* The wish is durable and goes on without us: whoever loses the node may simply ask again. */
+/* Returns true, after printing the cause, if the rebalance has made no progress for too long. */
+static bool has_stalled(struct stall *stall, const struct health *health)
+{
+    const json_t *obstacle = health_obstacle(health, OBSTACLE_ANY);
+    unsigned limit_ms = obstacle != NULL ? WAITING_BLOCKED_MS : WAITING_STALLED_MS;
+    if (stall_ms(stall, health->work_mark) <= limit_ms)
+        return false;
+    fprintf(stderr, "toystore: the change has made no progress for %u s: %s\n", limit_ms / 1000,
+            obstacle != NULL                    ? field_text(obstacle, "line")
+            : *health_condition(health) != '\0' ? health_condition(health)
+                                                : "see toystore status");
+    return true;
+}
+
+/* Follows an accepted change until `done`. The change is durable, and continues if the command
+ * loses the node or gives up; `again` is the command that follows it then. */
 static int watch_until(struct remote *remote, const char *node, const char *again,
                        bool (*done)(const struct health *health))
 {
     struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
     struct health health;
     int status = DONE;
-    bool explained = false;
+    struct stall stall = {0};
+    waiting_for("the rebalance to finish");
     for (bool first = true;; first = false) {
         if (!first)
-            pause_a_little();
+            waiting_sleep(POLL_MS);
         health_ask(remote, &health);
         watch_show(&watch, &health);
-        bool over = !health.status || done(&health);
-        if (over && !health.status) {
+        if (health.status == NULL)
             status = lost(node, remote);
+        else if (!done(&health) && has_stalled(&stall, &health))
+            status = NOT_WELL;
+        bool over = status != DONE || done(&health);
+        if (status != DONE)
             fprintf(stderr,
                     "toystore: the change was accepted and continues in the cluster; to follow it, "
                     "run %s\n",
                     again);
-        }
         if (over && status == DONE && health.verdict.lacks_chunks && done != has_left) {
             health_print_warnings(&health, WITHOUT_CONDITIONS);
             fputs("toystore: the change is made, but some chunks could not be copied yet; see "
@@ -190,14 +224,11 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
                   stderr);
             status = NOT_WELL;
         }
-        if (!over && !health.verdict.moves && *health_condition(&health) && !explained) {
-            fprintf(stderr, "toystore: waiting: %s\n", health_condition(&health));
-            explained = true;
-        }
         health_free(&health);
         if (over)
             break;
     }
+    waiting_end();
     watch_end(&watch);
     return status;
 }
@@ -509,6 +540,7 @@ static int wait_for(struct remote *remote, const char *node, const char *member,
             printf("waiting for %s to join\n", newcomer);
         fflush(stdout);
         said = true;
+        waiting_for("%s to join the ring", newcomer);
         bool is_blocked =
             !*ret_removed && !needs_force && waits_for_removal(remote, member, newcomer);
         if (is_blocked && !options->force) {
@@ -523,7 +555,7 @@ static int wait_for(struct remote *remote, const char *node, const char *member,
                 status = ask(remote, node, "remove", member, options);
             *ret_removed = true;
         }
-        pause_a_little();
+        waiting_sleep(POLL_MS);
     }
     return status;
 }

@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "cli/client/check_call.h"
 #include "cli/client/lookup.h"
+#include "cli/client/waiting.h"
 #include "cli/cmd/check_versions.h"
 #include "cli/cmd/lost_found.h"
 #include "cli/cmd/repair.h"
@@ -251,7 +252,7 @@ static void retry_unanswered(struct cli *cli, struct check_report *report)
         fprintf(stderr, "toystore: a storage node does not answer; checking again for up to %d s\n",
                 REPAIR_RETURN_S);
     while (lacks_answer(report) && monotonic_s() < end_s) {
-        sleep(1);
+        waiting_sleep(1000);
         check_report_free(report);
         check_call(cli->remote, "", "", report);
     }

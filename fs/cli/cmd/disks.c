@@ -4,6 +4,7 @@
 #include "cli/cli.h"
 #include "cli/parse/size.h"
 #include "cli/client/change_log.h"
+#include "cli/client/waiting.h"
 #include "cli/render.h"
 
 #include <jansson.h>
@@ -263,7 +264,8 @@ static const json_t *find_disk(const json_t *report, const char *path)
  * display. Returns -1 while the drain goes on; otherwise an exit status, after printing the cause
  * if it is stuck. Unreadable chunks come from other nodes. The node stops listing a disk that is no
  * longer configured once it needs nothing from it. */
-static int judge_drain(const json_t *report, const char *path, struct progress *progress)
+static int judge_drain(const json_t *report, const char *path, struct progress *progress,
+                       struct stall *stall)
 {
     const json_t *disk = find_disk(report, path);
     uint64_t left = (uint64_t)number(disk, "chunk_bytes");
@@ -275,9 +277,15 @@ static int judge_drain(const json_t *report, const char *path, struct progress *
     if (is(disk, "state", "failed"))
         problem = left > 0 ? "it has failed, and no running node supplies the rest" : "";
     bool is_fetching = number(report, "chunks_to_fetch") > number(report, "chunks_blocked");
-    if ((is(disk, "state", "draining") || is(disk, "state", "failed")) &&
-        (problem[0] == 0 || is_fetching)) {
+    uint64_t fetched = (uint64_t)number(report, "chunks_fetched");
+    if (stall_ms(stall, left - fetched) > WAITING_STALLED_MS) {
+        problem = problem[0] != 0 ? problem : "the drain has stopped making progress";
+    } else if ((is(disk, "state", "draining") || is(disk, "state", "failed")) &&
+               (problem[0] == 0 || is_fetching)) {
         progress_update(progress);
+        waiting_for("%s to move %llu MiB off %s", text(report, "name"),
+                    (unsigned long long)(left >> 20), path);
+        waiting_because(problem);
         return -1;
     }
     progress_end(progress);
@@ -291,13 +299,14 @@ static int judge_drain(const json_t *report, const char *path, struct progress *
 static int follow_drain(struct remote *remote, const json_t *member, const char *path)
 {
     struct progress progress = {.verb = "draining", .bytes_only = true};
+    struct stall stall = {0};
     int status = -1;
     while (status < 0) {
         json_t *report = ask_disks(remote, member);
-        status = report != NULL ? judge_drain(report, path, &progress) : EXIT_NO_QUORUM;
+        status = report != NULL ? judge_drain(report, path, &progress, &stall) : EXIT_NO_QUORUM;
         json_decref(report);
         if (status < 0)
-            nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+            waiting_sleep(POLL_MS);
     }
     progress_end(&progress);
     if (status == EXIT_NO_QUORUM)

@@ -5,17 +5,17 @@
  * until every storage node has erased them from its disk, and otherwise says what remains. */
 #include "cli/client/file_version.h"
 #include "cli/client/snapshot_settings.h"
+#include "cli/client/waiting.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #define SECOND_US 1000000ull
 enum {
     RECLAIM_S = 8,        /* a mount deletes the chunks that it has replaced within this time */
     OPEN_S = 3600,        /* but those of a deleted file only when the file is closed */
     ENTRY_KEPT_S = 86400, /* at least, and until the snapshots that it concerns are gone */
-    POLL_US = 300000,
+    POLL_MS = 300,
     BURIAL_POLLS = 10, /* a file's record is deleted shortly after its last name */
     PURGES_MAX = 2,
     POLLS_MAX = 2000
@@ -32,6 +32,12 @@ struct forget {
         deleted[SNAPSHOTS_MAX + 1]; /* a version of each deleted file with a record */
     size_t deleted_count;
 };
+
+static void wait_for_mounts(unsigned ms)
+{
+    waiting_for("mounts to delete the file's old chunks");
+    waiting_sleep(ms);
+}
 
 static struct forgotten *find(struct forget *forget, const struct op_id *id)
 {
@@ -67,14 +73,14 @@ static bool add_file_with_record(struct cli *cli, struct forget *forget,
             return false;
         if (now.state == VERSION_ABSENT || !unlinked || polls == BURIAL_POLLS)
             break;
-        usleep(POLL_US);
+        waiting_sleep(POLL_MS);
     }
     if (now.state == VERSION_ABSENT) {
         forget->deleted[forget->deleted_count++] = *old;
     } else {
         uint64_t age_us = stored->wall_us - min_u64(stored->wall_us, now.changed_us);
         if (age_us < RECLAIM_S * SECOND_US)
-            usleep((useconds_t)(RECLAIM_S * SECOND_US - age_us));
+            wait_for_mounts((unsigned)((RECLAIM_S * SECOND_US - age_us + 999) / 1000));
         forget->stays = true;
         item.until_us = 0;
     }
@@ -213,19 +219,21 @@ static bool report_remains(const json_t *nodes, uint64_t serial)
 
 static bool wait_for_disks(struct cli *cli, uint64_t serial)
 {
+    waiting_for("the storage nodes to erase the old versions");
     for (unsigned polls = 1;; polls++) {
         json_t *nodes = settings_announce(cli);
         const json_t *node;
         size_t i, working = 0;
         json_array_foreach(nodes, i, node)
         {
-            working += is_working(node, serial);
+            if (is_working(node, serial) && working++ == 0)
+                waiting_for("%s to compact its database", text_of(node, "name"));
         }
         bool clean = (working == 0 || polls == POLLS_MAX) && report_remains(nodes, serial);
         json_decref(nodes);
         if (working == 0 || polls == POLLS_MAX)
             return clean;
-        usleep(POLL_US);
+        waiting_sleep(POLL_MS);
     }
 }
 
@@ -265,7 +273,7 @@ static int erase(struct cli *cli, struct forget *forget)
                 stderr);
             break;
         }
-        sleep(RECLAIM_S);
+        wait_for_mounts(RECLAIM_S * 1000);
         int status = settings_change(cli, ask_purge_again, forget);
         if (status != EXIT_DONE)
             return status;
@@ -300,7 +308,7 @@ static int forget_collected(struct cli *cli, struct forget *forget)
     if (!forget->has_old_version && (!sealed || !known))
         return say_no_old_version(cli, forget, false);
     if (sealed && forget->deleted_count > 0)
-        sleep(RECLAIM_S);
+        wait_for_mounts(RECLAIM_S * 1000);
     struct logged_change logged =
         change_describe("snapshot", "removed the old versions of %s from snapshots", cli->argv[1]);
     int status = settings_change_logged(cli, &logged, enter, forget);
@@ -331,6 +339,7 @@ static int forget_collected(struct cli *cli, struct forget *forget)
 int run_forget(struct cli *cli)
 {
     struct forget *forget = base_alloc(sizeof *forget);
+    waiting_for("the list of the file's old versions");
     int status = collect(cli, forget) ? forget_collected(cli, forget) : cli->exit_status;
     free(forget);
     return status;

@@ -3,6 +3,8 @@
  * Enters from toystore.c; leaves to the members by remote.h. */
 #include "cli/cmd/repair.h"
 
+#include "base/hash.h"
+#include "cli/client/waiting.h"
 #include "cli/watch.h"
 #include "verdict/fields.h"
 #include "verdict/verdict.h"
@@ -13,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { MEMBERS_MAX = 1024, POLL_MS = 250, ADDRESS_SIZE = 300, STILL_S = 30 };
+enum { MEMBERS_MAX = 1024, POLL_MS = 250, ADDRESS_SIZE = 300, STILL_S = 30, HEALTH_MS = 3000 };
 
 struct site {
     char address[ADDRESS_SIZE];
@@ -25,6 +27,7 @@ struct site {
     long long swept_before;
     long long passes_before; /* of the node's fetching of missing chunks */
     long long lost_before;   /* files that the node had found lost */
+    struct stall stall;
     json_t *troubles;      /* lines that say what could not be repaired; NULL: nothing */
     enum { REPLICA_NOT_MISSED, REPLICA_AWAITED, REPLICA_RETURNED } outage;
     bool done;
@@ -34,6 +37,9 @@ struct round {
     struct site *sites;
     size_t count;
     unsigned unreached; /* storing members that are dead, or do not answer */
+    struct remote *remote;
+    uint64_t health_asked_ms;
+    json_t *broken, *unwritable; /* the warning about a node whose store is so, or NULL */
 };
 
 static long long number(const json_t *object, const char *name)
@@ -343,6 +349,78 @@ static bool has_recorded_losses(struct site *site, bool still)
     return !is_checking || still;
 }
 
+/* Finds out, at most every HEALTH_MS, whether some node cannot store. */
+static void look_for_obstacles(struct round *round)
+{
+    struct health health;
+    if (watch_now_ms() < round->health_asked_ms + HEALTH_MS)
+        return;
+    health_ask(round->remote, &health);
+    json_decref(round->broken);
+    json_decref(round->unwritable);
+    round->broken = json_deep_copy(health_obstacle(&health, OBSTACLE_BROKEN_STORE));
+    round->unwritable = json_deep_copy(health_obstacle(&health, OBSTACLE_FULL_STORE));
+    round->health_asked_ms = watch_now_ms();
+    health_free(&health);
+}
+
+/* Returns for how long the node has not advanced. A slow scrub always runs in the background, so
+ * the scrub's counters mean progress only while the requested one runs. */
+static uint64_t site_still_ms(struct site *site)
+{
+    const json_t *p = site->progress;
+    const long long scrub[] = {number(p, "read"), number(p, "read_permille"),
+                               number(p, "chunks_scrubbed")};
+    const long long rest[] = {number(p, "left"), number(p, "mended"), number(p, "chunks_swept"),
+                              number(p, "chunks_to_fetch"), field_is(p, "sweep", "running")};
+    struct slice counters =
+        field_is_true(p, "reading") ? slice_of(scrub, sizeof scrub) : slice_of(rest, sizeof rest);
+    return stall_ms(&site->stall, hash64(counters));
+}
+
+/* Returns true, after adding the cause to site->troubles, if the node's round cannot finish. A
+ * replica that answers but cannot store is neither absent nor recovering. The search for
+ * unreferenced chunks reports no progress, so only a broken store ends the wait for it. */
+static bool is_stuck(struct round *round, struct site *site)
+{
+    const json_t *p = site->progress;
+    bool scrubs = field_is_true(p, "reading");
+    bool frees = field_is(p, "sweep", "running");
+    uint64_t still_ms = site_still_ms(site);
+    if (still_ms >= HEALTH_MS)
+        look_for_obstacles(round);
+    const json_t *obstacle = scrubs || frees ? round->broken : round->unwritable;
+    if (scrubs && !field_is(obstacle, "node", text(p, "name")))
+        obstacle = NULL; /* a scrub needs no other node */
+    if (obstacle != NULL ? still_ms < STILL_S * UINT64_C(1000)
+                         : frees || still_ms < WAITING_STALLED_MS)
+        return false;
+    if (site->troubles == NULL)
+        site->troubles = json_array();
+    json_array_append_new(site->troubles,
+                          json_sprintf("%s cannot finish the repair: %s", text(p, "name"),
+                                       obstacle != NULL
+                                           ? text(obstacle, "line")
+                                           : "it has stopped making progress; see its log"));
+    return true;
+}
+
+static void explain_wait(const struct round *round, const struct site *site)
+{
+    const json_t *p = site->progress;
+    const char *name = text(p, "name");
+    if (field_is_true(p, "reading"))
+        waiting_for("%s to scrub its data (%lld %% done)", name, number(p, "read_permille") / 10);
+    else if (number(p, "left") > 0)
+        waiting_for("%s to compare %lld partitions with the other replicas", name,
+                    number(p, "left"));
+    else if (field_is(p, "sweep", "running"))
+        waiting_for("%s to free unreferenced chunks", name);
+    else
+        waiting_for("%s to repair its corrupt and missing data", name);
+    waiting_because(text(round->unwritable, "line"));
+}
+
 /* Returns true if the node has done all that it can. A replica that is recovering a partition can
  * compare it afterwards, so the command waits for it while there is progress. The same holds for a
  * replica that this node cannot reach although the command can: it may only be suspected. */
@@ -388,7 +466,9 @@ static bool look(struct round *round, bool json, bool terminal)
             follow_outage(round, site, terminal);
         if (site->done)
             continue;
-        site->done = is_done(round, site);
+        site->done = is_done(round, site) || is_stuck(round, site);
+        if (!site->done && !more)
+            explain_wait(round, site);
         if (site->done && !terminal)
             print_site(site, json);
         more |= !site->done;
@@ -421,6 +501,9 @@ static int end(struct round *round, bool json, bool terminal)
         if (site->remote != NULL)
             remote_close(site->remote);
     }
+    waiting_end();
+    json_decref(round->broken);
+    json_decref(round->unwritable);
     free(round->sites);
     return status;
 }
@@ -450,7 +533,7 @@ static json_t *wait_for_dead(struct remote *remote, const char *node, json_t *me
         fprintf(stderr, "toystore: %s does not answer; waiting up to %d s\n", dead,
                 REPAIR_RETURN_S);
     while (find_dead(members, departed) != NULL && watch_now_ms() < end_ms) {
-        nanosleep(&(struct timespec){0, POLL_MS * 1000000L}, NULL);
+        waiting_sleep(POLL_MS);
         json_decref(members);
         members = read_members(remote, node);
     }
@@ -466,17 +549,19 @@ int repair_run(struct remote *remote, const char *node, bool json)
         json_decref(departed);
         return 3;
     }
-    struct round round = {.sites = base_alloc(MEMBERS_MAX * sizeof *round.sites)};
+    struct round round = {.sites = base_alloc(MEMBERS_MAX * sizeof *round.sites), .remote = remote};
     find_sites(&round, members, departed);
     json_decref(departed);
     json_decref(members);
-    for (size_t i = 0; i < round.count; i++)
+    for (size_t i = 0; i < round.count; i++) {
+        waiting_for("the node at %s to begin the repair", round.sites[i].address);
         site_begin(&round, &round.sites[i]);
+    }
     bool terminal = isatty(STDERR_FILENO) != 0;
     while (look(&round, json, terminal)) {
         if (terminal)
             show(&round);
-        nanosleep(&(struct timespec){0, POLL_MS * 1000000L}, NULL);
+        waiting_sleep(POLL_MS);
     }
     if (terminal)
         show(&round);

@@ -11,6 +11,7 @@
 #include "cli/backup/progress.h"
 #include "cli/backup/scan.h"
 #include "cli/client/version_walk.h"
+#include "cli/client/waiting.h"
 #include "vfs/vfs_rewrite.h"
 
 #include <inttypes.h>
@@ -262,6 +263,7 @@ int rewrite_tree(struct cli *cli, const char *directory)
     struct rewriter rewriter = {.directory = directory, .progress.verb = "rewritten"};
     struct reply top = {0};
     remote_be_strict(cli->remote);
+    waiting_for("the files below /%s to be converted", directory);
     store_io_open(&rewriter.io, cli->remote);
     vfs_stat(rewriter.io.vfs, (struct vfs_path){.text = directory, .flags = VFS_FOLLOW},
              reply_store, &top);

@@ -4,6 +4,7 @@
  * still has protocol version 4, the command says so and waits until that minute is listed. */
 #include "cli/client/snapshot_time.h"
 #include "cli/client/snapshot_settings.h"
+#include "cli/client/waiting.h"
 #include "fs/core/store/snapshot.h"
 
 #include "rules/delegation.h"
@@ -15,7 +16,8 @@
 
 enum {
     TAKE_TIMEOUT_MS = 120000,
-    POLL_US = 250000,
+    POLL_MS = 250,
+    LATE_US = 10000000,     /* a minute is normally sealed 5 s after it */
     OVERDUE_US = 120000000, /* the minute has passed, and has not been sealed for this long */
     POLLS_MAX = 4 * 600     /* should the clock stand still */
 };
@@ -53,7 +55,9 @@ static bool take_at_node(struct cli *cli, const char *name, struct taken *ret)
     struct toystore_request request = snapshot_request_of(
         &(struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str(name)}, &value);
     remote_be_patient(cli->remote, TAKE_TIMEOUT_MS);
+    waiting_for("the storage nodes to take the snapshot, and to make recent writes durable");
     bool alive = remote_call(cli->remote, &request, take_on_result, ret);
+    waiting_end();
     remote_be_patient(cli->remote, 0);
     buf_free(&value);
     return alive;
@@ -88,10 +92,17 @@ static bool wait_until_listed(struct cli *cli, struct taken *taken, uint64_t *re
                  stored == NULL  ? "the history settings cannot be read"
                  : found == NULL ? "the snapshot was released before it was complete"
                                  : "too few storage nodes have sealed it; see toystore status");
+        bool is_late = found != NULL && stored->clock_us > taken->at_us + LATE_US;
         free(stored);
-        if (listed || found == NULL || overdue)
+        if (listed || found == NULL || overdue) {
+            waiting_end();
             return listed;
-        usleep(POLL_US);
+        }
+        if (is_late) /* until then, the line above has explained the wait */
+            waiting_for("enough storage nodes to seal the snapshot of %s UTC, and to make it "
+                        "durable; see toystore status",
+                        ret_text);
+        waiting_sleep(POLL_MS);
     }
 }
 

@@ -1,13 +1,13 @@
 /* toystore config stripe: shows and sets the number of data shards of erasure coding. The node that
  * is asked keeps the request only in memory, so it is repeated until a layout has the stripe. */
 #include "cli/client/change_log.h"
+#include "cli/client/waiting.h"
 #include "cli/cmd/class.h"
 
 #include "wire/messages.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 enum { ASK_EVERY_MS = 200, ASKS_MAX = 300 };
 
@@ -140,7 +140,8 @@ int config_stripe_change(struct cli *cli, const char *word)
             print_stripe(cli, &stripe);
             return EXIT_DONE;
         }
-        nanosleep(&(struct timespec){.tv_nsec = ASK_EVERY_MS * 1000000L}, NULL);
+        waiting_for("a layout with the stripe, which needs all nodes and no other rebalance");
+        waiting_sleep(ASK_EVERY_MS);
     }
     cli_complain("stripe",
                  "not set after a minute, because a rebalance is in progress or nodes are "

@@ -2,6 +2,7 @@
  * of all members, and prints how they have grown: on a terminal until it is interrupted, and
  * elsewhere once. It changes no mode of the terminal, so any signal may end it. */
 #include "cli/cli.h"
+#include "cli/client/waiting.h"
 #include "cli/cmd/top_rates.h"
 #include "cli/parse/size.h"
 #include "cli/printable.h"
@@ -239,7 +240,9 @@ int run_top(struct cli *cli)
     json_t *before = first_sample(cli, &status);
     remote_be_patient(cli->remote, PATIENCE_MS);
     while (before != NULL) {
-        nanosleep(&(struct timespec){.tv_sec = interval_s(cli)}, NULL);
+        if (!is_live)
+            waiting_for("the end of the measurement, which takes %u s", (unsigned)interval_s(cli));
+        waiting_sleep((unsigned)interval_s(cli) * 1000);
         json_t *after = ask_sample(cli->remote, &status);
         json_t *rates = after != NULL ? top_rates(before, after) : NULL;
         json_decref(before);

@@ -23,9 +23,12 @@ disk_tests = [
   'restored_first_node',
   'several_disks',
   'slow_disk',
+  'stalled_drain',
   'trouble_damage',
   'trouble_disk',
   'value_file_reads',
+  'waits_blocked',
+  'waits_explained',
 ]
 foreach name : disk_tests
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
