@@ -366,6 +366,7 @@ bool remote_poll(struct remote *remote, struct pollfd *others, int wait_ms)
     all[1].revents = all[2].revents = 0;
     if (poll(all, ARRAY_COUNT(all), timer_ms < wait_ms ? timer_ms : wait_ms) < 0 && errno != EINTR)
         return remote_lost(remote, strerror(errno));
+    waiting_on_silence(remote->node, 0);
     others[0] = all[1];
     others[1] = all[2];
     return connection_on_events(remote, all[0].revents);

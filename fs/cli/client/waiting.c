@@ -90,8 +90,9 @@ void waiting_because(const char *cause)
 
 void waiting_end(void)
 {
+    if (waiting.goal[0] != '\0')
+        waiting.ended_ms = now_ms();
     waiting.goal[0] = '\0';
-    waiting.ended_ms = now_ms();
 }
 
 void waiting_sleep(unsigned ms)

@@ -3,8 +3,7 @@
  * A wait has a goal, and may have a cause that delays it. After WAITING_QUIET_MS, the line
  * "toystore: waiting for GOAL: CAUSE" goes to standard error, whether or not that is a terminal. It
  * is printed again when it changes. Without a goal, a node that does not answer is named instead.
- * Lines are printed only from waiting_sleep() and remote_run(), so a command must block in these.
- */
+ * Lines are printed only while the command blocks in waiting_sleep() or on its connection. */
 #ifndef TOYSTORE_CLI_CLIENT_WAITING_H
 #define TOYSTORE_CLI_CLIENT_WAITING_H
 
