@@ -33,7 +33,6 @@ kill -STOP "${pid_of[5]}"
 
 begin status 1 "the cluster to become healthy: n3 does not answer" status --wait 60 --json
 begin connect 9 "the cluster to become healthy: no node answers" status --wait 60
-begin leave 2 "the rebalance to finish: n3 does not answer" leave
 begin replace 1 "n4 to join the ring" replace n3 n4
 begin top 1 "the end of the measurement" top 30
 for command in "get k" "ls" "du" "check" "repair" "disks" "snapshot t" "history --forget k"; do

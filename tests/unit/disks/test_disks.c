@@ -392,7 +392,7 @@ static void a_drain_spares_no_snapshots_while_history_is_off(void **state)
     struct slice path = slice_str(packs->disks[1]->path);
     packs->disks[1]->bytes = 110 << 20;
     assert_int_equal(drain_begin(packs, path, 0), -ENOSPC);
-    packs->disks[1]->bytes = 90 << 20;
+    packs->disks[1]->bytes = 30 << 20;
     assert_int_equal(drain_begin(packs, path, BODY_SPARES_SNAPSHOTS), -ENOSPC);
     assert_int_equal(drain_begin(packs, path, 0), 0);
 }
