@@ -1,6 +1,7 @@
 /* The connection to the other side; see link.h. */
 #include "cli/mirror/link.h"
 
+#include "cli/client/waiting.h"
 #include "cli/mirror/send/child.h"
 #include "rules/key.h"
 
@@ -137,13 +138,20 @@ static void serve(struct link *link)
     bool reads = link->input.size - link->taken < INPUT_MAX;
     struct pollfd ends[] = {{.fd = reads ? link->from : -1, .events = POLLIN},
                             {.fd = writes ? link->to : -1, .events = POLLOUT}};
-    if (!remote_poll(link->run->cli->remote, ends, delay_ms > 0 ? delay_ms : PING_MS))
+    /* Before the greeting, a terminal may show the prompt for a password. */
+    if (reads && run_now_ms() - link->heard_ms > PING_MS / 2 &&
+        (link->greeted || !isatty(STDERR_FILENO)))
+        waiting_for("the other side of the mirror to answer");
+    else
+        waiting_end();
+    if (!remote_poll(link->run->cli->remote, ends, delay_ms > 0 ? delay_ms : WAITING_TICK_MS / 2))
         run_stop_disconnected(link->run);
     if (ends[1].revents)
         write_some(link);
-    if (ends[0].revents)
+    if (ends[0].revents) {
         read_some(link);
-    else if (run_now_ms() - link->heard_ms > link->silence_ms)
+        waiting_end();
+    } else if (run_now_ms() - link->heard_ms > link->silence_ms)
         link->state = LINK_SILENT;
 }
 

@@ -5,6 +5,7 @@
  * address that contains TOKEN, so another process there can tell that it has ended. */
 #include "cli/mirror/receive/receiver_lock.h"
 
+#include "cli/client/waiting.h"
 #include "fs/core/store/keys.h"
 
 #include <inttypes.h>
@@ -219,6 +220,7 @@ struct receiver_lock *receiver_lock_acquire(const struct run *run, enum receiver
     snprintf(lock->key, sizeof lock->key, NAMES_RESERVED "/mirror/%s-%08" PRIx32, run->name.label,
              run->name.path);
     identify(lock);
+    waiting_for("an earlier toystore receive of this directory to end");
     while (!try_to_take(lock, manner, &since_ms, &renewals)) {
         if (manner == RECEIVER_LOCK_YIELDS && renewals >= RENEWALS_AWAITED)
             run_stop(EXIT_NO, run->directory,
@@ -232,6 +234,7 @@ struct receiver_lock *receiver_lock_acquire(const struct run *run, enum receiver
     while (manner == RECEIVER_LOCK_PREEMPTS && !has_ended(lock, former) &&
            run_now_ms() < expired_ms)
         run_sleep(run, POLL_MS);
+    waiting_end();
     return lock;
 }
 
