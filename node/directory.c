@@ -227,6 +227,40 @@ int directory_note_protocol(const char *data, unsigned version)
     return status;
 }
 
+/* ---- a duplicate of a running node ---- */
+
+#define DUPLICATE "DUPLICATE"
+#define DUPLICATE_REMEDY                                                                           \
+    "Nothing was deleted. To use this copy, stop the other node and run: rm '%s/" DUPLICATE        \
+    "'. To join as a new member, start with an empty --data"
+
+/* Without the mark, a supervisor would start the duplicate again and again, and it would take over
+ * when the other node next stops. If the mark cannot be written, the next start checks anew. */
+void directory_note_duplicate(const char *data, char *reason, size_t reason_size)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/" DUPLICATE, data);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd >= 0) {
+        dprintf(fd, "%s\n", reason);
+        fsync(fd);
+        close(fd);
+    }
+    size_t used = strlen(reason);
+    snprintf(reason + used, reason_size - used, ". " DUPLICATE_REMEDY, data);
+}
+
+static int refuse_duplicate(const char *data, char *error, size_t error_size)
+{
+    if (!is_there(data, DUPLICATE))
+        return 0;
+    snprintf(error, error_size,
+             "--data %s: at its last start, this node already ran elsewhere, from another copy of "
+             "this data directory. " DUPLICATE_REMEDY,
+             data, data);
+    return -ESTALE;
+}
+
 /* ---- the store in it ---- */
 
 __attribute__((format(printf, 2, 3))) static void say(const struct driver_options *callbacks,
@@ -279,6 +313,7 @@ static int open_store(const struct toystore_store_ops *ops, const char *data,
     }
     /* The process that repaired it may have ended before it could say so. */
     ret->repaired = ret->repaired || (data != NULL && is_there(data, ROCKS_REPAIRED));
+    ret->lossless = ret->repaired && data != NULL && is_there(data, ROCKS_LOSSLESS);
     if (status != 0)
         snprintf(error, error_size, "--data %s: %s", data ? data : "(none)",
                  reason[0] ? reason : strerror(-status));
@@ -330,6 +365,8 @@ int directory_open(const struct toystore_config *config, const struct driver_opt
             status = make_directory(config->data, error, error_size);
         if (status == 0)
             status = claim(config, ops->name, error, error_size);
+        if (status == 0)
+            status = refuse_duplicate(config->data, error, error_size);
         if (status == 0)
             unmounted_note(config->data);
         ret->labelled = status == 0;

@@ -147,9 +147,11 @@ static int open_once(const struct toystore_config *config, const struct options_
     }
     options.store = opened.store;
     options.note_protocol = opened.labelled ? directory_note_protocol : NULL;
+    options.note_duplicate = opened.labelled ? directory_note_duplicate : NULL;
     options.core.storing = opened.store != NULL;
     options.core.on_disk = opened.store != NULL && config->data != NULL;
     options.core.store_repaired = opened.repaired;
+    options.core.repair_was_lossless = opened.lossless;
     if (options.core.on_disk)
         add_place(options.core.boot_id, config->data);
     return driver_new(&options, ret_driver, error, error_size);

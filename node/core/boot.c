@@ -3,7 +3,8 @@
  *
  * Steps, each begun by the result of the one before: scan META, handing each pair to its module;
  * scan TOKENS into the hash trees; note the new start (nonce, not clean), fsynced, BEFORE anything
- * is answered; then start the modules. A node that stores nothing begins with the last step. */
+ * is answered; greet the storage nodes, which know whether the directory was set back; then start
+ * the modules. A node that stores nothing begins with the last step. */
 #include "core/check/check.h"
 #include "core/history/history.h"
 #include "core/collect/collect.h"
@@ -15,6 +16,7 @@
 #include "core/version/negotiate.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
+#include "core/members/progress.h"
 #include "core/move/move.h"
 #include "core/repair/convert.h"
 #include "core/repair/entropy.h"
@@ -27,29 +29,27 @@
 #include "core/report/health.h"
 #include "core/report/lost_data.h"
 #include "core/retire/retire.h"
-#include "core/state/body_store.h"
 #include "core/state/state.h"
 #include "core/swim/swim.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
 
-#include "rules/chunk.h"
 #include "wire/cursor.h"
 #include "wire/pack.h"
 
-enum { SCAN_PAIRS = 4096 };
+enum { SCAN_PAIRS = 4096, GREETING_MS = 2000 };
 
 #define META_BOOT    "boot"
 #define META_MEMBERS "members"
 
 struct boot {
     bool lost;             /* META is older than the last start: config.start stands for it */
-    bool lost_alone;       /* and no other node has the writes that it has lost */
+    bool older;            /* and that is certain, and not only assumed after a repair */
     struct batch restored; /* what of that is to be stored again */
     bool found_identity, found_boot;
-    bool clean, reset;
-    enum toystore_space wiping; /* the space that is being emptied, see identity_reset */
+    bool clean;
+    unsigned greetings; /* that are not answered yet */
     char boot_id[sizeof((struct core_config *)0)->boot_id];
 };
 
@@ -88,13 +88,15 @@ static void on_clean(struct core *core, const struct core_event *event, struct r
 void boot_mark_clean(struct core *core)
 {
     struct batch batch = {0};
-    if (core->started)
+    if (core->greets) {
         put_mark(core, &batch, true);
+        progress_put(core, &batch);
+    }
     disk_commit(core, &batch, true, resume_to(on_clean, 0, 0));
     core->clean_marked = true;
 }
 
-/* ---- step 4: everything starts ---- */
+/* ---- step 5: everything starts ---- */
 
 static void fill_self(struct core *core)
 {
@@ -121,6 +123,7 @@ static void start_modules(struct core *core)
     boot_free(core);
     fill_self(core);
     core->started = true;
+    progress_start(core);
     swim_start(core);
     negotiate_start(core);
     grants_start(core);
@@ -136,6 +139,34 @@ static void start_modules(struct core *core)
     checker_start(core);
 }
 
+/* ---- step 4: has the directory been set back? ---- */
+
+static void on_greeted(struct core *core, uint64_t handle, uint64_t index,
+                       const struct rpc_answer *answer)
+{
+    (void)handle;
+    (void)index;
+    (void)answer; /* core/members/progress.h has seen it */
+    if (--core->boot->greetings == 0 && !core->stopping && !core->stopped)
+        start_modules(core);
+}
+
+/* Each Hello exchanges the counters that show a rollback of either side. Two nodes that can reach
+ * each other have therefore done so before both vote, whichever has started later. */
+static void greet_members(struct core *core)
+{
+    core->greets = true;
+    for (size_t i = 1; i < members_count(core); i++) {
+        const struct member *member = members_at(core, i);
+        if (member->id == core->id)
+            continue;
+        core->boot->greetings++;
+        rpc_ping(core, member->id, GREETING_MS, on_greeted, 0);
+    }
+    if (core->boot->greetings == 0)
+        start_modules(core);
+}
+
 /* ---- step 3: note this start ---- */
 
 static void on_noted(struct core *core, const struct core_event *event, struct resume resume)
@@ -147,15 +178,8 @@ static void on_noted(struct core *core, const struct core_event *event, struct r
     else if (event->status < 0)
         core_stop(core, event->status, "cannot write to the data directory: %s",
                   strerror(-event->status));
-    else {
-        bool has_lost = core->boot->lost_alone;
-        start_modules(core);
-        if (has_lost)
-            losses_add(core, LOSS_OUTDATED, slice_of(NULL, 0),
-                       "the database of %s is older than its last start, and no other node has "
-                       "the writes since",
-                       core->self.name);
-    }
+    else
+        greet_members(core);
 }
 
 static void on_refused(struct core *core, const struct core_event *event, struct resume resume)
@@ -199,22 +223,29 @@ static void note_start(struct core *core)
     if (boot->found_identity && !keeps_role(core))
         return;
     bool same_boot = boot->found_boot && strcmp(boot->boot_id, core->config.boot_id) == 0;
-    core->forgot = boot->found_identity &&
-                   ((!boot->clean && !same_boot) || core->config.store_repaired || boot->lost);
+    bool lost_unsynced = (!boot->clean && !same_boot) || core->config.store_repaired;
+    bool salvaged = core->config.store_repaired && !core->config.repair_was_lossless;
+    enum state_loss loss = !boot->found_identity    ? STATE_INTACT
+                           : boot->older || salvaged ? STATE_SET_BACK
+                           : lost_unsynced           ? STATE_LOST_UNSYNCED
+                                                     : STATE_INTACT;
+    core->forgot = loss != STATE_INTACT;
     if (!boot->found_identity)
         identity_draw(core);
     core->self.incarnation++;
     identity_new_start(core);
+    fill_self(core);
     struct batch batch = boot->restored;
     boot->restored = (struct batch){0};
     identity_put(core, &batch);
     put_mark(core, &batch, false);
-    if (boot->reset)
-        batch_remove(&batch, TOYSTORE_META, slice_str(META_RESET));
-    bool recovers = move_forgot(core, core->forgot, &batch);
-    /* A repair may have lost nothing, and leaves a warning of its own. */
-    boot->lost_alone = boot->lost && !core->config.store_repaired && !recovers &&
-                       view_newest(core) != NULL && layout_owner_count(view_newest(core)) == 1;
+    progress_new_start(core, core->forgot, &batch);
+    bool recovers = move_forgot(core, loss, &batch);
+    if (loss == STATE_SET_BACK)
+        move_record_sole_loss(core,
+                              salvaged ? "parts of its database were unreadable"
+                                       : "its database is older than its last start",
+                              &batch);
     if (core->forgot)
         core_log(core, LOG_WARNING,
                  "the machine restarted after an unclean shutdown, or the database was repaired: "
@@ -268,73 +299,6 @@ static void scan_tokens(struct core *core, struct slice after)
     scan_after(core, TOYSTORE_TOKENS, after, on_tokens);
 }
 
-/* ---- instead of step 2: a directory that must begin empty ---- */
-
-static void wipe(struct core *core);
-
-static void on_wiped(struct core *core, const struct core_event *event, struct resume resume)
-{
-    (void)resume;
-    if (!scan_failed(core, event))
-        wipe(core);
-}
-
-/* The members show the way back into the cluster, the identity which one it is, and the mark lets
- * what is interrupted begin again. */
-static bool outlives_wiping(enum toystore_space space, struct slice key)
-{
-    return space == TOYSTORE_META &&
-           (slice_equal(key, slice_str(META_MEMBERS)) ||
-            slice_equal(key, slice_str(META_IDENTITY)) || slice_equal(key, slice_str(META_RESET)));
-}
-
-static void wipe_body(struct core *core, const struct scan_pair *pair)
-{
-    struct batch batch = {0};
-    struct entry entry;
-    if (entry_decode(pair->value, &entry) != 0 || chunk_body_size(entry.record) == 0)
-        return;
-    batch_remove(&batch, TOYSTORE_RECORDS, pair->key);
-    batch_body(&batch, BODY_REMOVE, pair->key, 0);
-    disk_commit(core, &batch, false, (struct resume){0});
-}
-
-static void on_wipe_scan(struct core *core, const struct core_event *event, struct resume resume)
-{
-    (void)resume;
-    struct boot *boot = core->boot;
-    struct batch batch = {0};
-    if (scan_failed(core, event))
-        return;
-    for (size_t i = 0; i < event->pair_count; i++) {
-        if (boot->wiping == TOYSTORE_RECORDS)
-            wipe_body(core, &event->pairs[i]);
-        if (!outlives_wiping(boot->wiping, event->pairs[i].key))
-            batch_remove(&batch, boot->wiping, event->pairs[i].key);
-    }
-    if (batch.count > 0) {
-        disk_commit(core, &batch, true, resume_to(on_wiped, 0, 0));
-        return;
-    }
-    boot->wiping = (enum toystore_space)(boot->wiping + 1);
-    wipe(core);
-}
-
-static void wipe(struct core *core)
-{
-    struct boot *boot = core->boot;
-    if (boot->wiping < TOYSTORE_SPACES) {
-        scan_after(core, boot->wiping, slice_of(NULL, 0), on_wipe_scan);
-        return;
-    }
-    boot->found_identity = boot->found_boot = boot->lost = false;
-    batch_free(&boot->restored);
-    core->nonce_count = 0;
-    core->self.incarnation = 0;
-    core_log(core, LOG_WARNING, "the data directory was emptied; this node is now a new member");
-    note_start(core);
-}
-
 /* ---- step 1: the node's own state, each pair to its module ---- */
 
 static bool has_prefix(struct slice key, const char *prefix)
@@ -346,16 +310,14 @@ static bool has_prefix(struct slice key, const char *prefix)
 static bool restore_pair(struct core *core, struct slice key, struct slice value)
 {
     struct boot *boot = core->boot;
-    if (slice_equal(key, slice_str(META_RESET)))
-        return boot->reset = true;
     if (slice_equal(key, slice_str(META_IDENTITY)))
         return boot->found_identity = identity_restore(core, value);
     if (slice_equal(key, slice_str(META_BOOT)))
         return boot->found_boot = mark_decode(boot, value);
     if (slice_equal(key, slice_str(META_MEMBERS)))
         swim_restore(core, value);
-    else if (boot->reset)
-        return true;
+    else if (slice_equal(key, slice_str(META_PROGRESS)) || slice_equal(key, slice_str(META_STARTS)))
+        progress_restore(core, key, value);
     else if (slice_equal(key, slice_str(META_GONE)))
         gone_restore(core, value);
     else if (has_prefix(key, "layout") || has_prefix(key, "partition/"))
@@ -422,6 +384,13 @@ static bool restore_or_stop(struct core *core, struct slice key, struct slice va
 {
     if (slice_equal(key, slice_str(META_IDENTITY)) && refuse_downgrade(core, value))
         return false;
+    if (slice_equal(key, slice_str(META_RESET))) {
+        core_stop(core, -EEXIST,
+                  "an earlier release found this data directory to be a copy of a running node, "
+                  "and may have begun to empty it. Keep it if it may have the only copy of some "
+                  "data, and start with an empty --data to join as a new member");
+        return false;
+    }
     if (is_restored(core->boot, key) || restore_pair(core, key, value))
         return true;
     core_stop(core, -EUCLEAN,
@@ -443,10 +412,6 @@ static void on_meta(struct core *core, const struct core_event *event, struct re
             return;
     if (event->more && event->pair_count > 0) {
         scan_meta(core, event->pairs[event->pair_count - 1].key);
-        return;
-    }
-    if (core->boot->reset) {
-        wipe(core);
         return;
     }
     if (view_partition_count(core) > 0)
@@ -501,6 +466,7 @@ static void on_identity(struct core *core, const struct core_event *event, struc
     int64_t later = identity_compare(kept_identity(core), stored);
     /* Of a store that lost something, anything may be of an earlier time. */
     core->boot->lost = later > 0 || (later != INT64_MIN && core->config.store_repaired);
+    core->boot->older = later > 0;
     if (later > 0)
         core_log(
             core, LOG_WARNING,

@@ -17,8 +17,8 @@
 #include "core/lease/dir_cache.h"
 #include "core/losses/losses.h"
 #include "core/version/negotiate.h"
-#include "core/members/identity.h"
 #include "core/members/members.h"
+#include "core/members/progress.h"
 #include "core/members/protocol.h"
 #include "core/move/move.h"
 #include "core/quota/counter.h"
@@ -71,6 +71,7 @@ struct core *core_new(const struct core_config *config)
     prng_bytes(&core->prng, core->session.bytes, SESSION_SIZE);
     protocol_init(core);
     core->members = members_new();
+    core->progress = progress_new();
     core->rpc = rpc_new(core);
     core->views = views_new(core);
     core->levels = negotiate_new();
@@ -164,6 +165,7 @@ void core_free(struct core *core)
     negotiate_free(core->levels);
     views_free(core->views);
     rpc_free(core->rpc);
+    progress_free(core->progress);
     members_free(core->members);
     load_free(core->load);
     work_free_all(core);
@@ -636,12 +638,6 @@ static void on_body_wanted(struct core *core, struct slice key)
         filler_wake(core);
 }
 
-static void on_outdated(struct core *core, uint64_t nonce)
-{
-    identity_add_start(core, nonce);
-    move_forget(core);
-}
-
 static const struct core_hooks hooks = {
     .request = dispatch,
     .member = on_member,
@@ -658,7 +654,9 @@ static const struct core_hooks hooks = {
     .lost = on_lost,
     .gap = gap_log_add,
     .body_wanted = on_body_wanted,
-    .outdated = on_outdated,
+    .outdated = move_set_back,
+    .writes = progress_on_write,
+    .advanced = swim_announce_progress,
     .snapshot = history_ask,
     .read_losses = losses_read,
     .end_delegation = delegate_end,

@@ -56,6 +56,8 @@ static void stop_by_core(struct driver *driver, const struct action *action)
     if (action->status == 0)
         return;
     snprintf(driver->reason, sizeof driver->reason, "%s", action->text ? action->text : "");
+    if (action->status == -ESTALE && driver->options.note_duplicate != NULL)
+        driver->options.note_duplicate(driver->ledger.data, driver->reason, sizeof driver->reason);
     atomic_store(&driver->reason_told, true);
 }
 

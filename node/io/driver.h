@@ -23,6 +23,9 @@ struct driver_options {
     /* Records the active protocol version in `data`, once the store has it durably. Called again
      * after a negative errno. May be NULL. */
     int (*note_protocol)(const char *data, unsigned version);
+    /* Records in `data` that the core has stopped as a duplicate (-ESTALE), and appends the remedy
+     * to `reason`. May be NULL. */
+    void (*note_duplicate)(const char *data, char *reason, size_t reason_size);
     char host[HOST_SIZE_MAX];     /* numeric address to bind; may be a wildcard */
     char host_here[HOST_SIZE_MAX]; /* to listen on as well, where that can be done; "": none */
     const char *host_given;       /* as in the seeds, perhaps: a name; may be NULL */

@@ -277,7 +277,7 @@ struct driver {
     bool running;
     bool leaving, stopping, lingering, closing; /* one after the other, see stop_in_steps */
     int status;
-    char reason[256];
+    char reason[1000];
     atomic_bool reason_told; /* it is whole, and stays as it is: others may read it */
 };
 

@@ -172,7 +172,7 @@ bool chunk_body_fits(const struct record *head, struct slice body)
 struct slice chunk_mark_deleted(struct arena *arena, struct slice bytes, uint64_t deleted_us)
 {
     const struct record *record = chunk_decode(arena, bytes);
-    assert(record != NULL && record->reg.version.kind != TOYSTORE_TOMBSTONE && deleted_us != 0);
+    assert(record != NULL && record->reg.version.kind != TOYSTORE_TOMBSTONE);
     if (record->chunk.deleted_us == deleted_us)
         return bytes;
     struct record marked = *record;

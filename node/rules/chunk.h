@@ -43,7 +43,7 @@ bool chunk_unframe(struct arena *arena, struct record *record);
  * none of their bytes (base/bulk.h). It judges nothing, and takes any bytes. */
 void chunk_checksum_ahead(struct slice message);
 
-/* Returns the record with its time of deletion set, encoded in `arena`. */
+/* Returns the record with its time of deletion set, or with 0 removed, encoded in `arena`. */
 struct slice chunk_mark_deleted(struct arena *arena, struct slice bytes, uint64_t deleted_us);
 
 /* Returns the hash of any encoded record for Merkle trees. A head has the hash of its plain record,

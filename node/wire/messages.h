@@ -113,6 +113,7 @@ typedef struct session wire_SESSION;
 typedef struct op_id wire_OPID;
 typedef struct op wire_OP;
 typedef struct era wire_ERA;
+typedef struct node_progress wire_PROGRESS;
 typedef struct view wire_VIEW;
 typedef struct ballot wire_BALLOT;
 typedef struct hash128 wire_HASH;
@@ -160,6 +161,7 @@ WIRE_VALUE(SESSION)
 WIRE_VALUE(OPID)
 WIRE_VALUE(OP)
 WIRE_VALUE(ERA)
+WIRE_VALUE(PROGRESS)
 WIRE_VALUE(VIEW) WIRE_VALUE(BALLOT) WIRE_VALUE(HASH) WIRE_VALUE(ATTRIBUTES) WIRE_VALUE(LIST)
 #undef WIRE_VALUE
 

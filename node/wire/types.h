@@ -35,6 +35,13 @@ struct era {
     uint32_t layout, epoch;
 };
 
+/* How far a data directory has come (core/members/progress.h). All zero: unknown. */
+struct node_progress {
+    uint64_t start;  /* the nonce of a start */
+    uint64_t syncs;  /* survives a power cut */
+    uint64_t writes; /* survives kill -9 */
+};
+
 /* What a member knows of snapshots, passed on with every view (PROTOCOL 12). No field ever
  * decreases. All are zero before protocol version 5. */
 struct snapshot_marks {

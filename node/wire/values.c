@@ -146,6 +146,22 @@ bool wire_get_ERA(struct cursor *cursor, struct era *ret)
            wire_get_U32(cursor, &ret->epoch) && wire_array_end(cursor, tail);
 }
 
+void wire_put_PROGRESS(struct buf *out, struct node_progress value)
+{
+    pack_array(out, 3);
+    pack_u64(out, value.start);
+    pack_u64(out, value.syncs);
+    pack_u64(out, value.writes);
+}
+
+bool wire_get_PROGRESS(struct cursor *cursor, struct node_progress *ret)
+{
+    uint32_t tail;
+    return wire_array_begin(cursor, 3, &tail) && cursor_u64(cursor, &ret->start) &&
+           cursor_u64(cursor, &ret->syncs) && cursor_u64(cursor, &ret->writes) &&
+           wire_array_end(cursor, tail);
+}
+
 void wire_put_OP(struct buf *out, struct op value)
 {
     pack_array(out, 4);

@@ -411,6 +411,7 @@ static void likely_LIST(struct prng *prng, struct arena *arena, wire_LIST *ret);
 #define likely_BOOL       random_BOOL
 #define likely_SESSION    random_SESSION
 #define likely_ERA        random_ERA
+#define likely_PROGRESS   random_PROGRESS
 #define likely_HASH       random_HASH
 #define likely_ATTRIBUTES random_ATTRIBUTES
 

@@ -20,6 +20,7 @@ fuzz_targets = {
   'loss_list': [rules_lib],
   'messages': [wire_lib],
   'options': [options_lib],
+  'progress': [core_lib],
   'fuse_wire': [kernel_lib, wire_lib],
   'frames': [rules_lib],
   'record': [wire_lib],

@@ -137,6 +137,10 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
             change_on_reply(sim, action->call - CALL_OF_CHANGE, &action->result->result);
             break;
         }
+        if (action->call >> 57 == CALL_OF_ACCIDENTS >> 57) {
+            sim->on_reply(sim, action->call, &action->result->result);
+            break;
+        }
         if (movers_is_call(action->call)) {
             movers_on_reply(sim, node, action);
             break;
@@ -154,7 +158,7 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
         if (action->status == 0)
             body_model_sync(&node->bodies);
         node->gone = action->status != 0 && strcmp(action->text, CORE_GONE_MESSAGE) == 0;
-        if (sim->healed && !node->gone && action->status != 0 &&
+        if (sim->healed && !node->gone && !node->is_duplicate && action->status != 0 &&
             sim->now_us > sim->healed_us + SECOND)
             sim_fail(sim, "node %u ends by itself: %s", node->index, action->text);
         node->stop_asked = true;
@@ -179,7 +183,7 @@ static void die(struct sim *sim, struct sim_node *node)
 {
     bool power = node->crash_power;
     node->crash_after = 0;
-    if (node->stop_asked)
+    if (node->stop_asked && !node->stays_down)
         faults_start_later(sim, node); /* somebody starts it again */
     if (node->gone && node->stop_asked)
         node_replace(sim, node);

@@ -167,6 +167,8 @@ static void phases(struct sim *sim)
     movers_prepare(sim);
     safety_phase(sim);
     liveness_phase(sim);
+    if (sim->plan.flavour == FLAVOUR_ACCIDENTS)
+        accidents_run(sim);
 }
 
 bool sim_run(struct sim *sim)
@@ -182,8 +184,11 @@ bool sim_run(struct sim *sim)
     sim->net = net_new();
     sim->clients = clients_new(sim);
     sim->checks = checks_new();
-    if (setjmp(sim->failure) != 0)
+    if (setjmp(sim->failure) != 0) {
+        accidents_free(sim->accidents);
         return false;
+    }
     phases(sim);
+    accidents_free(sim->accidents);
     return true;
 }

@@ -15,6 +15,7 @@
 
 #include "base/heap.h"
 #include "core/members/identity.h"
+#include "core/members/progress.h"
 #include "core/members/protocol.h"
 #include "core/rpc/rpc_priv.h"
 #include "core/swim/swim.h"
@@ -97,9 +98,15 @@ void identity_put(const struct core *core, struct batch *batch)
     (void)batch;
 }
 
-void identity_reset(struct core *core, const char *why)
+void identity_add_start(struct core *core, uint64_t nonce)
 {
-    (void)why;
+    (void)core;
+    (void)nonce;
+}
+
+void identity_stop_duplicate(struct core *core, const struct member *other)
+{
+    (void)other;
     net_resets++;
     core_stop(core, -ESTALE, "a copy");
 }
@@ -418,6 +425,7 @@ static struct core *net_boot(int i, struct core *before)
     core->hooks = &net_hooks;
     protocol_init(core);
     core->members = members_new();
+    core->progress = progress_new();
     core->rpc = rpc_new(core);
     core->swim = swim_new(core);
     return core;
@@ -427,6 +435,7 @@ static void net_core_free(struct core *core)
 {
     swim_free(core->swim);
     rpc_free(core->rpc);
+    progress_free(core->progress);
     members_free(core->members);
     disk_free(core);
     heap_free(&core->timers);

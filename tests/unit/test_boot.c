@@ -309,30 +309,22 @@ static void test_downgrade_is_not_damage(void **state)
     assert_int_equal(node.stop_status, -EUCLEAN);
 }
 
-/* The directory that turned out to be a copy begins empty at its next start, in the same cluster.
- */
+/* An earlier release would empty the directory now. */
 static void test_reset(void **state)
 {
     (void)state;
+    struct batch batch = {0};
     put("a", "1");
-    assert_true(disk[TOYSTORE_RECORDS].count > 0);
-    node_id id = core_id(node.core);
-    uint8_t cluster[CLUSTER_ID_SIZE];
-    memcpy(cluster, node.core->self.cluster, CLUSTER_ID_SIZE);
+    size_t records = disk[TOYSTORE_RECORDS].count;
+    assert_true(records > 0);
     node.core->out = &node.actions;
-    identity_reset(node.core, "a test");
+    batch_put(&batch, TOYSTORE_META, slice_str(META_RESET), slice_str("1"));
+    disk_commit(node.core, &batch, true, (struct resume){0});
     run_ms(100);
-    assert_int_equal(node.stop_status, -ESTALE);
     kill_it();
     start("boot 1");
-    assert_int_not_equal(core_id(node.core), id);
-    assert_memory_equal(node.core->self.cluster, cluster, CLUSTER_ID_SIZE);
-    assert_int_equal(disk[TOYSTORE_RECORDS].count, 0);
-    assert_int_equal(disk[TOYSTORE_TOKENS].count, 0);
-    assert_false(node.ready); /* it waits to be taken in */
-    kill_it();
-    start("boot 1");
-    assert_false(node.stopped); /* once is enough */
+    assert_int_equal(node.stop_status, -EEXIST);
+    assert_int_equal(disk[TOYSTORE_RECORDS].count, records);
 }
 
 static void test_nothing_after_the_mark(void **state)

@@ -105,6 +105,7 @@ void suspects_free(struct map *suspects)
         abort();                                                                                   \
     }
 NEVER(void, lead_on_member, struct core *core)
+NEVER(void, move_record_forked_loss, struct core *core)
 NEVER(void, move_wake, struct core *core)
 NEVER(void, move_tell, struct core *core)
 NEVER(void, move_check_finish, struct core *core)

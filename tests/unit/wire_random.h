@@ -70,6 +70,14 @@ static inline void random_ERA(struct prng *prng, struct arena *arena, wire_ERA *
     random_U32(prng, arena, &ret->epoch);
 }
 
+static inline void random_PROGRESS(struct prng *prng, struct arena *arena, wire_PROGRESS *ret)
+{
+    (void)arena;
+    ret->start = random_u64(prng);
+    ret->syncs = random_u64(prng);
+    ret->writes = random_u64(prng);
+}
+
 static inline void random_OP(struct prng *prng, struct arena *arena, wire_OP *ret)
 {
     random_OPID(prng, arena, &ret->id);

@@ -168,6 +168,13 @@ static void encode_pending(struct core *core, struct buf *out)
         loss_list_encode(&core->losses->pending, out);
 }
 
+void losses_put(struct core *core, struct batch *batch)
+{
+    struct buf value = {0};
+    loss_list_encode(&core->losses->pending, &value);
+    batch_put_blob(batch, TOYSTORE_META, slice_str(META_LOSSES), buf_take(&value));
+}
+
 /* The record is put even if it has the losses already, because it may not be durable yet. */
 static void merge_pending(struct core *core, const struct toystore_result *result, struct buf *out)
 {

@@ -24,6 +24,9 @@ __attribute__((format(printf, 4, 5))) void losses_add(struct core *core, enum lo
 /* Commits the pending losses to a storage node's store now, instead of at the end of this step. */
 void losses_save(struct core *core);
 
+/* Adds the pending losses to `batch`, so that they are stored together with their cause. */
+void losses_put(struct core *core, struct batch *batch);
+
 /* Serves a get of KEY_LOSSES like coord_get(), and notes the result. It fails at once if too few
  * replicas are alive. */
 void losses_read(struct core *core, const struct toystore_request *request, ask_done_fn *done,

@@ -143,20 +143,9 @@ void identity_save(struct core *core)
     disk_commit(core, &batch, false, (struct resume){0});
 }
 
-static void on_reset(struct core *core, const struct core_event *event, struct resume resume)
+void identity_stop_duplicate(struct core *core, const struct member *other)
 {
-    (void)event;
-    (void)resume;
     core_stop(core, -ESTALE,
-              "this data directory is an outdated copy or backup of a node that has run since; "
-              "start again to empty it and join as a new member");
-}
-
-void identity_reset(struct core *core, const char *why)
-{
-    core_log(core, LOG_ERROR, "%s", why);
-    struct batch batch = {0};
-    batch_put(&batch, TOYSTORE_META, slice_str(META_RESET), slice_str("1"));
-    disk_commit(core, &batch, true, resume_to(on_reset, 0, 0));
-    core->clean_marked = true; /* nothing more is to be written here */
+              "this node already runs at %s:%u, from another copy of this data directory",
+              other->rpc.host, other->rpc.port);
 }

@@ -5,7 +5,7 @@
 #include "core/state/state.h"
 
 #define META_IDENTITY "identity"
-#define META_RESET    "begin-empty" /* sorts first: what follows is not restored then */
+#define META_RESET    "begin-empty" /* an earlier release has begun to empty the directory */
 
 /* How many starts, or refutations, is `kept` later than `stored`? INT64_MIN: it is of another node, or
  * cannot be read; INT64_MAX: the other cannot. */
@@ -27,8 +27,8 @@ void identity_add_start(struct core *core, uint64_t nonce);
 void identity_inherit(struct core *core, node_id id, uint64_t incarnation);
 /* Again, after the incarnation or the cluster changed. */
 void identity_save(struct core *core);
-/* This directory is a copy, or came out of a backup, and its node lives elsewhere or went on
- * (PROTOCOL 7): the node stops; started again it begins empty, under a new id. */
-void identity_reset(struct core *core, const char *why);
+/* Stops the node with -ESTALE, because `other` runs with its identity (PROTOCOL 7). Either directory
+ * may have the only copy of a write, so nothing is changed, and an administrator decides. */
+void identity_stop_duplicate(struct core *core, const struct member *other);
 
 #endif

@@ -47,6 +47,11 @@ struct member_entry {
 
     uint64_t stalled_until_us, refuses_until_us; /* coord/stand_in.c */
     struct spoken spoken; /* negotiate.c */
+
+    /* progress.c */
+    struct node_progress progress;      /* the highest counters that the member has sent */
+    struct node_progress progress_told; /* those of this node that it has last reported as lost */
+    uint64_t progress_ask_us;      /* no Hello about its counters before this time */
 };
 
 struct members {

@@ -19,12 +19,22 @@ enum wish_kind {
 struct move;
 struct move *move_new(struct core *core);
 void move_free(struct move *move);
-/* `forgot`: the directory's last writes may be gone (PROTOCOL 7 forgetting), and every partition
- * that has other owners is mute until it has recovered. After META was read; what must be durable
- * before the first answer is added to the batch that notes this start. Whether any is mute. */
-bool move_forgot(struct core *core, bool forgot, struct batch *batch);
-/* The same while it runs, once others show that this directory is older than its node. */
-void move_forget(struct core *core);
+
+enum state_loss {
+    STATE_INTACT,
+    STATE_LOST_UNSYNCED, /* as in a power cut */
+    STATE_SET_BACK       /* fsynced state may be gone too */
+};
+/* Makes every partition that has other replicas recover from `loss` (PROTOCOL 7), and adds that to
+ * `batch`, which must be durable before the first answer. Returns true if any is recovering. */
+bool move_forgot(struct core *core, enum state_loss loss, struct batch *batch);
+/* After STATE_SET_BACK: adds a loss to `batch` if this node is the only replica of a partition. */
+void move_record_sole_loss(struct core *core, const char *cause, struct batch *batch);
+/* Does both when a member, whose newest layout is `layout`, shows that this data directory is an
+ * older copy. The partitions are recovering on return; `resume` runs when that is durable. */
+void move_set_back(struct core *core, uint32_t layout, struct resume resume);
+/* Returns true, with the cause and the remedy, if a recovery waits for a replica that is down. */
+bool move_describe_recovery_wait(const struct core *core, char *text, size_t size);
 /* After the disk was read: founds a cluster, or waits to be taken into one; starts holds and
  * recoveries that are due. */
 void move_start(struct core *core);

@@ -465,14 +465,15 @@ static void force_on_surveyed(struct core *core, uint64_t handle, const struct s
     snprintf(name, sizeof name, "%s", member != NULL ? member->name : "a member");
     if ((is_safe || parked->accepts_loss) && may_remove(core, &(struct core_change){.force = true},
                                                         parked->node, &refusal, parked->message)) {
-        if (carry_out(core, parked, resume_to(kept, handle, 0))) {
-            if (!is_safe)
-                losses_add(core, LOSS_ACCEPTED, slice_of(NULL, 0),
-                           "%s was removed with --accept-loss, and may have had the last copy of "
-                           "some writes",
-                           name);
-            return;
+        if (!is_safe) { /* first, so that no crash leaves the removal without its loss */
+            losses_add(core, LOSS_ACCEPTED, slice_of(NULL, 0),
+                       "%s was removed with --accept-loss, and may have had the last copy of some "
+                       "writes",
+                       name);
+            losses_save(core);
         }
+        if (carry_out(core, parked, resume_to(kept, handle, 0)))
+            return;
         refuse(&refusal, TOYSTORE_BUSY, "too many membership changes are pending; try again");
     }
     answer(core, parked, refusal.status, refusal.message);

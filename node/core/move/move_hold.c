@@ -156,7 +156,9 @@ void hold_done(struct core *core, struct hold *hold)
     }
     uint32_t partition = hold->partition;
     move->held[move->held_count++] =
-        (struct view_held){partition, hold->era, hold->mode != HOLD_TAKE};
+        (struct view_held){partition, hold->reached, hold->mode != HOLD_TAKE};
+    if (hold->mode == HOLD_FORKED)
+        move_record_forked_loss(core);
     if (hold->mode != HOLD_TAKE)
         move->targets[partition] = 0;
     hold_end(core, hold, 0);
@@ -199,7 +201,7 @@ static void taken_from(struct core *core, uint64_t handle, node_id from,
     hold->syncs[index] = 0;
     hold->open &= ~((uint32_t)1 << index);
     bool given = (status == TOYSTORE_OK && (hold->damaged >> index & 1) == 0) ||
-                 (status == TOYSTORE_MUTE && hold->mode == HOLD_SALVAGE);
+                 (status == TOYSTORE_MUTE && hold_is_joint(hold));
     if (given && !retire_learned(core, from)) {
         hold->failed = true; /* it is telling this node the retired sessions, too */
     } else if (given) {
@@ -247,6 +249,7 @@ static void hold_begin(struct core *core, uint32_t partition, enum hold_mode mod
     hold->mode = mode;
     hold->sources = mode == HOLD_TAKE ? 0 : approval->sources;
     hold->met = mode == HOLD_TAKE ? 0 : approval->met;
+    hold->reached = mode == HOLD_TAKE ? hold->era : approval->reached;
     move->not_before_us[partition] = UINT64_MAX;
     if (mode == HOLD_TAKE)
         choose_electorate(core, hold);
@@ -326,6 +329,18 @@ void move_hold_repeat(struct core *core, uint32_t partition)
     {
         hold->failed = hold->failed || hold->partition == partition;
     }
+}
+
+void move_holds_repeat_all(struct core *core)
+{
+    struct move *move = core->move;
+    struct hold *hold;
+    POOL_EACH(hold, &move->holds)
+    {
+        hold->failed = true;
+    }
+    for (size_t i = 0; i < move->held_count; i++)
+        move->held[i].recovered = false;
 }
 
 void move_holds_init(struct move *move)

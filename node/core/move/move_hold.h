@@ -19,6 +19,7 @@ struct hold {
     enum hold_mode mode;
     uint32_t sources; /* HOLD_RECOVER, HOLD_SALVAGE: all of these, and no other */
     unsigned met;     /* bits of layouts: F of the sources there are not mute */
+    struct era reached; /* in which this replica has caught up afterwards */
     struct electorate electorate;
     unsigned layouts_wanted;     /* HOLD_TAKE: bits of the electorate's layouts, F of each ... */
     bool any_layout;             /* ... or of one of them */
@@ -47,6 +48,18 @@ struct take {
     struct blob *frame;    /* what the source settled ... */
     struct slice repaired; /* ... is in it */
 };
+
+/* Returns true if the sources may be recovering too. */
+static inline bool hold_is_joint(const struct hold *hold)
+{
+    return hold->mode == HOLD_SALVAGE || hold->mode == HOLD_FORKED;
+}
+
+/* Returns true if no Paxos round can run, so that the highest register of any copy stays. */
+static inline bool hold_merges(const struct hold *hold)
+{
+    return hold_is_joint(hold) || hold->mode == HOLD_FOLLOW;
+}
 
 uint32_t hold_gone(const struct core *core, const struct hold *hold); /* mask of its members */
 void hold_end(struct core *core, struct hold *hold, unsigned again_ms);

@@ -8,6 +8,7 @@
 #include "core/state/state.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
+#include "rules/recovery.h"
 
 enum {
     MOVE_STEP_MS = 100,      /* how often what is due is looked at, besides events */
@@ -29,7 +30,9 @@ enum {
 enum hold_mode {
     HOLD_TAKE,    /* from F owners, this one among them */
     HOLD_RECOVER, /* mute: from F others or more; its own copy is a base only */
-    HOLD_SALVAGE  /* mute with maj of them: from all that answer, keeping all that survived */
+    HOLD_FOLLOW,  /* mute: from one sound replica that is ahead, keeping its own registers */
+    HOLD_SALVAGE, /* mute with maj of them: from all that answer, keeping all that survived */
+    HOLD_FORKED   /* the same after most were set back; a chunk outlives its deletion */
 };
 
 /* A mute partition may hold now: its sources have noted the epoch of that view. */
@@ -37,7 +40,8 @@ struct approval {
     struct view view;
     enum hold_mode mode;
     uint32_t sources; /* bits of the view's electorate */
-    unsigned met;     /* bits of its layouts: F of the sources are owners in it and not mute */
+    unsigned met;     /* bits of its layouts: the sources have every write that was chosen in it */
+    struct era reached; /* the era in which the replica has caught up afterwards */
 };
 
 struct recover;
@@ -62,9 +66,12 @@ struct move {
     struct timer step;
     uint64_t say_at_us; /* the next "waiting" */
     bool founding;
-    /* move_recover.c: this directory is an older copy, and may still lack layouts */
-    enum { COPY_CURRENT, COPY_RECOVERING, COPY_WITHOUT_SOURCES } copy;
-    uint32_t copy_layout; /* the newest one for which its partitions were marked */
+    /* lost_state.c */
+    struct {
+        uint32_t lacks_layout;  /* the newest that the lost state may have known; 0: none is lost */
+        uint32_t marked_layout; /* the newest one whose partitions were made to recover */
+    } set_back;
+    bool has_recorded_loss;
     struct expect *expect; /* expect.c; NULL until its first round */
     /* move_choose.c */
     bool proposing;
@@ -105,6 +112,11 @@ struct move {
     uint32_t *targets;       /* a partition: the epoch that it recovers under; 0: not asked yet */
     struct approval *approvals; /* a partition */
     uint64_t recover_at_us;
+    struct recovery_wait {
+        uint32_t partitions; /* that the last round could not recover, because a replica is down */
+        node_id absent;      /* one such replica */
+        bool set_back;
+    } recovery_wait;
     struct map damaged; /* keys whose own copy was found damaged and is not replaced yet */
     struct pool raises; /* of move_raise.c */
     uint32_t stripe;    /* that this node was asked for; 0: none */
@@ -201,6 +213,8 @@ bool move_everybody_holds(struct core *core, uint32_t partition);
 void move_hold(struct core *core); /* begins what is due */
 /* Makes a catch-up of the partition that is under way start again when it ends. */
 void move_hold_repeat(struct core *core, uint32_t partition);
+/* The same for all catch-ups, including those that only wait for their fsync. */
+void move_holds_repeat_all(struct core *core);
 void move_holds_init(struct move *move);
 void move_holds_free(struct move *move);
 /* move_give.c */
@@ -213,10 +227,15 @@ void move_give_free(struct move *move);
 /* move_raise.c */
 void move_raises_init(struct move *move);
 void move_raises_free(struct move *move);
-/* move_recover.c */
+/* lost_state.c */
 /* Extends the recovery of an older copy to the layouts that it learns meanwhile. */
 void move_forget_on_view_changed(struct core *core);
+/* Commits the loss that a forked recovery implies, unless this process has recorded one. */
+void move_record_forked_loss(struct core *core);
+/* move_recover.c */
 void move_recover(struct core *core);
+/* Voids all recoveries that are under way, because more state is lost than they assume. */
+void move_recover_restart(struct core *core);
 bool move_approved(const struct core *core, uint32_t partition);
 void move_recover_free(struct move *move);
 

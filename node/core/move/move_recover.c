@@ -1,29 +1,25 @@
-/* move_recover: an owner that forgot something is mute until it has recovered (PROTOCOL 7
- * Forgetting): it asks what epochs the others have noted, raises them, and holds from those that
- * noted it (move_hold.c). Many partitions go in one round of messages.
- * Enters from boot and replica (what was forgotten) and the step of move; leaves to METHOD_RAISE
- * and hold_begin. */
+/* move_recover: prepares the recovery of partitions in which this replica has lost state (PROTOCOL
+ * 7). A round asks the other replicas for their state, lets rules/recovery.h choose the sources,
+ * and has them record the epoch. move_hold.c then copies from them. One round covers many
+ * partitions; those that must wait are tried again in the next. */
+#include <stdio.h>
 #include <stdlib.h>
 
-#include "core/members/identity.h"
+#include "core/members/members.h"
 #include "core/move/move_priv.h"
-#include "core/replica/replica.h"
-
-/* What one other owner said about one partition. */
-enum said { SAID_NOTHING, SAID_MUTE, SAID_FINE };
 
 /* One mute partition in a round. */
 struct patient {
     uint32_t partition;
     struct view view; /* what the electorate is of */
     struct electorate electorate;
-    enum hold_mode mode;
-    uint32_t fine, mute; /* masks: what the other owners said */
-    uint32_t sources;    /* who must note the epoch and give; 0 with nobody else to ask */
-    uint32_t noted;      /* those of them that have noted it */
-    uint32_t highest;    /* epoch that any of them had noted when asked */
-    bool ready;          /* sources are known */
-    unsigned met;        /* bits of layouts: F of the sources there are not mute */
+    struct recovery_answers answers;
+    uint32_t highest;     /* epoch that any replica had noted when asked */
+    uint32_t least;       /* the first epoch in which no recovering replica has voted */
+    struct era ahead_era; /* the earliest catch-up among `answers.ahead` */
+    struct recovery_plan plan;
+    uint32_t epoch; /* that the sources must note */
+    uint32_t noted; /* mask of those that have */
 };
 
 /* A round: first everybody is asked (epoch 0), then the sources are told the epoch. */
@@ -31,6 +27,7 @@ struct recover {
     struct patient *patients;
     uint32_t count;
     bool raising;
+    bool is_void;  /* see move_recover_restart() */
     unsigned open; /* calls, and one while they are being sent */
 };
 
@@ -38,22 +35,59 @@ static void round_next(struct core *core);
 
 /* ---- asking ---- */
 
+static void note_recovering(struct patient *patient, uint32_t bit, struct era voted)
+{
+    patient->answers.recovering |= bit;
+    if (era_is_unknown(voted))
+        patient->answers.set_back |= bit;
+    else
+        patient->least = (uint32_t)max_u64(patient->least, voted.epoch + 1);
+}
+
+static void note_sound(struct core *core, struct patient *patient, uint32_t bit,
+                       struct era caught_up)
+{
+    patient->answers.sound |= bit;
+    if (!recovery_is_ahead(caught_up, view_partition(core, patient->partition)->voted,
+                           patient->view.newest))
+        return;
+    if (patient->answers.ahead == 0 || era_compare(caught_up, patient->ahead_era) < 0)
+        patient->ahead_era = caught_up;
+    patient->answers.ahead |= bit;
+}
+
 static void said(struct core *core, struct patient *patient, node_id from,
-                 const struct raise_item *item)
+                 const struct raise_era_item *item)
 {
     int index = electorate_index(&patient->electorate, from);
-    uint32_t *target = &core->move->targets[patient->partition];
     if (index < 0)
         return;
     uint32_t bit = (uint32_t)1 << index;
     if (core->move->recover->raising) {
-        if (item->epoch == *target)
-            patient->noted |= bit;
-        *target = (uint32_t)max_u64(*target, item->epoch);
+        patient->noted |= item->epoch == patient->epoch ? bit : 0;
         return;
     }
-    *(item->mute ? &patient->mute : &patient->fine) |= bit;
     patient->highest = (uint32_t)max_u64(patient->highest, item->epoch);
+    if (item->mute)
+        note_recovering(patient, bit, item->era);
+    else
+        note_sound(core, patient, bit, item->era);
+}
+
+/* An older member sends no era. Its `Holding` may say that it has caught up in the current one. */
+static bool read_item(struct core *core, node_id from, struct cursor *cursor,
+                      struct raise_era_item *ret)
+{
+    struct cursor again = *cursor;
+    struct raise_item item;
+    if (!raise_item_read(cursor, &item) || item.partition >= view_partition_count(core))
+        return false;
+    if (raise_era_item_read(&again, ret))
+        return true;
+    *ret = (struct raise_era_item){item.partition, item.epoch, item.mute, {0, 0}};
+    if (!item.mute && holder_holds(core, from, item.partition))
+        ret->era = view_era(view_of(core, item.partition));
+    return true;
 }
 
 static void answered(struct core *core, uint64_t handle, uint64_t index,
@@ -66,9 +100,10 @@ static void answered(struct core *core, uint64_t handle, uint64_t index,
     if (answer->status == TOYSTORE_OK && raise_reply_decode(answer->result, &reply) &&
         reply.status == TOYSTORE_OK) {
         struct cursor cursor = cursor_of(reply.items.items);
-        struct raise_item item;
+        struct raise_era_item item;
         uint32_t at = 0; /* both lists are in the order of partitions */
-        for (uint32_t i = 0; i < reply.items.count && raise_item_read(&cursor, &item); i++) {
+        for (uint32_t i = 0; i < reply.items.count && read_item(core, answer->from, &cursor, &item);
+             i++) {
             while (at < recover->count && recover->patients[at].partition < item.partition)
                 at++;
             if (at < recover->count && recover->patients[at].partition == item.partition)
@@ -82,7 +117,7 @@ static void answered(struct core *core, uint64_t handle, uint64_t index,
 static bool asked(const struct recover *recover, const struct patient *patient, node_id id)
 {
     int index = electorate_index(&patient->electorate, id);
-    return index >= 0 && (!recover->raising || (patient->sources >> index & 1) != 0);
+    return index >= 0 && (!recover->raising || (patient->plan.sources >> index & 1) != 0);
 }
 
 static void ask_member(struct core *core, node_id id)
@@ -94,9 +129,10 @@ static void ask_member(struct core *core, node_id id)
         const struct patient *patient = &recover->patients[i];
         if (!asked(recover, patient, id))
             continue;
-        uint32_t epoch = recover->raising ? core->move->targets[patient->partition] : 0;
         raise_item_encode(&items,
-                          &(struct raise_item){.partition = patient->partition, .epoch = epoch});
+                          &(struct raise_item){.partition = patient->partition,
+                                               .epoch = patient->epoch,
+                                               .mute = patient->plan.kind == RECOVERY_FORKED});
         count++;
     }
     if (count != 0) {
@@ -133,10 +169,9 @@ static void note_own(struct core *core)
     struct view_epoch *epochs = base_alloc((recover->count + 1) * sizeof *epochs);
     size_t count = 0;
     for (uint32_t i = 0; i < recover->count; i++)
-        if (recover->patients[i].ready)
+        if (recover->patients[i].plan.kind != RECOVERY_WAITS)
             epochs[count++] =
-                (struct view_epoch){recover->patients[i].partition,
-                                    core->move->targets[recover->patients[i].partition]};
+                (struct view_epoch){recover->patients[i].partition, recover->patients[i].epoch};
     recover->open++;
     view_raise_many(core, epochs, count, resume_to(own_noted, 0, 0));
     free(epochs);
@@ -158,59 +193,69 @@ static void ask_all(struct core *core)
 
 /* ---- judging ---- */
 
-static unsigned bits(uint32_t mask)
-{
-    return (unsigned)__builtin_popcount(mask);
-}
-
-/* From whom it recovers in one live layout: all that can give, at least F; false: it has to wait
- * for more owners. */
-static bool choose_sources(struct core *core, struct patient *patient, unsigned at)
-{
-    const struct electorate *electorate = &patient->electorate;
-    uint32_t mask = electorate->layouts[at].mask;
-    const struct layout *layout = view_layout(core, electorate->layouts[at].number);
-    int self = electorate_index(electorate, core->id);
-    uint32_t self_bit = self >= 0 ? (uint32_t)1 << self & mask : 0;
-    unsigned n = electorate->layouts[at].n, gone = 0;
-    for (unsigned i = 0; i < electorate->member_count; i++)
-        gone += (mask >> i & 1) != 0 && layout_find(layout, electorate->members[i])->gone;
-    uint32_t others = mask & ~self_bit;
-    unsigned wanted = (unsigned)min_u64(electorate->layouts[at].f, bits(others));
-    if (wanted > 0 && bits(patient->fine & mask) >= wanted) {
-        patient->sources |= patient->fine & mask;
-        patient->met |= 1u << at;
-        return true;
-    }
-    uint32_t answering = (patient->fine | patient->mute | self_bit) & mask;
-    unsigned mute = bits((patient->mute | self_bit) & mask) + gone;
-    unsigned majority = n / 2 + 1;
-    unsigned needed = n - majority + 1;
-    /* Too few are left to be F others, though a majority is not mute (two of four): those that are
-     * mute would wait for each other for ever. Then everybody has to give. */
-    if (mute < majority)
-        needed = n - mute < wanted ? n - gone : UINT32_MAX;
-    if (bits(answering) < needed)
-        return false;
-    patient->mode = HOLD_SALVAGE;
-    patient->sources |= answering & ~self_bit;
-    return true;
-}
-
 static void judge(struct core *core, struct patient *patient)
 {
     uint32_t *target = &core->move->targets[patient->partition];
     uint32_t own = view_of(core, patient->partition).epoch;
-    patient->ready = true;
-    patient->mode = HOLD_RECOVER;
-    for (unsigned i = 0; i < patient->electorate.layout_count; i++)
-        patient->ready = choose_sources(core, patient, i) && patient->ready;
-    if (!patient->ready)
+    uint32_t highest = (uint32_t)max_u64(own, patient->highest);
+    patient->plan = recovery_plan(&patient->electorate, &patient->answers);
+    if (patient->plan.kind == RECOVERY_FROM_ONE) /* its catch-up has fenced what was forgotten */
+        patient->epoch = highest;
+    if (patient->plan.kind == RECOVERY_FROM_ONE || patient->plan.kind == RECOVERY_WAITS)
         return;
     /* One more than anybody has noted, the first time; later, whatever others raised meanwhile is
      * above what was forgotten, too. */
-    uint32_t highest = (uint32_t)max_u64(own, patient->highest);
     *target = *target == 0 ? highest + 1 : (uint32_t)max_u64(*target, highest);
+    patient->epoch = *target = (uint32_t)max_u64(*target, patient->least);
+}
+
+/* Counts the partition for move_describe_recovery_wait(), if it waits for a replica. */
+static void note_wait(const struct patient *patient, struct recovery_wait *wait)
+{
+    const struct recovery_answers *answers = &patient->answers;
+    uint32_t absent = electorate_all(&patient->electorate) &
+                      ~(answers->sound | answers->recovering | answers->gone);
+    if (patient->plan.kind != RECOVERY_WAITS || absent == 0)
+        return;
+    wait->partitions++;
+    wait->absent = patient->electorate.members[__builtin_ctz(absent)];
+    wait->set_back = wait->set_back || (answers->set_back & answers->self) != 0;
+}
+
+bool move_describe_recovery_wait(const struct core *core, char *text, size_t size)
+{
+    const struct recovery_wait *wait = &core->move->recovery_wait;
+    const struct member *member = members_find(core, wait->absent);
+    char id[17];
+    if (wait->partitions == 0 || rpc_reachable(core, wait->absent))
+        return false;
+    snprintf(id, sizeof id, "%016llx", (unsigned long long)wait->absent);
+    const char *name = member != NULL ? member->name : id;
+    snprintf(text, size,
+             "%s %s, and cannot recover %u partition%s while %s is down, which may have the only "
+             "copy of some writes; start %s, or if it will never return, run: toystore remove %s "
+             "--force --accept-loss",
+             core->self.name,
+             wait->set_back ? "was set back to an older state of its data directory"
+                            : "has lost recent writes in a crash or to corruption",
+             wait->partitions, wait->partitions == 1 ? "" : "s", name, name, id);
+    return true;
+}
+
+static struct approval approval_of(struct core *core, const struct patient *patient)
+{
+    static const enum hold_mode modes[] = {[RECOVERY_FROM_QUORUM] = HOLD_RECOVER,
+                                           [RECOVERY_FROM_ONE] = HOLD_FOLLOW,
+                                           [RECOVERY_JOINT] = HOLD_SALVAGE,
+                                           [RECOVERY_FORKED] = HOLD_FORKED};
+    struct view view = view_of(core, patient->partition);
+    struct era reached = view_era(view), own = view_partition(core, patient->partition)->held;
+    /* It gets as far as its one source, unless its own registers were never compared in this
+     * layout. An ordinary catch-up does the rest. */
+    if (patient->plan.kind == RECOVERY_FROM_ONE)
+        reached = own.layout == view.newest ? patient->ahead_era : own;
+    return (struct approval){view, modes[patient->plan.kind], patient->plan.sources,
+                             patient->plan.met, reached};
 }
 
 static void round_end(struct core *core)
@@ -226,25 +271,27 @@ static void round_next(struct core *core)
 {
     struct move *move = core->move;
     struct recover *recover = move->recover;
+    if (recover->is_void) {
+        round_end(core);
+        return;
+    }
     if (!recover->raising) {
-        for (uint32_t i = 0; i < recover->count; i++)
+        move->recovery_wait = (struct recovery_wait){0};
+        for (uint32_t i = 0; i < recover->count; i++) {
             judge(core, &recover->patients[i]);
-        for (uint32_t i = 0; i < recover->count; i++)
-            if (!recover->patients[i].ready)
-                recover->patients[i].sources = 0;
+            note_wait(&recover->patients[i], &move->recovery_wait);
+        }
         recover->raising = true;
         ask_all(core);
         return;
     }
     for (uint32_t i = 0; i < recover->count; i++) {
-        struct patient *patient = &recover->patients[i];
-        uint32_t partition = patient->partition;
-        struct view now = view_of(core, partition);
+        const struct patient *patient = &recover->patients[i];
+        struct view now = view_of(core, patient->partition);
         bool same = now.oldest == patient->view.oldest && now.newest == patient->view.newest;
-        if (patient->ready && same && patient->noted == patient->sources &&
-            now.epoch == move->targets[partition])
-            move->approvals[partition] =
-                (struct approval){now, patient->mode, patient->sources, patient->met};
+        if (patient->plan.kind != RECOVERY_WAITS && same &&
+            patient->noted == patient->plan.sources && now.epoch == patient->epoch)
+            move->approvals[patient->partition] = approval_of(core, patient);
     }
     round_end(core);
     move_hold(core);
@@ -264,6 +311,19 @@ static bool is_patient(struct core *core, uint32_t partition)
            core->move->not_before_us[partition] <= core->now_us && !move_approved(core, partition);
 }
 
+static void patient_init(struct core *core, struct patient *patient, uint32_t partition)
+{
+    struct electorate *electorate = &patient->electorate;
+    patient->partition = partition;
+    patient->view = view_of(core, partition);
+    view_electorate(core, partition, 0, 0, electorate);
+    for (unsigned i = 0; i < electorate->member_count; i++) {
+        patient->answers.self |= (uint32_t)(electorate->members[i] == core->id) << i;
+        patient->answers.gone |= (uint32_t)gone_is(core, electorate->members[i]) << i;
+    }
+    note_recovering(patient, patient->answers.self, view_partition(core, partition)->voted);
+}
+
 void move_recover(struct core *core)
 {
     struct move *move = core->move;
@@ -273,114 +333,29 @@ void move_recover(struct core *core)
     uint32_t patients = 0;
     for (uint32_t i = 0; i < count; i++)
         patients += is_patient(core, i);
-    if (patients == 0)
+    if (patients == 0) {
+        move->recovery_wait = (struct recovery_wait){0};
         return;
+    }
     struct recover *recover = base_alloc(sizeof *recover);
     recover->patients = base_alloc(patients * sizeof *recover->patients);
-    for (uint32_t i = 0; i < count; i++) {
-        if (!is_patient(core, i))
-            continue;
-        struct patient *patient = &recover->patients[recover->count++];
-        patient->partition = i;
-        patient->view = view_of(core, i);
-        view_electorate(core, i, 0, 0, &patient->electorate);
-    }
+    for (uint32_t i = 0; i < count; i++)
+        if (is_patient(core, i))
+            patient_init(core, &recover->patients[recover->count++], i);
     move->recover = recover;
     ask_all(core);
 }
 
-/* ---- what was forgotten ---- */
-
-/* Who owns a partition alone has nobody to recover from: what it has is all there is. */
-bool move_forgot(struct core *core, bool forgot, struct batch *batch)
-{
-    bool any = false;
-    for (uint32_t i = 0; i < view_partition_count(core); i++) {
-        struct partition *partition = view_partition(core, i);
-        struct electorate electorate;
-        if (!view_owner(core, i, core->id) || (!forgot && !partition->mute))
-            continue;
-        view_electorate(core, i, 0, 0, &electorate);
-        partition->mute = electorate.member_count > 1;
-        any = any || partition->mute;
-        view_save_partition(core, i, batch);
-    }
-    return any;
-}
-
-static uint32_t newest_number(const struct core *core)
-{
-    return view_newest(core) != NULL ? view_newest(core)->number : 0;
-}
-
-/* The node may have voted in layouts that its copy does not know. No recovery ends before it has
- * learned them, because the sources refuse an older view. */
-void move_forget_on_view_changed(struct core *core)
+void move_recover_restart(struct core *core)
 {
     struct move *move = core->move;
-    if (move->copy == COPY_CURRENT || move->copy_layout == newest_number(core))
-        return;
-    bool may_have_voted = move->copy == COPY_WITHOUT_SOURCES;
-    for (uint32_t i = 0; i < view_partition_count(core); i++)
-        may_have_voted = may_have_voted || view_partition(core, i)->mute;
-    if (may_have_voted)
-        move_forget(core);
-    else
-        move->copy = COPY_CURRENT;
-}
-
-void move_forget(struct core *core)
-{
-    struct batch batch = {0};
-    core->forgot = true;
-    core->move->copy = move_forgot(core, true, &batch) ? COPY_RECOVERING : COPY_WITHOUT_SOURCES;
-    core->move->copy_layout = newest_number(core);
-    identity_put(core, &batch);
-    disk_commit(core, &batch, true, (struct resume){0});
-    core->move->version++;
-    move_wake(core);
-}
-
-static void drop(struct core *core, struct replica_work *work)
-{
-    (void)core;
-    work->drop = work->damaged;
-}
-
-static void dropped(struct core *core, struct replica_work *work)
-{
-    (void)core;
-    (void)work;
-}
-
-void move_on_damage(struct core *core, struct slice key)
-{
-    uint32_t number = view_partition_of(core, key);
-    uint32_t layout = view_layout_of_key(key);
-    if (layout != 0) {
-        /* A layout that is known here was chosen; nobody asks for its key any more. One that is
-         * not yet chosen stays UNKNOWN until the others have chosen it. */
-        if (layout <= view_newest(core)->number)
-            replica_run(core, key, drop, dropped, 0, 0);
-        return;
+    if (move->recover != NULL)
+        move->recover->is_void = true;
+    for (uint32_t i = 0; move->targets != NULL && i < view_partition_slots(core); i++) {
+        move->targets[i] = 0;
+        move->approvals[i] = (struct approval){0};
     }
-    struct partition *partition = view_partition(core, number);
-    struct electorate electorate;
-    view_electorate_key(core, key, 0, 0, &electorate);
-    if (core->move->damaged.count < DAMAGED_MAX && map_get(&core->move->damaged, key) == NULL) {
-        map_put(&core->move->damaged, key, core);
-        /* The sources that were compared before did not give this key, because it was equal. */
-        move_hold_repeat(core, number);
-    }
-    if (partition->mute || electorate.member_count < 2 || !view_owner(core, number, core->id))
-        return; /* alone there is nobody to take it from: UNKNOWN until it is replaced */
-    core_log(core, LOG_WARNING, "recovering partition %u from the other replicas", number);
-    struct batch batch = {0};
-    partition->mute = true;
-    view_save_partition(core, number, &batch);
-    disk_commit(core, &batch, true, (struct resume){0});
-    core->move->version++;
-    move_wake(core);
+    move_holds_repeat_all(core);
 }
 
 void move_recover_free(struct move *move)

@@ -77,6 +77,11 @@ static void queue_add(struct core *core, struct hint_lane *lane, struct slice ke
 {
     if (hint_set_has(&lane->owner->large, hint_hash(key)) != (lane->size == HINT_LARGE))
         return;
+    /* The record may be one that the recovery gives up. A later pass sends what is left. */
+    if (view_mute(core, view_partition_of(core, key))) {
+        lane->added = true;
+        return;
+    }
     if (lane->queue_count == lane->queue_size) {
         lane->queue_size = lane->queue_size ? lane->queue_size * 2 : HINT_PARCEL_MAX;
         lane->queue = base_realloc(lane->queue, lane->queue_size * sizeof *lane->queue);

@@ -27,6 +27,13 @@ void retained_restore(struct core *core, struct slice meta_key, struct slice val
  * INVALID for a malformed record. */
 enum toystore_status retained_immutable(struct core *core, struct replica_work *work);
 
+enum chunk_life { CHUNK_UNKNOWN, CHUNK_LIVE, CHUNK_DELETED /* kept for snapshots or not */ };
+/* Returns what the record of an immutable key says; CHUNK_UNKNOWN if it is empty or malformed. */
+enum chunk_life retained_chunk_life(struct replica_work *work, struct slice record);
+/* Takes back this replica's deletion of a chunk, in favour of work->incoming, which is the live
+ * chunk or empty. Returns OK, or INVALID like retained_immutable(). */
+enum toystore_status retained_undelete(struct replica_work *work);
+
 /* ---- counting ---- */
 
 size_t retained_chunk_count(const struct core *core);

@@ -132,3 +132,29 @@ enum toystore_status retained_immutable(struct core *core, struct replica_work *
         replica_set_immutable(work, incoming.bytes, incoming.record);
     return TOYSTORE_OK;
 }
+
+enum chunk_life retained_chunk_life(struct replica_work *work, struct slice record)
+{
+    struct copy copy = {record, chunk_decode(&work->arena, record)};
+    if (copy.record == NULL)
+        return CHUNK_UNKNOWN;
+    return is_tombstone(copy) || deleted_at(copy) != 0 ? CHUNK_DELETED : CHUNK_LIVE;
+}
+
+/* The note of a chunk that was kept for snapshots stays until the sweep finds it outdated. */
+enum toystore_status retained_undelete(struct replica_work *work)
+{
+    struct copy incoming = {work->incoming, chunk_decode(&work->arena, work->incoming)};
+    struct copy own = {work->entry.record, chunk_decode(&work->arena, work->entry.record)};
+    if (is_chunk(incoming) && !fits_key(incoming.record, work->key))
+        return TOYSTORE_INVALID;
+    if (is_chunk(incoming)) {
+        replica_set_immutable(work, incoming.bytes, incoming.record);
+    } else if (is_chunk(own)) {
+        struct slice live = chunk_mark_deleted(&work->arena, own.bytes, 0);
+        replica_set_immutable(work, live, chunk_decode(&work->arena, live));
+    } else {
+        work->drop = true;
+    }
+    return TOYSTORE_OK;
+}

@@ -83,6 +83,13 @@ static void corrupt_chunk_work(struct core *core, struct replica_work *work)
         retained_chunk_free(core, work, note.deleted_us);
 }
 
+/* A recovery has taken the deletion back (retained_undelete()). A later one has its own note. */
+static bool note_is_outdated(const struct retained_note *note, const struct record *record)
+{
+    return note->marked != 0 && record != NULL &&
+           (record->chunk.deleted_us == 0 || record->chunk.deleted_us > note->deleted_us);
+}
+
 static void chunk_work(struct core *core, struct replica_work *work)
 {
     const struct record *record = chunk_decode(&work->arena, work->entry.record);
@@ -91,6 +98,10 @@ static void chunk_work(struct core *core, struct replica_work *work)
     struct retained_note note;
     if (work->damaged) {
         corrupt_chunk_work(core, work);
+        return;
+    }
+    if (note_is_outdated(&core->retained->sweep.notes[work->index], record)) {
+        refile(core, work, NULL);
         return;
     }
     bool needed = retained_chunk_note(core, work, work->entry.record, deleted_us, &note);

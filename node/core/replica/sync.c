@@ -381,6 +381,12 @@ static void sync_pump(struct core *core, struct sync *sync)
         sync_page(core, sync);
 }
 
+bool sync_source_is_mute(struct core *core, uint64_t handle)
+{
+    const struct sync *sync = pool_get(&core->syncs->all, handle);
+    return sync != NULL && sync->ends == TOYSTORE_MUTE;
+}
+
 void sync_next(struct core *core, uint64_t handle)
 {
     struct sync *sync = pool_get(&core->syncs->all, handle);

@@ -29,6 +29,8 @@ typedef void sync_done_fn(struct core *core, uint64_t handle, node_id from,
                           enum toystore_status status);
 uint64_t sync_start(struct core *core, uint32_t partition, node_id from, uint32_t purpose,
                     sync_differ_fn *differ, sync_done_fn *done, uint64_t handle);
+/* Returns true if the peer has said so far that it is recovering. */
+bool sync_source_is_mute(struct core *core, uint64_t sync);
 void sync_next(struct core *core, uint64_t sync);   /* one key that differed is dealt with */
 void sync_cancel(struct core *core, uint64_t sync); /* done is not called any more */
 

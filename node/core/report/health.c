@@ -241,9 +241,17 @@ static void find_waiting_change(const struct core *core, const struct health_sin
                     "a change of members, weights, zones or copies waits: %s", reason);
 }
 
+static void find_waiting_recovery(const struct core *core, const struct health_sink *sink)
+{
+    char text[600];
+    if (move_describe_recovery_wait(core, text, sizeof text))
+        health_emit(sink, HEALTH_recovery_waits, &core->self, "%s", text);
+}
+
 void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)
 {
     struct health_sink sink = {callback, arg};
+    find_waiting_recovery(core, &sink);
     health_check_devices(core, &sink);
     find_snapshot_problems(core, &sink);
     health_check_data(core, &sink);

@@ -10,6 +10,7 @@
 #include "core/lease/key_cache.h"
 #include "core/losses/losses.h"
 #include "core/version/negotiate.h"
+#include "core/members/progress.h"
 #include "core/move/move.h"
 #include "core/repair/body_status.h"
 #include "core/repair/entropy.h"
@@ -272,6 +273,7 @@ static void report_status(struct core *core, struct json *json, const struct sur
     json_u64(json, "partitions_held", counts.held);
     json_u64(json, "partitions_unheld", counts.owned - counts.held);
     json_u64(json, "partitions_recovering", counts.mute);
+    json_u64(json, "write_counter", progress_own(core).writes);
     if (newest != NULL && newest->witnessed)
         json_u64(json, "partitions_uncompared", counts.uncompared);
     uint64_t bars_us = core->config.storing ? grants_barred_until(core) : 0;

@@ -215,7 +215,7 @@ void rpc_ping(struct core *core, node_id to, unsigned timeout_ms, rpc_done_fn *d
               uint64_t handle)
 {
     assert(to != core->id);
-    rpc_call(core, to, METHOD_HELLO, hello_params(core), timeout_ms, done, handle, 0);
+    rpc_call(core, to, METHOD_HELLO, hello_params(core, to), timeout_ms, done, handle, 0);
 }
 
 /* ---- answers from others ---- */
@@ -268,6 +268,8 @@ void pending_answered(struct core *core, struct pending *pending, const struct f
         return;
     }
     core->rpc->answers++;
+    if (pending->method == METHOD_HELLO && !frame->failed)
+        hello_hear_progress(core, frame->result);
     pending->peer->carries_bulk |= bytes->size > RPC_LARGE_SIZE;
     if (is_small(pending->method) && bytes->size < RPC_LARGE_SIZE) {
         p95_sample(&core->rpc->p95_us, core->now_us - pending->sent_us);

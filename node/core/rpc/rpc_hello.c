@@ -1,6 +1,7 @@
 /* rpc_hello: both sides of the first words on a connection: which protocol, which cluster, who.
  * Nodes of different clusters never talk, whatever addresses they were given. */
 #include "core/members/members.h"
+#include "core/members/progress.h"
 #include "core/members/protocol.h"
 #include "core/rpc/rpc_priv.h"
 
@@ -21,15 +22,40 @@ static bool same_cluster(const struct core *core, struct slice theirs)
     return is_zero(theirs) || is_zero(ours) || slice_equal(ours, theirs);
 }
 
-struct blob *hello_params(const struct core *core)
+struct blob *hello_params(const struct core *core, node_id callee)
 {
-    return RPC_PARAMS(hello_request, {.version_low = core->protocol.lets_in,
-                                      .version_high = core->protocol.speaks,
-                                      .cluster_name = slice_str(core->config.cluster_name),
-                                      .cluster_id = slice_of(core->self.cluster, CLUSTER_ID_SIZE),
-                                      .node = core->id,
-                                      .session = core->session,
-                                      .member = core->config.storing ? 2 : 1});
+    return RPC_PARAMS(hello_progress_request,
+                      {.version_low = core->protocol.lets_in,
+                       .version_high = core->protocol.speaks,
+                       .cluster_name = slice_str(core->config.cluster_name),
+                       .cluster_id = slice_of(core->self.cluster, CLUSTER_ID_SIZE),
+                       .node = core->id,
+                       .session = core->session,
+                       .member = core->config.storing ? 2 : 1,
+                       .callee = callee,
+                       .remembered = progress_of(core, callee),
+                       .layout = core->self.layout_newest});
+}
+
+/* Returns the counters of this node that a member's Hello reports, if this node confirms them. */
+static struct node_progress confirm_progress(struct core *core, struct slice params)
+{
+    struct hello_progress_request hello;
+    if (!hello_progress_request_decode(params, &hello) || hello.member == 0 ||
+        hello.callee != core->id ||
+        !progress_hear_of_self(core, hello.node, hello.remembered, hello.layout))
+        return (struct node_progress){0};
+    return hello.remembered;
+}
+
+void hello_hear_progress(struct core *core, struct slice result)
+{
+    struct hello_progress_reply reply;
+    if (!hello_progress_reply_decode(result, &reply) || reply.status != TOYSTORE_OK ||
+        !same_cluster(core, reply.cluster_id))
+        return;
+    progress_hear(core, reply.node, reply.own, reply.confirmed);
+    progress_hear_of_self(core, reply.node, reply.remembered, reply.layout);
 }
 
 /* False: no word in common, or one that the cluster has left behind; `error` says the way out. */
@@ -82,6 +108,7 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
                  struct slice params)
 {
     struct hello_request hello;
+    struct node_progress confirmed = {0};
     char error[256];
     if (!hello_request_decode(params, &hello)) {
         rpc_fail(core, origin, TOYSTORE_INVALID, "malformed Hello");
@@ -97,13 +124,14 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
         inbound->member = hello.node != 0 ? hello.member : 0;
         inbound->node = inbound->member > 0 ? hello.node : 0;
         inbound->session = hello.session;
+        confirmed = confirm_progress(core, params);
     } else {
         /* A supervisor may start a removed member again and again. */
         bool again = status == TOYSTORE_REMOVED && !gone_refuse(core, hello.node);
         core_log(core, again ? LOG_DEBUG : LOG_WARNING, "refused a Hello from %s:%u: %s",
                  inbound->from.host, inbound->from.port, error);
     }
-    RPC_REPLY(core, origin, hello_clock_reply,
+    RPC_REPLY(core, origin, hello_progress_reply,
               {.status = (uint32_t)status,
                .message = slice_str(error),
                .version = core->protocol.agreed,
@@ -113,7 +141,11 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
                .partitions = core->partitions,
                .replicas = core->replicas,
                .wall_us = core->wall_us > 0 ? (uint64_t)core->wall_us : 0,
-               .cluster_us = core_cluster_us(core)});
+               .cluster_us = core_cluster_us(core),
+               .own = progress_own(core),
+               .confirmed = confirmed,
+               .remembered = progress_of(core, hello.node),
+               .layout = core->self.layout_newest});
 }
 
 /* Has the cluster left this process behind, or something that it lets in? An asleep member that is

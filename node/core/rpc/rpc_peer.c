@@ -319,8 +319,8 @@ void peer_closed(struct core *core, struct peer *peer, int status)
 
 static bool send_hello(struct core *core, struct peer *peer, rpc_done_fn *done, unsigned timeout_ms)
 {
-    struct pending *pending =
-        pending_begin(core, METHOD_HELLO, hello_params(core), timeout_ms, done, peer->conn);
+    struct pending *pending = pending_begin(core, METHOD_HELLO, hello_params(core, peer->id),
+                                            timeout_ms, done, peer->conn);
     if (pending == NULL)
         return false;
     pending->peer = peer;

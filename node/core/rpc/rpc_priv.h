@@ -167,7 +167,9 @@ struct peer *peer_for_request(struct core *core, struct peer *main, enum wire_me
                               struct slice params);
 
 /* ---- rpc_hello.c ---- */
-struct blob *hello_params(const struct core *core);
+struct blob *hello_params(const struct core *core, node_id callee); /* 0: not known */
+/* Takes the counters from the reply to any Hello, before its caller sees the reply. */
+void hello_hear_progress(struct core *core, struct slice result);
 void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_origin *origin,
                  struct slice params);
 /* Has the cluster left this caller behind? Then nothing is taken from it. */

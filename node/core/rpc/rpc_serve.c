@@ -92,7 +92,7 @@ static enum toystore_status admit(const struct core *core, const struct inbound 
         *ret_why = "no such method";
         return TOYSTORE_NO_METHOD;
     }
-    if (!core->started) {
+    if (!core->started && !(core->greets && method == METHOD_HELLO)) {
         *ret_why = "this node is still reading its data directory";
         return TOYSTORE_UNAVAILABLE;
     }

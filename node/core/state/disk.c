@@ -67,9 +67,13 @@ void disk_commit(struct core *core, struct batch *batch, bool durable, struct re
         answer_soon(core, EVENT_COMMITTED, core->config.storing ? -ESHUTDOWN : 0, resume);
         return;
     }
+    bool has_data = false; /* in TOYSTORE_META, snapshot marks advance at rest too */
     for (size_t i = 0; i < batch->count; i++)
-        if (batch->writes[i].space != TOYSTORE_META) /* there, snapshot marks advance at rest too */
-            core->changed_us = core->now_us;
+        has_data = has_data || batch->writes[i].space != TOYSTORE_META;
+    if (has_data)
+        core->changed_us = core->now_us;
+    if (has_data || (durable && batch->count == 0))
+        resume = core->hooks->writes(core, durable, resume);
     struct action *action = core_act(core, ACTION_COMMIT);
     action->resume = resume;
     action->batch = *batch;

@@ -239,7 +239,8 @@ struct core_config {
     char boot_id[40]; /* the kernel's, or whatever changes when unsynced writes may be gone */
     bool keeps_past;  /* a cluster that it founds does */
     bool on_disk;  /* the store has a disk of its own, that may run full */
-    bool store_repaired;           /* the store lost something when it was opened */
+    bool store_repaired;           /* the store was corrupt when it was opened */
+    bool repair_was_lossless;      /* and its repair is known to have kept all fsynced data */
     const struct scan_pair *start; /* see core_start_keeps; borrowed, to the end of the start */
     size_t start_count;
     uint64_t random_seed; /* from the kernel's entropy; the simulator's from its seed */

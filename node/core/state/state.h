@@ -48,8 +48,12 @@ struct core_hooks {
     void (*gap)(struct core *core, struct slice key);
     /* A commit has listed a body as missing. If `key` is not empty, an fsync waits for that one. */
     void (*body_wanted)(struct core *core, struct slice key);
-    /* The data directory is of a time before that start of this node, which is over. */
-    void (*outdated)(struct core *core, uint64_t nonce);
+    /* The data directory was set back: see move_set_back(). */
+    void (*outdated)(struct core *core, uint32_t layout, struct resume resume);
+    /* Data is about to be committed or fsynced: see progress_on_write(). */
+    struct resume (*writes)(struct core *core, bool durable, struct resume resume);
+    /* This node's counter of writes has advanced (core/members/progress.h). */
+    void (*advanced)(struct core *core);
     /* A request that concerns snapshots: see history_ask(). */
     void (*snapshot)(struct core *core, const struct toystore_request *request, uint64_t conn,
                      void (*done)(struct core *core, uint64_t handle,
@@ -106,6 +110,7 @@ struct core {
     uint32_t partitions, replicas; /* of the newest layout, for Hello; 0: in no cluster yet */
     bool started, ready, stopping; /* stopping: EVENT_LEAVE came, nothing new is taken */
     bool stopped;                  /* ACTION_STOP was given */
+    bool greets;                   /* the start is durable, so Hello is served; before `started` */
     uint64_t *nonces;              /* of this directory's starts, newest first */
     size_t nonce_count;
     bool forgot;       /* this start may have lost accepts and promises (PROTOCOL 7 Forgetting) */
@@ -119,6 +124,7 @@ struct core {
 
     struct protocol protocol;
     struct members *members;
+    struct progress_state *progress;
     struct rpc *rpc;
     struct swim *swim;
     struct views *views;

@@ -5,6 +5,7 @@
  */
 #include "core/swim/swim.h"
 #include "core/members/identity.h"
+#include "core/members/progress.h"
 #include "core/swim/swim_priv.h"
 
 #include <stdlib.h>
@@ -207,6 +208,8 @@ void swim_on_datagram(struct core *core, const struct address *from, struct slic
     if (m != NULL && datagram.from != core->id) {
         swim_clock_heard(core, m, datagram.wall_us);
         condition_heard(&m->condition, &datagram.condition);
+        if (progress_hear(core, datagram.from, datagram.progress, (struct node_progress){0}))
+            rpc_ping(core, datagram.from, TELL_TIMEOUT_MS, NULL, 0);
     }
     if (m == NULL || !m->heard || !state_is_alive(m->member->state))
         join_stranger(core, from);

@@ -2,6 +2,7 @@
  * first; newer news of a member takes the place of older. What is told is the member's present
  * state, made when it is sent, so nothing is kept but the order. */
 #include "core/rpc/rpc.h"
+#include "core/swim/swim.h"
 #include "core/swim/swim_priv.h"
 
 #include "wire/pack.h"
@@ -67,6 +68,20 @@ void gossip_send(struct core *core, const struct address *to, enum datagram_type
     action->address = *to;
     action->body = buf_take(&out);
     core->swim->datagrams_out++;
+}
+
+void swim_announce_progress(struct core *core)
+{
+    struct swim *swim = core->swim;
+    size_t count = core->members->count;
+    for (size_t tried = 0, sent = 0; tried < count && sent < PROGRESS_FANOUT; tried++) {
+        swim->announce_next = (swim->announce_next + 1) % count;
+        const struct member_entry *m = core->members->list[swim->announce_next];
+        if (m->position == 0 || !m->own.storing || !state_is_alive(m->own.state))
+            continue;
+        gossip_send(core, &m->own.gossip, SWIM_GOSSIP, 0, 0, NULL);
+        sent++;
+    }
 }
 
 static void on_gossip(struct core *core, struct timer *timer)

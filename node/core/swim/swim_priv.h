@@ -20,6 +20,7 @@ enum {
     PROBE_PINGS = 4, /* of one probe that stays unanswered */
     INDIRECT_PROBES = 3,
     GOSSIP_FANOUT = 3,
+    PROGRESS_FANOUT = 8, /* storage nodes that get this node's counters at once after a write */
     SUSPICION_MULT = 4,
     SUSPICION_MAX_MULT = 6,
     RETRANSMIT_MULT = 4,
@@ -82,6 +83,7 @@ struct swim {
     uint64_t noticed_us;  /* when the last notice about waiting was logged */
     uint64_t stranger_us; /* when a stranger was last asked who it is */
     size_t reconnect_next;
+    size_t announce_next; /* the member before the next one to get this node's counters */
     bool saving, left;
 
     uint64_t started_us;
@@ -154,6 +156,7 @@ struct datagram {
     uint64_t seq, wall_us; /* the sender's clock; 0: not said */
     uint64_t speaks;       /* its highest protocol version */
     struct condition condition;
+    struct node_progress progress;
     node_id from, target;
     struct cursor news; /* news_read until it is at its end */
 };

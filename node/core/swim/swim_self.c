@@ -2,6 +2,7 @@
  * this node's id is old (our last process), or shows that the data directory has a twin
  * (PROTOCOL 7, Copies of a directory). */
 #include "core/members/identity.h"
+#include "core/members/progress.h"
 #include "core/swim/swim_priv.h"
 
 void swim_refute(struct core *core, uint64_t accused_incarnation)
@@ -51,10 +52,8 @@ static bool is_unknown_start(const struct core *core, const struct member *membe
  * than its node. What it has forgotten the others have. */
 static void on_later_start(struct core *core, const struct member *member)
 {
-    core_log(core, LOG_WARNING,
-             "the other members know a later start of this node: its data directory is an older"
-             " copy, and the missing data is fetched from the other replicas");
-    core->hooks->outdated(core, member->nonces[0]);
+    identity_add_start(core, member->nonces[0]);
+    core->hooks->outdated(core, member->layout_newest, (struct resume){0});
 }
 
 void swim_hear_own_past(struct core *core, const struct member *member)
@@ -90,7 +89,10 @@ void swim_hear_of_self(struct core *core, const struct news *news)
     bool alive = member->state == TOYSTORE_ALIVE;
     if (core->swim->left)
         return;
-    if (!ours && is_unknown_start(core, member)) {
+    bool unknown = !ours && is_unknown_start(core, member);
+    /* A copy of a running node knows that node's start, but not how far it has come. */
+    bool behind = !ours && is_new(core) && progress_was_behind(core, member->nonces[0]);
+    if (unknown || behind) {
         bool elsewhere = alive && !address_equal(&member->rpc, &core->self.rpc);
         if (core->clean_marked)
             return;
@@ -98,11 +100,13 @@ void swim_hear_of_self(struct core *core, const struct news *news)
             on_twin(core, member);
             return;
         }
-        if (elsewhere) {
-            identity_reset(core, "the other members know a later start of this data directory");
+        /* If the members confirm this directory, the other is a copy that has just started. */
+        if (elsewhere && (behind || !progress_is_confirmed(core))) {
+            identity_stop_duplicate(core, member);
             return;
         }
-        on_later_start(core, member);
+        if (unknown)
+            on_later_start(core, member);
     }
     if (member->incarnation < core->self.incarnation || (ours && alive))
         return;

@@ -1,12 +1,13 @@
 /* swim_wire: gossip as bytes. A datagram is one MessagePack array of its head, then pieces of news
  * up to its end; a payload of a full exchange is pieces of news alone. Whatever is read is bounded
  * and checked: anybody can send a datagram. */
+#include "core/members/progress.h"
 #include "core/swim/swim_priv.h"
 
 #include "wire/messages.h"
 #include "wire/pack.h"
 
-/* DATAGRAM_LEAST: what the first version sends. */
+/* DATAGRAM_LEAST: what the first version sends. A storage node adds its counters to the rest. */
 enum { DATAGRAM_FORMAT = 1, DATAGRAM_LEAST = 7, DATAGRAM_FIELDS = 11, NEWS_FIELDS = 18 };
 
 /* Flags; the others are kept for what comes. */
@@ -115,8 +116,10 @@ void datagram_begin(struct buf *out, const struct core *core, enum datagram_type
                     node_id target)
 {
     bool first_version = core->protocol.speaks == 1; /* it says no more than its clock */
-    bool has_disk = !first_version && core->condition.disk_size != 0;
+    bool has_progress = !first_version && core->config.storing;
+    bool has_disk = has_progress || (!first_version && core->condition.disk_size != 0);
     int fields = first_version ? DATAGRAM_LEAST + 1
+                 : has_progress ? DATAGRAM_FIELDS + 1
                  : has_disk    ? DATAGRAM_FIELDS
                                : DATAGRAM_FIELDS - 2;
     pack_array(out, (uint32_t)fields + PROTOCOL_TAIL);
@@ -134,6 +137,8 @@ void datagram_begin(struct buf *out, const struct core *core, enum datagram_type
         pack_u64(out, core->condition.disk_size);
         pack_u64(out, core->condition.disk_free);
     }
+    if (has_progress)
+        wire_put_PROGRESS(out, progress_own(core));
     put_tail(out);
 }
 
@@ -159,6 +164,9 @@ bool datagram_decode(struct slice bytes, struct datagram *ret)
     if (count >= DATAGRAM_FIELDS && (!cursor_u64(&cursor, &ret->condition.disk_size) ||
                                      !cursor_u64(&cursor, &ret->condition.disk_free)))
         return false;
+    struct cursor ahead = cursor;
+    if (count <= DATAGRAM_FIELDS || !wire_get_PROGRESS(&ahead, &ret->progress))
+        ret->progress = (struct node_progress){0};
     for (uint32_t i = DATAGRAM_FIELDS; i < count; i++)
         if (!cursor_skip(&cursor, NULL))
             return false;

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "rules/key.h"
+#include "rules/recovery.h"
 
 struct views *views_new(struct core *core)
 {
@@ -171,6 +172,9 @@ static void restore_partition(struct core *core, struct slice name, struct slice
               wire_get_BOOL(&cursor, &read.mute) && wire_get_ERA(&cursor, &read.held);
     if (ok && cursor.at != cursor.end) /* an older toystore never collected */
         ok = wire_get_ERA(&cursor, &read.collected);
+    read.voted = (struct era){core->views->newest, read.epoch};
+    if (ok && cursor.at != cursor.end) /* only while mute, and not by an older toystore */
+        ok = wire_get_ERA(&cursor, &read.voted);
     if (number >= core->views->partition_count || !ok) {
         core_log(core, LOG_ERROR, "cannot decode the state of partition %u in the data directory",
                  number);
@@ -203,6 +207,8 @@ void view_save_partition(struct core *core, uint32_t number, struct batch *batch
     wire_put_BOOL(&value, partition->mute && !slot->speaks_coming);
     wire_put_ERA(&value, slot->held_coming);
     wire_put_ERA(&value, partition->collected);
+    if (partition->mute)
+        wire_put_ERA(&value, partition->voted);
     batch_put_blob(batch, TOYSTORE_META, slice_str(name), buf_take(&value));
 }
 
@@ -319,6 +325,17 @@ bool view_owner(const struct core *core, uint32_t partition, node_id id)
 bool view_mute(const struct core *core, uint32_t partition)
 {
     return core->views->slots[partition].now.mute && view_owner(core, partition, core->id);
+}
+
+void view_note_lost_state(struct core *core, uint32_t partition, bool set_back)
+{
+    struct slot *slot = &core->views->slots[partition];
+    if (set_back)
+        slot->now.voted = ERA_UNKNOWN;
+    else if (!slot->now.mute)
+        slot->now.voted = view_era(view_of(core, partition));
+    slot->now.mute = true;
+    slot->speaks_coming = false;
 }
 
 bool view_reachable(const struct core *core, uint32_t partition, node_id id)

@@ -11,6 +11,7 @@ struct partition {
     uint32_t epoch;         /* noted, fsynced */
     struct ballot promised; /* for all keys of it at once; committed */
     bool mute;              /* forgot something here, until it has recovered: see view_mute */
+    struct era voted;       /* while mute: the last era in which it may have voted, or ERA_UNKNOWN */
     struct era held;        /* the newest era in which it has taken it (PROTOCOL 7); fsynced */
     struct era collected;   /* tombstones of older eras were collected (PROTOCOL 8) */
     bool forgets;           /* just heard of it, with covered sloppy puts here; not written */
@@ -20,6 +21,9 @@ struct partition {
 /* Is this node an owner that has forgotten something of the partition? What it had when it was an
  * owner last does not matter to what it is asked as a member or a fallback. */
 bool view_mute(const struct core *core, uint32_t partition);
+/* Makes the partition mute, even if the end of an earlier recovery is being fsynced. `set_back`:
+ * fsynced state may be lost too. The caller saves the partition. */
+void view_note_lost_state(struct core *core, uint32_t partition, bool set_back);
 /* Has this node taken the partition in the present era? */
 bool view_holds(const struct core *core, uint32_t partition);
 

@@ -124,3 +124,10 @@ int log_mark_check(const char *database, char *error, size_t error_size)
              database, (unsigned long long)mark.number, (unsigned long long)mark.size);
     return -EUCLEAN;
 }
+
+bool log_mark_proves(const char *database)
+{
+    struct log_mark mark;
+    char error[1];
+    return read_mark(database, &mark) && log_mark_check(database, error, sizeof error) == 0;
+}

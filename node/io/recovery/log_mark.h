@@ -26,5 +26,7 @@ bool log_mark_torn(const char *database);
 /* Checks the write-ahead log against the stored mark, if there is one. Returns -EUCLEAN, with the
  * log's name in `error`, if the log is missing or shorter than the mark. */
 int log_mark_check(const char *database, char *error, size_t error_size);
+/* Returns true if there is a mark, and the log passes that check. */
+bool log_mark_proves(const char *database);
 
 #endif

@@ -224,16 +224,31 @@ struct repair {
     char work[PATH_MAX], made[PATH_MAX]; /* its copy; what is made from that */
 };
 
-static int begin_anew(struct repair *repair)
+static int copy_files(struct repair *repair)
 {
     int status = database_remove(repair->work);
     if (status == 0)
         status = database_remove(repair->made);
     if (status == 0)
         status = database_copy(repair->path, repair->work);
-    if (status == 0)
-        status = sst_repair(repair->work);
+    return status == 0 ? sst_repair(repair->work) : status;
+}
+
+static int begin_anew(struct repair *repair)
+{
+    int status = copy_files(repair);
     return status == 0 ? wal_repair(repair->work) : status;
+}
+
+/* Returns true if the database opens with its whole log once CURRENT and the footers are restored. */
+static bool mend_losslessly(struct repair *repair, char *error, size_t error_size)
+{
+    bool mended = log_mark_proves(repair->path) && copy_files(repair) == 0 &&
+                  database_repair_current(repair->work) == 0 &&
+                  opens(repair->work, ROCKS_OLD, error, error_size) == 0 &&
+                  rename(repair->work, repair->made) == 0;
+    error[0] = '\0';
+    return mended;
 }
 
 /* The copy with another MANIFEST; then what can be read of it. */
@@ -281,13 +296,15 @@ static int take_place(const char *made, const char *path, const char *old)
     return 0;
 }
 
-int salvage(const char *path, const char *old, bool used, char *error, size_t error_size)
+int salvage(const char *path, const char *old, bool used, bool *ret_lossless, char *error,
+            size_t error_size)
 {
     struct repair repair = {.path = path};
     snprintf(repair.work, sizeof repair.work, "%s.work", path);
     snprintf(repair.made, sizeof repair.made, "%s.new", path);
     error[0] = '\0';
-    int status = mend(&repair, used, error, error_size);
+    *ret_lossless = !used && mend_losslessly(&repair, error, error_size);
+    int status = *ret_lossless ? 0 : mend(&repair, used, error, error_size);
     if (status == 0)
         status = take_place(repair.made, path, old);
     database_remove(repair.work);

@@ -7,7 +7,9 @@
 #include "io/store/rocks.h"
 /* PATH must not be open. Afterwards it holds what could be read, and OLD, which must not be there,
  * what it was, untouched. `used`: it was found damaged in use, so that its tables are not to be
- * trusted. Errors as rocks_open. */
-int salvage(const char *path, const char *old, bool used, char *error, size_t error_size);
+ * trusted. `*ret_lossless` is true only if it is certain that nothing was left out. Errors as
+ * rocks_open. */
+int salvage(const char *path, const char *old, bool used, bool *ret_lossless, char *error,
+            size_t error_size);
 
 #endif

@@ -183,6 +183,9 @@ int start_file_write(const struct start_file *start, const struct blob *bytes)
     snprintf(path, sizeof path, "%s/" ROCKS_REPAIRED, start->directory);
     if (status == 0)
         unlink(path); /* the node has recorded the repair by now */
+    snprintf(path, sizeof path, "%s/" ROCKS_LOSSLESS, start->directory);
+    if (status == 0)
+        unlink(path);
     return status;
 }
 

@@ -104,11 +104,15 @@ static int repair_locked(const char *directory, char *error, size_t error_size)
 {
     struct rocksdb_store self = {.lock_fd = -1};
     char mark[PATH_MAX], path[PATH_MAX], aside[PATH_MAX], old[PATH_MAX + 16], done[PATH_MAX];
-    bool resumed;
+    char complete[PATH_MAX];
+    bool resumed, lossless = false;
     snprintf(mark, sizeof mark, "%s/db" ROCKS_MARK, directory);
     snprintf(done, sizeof done, "%s/" ROCKS_REPAIRED, directory);
     snprintf(path, sizeof path, "%s/db", directory);
+    snprintf(complete, sizeof complete, "%s/" ROCKS_LOSSLESS, directory);
     error[0] = '\0';
+    /* The node may not have recorded yet what an earlier repair has skipped. */
+    bool was_lossless = unlink(complete) == 0 || access(done, F_OK) != 0;
     int status = create_marker(mark, &resumed);
     if (status == 0)
         status =
@@ -119,7 +123,7 @@ static int repair_locked(const char *directory, char *error, size_t error_size)
                               aside);
     if (status == 0) {
         snprintf(old, sizeof old, "%s/db", aside);
-        status = salvage(path, old, resumed, error, error_size);
+        status = salvage(path, old, resumed, &lossless, error, error_size);
         if (status < 0)
             quarantine_discard(aside);
     }
@@ -131,6 +135,8 @@ static int repair_locked(const char *directory, char *error, size_t error_size)
         status = reconcile_value_files(&self, aside);
         rocksdb_close_parts(&self);
     }
+    if (status == 0 && lossless && was_lossless)
+        status = create_marker(complete, &resumed);
     if (status == 0 && rename(mark, done) < 0)
         status = -errno;
     if (status < 0 && error[0] == '\0')

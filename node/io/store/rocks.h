@@ -83,6 +83,8 @@ int rocks_add_families(const char *path, const bool wanted[ROCKS_FAMILIES], char
 bool rocks_is_marked(const char *directory); /* the database in this data directory */
 /* Stands in the data directory from a repair until the node has noted what that means. */
 #define ROCKS_REPAIRED "db.was-repaired"
+/* Beside ROCKS_REPAIRED: no repair since the node's last start has skipped fsynced data. */
+#define ROCKS_LOSSLESS "db.was-complete"
 /* Turns RocksDB's text into an errno and frees it. ROCKS_FAMILIES: of no family alone. */
 int rocks_error(struct rocks *rocks, size_t family, char *text);
 /* Throws away all that a family holds, with its damaged tables: an index can be made anew. Not

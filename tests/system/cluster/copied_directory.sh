@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# A copy of a data directory whose node goes on elsewhere stops by itself, says why, and begins
-# empty, under a new id, when it is started again (PROTOCOL 7).
+# A copy of a data directory whose node goes on elsewhere stops by itself, says why, and keeps its
+# data (PROTOCOL 7).
 . "$(dirname "$0")/../lib.sh"
 
 # Of a node alone: nobody else can say which is the copy. Who is told to join stops, and keeps its data.
@@ -30,10 +30,11 @@ node_gone() { ! kill -0 "${pid_of[$1]}" 2>/dev/null; }
 
 start_node 4
 wait_for 20 node_gone 4 || die "the copy goes on"
-grep -q "is an outdated copy" "$work/n4.log" || fail "the copy does not say why it stopped"
+grep -q "already runs at $(host 3)" "$work/n4.log" || fail "the copy does not say why it stopped"
 [ "$(members)" = 3 ] || fail "the copy became a member"
 check_keys 3 k 20 || fail "the first lost something"
 
+rm -r "$work/d4"
 start_node 4
 wait_for 30 settled 4 4 || die "the emptied directory is not taken in"
 [ "$(members)" = 4 ] || fail "the emptied directory has not become a member of its own"

@@ -1,0 +1,53 @@
+/* progress: lets a node learn from its peers that its data directory was set back (PROTOCOL 7,
+ * "Restored and cloned data directories").
+ *
+ * A storage node stores two counters, which advance with its writes and every few seconds. Its
+ * datagrams carry them, every member remembers the highest, and each Hello reports them back. If a
+ * member remembers more than the directory has, the hook `outdated` runs before any other request
+ * of that connection is served. */
+#ifndef TOYSTORE_CORE_PROGRESS_H
+#define TOYSTORE_CORE_PROGRESS_H
+
+#include "core/state/state.h"
+
+#define META_PROGRESS "progress" /* the counters of this node and of its peers */
+#define META_STARTS   "starts"   /* the counters with which each earlier start has ended */
+
+struct progress_state *progress_new(void);
+void progress_free(struct progress_state *state);
+/* Restores META_PROGRESS or META_STARTS, after the members. What cannot be decoded is left out,
+ * which can only cause a needless recovery. */
+void progress_restore(struct core *core, struct slice key, struct slice value);
+
+/* Adds the start that identity_new_start() has drawn to `batch`, which must be durable before any
+ * message is sent. `lost_unsynced`: the last start may have lost commits that were not fsynced. */
+void progress_new_start(struct core *core, bool lost_unsynced, struct batch *batch);
+/* Begins to advance the counters. */
+void progress_start(struct core *core);
+/* Adds what this node knows now to `batch`. */
+void progress_put(const struct core *core, struct batch *batch);
+/* Data is about to be committed, or `durable`, fsynced. Returns what that commit must resume in
+ * place of `resume`, which then runs in turn. */
+struct resume progress_on_write(struct core *core, bool durable, struct resume resume);
+
+/* Returns this node's counters as far as they are stored; all zero for a client. */
+struct node_progress progress_own(const struct core *core);
+/* Returns what this node remembers of a member; all zero if nothing. */
+struct node_progress progress_of(const struct core *core, node_id id);
+
+/* A member has sent its counters. `confirmed` is what it has confirmed in the same message, or all
+ * zero. Returns true if the counters do not continue those that this node remembers, and the
+ * caller should send the member a Hello to settle that. */
+bool progress_hear(struct core *core, node_id from, struct node_progress theirs,
+                   struct node_progress confirmed);
+/* A member, whose newest layout is `layout`, remembers these counters of this node. Returns true to
+ * confirm them: the directory has them, or has durably recorded that it was set back. */
+bool progress_hear_of_self(struct core *core, node_id from, struct node_progress remembered,
+                           uint32_t layout);
+/* Returns true if members remember this node, and none has shown this process to be behind. */
+bool progress_is_confirmed(const struct core *core);
+/* Returns true if a member has shown that this start of the node went further than this directory.
+ */
+bool progress_was_behind(const struct core *core, uint64_t start);
+
+#endif

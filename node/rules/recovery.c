@@ -1,0 +1,72 @@
+/* recovery: see recovery.h. Each live layout needs sources of its own. */
+#include "rules/recovery.h"
+
+static unsigned count(uint32_t mask)
+{
+    return (unsigned)__builtin_popcount(mask);
+}
+
+/* In an older layout, a copy of the source's registers would count as an acceptance. */
+bool recovery_is_ahead(struct era caught_up, struct era voted, uint32_t newest)
+{
+    return caught_up.layout == newest && era_compare(caught_up, voted) > 0;
+}
+
+/* The plan for one layout in which too few replicas are sound. `older_is_joint`: a majority of the
+ * older live layout has crashed. Every write since has needed that layout too, and a replica that
+ * is new in this one may have lost power before it learned of it, and so is not recovering. */
+static struct recovery_plan plan_without_quorum(uint32_t replicas, bool older_is_joint,
+                                                const struct recovery_answers *answers)
+{
+    const struct recovery_plan waits = {.kind = RECOVERY_WAITS};
+    unsigned majority = count(replicas) / 2 + 1;
+    uint32_t answering = (answers->sound | answers->recovering) & replicas;
+    uint32_t synced = answering & ~answers->set_back; /* these have all that they have fsynced */
+    uint32_t crashed = synced & answers->recovering;
+    bool all_answer = (replicas & ~answering & ~answers->gone) == 0;
+    bool crashed_together = count((crashed | answers->gone) & replicas) >= majority;
+
+    if (count(synced) <= count(replicas) - majority)
+        return all_answer ? (struct recovery_plan){.kind = RECOVERY_FORKED, .sources = answering}
+                          : waits;
+    if (!all_answer && !crashed_together && !older_is_joint)
+        return waits;
+    /* The others go first. They have better data, and old keys of this replica must not return. */
+    if ((answers->self & answers->set_back) != 0 && crashed != 0)
+        return waits;
+    return (struct recovery_plan){.kind = RECOVERY_JOINT, .sources = synced};
+}
+
+static struct recovery_plan plan_layout(const struct electorate *electorate, unsigned at,
+                                        bool older_is_joint, const struct recovery_answers *answers)
+{
+    uint32_t replicas = electorate->layouts[at].mask;
+    unsigned wanted =
+        (unsigned)min_u64(electorate->layouts[at].f, count(replicas & ~answers->self));
+    if (wanted == 0 || count(answers->sound & replicas) < wanted)
+        return plan_without_quorum(replicas, older_is_joint, answers);
+    return (struct recovery_plan){
+        .kind = RECOVERY_FROM_QUORUM, .sources = answers->sound & replicas, .met = 1U << at};
+}
+
+struct recovery_plan recovery_plan(const struct electorate *electorate,
+                                   const struct recovery_answers *answers)
+{
+    assert((answers->self & ~answers->recovering) == 0 &&
+           (answers->set_back & ~answers->recovering) == 0 &&
+           (answers->ahead & ~answers->sound) == 0);
+    struct recovery_plan plan = {.kind = RECOVERY_FROM_QUORUM};
+    for (unsigned at = 0; at < electorate->layout_count; at++) {
+        bool older_is_joint =
+            plan.kind == RECOVERY_JOINT && (answers->self & answers->set_back) == 0;
+        struct recovery_plan part = plan_layout(electorate, at, older_is_joint, answers);
+        plan.kind = part.kind > plan.kind ? part.kind : plan.kind;
+        plan.sources |= part.sources & ~answers->self;
+        plan.met |= part.met;
+    }
+    if (plan.kind != RECOVERY_FROM_QUORUM && answers->ahead != 0)
+        return (struct recovery_plan){.kind = RECOVERY_FROM_ONE,
+                                      .sources = answers->ahead & -answers->ahead,
+                                      .met = (1U << electorate->layout_count) - 1};
+    return plan.kind == RECOVERY_WAITS ? (struct recovery_plan){.kind = RECOVERY_WAITS} : plan;
+}

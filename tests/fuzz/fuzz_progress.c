@@ -1,0 +1,43 @@
+/* Any bytes as the stored counters of a node: it starts from them, and stores them again. */
+#include "fuzz.h"
+
+#include "core/core.h"
+#include "core/members/members_priv.h"
+#include "core/members/progress.h"
+#include "wire/messages.h"
+
+enum { PEER = 7 };
+
+void fuzz_one(struct slice bytes)
+{
+    struct core *core = core_new(&(struct core_config){.storing = true});
+    struct batch batch = {0};
+    members_append(core, &core->self);
+    members_add(core, &(struct member){.id = PEER, .storing = true});
+    progress_restore(core, slice_str(META_PROGRESS), bytes);
+    progress_restore(core, slice_str(META_STARTS), bytes);
+    core->self.nonces[0] = 1;
+    progress_new_start(core, false, &batch);
+    assert(progress_hear_of_self(core, PEER, progress_own(core), 0));
+    batch_free(&batch);
+    core_free(core);
+}
+
+static void put_progress(struct prng *prng, struct buf *out)
+{
+    wire_put_PROGRESS(
+        out, (struct node_progress){prng_next(prng), prng_below(prng, 99), prng_below(prng, 99)});
+}
+
+void fuzz_example(struct prng *prng, struct buf *out)
+{
+    bool is_starts = prng_chance(prng, 1, 2);
+    if (is_starts)
+        wire_put_U64(out, prng_below(prng, 99));
+    put_progress(prng, out);
+    for (uint64_t count = prng_below(prng, is_starts ? 200 : 4); count > 0; count--) {
+        if (!is_starts)
+            wire_put_NODE(out, prng_below(prng, PEER + 1));
+        put_progress(prng, out);
+    }
+}

@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# An old clone takes over from a stopped node that has the only copies. The cluster records a loss, the original
+# deletes nothing however often it is started, and the administrator gets its files back.
+# shellcheck source=tests/system/recovery/common.sh
+. "$(dirname "$0")/common.sh"
+
+start_cluster 3 --partitions 32 --replicas 1
+take_image 3
+mv "$work/image3" "$work/d4"
+put_keys 1 key 30
+outrun_image 3
+stop_node 3
+start_node 4
+wait_for 30 lists_loss 1 " outdated: .*no other node has the writes" || fail "the clone reports no loss"
+
+refuses() { # I
+    start_node "$1"
+    has_ended() { ! kill -0 "${pid_of[$1]}" 2>/dev/null; }
+    wait_for 20 has_ended "$1" || die "node $1 runs as a duplicate"
+    wait "${pid_of[$1]}" && fail "node $1 ends with status 0"
+    unset "pid_of[$1]"
+    tail -n 1 "$work/n$1.log" | grep -qF "Nothing was deleted. To use this copy, stop the other node and run: rm '$work/d$1/DUPLICATE'" ||
+        fail "node $1 does not name the remedy"
+}
+refuses 3
+refuses 3
+stop_node 4
+refuses 3 # it must not take over by itself
+
+rm "$work/d3/DUPLICATE"
+start_node 3
+wait_for 30 settled 3 3 || die "the original does not return"
+wait_for 30 check_keys 1 key 30 || fail "the original has lost its files"
+refuses 4
