@@ -8,6 +8,7 @@ broken_rule_lib = static_library('broken_rule', 'sim/broken.c', include_director
 broken_rule_objects = broken_rule_lib.extract_all_objects(recursive: false)
 # Unit tests: one line each. A test links the static libraries of the rooms that it tests.
 subdir('unit')
+subdir('model')
 subdir('scenario')
 subdir('bench')
 subdir('docs')
