@@ -249,6 +249,13 @@ static void on_exchange(struct core *core, struct timer *timer)
         exchange_with(core, &m->own.gossip);
 }
 
+void join_exchange_soon(struct core *core)
+{
+    struct timer *timer = &core->swim->exchange;
+    timer_set(core, timer, min_u64(timer->node.at, core->now_us + swim_interval_us(core)),
+              on_exchange);
+}
+
 void swim_view_changed(struct core *core)
 {
     swim_forget_foreign(core);

@@ -142,6 +142,7 @@ void gossip_send(struct core *core, const struct address *to, enum datagram_type
 
 /* ---- swim_join.c ---- */
 void join_start(struct core *core);
+void join_exchange_soon(struct core *core); /* within a probe interval */
 /* Somebody who knows this node is not known, or dead, here. */
 void join_stranger(struct core *core, const struct address *gossip);
 

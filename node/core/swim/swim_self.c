@@ -3,6 +3,7 @@
  * (PROTOCOL 7, Copies of a directory). */
 #include "core/members/identity.h"
 #include "core/members/progress.h"
+#include "core/rpc/rpc.h"
 #include "core/swim/swim_priv.h"
 
 void swim_refute(struct core *core, uint64_t accused_incarnation)
@@ -82,6 +83,15 @@ static bool is_alone(const struct core *core)
     return true;
 }
 
+/* The members have confirmed this directory, so the other process has just started too. It stops by
+ * itself if it is behind. If the members follow it instead, they will say that this one is. */
+static void ask_again(struct core *core, node_id member)
+{
+    if (member != core->id)
+        rpc_ping(core, member, TELL_TIMEOUT_MS, NULL, 0);
+    join_exchange_soon(core);
+}
+
 void swim_hear_of_self(struct core *core, const struct news *news)
 {
     const struct member *member = &news->member;
@@ -100,12 +110,13 @@ void swim_hear_of_self(struct core *core, const struct news *news)
             on_twin(core, member);
             return;
         }
-        /* If the members confirm this directory, the other is a copy that has just started. */
         if (elsewhere && (behind || !progress_is_confirmed(core))) {
             identity_stop_duplicate(core, member);
             return;
         }
-        if (unknown)
+        if (elsewhere)
+            ask_again(core, news->from);
+        else if (unknown)
             on_later_start(core, member);
     }
     if (member->incarnation < core->self.incarnation || (ours && alive))

@@ -228,6 +228,24 @@ static void clone_nodes(struct sim *sim)
     documents_check(sim, when);
 }
 
+/* A node and its clone start at once from the same state. Neither is behind, yet only one may run.
+ */
+static void start_twins(struct sim *sim)
+{
+    uint32_t twins = machines_pick(sim, 1, 0);
+    struct sim_node *original = only_node(sim, twins), *clone = machines_add(sim, original);
+    machines_end(sim, twins, END_STOP);
+    disk_image_take(&sim->accidents->images[0], original);
+    disk_image_restore(sim, &sim->accidents->images[0], clone, false);
+    original->is_duplicate = clone->is_duplicate = true;
+    machines_start(sim, twins | 1U << clone->index, accidents_chance(sim, 500) ? 5 * MS : SECOND);
+    accidents_wait(sim, 15 * SECOND, 15 * SECOND);
+    if (original->state == NODE_UP && clone->state == NODE_UP)
+        sim_fail(sim, "nodes %u and %u run as one member", original->index, clone->index);
+    if (sim->plan.replicas > 1)
+        documents_check(sim, "after twins have started");
+}
+
 void accidents_run(struct sim *sim)
 {
     sim->accidents = base_alloc(sizeof *sim->accidents);
@@ -241,8 +259,10 @@ void accidents_run(struct sim *sim)
     }
     if (sim->plan.replicas > 1 && accidents_chance(sim, 600))
         restore_all(sim);
-    else
+    else if (accidents_chance(sim, 700))
         clone_nodes(sim);
+    else
+        start_twins(sim);
 }
 
 void accidents_free(struct accidents *accidents)
