@@ -104,7 +104,7 @@ void identity_add_start(struct core *core, uint64_t nonce)
     (void)nonce;
 }
 
-void identity_stop_duplicate(struct core *core, const struct member *other)
+void identity_stop_duplicate(struct core *core, const struct address *other)
 {
     (void)other;
     net_resets++;

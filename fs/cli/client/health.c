@@ -183,23 +183,37 @@ const char *health_condition(const struct health *health)
     return field_text(json_array_get(health->verdict.conditions, 0), "line");
 }
 
+const json_t *health_find(const struct health *health, const char *id)
+{
+    const json_t *warnings = json_object_get(health->verdict.json, "warnings");
+    for (size_t at = 0; at < json_array_size(warnings); at++)
+        if (field_is(json_array_get(warnings, at), "id", id))
+            return json_array_get(warnings, at);
+    return NULL;
+}
+
 const json_t *health_obstacle(const struct health *health, enum obstacle kind)
 {
     static const struct {
         const char *id;
         enum obstacle kind;
-    } obstacles[] = {
-        {"disk_unmeasured", OBSTACLE_BROKEN_STORE}, {"disk_failing", OBSTACLE_BROKEN_STORE},
-        {"store_damaged", OBSTACLE_BROKEN_STORE},   {"disk_full", OBSTACLE_FULL_STORE},
-        {"witness_full", OBSTACLE_FULL_STORE},      {"chunks_no_space", OBSTACLE_ANY},
-        {"member_refused", OBSTACLE_ANY},           {"witness_refused", OBSTACLE_ANY},
-        {"change_postponed", OBSTACLE_ANY},         {"member_absent", OBSTACLE_ANY},
-        {"member_unknown", OBSTACLE_ANY},           {"member_waited_for", OBSTACLE_ANY},
-        {"change_waiting", OBSTACLE_ANY},           {"copies_damaged", OBSTACLE_ANY}};
-    const json_t *warnings = json_object_get(health->verdict.json, "warnings");
+    } obstacles[] = {{"disk_unmeasured", OBSTACLE_BROKEN_STORE},
+                     {"disk_failing", OBSTACLE_BROKEN_STORE},
+                     {"store_damaged", OBSTACLE_BROKEN_STORE},
+                     {"disk_full", OBSTACLE_FULL_STORE},
+                     {"witness_full", OBSTACLE_FULL_STORE},
+                     {"chunks_no_space", OBSTACLE_ANY},
+                     {"member_refused", OBSTACLE_ANY},
+                     {"witness_refused", OBSTACLE_ANY},
+                     {"change_postponed", OBSTACLE_ANY},
+                     {"recovery_waits", OBSTACLE_ANY},
+                     {"member_absent", OBSTACLE_ANY},
+                     {"member_unknown", OBSTACLE_ANY},
+                     {"member_waited_for", OBSTACLE_ANY},
+                     {"change_waiting", OBSTACLE_ANY},
+                     {"copies_damaged", OBSTACLE_ANY}};
     for (size_t i = 0; i < ARRAY_COUNT(obstacles) && obstacles[i].kind <= kind; i++)
-        for (size_t at = 0; at < json_array_size(warnings); at++)
-            if (field_is(json_array_get(warnings, at), "id", obstacles[i].id))
-                return json_array_get(warnings, at);
+        if (health_find(health, obstacles[i].id) != NULL)
+            return health_find(health, obstacles[i].id);
     return NULL;
 }

@@ -24,6 +24,9 @@ void health_print_warnings(const struct health *health, enum health_warnings whi
 /* Returns what the cluster is waiting for or working on, or "". */
 const char *health_condition(const struct health *health);
 
+/* Returns the first warning with this identifier, or NULL. */
+const json_t *health_find(const struct health *health, const char *id);
+
 /* Each kind includes those before it. */
 enum obstacle {
     OBSTACLE_BROKEN_STORE, /* a node answers, but its data directory or a disk fails */

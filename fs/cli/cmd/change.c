@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "cli/client/change_log.h"
+#include "cli/client/health.h"
 #include "cli/client/waiting.h"
 #include "cli/watch.h"
 #include "verdict/fields.h"
@@ -506,14 +507,24 @@ static int check_roles(struct remote *remote, const char *node, const char *memb
     return NOT_WELL;
 }
 
-/* Returns true if the newcomer runs, but too few members of the ring do to admit it, as when one of
- * two is dead. */
+static bool recovery_waits(struct remote *remote)
+{
+    struct health health;
+    health_ask(remote, &health);
+    bool waits = health_find(&health, "recovery_waits") != NULL;
+    health_free(&health);
+    return waits;
+}
+
+/* Returns true if the newcomer runs, but too few members of the ring can vote to admit it, as when
+ * one of two is dead, or one of three is dead and another cannot recover without it. */
 static bool waits_for_removal(struct remote *remote, const char *member, const char *newcomer)
 {
     json_t *members = ask_report(remote, "members");
     const json_t *waiting = find_node(members, newcomer, true);
     bool waits = waiting != NULL && !field_is_true(waiting, "in_ring") &&
-                 verdict_ring_lacks_majority(members) && find_node(members, member, false) != NULL;
+                 find_node(members, member, false) != NULL &&
+                 (verdict_ring_lacks_majority(members) || recovery_waits(remote));
     json_decref(members);
     return waits;
 }

@@ -143,9 +143,9 @@ void identity_save(struct core *core)
     disk_commit(core, &batch, false, (struct resume){0});
 }
 
-void identity_stop_duplicate(struct core *core, const struct member *other)
+void identity_stop_duplicate(struct core *core, const struct address *other)
 {
     core_stop(core, -ESTALE,
               "this node already runs at %s:%u, from another copy of this data directory",
-              other->rpc.host, other->rpc.port);
+              other->host, other->port);
 }

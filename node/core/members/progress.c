@@ -356,6 +356,11 @@ bool progress_hear_of_self(struct core *core, node_id from, struct node_progress
     return false;
 }
 
+bool progress_has_reached(const struct core *core, struct node_progress progress)
+{
+    return has_reached(core->progress, progress);
+}
+
 bool progress_is_confirmed(const struct core *core)
 {
     return core->progress->peers == PEERS_CONFIRM;

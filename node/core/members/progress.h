@@ -44,6 +44,8 @@ bool progress_hear(struct core *core, node_id from, struct node_progress theirs,
  * confirm them: the directory has them, or has durably recorded that it was set back. */
 bool progress_hear_of_self(struct core *core, node_id from, struct node_progress remembered,
                            uint32_t layout);
+/* Returns true if progress_hear_of_self() would confirm these counters. Has no effect. */
+bool progress_has_reached(const struct core *core, struct node_progress progress);
 /* Returns true if members remember this node, and none has shown this process to be behind. */
 bool progress_is_confirmed(const struct core *core);
 /* Returns true if a member has shown that this start of the node went further than this directory.

@@ -61,7 +61,7 @@ void move_record_sole_loss(struct core *core, const char *cause, struct batch *b
 void move_record_forked_loss(struct core *core)
 {
     struct batch batch = {.need = BATCH_ESSENTIAL};
-    record_loss(core, "most replicas of some data were set back to older copies",
+    record_loss(core, "a rollback or salvage has left too few current replicas of some data",
                 "later writes may be lost", &batch);
     if (batch.count > 0)
         disk_commit(core, &batch, false, (struct resume){0});

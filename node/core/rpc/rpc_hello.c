@@ -1,5 +1,6 @@
 /* rpc_hello: both sides of the first words on a connection: which protocol, which cluster, who.
  * Nodes of different clusters never talk, whatever addresses they were given. */
+#include "core/members/identity.h"
 #include "core/members/members.h"
 #include "core/members/progress.h"
 #include "core/members/protocol.h"
@@ -48,11 +49,25 @@ static struct node_progress confirm_progress(struct core *core, struct slice par
     return hello.remembered;
 }
 
+/* Stops a node that is still starting, if its directory is behind a process that runs elsewhere. It
+ * has then served nothing, and must not report a loss either. */
+static bool stops_as_duplicate(struct core *core, const struct hello_progress_reply *reply)
+{
+    struct address other = {.port = (uint16_t)reply->port};
+    snprintf(other.host, sizeof other.host, "%.*s", (int)min_size(reply->host.size, HOST_SIZE_MAX),
+             (const char *)reply->host.data);
+    if (core->started || other.port == 0 || address_equal(&other, &core->self.rpc) ||
+        progress_has_reached(core, reply->remembered))
+        return false;
+    identity_stop_duplicate(core, &other);
+    return true;
+}
+
 void hello_hear_progress(struct core *core, struct slice result)
 {
     struct hello_progress_reply reply;
     if (!hello_progress_reply_decode(result, &reply) || reply.status != TOYSTORE_OK ||
-        !same_cluster(core, reply.cluster_id))
+        !same_cluster(core, reply.cluster_id) || stops_as_duplicate(core, &reply))
         return;
     progress_hear(core, reply.node, reply.own, reply.confirmed);
     progress_hear_of_self(core, reply.node, reply.remembered, reply.layout);
@@ -131,6 +146,9 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
         core_log(core, again ? LOG_DEBUG : LOG_WARNING, "refused a Hello from %s:%u: %s",
                  inbound->from.host, inbound->from.port, error);
     }
+    const struct member *caller = hello.node != core->id ? members_find(core, hello.node) : NULL;
+    struct address runs_at =
+        caller != NULL && caller->state == TOYSTORE_ALIVE ? caller->rpc : (struct address){0};
     RPC_REPLY(core, origin, hello_progress_reply,
               {.status = (uint32_t)status,
                .message = slice_str(error),
@@ -145,7 +163,9 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
                .own = progress_own(core),
                .confirmed = confirmed,
                .remembered = progress_of(core, hello.node),
-               .layout = core->self.layout_newest});
+               .layout = core->self.layout_newest,
+               .host = slice_str(runs_at.host),
+               .port = runs_at.port});
 }
 
 /* Has the cluster left this process behind, or something that it lets in? An asleep member that is

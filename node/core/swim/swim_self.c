@@ -111,7 +111,7 @@ void swim_hear_of_self(struct core *core, const struct news *news)
             return;
         }
         if (elsewhere && (behind || !progress_is_confirmed(core))) {
-            identity_stop_duplicate(core, member);
+            identity_stop_duplicate(core, &member->rpc);
             return;
         }
         if (elsewhere)

@@ -211,6 +211,7 @@ static void clone_nodes(struct sim *sim)
     if (accidents_chance(sim, 400)) {
         await_refusal(sim, only_node(sim, clones));
         documents_check(sim, when);
+        check_no_loss(sim, when);
     }
     machines_end(sim, originals, END_STOP);
     accidents_wait(sim, SECOND, 3 * SECOND);

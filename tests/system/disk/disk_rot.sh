@@ -111,7 +111,7 @@ aside_is_told() {
     # shellcheck source=/dev/null
     . "$work/command"
     says_aside && fail "status names it when it is gone: $(ts 1 status 2>&1 >/dev/null)"
-    wait_for 20 ts 1 status || fail "not all is well when it is removed"
+    wait_for 20 is_well_once_acknowledged 1 || fail "not all is well when it is removed"
     stop_node 1
 }
 

@@ -9,9 +9,6 @@ take_image 3
 mv "$work/image3" "$work/d4"
 put_keys 1 key 30
 outrun_image 3
-stop_node 3
-start_node 4
-wait_for 30 lists_loss 1 " outdated: .*no other node has the writes" || fail "the clone reports no loss"
 
 refuses() { # I
     start_node "$1"
@@ -22,6 +19,13 @@ refuses() { # I
     tail -n 1 "$work/n$1.log" | grep -qF "Nothing was deleted. To use this copy, stop the other node and run: rm '$work/d$1/DUPLICATE'" ||
         fail "node $1 does not name the remedy"
 }
+refuses 4
+ts 1 losses || fail "a clone that never ran reports a loss"
+
+stop_node 3
+rm "$work/d4/DUPLICATE"
+start_node 4
+wait_for 30 lists_loss 1 " outdated: .*no other node has the writes" || fail "the clone reports no loss"
 refuses 3
 refuses 3
 stop_node 4

@@ -32,6 +32,7 @@ reads 1 key new || fail "the last write is lost"
 kill_node 1
 kill_node 2
 starts_behind
-wait_for 30 ts 3 remove n2 --force --accept-loss || die "the removal fails"
+start_node 4 --seed "$(host 3)"
+ts 3 replace n2 n4 --force --accept-loss || die "the remedy that status names fails"
 wait_for 30 reads 1 key new || fail "the survivors do not serve what node 3 has"
 wait_for 30 lists_loss 1 " accepted: " || fail "the loss is not recorded"

@@ -30,7 +30,7 @@ echo more | tee -a "$work/old" >>"$work/m/file" || die "cannot append"
 umount "$work/m"
 
 start_node 3
-wait_for 60 lists_loss 1 " outdated: .*most replicas of some data were set back" || fail "no loss is recorded"
+wait_for 60 lists_loss 1 " outdated: .*too few current replicas" || fail "no loss is recorded"
 for i in 1 2 3; do wait_for 30 settled "$i" 3 || die "node $i does not recover"; done
 ts 1 repair || fail "the repair fails"
 has_old_file || fail "the file is unreadable"
