@@ -355,9 +355,12 @@ void move_holds_free(struct move *move)
     for (size_t i = 0; i < move->holds.capacity; i++)
         if (move->holds.objects[i])
             suspects_free(&((struct hold *)move->holds.objects[i])->suspects);
-    for (size_t i = 0; i < move->takes.capacity; i++)
-        if (move->takes.objects[i])
-            blob_unref(&((struct take *)move->takes.objects[i])->frame);
+    struct take *take;
+    POOL_EACH(take, &move->takes)
+    {
+        blob_unref(&take->frame);
+        blob_unref(&take->records);
+    }
     pool_free(&move->holds);
     pool_free(&move->takes);
     free(move->held);

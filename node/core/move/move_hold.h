@@ -41,6 +41,7 @@ struct take {
     uint64_t sync;
     uint32_t source;          /* its bit */
     struct slice key, theirs; /* live until sync_next */
+    struct blob *records;     /* a reference to `theirs`, which a hold that ends would free */
     bool settled;
     bool doubt;         /* the sources differ ... */
     struct ballot seen; /* ... and this is the highest that they show */

@@ -381,6 +381,12 @@ static void sync_pump(struct core *core, struct sync *sync)
         sync_page(core, sync);
 }
 
+struct blob *sync_records(struct core *core, uint64_t handle)
+{
+    const struct sync *sync = pool_get(&core->syncs->all, handle);
+    return sync != NULL ? sync->fetched : NULL;
+}
+
 bool sync_source_is_mute(struct core *core, uint64_t handle)
 {
     const struct sync *sync = pool_get(&core->syncs->all, handle);

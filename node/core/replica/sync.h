@@ -31,6 +31,9 @@ uint64_t sync_start(struct core *core, uint32_t partition, node_id from, uint32_
                     sync_differ_fn *differ, sync_done_fn *done, uint64_t handle);
 /* Returns true if the peer has said so far that it is recovering. */
 bool sync_source_is_mute(struct core *core, uint64_t sync);
+/* Returns the reply that contains the current `theirs`, or NULL. A reference keeps it beyond
+ * sync_cancel(). */
+struct blob *sync_records(struct core *core, uint64_t sync);
 void sync_next(struct core *core, uint64_t sync);   /* one key that differed is dealt with */
 void sync_cancel(struct core *core, uint64_t sync); /* done is not called any more */
 
