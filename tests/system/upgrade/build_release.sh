@@ -3,7 +3,9 @@
 # repository's history, unless BUILD has them already, and prints their directory. PROTOCOL may be "previous"; without
 # it, all releases below are built. Exits with 77 in a checkout without history.
 set -u
-releases=([5]=c23a15547469b437c0793d33a3e0af0834fa1368 [6]=1b805b21a39527c292e1f039585d590b3e631075)
+releases=([1]=3154f3d4ad79ea505ce7a4d59224491eb95c9de2 [3]=ce6c5796cbd994caeec3643ffc45588b90342be5
+    [4]=d7de0375f6166b0b43cf88bf71710d2be0de7774 [5]=c23a15547469b437c0793d33a3e0af0834fa1368
+    [6]=1b805b21a39527c292e1f039585d590b3e631075)
 if [ $# = 1 ]; then
     for protocol in "${!releases[@]}"; do "$0" "$1" "$protocol" || exit; done
     exit
@@ -24,11 +26,13 @@ if [ ! -d "$directory/bin" ]; then
     mkdir "$directory/source"
     git -C "$top" archive "$release" meson.build fs include man node | tar -x -C "$directory/source" ||
         setup_die "cannot extract $release"
+    programs=(fs/toystored fs/mount.toystore fs/cli/toystore)
+    [ "$2" != 1 ] || programs[0]=node/toystored
     # Only the time of the build counts. Without auto_features, the release's tests are not configured.
-    CCACHE_DISABLE=1 top=$directory/source targets=programs build "$directory/build" \
+    CCACHE_DISABLE=1 top=$directory/source targets=${programs[*]} build "$directory/build" \
         -Dauto_features=disabled -Dbuildtype=plain -Dwarning_level=0 "-Dc_args=-w -pipe" >&2
     mkdir -p "$directory/bin.new"
-    mv "$directory"/build/fs/{toystored,mount.toystore,cli/toystore} "$directory/bin.new" &&
+    mv "${programs[@]/#/$directory/build/}" "$directory/bin.new" &&
         mv "$directory"/bin{.new,} || exit 1
     rm -rf "$directory"/{source,build}
 fi
