@@ -13,6 +13,7 @@ base_lib = static_library('base', files(
   'base/map.c',
   'base/pool.c',
   'base/prng.c',
+  'base/quote.c',
   'base/record_delta.c',
   'base/text.c',
   'base/utc.c',

@@ -1,54 +1,54 @@
-/* json: see json.h. Keys may be any bytes: what is not UTF-8 shows as U+FFFD. */
+/* json: see json.h. */
 #include "base/json.h"
+
+#include "base/quote.h"
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 static void append_text(struct buf *out, const char *text)
 {
     buf_append(out, text, strlen(text));
 }
 
-/* The size of the UTF-8 character that begins here; 0: none does. */
-static size_t utf8_size(const uint8_t *at, size_t left)
+void json_append_safe(struct buf *out, struct slice encoded)
 {
-    size_t size = at[0] < 0x80                    ? 1
-                  : at[0] >= 0xc2 && at[0] < 0xe0 ? 2
-                  : (at[0] & 0xf0) == 0xe0        ? 3
-                  : at[0] >= 0xf0 && at[0] < 0xf5 ? 4
-                                                  : 0;
-    if (size == 0 || size > left)
-        return 0;
-    for (size_t i = 1; i < size; i++)
-        if ((at[i] & 0xc0) != 0x80)
-            return 0;
-    bool overlong = size == 3 && at[0] == 0xe0 && at[1] < 0xa0;
-    bool surrogate = size == 3 && at[0] == 0xed && at[1] >= 0xa0;
-    bool outside =
-        size == 4 && ((at[0] == 0xf0 && at[1] < 0x90) || (at[0] == 0xf4 && at[1] > 0x8f));
-    return overlong || surrogate || outside ? 0 : size;
+    for (size_t at = 0, size = 0; at < encoded.size; at += max_size(size, 1)) {
+        uint32_t character = 0xfffd;
+        size = quote_decode(slice_of(encoded.data + at, encoded.size - at), &character);
+        if (size > 0 && (character < 0x20 || !quote_is_unsafe_character(character))) {
+            buf_append(out, encoded.data + at, size);
+        } else {
+            char escaped[16];
+            snprintf(escaped, sizeof escaped, "\\u%04x", character);
+            append_text(out, escaped);
+        }
+    }
+}
+
+/* Appends `text` as the inside of a string. */
+static void append_characters(struct buf *out, struct slice text)
+{
+    size_t start = 0;
+    for (size_t at = 0; at < text.size; at++) {
+        uint8_t byte = text.data[at];
+        if (byte >= 0x20 && byte != '"' && byte != '\\')
+            continue;
+        char escaped[8];
+        snprintf(escaped, sizeof escaped, byte < 0x20 ? "\\u%04x" : "\\%c", byte);
+        json_append_safe(out, slice_of(text.data + start, at - start));
+        append_text(out, escaped);
+        start = at + 1;
+    }
+    if (start < text.size)
+        json_append_safe(out, slice_of(text.data + start, text.size - start));
 }
 
 static void append_string(struct buf *out, struct slice text)
 {
     append_text(out, "\"");
-    for (size_t i = 0; i < text.size;) {
-        size_t size = utf8_size(text.data + i, text.size - i);
-        uint8_t byte = text.data[i];
-        char escaped[8];
-        if (size == 0) {
-            append_text(out, "\\ufffd");
-        } else if (byte == '"' || byte == '\\') {
-            snprintf(escaped, sizeof escaped, "\\%c", byte);
-            append_text(out, escaped);
-        } else if (byte < 0x20 || byte == 0x7f) {
-            snprintf(escaped, sizeof escaped, "\\u%04x", byte);
-            append_text(out, escaped);
-        } else {
-            buf_append(out, text.data + i, size);
-        }
-        i += size ? size : 1;
-    }
+    append_characters(out, quote_is_utf8(text) ? text : slice_str(quote_escaped(text)));
     append_text(out, "\"");
 }
 
@@ -80,6 +80,12 @@ void json_bytes(struct json *json, const char *name, struct slice text)
 {
     begin(json, name);
     append_string(json->out, text);
+    if (name == NULL || quote_is_utf8(text))
+        return;
+    append_text(json->out, ", \"");
+    append_characters(json->out, slice_str(name));
+    append_text(json->out, "_hex\": ");
+    append_string(json->out, slice_str(quote_hex(text)));
 }
 
 void json_text(struct json *json, const char *name, const char *text)
@@ -132,10 +138,13 @@ void json_hex64(struct json *json, const char *name, uint64_t value)
 
 void json_format(struct json *json, const char *name, const char *format, ...)
 {
-    char text[256];
+    char *text = NULL;
     va_list args;
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    int size = vasprintf(&text, format, args);
     va_end(args);
+    if (size < 0)
+        base_out_of_memory(strlen(format));
     json_text(json, name, text);
+    free(text);
 }

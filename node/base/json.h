@@ -12,6 +12,8 @@ struct json {
 /* `name`: NULL inside an array and at the top. */
 void json_open(struct json *json, const char *name, char bracket); /* '{' or '[' */
 void json_close(struct json *json, char bracket);                  /* '}' or ']' */
+/* Writes any bytes as a string. Bytes that are not UTF-8 are written with the escapes of C, and
+ * inside an object the key `name` + "_hex" follows with their hexadecimal form. */
 void json_bytes(struct json *json, const char *name, struct slice text);
 void json_text(struct json *json, const char *name, const char *text);
 void json_u64(struct json *json, const char *name, uint64_t value);
@@ -23,5 +25,9 @@ void json_null(struct json *json, const char *name);
 void json_hex64(struct json *json, const char *name, uint64_t value); /* 16 digits, a string */
 __attribute__((format(printf, 3, 4))) void json_format(struct json *json, const char *name,
                                                        const char *format, ...);
+
+/* Appends text that is JSON already, with \u escapes for the characters that JSON allows in a
+ * string but that are unsafe on a terminal; see quote.h. */
+void json_append_safe(struct buf *out, struct slice encoded);
 
 #endif

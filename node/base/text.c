@@ -1,6 +1,7 @@
 #include "base/text.h"
 
 #include "base/buf.h"
+#include "base/quote.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -61,32 +62,15 @@ static bool from_utf16(struct slice bytes, bool big_endian, struct buf *out)
     return high == 0 && bytes.size % 2 == 0;
 }
 
-/* Returns the size of the first UTF-8 character, or 0 if it is invalid. */
-static size_t utf8_size(struct slice bytes)
-{
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    uint8_t first = bytes.data[0];
-    size_t size = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    if ((first >= 0x80 && first < 0xc2) || first > 0xf4 || size > bytes.size)
-        return 0;
-    uint32_t c = size == 1 ? first : first & (0x7fu >> size);
-    for (size_t i = 1; i < size; i++) {
-        if ((bytes.data[i] & 0xc0) != 0x80)
-            return 0;
-        c = c << 6 | (bytes.data[i] & 0x3f);
-    }
-    bool surrogate = is_high_surrogate(c) || is_low_surrogate(c);
-    return c < least[size] || surrogate || c > 0x10ffff ? 0 : size;
-}
-
 /* ---- lines ---- */
 
 static int check_utf8(struct slice text, char *error, size_t error_size)
 {
     unsigned line = 1;
     for (size_t at = 0; text.data != NULL && at < text.size;) {
-        size_t size = utf8_size(slice_of(text.data + at, text.size - at));
-        if (size == 0 || text.data[at] == 0) {
+        uint32_t character = 0;
+        size_t size = quote_decode(slice_of(text.data + at, text.size - at), &character);
+        if (size == 0 || character == 0) {
             snprintf(error, error_size, "line %u is not valid text; save the file in UTF-8", line);
             return -EILSEQ;
         }

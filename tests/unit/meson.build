@@ -53,6 +53,7 @@ unit_tests = {
   'past': [rules_lib],
   'quota': [rules_lib],
   'pace': [core_lib],
+  'quote': [base_lib],
   'record': [rules_lib, wire_lib],
   'record_cache': [store_lib],
   'secret': [secret_lib, base_lib],

@@ -1,0 +1,52 @@
+/* quote: turns names, which may hold any bytes, into text for a terminal, a log or a shell.
+ *
+ * A character is unsafe if it can begin a line, control a terminal or reorder the text around it:
+ * the C0 and C1 controls, DEL, the line and paragraph separators, and the bidirectional embeddings,
+ * overrides and isolates. Bytes that are not UTF-8 are unsafe too. No result has an unsafe
+ * character, is cut short, or depends on the locale. errno is preserved.
+ *
+ * The functions that return `const char *` are meant for the arguments of a printf call. This
+ * module owns the result, which lasts until the same thread has made QUOTE_RESULTS further calls.
+ * Copy a result to keep it. */
+#ifndef TOYSTORE_BASE_QUOTE_H
+#define TOYSTORE_BASE_QUOTE_H
+
+#include "base/base.h"
+
+enum { QUOTE_RESULTS = 16 };
+
+/* For a name on a terminal or in a log. A name with an unsafe character, a double quote or a
+ * backslash is put in double quotes, with the escapes of C. Other names stay as they are. */
+const char *quote_name(const char *name);
+const char *quote_name_bytes(struct slice name);
+/* Like quote_name_bytes(), for a caller that prints the double quotes itself. */
+const char *quote_escaped(struct slice name);
+
+/* For a name in a suggested command: one word, on one line, that a POSIX shell expands to `name`.
+ * Only a name that ends with a newline needs $'...', which older shells than bash lack. No argument
+ * can hold a NUL, so the word for such a name makes the shell refuse the command. */
+const char *quote_shell(const char *name);
+const char *quote_shell_bytes(struct slice name);
+/* Like quote_shell_bytes(), for the first operand after all options: puts "-- " before a name that
+ * begins with a dash. */
+const char *quote_shell_operand(struct slice name);
+
+/* For a sentence that may already contain quoted names, such as a log message or a warning from
+ * another member. Escapes only unsafe characters, so a second call changes nothing. */
+const char *quote_text(const char *text);
+const char *quote_text_bytes(struct slice text);
+
+/* For JSON, which holds only UTF-8. A name that is not UTF-8 is sent as quote_escaped(), and the
+ * key with the suffix "_hex" has its quote_hex(). json_bytes() in json.h does that. */
+bool quote_is_utf8(struct slice bytes);
+const char *quote_hex(struct slice bytes);
+
+/* Returns true if `bytes` has no unsafe character. */
+bool quote_is_safe(struct slice bytes);
+/* Returns true for an unsafe code point. */
+bool quote_is_unsafe_character(uint32_t character);
+/* Decodes the first character of `bytes`, which is not empty. Returns its size, or 0 if the bytes
+ * are not UTF-8. */
+size_t quote_decode(struct slice bytes, uint32_t *ret_character);
+
+#endif
