@@ -1,7 +1,8 @@
 /* Reads a pair of S3 keys; see key_pair.h. A misread secret key would be stored without an error
  * and fail every request later, so whatever has two readings is refused.
  *
- * Values with a label come first: if both keys have one, all other lines are taken for titles and
+ * Two words without quotes are literal, as in the first release that imported keys. Otherwise
+ * values with a label come first: if both keys have one, all other lines are taken for titles and
  * settings. Otherwise the input must consist of exactly the missing values. */
 #include "cli/parse/key_pair.h"
 
@@ -13,6 +14,7 @@
 #include <strings.h>
 
 #define BLANKS     " \t"
+#define SPACES     BLANKS "\r\n"
 #define QUOTES     "\"'"
 #define DELIMITERS ",;\t"
 #define UPPERCASE  "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -155,17 +157,21 @@ static char *take_word(struct reader *reader, enum role role, char *at, const ch
 
 /* ---- assignments ---- */
 
+/* Returns the role of the label at `at`, and sets *ret_value to the text behind its = or colon. */
+static enum role read_label(char *at, char **ret_value)
+{
+    char *label = at + (strncasecmp(at, "$env:", 5) == 0 ? 5 : 0);
+    size_t size = strspn(label, LABEL BLANKS QUOTES);
+    *ret_value = label + size + 1;
+    return is_one_of(label[size], "=:") ? role_of(slice_of(label, size)) : ROLE_NONE;
+}
+
 /* Reads the assignments of keys that begin the line. Returns false if there is none. */
 static bool read_assignments(struct reader *reader, char *line)
 {
-    char *at = line;
-    for (;;) {
-        char *label = at + (strncasecmp(at, "$env:", 5) == 0 ? 5 : 0);
-        size_t size = strspn(label, LABEL BLANKS QUOTES);
-        enum role role = is_one_of(label[size], "=:") ? role_of(slice_of(label, size)) : ROLE_NONE;
-        if (role == ROLE_NONE)
-            break;
-        at = take_word(reader, role, skip_blanks(label + size + 1), BLANKS);
+    char *at = line, *value;
+    for (enum role role; (role = read_label(at, &value)) != ROLE_NONE;) {
+        at = take_word(reader, role, skip_blanks(value), BLANKS);
         at += strspn(at, BLANKS ",;");
     }
     if (at != line && !is_line_end(at) && strchr(at, '=') == NULL)
@@ -282,6 +288,23 @@ static void read_lines(struct reader *reader, char *rest)
         refuse(reader, "the secret key seems to come first; give the access key first");
 }
 
+/* Takes the text literally if it is an access key and one more word, and returns true. A second
+ * word that is quoted, or that is an assignment on a line of its own, is left to read_lines(). */
+static bool read_two_words(struct reader *reader, char *text)
+{
+    char *id = text + strspn(text, SPACES), *value;
+    size_t id_size = strspn(id, LABEL "@"), gap = strspn(id + id_size, SPACES);
+    char *secret = id + id_size + gap;
+    size_t size = strcspn(secret, SPACES);
+    if (gap == 0 || size == 0 || secret[size + strspn(secret + size, SPACES)] != '\0' ||
+        is_one_of(secret[is_one_of(secret[0], ",;:")], QUOTES) ||
+        (memchr(id + id_size, '\n', gap) != NULL && read_label(secret, &value) != ROLE_NONE))
+        return false;
+    take(reader, ROLE_ID, slice_of(id, id_size));
+    take(reader, ROLE_SECRET, slice_of(secret, size));
+    return true;
+}
+
 /* Replaces what is invisible, and no part of any key, by spaces: Ctrl-Z, no-break spaces,
  * zero-width spaces and byte-order marks. */
 static void blank_invisibles(char *text)
@@ -308,7 +331,7 @@ const char *key_pair_parse(struct slice input, struct key_pair *ret)
         read_json(&reader, json, 0);
     else if (text[strspn(text, BLANKS "\n")] == '{')
         refuse(&reader, "the input is not valid JSON; give the two keys as two words");
-    else
+    else if (!read_two_words(&reader, text))
         read_lines(&reader, text);
     if (ret->id[0] == '\0' || ret->secret[0] == '\0')
         refuse(&reader, no_pair);

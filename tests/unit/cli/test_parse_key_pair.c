@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -57,22 +58,44 @@ static void keeps_odd_characters(void **state)
     assert_reads(slice_str("myaccesskey mysecretkey"), "myaccesskey", "mysecretkey");
 }
 
+static void takes_two_words_literally(void **state)
+{
+    static const char *const secrets[] = {"$ecret-Passw0rd", "#Passw0rd123",
+                                          "Passw0rd123;",    "Passw0rd123,",
+                                          "my_pass=w0rd123", "Passw0rd123'",
+                                          "Passw0rd123\\",   "`Passw0rd`",
+                                          "<Passw0rd>",      "[Passw0rd]",
+                                          ":Passw0rd",       ",Passw0rd",
+                                          "=Passw0rd",       ID};
+    static const char *const ids[] = {"admin", "ann@example.org", "access_key",
+                                      "abcdefghijabcdefghijabcdefghijabcdefghij"};
+    static const char *const gaps[] = {" ", "\t", "\n", "\r\n"};
+    char text[200];
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(secrets); i++)
+        for (size_t j = 0; j < ARRAY_COUNT(ids) * ARRAY_COUNT(gaps); j++) {
+            const char *id = ids[j % ARRAY_COUNT(ids)];
+            snprintf(text, sizeof text, "%s%s%s\n", id, gaps[j / ARRAY_COUNT(ids)], secrets[i]);
+            assert_reads(slice_str(text), id, secrets[i]);
+        }
+    assert_reads(slice_str("admin secret=Passw0rd"), "admin", "secret=Passw0rd");
+}
+
 static void refuses_what_is_unclear(void **state)
 {
     static const char *const forms[] = {
         "\n",
         ID,
-        ID "\n#comment\n",
+        ID "\n# comment\n",
         ID " " SECRET " third",
         ID " " SECRET "\nOTHER other/secret\n",
         ID " \"" SECRET,
-        ID " " SECRET "'",
-        ID " " SECRET ";",
+        ID ":" SECRET "'",
+        ID ":" SECRET ";",
         ID " '" SECRET "'more",
-        ID "\nS3_PASS=" SECRET,
-        ID " secret=" SECRET,
+        "access_key=" ID "\nS3_PASS=" SECRET,
         "bucket:" ID ":" SECRET,
-        "abcdefghijabcdefghijabcdefghijabcdefghij " ID,
+        "abcdefghijabcdefghijabcdefghijabcdefghij:" ID,
         "AWS_ACCESS_KEY_ID=" ID "\nAWS_SECRET_ACCESS_KEY=\n",
         "AWS_ACCESS_KEY_ID=" ID "\nAWS_SECRET_ACCESS_KEY=$THE_SECRET\n",
         "AWS_ACCESS_KEY_ID=" ID "\nAWS_SECRET_ACCESS_KEY=\"example\\/secret\"\n",
@@ -93,8 +116,8 @@ static void refuses_what_is_unclear(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(reads_common_forms),
-                                       cmocka_unit_test(keeps_odd_characters),
-                                       cmocka_unit_test(refuses_what_is_unclear)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(reads_common_forms), cmocka_unit_test(keeps_odd_characters),
+        cmocka_unit_test(takes_two_words_literally), cmocka_unit_test(refuses_what_is_unclear)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
