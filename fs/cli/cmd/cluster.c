@@ -4,6 +4,7 @@
 #include "cli/cmd/members.h"
 #include "cli/render.h"
 #include "cli/cmd/repair.h"
+#include "wire/messages.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -75,11 +76,30 @@ int run_ring(struct cli *cli)
     return print_report(cli, cli->plan ? "plan" : "ring", change);
 }
 
+/* Returns true only if the node says that its cluster's protocol version has no checks. */
+static bool predates_checks(struct cli *cli)
+{
+    json_t *report = cli_report(cli, "status", "");
+    bool predates = json_is_true(json_object_get(report, "ready")) &&
+                    json_integer_value(json_object_get(report, "protocol")) < PROTOCOL_CHECKS;
+    json_decref(report);
+    return predates;
+}
+
+/* The releases without checks exit with 0 after a scrub, and their scripts run during an upgrade.
+ */
 int run_repair(struct cli *cli)
 {
     int scrubbed = repair_run(cli->remote, cli->node, cli->json);
     if (scrubbed == EXIT_NO_QUORUM)
         return scrubbed;
+    if (predates_checks(cli)) {
+        fputs(
+            "toystore: the check of the files was skipped, because a member runs an older version "
+            "of toystore; run toystore check after the upgrade\n",
+            stderr);
+        return scrubbed;
+    }
     return check_after_repair(cli, scrubbed == EXIT_DONE) == EXIT_DONE ? scrubbed : EXIT_NO;
 }
 

@@ -4,6 +4,7 @@
 #include "cli/cmd/repair.h"
 
 #include "base/hash.h"
+#include "base/quote.h"
 #include "cli/client/waiting.h"
 #include "cli/watch.h"
 #include "verdict/fields.h"
@@ -176,18 +177,20 @@ static void print_site(const struct site *site, bool json)
     long long mended = number(p, "mended") - site->mended_before;
     long long left = number(p, "left"), compared = number(p, "partitions") - left;
     long long freed = number(p, "chunks_swept") - site->swept_before;
+    char *name = json_dumps(json_object_get(p, "name"), JSON_ENCODE_ANY);
     if (json)
-        printf("{\"name\": \"%s\", \"compared\": %lld, \"left\": %lld, \"read\": %lld, "
+        printf("{\"name\": %s, \"compared\": %lld, \"left\": %lld, \"read\": %lld, "
                "\"damaged\": %lld, \"mended\": %lld, \"chunks_missing\": %lld, "
                "\"chunks_freed\": %lld, \"chunks_in_grace\": %lld}\n",
-               text(p, "name"), compared, left, read, damaged, mended, number(p, "chunks_missing"),
-               freed, number(p, "chunks_in_grace"));
+               name ? name : "\"\"", compared, left, read, damaged, mended,
+               number(p, "chunks_missing"), freed, number(p, "chunks_in_grace"));
     else
         printf(WORDING("%s: %lld partitions compared, %lld waiting for unreachable replicas, %lld "
                        "values scrubbed, %lld corrupt, %lld repaired\n",
                        "%s: %lld partitions compared, %lld wait for owners that cannot be reached, "
                        "%lld copies read, %lld damaged, %lld mended\n"),
                text(p, "name"), compared, left, read, damaged, mended);
+    free(name);
     fflush(stdout);
     if (!json && freed > 0)
         fprintf(stderr,
@@ -214,7 +217,7 @@ static bool report_sweep(const json_t *p)
                 "toystore: %s: %lld chunks may be unreferenced, but a member does not answer or "
                 "their file records (such as %s) cannot be read; see toystore members, and repeat "
                 "the command\n",
-                text(p, "name"), undecided, text(p, "undecided_record"));
+                text(p, "name"), undecided, quote_name(text(p, "undecided_record")));
     if (is_done && waiting > 0)
         fprintf(stderr,
                 "toystore: %s: %lld unreferenced chunks are kept for a mount that may still "
@@ -284,7 +287,7 @@ static void add_lost_files(struct site *site, const json_t *report)
     for (size_t i = 0; i < json_array_size(files); i++)
         json_array_append_new(site->troubles,
                               json_sprintf("%s: no readable copy: %s", text(report, "name"),
-                                           json_string_value(json_array_get(files, i))));
+                                           quote_name(json_string_value(json_array_get(files, i)))));
     if (strcmp(text(report, "lost_files_listed"), "some") == 0)
         json_array_append_new(site->troubles,
                               json_sprintf("%s: there may be more such files; restore or delete "
@@ -495,7 +498,8 @@ static int end(struct round *round, bool json, bool terminal)
                     text(site->progress, "name"), recovering, recovering == 1 ? " was" : "s were",
                     recovering == 1 ? "it" : "them");
         for (size_t j = 0; j < json_array_size(site->troubles); j++)
-            fprintf(stderr, "toystore: %s\n", json_string_value(json_array_get(site->troubles, j)));
+            fprintf(stderr, "toystore: %s\n",
+                    quote_text(json_string_value(json_array_get(site->troubles, j))));
         json_decref(site->troubles);
         json_decref(site->progress);
         if (site->remote != NULL)
