@@ -1,10 +1,13 @@
-/* tar_output: truncated bytes leave no trace in the archive. */
+/* tar_output: truncated bytes leave no trace in the archive, and a reader may leave at its end. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <cmocka.h>
 
+#include <fcntl.h>
+#include <signal.h>
 #include <stdlib.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/base.h"
@@ -63,8 +66,55 @@ static void what_is_taken_back_leaves_no_trace(void **state)
     unlink(path);
 }
 
+/* Returns the wait status of a writer of `size` bytes whose reader takes only `taken` bytes. The
+ * pipe holds one page, so the writer has more to write when the reader leaves. */
+static int status_with_reader(size_t size, size_t taken)
+{
+    int ends[2], status;
+    assert_int_equal(pipe(ends), 0);
+    fcntl(ends[0], F_SETPIPE_SZ, 4096);
+    pid_t writer = fork();
+    if (writer == 0) {
+        struct tar_output output;
+        signal(SIGPIPE, SIG_DFL);
+        close(ends[0]);
+        dup2(ends[1], STDOUT_FILENO);
+        tar_output_open(&output, "-");
+        tar_output_write(&output, slice_of(bytes, size));
+        _exit(tar_output_end(&output) != 0 || tar_output_publish(&output, "") != 0);
+    }
+    close(ends[1]);
+    for (ssize_t n; taken > 0; taken -= (size_t)n)
+        assert_true((n = read(ends[0], found, taken)) > 0);
+    close(ends[0]);
+    assert_int_equal(waitpid(writer, &status, 0), writer);
+    return status;
+}
+
+static void a_reader_may_leave_at_the_end_marker(void **state)
+{
+    (void)state;
+    for (size_t size = 512; size <= SIZE; size += 512) {
+        assert_int_equal(status_with_reader(size, size + END_MARKER / 2), 0);
+        assert_int_equal(status_with_reader(size, size + END_MARKER), 0);
+    }
+}
+
+static void a_reader_must_not_leave_before_it(void **state)
+{
+    (void)state;
+    if (sysconf(_SC_PAGESIZE) > 4096)
+        skip(); /* the pipe would accept the whole archive */
+    for (size_t size = 512; size < TAR_OUTPUT_BLOCK; size += 512) {
+        assert_int_not_equal(status_with_reader(size, size), 0);
+        assert_int_not_equal(status_with_reader(size + 3 * (size_t)TAR_OUTPUT_BLOCK, size), 0);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(what_is_taken_back_leaves_no_trace)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(what_is_taken_back_leaves_no_trace),
+                                       cmocka_unit_test(a_reader_may_leave_at_the_end_marker),
+                                       cmocka_unit_test(a_reader_must_not_leave_before_it)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

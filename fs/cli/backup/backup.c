@@ -13,6 +13,7 @@
 #include "cli/client/snapshot_settings.h"
 #include "cli/mirror/overlay.h"
 
+#include "base/quote.h"
 #include "rules/key.h"
 #include "vfs/pax.h"
 #include "verdict/job_failures.h"
@@ -61,6 +62,14 @@ static bool snapshot_was_kept(struct cli *cli, const struct copier *copier)
     return listed;
 }
 
+static int complain_of_output(const struct tar_output *output)
+{
+    if (output->error != -LOCAL_PATH_UNTRUSTED)
+        return cli_complain_of_file(output->file, output->error);
+    report_path(output->file, local_path_strerror(output->error));
+    return EXIT_NO;
+}
+
 /* Ends the archive, gives it its final name, and returns an exit status. If files could not be
  * read, the name gets request->incomplete_suffix, so that an incomplete archive never replaces one
  * that may be complete. */
@@ -69,19 +78,20 @@ static int publish(struct copier *copier, const struct backup_request *request, 
     struct tar_output *output = copier->output;
     bool complete = copier->failures == 0;
     if (tar_output_end(output) < 0)
-        return cli_complain_of_file(request->file, output->error);
+        return complain_of_output(output);
     int status = complete && request->before_publish ? request->before_publish(request->arg, output)
                                                      : EXIT_DONE;
     if (status != EXIT_DONE)
         return status;
     if (tar_output_publish(output, complete ? "" : request->incomplete_suffix) < 0)
-        return cli_complain_of_file(request->file, output->error);
+        return complain_of_output(output);
     *ret_written = true;
     if (complete)
         return EXIT_DONE;
     fprintf(stderr, "toystore: %u files or directories could not be read", copier->failures);
-    if (output->target && *request->incomplete_suffix)
-        fprintf(stderr, "; the others are in %s%s", request->file, request->incomplete_suffix);
+    if (output->temporary && *request->incomplete_suffix)
+        fprintf(stderr, "; the others are in %s%s", quote_name(request->file),
+                request->incomplete_suffix);
     fputc('\n', stderr);
     return EXIT_NO;
 }
@@ -97,7 +107,8 @@ static void read_barriers(struct copier *copier, struct label *label)
         error = access_inspect(copier->io, copier->directory, &call);
     if (error < 0) {
         fprintf(stderr, "toystore: %s: cannot read the permissions of its parents: %s\n",
-                copier->directory, call.why != NULL ? call.why : strerror(-error));
+                quote_name(copier->directory),
+                call.why != NULL ? quote_text(call.why) : strerror(-error));
         label->barriers_above = (struct barriers){.count = 1};
         copier->failures++;
     }
@@ -161,7 +172,7 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
     if (copier.refusal != EXIT_DONE)
         status = copier.refusal;
     else if (output->error < 0)
-        status = cli_complain_of_file(request->file, output->error);
+        status = complain_of_output(output);
     else if (status == EXIT_DONE && (store_io_failed(&io) || !snapshot_was_kept(cli, &copier)))
         status = store_io_explain(&io, request->command);
     else if (status == EXIT_DONE)
@@ -194,7 +205,7 @@ static int choose_source(struct cli *cli)
         return EXIT_DONE;
     if (cli->exit_status == EXIT_DONE && why[0] != '\0')
         fprintf(stderr, "toystore: cannot take a snapshot: %s; backing up the current files\n",
-                why);
+                quote_text(why));
     return cli->exit_status;
 }
 
@@ -206,7 +217,7 @@ int backup_write(struct cli *cli, const struct backup_request *request, bool *re
     *ret_written = false;
     int status = require_directory(cli, request->directory);
     if (status == EXIT_DONE && tar_output_open(&output, request->file) < 0)
-        status = cli_complain_of_file(request->file, output.error);
+        status = complain_of_output(&output);
     if (status == EXIT_DONE && !remote_is_past(cli->remote))
         status = choose_source(cli);
     if (status == EXIT_DONE)
@@ -256,7 +267,7 @@ static bool advance_index(struct command *command)
         stderr,
         "toystore: the archive went into a pipe, so the next backup repeats its changes, unless "
         "you confirm that it is stored: toystore backup --confirm %s\n",
-        command->cli->index);
+        quote_shell_operand(slice_str(command->cli->index)));
     return true;
 }
 

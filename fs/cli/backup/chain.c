@@ -1,6 +1,7 @@
 /* The order of a chain of archives; see chain.h. */
 #include "cli/backup/chain.h"
 
+#include "base/quote.h"
 #include "cli/backup/tar_reader.h"
 
 #include <inttypes.h>
@@ -18,13 +19,13 @@ static bool continues(const struct chain_record *record, const struct chain_link
 static bool may_begin(const struct chain_position *position, const struct chain_link *link)
 {
     const struct chain_record *record = &position->record;
-    if (chain_link_follows(link, FOLLOWS_NOTHING))
+    if (chain_link_follows(link, FOLLOWS_NOTHING) || position->replays)
         return true;
     if (record->chain == link->chain)
-        return position->replays || link->id == record->begun_id ||
+        return link->id == record->begun_id ||
                (position->after_unlabelled && chain_link_follows(link, FOLLOWS_UNLABELLED));
     if (chain_link_follows(link, FOLLOWS_UNLABELLED))
-        return position->after_unlabelled || !position->is_directory;
+        return position->after_unlabelled || position->target_has_files || !position->is_directory;
     return record->chain == 0 && !position->is_directory;
 }
 
@@ -36,13 +37,20 @@ static bool resumes_after_rollback(const struct chain_position *position,
            link->chain != position->record.chain && chain_link_follows(link, FOLLOWS_UNLABELLED);
 }
 
+bool chain_starts_over(const struct chain_position *position, const struct chain_link *link)
+{
+    return position->file != NULL && link->chain != position->record.chain &&
+           chain_link_follows(link, FOLLOWS_NOTHING);
+}
+
 static void explain(const struct chain_position *position, const struct chain_link *link,
                     const char *file)
 {
     const struct chain_record *record = &position->record;
-    const char *before = position->file ? position->file : "the last restore into this directory";
-    fprintf(stderr, "toystore: %s: is archive %" PRIu64 " of chain %016" PRIx64 ", but ", file,
-            link->number, link->chain);
+    const char *before =
+        position->file ? quote_name(position->file) : "the last restore into this directory";
+    fprintf(stderr, "toystore: %s: is archive %" PRIu64 " of chain %016" PRIx64 ", but ",
+            quote_name(file), link->number, link->chain);
     if (record->chain == 0)
         fputs("the full backup that it builds on is missing or has a later name\n", stderr);
     else if (record->chain != link->chain)
@@ -67,7 +75,7 @@ bool chain_admits(const struct chain_position *position, const struct label *lab
     const struct chain_link *link = &label->link;
     if (label->state == LABEL_MALFORMED) {
         fprintf(stderr, "toystore: %s: its label is corrupt, so its place in a chain is unknown\n",
-                file);
+                quote_name(file));
         return false;
     }
     if (label->state == LABEL_BLANK && (position->is_directory || position->is_check)) {
@@ -75,11 +83,11 @@ bool chain_admits(const struct chain_position *position, const struct label *lab
                 "toystore: %s: has no members and no label, so it may be a backup that was zeroed; "
                 "use another copy, or remove it if it is an empty archive of an earlier version or "
                 "another program\n",
-                file);
+                quote_name(file));
         return false;
     }
     if (link->chain == 0 || continues(&position->record, link) ||
-        resumes_after_rollback(position, link) ||
+        resumes_after_rollback(position, link) || chain_starts_over(position, link) ||
         (position->file == NULL && may_begin(position, link)))
         return true;
     explain(position, link, file);
@@ -107,6 +115,14 @@ void chain_advance(struct chain_position *position, const struct label *label, c
     position->after_unlabelled = false;
 }
 
+/* Returns true for the last archive that the target has, or the full backup that it has begun. */
+static bool is_recorded(const struct chain_record *record, const struct chain_link *link)
+{
+    return link->chain != 0 &&
+           (link->id == record->id ||
+            (link->id == record->begun_id && chain_link_follows(link, FOLLOWS_NOTHING)));
+}
+
 /* An archive that cannot be read ends the check, because it also ends the restore. */
 bool chain_admits_all(struct chain_position *position, char *const *files)
 {
@@ -115,7 +131,7 @@ bool chain_admits_all(struct chain_position *position, char *const *files)
     for (struct label label; files[count] && tar_reader_peek(files[count], &label); count++) {
         labels = base_realloc(labels, (count + 1) * sizeof *labels);
         labels[count] = label;
-        position->replays |= label.link.chain != 0 && label.link.id == position->record.id;
+        position->replays |= is_recorded(&position->record, &label.link);
     }
     struct chain_position ahead = *position;
     bool admitted = true;
@@ -154,6 +170,6 @@ bool chain_may_replace(const struct chain_link *next, const char *file)
         fprintf(stderr,
                 "toystore: %s: not replaced: %s; give the new archive a name that sorts after the "
                 "last one, or remove the index to start over with a full backup\n",
-                file, why);
+                quote_name(file), why);
     return why == NULL;
 }

@@ -3,7 +3,8 @@
  *
  * Archives that belong to no chain are admitted. So is a single archive that the user names, unless
  * the target's record shows that it does not continue the last restore there. A blank archive
- * (LABEL_BLANK) is admitted only alone, and never passes a check. */
+ * (LABEL_BLANK) is admitted only alone, and never passes a check. A full backup starts a new chain
+ * anywhere. */
 #ifndef TOYSTORE_CLI_BACKUP_CHAIN_H
 #define TOYSTORE_CLI_BACKUP_CHAIN_H
 
@@ -22,9 +23,12 @@ struct chain_position {
     bool after_unlabelled; /* an archive without a label has come since `file` */
     bool is_check;         /* restore --check */
     bool is_directory;     /* the user has named a directory of archives */
-    bool replays;          /* and it has the archive record.id, so earlier ones do no harm */
+    bool replays;          /* and it has the record's archive, so earlier ones do no harm */
+    bool target_has_files; /* which an archive without a label may have restored */
 };
 
+/* Returns true if the archive is a full backup that follows another chain in a directory. */
+bool chain_starts_over(const struct chain_position *position, const struct chain_link *link);
 /* Returns false, after printing the reason, if restoring the archive now may lose changes. */
 bool chain_admits(const struct chain_position *position, const struct label *label,
                   const char *file);

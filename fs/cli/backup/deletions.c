@@ -1,6 +1,7 @@
 /* Carries out deletion lists; see deletions.h. */
 #include "cli/backup/deletions.h"
 
+#include "base/quote.h"
 #include "cli/backup/scan.h"
 
 #include <stdlib.h>
@@ -23,7 +24,8 @@ unsigned deletions_apply(struct store_io *io, const struct map *paths, struct vf
     for (size_t i = paths->count; i-- > 0 && !store_io_failed(io);) {
         if (remove_path(io, (struct vfs_path){.at = top, .text = sorted[i]}, &call) == 0)
             continue;
-        fprintf(stderr, "toystore: %s: cannot delete it: %s\n", sorted[i], call.why);
+        fprintf(stderr, "toystore: %s: cannot delete it: %s\n", quote_name(sorted[i]),
+                quote_text(call.why));
         failures++;
     }
     reply_clear(&call);

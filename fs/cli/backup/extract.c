@@ -5,6 +5,7 @@
  * waits until they have ended. */
 #include "cli/backup/extract.h"
 
+#include "base/quote.h"
 #include "cli/backup/bucket_access.h"
 #include "cli/backup/bucket_restore.h"
 #include "cli/backup/deletions.h"
@@ -52,8 +53,8 @@ static void record_success(struct extraction *extraction, const char *path,
                            const struct reply *last_call)
 {
     if (last_call->xattr_error < 0) {
-        fprintf(stderr, "toystore: %s: restored without extended attribute %s: %s\n", path,
-                last_call->text, strerror(-last_call->xattr_error));
+        fprintf(stderr, "toystore: %s: restored without extended attribute %s: %s\n",
+                quote_name(path), quote_name(last_call->text), strerror(-last_call->xattr_error));
         extraction->failures++;
     }
     store_io_note_progress(extraction->io);
@@ -238,7 +239,8 @@ static void finish_directories(struct extraction *extraction, bool all_done)
             int error = store_io_wait(io, &reply);
             bool deleted = error == -ENOENT || error == -ESTALE;
             if (error < 0 && !deleted) {
-                fprintf(stderr, "toystore: %s: cannot set its attributes: %s\n", *path, reply.why);
+                fprintf(stderr, "toystore: %s: cannot set its attributes: %s\n", quote_name(*path),
+                        quote_text(reply.why));
                 extraction->failures++;
             }
         }

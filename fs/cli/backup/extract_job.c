@@ -1,6 +1,7 @@
 /* Creates one member of an archive in the store; see extract_job.h. */
 #include "cli/backup/extract_job.h"
 
+#include "base/quote.h"
 #include "cli/backup/bucket_access.h"
 #include "cli/backup/bucket_restore.h"
 #include "cli/backup/deletions.h"
@@ -141,7 +142,7 @@ static void prepare_attributes(struct job *job)
             job_add_xattr(job, member->xattrs[i]);
         else /* such as com.apple.provenance; GNU tar also only warns */
             fprintf(stderr, "toystore: %s: extended attribute %s skipped: not supported on Linux\n",
-                    member->path, name);
+                    quote_name(member->path), quote_name(name));
     }
 }
 

@@ -1,6 +1,8 @@
 /* Implied directories; see implied.h. */
 #include "cli/backup/implied.h"
 
+#include "base/quote.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -125,7 +127,8 @@ void implied_finish(struct extraction *extraction, bool all_headers_read)
         }
         int error = publish(extraction, *path, &call);
         if (error < 0 && error != -ENOENT && error != -ENOTDIR) {
-            fprintf(stderr, "toystore: %s: cannot set its permissions: %s\n", *path, call.why);
+            fprintf(stderr, "toystore: %s: cannot set its permissions: %s\n", quote_name(*path),
+                    quote_text(call.why));
             extraction->failures++;
         }
     }

@@ -6,6 +6,7 @@
  */
 #include "cli/backup/index_cluster.h"
 
+#include "base/quote.h"
 #include "cli/backup/paths.h"
 #include "cli/backup/scan.h"
 #include "cli/cli.h"
@@ -85,13 +86,14 @@ int index_cluster_check(const struct index_cluster *cluster, const char *name,
     if (status != EXIT_NO)
         return status;
     if (is_named)
-        fprintf(stderr, "toystore: %s: is the index of another cluster, %s,", name, index->cluster);
+        fprintf(stderr, "toystore: %s: is the index of another cluster, %s,", quote_name(name),
+                quote_name(index->cluster));
     else
         fprintf(
             stderr,
             "toystore: %s: names no cluster, and none of its files is here. It may be the index "
             "of another cluster,",
-            name);
+            quote_name(name));
     fputs(" whose files a backup would record as deleted. Keep its archives, and start a new chain "
           "with a new index in another directory\n",
           stderr);

@@ -1,6 +1,7 @@
 /* Writes a directory tree into an archive; see passes.h. */
 #include "cli/backup/passes.h"
 
+#include "base/quote.h"
 #include "cli/backup/bucket_export.h"
 #include "cli/backup/changes.h"
 #include "cli/backup/format.h"
@@ -163,7 +164,7 @@ static void catch_up(struct passes *passes, struct index *index)
     fprintf(stderr,
             "toystore: names were still changing after %u passes, for example at %s; only a backup "
             "from a snapshot shows a single point in time\n",
-            count, *passes->unsettled ? passes->unsettled : ".");
+            count, *passes->unsettled ? quote_name(passes->unsettled) : ".");
 }
 
 void passes_run(struct copier *copier, struct vfs_node *top)

@@ -3,6 +3,7 @@
  * completely; with --accept-loss, only at one that cannot be read. */
 #include "cli/backup.h"
 
+#include "base/quote.h"
 #include "cli/backup/bucket_access.h"
 #include "cli/backup/bucket_restore.h"
 #include "cli/backup/chain_store.h"
@@ -69,6 +70,22 @@ static bool find_archives(const struct restore_request *request, struct chain *r
     return true;
 }
 
+/* Reads the first names of a directory into `reply`, and returns 0 or a negative errno. The
+ * directory is empty if reply->count is 0. */
+static int list_first(struct store_io *io, const char *directory, struct reply *reply)
+{
+    int error;
+    uint64_t after = 0;
+    do {
+        reply_clear(reply);
+        vfs_list(io->vfs, (struct vfs_path){.text = directory}, after, VFS_LIST_NAMES, reply_store,
+                 reply);
+        error = store_io_wait(io, reply);
+        after = reply->next;
+    } while (error == 0 && reply->count == 0 && after != 0);
+    return error;
+}
+
 /* Decides whether the existing target directory keeps its attributes (extraction->keeps_top), or
  * takes those of the member "./", as in tar. It keeps them with --only, which changes no directory
  * that encloses its path. So does the root of a store that is not empty: it must not take the owner
@@ -79,14 +96,7 @@ static int decide_on_top(struct extraction *extraction, const struct restore_req
     extraction->keeps_top = request->only != NULL;
     if (extraction->keeps_top || *request->directory)
         return 0;
-    int error;
-    do {
-        uint64_t after = reply->next;
-        reply_clear(reply);
-        vfs_list(extraction->io->vfs, (struct vfs_path){0}, after, VFS_LIST_NAMES, reply_store,
-                 reply);
-        error = store_io_wait(extraction->io, reply);
-    } while (error == 0 && reply->count == 0 && reply->next != 0);
+    int error = list_first(extraction->io, "", reply);
     extraction->keeps_top = reply->count > 0;
     return error;
 }
@@ -140,6 +150,24 @@ static int read_record(struct store_io *io, const struct restore_request *reques
     return request->accepts_loss ? EXIT_DONE : status;
 }
 
+/* Releases without labels leave no record, so only its files show that a target may have the base
+ * of the increment `label`. --only needs all archives, whatever the target has. */
+static int look_for_base(struct store_io *io, const struct restore_request *request,
+                         struct chain *chain, const struct label *label)
+{
+    struct reply reply = {0};
+    if (request->only || !chain_link_follows(&label->link, FOLLOWS_UNLABELLED))
+        return EXIT_DONE;
+    int error = list_first(io, request->directory, &reply);
+    chain->position.target_has_files = error == 0 && reply.count > 0;
+    if (error == -ENOENT)
+        error = 0;
+    if (error < 0)
+        report_path(request->directory, reply.why ? reply.why : strerror(-error));
+    reply_clear(&reply);
+    return cli_exit_of_errno(error);
+}
+
 /* Checks the labels of all archives that can be read twice. */
 static int check_ahead(struct store_io *io, const struct restore_request *request,
                        struct chain *chain)
@@ -152,6 +180,8 @@ static int check_ahead(struct store_io *io, const struct restore_request *reques
         if (!tar_reader_peek(chain->files[i], &label))
             break;
     int status = read_record(io, request, chain, &label);
+    if (status == EXIT_DONE)
+        status = look_for_base(io, request, chain, &label);
     if (status == EXIT_DONE && !chain_admits_all(&chain->position, chain->files))
         status = refuse_gap(request);
     if (status == EXIT_DONE && tar_reader_peek(last, &label))
@@ -208,6 +238,8 @@ static int begin_archive(struct extraction *extraction, const struct restore_req
         report_path(file,
                     "has no members, so nothing is restored; unless it is an empty archive of "
                     "an earlier version or another program, it was zeroed");
+    if (chain_starts_over(&chain->position, link))
+        report_path(file, "begins a new chain, so files that were deleted just before it stay");
     extraction->is_increment = link->follows_count > chain_link_follows(link, FOLLOWS_NOTHING);
     chain_begin(&chain->position, label);
     if (link->chain != 0)
@@ -261,7 +293,7 @@ static int restore_all(struct extraction *extraction, const struct restore_reque
             status = EXIT_INDETERMINATE;
         if (status != EXIT_DONE && i + 1 < chain->count)
             fprintf(stderr, "toystore: %s and the archives after it were not restored\n",
-                    chain->files[i + 1]);
+                    quote_name(chain->files[i + 1]));
     }
     extraction->failures += chain->accepted_failures;
     return status == EXIT_DONE && extraction->failures > 0 ? EXIT_NO : status;
@@ -379,7 +411,7 @@ int restore_command(struct cli *cli)
     if (cli->only && (only == NULL || *only == '\0')) {
         fprintf(stderr,
                 "toystore: --only \"%s\": give a path as `tar -t` lists it, without \"..\"\n",
-                cli->only);
+                quote_escaped(slice_str(cli->only)));
     } else if (cli->check && (only || request.settings || request.accepts_loss || cli->lifecycle ||
                               cli->argc > 2)) {
         fputs("toystore: restore --check takes only the FILE\n", stderr);

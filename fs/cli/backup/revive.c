@@ -2,6 +2,7 @@
  * and created by extract.h, so that undelete restores exactly what backup and restore do. */
 #include "cli/backup/revive.h"
 
+#include "base/quote.h"
 #include "cli/backup/bucket_access.h"
 #include "cli/backup/omissions.h"
 #include "cli/backup/scan.h"
@@ -144,7 +145,8 @@ static enum data_state read_through(struct store_io *io, const struct member *me
     enum data_state state = DATA_READABLE;
     if (error < 0 && error != -ENXIO) {
         state = strstr(reply.why, LOST_CHUNK_MESSAGE) != NULL ? DATA_LOST : DATA_UNKNOWN;
-        fprintf(stderr, "toystore: %s as of %s: %s\n", member->path, snapshot_time, reply.why);
+        fprintf(stderr, "toystore: %s as of %s: %s\n", quote_name(member->path), snapshot_time,
+                quote_text(reply.why));
     }
     reply_clear(&reply);
     free(buffer);
@@ -168,7 +170,7 @@ static void try_version(struct revival *revival, struct store_io *io, const char
                     : read_through(io, &member, snapshot_time);
     if (state == DATA_READABLE && !is_first) {
         fprintf(stderr, "toystore: %s comes back as of %s instead, which is an older version\n",
-                entry->path, snapshot_time);
+                quote_name(entry->path), snapshot_time);
         revival->extraction.failures--; /* the new attempt counts in its place */
         create_member(revival, entry, &member);
     }

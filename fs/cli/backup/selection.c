@@ -1,6 +1,8 @@
 /* Restores one path from a chain of archives; see selection.h. */
 #include "cli/backup/selection.h"
 
+#include "base/quote.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -151,8 +153,8 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
     if (!is_found)
         report_path(path, "is in none of the archives; `tar -tf ARCHIVE` lists their paths");
     else if (selection->deleted_by != file_count)
-        fprintf(stderr, "toystore: %s: restoring it as it was before %s, which deletes it\n", path,
-                files[selection->deleted_by]);
+        fprintf(stderr, "toystore: %s: restoring it as it was before %s, which deletes it\n",
+                quote_name(path), quote_name(files[selection->deleted_by]));
     return is_found;
 }
 

@@ -1,28 +1,32 @@
 /* The local file that a backup is written to; see tar_output.h. */
 #include "cli/backup/tar_output.h"
 
+#include "base/quote.h"
 #include "cli/backup/checksum.h"
 
 #include "fs/core/store/acl.h"
 #include "vfs/pax.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <linux/limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
 /* ---- a signal that ends the program also removes the temporary file ---- */
 
-static char *volatile unfinished;
+static const struct tar_output *volatile unfinished;
 
 static void remove_unfinished(int signal_number)
 {
     if (unfinished)
-        unlink(unfinished);
+        unlinkat(unfinished->path.directory, unfinished->temporary, 0);
     signal(signal_number, SIG_DFL);
     raise(signal_number);
 }
@@ -38,41 +42,59 @@ static void handle_signals(void)
 
 /* ---- opening ---- */
 
-/* Returns true if the path, such as /dev/stdout or /dev/fd/3, stands for a file that is already
- * open. Such a file must not be replaced. */
-static bool names_descriptor(const char *file)
+static int open_temporary(struct tar_output *output)
 {
-    return strncmp(file, "/dev/fd/", 8) == 0 || strncmp(file, "/dev/std", 8) == 0 ||
-           strncmp(file, "/proc/", 6) == 0;
-}
-
-static void open_temporary(struct tar_output *output, const char *file)
-{
-    char *real = realpath(file, NULL); /* a symbolic link stays; its target is replaced */
-    output->target = real ? real : base_string(slice_str(file));
-    const char *slash = strrchr(output->target, '/');
-    int directory = slash ? (int)(slash - output->target) + 1 : 0;
-    if (asprintf(&output->temporary, "%.*sunfinished-backup.XXXXXX", directory, output->target) < 0)
+    uint64_t random;
+    if (getrandom(&random, sizeof random, 0) < 0)
+        return -errno;
+    if (asprintf(&output->temporary, "unfinished-backup.%016" PRIx64, random) < 0)
         abort();
     handle_signals();
-    output->fd = mkostemp(output->temporary, O_CLOEXEC);
-    if (output->fd >= 0)
-        unfinished = output->temporary;
+    output->fd = openat(output->path.directory, output->temporary,
+                        O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (output->fd < 0)
+        return -errno;
+    unfinished = output;
+    return 0;
 }
 
+/* Opens the FIFO or device `seen`. The owner of a FIFO would receive all files of the store. */
+static int open_special(struct tar_output *output, const struct stat *seen)
+{
+    const struct local_path *path = &output->path;
+    struct stat opened;
+    if (S_ISDIR(seen->st_mode))
+        return -EISDIR;
+    if (seen->st_uid != 0 && local_path_may_be_planted(path, seen))
+        return -LOCAL_PATH_UNTRUSTED;
+    output->fd = openat(path->directory, path->name, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (output->fd < 0 || fstat(output->fd, &opened) != 0)
+        return -errno;
+    bool is_same = opened.st_dev == seen->st_dev && opened.st_ino == seen->st_ino &&
+                   opened.st_uid == seen->st_uid;
+    return is_same ? 0 : -LOCAL_PATH_UNTRUSTED;
+}
+
+/* A symbolic link stays, and its target is replaced. A file that is already open, such as
+ * /dev/stdout, is not replaced. */
 int tar_output_open(struct tar_output *output, const char *file)
 {
+    const struct local_path *path = &output->path;
     struct stat st;
-    *output = (struct tar_output){.fd = STDOUT_FILENO};
+    *output = (struct tar_output){.fd = STDOUT_FILENO, .file = file};
     if (strcmp(file, "-") == 0)
         return 0;
-    if (*file == '\0')
-        return output->error = -ENOENT;
-    if (names_descriptor(file) || (stat(file, &st) == 0 && !S_ISREG(st.st_mode)))
-        output->fd = open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    else
-        open_temporary(output, file);
-    return output->error = output->fd < 0 ? -errno : 0;
+    output->fd = -1;
+    output->error = local_path_open(file, LOCAL_PATH_FOLLOW, &output->path);
+    if (output->error < 0)
+        return output->error;
+    if (path->is_descriptor) {
+        output->fd = openat(path->directory, path->name, O_WRONLY | O_TRUNC | O_CLOEXEC);
+        return output->error = output->fd < 0 ? -errno : 0;
+    }
+    bool is_special =
+        fstatat(path->directory, path->name, &st, AT_SYMLINK_NOFOLLOW) == 0 && !S_ISREG(st.st_mode);
+    return output->error = is_special ? open_special(output, &st) : open_temporary(output);
 }
 
 /* ---- writing ---- */
@@ -89,6 +111,7 @@ static void write_block(struct tar_output *output)
         else if (errno != EINTR)
             output->error = -errno;
     }
+    output->sent_bytes += done;
     output->checksum +=
         checksum_of_block(output->blocks++, slice_of(output->block, sizeof output->block));
     output->buffered = 0;
@@ -128,7 +151,7 @@ uint64_t tar_output_position(const struct tar_output *output)
 
 bool tar_output_can_truncate(const struct tar_output *output)
 {
-    return output->target != NULL;
+    return output->temporary != NULL;
 }
 
 void tar_output_truncate(struct tar_output *output, uint64_t position)
@@ -157,10 +180,10 @@ void tar_output_truncate(struct tar_output *output, uint64_t position)
 
 /* Gives the new archive the access ACL of the file that it replaces, in place of an inherited one.
  * Returns false on failure. */
-static bool copy_acl(const struct tar_output *output)
+static bool copy_acl(const struct tar_output *output, int replaced)
 {
     static char acl[XATTR_SIZE_MAX];
-    ssize_t size = getxattr(output->target, ACL_ACCESS, acl, sizeof acl);
+    ssize_t size = fgetxattr(replaced, ACL_ACCESS, acl, sizeof acl);
     if (size >= 0)
         return fsetxattr(output->fd, ACL_ACCESS, acl, (size_t)size, 0) == 0;
     if (errno != ENODATA)
@@ -169,22 +192,31 @@ static bool copy_acl(const struct tar_output *output)
 }
 
 /* Gives the new archive the owner, mode and ACL of the file that it replaces. Without one it stays
- * private, because it holds files that only their owners may read. */
+ * private, because it holds files that only their owners may read. For the same reason, it takes
+ * nothing from a file that another user may have put there. */
 static void inherit_permissions(const struct tar_output *output)
 {
-    struct stat st;
-    if (stat(output->target, &st) != 0)
+    const struct local_path *path = &output->path;
+    struct stat old, own;
+    if (fstatat(path->directory, path->name, &old, AT_SYMLINK_NOFOLLOW) != 0 ||
+        !S_ISREG(old.st_mode) || fstat(output->fd, &own) != 0)
         return;
-    bool same_users = fchown(output->fd, st.st_uid, st.st_gid) == 0 && copy_acl(output);
-    if (fchmod(output->fd, st.st_mode & (same_users ? 0777 : 0700)) != 0)
-        fprintf(stderr, "toystore: %s: cannot set its mode: %s\n", output->target, strerror(errno));
-}
-
-/* Calls fsync(), and returns 0 or a negative errno. A file that does not support it counts as
- * success: pipes, most devices and the directories of some file systems. */
-static int sync_if_possible(int fd)
-{
-    return fsync(fd) == 0 || errno == EINVAL || errno == EOPNOTSUPP ? 0 : -errno;
+    if (local_path_may_be_planted(path, &old)) {
+        if (old.st_uid != own.st_uid || (old.st_mode & ~own.st_mode & 077) != 0)
+            fprintf(stderr,
+                    "toystore: %s: does not keep its owner and mode, because another user can "
+                    "write to its directory; set them again if you want to share the archive\n",
+                    quote_name(output->file));
+        return;
+    }
+    int replaced = openat(path->directory, path->name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    bool same_users = fchown(output->fd, old.st_uid, old.st_gid) == 0 && replaced >= 0 &&
+                      copy_acl(output, replaced);
+    if (fchmod(output->fd, old.st_mode & (same_users ? 0777 : 0700)) != 0)
+        fprintf(stderr, "toystore: %s: cannot set its mode: %s\n", quote_name(output->file),
+                strerror(errno));
+    if (replaced >= 0)
+        close(replaced);
 }
 
 int sync_directory_of(const char *file)
@@ -192,20 +224,46 @@ int sync_directory_of(const char *file)
     char *directory = base_string(slice_str(file)), *slash = strrchr(directory, '/');
     if (slash)
         slash[slash == directory] = '\0';
-    int fd = open(slash ? directory : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int error = fd >= 0 ? sync_if_possible(fd) : -errno;
-    if (fd >= 0)
-        close(fd);
+    int error = sync_directory_at(AT_FDCWD, slash ? directory : ".");
     free(directory);
-    if (error != -EACCES)
-        return error;
-    sync(); /* the only way to sync a directory that may be written but not read */
-    return 0;
+    return error;
+}
+
+/* Returns how many bytes the reader has taken. A pipe keeps the others after the reader has left.
+ */
+static uint64_t bytes_taken(const struct tar_output *output)
+{
+    struct stat st;
+    int unread = 0;
+    if (fstat(output->fd, &st) != 0 ||
+        (S_ISFIFO(st.st_mode) && ioctl(output->fd, FIONREAD, &unread) != 0))
+        return 0;
+    return output->sent_bytes - min_u64(output->sent_bytes, (uint64_t)unread);
+}
+
+/* Writes the end marker, `comment` and the padding. Tar programs exit at the marker, some after its
+ * first block, so the rest may find the pipe closed. One write(2) for all would not prevent that,
+ * because it is not atomic if the pipe is full. */
+static void write_trailer(struct tar_output *output, struct slice comment)
+{
+    static const uint8_t zeros[TAR_OUTPUT_BLOCK];
+    uint64_t needed_bytes = tar_output_position(output) + PAX_BLOCK;
+    uint64_t size_min = output->is_empty ? 0 : TAR_OUTPUT_SIZE_MIN;
+    sighandler_t on_sigpipe = signal(SIGPIPE, SIG_IGN);
+    append(output, slice_of(zeros, TAR_END_MARKER_SIZE));
+    append(output, comment);
+    while (output->error == 0 && (output->buffered > 0 || tar_output_position(output) < size_min))
+        append(output, slice_of(zeros, sizeof output->block - output->buffered));
+    signal(SIGPIPE, on_sigpipe);
+    bool has_left = output->error == -EPIPE || output->error == -ECONNRESET;
+    if (has_left && bytes_taken(output) >= needed_bytes)
+        output->error = 0;
+    else if (output->error == -EPIPE)
+        raise(SIGPIPE); /* as for any earlier byte */
 }
 
 int tar_output_end(struct tar_output *output)
 {
-    static const uint8_t zeros[TAR_OUTPUT_BLOCK];
     output->is_empty = tar_output_position(output) == 0;
     char text[CHECKSUM_TEXT_SIZE];
     struct buf checksum = {0};
@@ -213,13 +271,9 @@ int tar_output_end(struct tar_output *output)
                       checksum_of_block(output->blocks, slice_of(output->block, output->buffered)),
                   text);
     pax_global_comment(&checksum, slice_str(text));
-    append(output, slice_of(zeros, TAR_END_MARKER_SIZE));
-    append(output, buf_slice(output->is_empty ? &output->label : &checksum));
+    write_trailer(output, buf_slice(output->is_empty ? &output->label : &checksum));
     buf_free(&checksum);
-    uint64_t size_min = output->is_empty ? 0 : TAR_OUTPUT_SIZE_MIN;
-    while (output->error == 0 && (output->buffered > 0 || tar_output_position(output) < size_min))
-        append(output, slice_of(zeros, sizeof output->block - output->buffered));
-    if (output->error == 0 && output->target)
+    if (output->error == 0 && output->temporary)
         inherit_permissions(output);
     if (output->error == 0)
         output->error = sync_if_possible(output->fd);
@@ -229,19 +283,20 @@ int tar_output_end(struct tar_output *output)
 int tar_output_publish(struct tar_output *output, const char *suffix)
 {
     char *name;
-    if (output->target == NULL && output->fd > STDOUT_FILENO) {
+    if (output->temporary == NULL && output->fd > STDOUT_FILENO) {
         /* A tape drive reports the errors of its last blocks only now. */
         output->error = close(output->fd) == 0 ? 0 : -errno;
         output->fd = -1;
     }
-    if (output->target == NULL)
+    if (output->temporary == NULL)
         return output->error;
-    if (asprintf(&name, "%s%s", output->target, suffix) < 0)
+    if (asprintf(&name, "%s%s", output->path.name, suffix) < 0)
         abort();
-    output->error = rename(output->temporary, name) == 0 ? 0 : -errno;
+    int directory = output->path.directory;
+    output->error = renameat(directory, output->temporary, directory, name) == 0 ? 0 : -errno;
     if (output->error == 0) {
         unfinished = NULL;
-        output->error = sync_directory_of(name);
+        output->error = sync_directory_at(directory, ".");
     }
     free(name);
     return output->error;
@@ -250,12 +305,12 @@ int tar_output_publish(struct tar_output *output, const char *suffix)
 void tar_output_close(struct tar_output *output)
 {
     if (unfinished)
-        unlink(unfinished);
+        unlinkat(output->path.directory, output->temporary, 0);
     unfinished = NULL;
     if (output->fd > STDOUT_FILENO)
         close(output->fd);
     buf_free(&output->label);
-    free(output->target);
+    local_path_close(&output->path);
     free(output->temporary);
     *output = (struct tar_output){.fd = -1};
 }

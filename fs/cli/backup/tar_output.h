@@ -2,11 +2,12 @@
  *
  * A regular file is written under a temporary name, and replaces an older file only when it is
  * complete and synced. Devices, pipes and standard output are written directly, in the blocks that
- * tape drives expect. Functions return 0 or a negative errno. */
+ * tape drives expect. Functions return 0 or a negative errno for local_path_strerror(). */
 #ifndef TOYSTORE_CLI_BACKUP_TAR_OUTPUT_H
 #define TOYSTORE_CLI_BACKUP_TAR_OUTPUT_H
 
 #include "base/buf.h"
+#include "cli/backup/local_path.h"
 
 enum {
     TAR_END_MARKER_SIZE = 2 * 512,
@@ -17,11 +18,13 @@ enum {
 
 struct tar_output {
     int fd;
-    int error;         /* the first error; every later write fails with it */
-    char *target;      /* the final name; NULL if the output is written directly */
-    char *temporary;   /* the name until then */
-    uint64_t blocks;   /* written so far */
-    uint64_t checksum; /* of these blocks */
+    int error;        /* the first error; every later write fails with it */
+    const char *file; /* as the user has named it; borrowed */
+    struct local_path path;
+    char *temporary; /* the name until it is published; NULL if the output is written directly */
+    uint64_t sent_bytes; /* that write(2) has accepted */
+    uint64_t blocks;     /* written so far */
+    uint64_t checksum;   /* of these blocks */
     size_t buffered;
     struct buf label; /* a global header, which the caller may set before the first write */
     bool is_empty;    /* after tar_output_end(): the archive has no members */
@@ -38,7 +41,8 @@ bool tar_output_can_truncate(const struct tar_output *output);
 void tar_output_truncate(struct tar_output *output, uint64_t position);
 /* Returns true if another program reads the output, and may lose it after the last write. */
 bool tar_output_is_piped(const struct tar_output *output);
-/* Writes the end-of-archive marker and the checksum, pads the archive, and syncs the file. */
+/* Writes the end-of-archive marker and the checksum, pads the archive, and syncs the file. The
+ * reader of a pipe may leave once it has read the marker. */
 int tar_output_end(struct tar_output *output);
 /* After tar_output_end(): durably gives the file its final name, with `suffix` appended. */
 int tar_output_publish(struct tar_output *output, const char *suffix);

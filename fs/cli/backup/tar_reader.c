@@ -11,6 +11,7 @@
 #include "cli/backup/tar_source.h"
 #include "cli/backup/tar_trailer.h"
 
+#include "base/quote.h"
 #include "fs/core/store/acl.h"
 #include "vfs/pax.h"
 
@@ -59,12 +60,25 @@ static void report(struct tar_reader *reader, const char *name, const char *why)
     reader->problems++;
 }
 
+/* For a truncated archive, libarchive has several messages, or none. */
+static const char *cause_of_failure(const struct tar_reader *reader)
+{
+    static const char truncated[] = "is truncated, so files are missing; use another copy";
+    const struct tar_source *source = &reader->source;
+    const char *why = archive_error_string(reader->tar);
+    bool is_cut = source->is_exhausted && !source->failed;
+    if (archive_format(reader->tar) != 0 || archive_errno(reader->tar) != EILSEQ)
+        return is_cut ? truncated : why ? why : "has a header that cannot be read";
+    if (tar_source_size(source) >= PAX_BLOCK)
+        return "is not a tar archive";
+    return trailer_is_cut_header(buf_slice(&source->window))
+               ? truncated
+               : "is shorter than a tar header, so it is truncated or no archive";
+}
+
 static void give_up(struct tar_reader *reader)
 {
-    const char *why = archive_error_string(reader->tar);
-    if (archive_format(reader->tar) == 0 && archive_errno(reader->tar) == EILSEQ)
-        why = NULL;
-    report(reader, reader->file, why ? why : "is not a tar archive");
+    report(reader, reader->file, cause_of_failure(reader));
     reader->state = READER_BROKEN;
 }
 
@@ -294,7 +308,7 @@ static void fail_verification(struct tar_reader *reader, const char *why)
     if (reader->verification == VERIFY_NOTHING)
         return;
     bool is_required = reader->verification == VERIFY_REQUIRE;
-    fprintf(stderr, "toystore: %s: %s%s\n", reader->file, why,
+    fprintf(stderr, "toystore: %s: %s%s\n", quote_name(reader->file), why,
             is_required ? "; use another copy, or restore it anyway with --accept-loss" : "");
     reader->problems += is_required;
 }

@@ -12,7 +12,7 @@ enum { READ_SIZE = 1 << 18 };
 static void pass_error(const struct tar_source *source, struct archive *tar)
 {
     const char *why = archive_error_string(source->decompressor);
-    archive_set_error(tar, EIO, "%s", why ? why : "the compressed data is corrupt");
+    archive_set_error(tar, EIO, "%s", why ? why : "the compressed data is truncated or corrupt");
 }
 
 static la_ssize_t append_decompressed(struct tar_source *source, struct archive *tar)
@@ -69,6 +69,7 @@ static la_ssize_t on_read(struct archive *tar, void *arg, const void **ret)
     la_ssize_t size =
         source->decompressor ? append_decompressed(source, tar) : append_plain(source, tar);
     source->failed |= size < 0;
+    source->is_exhausted |= size == 0;
     *ret = size > 0 ? source->window.blob->data + before : NULL;
     return size;
 }

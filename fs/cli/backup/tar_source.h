@@ -16,6 +16,7 @@ struct tar_source {
     struct buf window;            /* the last bytes that the tar reader was given */
     uint64_t window_start;        /* their position in the archive */
     bool failed;                  /* a read has returned an error */
+    bool is_exhausted;            /* a read has found the end of the file */
     bool in_header;
     uint64_t header_start;
     bool is_summing; /* set by the caller before the first header; nothing is skipped then */

@@ -28,6 +28,19 @@ bool trailer_is_backup(struct slice blocks)
     return has_name(blocks, PAX_GLOBAL_NAME) || has_name(blocks, PAX_HEADER_NAME);
 }
 
+static bool begins_like(struct slice bytes, size_t offset, const char *text)
+{
+    return bytes.size > offset &&
+           memcmp(bytes.data + offset, text, min_size(bytes.size - offset, strlen(text))) == 0;
+}
+
+bool trailer_is_cut_header(struct slice bytes)
+{
+    enum { MAGIC_OFFSET = 257 };
+    return begins_like(bytes, 0, PAX_GLOBAL_NAME) || begins_like(bytes, 0, PAX_HEADER_NAME) ||
+           begins_like(bytes, MAGIC_OFFSET, "ustar");
+}
+
 /* No checksum covers these blocks, so they are compared with what the writer makes of their
  * comment.
  */

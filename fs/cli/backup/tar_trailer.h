@@ -10,6 +10,9 @@ struct slice trailer_skip_zeros(struct slice bytes);
 bool trailer_is_global_header(struct slice blocks);
 /* Returns true if `blocks` begin like a backup of any release. */
 bool trailer_is_backup(struct slice blocks);
+/* Returns true if `bytes`, which are less than a block, are the beginning of a backup or of another
+ * tar header. */
+bool trailer_is_cut_header(struct slice bytes);
 /* If *rest begins with a global comment of ours in which every byte is as it was written, returns
  * the comment, and advances *rest past its blocks and the zeros behind them. Otherwise returns an
  * empty slice. */

@@ -6,6 +6,8 @@
 #include "cli/backup/scan.h"
 #include "cli/client/snapshot_time.h"
 
+#include "base/quote.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -119,7 +121,7 @@ static int go_to_last_complete(struct cli *cli, const char *path, json_t **ret_r
     } else if (status == EXIT_DONE && !snapshot_hold_and_switch(cli, us_of(snapshot))) {
         status = cli->exit_status;
     } else if (status == EXIT_DONE) {
-        fprintf(stderr, "toystore: %s comes back as of %s\n", path,
+        fprintf(stderr, "toystore: %s comes back as of %s\n", quote_name(path),
                 json_string_value(json_object_get(snapshot, "time")));
     }
     return status;

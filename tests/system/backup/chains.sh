@@ -77,6 +77,20 @@ chain_of a/1.tar 2.gz single.tar a/{3,4}.tar
 exits 0 "" restore --check picked
 exits 0 "" restore picked whole && same whole
 
+# ---- a full backup starts over
+chain_of b/{1,2}.tar a/{1,2,3}.tar
+exits 0 "" restore --check picked
+exits 0 "begins a new chain" restore picked twice && same twice
+exits 0 "" restore picked only-new --only 3
+refused "different chain" b/1.tar a/1.tar b/2.tar
+refused "archive 2 is missing" b/1.tar a/{1,3}.tar
+refused "order is wrong" a/{1,2,1}.tar
+exits 0 "" restore b/1.tar inbox
+head -c 3000 a/1.tar >cut.tar && chain_of b/2.tar cut.tar
+exits 1 "truncated" restore picked inbox
+chain_of b/2.tar a/{1,2,3}.tar
+for _ in continued repeated; do exits 0 "" restore picked inbox && same inbox; done
+
 # ---- corrupt contents
 mkdir sums "$m/s" && echo first >"$m/s/a" && yes precious | head -c 700000 >"$m/s/b"
 exits 0 "" backup sums/1.tar s --index sums/index
@@ -111,7 +125,8 @@ exits 1 "another backup follows" restore - steps < <(cat a/{4,3}.tar)
 echo 5 >"$m/t/5" && rm "$m/t/1"
 exits 0 "--confirm a/index" backup - t --index a/index | cat >lost.tar
 echo 6 >"$m/t/6"
-exits 0 "" backup - t --index a/index | cat >a/6.tar
+! grep -q "never confirmed" said || fail "a confirmed index gives a warning"
+exits 0 "warning: .*never confirmed" backup - t --index a/index | cat >a/6.tar
 exits 0 "" restore a without && same without
 cp lost.tar a/5.tar
 exits 0 "" restore a with && same with
@@ -120,6 +135,7 @@ exits 1 "no complete backup" backup --confirm a/index
 echo 7 >"$m/t/7"
 exits 0 "" backup - t --index a/index >a/7.tar
 [ "$(tar -tf a/7.tar | xargs)" = "./ 7" ] || fail "after a confirmation: $(tar -tf a/7.tar | xargs)"
+[ ! -s said ] || fail "after a confirmation: $(cat said)"
 [ ! -e a/index.pending ] || fail "a regular file needs a confirmation"
 
 # ---- an increment opens a directory only when the files that it protected are gone

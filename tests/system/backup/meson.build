@@ -1,5 +1,5 @@
-foreach name : ['against_tar', 'chains', 'increments', 'index', 'live', 'other_cluster', 'outage',
-                'restore_edges', 'settings', 'snapshots', 'zeroed']
+foreach name : ['against_tar', 'chains', 'increments', 'index', 'live', 'names', 'other_cluster',
+                'other_users', 'outage', 'restore_edges', 'settings', 'snapshots', 'truncated', 'zeroed']
   test('backup_' + name, find_program('bash'), args: [files(name + '.sh')], suite: 'system',
        timeout: 300, env: {'BUILD': meson.project_build_root()})
 endforeach

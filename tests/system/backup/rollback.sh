@@ -46,3 +46,19 @@ mkdir increments && cp upgraded/[23].tar increments
 refused "full backup" restore --check increments
 write_chain begun old
 refused "not replaced" backup begun/1.tar begun --index begun/index
+
+# A standby has restored the older release's archives, and then removed them.
+write_chain standby old old new
+mkdir inbox && mv standby/3.tar inbox
+refused "full backup" restore inbox missing
+refused "full backup" restore inbox copy-begun --only 3
+old restore standby at-standby || die "the older release does not restore its archives"
+refused "full backup" restore --check inbox
+new restore inbox at-standby || fail "the first archive after the upgrade is not restored"
+[ "$(new ls at-standby | xargs)" = "3 unchanged" ] || fail "the standby has $(new ls at-standby | xargs)"
+new put emptied/file x && new rm emptied/file
+refused "full backup" restore inbox emptied
+
+# Before protocol version 6, repair cannot check the files, and that is no failure.
+new repair >/dev/null 2>said || fail "repair exits with $?: $(cat said)"
+[ "$(grep -c 'check of the files was skipped' said)" = $((protocol < 6)) ] || fail "repair says: $(cat said)"
