@@ -23,13 +23,17 @@ def facts(value: object, path: str, with_values: bool) -> Iterator[tuple[str, st
         yield path, "boolean" if isinstance(value, bool) else "string" if isinstance(value, str) else "number"
 
 
+def missing(old_value: object, new_value: object, with_values: bool) -> list[str]:
+    old, new = set(facts(old_value, "", with_values)), set(facts(new_value, "", with_values))
+    paths = {path for path, _ in new}
+    return sorted(f"{path} ({what})" for path, what in old - new if what != "null" or path not in paths)
+
+
 def main(mode: str, old_path: str) -> str | None:
     with open(old_path, encoding="utf-8") as file:
-        old = set(facts(json.load(file), "", mode == "values"))
-    new = set(facts(json.load(sys.stdin), "", mode == "values"))
-    paths = {path for path, _ in new}
-    gone = sorted(f"{path} ({what})" for path, what in old - new if what != "null" or path not in paths)
+        gone = missing(json.load(file), json.load(sys.stdin), mode == "values")
     return "missing: " + ", ".join(gone) if gone else None
 
 
-sys.exit(main(*sys.argv[1:]))
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

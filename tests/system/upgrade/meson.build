@@ -13,3 +13,13 @@ foreach protocol : ['5', '6']
        priority: 1, env: system_env)
 endforeach
 test('features_wait', bash, args: [files('features_wait.sh')], suite: 'system', timeout: 600, env: system_env)
+
+# These mostly wait. The release of protocol version 4 needs seven minutes for its first snapshot.
+foreach protocol : ['4', '1', '3', '5', '6']
+  test('old_scripts_' + protocol, bash, args: [files('old_scripts.sh'), protocol], suite: 'system', timeout: 1200,
+       priority: 2, env: system_env)
+endforeach
+foreach protocol : ['5', '6']
+  test('old_guides_' + protocol, bash, args: [files('old_guides.sh'), protocol], suite: 'system', timeout: 1200,
+       priority: 2, env: system_env)
+endforeach
