@@ -110,18 +110,19 @@ static int open_trusted(const char *name)
 {
     struct local_path path;
     struct stat attr;
-    int result = local_path_open(name, LOCAL_PATH_FOLLOW, &path);
-    if (result == 0) {
-        int fd = openat(path.directory, path.name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-        result = fd >= 0 && fstat(fd, &attr) == 0 ? fd : -errno;
-        if (result >= 0 && attr.st_uid != 0 && attr.st_uid != path.directory_attr.st_uid &&
-            local_path_may_be_planted(&path, &attr))
-            result = -LOCAL_PATH_UNTRUSTED;
-        if (result < 0 && fd >= 0)
-            close(fd);
+    int fd = -1, error = local_path_open(name, LOCAL_PATH_FOLLOW, &path);
+    if (error == 0) {
+        fd = openat(path.directory, path.name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        if (fd < 0 || fstat(fd, &attr) != 0)
+            error = -errno;
+        else if (attr.st_uid != 0 && attr.st_uid != path.directory_attr.st_uid &&
+                 local_path_may_be_planted(&path, &attr))
+            error = -LOCAL_PATH_UNTRUSTED;
     }
+    if (error < 0 && fd >= 0)
+        close(fd);
     local_path_close(&path);
-    return result;
+    return error < 0 ? error : fd;
 }
 
 /* Reads the index file with this `suffix` into *ret, and checks that it is for the directory and
