@@ -31,6 +31,7 @@ ln -s a "$toy/docs/link"
 exact 'toystore get docs/link'
 exact 'toystore put docs/link x && toystore get docs/a'
 rm "$toy/docs/link"
+toystore put docs/a text
 if since 4; then
     rows 'toystore ls -l docs'
     report rows 'du docs'

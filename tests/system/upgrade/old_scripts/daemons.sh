@@ -33,10 +33,10 @@ if since 3; then
     fields 'curl -skf -u "toystore:$(toystore --secret-file secret secret --http)" https://127.0.0.21:8080/.toystore/metrics |
         grep -o "^toystore_[a-z_]*"'
 fi
-# An alert that reads other metrics has another meaning. toystore_build_info only selects the nodes.
+# An alert that reads other metrics has another meaning. The build only selects the nodes, and the intervals are settings.
 metrics_of_alerts() {
     grep -v '^ *#' "$service/alerts.yml" | tr '\n' ' ' | sed 's/- alert: /\n/g' | tail -n +2 | while read -r alert rule || [ -n "$alert" ]; do
-        echo "$alert" "$(grep -o 'toystore_[a-z_]*' <<<"${rule%%annotations:*}" | grep -v build_info | sort -u | paste -sd ,)"
+        echo "$alert" "$(grep -o 'toystore_[a-z_]*' <<<"${rule%%annotations:*}" | grep -vE 'build_info|interval' | sort -u | paste -sd ,)"
     done
 }
 export -f metrics_of_alerts
