@@ -52,6 +52,8 @@ fi
 since 6 && exact 'ln -s a "$toy/docs/l" && toystore get --no-follow docs/l && toystore put --no-follow docs/l x && toystore get docs/l'
 
 # ---- reports
+shows_history() { toystore status | grep -q '^history  *yes'; }
+! since 4 || wait_for 120 shows_history || die "the node does not read the setting"
 wait_for 60 toystore status || die "the cluster is not healthy"
 for words in status 'stat docs/a' 'locate docs/a' ring 'ring --plan join' collect; do report fields "$words"; done
 report rows members
