@@ -143,7 +143,8 @@ static int write_label(const struct toystore_config *config, const char *store, 
 {
     char draft[PATH_MAX];
     snprintf(draft, sizeof draft, "%s/.cluster-%ld", config->data, (long)getpid());
-    FILE *file = fopen(draft, "we");
+    unlink(draft);
+    FILE *file = fopen(draft, "wxe");
     if (file == NULL)
         return -errno;
     int status = 0;

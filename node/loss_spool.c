@@ -3,31 +3,48 @@
 #include "loss_spool.h"
 
 #include "state_directory.h"
+#include "trusted_path.h"
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { FILE_SIZE_MAX = 64 << 10, NAME_SIZE = 32 };
+enum { FILE_SIZE_MAX = 64 << 10, NAME_SIZE = 32, DIRECTORY_SIZE = PATH_MAX - 128 };
 enum place { PLACE_STATE, PLACE_RUNTIME, PLACE_COUNT };
 
-/* Writes the path of the cluster's directory in this place, with a slash at its end. */
-static bool directory_of(enum place place, const char *cluster, char ret[PATH_MAX - NAME_SIZE])
+/* Opens the cluster's directory in this place for reading. Unless `create_mode` is 0, creates it.
+ * Writes the path of its parent to `ret_parent`. Returns a negative errno on failure. */
+static int open_directory(enum place place, const char *cluster, mode_t create_mode,
+                          char ret_parent[DIRECTORY_SIZE])
 {
     char top[PATH_MAX / 2] = "/run/toystore";
     const char *runtime = getenv("XDG_RUNTIME_DIR");
+    /* A command has the id from a node, which may run as another user. */
+    if (cluster[0] == '\0' || cluster[strspn(cluster, "0123456789abcdef")] != '\0')
+        return -EINVAL;
     if (place == PLACE_STATE && !state_directory(top, sizeof top))
-        return false;
+        return -ENOENT;
     if (place == PLACE_RUNTIME && geteuid() != 0 &&
         (runtime == NULL || runtime[0] != '/' ||
          snprintf(top, sizeof top, "%s/toystore", runtime) >= (int)sizeof top))
-        return false;
-    snprintf(ret, PATH_MAX - NAME_SIZE, "%s/.losses/%.64s/", top, cluster);
-    return true;
+        return -ENOENT;
+    snprintf(ret_parent, DIRECTORY_SIZE, "%s/.losses", top);
+    int all = trusted_open_own(AT_FDCWD, ret_parent, create_mode);
+    if (all < 0)
+        return all;
+    int own = trusted_open_own(all, cluster, create_mode);
+    close(all);
+    if (own < 0)
+        return own;
+    int fd = openat(own, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int result = fd >= 0 ? fd : -errno;
+    close(own);
+    return result;
 }
 
 static int write_all(int fd, struct slice bytes)
@@ -41,49 +58,42 @@ static int write_all(int fd, struct slice bytes)
     return fsync(fd) == 0 ? 0 : -errno;
 }
 
-static void sync_directory(const char *path)
+static int create_in(enum place place, const char *cluster, struct slice bytes,
+                     struct loss_spool *ret)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return;
-    fsync(fd); /* the file is worth keeping even if this fails */
-    close(fd);
-}
-
-static int create_in(char *directory, struct slice bytes, struct loss_spool *ret)
-{
-    char draft[PATH_MAX];
-    state_make_parents(directory);
-    snprintf(draft, sizeof draft, "%s.XXXXXX", directory);
-    ret->fd = mkostemp(draft, O_CLOEXEC);
-    if (ret->fd < 0)
+    char draft[NAME_SIZE], parent[DIRECTORY_SIZE];
+    uint64_t id;
+    if (getentropy(&id, sizeof id) != 0)
         return -errno;
-    snprintf(ret->path, sizeof ret->path, "%s%d%.7s", directory, (int)getpid(),
-             strrchr(draft, '.'));
-    int error = flock(ret->fd, LOCK_EX) == 0 ? write_all(ret->fd, bytes) : -errno;
-    if (error == 0 && rename(draft, ret->path) != 0)
+    ret->directory = open_directory(place, cluster, 0755, parent);
+    if (ret->directory < 0)
+        return ret->directory;
+    snprintf(draft, sizeof draft, ".%d.%016" PRIx64, (int)getpid(), id);
+    snprintf(ret->path, sizeof ret->path, "%s/%.64s/%s", parent, cluster, draft + 1);
+    ret->fd = openat(ret->directory, draft, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int error = ret->fd >= 0 && flock(ret->fd, LOCK_EX) == 0 ? write_all(ret->fd, bytes) : -errno;
+    if (error == 0 && renameat(ret->directory, draft, ret->directory, draft + 1) != 0)
         error = -errno;
     if (error == 0) {
-        sync_directory(directory);
+        fsync(ret->directory); /* the file is worth keeping even if this fails */
         return 0;
     }
-    unlink(draft);
-    close(ret->fd);
+    if (ret->fd >= 0) {
+        unlinkat(ret->directory, draft, 0);
+        close(ret->fd);
+    }
+    close(ret->directory);
     return error;
 }
 
 int loss_spool_write(struct loss_spool *spool, const char *cluster, struct slice bytes)
 {
     struct loss_spool made = {.fd = 0};
-    char directory[PATH_MAX - NAME_SIZE];
-    int error = bytes.size > 0 ? -ENOENT : 0;
-    for (enum place place = 0; place < PLACE_COUNT && error < 0; place++)
-        if (directory_of(place, cluster, directory))
-            error = create_in(directory, bytes, &made);
-    if (error < 0)
+    int error = bytes.size > 0 ? create_in(PLACE_STATE, cluster, bytes, &made) : 0;
+    if (error < 0 && create_in(PLACE_RUNTIME, cluster, bytes, &made) < 0)
         return error;
     if (spool->path[0] != '\0')
-        unlink(spool->path);
+        unlinkat(spool->directory, strrchr(spool->path, '/') + 1, 0);
     loss_spool_release(spool);
     *spool = made;
     return 0;
@@ -91,8 +101,10 @@ int loss_spool_write(struct loss_spool *spool, const char *cluster, struct slice
 
 void loss_spool_release(struct loss_spool *spool)
 {
-    if (spool->path[0] != '\0')
+    if (spool->path[0] != '\0') {
         close(spool->fd);
+        close(spool->directory);
+    }
     spool->path[0] = '\0';
 }
 
@@ -116,11 +128,16 @@ static void take_file(int directory, const char *name, loss_spool_take_fn *take,
 
 void loss_spool_take_all(const char *cluster, loss_spool_take_fn *take, void *arg)
 {
-    char path[PATH_MAX - NAME_SIZE];
     for (enum place place = 0; place < PLACE_COUNT; place++) {
-        DIR *directory = directory_of(place, cluster, path) ? opendir(path) : NULL;
-        if (directory == NULL)
+        char parent[DIRECTORY_SIZE];
+        int fd = open_directory(place, cluster, 0, parent);
+        if (fd < 0)
             continue;
+        DIR *directory = fdopendir(fd);
+        if (directory == NULL) {
+            close(fd);
+            continue;
+        }
         for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
             if (entry->d_name[0] != '.')
                 take_file(dirfd(directory), entry->d_name, take, arg);

@@ -2,7 +2,8 @@
  * (PROTOCOL 18). A mount locks its file while it runs. Afterwards any mount or command of the same
  * user and cluster takes the file over.
  *
- * The files are in the state directory or, if its disk refuses them, in the runtime directory. */
+ * The files are in the state directory or, if that refuses them, in the runtime directory. Root
+ * uses only directories that no other user controls. */
 #ifndef TOYSTORE_LOSS_SPOOL_H
 #define TOYSTORE_LOSS_SPOOL_H
 
@@ -13,7 +14,7 @@
 /* One process's file. Zeroed, there is none. */
 struct loss_spool {
     char path[PATH_MAX];
-    int fd; /* holds the lock, if `path` is not empty */
+    int directory, fd; /* open if `path` is not empty; `fd` holds the lock */
 };
 
 /* Replaces the file with one that has `bytes`, durably, or removes it if `bytes` is empty.

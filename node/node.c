@@ -5,11 +5,13 @@
 #include "node.h"
 
 #include "base/hash.h"
+#include "base/quote.h"
 #include "directory.h"
 #include "host.h"
 #include "io/store/rocks.h"
 #include "options.h"
 #include "release.h"
+#include "trusted_path.h"
 #include "unmounted.h"
 
 #include <limits.h>
@@ -96,6 +98,39 @@ static int fill_core(const struct toystore_config *config, struct driver_options
     return -EIO;
 }
 
+/* The stores open their files by path, so whoever controls that path directs their writes. Root
+ * may run on another user's directory, as in a container, but not through that user's link. */
+static int check_directory(const char *option, const char *path,
+                           const struct driver_options *callbacks, char *error, size_t error_size)
+{
+    char line[PATH_MAX + 200];
+    int status = trusted_inspect(path);
+    if (status == TRUSTED_FOREIGN_LINK) {
+        snprintf(error, error_size, "--%s %s: %s; give the link's target", option, quote_name(path),
+                 trusted_strerror(status));
+        return -EACCES;
+    }
+    if (status < 0 && callbacks->log != NULL) {
+        snprintf(line, sizeof line,
+                 "--%s %s: another user can replace this directory or its files, and so redirect "
+                 "root's writes; run as that user, or use a path that only root can change",
+                 option, quote_name(path));
+        callbacks->log(callbacks->arg, 1, line);
+    }
+    return 0;
+}
+
+static int check_directories(const struct toystore_config *config, const struct options_more *more,
+                             const struct driver_options *callbacks, char *error, size_t error_size)
+{
+    int status = 0;
+    if (config->data != NULL)
+        status = check_directory("data", config->data, callbacks, error, error_size);
+    for (char **disk = more->disks; status == 0 && disk != NULL && *disk != NULL; disk++)
+        status = check_directory("disk", *disk, callbacks, error, error_size);
+    return status;
+}
+
 static int open_once(const struct toystore_config *config, const struct options_more *more,
                      const struct driver_options *callbacks, struct driver **ret_driver,
                      char *error, size_t error_size)
@@ -133,6 +168,8 @@ static int open_once(const struct toystore_config *config, const struct options_
     memcpy(options.host_here, found.here, sizeof options.host_here);
     if (status == 0)
         status = fill_core(config, &options, error, error_size);
+    if (status == 0)
+        status = check_directories(config, more, callbacks, error, error_size);
     if (status == 0)
         status = directory_open(config, callbacks, &opened, error, error_size);
     if (status != 0)

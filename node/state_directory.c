@@ -1,6 +1,10 @@
 /* state_directory: see state_directory.h. */
 #include "state_directory.h"
 
+#include "trusted_path.h"
+
+#include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -22,13 +26,51 @@ bool state_directory(char *to, size_t size)
     return length > 0 && (size_t)length < size;
 }
 
-void state_make_parents(char *path)
+bool state_note_read(const char *path, char *to, size_t size)
 {
-    for (char *at = path + 1; *at != '\0'; at++) {
-        if (*at != '/')
-            continue;
-        *at = '\0';
-        mkdir(path, 0755);
-        *at = '/';
+    const char *name;
+    struct stat attr;
+    int directory = trusted_open_parent(path, 0, &name);
+    if (directory < 0)
+        return false;
+    int fd = openat(directory, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    close(directory);
+    if (fd < 0)
+        return false;
+    ssize_t got = fstat(fd, &attr) == 0 && S_ISREG(attr.st_mode) ? read(fd, to, size - 1) : -1;
+    close(fd);
+    to[got > 0 ? got : 0] = '\0';
+    return got >= 0;
+}
+
+int state_note_write(const char *path, const char *text)
+{
+    const char *name;
+    char draft[NAME_MAX + 1];
+    int directory = trusted_open_parent(path, 0755, &name);
+    if (directory < 0)
+        return directory;
+    snprintf(draft, sizeof draft, "%.200s.%ld", name, (long)getpid());
+    unlinkat(directory, draft, 0);
+    int fd = openat(directory, draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    int error = 0;
+    if (fd < 0 || dprintf(fd, "%s", text) < 0 || fsync(fd) != 0 ||
+        renameat(directory, draft, directory, name) != 0) {
+        error = -errno;
+        unlinkat(directory, draft, 0);
     }
+    if (fd >= 0)
+        close(fd);
+    close(directory);
+    return error;
+}
+
+void state_note_remove(const char *path)
+{
+    const char *name;
+    int directory = trusted_open_parent(path, 0, &name);
+    if (directory < 0)
+        return;
+    unlinkat(directory, name, 0);
+    close(directory);
 }

@@ -73,13 +73,10 @@ static bool is_passing(const char *mount_point)
 
 static bool read_note(const char *path, char *to, size_t size)
 {
-    FILE *file = fopen(path, "re");
-    if (file == NULL)
+    if (!state_note_read(path, to, size))
         return false;
-    bool read = fgets(to, (int)size, file) != NULL && to[0] == '/';
-    fclose(file);
     to[strcspn(to, "\n")] = '\0';
-    return read;
+    return to[0] == '/';
 }
 
 int unmounted_check(const char *data, char *error, size_t error_size)
@@ -106,24 +103,18 @@ bool unmounted_now(const char *path)
 
 void unmounted_note(const char *data)
 {
-    char path[PATH_MAX], note[PATH_MAX], was[PATH_MAX], draft[PATH_MAX + 32];
+    char path[PATH_MAX], note[PATH_MAX], was[PATH_MAX], line[PATH_MAX + 1];
     if (realpath(data, path) == NULL || !note_path(data, note, sizeof note))
         return;
     to_mount_point(path);
     bool known = read_note(note, was, sizeof was);
     if (strcmp(path, "/") == 0 || is_passing(path)) {
         if (known)
-            unlink(note);
+            state_note_remove(note);
         return;
     }
     if (known && strcmp(was, path) == 0)
         return;
-    state_make_parents(note);
-    snprintf(draft, sizeof draft, "%s.%ld", note, (long)getpid());
-    FILE *file = fopen(draft, "we");
-    if (file == NULL)
-        return; /* nowhere to keep it: such a start is not noticed */
-    bool whole = fprintf(file, "%s\n", path) > 0 && fflush(file) == 0 && fsync(fileno(file)) == 0;
-    if (fclose(file) != 0 || !whole || rename(draft, note) != 0)
-        unlink(draft);
+    snprintf(line, sizeof line, "%s\n", path);
+    state_note_write(note, line); /* if that fails, a start without the disk is not noticed */
 }

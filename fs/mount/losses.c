@@ -8,6 +8,7 @@
 #include "core/state/state.h"
 #include "loss_spool.h"
 #include "node_thread.h"
+#include "trusted_path.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -119,7 +120,7 @@ static bool save_pending(struct mount_losses *losses)
     int error = loss_spool_write(&losses->spool, losses->cluster, pending);
     if (error < 0 && error != losses->spool_error)
         log_error(losses, "cannot keep the list of lost files on this machine: %s",
-                  strerror(-error));
+                  trusted_strerror(error));
     losses->spool_error = error;
     if (error < 0)
         return false;

@@ -17,8 +17,11 @@
 #include "mount/subdir.h"
 #include "mount/supervision.h"
 
+#include "base/quote.h"
 #include "process.h"
+#include "trusted_path.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -56,11 +59,28 @@ static int fail(struct mount *mount, const char *message, int status)
 
 /* ---- before the fork ---- */
 
+/* Root's default data directory is beside the service's, whose user could have taken its name.
+ * Creates it, so that the name stays root's. Other errors show when the node opens it. */
+static int claim_default_data(const char *data, char *error, size_t error_size)
+{
+    int fd = geteuid() == 0 ? trusted_open_own(AT_FDCWD, data, 0700) : -1;
+    if (fd >= 0)
+        close(fd);
+    if (fd != TRUSTED_FOREIGN_LINK && fd != TRUSTED_FOREIGN_DIRECTORY)
+        return 0;
+    snprintf(error, error_size,
+             "%s: %s. If it has this mount's data, give it to root alone; otherwise remove it, or "
+             "pass --data DIR",
+             quote_name(data), trusted_strerror(fd));
+    return -EACCES;
+}
+
 static int choose_data(struct mount *mount, char *error, size_t error_size)
 {
     struct toystore_config *config = &mount->options.config;
     bool memory = strcmp(config->store, "memory") == 0;
-    if (config->data == NULL && config->seed_count == 0 && !memory) {
+    bool is_default = config->data == NULL && config->seed_count == 0 && !memory;
+    if (is_default) {
         char *data = mount_point_data(mount->mountpoint);
         if (data == NULL) {
             snprintf(error, error_size,
@@ -79,7 +99,9 @@ static int choose_data(struct mount *mount, char *error, size_t error_size)
         free(directory);
         free(data);
     }
-    return mount_point_path_check(mount->mountpoint, "--data", config->data, error, error_size);
+    int result =
+        mount_point_path_check(mount->mountpoint, "--data", config->data, error, error_size);
+    return result == 0 && is_default ? claim_default_data(config->data, error, error_size) : result;
 }
 
 /* The node keeps using these paths after it has mounted. */

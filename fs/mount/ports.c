@@ -19,6 +19,7 @@
 
 /* The range is below the kernel's ephemeral ports, which any outgoing connection may take. */
 enum { RANGE_FIRST = 21000, RANGE_SLOTS = 100, RELEASE_TRIES = 20, RELEASE_PAUSE_MS = 50 };
+enum { NOTE_SIZE_MAX = 256 };
 
 static void get_defaults(unsigned ret[PORT_KINDS])
 {
@@ -111,7 +112,7 @@ bool mount_ports_must_yield(struct mount_ports *ports, struct toystore *node)
 
 /* ---- the record of the ports of a running mount ---- */
 
-/* Root's state directory belongs to the service's user, who must not redirect a write of root. */
+/* Root's record is in /run, because ports are free again after a reboot. */
 static void name_note(struct mount_ports *ports, const char *mountpoint)
 {
     char directory[PATH_MAX - 32] = "/run/toystore";
@@ -123,7 +124,9 @@ static void name_note(struct mount_ports *ports, const char *mountpoint)
 
 static void read_note(const struct mount_ports *ports, unsigned ret[PORT_KINDS])
 {
-    json_t *note = json_load_file(ports->note, 0, NULL);
+    char text[NOTE_SIZE_MAX];
+    json_t *note =
+        state_note_read(ports->note, text, sizeof text) ? json_loads(text, 0, NULL) : NULL;
     const char *host = "";
     int rpc_port = 0, gossip_port = 0;
     if (json_unpack(note, "{sssisi}", "host", &host, "rpc_port", &rpc_port, "gossip_port",
@@ -141,8 +144,9 @@ void mount_ports_remember(struct mount_ports *ports)
         return;
     json_t *note = json_pack("{sssisi}", "host", ports->host, "rpc_port", ports->chosen[PORT_RPC],
                              "gossip_port", ports->chosen[PORT_GOSSIP]);
-    state_make_parents(ports->note);
-    ports->has_written_note = json_dump_file(note, ports->note, 0) == 0;
+    char *text = json_dumps(note, 0);
+    ports->has_written_note = text != NULL && state_note_write(ports->note, text) == 0;
+    free(text);
     json_decref(note);
 }
 
@@ -154,7 +158,7 @@ void mount_ports_forget(struct mount_ports *ports)
     /* A new mount may have started while this one was publishing its last writes. */
     read_note(ports, noted);
     if (memcmp(noted, ports->chosen, sizeof noted) == 0)
-        unlink(ports->note);
+        state_note_remove(ports->note);
 }
 
 /* ---- the choice ---- */
