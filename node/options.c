@@ -1,5 +1,6 @@
 #include "options.h"
 
+#include "base/quote.h"
 #include "base/text.h"
 
 #include <arpa/inet.h>
@@ -418,8 +419,32 @@ int toystore_config_file(struct toystore_config *config, const char *path, char 
 
 /* ---- the whole ---- */
 
+/* Other members drop the gossip of a node whose name or zone has a control character, and the file
+ * CLUSTER cannot hold a cluster's name that has a newline or begins with white space. */
+static int check_names(const struct toystore_config *config, char *error, size_t error_size)
+{
+    const struct {
+        const char *option, *value;
+    } gossiped[] = {{"name", config->name}, {"zone", config->zone}};
+    for (size_t i = 0; i < ARRAY_COUNT(gossiped); i++)
+        for (const char *at = gossiped[i].value; at != NULL && *at != '\0'; at++)
+            if ((unsigned char)*at < ' ' || *at == 0x7f)
+                return refuse(error, error_size,
+                              "--%s %s: must not contain a tab or another control character",
+                              gossiped[i].option, quote_name(gossiped[i].value));
+    const char *cluster = config->cluster;
+    if (config->data != NULL && cluster != NULL &&
+        (isspace((unsigned char)cluster[0]) || strchr(cluster, '\n') != NULL))
+        return refuse(error, error_size,
+                      "--cluster %s: must not begin with white space or contain a newline",
+                      quote_name(cluster));
+    return 0;
+}
+
 int toystore_config_check(const struct toystore_config *config, char *error, size_t error_size)
 {
+    if (check_names(config, error, error_size) != 0)
+        return -EINVAL;
     unsigned n = config->replicas, w = config->write_quorum, r = config->read_quorum;
     if (w > n)
         return refuse(error, error_size, "--write-quorum %u is more than --replicas %u", w, n);

@@ -24,6 +24,10 @@ refused 2 "$work/none.conf" toystored --data "$work/x" --config "$work/none.conf
 echo 'replicas = many' >"$work/bad.conf"
 refused 2 "replicas" toystored --data "$work/x" --config "$work/bad.conf"
 refused 2 "--seed 10.0.0.1, 10.0.0.2: must be one member" toystored --data "$work/x" --seed "10.0.0.1, 10.0.0.2"
+printf 'name = rack1\tnode2\n' >"$work/tab.conf"
+refused 2 '--name "rack1\tnode2": must not contain' toystored --data "$work/x" --config "$work/tab.conf"
+refused 2 '--zone "a\177": must not contain' toystored --data "$work/x" --zone $'a\177'
+refused 2 '--cluster "a\nb": must not' toystored --data "$work/x" --cluster $'a\nb'
 refused 1 "--host 10.254.254.254" toystored --data "$work/x" --host 10.254.254.254
 refused 1 "--host 0.0.0.0" toystored --data "$work/x" --host 0.0.0.0
 
