@@ -14,6 +14,8 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include <linux/in6.h> /* must follow netinet/in.h */
+
 static int numeric(const struct sockaddr *socket, socklen_t size, char ret[HOST_SIZE_MAX])
 {
     return getnameinfo(socket, size, ret, HOST_SIZE_MAX, NULL, 0, NI_NUMERICHOST);
@@ -156,6 +158,10 @@ static bool source_towards(const struct addrinfo *to, char ret[HOST_SIZE_MAX])
     int fd = socket(to->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
+    /* A temporary IPv6 address (RFC 8981) is replaced every day. */
+    const int preference = IPV6_PREFER_SRC_PUBLIC;
+    if (to->ai_family == AF_INET6)
+        setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &preference, sizeof preference);
     void *raw = &own;
     bool known = connect(fd, to->ai_addr, to->ai_addrlen) == 0 &&
                  getsockname(fd, raw, &size) == 0 && !is_any(raw) &&

@@ -1,101 +1,111 @@
-/* See host_watch.h. The thread lists the machine's addresses every two seconds. It asks the name
- * service only in the minute after a change, in which the address's routes and names follow. */
+/* See host_watch.h. The thread sleeps until the kernel reports a change of a link, an address or a
+ * route. It calls host_find(), and so asks the name service, only in the minute after a change or
+ * the node's start, in which names follow addresses. */
 #include "host_watch.h"
 
-#include <ifaddrs.h>
+#include <linux/rtnetlink.h>
 #include <netdb.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <sys/eventfd.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/hash.h"
+enum { CHECK_MS = 2000, CHECKS_AFTER_CHANGE = 30 };
+/* A link that goes down and up again changes the choice for a moment. */
+enum { CHECKS_TO_AGREE = 3 };
 
-enum { POLL_MS = 2000, POLLS_AFTER_CHANGE = 30 };
-
-/* Returns false if the list cannot be read, or does not fit. */
-static bool list_addresses(struct address_set *ret)
+static int subscribe_to_changes(void)
 {
-    struct ifaddrs *all = NULL;
-    bool is_complete = getifaddrs(&all) == 0;
-    *ret = (struct address_set){0};
-    for (const struct ifaddrs *one = all; one != NULL && is_complete; one = one->ifa_next) {
-        char text[HOST_SIZE_MAX];
-        int family = one->ifa_addr != NULL ? one->ifa_addr->sa_family : AF_UNSPEC;
-        socklen_t size =
-            family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
-        /* Each container adds a link-local address, which has a % in its numeric form. */
-        if ((family != AF_INET && family != AF_INET6) ||
-            getnameinfo(one->ifa_addr, size, text, sizeof text, NULL, 0, NI_NUMERICHOST) != 0 ||
-            strchr(text, '%') != NULL)
-            continue;
-        is_complete = ret->count < HOST_WATCH_ADDRESSES_MAX;
-        if (is_complete)
-            ret->hashes[ret->count++] = hash64(slice_str(text));
+    const struct sockaddr_nl groups = {.nl_family = AF_NETLINK,
+                                       .nl_groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR |
+                                                    RTMGRP_IPV4_ROUTE | RTMGRP_IPV4_RULE |
+                                                    RTMGRP_IPV6_IFADDR | RTMGRP_IPV6_ROUTE};
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, NETLINK_ROUTE);
+    if (fd >= 0 && bind(fd, (const void *)&groups, sizeof groups) != 0) {
+        close(fd);
+        return -1;
     }
-    if (all != NULL)
-        freeifaddrs(all);
-    return is_complete;
+    return fd;
 }
 
-static bool set_contains(const struct address_set *set, const char *address)
+/* Discards the kernel's reports, and returns true if there was one. ENOBUFS stands for lost ones.
+ */
+static bool has_changed(int changes_fd)
 {
-    uint64_t hash = hash64(slice_str(address));
-    for (size_t i = 0; i < set->count; i++)
-        if (set->hashes[i] == hash)
-            return true;
-    return false;
+    char byte;
+    bool changed = changes_fd < 0;
+    while (changes_fd >= 0 && (recv(changes_fd, &byte, 1, 0) >= 0 || errno == ENOBUFS))
+        changed = true;
+    return changed;
+}
+
+/* The name in --host or --advertise may resolve to another machine. */
+static bool can_bind(const char *address)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_DGRAM, .ai_flags = AI_NUMERICHOST}, *found;
+    if (getaddrinfo(address, NULL, &hints, &found) != 0)
+        return false;
+    int fd = socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    bool is_bound = fd >= 0 && bind(fd, found->ai_addr, found->ai_addrlen) == 0;
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(found);
+    return is_bound;
+}
+
+/* Returns false if the thread must end. With `is_idle`, waits for a change instead of a time. */
+static bool wait_for_check(const struct host_watch *watch, bool is_idle)
+{
+    struct pollfd fds[] = {{.fd = watch->stop_fd, .events = POLLIN},
+                           {.fd = watch->changes_fd, .events = POLLIN}};
+    poll(fds, is_idle ? 2 : 1, is_idle ? -1 : CHECK_MS);
+    return fds[0].revents == 0;
 }
 
 static void *watch_run(void *arg)
 {
     struct host_watch *watch = arg;
-    struct address_set before = watch->at_start, now;
-    struct pollfd stop = {.fd = watch->stop_fd, .events = POLLIN};
-    unsigned polls_left = 0;
-    while (!watch->has_found && poll(&stop, 1, POLL_MS) <= 0) {
+    char candidate[HOST_SIZE_MAX] = "";
+    unsigned checks_left = CHECKS_AFTER_CHANGE, agreed = 0;
+    while (agreed < CHECKS_TO_AGREE && wait_for_check(watch, checks_left == 0 && agreed == 0)) {
         struct host_found found;
         char error[400];
-        if (!list_addresses(&now))
+        if (has_changed(watch->changes_fd))
+            checks_left = CHECKS_AFTER_CHANGE;
+        else if (checks_left > 0)
+            checks_left--;
+        if (host_find(watch->config, watch->more, &found, error, sizeof error) != 0 ||
+            strcmp(found.advertised, watch->address) == 0 || !can_bind(found.advertised)) {
+            agreed = 0;
             continue;
-        if (memcmp(&now, &before, sizeof now) != 0)
-            polls_left = POLLS_AFTER_CHANGE;
-        before = now;
-        if (polls_left == 0)
-            continue;
-        polls_left--;
-        watch->has_found =
-            host_find(watch->config, watch->more, &found, error, sizeof error) == 0 &&
-            set_contains(&now, found.advertised) &&
-            !set_contains(&watch->at_start, found.advertised);
-        if (watch->has_found)
-            watch->on_found(watch->arg, found.advertised);
+        }
+        agreed = strcmp(found.advertised, candidate) == 0 ? agreed + 1 : 1;
+        memcpy(candidate, found.advertised, sizeof candidate);
     }
+    watch->has_found = agreed == CHECKS_TO_AGREE;
+    if (watch->has_found)
+        watch->on_found(watch->arg, candidate);
     return NULL;
 }
 
-void host_watch_init(struct host_watch *watch, const struct toystore_config *config,
-                     const struct options_more *more)
+static void close_descriptors(struct host_watch *watch)
 {
-    *watch = (struct host_watch){.config = config, .more = more, .stop_fd = -1};
-    watch->is_usable = list_addresses(&watch->at_start);
+    if (watch->changes_fd >= 0)
+        close(watch->changes_fd);
+    close(watch->stop_fd);
+    watch->stop_fd = -1;
 }
 
-int host_watch_start(struct host_watch *watch, void (*on_found)(void *arg, const char *address),
-                     void *arg)
+int host_watch_start(struct host_watch *watch)
 {
-    if (!watch->is_usable)
-        return 0;
-    watch->on_found = on_found;
-    watch->arg = arg;
+    watch->has_found = false;
     watch->stop_fd = eventfd(0, EFD_CLOEXEC);
     if (watch->stop_fd < 0)
         return -errno;
+    watch->changes_fd = subscribe_to_changes();
     int status = -pthread_create(&watch->thread, NULL, watch_run, watch);
-    if (status < 0) {
-        close(watch->stop_fd);
-        watch->stop_fd = -1;
-    }
+    if (status < 0)
+        close_descriptors(watch);
     return status;
 }
 
@@ -105,7 +115,6 @@ bool host_watch_stop(struct host_watch *watch)
         return false;
     eventfd_write(watch->stop_fd, 1);
     pthread_join(watch->thread, NULL);
-    close(watch->stop_fd);
-    watch->stop_fd = -1;
+    close_descriptors(watch);
     return watch->has_found;
 }

@@ -5,6 +5,7 @@
 #include "sd_notify.h"
 #include "options.h"
 #include "node_load.h"
+#include "node_thread.h"
 #include "process.h"
 #include "release.h"
 
@@ -170,12 +171,11 @@ static void handle_stop_signals(void (*handler)(int))
 /* Creates the node in `running` as soon as its address is known. Returns HOST_NOT_YET only after a
  * signal to stop. */
 static int create_node(const struct toystore_config *config, const struct options_more *more,
-                       struct host_watch *watch, char *error, size_t error_size)
+                       char *error, size_t error_size)
 {
     char logged[1000] = "";
     atomic_store(&serving, false);
     for (;;) {
-        host_watch_init(watch, config, more);
         int status = node_new(config, more, &running, error, error_size);
         if (status != HOST_NOT_YET)
             return status;
@@ -203,8 +203,7 @@ static int run(const struct toystore_config *config, const struct options_more *
     struct http *http = NULL;
     struct s3_server *s3 = NULL;
     char error[1000] = "";
-    struct host_watch watch;
-    int created = create_node(config, more, &watch, error, sizeof error);
+    int created = create_node(config, more, error, sizeof error);
     if (created != 0)
         return created == HOST_NOT_YET ? 0 : fail(error, 1);
     node_load_set_server(running, NULL);
@@ -226,7 +225,12 @@ static int run(const struct toystore_config *config, const struct options_more *
     if (is_told_to_stop)
         toystore_stop(running);
     signal(SIGPIPE, SIG_IGN);
-    status = host_watch_start(&watch, on_better_address, running);
+    struct host_watch watch = {.config = config,
+                               .more = more,
+                               .address = driver_host(running->driver),
+                               .on_found = on_better_address,
+                               .arg = running};
+    status = host_watch_start(&watch);
     if (status == 0)
         status = service ? run_service(running) : toystore_run(running);
     bool is_readdressed = host_watch_stop(&watch);

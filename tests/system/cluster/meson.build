@@ -9,6 +9,7 @@ cluster_tests = [
   'host_names',
   'members_leave',
   'one_of_three_dies',
+  'passing_address',
   'rebalance_partitions',
   'refused_or_unknown',
   'seed_no_failures',
