@@ -455,6 +455,20 @@ static void a_name_that_is_being_replaced_can_be_renamed(void **state)
     }
 }
 
+static void an_open_shows_what_was_published_beside_local_changes(void **state)
+{
+    (void)state;
+    make(a, "f", "....");
+    uint64_t here = open_file(a, "f", O_RDWR), there = open_file(b, "f", O_RDWR);
+    assert_int_equal(write_at(a, here, 0, "a", 0), 0);
+    assert_int_equal(write_at(b, there, 3, "b", 0), 0);
+    assert_int_equal(sync_file(b, there), 0);
+    assert_string_equal(cat(a, "f"), "a..b");
+    release(a, here);
+    release(b, there);
+    both_show("f", "a..b");
+}
+
 static void a_file_that_both_make_is_one(void **state)
 {
     (void)state;
@@ -911,6 +925,7 @@ int main(void)
         TEST(names_change_places_from_both_sides_at_once),
         TEST(a_name_that_is_being_replaced_can_be_renamed),
         TEST(a_file_that_both_make_is_one),
+        TEST(an_open_shows_what_was_published_beside_local_changes),
         TEST(a_file_that_both_make_keeps_its_name),
         TEST(an_fsync_names_no_version_of_another_name),
         TEST(a_late_lookup_brings_no_emptied_file_back),

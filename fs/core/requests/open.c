@@ -1,8 +1,8 @@
 /* open: open, create and release.
  *
  * All handles of a file share one content, and see each other's changes at once. An open loads the
- * newest version, unless local changes are pending; those are replayed on it when they are
- * published.
+ * newest version. If local changes to an older one are pending, it first publishes them, which
+ * replays them on the newest.
  *
  * Handles use the kernel's page cache. Only a write-only handle of a file that has no other cached
  * handle uses direct I/O, which saves filling pages. If the file is opened again, each direct write
@@ -28,6 +28,7 @@ struct opening {
     bool made, closed;       /* closed: created by mknod, without a handle */
     bool last_try;           /* see open_retry_of */
     bool unread;             /* the old data is corrupt, and will be truncated */
+    struct seen newest;      /* of a file with local changes */
     fs_done_fn *done;
     void *arg;
 };
@@ -36,6 +37,7 @@ static void opening_free(struct opening *opening)
 {
     if (opening->content)
         content_unref(opening->content);
+    seen_free(&opening->newest);
     inode_release(opening->inode);
     free(opening);
 }
@@ -172,6 +174,43 @@ static void open_loaded(void *arg, int error)
         owned(opening, error);
 }
 
+/* A failed publication is reported to the writers, and the open shows their changes regardless. */
+static void changed_on_published(void *arg, int error)
+{
+    struct opening *opening = arg;
+    if (error < 0)
+        open_loaded(opening, 0);
+    else
+        content_revalidate(opening->content, &opening->newest, false, open_loaded, opening);
+}
+
+static void changed_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct opening *opening = arg;
+    struct content *content = opening->content;
+    if (error < 0 || !kind_is_file(seen->kind) || !op_equal(&seen->file, &content->base.file) ||
+        content_matches(content, seen)) {
+        open_loaded(opening, 0);
+        return;
+    }
+    seen_take(&opening->newest, seen);
+    content_publish(content, changed_on_published, opening);
+}
+
+/* Continues the open of a file with local state. It must also show what other mounts have
+ * published, unless there is no stored version, or the local changes replace all of it. */
+static void open_changed(struct opening *opening, const struct seen *seen)
+{
+    const struct content *content = opening->content;
+    if (!content->base.born || content->replacing || content_nameless(content) ||
+        content_doomed_ms(content) > 0 || (opening->flags & O_TRUNC))
+        open_loaded(opening, 0);
+    else if (seen != NULL)
+        changed_on_read(opening, 0, seen);
+    else
+        dentry_read(opening->fs, content->key, changed_on_read, opening);
+}
+
 static void open_seen(struct opening *opening, const struct seen *seen)
 {
     if (seen->sibling && (opening->flags & O_ACCMODE) != O_RDONLY) {
@@ -180,7 +219,7 @@ static void open_seen(struct opening *opening, const struct seen *seen)
     }
     struct content *content = opening->content = inode_content(opening->inode);
     if (inode_has_local_state(opening->inode))
-        open_loaded(opening, 0);
+        open_changed(opening, seen);
     else
         content_revalidate(content, seen, false, open_loaded, opening);
 }
@@ -285,7 +324,7 @@ void fs_open(struct fs *fs, uint64_t id, int flags, struct fs_caller caller, fs_
         open_control(opening);
     } else if (inode_has_local_state(inode)) {
         opening->content = content_ref(inode->content);
-        open_loaded(opening, 0);
+        open_changed(opening, NULL);
     } else if ((inode_fresh(inode) || opening->last_try) && inode->seen.value) {
         struct seen seen = inode->seen; /* loading may replace it */
         seen_hold(&seen);
