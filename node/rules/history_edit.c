@@ -352,6 +352,10 @@ bool history_advance(struct history_settings *settings, const struct history_clo
                               ? clocks->sealed_us / minute_us * minute_us
                               : minus(now_us, max_u64(minute_us, LATE_S * SECOND_US) + minute_us) /
                                     minute_us * minute_us;
+    /* A clock that gives up its offset repeats one minute until another is closed. If none of the
+     * open minutes can be sealed, as after a late sloppy put, it must still get past them. */
+    if (!sealed && now_us < clocks->wall_us + settings->offset_us)
+        closing_us = max_u64(closing_us, settings->closed_us + minute_us);
     if (closing_us <= settings->closed_us)
         return false;
     settings->offset_us = now_us - clocks->wall_us;

@@ -223,6 +223,23 @@ static void logical_time_survives_wrong_clocks(void **state)
     assert_non_null(history_find_name(&settings, "named"));
 }
 
+/* A sloppy put that is admitted now keeps all earlier minutes from being sealed. */
+static void a_corrected_clock_passes_minutes_that_cannot_be_sealed(void **state)
+{
+    (void)state;
+    pass_minutes(30);
+    wall_us -= 2 * HOUR;
+    pass_minutes(5);
+    wall_us += HOUR + 1; /* no tick falls exactly on a minute */
+    const uint64_t admitted_us = logical_us();
+    for (unsigned i = 0; i < 4 * 12; i++) {
+        wall_us += MINUTE / 12;
+        history_advance(&settings,
+                        &(struct history_clocks){.wall_us = wall_us, .aged_us = wall_us});
+    }
+    assert_true(logical_us() / MINUTE * MINUTE > admitted_us);
+}
+
 static void a_label_is_never_given_twice(void **state)
 {
     (void)state;
@@ -280,6 +297,7 @@ int main(void)
         TEST(early_expiry_takes_held_snapshots_last_and_named_ones_never),
         TEST(a_cluster_that_is_off_at_midnight_has_daily_snapshots),
         TEST(logical_time_survives_wrong_clocks),
+        TEST(a_corrected_clock_passes_minutes_that_cannot_be_sealed),
         TEST(a_label_is_never_given_twice),
         TEST(a_minute_that_is_not_sealed_is_not_listed),
         TEST(settings_are_decoded_as_encoded),
