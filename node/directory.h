@@ -13,10 +13,10 @@ struct opened_store {
     bool labelled;                /* it is in a directory with the file CLUSTER */
 };
 
-/* Makes the directory when it is not there, waits for a holder that is ending, repairs what is
- * damaged. `callbacks` gives log and arg. -EBUSY in use, -EPROTO another cluster's, another
- * store's or a newer toystore's, -ENOTEMPTY somebody else's files, -ESTALE a duplicate; the words
- * name the option. */
+/* Opens the data directory: creates it, waits for a process that is releasing it, and salvages a
+ * corrupt database. `callbacks` gives log and arg. Errors, with a message in `error`: -EBUSY if it
+ * is in use; -EPROTO if it is of another cluster, another store or a newer release; -ENOTEMPTY if
+ * it has foreign files; -ESTALE if it is a duplicate of a running node's. */
 int directory_open(const struct toystore_config *config, const struct driver_options *callbacks,
                    struct opened_store *ret, char *error, size_t error_size);
 /* Raises the format of a labelled directory to the one that the active protocol `version` calls

@@ -241,14 +241,14 @@ static int begin_anew(struct repair *repair)
 }
 
 /* Returns true if the database opens with its whole log once CURRENT and the footers are restored. */
-static bool mend_losslessly(struct repair *repair, char *error, size_t error_size)
+static bool repair_losslessly(struct repair *repair, char *error, size_t error_size)
 {
-    bool mended = log_mark_proves(repair->path) && copy_files(repair) == 0 &&
-                  database_repair_current(repair->work) == 0 &&
-                  opens(repair->work, ROCKS_OLD, error, error_size) == 0 &&
-                  rename(repair->work, repair->made) == 0;
+    bool is_repaired = log_mark_proves(repair->path) && copy_files(repair) == 0 &&
+                       database_repair_current(repair->work) == 0 &&
+                       opens(repair->work, ROCKS_OLD, error, error_size) == 0 &&
+                       rename(repair->work, repair->made) == 0;
     error[0] = '\0';
-    return mended;
+    return is_repaired;
 }
 
 /* The copy with another MANIFEST; then what can be read of it. */
@@ -303,7 +303,7 @@ int salvage(const char *path, const char *old, bool used, bool *ret_lossless, ch
     snprintf(repair.work, sizeof repair.work, "%s.work", path);
     snprintf(repair.made, sizeof repair.made, "%s.new", path);
     error[0] = '\0';
-    *ret_lossless = !used && mend_losslessly(&repair, error, error_size);
+    *ret_lossless = !used && repair_losslessly(&repair, error, error_size);
     int status = *ret_lossless ? 0 : mend(&repair, used, error, error_size);
     if (status == 0)
         status = take_place(repair.made, path, old);
