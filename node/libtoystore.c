@@ -2,6 +2,7 @@
  * caller's, and what makes the calls safe from any thread.
  *
  * Enters from any program; leaves to the node's thread by driver_post. */
+#include "base/quote.h"
 #include "node_degraded.h"
 #include "node_thread.h"
 #include "options.h"
@@ -23,6 +24,7 @@ static void on_log(void *arg, int level, const char *line)
 {
     static const char *const words[] = {"error", "warning", "info", "debug"};
     struct toystore *node = arg;
+    line = quote_text(line); /* a name in it must not begin another line */
     if (node->log_config.log != NULL) {
         node->log_config.log(node->log_config.log_arg, level, line);
         return;

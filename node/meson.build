@@ -11,6 +11,7 @@ base_lib = static_library('base', files(
   'base/heap.c',
   'base/json.c',
   'base/map.c',
+  'base/output.c',
   'base/pool.c',
   'base/prng.c',
   'base/quote.c',

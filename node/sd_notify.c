@@ -1,6 +1,8 @@
 /* sd_notify: sends each notification to the service manager as one datagram. */
 #include "sd_notify.h"
 
+#include "base/quote.h"
+
 #include <errno.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -40,6 +42,6 @@ void notify_send(const char *lines)
 void notify_status(const char *text)
 {
     char line[600];
-    snprintf(line, sizeof line, "STATUS=%s", text);
-    notify_send(line);
+    snprintf(line, sizeof line, "STATUS=%s", quote_text(text));
+    notify_send(quote_text(line)); /* systemd ignores a status that is cut inside a character */
 }

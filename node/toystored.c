@@ -8,7 +8,8 @@
 #include "process.h"
 #include "release.h"
 
-#include "base/base.h"
+#include "base/output.h"
+#include "base/quote.h"
 #include "../fs/http/http.h"
 #include "../fs/s3/server.h"
 #include "../fs/vfs/trusted_clock.h"
@@ -55,6 +56,16 @@ static void usage(void)
     puts("  --help, --version\n\nSee toystored(8).");
 }
 
+static void explain_unknown_word(const char *word, char *error, size_t error_size)
+{
+    if (word[0] == '-')
+        snprintf(error, error_size, "%.60s: no such option; see toystored --help", word);
+    else if (snprintf(error, error_size,
+                      "%s: to use this as the data directory, run toystored --data %s",
+                      quote_name(word), quote_shell(word)) >= (int)error_size)
+        snprintf(error, error_size, "%.100s...: give the data directory with --data", word);
+}
+
 /* -1: go on. */
 static int parse(struct toystore_config *config, struct options_more *more, int argc, char **argv,
                  char *error, size_t error_size)
@@ -62,21 +73,17 @@ static int parse(struct toystore_config *config, struct options_more *more, int 
     for (int at = 1; at < argc; at++) {
         if (strcmp(argv[at], "--help") == 0 || strcmp(argv[at], "-h") == 0) {
             usage();
-            return 0;
+            return output_end("toystored", 0);
         }
         if (strcmp(argv[at], "--version") == 0) {
             printf("toystored %s\n", release_version);
-            return 0;
+            return output_end("toystored", 0);
         }
         int taken = options_take(config, more, argc, argv, &at, error, error_size);
         if (taken < 0)
             return 2;
-        if (taken == 0 && argv[at][0] != '-')
-            snprintf(error, error_size,
-                     "%.100s: to use this as the data directory, run toystored --data %.100s",
-                     argv[at], argv[at]);
-        else if (taken == 0)
-            snprintf(error, error_size, "%.60s: no such option; see toystored --help", argv[at]);
+        if (taken == 0)
+            explain_unknown_word(argv[at], error, error_size);
         if (taken == 0)
             return 2;
     }
@@ -86,7 +93,7 @@ static int parse(struct toystore_config *config, struct options_more *more, int 
 /* "<3>": an error, to the journal. */
 static int fail(const char *error, int status)
 {
-    fprintf(stderr, "%stoystored: %s\n", service ? "<3>" : "", error);
+    fprintf(stderr, "%stoystored: %s\n", service ? "<3>" : "", quote_text(error));
     notify_status(error);
     return status;
 }
@@ -101,7 +108,7 @@ static void log_to_journal(void *arg, int level, const char *line)
 {
     static const int priorities[] = {LOG_ERR, LOG_WARNING, LOG_INFO, LOG_DEBUG};
     (void)arg;
-    fprintf(stderr, "<%d>%s\n", priorities[level < 0 || level > 3 ? 3 : level], line);
+    fprintf(stderr, "<%d>%s\n", priorities[level < 0 || level > 3 ? 3 : level], quote_text(line));
     if (level <= 1 && !atomic_load(&serving))
         notify_status(line);
 }
@@ -157,7 +164,7 @@ static void warn(const char *what, const char *detail)
     if (service)
         log_to_journal(NULL, 1, line);
     else
-        fprintf(stderr, "toystored: warning: %s\n", line);
+        fprintf(stderr, "toystored: warning: %s\n", quote_text(line));
 }
 
 static void handle_stop_signals(void (*handler)(int))
@@ -276,6 +283,7 @@ int main(int argc, char **argv)
     struct toystore_config config;
     struct options_more more = {0};
     char error[1000] = "";
+    output_begin();
     process_prepare();
     service = notify_open();
     toystore_config_init(&config);

@@ -3,6 +3,7 @@
 #include "cli/client/lookup.h"
 
 #include <jansson.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -10,13 +11,27 @@ static char last_complaint[400];
 
 const char *cli_last_complaint(void)
 {
-    return last_complaint;
+    return quote_text(last_complaint); /* it may end inside a character */
+}
+
+void cli_say(const char *format, ...)
+{
+    char *message = NULL;
+    va_list args;
+    va_start(args, format);
+    int size = vasprintf(&message, format, args);
+    va_end(args);
+    if (size < 0)
+        base_out_of_memory(strlen(format));
+    fprintf(stderr, "toystore: %s\n", quote_text(message));
+    free(message);
 }
 
 int cli_complain(const char *what, const char *why)
 {
-    snprintf(last_complaint, sizeof last_complaint, "%s: %s", what[0] ? what : "/", why);
-    fprintf(stderr, "toystore: %s: %s\n", what[0] ? what : "/", why);
+    const char *name = what[0] ? quote_name(what) : "/";
+    snprintf(last_complaint, sizeof last_complaint, "%s: %s", name, why);
+    cli_say("%s: %s", name, why);
     return EXIT_NO_QUORUM;
 }
 

@@ -3,6 +3,7 @@
 #ifndef TOYSTORE_CLI_H
 #define TOYSTORE_CLI_H
 
+#include "base/quote.h"
 #include "cli/cmd/change.h"
 #include "cli/client/remote.h"
 #include "cli/cmd/secret.h"
@@ -56,6 +57,9 @@ struct cli {
     bool rewrite;         /* class --rewrite */
     bool physical;        /* du --physical */
     struct {
+        const char *last, *since;
+    } log;
+    struct {
         const char *state, *bwlimit;           /* mirror */
         bool discard_changes, promote, demote; /* receive */
         const char *overwrite;                 /* both */
@@ -66,7 +70,6 @@ struct cli {
     char **argv;
     struct remote *remote;
     int exit_status;
-    int output_error; /* a negative errno: standard output takes no more */
 };
 
 /* To the node, or where none is given to that of this machine's service: `node` says which. NULL:
@@ -82,7 +85,10 @@ static inline struct toystore_bytes cli_key(const char *text)
     return (struct toystore_bytes){text, strlen(text)};
 }
 
-/* "toystore: WHAT: WHY"; EXIT_NO_QUORUM. */
+/* Prints "toystore: " and the message to standard error, as one line whatever the arguments hold.
+ * Pass names through quote_name() or quote_shell(). */
+__attribute__((format(printf, 1, 2))) void cli_say(const char *format, ...);
+/* Prints "toystore: WHAT: WHY" like cli_say(), and returns EXIT_NO_QUORUM. Quotes `what` itself. */
 int cli_complain(const char *what, const char *why);
 const char *cli_last_complaint(void); /* "WHAT: WHY", or "" */
 /* The same of a file of this machine, standard output for instance; `error` is a negative errno.
@@ -127,6 +133,7 @@ int run_du(struct cli *cli);
 int du_physical(struct cli *cli, const char *directory);
 /* log.c: */
 int run_log(struct cli *cli);
+const char *log_usage_problem(const struct cli *cli); /* or NULL */
 /* top.c: */
 int run_top(struct cli *cli);
 const char *top_usage_problem(const struct cli *cli); /* or NULL */

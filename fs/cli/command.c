@@ -74,8 +74,8 @@ static bool read_seconds(const char *spelling, const char *text, unsigned *ret)
     char *end;
     unsigned long seconds = strtoul(text, &end, 10);
     if (*end != '\0' || end == text || text[0] == '-' || seconds > WAIT_MAX_S) {
-        fprintf(stderr, "toystore: invalid %s \"%s\": use a number of seconds from 0 to %d\n",
-                spelling, text, WAIT_MAX_S);
+        cli_say("invalid %s \"%s\": use a number of seconds from 0 to %d", spelling,
+                quote_escaped(slice_str(text)), WAIT_MAX_S);
         return false;
     }
     *ret = (unsigned)seconds;
@@ -115,10 +115,9 @@ static void explain_bad_option(const char *word)
 {
     const struct cli_option *option = &cli_options[option_of_code(optopt)];
     if (option->value != NULL)
-        fprintf(stderr, "toystore: %s needs a value: %s %s\n", option->spelling, option->spelling,
-                option->value);
+        cli_say("%s needs a value: %s %s", option->spelling, option->spelling, option->value);
     else if (option->spelling != NULL)
-        fprintf(stderr, "toystore: %s takes no value\n", option->spelling);
+        cli_say("%s takes no value", option->spelling);
     else if (optopt != 0)
         fprintf(stderr, "toystore: no such option: -%c; put -- before operands that begin with -\n",
                 optopt);
@@ -181,6 +180,8 @@ static const char *broken_rule(const struct cli *cli, const struct command *comm
         return "--acknowledge takes no KEY";
     if (command->run == run_ring && cli->plan != has_operand)
         return cli->plan ? "--plan needs a CHANGE" : "a CHANGE needs --plan";
+    if (command->run == run_log)
+        return log_usage_problem(cli);
     if (command->run == run_top)
         return top_usage_problem(cli);
     if (command->run == run_class)
@@ -206,14 +207,13 @@ static bool usage_is_valid(const struct cli *cli, const struct command *command,
 {
     for (enum cli_option_id id = 1; id < CLI_OPTION_COUNT; id++) {
         if (given[id] && !command_accepts(command, id)) {
-            fprintf(stderr, "toystore: %s has no option %s\n", command->name,
-                    cli_options[id].spelling);
+            cli_say("%s has no option %s", command->name, cli_options[id].spelling);
             return false;
         }
     }
     int operands = cli->argc - 1;
     if (operands < command->operands.min || operands > command->operands.max) {
-        fprintf(stderr, "toystore: %s: too %s arguments\n", command->name,
+        cli_say("%s: too %s arguments", command->name,
                 operands < command->operands.min ? "few" : "many");
         if (command->run == run_receive && operands > command->operands.max)
             fputs("toystore: ssh splits its command again, so quote a DIR with spaces twice: "
@@ -250,7 +250,7 @@ const struct command *command_parse(struct cli *cli, int argc, char **argv)
         help_print_usage(stderr, command);
         fprintf(stderr, "See toystore help %s.\n", command->name);
     } else if (!dial_is_node(cli->node)) {
-        fprintf(stderr, "toystore: invalid --node \"%s\": use HOST[:RPCPORT]\n", cli->node);
+        cli_say("invalid --node \"%s\": use HOST[:RPCPORT]", quote_escaped(slice_str(cli->node)));
     } else {
         cli->exit_status = EXIT_DONE;
         return command;

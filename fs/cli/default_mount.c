@@ -3,6 +3,8 @@
  * does not answer. */
 #include "cli/default_mount.h"
 
+#include "cli/cli.h"
+
 #include <mntent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +21,7 @@ static int refuse_unknown(const char *point, int error)
         why = "it is too old; name a node with --node";
     else if (error == -ETIME)
         why = "it does not answer; resume or restart its process, or name a node with --node";
-    fprintf(stderr, "toystore: %s: cannot ask this mount for its cluster: %s\n", point, why);
+    cli_say("%s: cannot ask this mount for its cluster: %s", quote_name(point), why);
     return -1;
 }
 
@@ -61,8 +63,8 @@ static int find_only_cluster(struct local_path *path, unsigned timeout_ms,
             continue;
         }
         if (error == 0 && strcmp(other.cluster, ret->cluster) != 0) {
-            fprintf(stderr, "toystore: the mounts at %s and %s belong to different clusters; %s\n",
-                    chosen->point, mount->point, remedy);
+            cli_say("the mounts at %s and %s belong to different clusters; %s",
+                    quote_name(chosen->point), quote_name(mount->point), remedy);
             result = -1;
         } else if (error < 0 && error != -EACCES) { /* EACCES: it is another user's */
             result = refuse_unknown(mount->point, error);

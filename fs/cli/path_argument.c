@@ -17,11 +17,14 @@ __attribute__((format(printf, 4, 5))) static bool
 refuse(struct cli *cli, const struct path_argument *path, int status, const char *format, ...)
 {
     va_list args;
+    char *why = NULL;
     va_start(args, format);
-    fprintf(stderr, "toystore: %s: ", path->typed);
-    vfprintf(stderr, format, args);
-    fputc('\n', stderr);
+    int size = vasprintf(&why, format, args);
     va_end(args);
+    if (size < 0)
+        base_out_of_memory(strlen(format));
+    cli_say("%s: %s", quote_name(path->typed), why);
+    free(why);
     cli->exit_status = status;
     return false;
 }
@@ -39,22 +42,23 @@ static bool refuse_unreadable(struct cli *cli, const struct path_argument *path,
 {
     if (error == -ENOTCONN || error == -ECONNABORTED)
         return refuse(cli, path, EXIT_NO_QUORUM,
-                      "cannot read %s: the mount's process has ended; mount it again", object);
+                      "cannot read %s: the mount's process has ended; mount it again",
+                      quote_name(object));
     if (error == -ETIME) {
         const struct mount_entry *mount = mount_table_find(&path->local.mounts, object);
         return refuse(cli, path, EXIT_NO_QUORUM,
                       "the mount at %s does not answer; resume or restart its process, or name "
                       "the file by its key and a node with --node",
-                      mount != NULL ? mount->point : object);
+                      quote_name(mount != NULL ? mount->point : object));
     }
     if (path->local.mount != NULL && (error == -EIO || error == -ETIMEDOUT))
         return refuse(cli, path, EXIT_NO_QUORUM,
-                      "cannot read %s: the mount reports \"%s\"; see toystore status", object,
-                      strerror(-error));
+                      "cannot read %s: the mount reports \"%s\"; see toystore status",
+                      quote_name(object), strerror(-error));
     return refuse(cli, path, EXIT_USAGE,
                   "cannot resolve this path: %s: %s; you can name the file by its key, such as "
                   "docs/a",
-                  object,
+                  quote_name(object),
                   error == -EOPNOTSUPP ? "this mount is too old to name its cluster"
                                        : strerror(-error));
 }
@@ -83,13 +87,14 @@ static bool take_mounted(struct cli *cli, enum path_role role, struct path_argum
     if (role == PATH_REMOVED && path->local.last_is_local_link)
         return refuse(cli, path, EXIT_USAGE,
                       "this is a symbolic link outside the store; to delete its target, name %s",
-                      path->local.resolved);
+                      quote_shell(path->local.resolved));
     if (cli->no_follow && path->local.last_is_local_link)
         return refuse(cli, path, EXIT_USAGE,
                       "this is a symbolic link outside the store; omit --no-follow, or name %s",
-                      path->local.resolved);
+                      quote_shell(path->local.resolved));
     if (strstr(mount->root, "//deleted") != NULL)
-        return refuse(cli, path, EXIT_NO, "the directory mounted at %s was deleted", mount->point);
+        return refuse(cli, path, EXIT_NO, "the directory mounted at %s was deleted",
+                      quote_name(mount->point));
     int error = local_path_identify(&path->local, LOCAL_PATH_WAIT_FOR_CLUSTER, &path->identity);
     if (error < 0)
         return refuse_unreadable(cli, path, mount->point, error);
@@ -135,7 +140,7 @@ static bool take_local(struct cli *cli, enum path_role role, struct path_argumen
         return take_mounted(cli, role, path);
     if (local->entered)
         return refuse(cli, path, EXIT_USAGE, "this path leads out of the mount, to %s",
-                      local->resolved[0] ? local->resolved : "/");
+                      local->resolved[0] ? quote_name(local->resolved) : "/");
     if (path_form_of(path->typed) == PATH_RELATIVE)
         return refuse(cli, path, EXIT_USAGE,
                       "this path is not in a toystore mount; name a file in the store by its key, "
@@ -155,13 +160,17 @@ static bool take_snapshot(struct cli *cli, const struct command *command,
                       "only the mount has this file; read it with ordinary tools, such as cat");
     if (path->snapshot == NULL)
         return true;
+    if (!command_accepts(command, CLI_OPTION_AT) && path->key[0] == '\0')
+        return refuse(cli, path, EXIT_USAGE,
+                      "%s does not work inside a snapshot; the key of the whole store is /",
+                      command->name);
     if (!command_accepts(command, CLI_OPTION_AT))
         return refuse(cli, path, EXIT_USAGE,
                       "%s does not work inside a snapshot; the current file's key is \"%s\"",
-                      command->name, path->key);
+                      command->name, quote_escaped(slice_str(path->key)));
     if (cli->live || (cli->at != NULL && strcmp(cli->at, path->snapshot) != 0))
         return refuse(cli, path, EXIT_USAGE, "this path already selects the snapshot %s; omit %s",
-                      path->snapshot, cli->live ? "--live" : "--at");
+                      quote_name(path->snapshot), cli->live ? "--live" : "--at");
     cli->at = path->snapshot;
     return true;
 }
@@ -236,7 +245,7 @@ bool path_argument_check_cluster(struct cli *cli, const struct path_argument *pa
         return refuse(cli, path, EXIT_NO_QUORUM, "the node %s is not in a cluster yet", cli->node);
     return same ||
            refuse(cli, path, EXIT_USAGE, "the mount at %s belongs to another cluster than %s; %s",
-                  path->local.mount->point, cli->node,
+                  quote_name(path->local.mount->point), cli->node,
                   path->selects_node ? "name a node of the mount's cluster with --node"
                                      : "omit --node to use the mount's cluster");
 }
@@ -269,7 +278,8 @@ static bool check_mounted_key(struct cli *cli, const struct path_argument *path)
     return refuse(cli, path, EXIT_NO,
                   "the directory mounted at %s is no longer \"%s\": it was renamed or deleted; "
                   "name the file by its key",
-                  path->local.mount->point, path->mounted_key);
+                  quote_name(path->local.mount->point),
+                  quote_escaped(slice_str(path->mounted_key)));
 }
 
 static bool check_first(struct cli *cli, const struct path_argument *path)
@@ -283,7 +293,7 @@ static bool check_first(struct cli *cli, const struct path_argument *path)
     return refuse(cli, path, EXIT_USAGE,
                   "this is a local path outside any toystore mount, and the store has no \"%s\"; "
                   "if you mean the key, write %s",
-                  path->first, path->key);
+                  quote_escaped(slice_str(path->first)), quote_shell_operand(slice_str(path->key)));
 }
 
 static bool check_directory(struct cli *cli, const struct path_argument *path)

@@ -1,6 +1,8 @@
 #include "cli/render.h"
 
-#include "base/base.h"
+#include "base/quote.h"
+#include "cli/columns.h"
+#include "cli/json_names.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -8,29 +10,51 @@
 
 enum { COLUMNS_MAX = 32, INDENT = 2 };
 
-/* One value on one line; the caller frees. */
+/* Returns a value as one safe line. The caller frees it. */
 static char *one_line(const json_t *value)
 {
     if (json_is_string(value))
-        return base_string(slice_str(json_string_value(value)));
+        return base_string(slice_str(
+            quote_text_bytes(slice_of(json_string_value(value), json_string_length(value)))));
     if (value == NULL || json_is_null(value))
         return base_string(slice_str("-"));
     if (json_is_boolean(value))
         return base_string(slice_str(json_is_true(value) ? "yes" : "no"));
-    return json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
+    char *encoded = json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
+    char *line = base_string(slice_str(quote_json(encoded)));
+    free(encoded);
+    return line;
+}
+
+/* Like one_line() for a member of `object`. A sentence has its names quoted already, but some
+ * members are a bare name. */
+static char *member_line(const json_t *object, const char *key)
+{
+    static const char *const name_keys[] = {"key", "path", "fetch_waits_for", "give_waits_for"};
+    const json_t *value = json_object_get(object, key);
+    for (size_t i = 0; i < ARRAY_COUNT(name_keys) && json_is_string(value); i++)
+        if (strcmp(key, name_keys[i]) == 0)
+            return base_string(slice_str(columns_listed_name(json_names_get(object, key))));
+    return one_line(value);
+}
+
+/* Returns true for a member that only repeats the bytes of another one; see json_names.h. */
+static bool is_hex(const char *key)
+{
+    const char *suffix = strrchr(key, '_');
+    return suffix != NULL && strcmp(suffix, "_hex") == 0;
 }
 
 static int width(const char *text)
 {
-    return (int)strlen(text);
+    return (int)columns_width(quote_text(text));
 }
 
 static void print_cell(const char *text, int wide, bool last)
 {
+    columns_print(quote_text(text), last ? 0 : (size_t)wide + 2);
     if (last)
-        printf("%s\n", text);
-    else
-        printf("%-*s  ", wide, text);
+        putchar('\n');
 }
 
 /* The columns of a table are the names of its first row, in its order. */
@@ -45,13 +69,15 @@ static void table(const json_t *rows, int indent)
     {
         if (columns == COLUMNS_MAX)
             break;
+        if (is_hex(name))
+            continue;
         widths[columns] = width(name);
         names[columns++] = name;
     }
     json_array_foreach(rows, index, row)
     {
         for (int i = 0; i < columns; i++) {
-            char *cell = one_line(json_object_get(row, names[i]));
+            char *cell = member_line(row, names[i]);
             widths[i] = width(cell) > widths[i] ? width(cell) : widths[i];
             free(cell);
         }
@@ -63,7 +89,7 @@ static void table(const json_t *rows, int indent)
     {
         printf("%*s", indent, "");
         for (int i = 0; i < columns; i++) {
-            char *cell = one_line(json_object_get(row, names[i]));
+            char *cell = member_line(row, names[i]);
             print_cell(cell, widths[i], i + 1 == columns);
             free(cell);
         }
@@ -143,21 +169,29 @@ static void object(json_t *value, int indent)
     const char *name;
     json_t *member;
     int widest = 0;
-    json_object_foreach(value, name, member) widest = width(name) > widest ? width(name) : widest;
     json_object_foreach(value, name, member)
     {
+        if (!is_hex(name) && width(name) > widest)
+            widest = width(name);
+    }
+    json_object_foreach(value, name, member)
+    {
+        if (is_hex(name))
+            continue;
         if (is_table(member)) {
-            printf("%*s%s:\n", indent, "", name);
+            printf("%*s%s:\n", indent, "", quote_text(name));
             rows(member, indent + INDENT);
         } else if (is_list_of(member, is_sentence)) {
-            printf("%*s%s:\n", indent, "", name);
+            printf("%*s%s:\n", indent, "", quote_text(name));
             lines(member, indent + INDENT);
         } else if (json_is_object(member)) {
-            printf("%*s%s:\n", indent, "", name);
+            printf("%*s%s:\n", indent, "", quote_text(name));
             object(member, indent + INDENT);
         } else {
-            char *text = one_line(member);
-            printf("%*s%-*s  %s\n", indent, "", widest, name, text);
+            char *text = member_line(value, name);
+            printf("%*s", indent, "");
+            print_cell(name, widest, false);
+            puts(text);
             free(text);
         }
     }

@@ -1,4 +1,5 @@
 /* toystore(1): parses the command line (command.h), connects to one node, and runs the command. */
+#include "base/output.h"
 #include "cli/command.h"
 #include "cli/client/snapshot_time.h"
 #include "cli/client/waiting.h"
@@ -27,6 +28,13 @@ static int explain_no_connection(const struct cli *cli, const struct command *co
                                  const struct path_argument *path, bool has_secret,
                                  const char *error)
 {
+    if (cli->node == cli_node && command->changes_this_node && !remote_refused() &&
+        !cli_machine_has_node()) {
+        cli_say("%s: no node answers at %s, and this machine has no storage node; name one with "
+                "--node. A mount needs no %s, because it stores nothing",
+                command->name, cli->node, command->name);
+        return EXIT_NO_QUORUM;
+    }
     cli_complain("no connection", error);
     if (!has_secret && !cli->without_secret && access(SECRET_FILE, R_OK) != 0 && errno == EACCES)
         cli_complain(SECRET_FILE, "permission denied; if the cluster has a secret, run as a user "
@@ -35,8 +43,8 @@ static int explain_no_connection(const struct cli *cli, const struct command *co
         cli_complain(path->typed, "that is the address of this mount's node; you can name another "
                                   "node of its cluster with --node");
     if (command->offline)
-        fprintf(stderr, "toystore: %s: only a node can check this path; the key %s needs none\n",
-                path->typed, path->key);
+        cli_say("%s: only a node can check this path; the key %s needs none",
+                quote_name(path->typed), quote_shell(path->key));
     return EXIT_NO_QUORUM;
 }
 
@@ -48,7 +56,7 @@ static bool use_guard(const struct cli *cli, struct guard **guard)
     *guard = NULL;
     bool found = find_guard(cli, guard, error, sizeof error);
     if (!found)
-        fprintf(stderr, "toystore: %s\n", error);
+        cli_say("%s", error);
     remote_guard(*guard);
     return found;
 }
@@ -136,9 +144,7 @@ static int run(struct cli *cli, const struct command *command)
 int main(int argc, char **argv)
 {
     struct cli cli = {.node = cli_node};
+    output_begin();
     const struct command *command = command_parse(&cli, argc, argv);
-    int status = command != NULL ? run(&cli, command) : cli.exit_status;
-    /* An earlier write may have failed, and left nothing to flush. */
-    int error = fflush(stdout) != 0 ? -errno : ferror(stdout) ? -EIO : 0;
-    return error < 0 && status == EXIT_DONE ? cli_complain_of_file("-", error) : status;
+    return output_end("toystore", command != NULL ? run(&cli, command) : cli.exit_status);
 }

@@ -1,13 +1,16 @@
 /* watch: see watch.h. */
 #include "watch.h"
 
+#include "base/output.h"
+#include "base/quote.h"
 #include "cli/client/waiting.h"
+#include "cli/columns.h"
 #include "verdict/fields.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { BAR_WIDTH = 40, TEXT_MAX = 4096, LINES_PAUSE_S = 2 };
+enum { BAR_WIDTH = 40, NAME_WIDTH = 16, TEXT_MAX = 4096, LINES_PAUSE_S = 2 };
 
 uint64_t watch_now_ms(void)
 {
@@ -19,7 +22,7 @@ uint64_t watch_now_ms(void)
 static void add(char out[TEXT_MAX], const char *line)
 {
     size_t used = strlen(out);
-    snprintf(out + used, TEXT_MAX - used, "%s\n", line);
+    snprintf(out + used, TEXT_MAX - used, "%s\n", quote_text(line));
 }
 
 static void add_bar(char out[TEXT_MAX], bool terminal, const char *name, long long done,
@@ -30,8 +33,10 @@ static void add_bar(char out[TEXT_MAX], bool terminal, const char *name, long lo
     for (int i = 0; i < BAR_WIDTH; i++)
         bar[i] = i < full ? '#' : '.';
     bar[BAR_WIDTH] = 0;
+    name = quote_name(name);
     if (terminal)
-        snprintf(line, sizeof line, "%-16s [%s] %lld of %lld partitions", name, bar, done, all);
+        snprintf(line, sizeof line, "%s%*s [%s] %lld of %lld partitions", name,
+                 (int)(NAME_WIDTH - min_size(columns_width(name), NAME_WIDTH)), "", bar, done, all);
     else
         snprintf(line, sizeof line, "%s has taken %lld of %lld partitions", name, done, all);
     add(out, line);
@@ -105,7 +110,7 @@ void watch_show(struct watch *watch, const struct health *health)
     if (watch->terminal && watch->lines > 0 && watch->notices == waiting_lines())
         printf("\033[%uA\033[J", watch->lines);
     fputs(out, stdout);
-    fflush(stdout);
+    output_flush();
     watch->notices = waiting_lines();
     watch->lines = 0;
     for (const char *at = out; *at; at++)

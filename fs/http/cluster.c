@@ -5,6 +5,7 @@
  * all, and refreshes repeat in the background until one is quick again, or nothing scrapes. */
 #include "http/cluster.h"
 
+#include "base/quote.h"
 #include "rules/key.h"
 #include "fs/core/store/backend_node.h"
 
@@ -229,7 +230,7 @@ static void reply_verdict(struct exchange *exchange, const struct cluster_view *
     json_object_set_new(verdict, "age_seconds", json_integer((json_int_t)view->age_s));
     char *text = verdict ? json_dumps(verdict, 0) : NULL;
     if (text != NULL)
-        reply_text(exchange, 200, "application/json", slice_str(text));
+        reply_text(exchange, 200, "application/json", slice_str(quote_json(text)));
     else
         reply_problem(exchange, 503, "this node was too slow to collect a verdict; try again");
     free(text);

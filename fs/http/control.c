@@ -1,5 +1,6 @@
 /* control: serves .toystore/: the node's reports as JSON, as in a mount, and a health check for
  * monitoring programs. */
+#include "base/quote.h"
 #include "http/cluster.h"
 #include "http/quorum_probe.h"
 
@@ -13,14 +14,16 @@
 static void reply_well(struct exchange *exchange)
 {
     char *text = toystore_report(http_node(exchange->http), "status");
-    json_t *status = text ? json_loads(text, 0, NULL) : NULL, *trouble;
+    json_t *status = text ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL, *trouble;
     struct buf out = {0};
     size_t index;
     buf_append(&out, "well\n", 5);
     json_array_foreach(json_object_get(status, "troubles"), index, trouble)
     {
-        struct slice line = slice_str(json_string_value(json_object_get(trouble, "text")));
-        buf_append(&out, line.data, line.size);
+        const json_t *sentence = json_object_get(trouble, "text");
+        const char *line =
+            quote_text_bytes(slice_of(json_string_value(sentence), json_string_length(sentence)));
+        buf_append(&out, line, strlen(line));
         buf_append(&out, "\n", 1);
     }
     reply_text(exchange, 200, "text/plain; charset=utf-8", buf_slice(&out));
@@ -50,7 +53,7 @@ static void reply_status(struct exchange *exchange, const struct cluster_view *c
     char *text = status ? json_dumps(status, 0) : NULL;
     struct buf out = {0};
     if (text != NULL) {
-        buf_append(&out, text, strlen(text));
+        quote_append_json(&out, slice_str(text));
         buf_append(&out, "\n", 1);
         reply_text(exchange, 200, "application/json", buf_slice(&out));
     } else {

@@ -1,4 +1,5 @@
 /* http: the life of one HTTP request, from its headers to its response. */
+#include "base/quote.h"
 #include "http/exchange.h"
 
 #include "http/cluster.h"
@@ -367,11 +368,14 @@ void reply_problem(struct exchange *exchange, unsigned status, const char *forma
     char line[600];
     va_list args;
     va_start(args, format);
-    int size = vsnprintf(line, sizeof line - 1, format, args);
+    vsnprintf(line, sizeof line, format, args);
     va_end(args);
-    size_t used = min_size((size_t)size, sizeof line - 2);
-    line[used] = '\n';
-    reply_text(exchange, status, "text/plain; charset=utf-8", slice_of(line, used + 1));
+    struct buf body = {0};
+    const char *text = quote_text(line);
+    buf_append(&body, text, strlen(text));
+    buf_append(&body, "\n", 1);
+    reply_text(exchange, status, "text/plain; charset=utf-8", buf_slice(&body));
+    buf_free(&body);
 }
 
 static const struct {

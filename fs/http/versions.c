@@ -4,6 +4,7 @@
  * The path is inspected in the present, and then in each snapshot from the newest to the oldest.
  * A version that is corrupt or was not kept gets a row with its error. Any other failure fails the
  * request, because a partial list would look complete. */
+#include "base/quote.h"
 #include "http/html.h"
 #include "fs/core/store/snapshot.h"
 #include "vfs/vfs_fingerprint.h"
@@ -49,12 +50,8 @@ static bool snapshots_are_on(const struct versions *versions)
 static json_t *version_json(const struct file_version *version)
 {
     json_t *snapshot = version->snapshot_us ? json_integer((json_int_t)version->snapshot_us) : NULL;
-    if (version->error) {
-        json_t *why = json_string(version->error); /* NULL if it quotes a name that is not UTF-8 */
-        return json_pack("{s:o*, s:o}", "snapshot", snapshot, "error",
-                         why ? why
-                             : json_string("this version is unreadable; see toystore status"));
-    }
+    if (version->error)
+        return json_pack("{s:o*, s:s}", "snapshot", snapshot, "error", quote_text(version->error));
     return json_pack("{s:o*, s:I, s:I}", "snapshot", snapshot, "size", (json_int_t)version->size,
                      "mtime_ms",
                      (json_int_t)version->mtime.tv_sec * 1000 + version->mtime.tv_nsec / 1000000);

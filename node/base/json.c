@@ -12,21 +12,6 @@ static void append_text(struct buf *out, const char *text)
     buf_append(out, text, strlen(text));
 }
 
-void json_append_safe(struct buf *out, struct slice encoded)
-{
-    for (size_t at = 0, size = 0; at < encoded.size; at += max_size(size, 1)) {
-        uint32_t character = 0xfffd;
-        size = quote_decode(slice_of(encoded.data + at, encoded.size - at), &character);
-        if (size > 0 && (character < 0x20 || !quote_is_unsafe_character(character))) {
-            buf_append(out, encoded.data + at, size);
-        } else {
-            char escaped[16];
-            snprintf(escaped, sizeof escaped, "\\u%04x", character);
-            append_text(out, escaped);
-        }
-    }
-}
-
 /* Appends `text` as the inside of a string. */
 static void append_characters(struct buf *out, struct slice text)
 {
@@ -37,12 +22,12 @@ static void append_characters(struct buf *out, struct slice text)
             continue;
         char escaped[8];
         snprintf(escaped, sizeof escaped, byte < 0x20 ? "\\u%04x" : "\\%c", byte);
-        json_append_safe(out, slice_of(text.data + start, at - start));
+        quote_append_json(out, slice_of(text.data + start, at - start));
         append_text(out, escaped);
         start = at + 1;
     }
     if (start < text.size)
-        json_append_safe(out, slice_of(text.data + start, text.size - start));
+        quote_append_json(out, slice_of(text.data + start, text.size - start));
 }
 
 static void append_string(struct buf *out, struct slice text)
@@ -76,16 +61,41 @@ void json_close(struct json *json, char bracket)
     json->comma = true;
 }
 
-void json_bytes(struct json *json, const char *name, struct slice text)
+static void begin_hex(struct json *json, const char *name)
 {
-    begin(json, name);
-    append_string(json->out, text);
-    if (name == NULL || quote_is_utf8(text))
-        return;
     append_text(json->out, ", \"");
     append_characters(json->out, slice_str(name));
     append_text(json->out, "_hex\": ");
-    append_string(json->out, slice_str(quote_hex(text)));
+}
+
+void json_bytes(struct json *json, const char *name, struct slice text)
+{
+    bool has_hex = name != NULL && !quote_is_utf8(text);
+    begin(json, name);
+    append_string(json->out, text);
+    if (has_hex) {
+        begin_hex(json, name);
+        append_string(json->out, slice_str(quote_hex(text)));
+    }
+}
+
+void json_names(struct json *json, const char *name, const struct slice *names, size_t count)
+{
+    bool is_utf8 = true;
+    json_open(json, name, '[');
+    for (size_t i = 0; i < count; i++) {
+        json_bytes(json, NULL, names[i]);
+        is_utf8 = is_utf8 && quote_is_utf8(names[i]);
+    }
+    json_close(json, ']');
+    if (is_utf8)
+        return;
+    begin_hex(json, name);
+    append_text(json->out, "[");
+    json->comma = false;
+    for (size_t i = 0; i < count; i++)
+        json_text(json, NULL, quote_hex(names[i]));
+    json_close(json, ']');
 }
 
 void json_text(struct json *json, const char *name, const char *text)

@@ -15,6 +15,8 @@ void json_close(struct json *json, char bracket);                  /* '}' or ']'
 /* Writes any bytes as a string. Bytes that are not UTF-8 are written with the escapes of C, and
  * inside an object the key `name` + "_hex" follows with their hexadecimal form. */
 void json_bytes(struct json *json, const char *name, struct slice text);
+/* Writes an array of names. If one is not UTF-8, the array `name` + "_hex" follows with all. */
+void json_names(struct json *json, const char *name, const struct slice *names, size_t count);
 void json_text(struct json *json, const char *name, const char *text);
 void json_u64(struct json *json, const char *name, uint64_t value);
 void json_i64(struct json *json, const char *name, int64_t value);
@@ -25,9 +27,5 @@ void json_null(struct json *json, const char *name);
 void json_hex64(struct json *json, const char *name, uint64_t value); /* 16 digits, a string */
 __attribute__((format(printf, 3, 4))) void json_format(struct json *json, const char *name,
                                                        const char *format, ...);
-
-/* Appends text that is JSON already, with \u escapes for the characters that JSON allows in a
- * string but that are unsafe on a terminal; see quote.h. */
-void json_append_safe(struct buf *out, struct slice encoded);
 
 #endif

@@ -1,9 +1,8 @@
 /* Quotes names; see quote.h. Each thread reuses a ring of buffers, which is freed when it ends. */
 #include "base/quote.h"
 
-#include "base/buf.h"
-
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 struct results {
@@ -204,14 +203,58 @@ const char *quote_text(const char *text)
     return quote_text_bytes(slice_str(text));
 }
 
+const char *quote_nothing(struct slice bytes)
+{
+    struct buf *out = result_begin(bytes.size);
+    buf_append(out, bytes.data, bytes.size);
+    return result_end(out);
+}
+
+/* ---- JSON ---- */
+
+static const char digits[] = "0123456789abcdef";
+
 const char *quote_hex(struct slice bytes)
 {
-    static const char digits[] = "0123456789abcdef";
     struct buf *out = result_begin(2 * bytes.size);
     for (size_t at = 0; at < bytes.size; at++) {
         buf_append(out, &digits[bytes.data[at] >> 4], 1);
         buf_append(out, &digits[bytes.data[at] & 0xf], 1);
     }
+    return result_end(out);
+}
+
+struct slice quote_unhex(const char *hex)
+{
+    size_t size = strspn(hex, digits) / 2;
+    struct buf *out = result_begin(size);
+    for (size_t at = 0; at < size; at++) {
+        uint8_t byte = (uint8_t)((strchr(digits, hex[2 * at]) - digits) * 16 +
+                                 (strchr(digits, hex[2 * at + 1]) - digits));
+        buf_append(out, &byte, 1);
+    }
+    return slice_of(result_end(out), size);
+}
+
+void quote_append_json(struct buf *out, struct slice encoded)
+{
+    for (size_t at = 0, size = 0; at < encoded.size; at += max_size(size, 1)) {
+        uint32_t character = 0xfffd;
+        size = quote_decode(slice_of(encoded.data + at, encoded.size - at), &character);
+        if (size > 0 && (character < 0x20 || !quote_is_unsafe_character(character))) {
+            buf_append(out, encoded.data + at, size);
+        } else {
+            char escaped[16];
+            snprintf(escaped, sizeof escaped, "\\u%04x", character);
+            append(out, escaped);
+        }
+    }
+}
+
+const char *quote_json(const char *encoded)
+{
+    struct buf *out = result_begin(strlen("\\u007f") * strlen(encoded));
+    quote_append_json(out, slice_str(encoded));
     return result_end(out);
 }
 

@@ -11,7 +11,7 @@
 #ifndef TOYSTORE_BASE_QUOTE_H
 #define TOYSTORE_BASE_QUOTE_H
 
-#include "base/base.h"
+#include "base/buf.h"
 
 enum { QUOTE_RESULTS = 16 };
 
@@ -40,6 +40,16 @@ const char *quote_text_bytes(struct slice text);
  * key with the suffix "_hex" has its quote_hex(). json_bytes() in json.h does that. */
 bool quote_is_utf8(struct slice bytes);
 const char *quote_hex(struct slice bytes);
+/* Reverses quote_hex(), up to the first character that is no digit. The bytes are not safe to
+ * print. They end with a NUL, and last like the other results. */
+struct slice quote_unhex(const char *hex);
+/* For text that is JSON already: gives \u escapes to the unsafe characters that JSON allows in a
+ * string. The value stays the same. */
+const char *quote_json(const char *encoded);
+void quote_append_json(struct buf *out, struct slice encoded);
+
+/* Returns a copy of `bytes`, for a caller that has found that they need no quoting. */
+const char *quote_nothing(struct slice bytes);
 
 /* Returns true if `bytes` has no unsafe character. */
 bool quote_is_safe(struct slice bytes);

@@ -1,6 +1,8 @@
 /* history_edit: see history_edit.h. */
 #include "rules/history_edit.h"
 
+#include "base/quote.h"
+
 #include <stdio.h>
 
 #define SECOND_US 1000000ull
@@ -372,10 +374,10 @@ uint32_t history_hold_minutes(const struct history_settings *settings)
 bool history_name_is_valid(struct slice name)
 {
     for (size_t i = 0; i < name.size; i++)
-        if (name.data[i] == '/' || name.data[i] < ' ' || name.data[i] == 0x7f)
+        if (name.data[i] == '/')
             return false;
     return name.size > 0 && name.size <= SNAPSHOT_NAME_SIZE_MAX && name.data[0] != '.' &&
-           (name.data[0] < '0' || name.data[0] > '9');
+           (name.data[0] < '0' || name.data[0] > '9') && quote_is_safe(name);
 }
 
 struct snapshot history_next_minute(const struct history_settings *settings, uint64_t after_us)

@@ -71,8 +71,8 @@ struct snapshot_owner {
 };
 
 #define HISTORY_NAME_RULE                                                                          \
-    "a snapshot name has 1 to 64 bytes, no slash or control character, and does not begin with "   \
-    "a digit or a dot"
+    "a snapshot name has 1 to 64 bytes of UTF-8, no slash or control character, and does not "     \
+    "begin with a digit or a dot"
 bool history_name_is_valid(struct slice name);
 /* Returns an awaited snapshot for the first full minute after the logical time `after_us` that
  * every node keeps versions for. It does not add the snapshot. */

@@ -1,6 +1,7 @@
 /* Blocking reads of a bucket's settings and versions; see bucket.h. */
 #include "cli/buckets/bucket.h"
 
+#include "cli/cli.h"
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_snapshots.h"
 #include "vfs/vfs_sync.h"
@@ -44,8 +45,8 @@ void bucket_report(const struct bucket *bucket, const char *key, const struct ve
     if (id)
         version_id_format(id, version);
     if (!store_io_failed(bucket->io))
-        fprintf(stderr, "toystore: %s: %s%s%s%s\n", *path ? path : ".", id ? "version " : "",
-                version, id ? ": " : "", text);
+        cli_say("%s: %s%s%s%s", *path ? quote_name(path) : ".", id ? "version " : "", version,
+                id ? ": " : "", text);
     free(path);
 }
 

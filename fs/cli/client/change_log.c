@@ -62,7 +62,7 @@ static void warn(const struct logged_change *change, enum toystore_status status
               "an older release\n",
               stderr);
     else if (change->state == LOGGED_REFUSED)
-        fprintf(stderr, "toystore: warning: toystore log will not list this change: %s\n",
+        cli_say("warning: toystore log will not list this change: %s",
                 status == TOYSTORE_BUSY ? "too many changes wait for it; see toystore status"
                                         : toystore_status_meaning(status));
     else if (status == TOYSTORE_TIMEOUT)

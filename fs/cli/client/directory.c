@@ -63,10 +63,9 @@ bool directory_has_moved(struct cli *cli, const struct op_id *file, struct slice
     bool found = directory_find(cli, text, &directory);
     bool moved = found ? !op_id_equal(&directory.file, file) : directory_is_gone(&directory);
     if (!found && !moved)
-        fprintf(stderr, "toystore: %s: cannot check whether the %s is still at this path: %s\n",
-                text, setting,
-                directory.lookup.error == -EPIPE ? remote_error(cli->remote)
-                                                 : directory.lookup.why);
+        cli_say(
+            "%s: cannot check whether the %s is still at this path: %s", quote_name(text), setting,
+            directory.lookup.error == -EPIPE ? remote_error(cli->remote) : directory.lookup.why);
     directory_free(&directory);
     free(text);
     return moved;

@@ -3,6 +3,7 @@
 #include "cli/client/health.h"
 
 #include "base/hash.h"
+#include "cli/cli.h"
 #include "cli/client/loss_record.h"
 #include "cli/client/waiting.h"
 #include "verdict/fields.h"
@@ -174,7 +175,7 @@ void health_print_warnings(const struct health *health, enum health_warnings whi
                                              field_text(warning, "line"));
             if (!repeats && field_is_true(warning, "advisory") == advisory_in_pass[pass] &&
                 (which == ALL_WARNINGS || !is_condition(&health->verdict, warning)))
-                fprintf(stderr, "toystore: %s\n", field_text(warning, "line"));
+                cli_say("%s", field_text(warning, "line"));
         }
 }
 

@@ -108,7 +108,8 @@ int lookup_fail(struct cli *cli, const char *path, const struct lookup *lookup)
     if (lookup->error == -EPIPE)
         cli_finish(cli, false);
     else if (lookup_is_absent(lookup) && cli->at != NULL)
-        fprintf(stderr, "toystore: %s: %s in the snapshot (--at %s)\n", path, lookup->why, cli->at);
+        cli_say("%s: %s in the snapshot (--at %s)", quote_name(path), lookup->why,
+                quote_name(cli->at));
     else
         cli_complain(path, lookup->why);
     cli->exit_status = lookup->exit_status;

@@ -68,9 +68,8 @@ static enum toystore_status find_loss(struct guard_check *check, const struct re
 
 static int refuse_unchecked(const char *copy, const char *failure, const char *cause)
 {
-    fprintf(stderr,
-            "toystore: refused: %s, so the %s could take lost files for deleted ones%s%s; see "
-            "toystore status, and try again\n",
+    cli_say("refused: %s, so the %s could take lost files for deleted ones%s%s; see "
+            "toystore status, and try again",
             failure, copy, *cause != '\0' ? ": " : "", cause);
     return EXIT_NO_QUORUM;
 }
@@ -87,15 +86,14 @@ static int check_record(struct guard_check *check, const char *copy,
     if (check->found == NULL)
         return EXIT_DONE;
     unsigned long long number = check->found->number;
-    fprintf(stderr,
-            "toystore: refused: loss %llu of this cluster %s%s, so the %s would take lost files "
+    cli_say("refused: loss %llu of this cluster %s%s, so the %s would take lost files "
             "for deleted ones, and may have their only copies. See toystore losses, restore the "
-            "missing files from the %s first, and then run: toystore losses --acknowledge %llu\n",
+            "missing files from the %s first, and then run: toystore losses --acknowledge %llu",
             number,
             check->path != NULL             ? "names "
             : loss_is_unnamed(check->found) ? "names no files"
                                             : "names only some of its files",
-            check->path != NULL ? check->path : "", copy, copy, number);
+            check->path != NULL ? quote_name(check->path) : "", copy, copy, number);
     return EXIT_NO;
 }
 

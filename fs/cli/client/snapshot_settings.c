@@ -189,7 +189,7 @@ static bool turn_off(struct cli *cli, struct stored_settings *stored, void *arg)
     if (settings->name_count > 0) {
         fputs("toystore: cannot turn history off, because named snapshots would be lost:", stderr);
         for (size_t i = 0; i < settings->name_count; i++)
-            fprintf(stderr, "%s %s", i > 0 ? "," : "", settings->names[i].text);
+            fprintf(stderr, "%s %s", i > 0 ? "," : "", quote_name(settings->names[i].text));
         fputs("; release each first with toystore snapshot --release NAME\n", stderr);
         cli->exit_status = EXIT_NO;
         return false;
@@ -203,7 +203,7 @@ int config_history_change(struct cli *cli, const char *word)
     char first[SNAPSHOT_TEXT_SIZE] = "";
     bool on = strcmp(word, "on") == 0;
     if (!on && strcmp(word, "off") != 0) {
-        fprintf(stderr, "toystore: history is on or off, not %s\n", word);
+        cli_say("history is on or off, not %s", quote_name(word));
         return EXIT_USAGE;
     }
     if (on && !cluster_must_allow(cli, PROTOCOL_PAST, "cannot turn history on"))
@@ -211,7 +211,7 @@ int config_history_change(struct cli *cli, const char *word)
     struct logged_change logged = change_describe("setting", "set history to %s", word);
     int status = settings_change_logged(cli, &logged, on ? turn_on : turn_off, first);
     if (status == EXIT_DONE && first[0] != '\0')
-        fprintf(stderr, "toystore: the first automatic snapshot is taken at %s UTC\n", first);
+        cli_say("the first automatic snapshot is taken at %s UTC", first);
     return status;
 }
 
@@ -248,7 +248,7 @@ int config_retention_change(struct cli *cli, const char *word)
     struct schedule schedule;
     const char *why = schedule_parse(word, &schedule);
     if (why != NULL) {
-        fprintf(stderr, "toystore: invalid retention \"%s\": %s\n", word, why);
+        cli_say("invalid retention \"%s\": %s", quote_escaped(slice_str(word)), why);
         return EXIT_USAGE;
     }
     if (!cluster_must_allow(cli, PROTOCOL_SEALS, "cannot change the retention"))
@@ -284,7 +284,7 @@ int config_limit_change(struct cli *cli, const char *word)
     if (why == NULL && !none && bytes == 0)
         why = "use `none` for no limit, or `config retention none` for no automatic snapshots";
     if (why != NULL) {
-        fprintf(stderr, "toystore: invalid size \"%s\": %s\n", word, why);
+        cli_say("invalid size \"%s\": %s", quote_escaped(slice_str(word)), why);
         return EXIT_USAGE;
     }
     if (!cluster_must_allow(cli, PROTOCOL_SEALS, "cannot limit the space of snapshots"))

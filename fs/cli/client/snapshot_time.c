@@ -1,6 +1,8 @@
 /* Selects the snapshot that --at names, from the node's report "moments". */
 #include "cli/client/snapshot_time.h"
 
+#include "cli/client/snapshot_settings.h"
+#include "cli/json_names.h"
 #include "cli/parse/when.h"
 
 #include <ctype.h>
@@ -9,7 +11,7 @@
 
 int snapshots_print_failure(enum toystore_status status, const char *text)
 {
-    fprintf(stderr, "toystore: cannot list the snapshots: %s; see toystore status\n",
+    cli_say("cannot list the snapshots: %s; see toystore status",
             status == TOYSTORE_OK ? "the node's reply is malformed"
             : text && text[0]     ? text
                                   : toystore_status_meaning(status));
@@ -69,7 +71,7 @@ static const json_t *find_listed(const json_t *snapshots, const char *word)
             return snapshot;
         json_array_foreach(json_object_get(snapshot, "names"), j, name)
         {
-            if (json_is_string(name) && strcmp(json_string_value(name), word) == 0)
+            if (json_is_string(name) && strcmp(json_names_get_at(snapshot, "names", j), word) == 0)
                 return snapshot;
         }
     }
@@ -94,19 +96,17 @@ static const json_t *find_by_time(const json_t *report, const char *word, struct
             after = snapshot;
     }
     if (before != NULL && when.kind != WHEN_EXACT)
-        fprintf(stderr, "toystore: as of %s UTC\n", time_of(before));
+        cli_say("as of %s UTC", time_of(before));
     if (before != NULL && (when.kind != WHEN_EXACT || us_of(before) == us))
         return before;
 
     if (before == NULL && after == NULL)
         snapshots_print_none();
     else if (before == NULL)
-        fprintf(stderr, "toystore: %s: no snapshot is that old; the oldest is %s UTC\n", word,
-                time_of(after));
+        cli_say("%s: no snapshot is that old; the oldest is %s UTC", word, time_of(after));
     else
-        fprintf(stderr,
-                "toystore: %s: no snapshot has exactly this time; the nearest %s %s%s%s UTC. "
-                "Append Z or another zone to select the last one before it\n",
+        cli_say("%s: no snapshot has exactly this time; the nearest %s %s%s%s UTC. "
+                "Append Z or another zone to select the last one before it",
                 word, after ? "are" : "is", time_of(before), after ? " and " : "",
                 after ? time_of(after) : "");
     return NULL;
@@ -123,17 +123,42 @@ static const json_t *moment_select(const json_t *report, const char *word)
     if (why == NULL)
         return find_by_time(report, word, when);
     if (isdigit((unsigned char)word[0])) /* no name begins with a digit */
-        fprintf(stderr, "toystore: invalid time \"%s\": %s\n", word, why);
+        cli_say("invalid time \"%s\": %s", quote_escaped(slice_str(word)), why);
     else
-        fprintf(stderr,
-                "toystore: no such snapshot: \"%s\"; use a name from toystore history, a time such "
-                "as 2026-12-24T13:05Z, or an age such as 2h\n",
-                word);
+        cli_say("no such snapshot: \"%s\"; use a name from toystore history, a time such "
+                "as 2026-12-24T13:05Z, or an age such as 2h",
+                quote_escaped(slice_str(word)));
     return NULL;
+}
+
+/* Earlier releases accepted names that are not UTF-8, and their nodes list such a name with U+FFFD.
+ * Returns the time of that snapshot from the stored settings, or 0 if there is none. */
+static uint64_t find_stored(struct cli *cli, const char *word)
+{
+    struct stored_settings *stored = settings_fetch(cli);
+    const struct snapshot_name *name = stored ? history_find_name(&stored->settings, word) : NULL;
+    const struct snapshot *found = name ? history_find_at(&stored->settings, name->at_us) : NULL;
+    uint64_t time_us = found != NULL && found->state == SNAPSHOT_SEALED ? found->time_us : 0;
+    free(stored);
+    return time_us;
+}
+
+bool snapshot_may_be_meant(struct cli *cli, const char *word)
+{
+    struct when when;
+    if (when_parse(word, &when) == NULL)
+        return true;
+    json_t *report = snapshots_fetch(cli);
+    bool is_listed = find_listed(json_object_get(report, "moments"), word) != NULL;
+    json_decref(report);
+    return is_listed;
 }
 
 bool snapshot_switch_to(struct cli *cli, const char *word)
 {
+    uint64_t stored_us = quote_is_utf8(slice_str(word)) ? 0 : find_stored(cli, word);
+    if (stored_us != 0)
+        return snapshot_hold_and_switch(cli, stored_us);
     json_t *report = snapshots_fetch(cli);
     if (report == NULL)
         return false;

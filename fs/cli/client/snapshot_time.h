@@ -17,6 +17,8 @@ int snapshots_print_failure(enum toystore_status status, const char *text);
  * parse/when.h. Unless the word is that snapshot's name or exact time, standard error names the
  * choice. Returns false after printing the cause and setting cli->exit_status. */
 bool snapshot_switch_to(struct cli *cli, const char *word);
+/* Returns true if `word` is the name of a snapshot, a time or an age. */
+bool snapshot_may_be_meant(struct cli *cli, const char *word);
 /* Prints that no snapshot exists yet. */
 void snapshots_print_none(void);
 

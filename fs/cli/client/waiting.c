@@ -1,6 +1,8 @@
 /* waiting: see waiting.h. A command has one thread, and one wait at a time. */
 #include "cli/client/waiting.h"
 
+#include "base/quote.h"
+
 #include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -53,7 +55,8 @@ static bool have_same_words(const char *one, const char *other)
 static void say(const char *line)
 {
     /* On a terminal, the line replaces a progress bar, which is then drawn again below it. */
-    fprintf(stderr, "%stoystore: waiting for %s\n", isatty(STDERR_FILENO) ? "\r\033[K" : "", line);
+    fprintf(stderr, "%stoystore: waiting for %s\n", isatty(STDERR_FILENO) ? "\r\033[K" : "",
+            quote_text(line));
     snprintf(waiting.said, sizeof waiting.said, "%s", line);
     waiting.quiet_since_ms = now_ms();
     waiting.lines++;

@@ -2,6 +2,8 @@
 #include "change.h"
 
 #include "base/hash.h"
+#include "base/output.h"
+#include "cli/cli.h"
 #include "cli/client/change_log.h"
 #include "cli/client/health.h"
 #include "cli/client/waiting.h"
@@ -27,7 +29,7 @@ enum {
 
 static int lost(const char *node, const struct remote *remote)
 {
-    fprintf(stderr, "toystore: %s: %s\n", node, remote_error(remote));
+    cli_say("%s: %s", node, remote_error(remote));
     return NO_NODE;
 }
 
@@ -35,7 +37,7 @@ static int lost(const char *node, const struct remote *remote)
 static void say_troubles(struct remote *remote)
 {
     struct health health;
-    fflush(stdout);
+    output_flush();
     health_ask(remote, &health);
     health_print_warnings(&health, WITHOUT_CONDITIONS);
     health_free(&health);
@@ -86,8 +88,7 @@ static bool send_change(struct remote *remote, const char *what, const char *mem
             health_free(&health);
         }
         if (stall_ms(&stall, work_mark + hash64(slice_str(*ret_message))) > limit_ms) {
-            fprintf(stderr, "toystore: %s was not removed: no progress for %u s\n", member,
-                    limit_ms / 1000);
+            cli_say("%s was not removed: no progress for %u s", member, limit_ms / 1000);
             return true;
         }
         waiting_for("proof that removing %s loses no data", member);
@@ -107,9 +108,8 @@ static int ask_unlogged(struct remote *remote, const char *node, const char *wha
     bool is_alive = send_change(remote, what, member, options, &status, &message);
     waiting_end();
     if (!is_alive) {
-        fprintf(stderr,
-                "toystore: %s: %s; the node may have accepted the change, and it is safe to repeat "
-                "the command\n",
+        cli_say("%s: %s; the node may have accepted the change, and it is safe to repeat "
+                "the command",
                 node, remote_error(remote));
         return UNKNOWN;
     }
@@ -117,9 +117,9 @@ static int ask_unlogged(struct remote *remote, const char *node, const char *wha
         result = refused(status);
     bool of_member = member[0] && strcmp(what, "copies") != 0;
     if (message && message[0])
-        fprintf(stderr, "toystore: %s: %s\n", of_member ? member : node, message);
+        cli_say("%s: %s", quote_name(of_member ? member : node), message);
     else if (result != DONE)
-        fprintf(stderr, "toystore: %s: %s\n", node, toystore_status_meaning(status));
+        cli_say("%s: %s", node, toystore_status_meaning(status));
     free(message);
     return result;
 }
@@ -186,7 +186,7 @@ static bool has_stalled(struct stall *stall, const struct health *health)
     unsigned limit_ms = obstacle != NULL ? WAITING_BLOCKED_MS : WAITING_STALLED_MS;
     if (stall_ms(stall, health->work_mark) <= limit_ms)
         return false;
-    fprintf(stderr, "toystore: the change has made no progress for %u s: %s\n", limit_ms / 1000,
+    cli_say("the change has made no progress for %u s: %s", limit_ms / 1000,
             obstacle != NULL                    ? field_text(obstacle, "line")
             : *health_condition(health) != '\0' ? health_condition(health)
                                                 : "see toystore status");
@@ -214,9 +214,8 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
             status = NOT_WELL;
         bool over = status != DONE || done(&health);
         if (status != DONE)
-            fprintf(stderr,
-                    "toystore: the change was accepted and continues in the cluster; to follow it, "
-                    "run %s\n",
+            cli_say("the change was accepted and continues in the cluster; to follow it, "
+                    "run %s",
                     again);
         if (over && status == DONE && health.verdict.lacks_chunks && done != has_left) {
             health_print_warnings(&health, WITHOUT_CONDITIONS);
@@ -239,7 +238,7 @@ static void say_who_is_away(const json_t *status)
 {
     const json_t *absent = json_object_get(status, "absent");
     for (size_t i = 0; i < json_array_size(absent); i++)
-        fprintf(stderr, "toystore: %s does not answer; the decommission may have to wait for it\n",
+        cli_say("%s does not answer; the decommission may have to wait for it",
                 json_string_value(json_array_get(absent, i)));
 }
 
@@ -249,7 +248,7 @@ static int confirm(const char *question)
     char answer[16] = "";
     if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
         return DONE;
-    fprintf(stderr, "%s [y/N] ", question);
+    fprintf(stderr, "%s [y/N] ", quote_text(question));
     if (fgets(answer, sizeof answer, stdin) && (answer[0] == 'y' || answer[0] == 'Y'))
         return DONE;
     fputs("toystore: nothing was changed\n", stderr);
@@ -259,7 +258,7 @@ static int confirm(const char *question)
 static int cannot_check(const struct remote *remote, const char *node, const char *fact)
 {
     const char *why = remote_error(remote);
-    fprintf(stderr, "toystore: %s: cannot find out %s: %s; nothing was changed\n", node, fact,
+    cli_say("%s: cannot find out %s: %s; nothing was changed", node, fact,
             why[0] ? why : "the node is not in a cluster yet");
     return NO_NODE;
 }
@@ -350,7 +349,7 @@ int change_leave(struct remote *remote, const char *node, const struct change_op
                      "It has left: all that it had has another home, and it may be stopped."));
     printf(WORDING("To make it a storage node again: toystore --node %s join\n",
                    "To make it a storing member again: toystore --node %s join\n"),
-           node);
+           quote_shell(node));
     return DONE;
 }
 
@@ -440,11 +439,10 @@ static int may_replace(struct remote *remote, const char *member, const char *wo
     if (remote_report(remote, "plan", slice_str(change), &status, &text) && status == TOYSTORE_OK)
         root = json_loads(text, 0, NULL);
     if (status == TOYSTORE_NOT_FOUND) {
-        fprintf(stderr, "toystore: %s\n", text && text[0] ? text : "no such member");
+        cli_say("%s", text && text[0] ? text : "no such member");
         result = NOT_WELL;
     } else if (root == NULL && joined) {
-        fprintf(stderr, "toystore: cannot check that %s and %s are different members: %s\n", member,
-                word,
+        cli_say("cannot check that %s and %s are different members: %s", member, word,
                 text && text[0]           ? text
                 : remote_error(remote)[0] ? remote_error(remote)
                                           : toystore_status_meaning(status));
@@ -458,9 +456,8 @@ static int may_replace(struct remote *remote, const char *member, const char *wo
                         : field_number(one, "will_own") == 0 && field_number(one, "owns") != 0;
         if (!goes || !is_called(one, newcomer))
             continue;
-        fprintf(stderr,
-                "toystore: replace %s %s: both name the same member; use the ids from toystore "
-                "members\n",
+        cli_say("replace %s %s: both name the same member; use the ids from toystore "
+                "members",
                 member, word);
         result = WRONG;
     }
@@ -500,9 +497,8 @@ static int check_roles(struct remote *remote, const char *node, const char *memb
     json_decref(members);
     if (!loses_copy)
         return DONE;
-    fprintf(stderr,
-            "toystore: %s is a witness, and cannot replace the data node %s; start a node without "
-            "--witness, or use toystore remove\n",
+    cli_say("%s is a witness, and cannot replace the data node %s; start a node without "
+            "--witness, or use toystore remove",
             newcomer, member);
     return NOT_WELL;
 }
@@ -542,22 +538,21 @@ static int wait_for(struct remote *remote, const char *node, const char *member,
         if (!alive)
             return lost(node, remote);
         if (watch_now_ms() >= end) {
-            fprintf(stderr, "toystore: %s has not joined the ring; %s\n", newcomer,
+            cli_say("%s has not joined the ring; %s", quote_name(newcomer),
                     needs_force ? "nothing was changed"
                                 : "start it with --seed and an empty data directory");
             return NOT_WELL;
         }
         if (!said)
-            printf("waiting for %s to join\n", newcomer);
-        fflush(stdout);
+            printf("waiting for %s to join\n", quote_name(newcomer));
+        output_flush();
         said = true;
         waiting_for("%s to join the ring", newcomer);
         bool is_blocked =
             !*ret_removed && !needs_force && waits_for_removal(remote, member, newcomer);
         if (is_blocked && !options->force) {
-            fprintf(stderr,
-                    "toystore: too few nodes of the ring are running to admit %s; start %s, or if "
-                    "it is lost for good, repeat the command with --force\n",
+            cli_say("too few nodes of the ring are running to admit %s; start %s, or if "
+                    "it is lost for good, repeat the command with --force",
                     newcomer, member);
             needs_force = true;
         } else if (is_blocked) {
@@ -607,7 +602,7 @@ static int finish_removal(struct remote *remote, const char *node, const char *m
         return status;
     printf(WORDING("%s is removed, and the rebalance is complete.\n",
                    "%s is removed, and nothing moves any more.\n"),
-           member);
+           quote_name(member));
     say_troubles(remote);
     return status;
 }
@@ -640,14 +635,12 @@ static int confirm_copies(struct remote *remote, const char *node, size_t copies
     if (copies >= now)
         return DONE;
     if (down[0] != 0) {
-        fprintf(
-            stderr,
-            "toystore: cannot change copies to %zu while %s is down: some keys would lose their "
-            "quorum, and the change could not be undone; start or remove that member first\n",
-            copies, down);
+        cli_say("cannot change copies to %zu while %s is down: some keys would lose their "
+                "quorum, and the change could not be undone; start or remove that member first",
+                copies, down);
         return NOT_WELL;
     }
-    fprintf(stderr, "toystore: %s%s\n",
+    cli_say("%s%s",
             copies == 1 ? "with one copy, a failed disk loses its files for good"
                         : "with two copies, writes stop when a member fails",
             has_witness ? "; the witness goes on standby" : "");

@@ -1,6 +1,7 @@
 /* The command check, and the check with which repair ends. The node does the work; this file prints
  * its findings. */
 #include "base/json.h"
+#include "base/output.h"
 #include "cli/client/check_call.h"
 #include "cli/client/lookup.h"
 #include "cli/client/waiting.h"
@@ -11,6 +12,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -41,13 +43,13 @@ static void print_views(FILE *out, const struct check_finding *finding)
     fprintf(out, " (%s snapshot%s ", finding->live ? "now and in" : "only in",
             count > 1 ? "s" : "");
     for (uint32_t i = 0; i < count && wire_get_BYTES(&cursor, &name); i++)
-        fprintf(out, "%s%.*s", i > 0 ? ", " : "", (int)name.size, (const char *)name.data);
+        fprintf(out, "%s%s", i > 0 ? ", " : "", quote_name_bytes(name));
     fputc(')', out);
 }
 
 static void print_finding(FILE *out, const char *lead, const struct check_finding *finding)
 {
-    fprintf(out, "%s%.*s: ", lead, (int)finding->path.size, (const char *)finding->path.data);
+    fprintf(out, "%s%s: ", lead, quote_name_bytes(finding->path));
     if (finding->kind == CHECK_LOST)
         fputs("lost: no node has all of it", out);
     else if (finding->kind == CHECK_UNAVAILABLE)
@@ -90,7 +92,7 @@ static void print_grace(FILE *out, const char *lead, const struct check_report *
     fprintf(out, "%s%zu file%s without a name may belong to a mount that is paused or cut off",
             lead, report->grace.files, is_one ? "" : "s");
     if (mount.size > 0)
-        fprintf(out, ", such as %.*s", (int)mount.size, (const char *)mount.data);
+        fprintf(out, ", such as %s", quote_name_bytes(mount));
     fprintf(out,
             "; unless it returns, toystore repair puts %s into " LOST_FOUND " after about %" PRIu64
             " s\n",
@@ -124,7 +126,7 @@ static void print_findings(FILE *out, const char *lead, const struct check_repor
 static void print_problem(const struct check_summary *summary)
 {
     if (summary->problem.size > 0)
-        fprintf(stderr, "toystore: not everything was checked: %.*s\n", (int)summary->problem.size,
+        cli_say("not everything was checked: %.*s", (int)summary->problem.size,
                 (const char *)summary->problem.data);
 }
 
@@ -151,15 +153,16 @@ static void print_text(const struct check_report *report, size_t leftovers)
 static void put_finding(struct json *json, const struct check_finding *finding)
 {
     struct cursor cursor = cursor_of(finding->snapshots.items);
-    struct slice name;
+    struct slice *names = base_alloc((finding->snapshots.count + 1) * sizeof *names);
+    size_t count = 0;
     json_open(json, NULL, '{');
     json_text(json, "kind", kind_words[finding->kind]);
     json_bytes(json, "path", finding->path);
     json_bool(json, "live", finding->live);
-    json_open(json, "snapshots", '[');
-    for (uint32_t i = 0; i < finding->snapshots.count && wire_get_BYTES(&cursor, &name); i++)
-        json_bytes(json, NULL, name);
-    json_close(json, ']');
+    while (count < finding->snapshots.count && wire_get_BYTES(&cursor, &names[count]))
+        count++;
+    json_names(json, "snapshots", names, count);
+    free(names);
     if (finding->kind == CHECK_DEGRADED || finding->kind == CHECK_WRONG_LINKS) {
         json_u64(json, "found", finding->have);
         json_u64(json, "expected", finding->want);
@@ -222,7 +225,7 @@ int run_check(struct cli *cli)
         print_json(&report, leftovers);
     else
         print_text(&report, leftovers);
-    fflush(stdout);
+    output_flush();
     print_problem(&report.summary);
     int status = exit_status_of(&report);
     check_report_free(&report);

@@ -2,6 +2,8 @@
  * record of the cluster's settings. */
 #include "cli/cmd/class.h"
 
+#include "cli/columns.h"
+#include "cli/json_names.h"
 #include "fs/core/classes/class_list.h"
 #include "cli/client/directory.h"
 #include "cli/client/setting.h"
@@ -74,9 +76,9 @@ bool classes_each(struct cli *cli, void (*each)(void *arg, const struct class_it
 
 static json_t *item_json(const struct class_item *item, bool moved)
 {
-    json_t *one = json_pack("{s:o, s:b}", "path",
-                            json_stringn_nocheck((const char *)item->path.data, item->path.size),
-                            "moved", moved);
+    json_t *one = json_object();
+    json_names_set(one, "path", item->path);
+    json_object_set_new(one, "moved", json_boolean(moved));
     for (size_t i = 0; i < CLASS_SETTINGS; i++)
         json_object_set_new(one, class_words[i][0],
                             item->settings[i] == CLASS_INHERITED
@@ -97,7 +99,7 @@ static void print_row(const struct class_item *item, bool moved)
     else if (item->path.size == 0)
         puts("/");
     else
-        printf("%.*s%s\n", (int)item->path.size, (const char *)item->path.data,
+        printf("%s%s\n", columns_listed_name(item->path),
                moved ? " (renamed or removed since)" : "");
 }
 
@@ -125,8 +127,7 @@ static int show(struct cli *cli, const struct directory *directory)
     }
     bool none = json_array_size(all) == 0;
     if (cli->json) {
-        json_dumpf(all, stdout, 0);
-        puts("");
+        json_names_print(all, 0);
     } else if (none && directory == NULL) {
         fputs("toystore: no classes are set; all data is stored as compressed copies\n", stderr);
     }

@@ -71,9 +71,8 @@ static bool agrees_with_node(struct clock_command *command)
     char own[UTC_TEXT_SIZE], node[UTC_TEXT_SIZE];
     format_time(wall_ns(command), own);
     utc_text((uint64_t)node_s * 1000000, true, node);
-    fprintf(stderr,
-            "toystore: not confirmed: this machine's clock shows %s, but the node's shows %s; "
-            "correct the wrong one first\n",
+    cli_say("not confirmed: this machine's clock shows %s, but the node's shows %s; "
+            "correct the wrong one first",
             own, node);
     command->cli->exit_status = EXIT_NO;
     return false;

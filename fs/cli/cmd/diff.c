@@ -18,9 +18,8 @@ static uint64_t hold_snapshot(struct cli *cli, const char *word)
     if (word != NULL) {
         snapshot_switch_to(cli, word);
     } else if (!snapshot_take_and_switch(cli, why, sizeof why) && cli->exit_status == EXIT_DONE) {
-        fprintf(stderr,
-                "toystore: cannot take a snapshot of the present: %s; --to compares with an "
-                "existing snapshot\n",
+        cli_say("cannot take a snapshot of the present: %s; --to compares with an "
+                "existing snapshot",
                 why[0] != '\0' ? why : "history is off");
         cli->exit_status = EXIT_NO_QUORUM;
     }
@@ -37,7 +36,9 @@ static void side_on_failure(struct scanned_tree *scanned)
                  "cannot be compared, because a part is unreadable; see toystore check");
 }
 
-static void side_read(struct diff_side *side, const struct run *run, uint64_t time_us)
+/* Returns false if a symbolic link in the path cannot be followed. */
+static bool side_read(struct diff_side *side, const struct run *run, uint64_t time_us,
+                      unsigned path_flags)
 {
     struct stored_settings *stored = settings_fetch(run->cli);
     if (stored == NULL)
@@ -46,10 +47,17 @@ static void side_read(struct diff_side *side, const struct run *run, uint64_t ti
     side->is_complete = snapshot != NULL && snapshot->complete;
     free(stored);
     scanned_tree_open_snapshot(&side->files, run, time_us, DAMAGE_STOPS_COMPARISON);
-    side->exists = scanned_tree_find_any(&side->files, run->directory);
+    int error = scanned_tree_find_any(&side->files, run->directory, path_flags);
+    side->exists = error == 0;
     side->files.on_failure = side_on_failure; /* not earlier: the path itself may be invalid */
     if (side->exists)
         scanned_tree_scan(&side->files, NULL);
+    return error != -EXDEV && error != -ELOOP;
+}
+
+static bool side_is_link(const struct diff_side *side)
+{
+    return side->exists && S_ISLNK(side->files.tree.entries[TREE_TOP].attr.mode);
 }
 
 /* Names each topmost directory from which the snapshot may omit files, and returns how many. */
@@ -62,10 +70,9 @@ static unsigned side_report_omissions(const struct diff_side *side)
             (i != TREE_TOP && diff_side_may_omit(side, tree->entries[i].parent)))
             continue;
         char *path = tree_path(tree, i, side->files.path);
-        fprintf(stderr,
-                "toystore: %s/: not all files were compared: this directory has had snapshots off, "
-                "and %s is an automatic snapshot; use a named one\n",
-                path, side->title);
+        cli_say("%s/: not all files were compared: this directory has had snapshots off, "
+                "and %s is an automatic snapshot; use a named one",
+                quote_name(path), quote_name(side->title));
         free(path);
         count++;
     }
@@ -100,19 +107,29 @@ static int account_for_losses(struct cli *cli, struct diff_list *list)
     return EXIT_NO;
 }
 
-static int compare_sides(struct cli *cli, struct diff_side *old, struct diff_side *new)
+/* Prints the differences of the sides, after those in `list`. Returns an exit status. */
+static int compare_sides(struct cli *cli, struct diff_side *old, struct diff_side *new,
+                         struct diff_list *list)
 {
-    struct diff_list list;
-    diff_list_compute(old, new, &list);
-    int status = account_for_losses(cli, &list);
+    diff_list_add(old, new, list);
+    int status = account_for_losses(cli, list);
     if (cli->json)
-        diff_print_json(&list);
+        diff_print_json(list);
     else
-        diff_print_text(&list);
-    diff_list_free(&list);
+        diff_print_text(list);
     unsigned omissions = side_report_omissions(old);
     omissions += side_report_omissions(new);
     return omissions > 0 ? EXIT_NO : status;
+}
+
+static void explain_missing(struct cli *cli, const struct diff_side *old,
+                            const struct diff_side *new, const char *path)
+{
+    cli_say("%s: no such file or directory in %s or in %s", quote_name(path),
+            quote_name(old->title), quote_name(new->title));
+    if (cli->to == NULL && snapshot_may_be_meant(cli, path))
+        cli_say("to compare two snapshots, run: toystore diff --to %s %s", quote_shell(path),
+                quote_shell_operand(slice_str(old->title)));
 }
 
 int run_diff(struct cli *cli)
@@ -128,14 +145,28 @@ int run_diff(struct cli *cli)
     if (new_us == 0)
         return cli->exit_status;
 
-    side_read(&old, &run, old_us);
-    side_read(&new, &run, new_us);
+    struct diff_list list = {0};
+    bool is_followed = side_read(&old, &run, old_us, VFS_FOLLOW_PARENTS);
+    is_followed = side_read(&new, &run, new_us, VFS_FOLLOW_PARENTS) && is_followed;
+    bool is_link = side_is_link(&old) && side_is_link(&new);
+    if (is_link) { /* compares the link itself, and then what it leads to */
+        diff_list_add(&old, &new, &list);
+        scanned_tree_close(&old.files);
+        scanned_tree_close(&new.files);
+        is_followed = side_read(&old, &run, old_us, VFS_FOLLOW);
+        is_followed = side_read(&new, &run, new_us, VFS_FOLLOW) && is_followed;
+        old.exists = old.exists && is_followed;
+        new.exists = new.exists &&is_followed;
+    }
     int status = EXIT_NO;
-    if (old.exists || new.exists)
-        status = compare_sides(cli, &old, &new);
-    else
-        fprintf(stderr, "toystore: %s: no such file or directory in %s or in %s\n", run.directory,
-                old.title, new.title);
+    if (!is_followed)
+        cli_say("%s: %sa symbolic link in this path is absolute, loops or leads out of the store",
+                quote_name(run.directory), is_link ? "only the link is compared: " : "");
+    if (is_link || (is_followed && (old.exists || new.exists)))
+        status = compare_sides(cli, &old, &new, &list);
+    else if (is_followed)
+        explain_missing(cli, &old, &new, run.directory);
+    diff_list_free(&list);
     scanned_tree_close(&old.files);
     scanned_tree_close(&new.files);
     return status;

@@ -214,9 +214,8 @@ static int compare_lines(const void *left, const void *right)
     return order != 0 ? order : (int)a->kind - (int)b->kind;
 }
 
-void diff_list_compute(struct diff_side *old, struct diff_side *new, struct diff_list *ret)
+void diff_list_add(struct diff_side *old, struct diff_side *new, struct diff_list *list)
 {
-    *ret = (struct diff_list){0};
     struct matcher matcher = {.old_side = old,
                               .new_side = new,
                               .old = &old->files.tree,
@@ -224,17 +223,17 @@ void diff_list_compute(struct diff_side *old, struct diff_side *new, struct diff
                               .earlier = diff_pair(&old->files.tree, &new->files.tree),
                               .old_of_new = tree_new_table(&new->files.tree),
                               .new_of_old = tree_new_table(&old->files.tree),
-                              .list = ret};
+                              .list = list};
     if (old->exists && new->exists) {
         match_kept(&matcher);
         match_renamed(&matcher);
         match_replaced(&matcher);
         list_matched(&matcher);
     }
-    list_unmatched(ret, DIFF_REMOVED, old, matcher.new_of_old, new);
-    list_unmatched(ret, DIFF_ADDED, new, matcher.old_of_new, old);
-    if (ret->count > 0)
-        qsort(ret->lines, ret->count, sizeof *ret->lines, compare_lines);
+    list_unmatched(list, DIFF_REMOVED, old, matcher.new_of_old, new);
+    list_unmatched(list, DIFF_ADDED, new, matcher.old_of_new, old);
+    if (list->count > 0)
+        qsort(list->lines, list->count, sizeof *list->lines, compare_lines);
     free(matcher.earlier);
     free(matcher.old_of_new);
     free(matcher.new_of_old);

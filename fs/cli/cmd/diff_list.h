@@ -46,9 +46,10 @@ struct diff_list {
 /* Returns true if the snapshot may omit transient files of this entry, which may be TREE_NONE. */
 bool diff_side_may_omit(const struct diff_side *side, uint32_t directory);
 
-/* Compares two trees that have been scanned. A file that one snapshot may have omitted is not
- * listed. Stops the run (run.h) if something cannot be read. The caller frees *ret. */
-void diff_list_compute(struct diff_side *old, struct diff_side *new, struct diff_list *ret);
+/* Compares two trees that have been scanned, and adds the differences to `list`, which begins all
+ * zero. A file that one snapshot may have omitted is not listed. Stops the run (run.h) if something
+ * cannot be read. */
+void diff_list_add(struct diff_side *old, struct diff_side *new, struct diff_list *list);
 void diff_list_free(struct diff_list *list);
 
 /* Both print the list to standard output, in the formats of toystore-snapshots(7). */

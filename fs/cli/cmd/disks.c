@@ -1,7 +1,9 @@
 /* disks: `toystore disks` lists the disks and data directories of all storage nodes, each of which
  * it asks directly. `toystore disks drain NODE PATH` empties a disk, and follows the progress. */
+#include "base/output.h"
 #include "cli/backup/progress.h"
 #include "cli/cli.h"
+#include "cli/json_names.h"
 #include "cli/parse/size.h"
 #include "cli/client/change_log.h"
 #include "cli/client/waiting.h"
@@ -23,6 +25,12 @@ static const char *text(const json_t *object, const char *name)
 {
     const char *value = json_string_value(json_object_get(object, name));
     return value != NULL ? value : "";
+}
+
+/* The path lasts like a result of quote.h. */
+static const char *path_of(const json_t *disk)
+{
+    return (const char *)json_names_get(disk, "path").data;
 }
 
 static bool is(const json_t *object, const char *name, const char *value)
@@ -99,15 +107,16 @@ static json_t *scrub_cell(const json_t *disk)
  * start as null, which is shown as "-". */
 static json_t *add_row(json_t *rows, const json_t *node, const char *path, const char *state)
 {
-    json_t *row = json_pack("{ss ss sn sn sn ss sn sn}", "node", text(node, "name"), "path", path,
-                            "size", "use", "data", "state", state, "missing", "last_scrub");
+    json_t *row = json_pack("{ss sn sn sn sn ss sn sn}", "node", text(node, "name"), "path", "size",
+                            "use", "data", "state", state, "missing", "last_scrub");
+    json_names_set(row, "path", slice_str(path));
     json_array_append_new(rows, row);
     return row;
 }
 
 static void add_disk(json_t *rows, const json_t *node, const json_t *disk)
 {
-    json_t *row = add_row(rows, node, text(disk, "path"), text(disk, "state"));
+    json_t *row = add_row(rows, node, path_of(disk), text(disk, "state"));
     json_int_t size = number(disk, "size_bytes");
     if (size > 0) {
         double used = (double)(size - number(disk, "free_bytes"));
@@ -162,15 +171,15 @@ static void print_notes(const json_t *node)
     for (size_t i = 0; i < json_array_size(disks); i++) {
         const json_t *disk = json_array_get(disks, i);
         if (text(disk, "problem")[0] != 0)
-            fprintf(stderr, "toystore: %s: %s: %s\n", text(node, "name"), text(disk, "path"),
+            cli_say("%s: %s: %s", text(node, "name"), quote_name(path_of(disk)),
                     text(disk, "problem"));
         if (text(disk, "file_system")[0] != 0 && !is(disk, "file_system", text(disk, "path")))
-            fprintf(stderr, "toystore: %s: %s shares its file system with %s, which counts once\n",
-                    text(node, "name"), text(disk, "path"), text(disk, "file_system"));
+            cli_say("%s: %s shares its file system with %s, which counts once", text(node, "name"),
+                    quote_name(path_of(disk)),
+                    quote_name_bytes(json_names_get(disk, "file_system")));
     }
     if (is_older(node))
-        fprintf(stderr, "toystore: %s does not report its data directory; upgrade the node\n",
-                text(node, "name"));
+        cli_say("%s does not report its data directory; upgrade the node", text(node, "name"));
 }
 
 static void print_nodes(const struct cli *cli, const json_t *nodes)
@@ -180,10 +189,10 @@ static void print_nodes(const struct cli *cli, const json_t *nodes)
         add_node(rows, json_array_get(nodes, i));
     char *out = json_dumps(cli->json ? nodes : rows, 0);
     if (cli->json)
-        puts(out);
+        puts(quote_json(out));
     else if (json_array_size(rows) > 0)
         render(out);
-    fflush(stdout);
+    output_flush();
     for (size_t i = 0; !cli->json && i < json_array_size(nodes); i++)
         print_notes(json_array_get(nodes, i));
     free(out);
@@ -254,7 +263,7 @@ static const json_t *find_disk(const json_t *report, const char *path)
     const json_t *found = NULL;
     for (size_t i = 0; i < json_array_size(disks); i++) {
         const json_t *disk = json_array_get(disks, i);
-        if (is(disk, "path", path) && (found == NULL || is(found, "state", "failed")))
+        if (strcmp(path_of(disk), path) == 0 && (found == NULL || is(found, "state", "failed")))
             found = disk;
     }
     return found;
@@ -284,15 +293,14 @@ static int judge_drain(const json_t *report, const char *path, struct progress *
                (problem[0] == 0 || is_fetching)) {
         progress_update(progress);
         waiting_for("%s to move %llu MiB off %s", text(report, "name"),
-                    (unsigned long long)(left >> 20), path);
+                    (unsigned long long)(left >> 20), quote_name(path));
         waiting_because(problem);
         return -1;
     }
     progress_end(progress);
-    fprintf(stderr,
-            "toystore: %s is not drained: %s; the node continues when it can (see toystore "
-            "status)\n",
-            path, problem[0] != 0 ? problem : text(disk, "state"));
+    cli_say("%s is not drained: %s; the node continues when it can (see toystore "
+            "status)",
+            quote_name(path), problem[0] != 0 ? problem : text(disk, "state"));
     return EXIT_NO;
 }
 
@@ -314,8 +322,8 @@ static int follow_drain(struct remote *remote, const json_t *member, const char 
               "it\n",
               stderr);
     if (status == EXIT_DONE)
-        printf("%s on %s is drained. Unless it is the data directory, you can remove it.\n", path,
-               text(member, "name"));
+        printf("%s on %s is drained. Unless it is the data directory, you can remove it.\n",
+               quote_name(path), quote_name(text(member, "name")));
     return status;
 }
 
@@ -339,7 +347,7 @@ static int start_drain(struct remote *remote, const json_t *member, const char *
     else if (find_disk(report, path) == NULL)
         why = "cannot follow the drain under this path; use the one from toystore disks";
     if (why != NULL)
-        fprintf(stderr, "toystore: %s: %s: %s\n", text(member, "name"), path, why);
+        cli_say("%s: %s: %s", text(member, "name"), quote_name(path), why);
     json_decref(report);
     free(body);
     if (!alive)

@@ -2,6 +2,7 @@
 #include "base/json.h"
 #include "cli/client/lookup.h"
 
+#include "cli/columns.h"
 #include "wire/messages.h"
 
 #include <stdio.h>
@@ -17,10 +18,8 @@ struct du {
 static void print_line(uint64_t bytes, uint64_t files, uint64_t directories, const char *path,
                        struct slice name)
 {
-    printf("%15llu %10llu %10llu  %s%s", (unsigned long long)bytes, (unsigned long long)files,
-           (unsigned long long)directories, path, path[0] && name.size ? "/" : "");
-    fwrite(name.data, 1, name.size, stdout);
-    puts(path[0] || name.size ? "" : "/");
+    printf("%15llu %10llu %10llu  %s\n", (unsigned long long)bytes, (unsigned long long)files,
+           (unsigned long long)directories, columns_listed_path(path, name));
 }
 
 static void print_table(const struct du *du, const struct sums *sums)

@@ -6,6 +6,8 @@
 
 #include "cli/backup/scan.h"
 #include "cli/client/version_walk.h"
+#include "cli/columns.h"
+#include "cli/json_names.h"
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_rewrite.h"
 #include "wire/messages.h"
@@ -216,12 +218,11 @@ static void print_json(const struct meter *meter)
     json_t *below = json_array();
     for (size_t i = 1; i < meter->line_count; i++) {
         json_t *one = line_json(&meter->lines[i]);
-        json_object_set_new(one, "name", json_string_nocheck(meter->lines[i].name));
+        json_names_set(one, "name", slice_str(meter->lines[i].name));
         json_array_append_new(below, one);
     }
     json_object_set_new(total, "below", below);
-    json_dumpf(total, stdout, 0);
-    puts("");
+    json_names_print(total, 0);
     json_decref(total);
 }
 
@@ -230,8 +231,8 @@ static void print_table(const struct meter *meter, const char *directory)
     printf("%15s %15s\n", "logical", "physical");
     for (size_t i = 0; i < meter->line_count; i++) {
         const struct line *line = &meter->lines[i];
-        printf("%15" PRIu64 " %15" PRIu64 "  %s%s%s\n", line->logical, line->physical, directory,
-               (*directory != '\0') == (i > 0) ? "/" : "", line->name);
+        printf("%15" PRIu64 " %15" PRIu64 "  %s\n", line->logical, line->physical,
+               columns_listed_path(directory, slice_str(line->name)));
     }
 }
 

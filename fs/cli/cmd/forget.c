@@ -210,8 +210,7 @@ static bool report_remains(const json_t *nodes, uint64_t serial)
                           : is_working(node, serial) ? "it is still compacting its database"
                                                      : text_of(node, "remains");
         if (why[0] != '\0')
-            fprintf(stderr, "toystore: old versions remain on the disk of %s: %s\n",
-                    text_of(node, "name"), why);
+            cli_say("old versions remain on the disk of %s: %s", text_of(node, "name"), why);
         clean = clean && why[0] == '\0';
     }
     return clean;
@@ -327,7 +326,7 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         return status;
     if (!forget->has_old_version)
         return say_no_old_version(cli, forget, true);
-    fprintf(stderr, "toystore: the old versions are erased from all snapshots and disks%s\n",
+    cli_say("the old versions are erased from all snapshots and disks%s",
             forget->stays ? "; if the file still exists under any name, its current contents stay"
                           : "");
     fputs("toystore: copies of the file, also those that share its data on disk (cp, undelete, S3 "

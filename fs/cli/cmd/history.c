@@ -4,6 +4,8 @@
 #include "cli/client/file_version.h"
 #include "cli/client/snapshot_time.h"
 #include "cli/client/snapshot_settings.h"
+#include "cli/columns.h"
+#include "cli/json_names.h"
 #include "rules/content_version.h"
 
 #include <stdio.h>
@@ -18,12 +20,6 @@ static const char *text_of(const json_t *object, const char *key)
 static uint64_t number_of(const json_t *object, const char *key)
 {
     return (uint64_t)json_integer_value(json_object_get(object, key));
-}
-
-static void print_json(const json_t *value)
-{
-    json_dumpf(value, stdout, 0);
-    puts("");
 }
 
 /* ---- the snapshots ---- */
@@ -50,7 +46,7 @@ static void print_space(const json_t *report)
            size_text(number_of(report, "bytes"), all));
     json_array_foreach(json_object_get(report, "named"), i, named)
     {
-        printf("Releasing %s would free about %s", text_of(named, "name"),
+        printf("Releasing %s would free about %s", quote_name_bytes(json_names_get(named, "name")),
                size_text(number_of(named, "exclusive_bytes"), own));
         if (number_of(named, "bytes") > number_of(named, "exclusive_bytes"))
             printf(", and %s more once other snapshots are gone",
@@ -68,7 +64,7 @@ static void print_snapshots(const json_t *report, bool terminal)
         printf("%s%s", text_of(snapshot, "time"), terminal ? " UTC" : "");
         json_array_foreach(json_object_get(snapshot, "names"), j, name)
         {
-            printf("  %s", json_string_value(name));
+            printf("  %s", columns_listed_name(slice_str(json_names_get_at(snapshot, "names", j))));
         }
         puts(json_is_true(json_object_get(snapshot, "gaps")) ? "  (has lost versions)" : "");
     }
@@ -143,7 +139,7 @@ static int list_versions(struct cli *cli, const json_t *snapshots)
     }
     bool none = json_array_size(versions) == 0;
     if (cli->json)
-        print_json(versions);
+        json_names_print(versions, 0);
     json_decref(versions);
     if (none)
         cli_complain(cli->argv[1], "no snapshot has a file at this path");
@@ -193,7 +189,7 @@ int run_history(struct cli *cli)
     else if (cli->argc > 1)
         status = list_versions(cli, snapshots);
     else if (cli->json)
-        print_json(snapshots);
+        json_names_print(snapshots, 0);
     else
         print_snapshots(report, isatty(STDOUT_FILENO));
     if (cli->argc == 1 && json_array_size(snapshots) == 0)

@@ -1,8 +1,10 @@
 /* The command key: adds, lists and revokes the access keys of the S3 endpoint. All keys are in one
  * record, which is changed by a conditional put. A secret key is printed only by `key add`. */
+#include "base/output.h"
 #include "cli/client/change_log.h"
 #include "cli/client/lookup.h"
 #include "cli/client/snapshot_settings.h"
+#include "cli/json_names.h"
 #include "cli/parse/key_pair.h"
 #include "cli/path_argument.h"
 #include "s3/auth/access_keys.h"
@@ -105,8 +107,8 @@ static int record_change(struct cli *cli, change_fn *change, const struct s3_acc
             return change_log_end(cli->remote, logged, status);
     } while (record.status == TOYSTORE_CONFLICT && ++tries < TRIES_MAX);
     if (record.status != TOYSTORE_OK)
-        fprintf(stderr, "toystore: %s: cannot change the access keys: %s; see toystore key ls\n",
-                key->name, toystore_status_meaning(record.status));
+        cli_say("%s: cannot change the access keys: %s; see toystore key ls", key->name,
+                toystore_status_meaning(record.status));
     return change_log_end(cli->remote, logged, cli_exit_of(record.status));
 }
 
@@ -123,14 +125,16 @@ static size_t find_key(const struct s3_access_keys *keys, const char *word)
 
 /* ---- key ls ---- */
 
-static json_t *directories_json(const struct s3_directories *directories)
+static void set_directories(json_t *object, const char *key,
+                            const struct s3_directories *directories)
 {
-    json_t *array = json_array();
+    struct slice paths[sizeof directories->text / 2];
+    size_t count = 0;
     S3_DIRECTORIES_EACH(path, directories)
     {
-        json_array_append_new(array, json_string_nocheck(path));
+        paths[count++] = slice_str(path);
     }
-    return array;
+    json_names_set_array(object, key, paths, count);
 }
 
 /* "below" is the first directory. Only "directories" has all of them. */
@@ -138,12 +142,15 @@ static json_t *key_json(const struct s3_access_key *key)
 {
     struct s3_grant grant;
     s3_grant_decode(key->below, key->read_only, &grant);
-    return json_pack("{s:s, s:s, s:o, s:b, s:I, s:o, s:b, s:o, s:b}", "name", key->name,
-                     "access_key", key->id, "below", json_string_nocheck(grant.below.text),
-                     "read_only", grant.read_only, "created", (json_int_t)key->created_s,
-                     "directories", directories_json(&grant.below), "append_only",
-                     grant.append_only, "except", directories_json(&grant.except),
-                     "bypass_governance", grant.bypass_governance);
+    json_t *json = json_pack("{s:s, s:s}", "name", key->name, "access_key", key->id);
+    json_names_set(json, "below", slice_str(grant.below.text));
+    json_object_set_new(json, "read_only", json_boolean(grant.read_only));
+    json_object_set_new(json, "created", json_integer((json_int_t)key->created_s));
+    set_directories(json, "directories", &grant.below);
+    json_object_set_new(json, "append_only", json_boolean(grant.append_only));
+    set_directories(json, "except", &grant.except);
+    json_object_set_new(json, "bypass_governance", json_boolean(grant.bypass_governance));
+    return json;
 }
 
 /* Returns the grant's directories and special rights in words. The caller frees the text. */
@@ -166,8 +173,7 @@ static char *describe_scope(const struct s3_grant *grant)
 
 static void print_json(json_t *json)
 {
-    json_dumpf(json, stdout, 0);
-    puts("");
+    json_names_print(json, 0);
     json_decref(json);
 }
 
@@ -191,7 +197,7 @@ static void print_table(const struct s3_access_keys *keys)
         s3_grant_decode(key->below, key->read_only, &grant);
         char *scope = describe_scope(&grant);
         printf("%-*s  %-*s  %-10s  %-11s  %s\n", (int)name_width, key->name, (int)id_width, key->id,
-               day, s3_grant_access(&grant), scope);
+               day, s3_grant_access(&grant), quote_text(scope));
         free(scope);
     }
 }
@@ -287,8 +293,7 @@ static void warn_unless_directory(struct cli *cli, const char *below)
     struct lookup lookup;
     bool found = lookup_run(cli, LOOKUP_ENTRY, below, &lookup);
     if (found ? !S_ISDIR(lookup.attr.st_mode) : lookup_is_absent(&lookup))
-        fprintf(stderr, "toystore: warning: %s is not a directory; create it to use this key\n",
-                below);
+        cli_say("warning: %s is not a directory; create it to use this key", quote_name(below));
     lookup_free(&lookup);
 }
 
@@ -365,6 +370,10 @@ static int add_encoded(struct cli *cli, const struct s3_grant *grant, const char
     if (status != EXIT_DONE)
         return status;
     print_added(cli, &key);
+    if (!output_flush() && !cli->import)
+        cli_say("%s: the key was added, but its secret key could not be printed; run toystore key "
+                "rm %s, and add it again",
+                key.name, quote_shell(key.name));
     S3_DIRECTORIES_EACH(path, &grant->below)
     {
         warn_unless_directory(cli, path);

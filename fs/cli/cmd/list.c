@@ -2,7 +2,9 @@
  * order, and half a listing looks like a complete one. An entry whose attributes cannot be read is
  * printed without them, as by ls(1), and makes the command fail. */
 #include "base/json.h"
+#include "cli/backup/paths.h"
 #include "cli/client/lookup.h"
+#include "cli/columns.h"
 
 #include <grp.h>
 #include <pwd.h>
@@ -61,8 +63,9 @@ static void print_json(const struct entry *entry, bool first)
 
 static void print_name(const struct entry *entry)
 {
-    printf("%s%s%s%s\n", entry->name, S_ISDIR(entry->attr.st_mode) ? "/" : "",
-           entry->target ? " -> " : "", entry->target ? entry->target : "");
+    printf("%s%s%s%s\n", columns_listed_name(slice_str(entry->name)),
+           S_ISDIR(entry->attr.st_mode) ? "/" : "", entry->target ? " -> " : "",
+           entry->target ? columns_listed_name(slice_str(entry->target)) : "");
 }
 
 /* ---- -l ---- */
@@ -114,7 +117,7 @@ static void fill_line(const struct entry *entry, bool with_zone, struct line *re
 
 static int widest(int wide, const char *text)
 {
-    int size = (int)strlen(text);
+    int size = (int)columns_width(text);
     return size > wide ? size : wide;
 }
 
@@ -131,8 +134,10 @@ static void print_long(const struct listing *listing)
     }
     for (size_t i = 0; i < listing->count; i++) {
         fill_line(&listing->entries[i], with_zone, &line);
-        printf("%s %-*s %-*s %*s %s ", line.mode, owner, line.owner, group, line.group, size,
-               line.size, line.time);
+        printf("%s ", line.mode);
+        columns_print(line.owner, (size_t)owner + 1);
+        columns_print(line.group, (size_t)group + 1);
+        printf("%*s %s ", size, line.size, line.time);
         print_name(&listing->entries[i]);
     }
 }
@@ -156,11 +161,12 @@ static int print_all(const struct listing *listing)
         const struct entry *entry = &listing->entries[i];
         if (entry->error == 0)
             continue;
-        fprintf(stderr, "toystore: %s%s%s: cannot read its attributes: %s\n", listing->path,
-                listing->path[0] ? "/" : "", entry->name,
+        char *path = path_join(listing->path, entry->name);
+        cli_say("%s: cannot read its attributes: %s", quote_name(path),
                 entry->error == -EIO ? "its record is corrupt or too few replicas answered; see "
                                        "toystore status"
                                      : strerror(-entry->error));
+        free(path);
         status = EXIT_NO_QUORUM;
     }
     return status;

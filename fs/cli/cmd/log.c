@@ -1,14 +1,19 @@
 /* toystore log: lists the administrative changes, the oldest first, and says for which times the
  * list may be incomplete. */
 #include "cli/cli.h"
-#include "cli/printable.h"
+#include "cli/columns.h"
+#include "cli/parse/size.h"
+#include "cli/parse/when.h"
 
 #include "base/json.h"
+#include "base/output.h"
 #include "base/utc.h"
 #include "rules/admin_list.h"
 #include "wire/messages.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
 
 enum { DEADLINE_MS = 10000, ORIGIN_SIZE = 4 * ADMIN_WORD_MAX, ORIGIN_WIDTH_MAX = 40 };
 
@@ -74,6 +79,45 @@ static void describe_gaps(const struct log *log, char *ret, size_t size)
         ret[0] = '\0';
 }
 
+/* ---- --last and --since ---- */
+
+const char *log_usage_problem(const struct cli *cli)
+{
+    uint64_t count = 1;
+    struct when when;
+    if (cli->log.last != NULL && (size_parse_count(cli->log.last, &count) != NULL || count == 0))
+        return "--last takes a number of changes, at least 1";
+    if (cli->log.since != NULL && when_parse(cli->log.since, &when) != NULL)
+        return "--since takes an age such as 2h, or a time such as 2026-12-24T13:05Z";
+    return NULL;
+}
+
+/* Returns the entries that the options select, which borrow from `all`. The caller frees the array.
+ * Nodes stamp the entries with their own clocks, so the times are not in order. */
+static struct admin_list select_entries(const struct cli *cli, const struct admin_list *all)
+{
+    uint64_t count = UINT64_MAX;
+    struct when since = {.kind = WHEN_AT_OR_BEFORE, .us = INT64_MIN};
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    if (cli->log.last != NULL)
+        size_parse_count(cli->log.last, &count);
+    if (cli->log.since != NULL)
+        when_parse(cli->log.since, &since);
+    if (since.kind == WHEN_AGE)
+        since.us = now.tv_sec * INT64_C(1000000) + now.tv_nsec / 1000 - since.us;
+    struct admin_list selected = {.last_number = all->last_number};
+    selected.entries = base_alloc((all->count + 1) * sizeof *selected.entries);
+    for (size_t i = 0; i < all->count; i++)
+        if ((int64_t)all->entries[i].time_us >= since.us)
+            selected.entries[selected.count++] = all->entries[i];
+    size_t skipped = selected.count - (size_t)min_u64(selected.count, count);
+    selected.count -= skipped;
+    memmove(selected.entries, selected.entries + skipped,
+            selected.count * sizeof *selected.entries);
+    return selected;
+}
+
 /* ---- output ---- */
 
 static bool is_of_command(const struct admin_entry *entry)
@@ -100,17 +144,19 @@ static void print_text(const struct admin_list *list)
     size_t origin_width = 0;
     for (size_t i = 0; i < list->count; i++) {
         format_origin(&list->entries[i], origin);
-        origin_width = max_size(origin_width, min_size(strlen(origin), ORIGIN_WIDTH_MAX));
+        origin_width =
+            max_size(origin_width, min_size(columns_width(quote_text(origin)), ORIGIN_WIDTH_MAX));
     }
     for (size_t i = 0; i < list->count; i++) {
         const struct admin_entry *entry = &list->entries[i];
         utc_text(entry->time_us, true, time);
         format_origin(entry, origin);
         printf("%*llu  %s  ", number_width, (unsigned long long)entry->number, time);
-        printable_put(slice_str(origin), origin_width + 2);
-        printable_put(entry->topic, strlen("membership  "));
-        printable_put(entry->text, 0);
-        puts(entry->flags & ADMIN_OUTCOME_UNKNOWN ? " (outcome unknown)" : "");
+        columns_print(quote_text(origin), origin_width);
+        fputs("  ", stdout);
+        columns_print(quote_text_bytes(entry->topic), strlen("membership"));
+        printf("  %s%s\n", quote_text_bytes(entry->text),
+               entry->flags & ADMIN_OUTCOME_UNKNOWN ? " (outcome unknown)" : "");
     }
 }
 
@@ -163,18 +209,20 @@ int run_log(struct cli *cli)
     if (!remote_call(cli->remote, &get, log_on_read, &log))
         return cli_finish(cli, false);
     if (log.status != TOYSTORE_OK) {
-        fprintf(stderr, "toystore: cannot read the log: %s; see toystore status\n",
+        cli_say("cannot read the log: %s; see toystore status",
                 toystore_status_meaning(log.status));
         return cli_exit_of(log.status);
     }
     describe_gaps(&log, gaps, sizeof gaps);
+    struct admin_list selected = select_entries(cli, &log.list);
     if (cli->json)
-        print_json(&log.list, gaps);
+        print_json(&selected, gaps);
     else
-        print_text(&log.list);
-    fflush(stdout);
+        print_text(&selected);
+    free(selected.entries);
+    output_flush();
     if (!cli->json && gaps[0] != '\0')
-        fprintf(stderr, "toystore: %s\n", gaps);
+        cli_say("%s", gaps);
     admin_list_free(&log.list);
     buf_free(&log.value);
     return log.is_corrupt ? EXIT_NO : EXIT_DONE;

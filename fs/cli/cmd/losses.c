@@ -4,13 +4,14 @@
 #include "cli/client/change_log.h"
 #include "cli/client/loss_guard.h"
 #include "cli/client/loss_record.h"
-#include "cli/printable.h"
 
 #include "base/json.h"
+#include "base/output.h"
 #include "base/utc.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum { CLUSTER_TEXT_SIZE = 65, DEADLINE_MS = 10000 };
 
@@ -44,29 +45,31 @@ static uint64_t count_unlisted(const struct loss *loss)
     return loss->count - min_u64(listed, loss->count);
 }
 
-static void print_line(const char *indent, const char *text)
-{
-    fputs(indent, stdout);
-    printable_put(slice_str(text), 0);
-    putchar('\n');
-}
-
 static void print_text(const struct loss_list *list)
 {
     char time[UTC_TEXT_SIZE];
-    char line[LOSS_TEXT_SIZE];
     for (size_t i = 0; i < list->count; i++) {
         const struct loss *loss = &list->items[i];
         utc_text(loss->time_us, true, time);
-        snprintf(line, sizeof line, "%llu  %s  %s  %s: %s", (unsigned long long)loss->number, time,
-                 loss->member[0] ? loss->member : "-", loss->cause, loss->reason);
-        print_line("", line);
+        printf("%llu  %s  %s  %s: %s\n", (unsigned long long)loss->number, time,
+               loss->member[0] ? quote_name(loss->member) : "-", quote_text(loss->cause),
+               quote_text(loss->reason));
         for (const char *path = NULL; (path = loss_next_path(loss, path)) != NULL;)
-            print_line("    ", path);
+            printf("    %s\n", quote_name(path));
         if (count_unlisted(loss) > (loss->paths.size == 0 ? 1 : 0))
             printf("    (%llu reports in all; the log has each of them)\n",
                    (unsigned long long)loss->count);
     }
+}
+
+static void add_paths(struct json *json, const struct loss *loss)
+{
+    size_t count = 0;
+    struct slice *paths = base_alloc((loss->paths.size + 1) * sizeof *paths);
+    for (const char *path = NULL; (path = loss_next_path(loss, path)) != NULL;)
+        paths[count++] = slice_str(path);
+    json_names(json, "paths", paths, count);
+    free(paths);
 }
 
 static void add_json(struct json *json, const char *name, const struct loss_list *list,
@@ -86,10 +89,7 @@ static void add_json(struct json *json, const char *name, const struct loss_list
         json_text(json, "cause", loss->cause);
         json_text(json, "reason", loss->reason);
         json_u64(json, "count", loss->count);
-        json_open(json, "paths", '[');
-        for (const char *path = NULL; (path = loss_next_path(loss, path)) != NULL;)
-            json_text(json, NULL, path);
-        json_close(json, ']');
+        add_paths(json, loss);
         json_close(json, '}');
     }
     json_close(json, ']');
@@ -114,14 +114,14 @@ static void warn_of_undelivered(const struct loss_list *undelivered)
     if (undelivered->count == 0)
         return;
     loss_list_describe(undelivered, "this machine", text);
-    fprintf(stderr, "toystore: %s\n", text);
+    cli_say("%s", text);
 }
 
 static int fail(struct cli *cli, const char *what, enum toystore_status status)
 {
     if (status == TOYSTORE_STOPPING)
         return cli->acknowledge ? cli_finish_put(cli, false) : cli_finish(cli, false);
-    fprintf(stderr, "toystore: cannot %s the record of losses: %s; see toystore status\n", what,
+    cli_say("cannot %s the record of losses: %s; see toystore status", what,
             toystore_status_meaning(status));
     return cli_exit_of(status);
 }
@@ -143,7 +143,9 @@ static int list_losses(struct cli *cli, struct loss_list *record, struct loss_li
         print_json(record, undelivered);
     else
         print_text(record);
-    fflush(stdout);
+    output_flush();
+    if (!cli->json && record->count + undelivered->count == 0 && isatty(STDOUT_FILENO))
+        cli_say("there are no losses");
     if (!cli->json && record->count > 0)
         fprintf(stderr,
                 "toystore: restore or write these files again, then run: toystore losses "
@@ -164,8 +166,7 @@ static int acknowledge_losses(struct cli *cli, struct loss_list *record,
     change_log_end(cli->remote, &logged,
                    status == TOYSTORE_STOPPING ? EXIT_INDETERMINATE : cli_exit_of(status));
     if (status == TOYSTORE_NOT_FOUND) {
-        fprintf(stderr, "toystore: there is no loss %s; list them with toystore losses\n",
-                cli->argv[1]);
+        cli_say("there is no loss %s; list them with toystore losses", cli->argv[1]);
         return EXIT_NO;
     }
     if (status != TOYSTORE_OK)

@@ -205,8 +205,8 @@ static void print_adoption(const struct check_finding *finding, struct slice key
     fprintf(stderr, "had no name, and is now " LOST_FOUND "/%.*s", (int)key_name(key).size,
             (const char *)key_name(key).data);
     if (finding->kind == CHECK_UNREACHABLE_FILE && finding->entry.size > 0)
-        fprintf(stderr, "; the mount %.*s wrote it, and then stopped answering",
-                (int)finding->entry.size, (const char *)finding->entry.data);
+        fprintf(stderr, "; the mount %s wrote it, and then stopped answering",
+                quote_name_bytes(finding->entry));
     fputc('\n', stderr);
 }
 
@@ -227,7 +227,7 @@ static bool repair_finding(struct repair *repair, const struct check_finding *fi
     else
         return false;
     repair->has_adopted_file |= is_done && finding->kind == CHECK_UNREACHABLE_FILE;
-    fprintf(stderr, "toystore: %.*s: ", (int)finding->path.size, (const char *)finding->path.data);
+    fprintf(stderr, "toystore: %s: ", quote_name_bytes(finding->path));
     if (is_done && key.size > 0)
         print_adoption(finding, key);
     else if (is_done)

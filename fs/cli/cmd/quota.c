@@ -4,6 +4,8 @@
 
 #include "cli/client/directory.h"
 #include "cli/client/setting.h"
+#include "cli/columns.h"
+#include "cli/json_names.h"
 #include "cli/parse/size.h"
 #include "rules/key.h"
 #include "wire/messages.h"
@@ -112,17 +114,17 @@ static void print_item(const struct quota_item *item, const struct use *use, boo
     print_number(item->bytes, true);
     print_number(use->files, use->counted);
     print_number(item->files, item->files != 0);
-    printf(" %.*s%s\n", (int)item->path.size, (const char *)item->path.data,
-           item->path.size == 0 ? "/"
-           : moved              ? " (renamed or removed since)"
-                                : "");
+    printf(" %s%s\n", columns_listed_path("", item->path),
+           moved && item->path.size > 0 ? " (renamed or removed since)" : "");
 }
 
 static json_t *item_json(const struct quota_item *item)
 {
-    return json_pack("{s:o, s:I, s:I}", "path",
-                     json_stringn_nocheck((const char *)item->path.data, item->path.size), "bytes",
-                     (json_int_t)item->bytes, "files", (json_int_t)item->files);
+    json_t *one = json_object();
+    json_names_set(one, "path", item->path);
+    json_object_set_new(one, "bytes", json_integer((json_int_t)item->bytes));
+    json_object_set_new(one, "files", json_integer((json_int_t)item->files));
+    return one;
 }
 
 /* Prints the limits and current usage of all quotas or, if `file` is set, only of that directory's
@@ -143,8 +145,7 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
             named.path = slice_str(path);
         alive = use_of(cli, item, &use);
         if (alive && !use.counted)
-            fprintf(stderr, "toystore: %.*s/: cannot count its usage: %s\n", (int)item->path.size,
-                    (const char *)item->path.data,
+            cli_say("%s/: cannot count its usage: %s", quote_name_bytes(item->path),
                     use.status == TOYSTORE_OK ? "the node's reply is malformed"
                                               : toystore_status_meaning(use.status));
         if (alive && !cli->json && shown == 0)
@@ -159,8 +160,7 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
         shown++;
     }
     if (alive && cli->json) {
-        json_dumpf(all, stdout, 0);
-        puts("");
+        json_names_print(all, 0);
     } else if (alive && shown == 0 && file != NULL) {
         cli_complain(cli->argv[1], "this directory has no quota");
     } else if (alive && shown == 0) {
@@ -207,7 +207,7 @@ static bool read_limits(const struct cli *cli, struct quota_item *ret)
     if (why == NULL && !removes && ret->bytes == 0)
         why = "a quota is at least 1 byte; \"none\" removes it";
     if (why != NULL) {
-        fprintf(stderr, "toystore: invalid size \"%s\": %s\n", cli->argv[2], why);
+        cli_say("invalid size \"%s\": %s", quote_escaped(slice_str(cli->argv[2])), why);
         return false;
     }
     if (cli->argc < 4)
@@ -216,7 +216,7 @@ static bool read_limits(const struct cli *cli, struct quota_item *ret)
     if (why == NULL && ret->files == 0)
         why = "omit it to allow any number of files";
     if (why != NULL)
-        fprintf(stderr, "toystore: invalid number of files \"%s\": %s\n", cli->argv[3], why);
+        cli_say("invalid number of files \"%s\": %s", quote_escaped(slice_str(cli->argv[3])), why);
     return why == NULL;
 }
 
@@ -298,10 +298,14 @@ static struct logged_change describe_quota(const char *path, unsigned long long 
 {
     if (bytes == 0)
         return change_describe("quota", "removed the quota of %s", path);
+    char rounded[SIZE_TEXT_SIZE];
+    char size[SIZE_TEXT_SIZE + 32];
+    uint64_t parsed = 0;
+    size_parse(size_format(bytes, rounded), &parsed);
+    snprintf(size, sizeof size, parsed == bytes ? "%s" : "%s (%llu bytes)", rounded, bytes);
     if (files == 0)
-        return change_describe("quota", "set the quota of %s to %llu bytes", path, bytes);
-    return change_describe("quota", "set the quota of %s to %llu bytes and %llu files", path, bytes,
-                           files);
+        return change_describe("quota", "set the quota of %s to %s", path, size);
+    return change_describe("quota", "set the quota of %s to %s and %llu files", path, size, files);
 }
 
 int quota_change(struct cli *cli, const char *path, uint64_t bytes, uint64_t files)

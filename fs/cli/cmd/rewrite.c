@@ -6,6 +6,7 @@
  *
  * No sweep cleans up after a command. A signal therefore lets the current step finish and the
  * replaced chunks be deleted, before it ends the process. A second signal ends it at once. */
+#include "base/output.h"
 #include "cli/cmd/class.h"
 
 #include "cli/backup/progress.h"
@@ -282,7 +283,7 @@ int rewrite_tree(struct cli *cli, const char *directory)
     else
         printf("converted %" PRIu64 " bytes in %" PRIu64 " files\n", rewriter.bytes,
                rewriter.files);
-    if (pending_signal != 0 && fflush(stdout) == 0)
+    if (pending_signal != 0 && output_flush())
         raise(pending_signal);
     return status;
 }

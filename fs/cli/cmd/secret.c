@@ -4,6 +4,7 @@
 #include "cli/cmd/secret.h"
 
 #include "cli/cli.h"
+#include "cli/columns.h"
 #include "rules/access_scope.h"
 #include "secret/certificate.h"
 
@@ -25,9 +26,9 @@ static FILE *make_file(const char *directory, const char *name, bool secret)
                  : -1;
     FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
     if (file == NULL)
-        fprintf(stderr, "toystore: %s: %s\n", path, strerror(errno));
+        cli_say("%s: %s", quote_name(path), strerror(errno));
     else
-        puts(path);
+        puts(columns_listed_name(slice_str(path)));
     return file;
 }
 
@@ -97,10 +98,9 @@ static bool scope_name(const struct secret_wanted *wanted, struct buf *ret)
     struct slice below = slice_str(wanted->below ? wanted->below : "");
     if ((wanted->below && below.size == 0) ||
         !access_scope_format(!wanted->reads_only, below, ret)) {
-        fprintf(stderr,
-                "toystore: invalid --below \"%s\": name a directory of the store other than its "
-                "root, such as photos/2019\n",
-                below.size > 0 ? wanted->below : "/");
+        cli_say("invalid --below \"%s\": name a directory of the store other than its "
+                "root, such as photos/2019",
+                below.size > 0 ? quote_escaped(below) : "/");
         return false;
     }
     buf_append(ret, "", 1);
@@ -137,7 +137,7 @@ int run_secret(struct cli *cli)
         return EXIT_DONE;
     }
     if (secrets_read(secret_file ? secret_file : SECRET_FILE, &secrets, error, sizeof error) < 0) {
-        fprintf(stderr, "toystore: %s\n", error);
+        cli_say("%s", error);
         return EXIT_NO;
     }
     return issue_credentials(&secrets, wanted);

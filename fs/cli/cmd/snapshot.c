@@ -81,9 +81,8 @@ static bool wait_until_listed(struct cli *cli, struct taken *taken, uint64_t *re
             history_time_text(stored->settings.minute_us, found->time_us, ret_text);
         }
         if (found != NULL && polls == 0 && taken->why[0] != '\0')
-            fprintf(stderr,
-                    "toystore: %s, so the snapshot is taken at the next full minute; waiting for "
-                    "%s UTC%s\n",
+            cli_say("%s, so the snapshot is taken at the next full minute; waiting for "
+                    "%s UTC%s",
                     taken->why, ret_text,
                     history_is_named(&stored->settings, taken->at_us)
                         ? " (an interrupt does not cancel it; --release does)"
@@ -129,7 +128,7 @@ bool snapshot_take_and_switch(struct cli *cli, char *why, size_t why_size)
     /* The caller decides whether it can do without a snapshot, but not without a mount's files. */
     cli->exit_status = taken.status == STATUS_UNPUBLISHED ? EXIT_NO : EXIT_DONE;
     if (cli->exit_status != EXIT_DONE)
-        fprintf(stderr, "toystore: cannot take a snapshot: %s\n", why);
+        cli_say("cannot take a snapshot: %s", why);
     return remote_is_past(cli->remote);
 }
 
@@ -161,9 +160,7 @@ bool snapshot_hold_and_switch(struct cli *cli, uint64_t time_us)
         return false;
     }
     if (held.status != TOYSTORE_OK) /* reads are checked in any case */
-        fprintf(stderr,
-                "toystore: cannot hold the snapshot, so it may expire while it is read: %s\n",
-                held.why);
+        cli_say("cannot hold the snapshot, so it may expire while it is read: %s", held.why);
     remote_be_at(cli->remote, time_us);
     return true;
 }

@@ -1,11 +1,13 @@
 /* toystore top: shows the load of each client and storage node. It asks one node for the counters
  * of all members, and prints how they have grown: on a terminal until it is interrupted, and
  * elsewhere once. It changes no mode of the terminal, so any signal may end it. */
+#include "base/output.h"
 #include "cli/cli.h"
 #include "cli/client/waiting.h"
 #include "cli/cmd/top_rates.h"
+#include "cli/columns.h"
+#include "cli/json_names.h"
 #include "cli/parse/size.h"
-#include "cli/printable.h"
 #include "verdict/fields.h"
 
 #include <stdio.h>
@@ -124,14 +126,14 @@ static const char *latency_text(const json_t *row, const char *name, char ret[CE
 /* Prints the kind and the name. A name that is too long keeps its end, where paths differ. */
 static void print_label(const char *kind, const char *name, size_t width)
 {
-    size_t size = strlen(name);
-    printable_put(slice_str(kind), strlen("command "));
-    if (size > width) {
+    columns_print(quote_text(kind), strlen("command "));
+    name = quote_text(name);
+    if (columns_width(name) > width) {
         fputs("...", stdout);
         width -= 3;
-        name += size - width;
+        name = columns_tail(name, width);
     }
-    printable_put(slice_str(name), width);
+    columns_print(name, width);
 }
 
 static void print_heading(const char *title, size_t width)
@@ -147,8 +149,8 @@ static const char *row_name(const json_t *row, char *ret, size_t size)
     bool is_mount = field_is(row, "kind", "mount");
     snprintf(ret, size, "%s%s%s",
              is_mount ? text_of(json_array_get(json_object_get(row, "members"), 0)) : "",
-             is_mount ? " " : "", field_text(row, "name"));
-    return ret;
+             is_mount ? " " : "", quote_name_bytes(json_names_get(row, "name")));
+    return quote_text(ret);
 }
 
 static void print_row(const json_t *row, size_t width)
@@ -167,9 +169,7 @@ static void print_unknown(const json_t *member, size_t width)
 {
     print_label(field_is_true(member, "storing") ? "node" : "client", field_text(member, "name"),
                 width);
-    fputs(" unknown: ", stdout);
-    printable_put(slice_str(field_text(member, "reason")), 0);
-    putchar('\n');
+    printf(" unknown: %s\n", quote_text(field_text(member, "reason")));
 }
 
 /* Prints at most `lines` lines, at least one. */
@@ -187,7 +187,8 @@ static size_t longest_name(const json_t *rows, size_t longest)
 {
     char name[TOYSTORE_KEY_SIZE_MAX];
     for (size_t i = 0; i < json_array_size(rows); i++)
-        longest = max_size(longest, strlen(row_name(json_array_get(rows, i), name, sizeof name)));
+        longest =
+            max_size(longest, columns_width(row_name(json_array_get(rows, i), name, sizeof name)));
     return longest;
 }
 
@@ -220,8 +221,7 @@ static void show(const struct cli *cli, const json_t *rates, bool is_live)
 {
     struct winsize screen = {0};
     if (cli->json) {
-        json_dumpf(rates, stdout, JSON_REAL_PRECISION(12));
-        putchar('\n');
+        json_names_print(rates, JSON_REAL_PRECISION(12));
         return;
     }
     if (is_live) {
@@ -251,7 +251,7 @@ int run_top(struct cli *cli)
             break;
         show(cli, rates, is_live);
         json_decref(rates);
-        if (!is_live || fflush(stdout) != 0) {
+        if (!is_live || !output_flush()) {
             json_decref(before);
             return EXIT_DONE;
         }

@@ -19,6 +19,7 @@ static const char *const counter_names[COUNTERS] = {"operations", "failures", "r
 
 struct row {
     const char *kind, *name; /* borrowed from the later sample */
+    json_t *name_hex;        /* likewise; NULL if the name is UTF-8 */
     json_t *members;         /* the names of those that have counted it */
     long long counts[COUNTERS], latencies[BUCKETS_MAX];
     double rates[COUNTERS];
@@ -71,7 +72,10 @@ static struct row *find_row(struct rows *rows, const json_t *member, const json_
     json_object_set_new_nocheck(rows->index, key, json_integer((json_int_t)rows->count));
     if ((rows->count & (rows->count + 1)) == 0) /* 0, 1, 3, 7, ... */
         rows->items = base_realloc(rows->items, (2 * rows->count + 1) * sizeof *rows->items);
-    rows->items[rows->count] = (struct row){.kind = kind, .name = name, .members = json_array()};
+    rows->items[rows->count] = (struct row){.kind = kind,
+                                            .name = name,
+                                            .name_hex = json_object_get(source, "name_hex"),
+                                            .members = json_array()};
     return &rows->items[rows->count++];
 }
 
@@ -164,8 +168,8 @@ static long long p99_us(const struct row *row)
 
 static json_t *row_json(const struct row *row)
 {
-    json_t *json =
-        json_pack("{s:s, s:s, s:o}", "kind", row->kind, "name", row->name, "members", row->members);
+    json_t *json = json_pack("{s:s, s:s, s:O*, s:o}", "kind", row->kind, "name", row->name,
+                             "name_hex", row->name_hex, "members", row->members);
     long long operations = row->counts[OPERATIONS];
     for (size_t i = 0; i < TOOK_US; i++) {
         char name[64];

@@ -1,6 +1,7 @@
 /* The commands put, get and rm. They work through vfs/vfs.h, and so act like `cat > KEY`,
  * `cat KEY` and `rm -d KEY` by root on a mount, except that a put creates missing directories, is
  * atomic, and is not refused by quotas. */
+#include "base/output.h"
 #include "cli/client/lookup.h"
 
 #include <stdio.h>
@@ -148,10 +149,9 @@ static void get_on_versions(void *arg, const struct toystore_result *result)
 {
     const struct cli *cli = arg;
     if (result->status == TOYSTORE_OK && result->version_count > 1)
-        fprintf(stderr,
-                "toystore: %s: %zu versions exist after a network partition; this is the first. A "
-                "mount shows all of them in .toystore/conflicts\n",
-                cli->argv[1], result->version_count);
+        cli_say("%s: %zu versions exist after a network partition; this is the first. A "
+                "mount shows all of them in .toystore/conflicts",
+                quote_name(cli->argv[1]), result->version_count);
 }
 
 /* False if the connection was lost. */
@@ -166,22 +166,18 @@ static bool get_warn(struct command *command)
     return !command->disconnected;
 }
 
-/* Returns an error of the output. */
-static int get_copy(struct command *command, struct vfs_file *file, uint64_t size)
+/* Stops at a failed read or write. output_end() reports the latter. */
+static void get_copy(struct command *command, struct vfs_file *file, uint64_t size)
 {
     enum { PIECE_SIZE = 512 * 1024 };
     size_t piece_size = (size_t)min_u64(size, PIECE_SIZE);
     uint8_t *piece = base_alloc(piece_size + 1);
-    int error = 0;
-    for (uint64_t offset = 0; offset < size && error == 0; offset += command->result.size) {
+    for (uint64_t offset = 0; offset < size; offset += command->result.size) {
         vfs_read(file, offset, piece, piece_size, command_on_result, command);
-        if (!command_wait(command))
+        if (!command_wait(command) || !output_write(slice_of(piece, command->result.size)))
             break;
-        if (fwrite(piece, 1, command->result.size, stdout) != command->result.size)
-            error = -errno;
     }
     free(piece);
-    return error;
 }
 
 static void get_on_link(void *arg, const struct vfs_result *result)
@@ -189,8 +185,8 @@ static void get_on_link(void *arg, const struct vfs_result *result)
     struct command *command = arg;
     struct slice target = result->bytes;
     command_on_result(command, result);
-    if (result->error == 0 && fwrite(target.data, 1, target.size, stdout) != target.size)
-        command->cli->output_error = -errno;
+    if (result->error == 0)
+        output_write(target);
 }
 
 /* Prints the path that a symbolic link contains, without a newline. */
@@ -221,14 +217,13 @@ int run_get(struct cli *cli)
     if (command_wait(&command)) {
         struct vfs_file *file = command.result.file;
         if (get_warn(&command))
-            cli->output_error = get_copy(&command, file, (uint64_t)command.result.attr.st_size);
+            get_copy(&command, file, (uint64_t)command.result.attr.st_size);
         if (!command.disconnected)
             vfs_close(file);
     } else if (cli->no_follow && command.result.error == -ELOOP) {
         get_link(&command);
     }
-    int status = command_end(&command, false);
-    return cli->output_error < 0 ? cli_complain_of_file("-", cli->output_error) : status;
+    return command_end(&command, false);
 }
 
 /* ---- rm ---- */

@@ -1,4 +1,5 @@
 /* Finds the grafts of an overlay, and holds their snapshots; see overlay.h. */
+#include "cli/cli.h"
 #include "cli/mirror/overlay_priv.h"
 
 #include "fs/core/store/snapshot.h"
@@ -215,9 +216,8 @@ void overlay_announce(const struct store_io *io)
         if (graft->kind != GRAFT_CUT)
             continue;
         history_time_text(HISTORY_MINUTE_US, graft->cut.time_us, time);
-        fprintf(stderr,
-                "toystore: %s: receives a mirror, and is read from the cut that was confirmed at "
-                "%s UTC\n",
-                *graft->path ? graft->path : "/", time);
+        cli_say("%s: receives a mirror, and is read from the cut that was confirmed at "
+                "%s UTC",
+                *graft->path ? quote_name(graft->path) : "/", time);
     }
 }

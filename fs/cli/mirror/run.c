@@ -2,6 +2,7 @@
 #include "cli/mirror/run.h"
 
 #include "base/hash.h"
+#include "base/output.h"
 #include "base/text.h"
 #include "cli/client/job_record.h"
 #include "cli/client/snapshot_settings.h"
@@ -48,7 +49,7 @@ void run_record_end(int status)
 void run_exit(int status)
 {
     run_record_end(status);
-    _exit(status); /* requests in progress still own memory */
+    _exit(output_end("toystore", status)); /* requests in progress still own memory */
 }
 
 void run_stop(int status, const char *object, const char *format, ...)

@@ -88,7 +88,7 @@ void scanned_tree_wait(struct scanned_tree *scanned, struct reply *reply, const 
     if (scanned->on_failure)
         scanned->on_failure(scanned);
     if (error == 0)
-        run_stop(EXIT_NO, path, "cannot set the extended attribute %s: %s", reply->text,
+        run_stop(EXIT_NO, path, "cannot set the extended attribute %s: %s", quote_name(reply->text),
                  strerror(-reply->xattr_error));
     if (scanned->damage == DAMAGE_RELEASES) {
         cuts_release(scanned->run, CUT_SENDING);
@@ -134,16 +134,14 @@ bool scanned_tree_find(struct scanned_tree *scanned, const char *path)
     return exists;
 }
 
-bool scanned_tree_find_any(struct scanned_tree *scanned, const char *path)
+int scanned_tree_find_any(struct scanned_tree *scanned, const char *path, unsigned flags)
 {
     struct reply reply = {0};
     scanned->path = path;
-    vfs_stat(scanned->io.vfs, (struct vfs_path){.text = path, .flags = VFS_FOLLOW}, reply_store,
-             &reply);
+    vfs_stat(scanned->io.vfs, (struct vfs_path){.text = path, .flags = flags}, reply_store, &reply);
     int error = scanned_tree_try(scanned, &reply);
-    bool exists = error != -ENOENT && error != -ENOTDIR;
-    if (exists)
+    if (error != -ENOENT && error != -ENOTDIR && error != -EXDEV && error != -ELOOP)
         take_top(scanned, &reply);
     reply_clear(&reply);
-    return exists;
+    return error;
 }

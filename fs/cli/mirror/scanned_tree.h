@@ -43,9 +43,10 @@ void scanned_tree_close(struct scanned_tree *scanned);
 /* Makes the directory `path` the top. Returns false if nothing has that name. With an overlay,
  * `path` must be the mirrored directory. */
 bool scanned_tree_find(struct scanned_tree *scanned, const char *path);
-/* Like scanned_tree_find() without an overlay, but follows a symbolic link, and accepts a top of
- * any kind. */
-bool scanned_tree_find_any(struct scanned_tree *scanned, const char *path);
+/* Like scanned_tree_find() without an overlay, but accepts a top of any kind, and follows symbolic
+ * links as the `flags` of a vfs_path say. Returns 0, -ENOENT, -ENOTDIR, or for a link that cannot
+ * be followed -EXDEV or -ELOOP. */
+int scanned_tree_find_any(struct scanned_tree *scanned, const char *path, unsigned flags);
 /* Reads the tree below the top. `skipped` (or NULL) is a name in the top that is left out. Returns
  * true if that name exists. */
 bool scanned_tree_scan(struct scanned_tree *scanned, const char *skipped);

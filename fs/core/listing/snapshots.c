@@ -3,6 +3,7 @@
  *
  * The list is the JSON of the "moments" report, which nodes of every release send. */
 #include "fs/core/listing/snapshots.h"
+#include "base/quote.h"
 #include "fs/core/listing/control.h"
 #include "fs/core/store/snapshot.h"
 
@@ -30,8 +31,12 @@ static int each_name(const char *list, bool (*each)(void *arg, const char *name,
             break;
         }
         more = each(arg, time, (uint64_t)us);
+        /* Earlier releases accepted names that are not UTF-8. */
+        const json_t *names_hex = json_object_get(json_array_get(snapshots, i), "names_hex");
         for (size_t n = 0; more && n < json_array_size(names); n++) {
-            const char *name = json_string_value(json_array_get(names, n));
+            const char *hex = json_string_value(json_array_get(names_hex, n));
+            const char *name = hex != NULL ? (const char *)quote_unhex(hex).data
+                                           : json_string_value(json_array_get(names, n));
             more = name == NULL || each(arg, name, (uint64_t)us);
         }
     }

@@ -74,11 +74,12 @@ static void put_snapshot(const struct history_settings *settings, const struct s
     json_u64(json, "id", snapshot->at_us); /* a time can be used again after a clock was set back */
     json_bool(json, "complete", snapshot->complete);
     json_bool(json, "gaps", snapshot->gaps != GAPS_NONE);
-    json_open(json, "names", '[');
+    struct slice names[SNAPSHOT_NAMES_MAX];
+    size_t count = 0;
     for (size_t i = 0; i < settings->name_count; i++)
         if (settings->names[i].at_us == snapshot->at_us)
-            json_text(json, NULL, settings->names[i].text);
-    json_close(json, ']');
+            names[count++] = slice_str(settings->names[i].text);
+    json_names(json, "names", names, count);
     json_close(json, '}');
 }
 

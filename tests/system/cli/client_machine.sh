@@ -37,7 +37,7 @@ toystore quota >/dev/null || fail "quota"
 toystore snapshot keep >/dev/null || fail "snapshot"
 "$backup_job" "$work/backups" || fail "the nightly backup"
 [ "$(tar -xOf backups/*/*.tar file)" = first ] || fail "the backup lacks the file"
-refused 3 "no node answers at 127.0.0.1:3001" leave
+refused 3 "A mount needs no leave" leave
 refused 3 "no node answers at 127.0.0.1:3001" join
 
 for word in list ls LIST show; do refused 2 "toystore history lists" snapshot $word; done

@@ -23,9 +23,9 @@ is_complete 1 || fail "the log of a new cluster is incomplete"
 echo "each kind of change"
 odd=$'odd\n\e[2Jname'
 ts 1 put docs/file old && ts 1 put "$odd/file" text
-change quota 'set the quota of docs to 1048576 bytes and 5 files' quota docs 1M 5
+change quota 'set the quota of docs to 1.0 MiB and 5 files' quota docs 1M 5
 change quota 'removed the quota of docs' quota docs none
-change quota 'set the quota of odd\?\?\[2Jname to 1024 bytes' quota "$odd" 1K
+change quota 'set the quota of odd\\n\\033\[2Jname to 1.0 KiB' quota "$odd" 1K
 change class 'set the class of docs to layout copies, compress off' class docs copies --compress off
 change setting 'set history-limit to 5G' config history-limit 5G
 change setting 'set retention to none' config retention none

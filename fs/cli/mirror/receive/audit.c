@@ -44,7 +44,7 @@ static void note_change(struct audit *audit, const struct tree *tree, uint32_t e
         if (iscntrl((unsigned char)*at))
             *at = '?';
     if (asprintf(&audit->changes[audit->change_count - 1], "%s: %s on the receiver",
-                 *path ? path : "/", what) < 0)
+                 *path ? quote_name(path) : "/", what) < 0)
         abort();
     free(path);
 }
@@ -322,7 +322,7 @@ void audit_run(const struct goal *goal, struct scanned_tree *found, enum audit_m
 void audit_print(const struct audit *audit)
 {
     for (size_t i = 0; i < min_size(audit->change_count, AUDIT_NAMED_MAX); i++)
-        fprintf(stderr, "toystore: %s\n", audit->changes[i]);
+        cli_say("%s", audit->changes[i]);
     if (audit->change_count > AUDIT_NAMED_MAX)
         fprintf(stderr, "toystore: and %zu more changes\n", audit->change_count - AUDIT_NAMED_MAX);
 }

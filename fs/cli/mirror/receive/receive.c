@@ -1,4 +1,5 @@
 /* toystore receive: reads the sender's messages (stream.h), and takes the steps in receiver.h. */
+#include "base/output.h"
 #include "cli/client/change_log.h"
 #include "cli/client/snapshot_settings.h"
 #include "cli/backup/passes.h"
@@ -79,7 +80,8 @@ static void refuse_name(const struct run *run, const struct plan *plan, const ch
 {
     if (tree_child(&plan->tree, TREE_TOP, name) != TREE_NONE)
         run_stop(EXIT_NO, run->directory,
-                 "the source has an entry named %s, which is reserved here; rename it", name);
+                 "the source has an entry named %s, which is reserved here; rename it",
+                 quote_name(name));
 }
 
 /* Describes the last cut to the sender, and returns the message that follows. Lost files are shown
@@ -263,8 +265,8 @@ static void promote(struct receiver *receiver)
     cut_confirm(run, &receiver->cut, CUT_SENT);
     change_log_end(run->cli->remote, &logged, EXIT_DONE);
     printf("%s is now the source, with the cut that was confirmed at %s UTC\n",
-           *run->directory ? run->directory : "/", time);
-    fflush(stdout); /* the search can take long, and the failover does not wait for it */
+           *run->directory ? quote_name(run->directory) : "/", time);
+    output_flush(); /* the search can take long, and the failover does not wait for it */
     if (suspects.scope == SUSPECT_NOTHING)
         return;
     lost_find(receiver_base(receiver), &suspects, &lost);

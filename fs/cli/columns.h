@@ -1,0 +1,22 @@
+/* columns: the names and the padding in the listings and tables of toystore(1). */
+#ifndef TOYSTORE_CLI_COLUMNS_H
+#define TOYSTORE_CLI_COLUMNS_H
+
+#include "base/base.h"
+
+/* Returns a name for a listing from which scripts take names, such as that of ls. On a terminal
+ * this is quote_name_bytes(). Elsewhere a name stays as it is, also with quotes or in Latin-1,
+ * unless it has a control character or could be taken for a quoted name. The result lasts like
+ * those of quote.h. */
+const char *columns_listed_name(struct slice name);
+/* The same for the path of `name` in `directory`, either of which may be empty. The root is "/". */
+const char *columns_listed_path(const char *directory, struct slice name);
+
+/* Returns how many columns of a terminal the quoted `text` takes, whatever the locale. */
+size_t columns_width(const char *text);
+/* Returns the longest end of `text` that has whole characters and takes at most `width` columns. */
+const char *columns_tail(const char *text, size_t width);
+/* Prints `text`, and then spaces up to `width` columns. */
+void columns_print(const char *text, size_t width);
+
+#endif
