@@ -201,6 +201,22 @@ for sides in "corrupt --to intact" "intact --to corrupt"; do
 done
 ts 1 snapshot --release corrupt
 
+# ---- a symbolic link is compared itself, and then what it leads to ----
+mkdir -p m/links/{a,b} && touch m/links/b/new
+for name in turned kept; do ln -s a m/links/$name; done
+ln -s nowhere m/links/dangling && ln -s /a m/links/absolute
+touch -h -d @1 m/links/{turned,dangling,absolute}
+take links >/dev/null
+ln -sfn b m/links/turned && ln -sfn elsewhere m/links/dangling && ln -sfn /b m/links/absolute
+touch -h -d @1 m/links/{turned,dangling,absolute}
+touch m/links/a/more
+lists 0 links links/turned <<<$'changed  links/turned (contents)\nadded    links/turned/new'
+lists 0 links links/kept <<<"added    links/kept/more"
+lists 0 links "$work/m/links/dangling" <<<"changed  links/dangling (contents)"
+lists 0 links links/absolute <<<"changed  links/absolute (contents)"
+has_said "only the link is compared"
+lists 1 links links/absolute/below </dev/null
+
 # ---- a stopped node, no quorum, and a loss that names no files ----
 wait_for 60 umount m || die "the mount is busy"
 for i in 2 3; do start_node "$i"; done

@@ -11,6 +11,7 @@ cli_tests = [
   'disks_command',
   'du',
   'log',
+  'odd_names',
   'quota',
   'ring_plan',
   'stalled_mount',
