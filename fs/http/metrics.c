@@ -1,6 +1,7 @@
 /* metrics: the node's metrics for Prometheus: as OpenMetrics if the client accepts it, otherwise in
  * the older text format, which differs in the names of counters. */
 #include "http/metrics.h"
+#include "base/quote.h"
 #include "node_load.h"
 
 #include "http/cluster.h"
@@ -45,10 +46,10 @@ void metrics_describe(struct metrics_page *page, const char *name, enum metric_k
 
 void metrics_add_label(struct metrics_page *page, const char *text)
 {
-    for (; text && *text; text++) {
+    for (text = quote_text(text ? text : ""); *text; text++) {
         if (*text == '"' || *text == '\\')
             buf_append(&page->out, "\\", 1);
-        buf_append(&page->out, *text == '\n' ? " " : text, 1);
+        buf_append(&page->out, text, 1);
     }
 }
 

@@ -17,6 +17,7 @@ cli_tests = [
   'stalled_mount',
   'status_bars',
   'status_verdict',
+  'stored_snapshot_name',
   'top',
   'trouble_members',
 ]

@@ -264,7 +264,7 @@ def check_lost_files():
         expect_text(result.stdout + result.stderr, command, *options)
         expect_lost_output_fails(command, *options)
     expect_text(on_terminal("status", "--no-wait"), "status on a terminal")
-    for path in ".toystore/health", ".toystore/status", ".toystore/cluster", NOTHING:
+    for path in ".toystore/health", ".toystore/status", ".toystore/cluster", ".toystore/metrics", NOTHING:
         expect_text(fetch(path), "HTTP:", path)
 
     def delete_as_suggested():
