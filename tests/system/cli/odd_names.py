@@ -39,7 +39,7 @@ CASES = {
     "rm": [(1, NOTHING), (1, ODD), (1, f"{MOUNT}/{NOTHING}")],
     "ls": [(0,), (0, ODD), (1, NOTHING), (2, "--" + ODD)],
     "du": [(0,), (0, ODD), (0, "--physical"), (1, NOTHING)],
-    "quota": [(0, ODD, "50G"), (0,), (0, ODD), (2, ODD, ODD)],
+    "quota": [(0, ODD, "50G"), (0, CONTROLS, "1G"), (0,), (0, ODD), (2, ODD, ODD)],
     "class": [(0, ODD, "copies"), (0,), (0, ODD, "--rewrite"), (1, NOTHING, "copies")],
     "status": [(0, "--no-wait"), (0, "-v", "--no-wait"), (2, "--wait", ODD)],
     "members": [(0,), (2, "--node", ODD + ":x")],
@@ -47,7 +47,8 @@ CASES = {
     "log": [(0,), (2, "--since", ODD)],
     "disks": [(0,), (1, "drain", ODD, ODD), (1, "drain", "n1", ODD)],
     "ring": [(0,), (2, "--plan", ODD)],
-    "config": [(0,), (2, ODD), (2, "history", ODD), (2, "retention", ODD), (2, "copies", ODD)],
+    "config": [(0,), (0, "quotas"), (2, ODD), (2, "history", ODD), (2, "retention", ODD),
+               (2, "copies", ODD)],
     "clock": [(0,)],
     "leave": [(2, "--secret-file", ODD)],
     "join": [(2, "--secret-file", ODD)],
@@ -180,6 +181,7 @@ def check_listings():
     expect(on_terminal("ls", "piped") == b'"\\"a\\\\n\\""\n"a \\"b\\" \\\\c"\n"caf\\351"\n', "ls")
     for arguments in ["ls", "-l", ODD], ["du"], ["quota"], ["history"], ["disks"], ["members"]:
         expect_text(on_terminal(*arguments), "terminal:", *arguments)
+    expect(must("quota", ODD).split(b"  ")[-1].strip() in must("config", "quotas"), "config quotas")
     expect(must("get", "--no-follow", f"{ODD}/link") == os.fsencode(ODD), "get prints data")
 
 
@@ -249,7 +251,7 @@ def wait_for(condition, what):
 
 
 def check_lost_files():
-    lost = {"-" + QUOTES, "lost" + ODD + "x" * 100}
+    lost = {"-" + QUOTES, "lost" + CONTROLS, "lost" + ODD + "x" * 100}
     for name in lost:
         must("put", "--", name, input=os.urandom(200000))
     for pack in glob.glob(glob.escape(DISK) + "/packs/*"):
@@ -278,7 +280,8 @@ def check_lost_files():
 def fill_store():
     for name in NAMES:
         must("put", "names/" + name, "x")
-    for path in FILE, GONE, "plain/file", 'piped/"a\\n"', 'piped/a "b" \\c', "piped/caf\udce9":
+    for path in (FILE, GONE, CONTROLS + "/file", "plain/file", 'piped/"a\\n"', 'piped/a "b" \\c',
+                 "piped/caf\udce9"):
         must("put", path, "x")
     os.symlink(ODD, f"{MOUNT}/{ODD}/link")
     must("snapshot", QUOTES)
