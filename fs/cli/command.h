@@ -34,6 +34,7 @@ enum path_role {
     PATH_FILE,      /* reads or writes it: a trailing slash is refused */
     PATH_DIRECTORY, /* works below it: a symbolic link in a mount is followed */
     PATH_ENTRY,     /* works on the name, whatever its kind */
+    PATH_COMPARED,  /* like PATH_ENTRY, but with a trailing slash like PATH_DIRECTORY */
     PATH_REMOVED    /* like PATH_ENTRY, but "f/" or a local link to f must not delete the file f */
 };
 

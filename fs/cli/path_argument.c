@@ -189,6 +189,8 @@ bool path_argument_resolve(struct cli *cli, const struct command *command,
         return true;
 
     bool ends_in_slash = ret->typed[0] != '\0' && ret->typed[strlen(ret->typed) - 1] == '/';
+    if (role == PATH_COMPARED && ends_in_slash)
+        role = PATH_DIRECTORY;
     if (role == PATH_FILE && ends_in_slash)
         return refuse(cli, ret, EXIT_USAGE, "%s needs a file, but this path ends in a slash",
                       command->name);

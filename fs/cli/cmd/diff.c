@@ -166,6 +166,7 @@ int run_diff(struct cli *cli)
         status = compare_sides(cli, &old, &new, &list);
     else if (is_followed)
         explain_missing(cli, &old, &new, run.directory);
+    status = is_followed ? status : EXIT_NO;
     diff_list_free(&list);
     scanned_tree_close(&old.files);
     scanned_tree_close(&new.files);

@@ -213,9 +213,11 @@ touch m/links/a/more
 lists 0 links links/turned <<<$'changed  links/turned (contents)\nadded    links/turned/new'
 lists 0 links links/kept <<<"added    links/kept/more"
 lists 0 links "$work/m/links/dangling" <<<"changed  links/dangling (contents)"
-lists 0 links links/absolute <<<"changed  links/absolute (contents)"
+lists 1 links links/absolute <<<"changed  links/absolute (contents)"
 has_said "only the link is compared"
 lists 1 links links/absolute/below </dev/null
+ln -s "$work/m/links/a" m/links/mounted
+lists 0 links "$work/m/links/mounted/" <<<"added    links/a/more"
 
 # ---- a stopped node, no quorum, and a loss that names no files ----
 wait_for 60 umount m || die "the mount is busy"
