@@ -11,6 +11,7 @@
 #include "directory.h"
 
 #include "base/base.h"
+#include "base/quote.h"
 #include "io/recovery/quarantine.h"
 #include "io/recovery/reindex.h"
 #include "io/store/rocks.h"
@@ -61,7 +62,9 @@ static int make_directory(const char *path, char *error, size_t error_size)
 
 /* ---- whose directory it is ---- */
 
-#define LABEL_COMMAND "printf 'toystore %d\\ncluster %s\\nstore %s\\n' >'%s/CLUSTER'"
+#define LABEL_COMMAND "printf 'toystore %d\\ncluster %%s\\nstore %%s\\n' %s %s >%s/CLUSTER"
+#define LABEL_ARGUMENTS(config, store)                                                             \
+    FIRST_FORMAT, quote_shell((config)->cluster), quote_shell(store), quote_shell((config)->data)
 
 struct label {
     unsigned format;
@@ -100,7 +103,7 @@ static int check_label(const struct toystore_config *config, const char *store,
     if (label->format == 0)
         snprintf(error, error_size,
                  "--data %s: its file CLUSTER is corrupt; to recreate it, run: " LABEL_COMMAND,
-                 config->data, FIRST_FORMAT, config->cluster, store, config->data);
+                 config->data, LABEL_ARGUMENTS(config, store));
     else if (label->format > DIRECTORY_FORMAT)
         snprintf(
             error, error_size,
@@ -112,14 +115,13 @@ static int check_label(const struct toystore_config *config, const char *store,
                  "--data %s belongs to the cluster \"%s\", not to \"%s\", according to its file "
                  "CLUSTER; use --cluster \"%s\", or if that file is corrupt, recreate "
                  "it: " LABEL_COMMAND,
-                 config->data, label->cluster, config->cluster, label->cluster, FIRST_FORMAT,
-                 config->cluster, store, config->data);
+                 config->data, label->cluster, config->cluster, label->cluster,
+                 LABEL_ARGUMENTS(config, store));
     else if (strcmp(label->store, store) != 0)
         snprintf(error, error_size,
                  "--data %s was created with --store \"%s\", not \"%s\", according to its file "
                  "CLUSTER; if that file is corrupt, recreate it: " LABEL_COMMAND,
-                 config->data, label->store, store, FIRST_FORMAT, config->cluster, store,
-                 config->data);
+                 config->data, label->store, store, LABEL_ARGUMENTS(config, store));
     else
         return 0;
     return -EPROTO;
@@ -171,7 +173,7 @@ static int claim(const struct toystore_config *config, const char *store, char *
         if (is_there(config->data, "FORMAT") || is_there(config->data, "db")) {
             snprintf(error, error_size,
                      "--data %s: the file CLUSTER is missing; to recreate it, run: " LABEL_COMMAND,
-                     config->data, FIRST_FORMAT, config->cluster, store, config->data);
+                     config->data, LABEL_ARGUMENTS(config, store));
             return -EPROTO;
         }
         if (holds_files(config->data)) {
@@ -232,8 +234,8 @@ int directory_note_protocol(const char *data, unsigned version)
 
 #define DUPLICATE "DUPLICATE"
 #define DUPLICATE_REMEDY                                                                           \
-    "Nothing was deleted. To use this copy, stop the other node and run: rm '%s/" DUPLICATE        \
-    "'. To join as a new member, start with an empty --data"
+    "Nothing was deleted. To join as a new member, start with an empty --data. To use this copy, " \
+    "stop the other node and run: rm %s/" DUPLICATE
 
 /* Without the mark, a supervisor would start the duplicate again and again, and it would take over
  * when the other node next stops. If the mark cannot be written, the next start checks anew. */
@@ -248,7 +250,7 @@ void directory_note_duplicate(const char *data, char *reason, size_t reason_size
         close(fd);
     }
     size_t used = strlen(reason);
-    snprintf(reason + used, reason_size - used, ". " DUPLICATE_REMEDY, data);
+    snprintf(reason + used, reason_size - used, ". " DUPLICATE_REMEDY, quote_shell(data));
 }
 
 static int refuse_duplicate(const char *data, char *error, size_t error_size)
@@ -258,7 +260,7 @@ static int refuse_duplicate(const char *data, char *error, size_t error_size)
     snprintf(error, error_size,
              "--data %s: at its last start, this node already ran elsewhere, from another copy of "
              "this data directory. " DUPLICATE_REMEDY,
-             data, data);
+             data, quote_shell(data));
     return -ESTALE;
 }
 
@@ -332,8 +334,8 @@ static void add_way_out(const char *data, char *error, size_t error_size)
         snprintf(end, error_size - used, ": free some space on this disk, and start again");
     else if (strstr(error, strerror(EACCES)) != NULL)
         snprintf(end, error_size - used,
-                 ": the directory must belong to the user who runs the node: chown -R %u '%s'",
-                 geteuid(), data);
+                 ": the directory must belong to the user who runs the node: chown -R %u %s",
+                 geteuid(), quote_shell(data));
 }
 
 static const struct toystore_store_ops *find_ops(const struct toystore_config *config)

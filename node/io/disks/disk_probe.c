@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/quote.h"
 #include "io/disks/disk_check.h"
 #include "io/disks/packs.h"
 
@@ -134,9 +135,9 @@ static void log_label_command(struct disk *disk)
     struct disk_label label = disk->packs->label;
     packs_log(disk->packs, 1,
               "if %s still holds the same disk, recreate its file DISK: printf 'toystore disk "
-              "1\\nid %016llx-%08x\\ncluster %s\\nnode %s\\n' >'%s/DISK'",
-              disk->path, (unsigned long long)label.owner, (unsigned)disk->number, label.cluster,
-              label.node, disk->path);
+              "1\\nid %016llx-%08x\\ncluster %%s\\nnode %%s\\n' %s %s >%s/DISK",
+              disk->path, (unsigned long long)label.owner, (unsigned)disk->number,
+              quote_shell(label.cluster), quote_shell(label.node), quote_shell(disk->path));
 }
 
 /* Handles a failed check of a disk: marks the disk absent and logs why, because a known disk that

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/quote.h"
 #include "io/recovery/database_files.h"
 #include "io/store/lock_file.h"
 #include "io/recovery/log_mark.h"
@@ -40,8 +41,8 @@ static int check_format(const char *directory, bool *ret_known, char *error, siz
     else if (format == 0)
         snprintf(error, error_size,
                  "%s is damaged; if no newer toystore has used this directory, recreate the "
-                 "file: echo 1 >'%s'",
-                 path, path);
+                 "file: echo 1 >%s",
+                 path, quote_shell(path));
     return format == 0 ? -EBADMSG : format > STORE_FORMAT ? -EPROTO : 0;
 }
 

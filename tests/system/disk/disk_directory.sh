@@ -136,4 +136,8 @@ rm "$work/d9/CLUSTER"
 refused 9 "CLUSTER is missing; to recreate it, run: printf"
 eval "$(toystored --data "$work/d9" --host "$(host 9)" 2>&1 | sed -n 's/.*recreate it, run: //p')"
 refused 9 "CURRENT is missing, and all of the database"
+odd=(--data "$work/Ann's data" --cluster "it's 100%" --host "$(host 9)")
+mkdir "$work/Ann's data" && echo 1 >"$work/Ann's data/FORMAT"
+eval "$(toystored "${odd[@]}" 2>&1 | sed -n 's/.*recreate it, run: //p')"
+grep -qx "cluster it's 100%" "$work/Ann's data/CLUSTER" || fail "the suggested command fails for a name with a quote"
 umount "$work/disk1"

@@ -16,7 +16,7 @@ refuses() { # I
     wait_for 20 has_ended "$1" || die "node $1 runs as a duplicate"
     wait "${pid_of[$1]}" && fail "node $1 ends with status 0"
     unset "pid_of[$1]"
-    tail -n 1 "$work/n$1.log" | grep -qF "Nothing was deleted. To use this copy, stop the other node and run: rm '$work/d$1/DUPLICATE'" ||
+    tail -n 1 "$work/n$1.log" | grep -qF "To use this copy, stop the other node and run: rm $work/d$1/DUPLICATE" ||
         fail "node $1 does not name the remedy"
 }
 refuses 4
