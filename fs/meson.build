@@ -150,6 +150,7 @@ mount_sources = files(
   'mount/notify/replay.c',
   'mount/notify/replay_ops.c',
   'mount/point.c',
+  'mount/point_lock.c',
   'mount/ports.c',
   'mount/remount.c',
   'mount/subdir.c',

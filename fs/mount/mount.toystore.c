@@ -12,11 +12,15 @@
 #include "mount/mount_table.h"
 #include "mount/namespace.h"
 #include "mount/point.h"
+#include "mount/point_lock.h"
 #include "mount/proc.h"
 #include "mount/fuse/session.h"
 #include "mount/subdir.h"
 #include "mount/supervision.h"
 
+#include "base/quote.h"
+#include "core/delegate/delegate.h"
+#include "node_thread.h"
 #include "process.h"
 
 #include <pthread.h>
@@ -31,7 +35,7 @@
 
 enum { EXIT_USAGE = 1, EXIT_FAILED = 32 }; /* mount(8) */
 
-enum { END_GRACE_S = 40 };
+enum { END_GRACE_S = 40, LOCK_GRACE_S = 10 };
 
 void log_line(void *arg, int level, const char *line)
 {
@@ -67,7 +71,9 @@ static int choose_data(struct mount *mount, char *error, size_t error_size)
                      "cannot choose a data directory because HOME is not set; pass --data DIR");
             return -EINVAL;
         }
-        int result = toystore_config_set(config, "data", data, error, error_size);
+        int result = mount_point_data_check(data, error, error_size);
+        if (result == 0)
+            result = toystore_config_set(config, "data", data, error, error_size);
         free(data);
         if (result < 0)
             return result;
@@ -107,7 +113,30 @@ struct checking {
     char *error;
     size_t error_size;
     int result;
+    uint64_t point_id;
 };
+
+static void identify_mount_point(void *arg)
+{
+    struct checking *checking = arg;
+    checking->point_id = mount_point_id(checking->mount->options.mountpoint);
+}
+
+/* The lock's holder may wait for the network and then for a seed. */
+static int lock_mount_point(struct checking *checking)
+{
+    struct mount *mount = checking->mount;
+    int result = mount_namespace_run(mount->namespace, identify_mount_point, checking);
+    if (result < 0 || mount->options.fake)
+        return result;
+    result = point_lock_take(checking->point_id, 2 * mount->options.join_s + LOCK_GRACE_S,
+                             &mount->point_lock);
+    if (result < 0)
+        snprintf(checking->error, checking->error_size,
+                 "%s: another command is still mounting there; wait for it, or end it",
+                 quote_name(mount->options.mountpoint));
+    return result;
+}
 
 static void check_mount_point(void *arg)
 {
@@ -133,7 +162,9 @@ static int find_mount_point(struct mount *mount, char *error, size_t error_size)
         if (mount->namespace < 0)
             return mount->namespace;
     }
-    int result = mount_namespace_run(mount->namespace, check_mount_point, &checking);
+    int result = lock_mount_point(&checking);
+    if (result == 0)
+        result = mount_namespace_run(mount->namespace, check_mount_point, &checking);
     return result < 0 ? result : checking.result;
 }
 
@@ -223,6 +254,10 @@ static int resume_session(struct mount *mount, struct session_config *config, ch
     mount->namespace = parts.namespace;
     if (!mount->options.foreground && chdir("/") != 0)
         log_line(mount, 1, "cannot leave the directory in which the mount was started");
+    if (mount->marker < 0 && mount->namespace == NAMESPACE_OWN) {
+        supervision_register(mount->mountpoint, false);
+        mount->marker = supervision_begin(mount->mountpoint);
+    }
     return 0;
 }
 
@@ -297,10 +332,31 @@ static void hand_over(struct mount *mount, const sigset_t *signals)
     handover_exit(&mount->handover);
 }
 
-/* Until all is published after a signal or an umount, or the node has stopped by itself. */
+struct progress {
+    struct toystore *node;
+    uint64_t published;
+};
+
+static void read_progress(void *arg)
+{
+    struct progress *progress = arg;
+    progress->published = delegate_published_at_end(driver_core(progress->node->driver));
+}
+
+/* Returns true if the node has published more of its last backlog since the previous call. */
+static bool has_progressed(struct progress *progress)
+{
+    uint64_t before = progress->published;
+    node_call_on_thread(progress->node, read_progress, progress);
+    return progress->published != before;
+}
+
+/* Waits until all is published after a signal or an unmount, or the node has stopped by itself.
+ * After a signal, it also gives up once nothing has been published for too long. */
 static void wait_for_end(struct mount *mount, const sigset_t *signals)
 {
     const struct timespec second = {.tv_sec = 1};
+    struct progress progress = {.node = mount->node};
     unsigned waited_s = 0, limit_s = mount->options.timeout_s + END_GRACE_S;
     bool ending = false;
     for (;;) {
@@ -314,6 +370,8 @@ static void wait_for_end(struct mount *mount, const sigset_t *signals)
             ending = true;
             toystore_post(mount->node, end_session, mount);
         }
+        if (ending && has_progressed(&progress))
+            waited_s = 0;
         if (toystore_stop_reason(mount->node)[0] || (ending && ++waited_s > limit_s))
             return;
         mount_losses_update(mount->losses);
@@ -336,11 +394,12 @@ static int run(struct mount *mount)
     if (result < 0)
         return fail(mount, strerror(-result), EXIT_FAILED);
     result = mount_node_join(mount, &signals, error, sizeof error);
-    if (result == 0 && !handover_is_pending(&mount->handover))
+    if (result == 0 && !handover_is_pending(&mount->handover) && mount->namespace == NAMESPACE_OWN)
         mount->marker = supervision_begin(mount->mountpoint);
     if (result < 0 || begin_session(mount, error, sizeof error) < 0) {
         status = fail(mount, error, EXIT_FAILED);
     } else {
+        point_lock_release(&mount->point_lock);
         background_ready(&mount->background);
         wait_for_end(mount, &signals);
         supervision_note_failure(mount->marker, toystore_stop_reason(mount->node));
@@ -391,6 +450,8 @@ static int mount_it(struct mount *mount)
         background_begin(&mount->background, check_mounted, mount, EXIT_FAILED);
         openlog("mount.toystore", LOG_PID, LOG_DAEMON);
     }
+    if (mount->namespace == NAMESPACE_OWN)
+        supervision_register(mount->mountpoint, !mount->options.foreground);
     return run(mount);
 }
 
@@ -411,7 +472,8 @@ static int take_over(struct mount *mount)
 
 int main(int argc, char **argv)
 {
-    struct mount mount = {.background = {.ready_fd = -1}, .namespace = NAMESPACE_OWN, .marker = -1};
+    struct mount mount = {
+        .background = {.ready_fd = -1}, .namespace = NAMESPACE_OWN, .marker = -1, .point_lock = -1};
     struct handover *handover = &mount.handover;
     char error[1000] = "";
     int status = 0;

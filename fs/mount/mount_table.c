@@ -90,6 +90,32 @@ bool mounts_options(const char *path, char ret[MOUNTED_OPTIONS_SIZE])
     return wanted.device != 0;
 }
 
+struct location_query {
+    unsigned device;
+    const char *path;
+    char *found;
+};
+
+/* A mount point itself cannot be renamed, so a mount with another last name is a bind mount. */
+static void match_location(void *arg, struct mount_line *mount)
+{
+    struct location_query *wanted = arg;
+    const char *name = strrchr(mount->where, '/');
+    if (mount->minor != wanted->device || strncmp(mount->type, "fuse.toystore ", 14) != 0 ||
+        name == NULL || strcmp(name, strrchr(wanted->path, '/')) != 0 ||
+        (wanted->found != NULL && strcmp(mount->where, wanted->path) != 0))
+        return;
+    free(wanted->found);
+    wanted->found = base_string(slice_str(mount->where));
+}
+
+char *mounts_locate(unsigned device, const char *path)
+{
+    struct location_query wanted = {.device = device, .path = path};
+    read_mounts("thread-self", match_location, &wanted);
+    return wanted.found;
+}
+
 struct subdir_query {
     const char *path, *source, *root;
     bool read_only, found;

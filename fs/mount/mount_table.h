@@ -7,6 +7,10 @@
 /* Returns the minor device number of the toystore mounted at `path`; 0 if there is none. */
 unsigned mounts_device(const char *path);
 
+/* Returns the present path of the toystore with the minor number `device` that was mounted at
+ * `path`, whose parents may have been renamed; NULL if it is gone. The caller frees it. */
+char *mounts_locate(unsigned device, const char *path);
+
 enum { MOUNTED_OPTIONS_SIZE = 1024 };
 /* Gets the kernel's comma-separated options for the toystore at `path`. Returns false if there is
  * none. */

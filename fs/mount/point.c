@@ -2,12 +2,17 @@
 #include "mount/point.h"
 #include "mount/mount_table.h"
 
+#include "base/hash.h"
+#include "base/quote.h"
+
 #include <dirent.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -46,16 +51,64 @@ static int run_fusermount(const char *path)
     return status == 0 ? 0 : -EPERM;
 }
 
-int mount_point_detach(const char *path)
+/* Unmounts lazily, through fusermount3 if this process may not. Returns 0 or -errno. */
+static int detach(const char *path)
 {
     int result = umount2(path, MNT_DETACH) == 0 ? 0 : -errno;
     return result == -EPERM ? run_fusermount(path) : result;
 }
 
+/* Another user may own a directory above `path`, and replace it with a link to some other mount.
+ * So the parent is opened first, and the mount is checked and detached through that descriptor. */
+void mount_point_detach(const char *path, unsigned device)
+{
+    const char *name = strrchr(path, '/') + 1;
+    char *above = base_string(slice_of(path, (size_t)(name - path))), pinned[NAME_MAX + 40];
+    int parent = open(above, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    struct stat attr;
+    free(above);
+    snprintf(pinned, sizeof pinned, "/proc/self/fd/%d/%s", parent, name);
+    /* A mount whose device is closed has no attributes, unless the kernel has cached them. */
+    bool is_other = fstatat(parent, name, &attr, AT_SYMLINK_NOFOLLOW) == 0
+                        ? attr.st_dev != makedev(0, device)
+                        : errno != ENOTCONN && errno != ECONNABORTED && errno != EACCES;
+    if (device == 0 ||
+        (!is_other && umount2(pinned, MNT_DETACH | UMOUNT_NOFOLLOW) != 0 && errno != EINVAL))
+        detach(path); /* without /proc, or without the privilege */
+    if (parent >= 0)
+        close(parent);
+}
+
+uint64_t mount_point_id(const char *given)
+{
+    char *real = realpath(given, NULL), *path = real ? real : absolute(given);
+    struct stat parent = {0};
+    if (path == NULL)
+        return 0;
+    char *name = strrchr(path, '/') + 1;
+    uint64_t parts[3] = {hash64(slice_str(name))};
+    *name = '\0';
+    stat(path, &parent);
+    free(path);
+    parts[1] = parent.st_dev;
+    parts[2] = parent.st_ino;
+    return hash64(slice_of(parts, sizeof parts));
+}
+
+int mount_point_check_unused(const char *path, char *error, size_t error_size)
+{
+    if (mounts_device(path) == 0)
+        return 0;
+    snprintf(error, error_size,
+             "%s: a toystore is already mounted there; unmount it first, or use -o remount",
+             quote_name(path));
+    return -EBUSY;
+}
+
 /* What a killed process leaves behind answers ENOTCONN until somebody takes it away. */
 static int unmount_dead(const char *path, char *error, size_t error_size)
 {
-    int result = mount_point_detach(path);
+    int result = detach(path);
     if (result < 0)
         snprintf(error, error_size,
                  "%s: cannot unmount the dead mount that is there: %s; run umount -l as root", path,
@@ -77,10 +130,11 @@ static int check_directory(const char *path, char *error, size_t error_size)
         snprintf(error, error_size, "%s: the mount point is not a directory", path);
         return -ENOTDIR;
     }
-    if (mounts_device(path) != 0) {
-        snprintf(error, error_size, "%s: a toystore is already mounted there; unmount it first, or use -o remount", path);
-        return -EBUSY;
-    }
+    char *real = realpath(path, NULL);
+    int in_use = mount_point_check_unused(real ? real : path, error, error_size);
+    free(real);
+    if (in_use < 0)
+        return in_use;
     DIR *directory = opendir(path);
     if (directory == NULL) {
         int result = -errno;
@@ -156,6 +210,18 @@ char *mount_point_data(const char *mountpoint)
         size = asprintf(&path, "%s/.local/share/toystore/%s", home, name);
     free(name);
     return size < 0 ? NULL : path;
+}
+
+int mount_point_data_check(const char *data, char *error, size_t error_size)
+{
+    struct stat attr;
+    if (geteuid() != 0 || lstat(data, &attr) != 0 || attr.st_uid == 0)
+        return 0;
+    snprintf(error, error_size,
+             "the default data directory %s belongs to another user than root; if you trust it, "
+             "name it with --data",
+             quote_name(data));
+    return -EPERM;
 }
 
 /* The real path of what may not exist yet: that of the nearest directory that does, and the rest.

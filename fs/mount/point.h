@@ -8,12 +8,23 @@
  * is mounted on it but what a crash left there, which is unmounted. -errno, with words. */
 int mount_point_check(const char *given, char **ret_path, char *error, size_t error_size);
 
-/* Unmounts lazily, through fusermount3 if this process may not. Returns 0 or -errno. */
-int mount_point_detach(const char *path);
+/* Returns 0, or -EBUSY with a message if a toystore is mounted at the real path `path`. */
+int mount_point_check_unused(const char *path, char *error, size_t error_size);
+
+/* Returns a number that is the same for all paths of one mount point, mounted or not. */
+uint64_t mount_point_id(const char *given);
+
+/* Lazily unmounts the absolute `path`, if the toystore with the minor number `device` is there; 0
+ * means that the number is unknown. Close its FUSE device first. */
+void mount_point_detach(const char *path, unsigned device);
 
 /* The default data directory of a mount point, malloc()ed: below /var/lib/toystore for root, else
  * below the user's data directory (XDG). NULL: there is no home to put it in. */
 char *mount_point_data(const char *mountpoint);
+
+/* Checks a result of mount_point_data(). Returns 0, or -EPERM with a message if root would use a
+ * directory or link that the service's user, who owns /var/lib/toystore, has put there. */
+int mount_point_data_check(const char *data, char *error, size_t error_size);
 
 /* Checks the absolute `path` that `option` names; NULL passes. Returns 0, or -EINVAL with a message
  * if the path leads through the mount point, so that the mount would wait for itself. */

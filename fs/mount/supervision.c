@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -12,7 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define MARKERS "/run/toystore-mounts"
+#define MARKERS  "/run/toystore-mounts"
+#define REGISTER "/usr/lib/toystore/register-mount"
 
 enum { RETRY_PAUSE_MAX_S = 8 };
 
@@ -36,6 +38,25 @@ void supervision_retry(int failed)
         fprintf(stderr, "mount.toystore: trying again in %u s\n", pause_s);
         sleep(pause_s);
     }
+}
+
+void supervision_register(char *mountpoint, bool leaves_session)
+{
+    char program[] = REGISTER, option[] = "--leave-session";
+    char path[] = "PATH=/usr/sbin:/usr/bin:/sbin:/bin";
+    char *arguments[] = {program, mountpoint, leaves_session ? option : NULL, NULL};
+    char *environment[] = {path, NULL};
+    posix_spawnattr_t attributes;
+    sigset_t none;
+    pid_t child;
+    if (getuid() != 0 || posix_spawnattr_init(&attributes) != 0)
+        return;
+    sigemptyset(&none);
+    posix_spawnattr_setsigmask(&attributes, &none);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+    if (posix_spawn(&child, program, NULL, &attributes, arguments, environment) == 0)
+        waitpid(child, NULL, 0);
+    posix_spawnattr_destroy(&attributes);
 }
 
 int supervision_begin(const char *mountpoint)

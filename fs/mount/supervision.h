@@ -3,11 +3,18 @@
 #ifndef TOYSTORE_FS_MOUNT_SUPERVISION_H
 #define TOYSTORE_FS_MOUNT_SUPERVISION_H
 
+#include <stdbool.h>
+
 /* Forks one attempt after another, and returns in each of them. The calling process exits with
  * the status of the first attempt that does not end with `failed`. Call it before threads exist. */
 void supervision_retry(int failed);
 /* The exit status with which an attempt says that another one cannot succeed. */
 enum { SUPERVISION_GIVES_UP = 100 };
+
+/* For root, runs the package's fs/service/register-mount, if it is installed, and waits for it.
+ * That script starts the supervisor of an fstab line. With `leaves_session` it also moves this
+ * process out of its login session, so call it before the watchdog is forked. */
+void supervision_register(char *mountpoint, bool leaves_session);
 
 /* If a supervisor watches this mount point, creates its marker, and locks it until this process
  * ends. Returns the marker's descriptor, which must stay open, or -1 without a supervisor. */

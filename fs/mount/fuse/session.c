@@ -269,6 +269,10 @@ static void mount_now(void *arg)
     struct mounting *mounting = arg;
     struct session *session = mounting->session;
     const char *mountpoint = session->config.mountpoint;
+    /* Another user's command may have mounted while this one joined the cluster. */
+    mounting->result = mount_point_check_unused(mountpoint, mounting->error, mounting->error_size);
+    if (mounting->result < 0)
+        return;
     if (fuse_session_mount(session->fuse, mountpoint) != 0) {
         int reason = errno ? errno : EIO;
         snprintf(mounting->error, mounting->error_size, "cannot mount %s: %s", mountpoint,
@@ -277,37 +281,52 @@ static void mount_now(void *arg)
                        "--device /dev/fuse --cap-add SYS_ADMIN"
                      : strerror(reason));
         mounting->result = -reason;
-    } else if (restrict_mount(&session->config) != 0) {
+        return;
+    }
+    session->has_device = true;
+    session->device = mounts_device(mountpoint);
+    if (restrict_mount(&session->config) != 0) {
         mounting->result = -errno;
         snprintf(mounting->error, mounting->error_size, "cannot apply -o %s to %s: %s%s",
                  session->config.no_symlinks ? "nosymfollow" : "ro", mountpoint, strerror(errno),
                  errno == ENOSYS ? "; it needs Linux 5.12 or later" : "");
     } else {
-        session->device = mounts_device(mountpoint);
         watchdog_set_device(session->device);
     }
 }
 
-/* Does for the device of an earlier worker what libfuse does for its own. */
-static void unmount_inherited(struct session *session)
+/* Closes the FUSE device, so that an unmount cannot wait for this process. A broken pipe takes its
+ * place while libfuse frees its state: libfuse takes that for a file system that is unmounted
+ * already. Otherwise it would unmount whatever is now at the original path. */
+static void close_device(struct session *session)
 {
-    struct pollfd device = {.fd = fuse_session_fd(session->fuse)};
-    bool is_mounted = poll(&device, 1, 0) == 0;
+    int device = fuse_session_fd(session->fuse), ends[2];
+    if (pipe2(ends, O_CLOEXEC) == 0) {
+        close(ends[0]);
+        dup3(ends[1], device, O_CLOEXEC);
+        close(ends[1]);
+    }
+    fuse_session_unmount(session->fuse);
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
-    dup3(null, device.fd,
-         O_CLOEXEC); /* closes the device, so that the unmount cannot wait for us */
+    dup3(null, device, O_CLOEXEC); /* for late replies */
     close(null);
-    session->has_inherited_device = false;
-    if (is_mounted)
-        mount_point_detach(session->config.mountpoint);
 }
 
 static void unmount_now(void *arg)
 {
     struct session *session = arg;
-    if (session->has_inherited_device)
-        unmount_inherited(session);
-    fuse_session_unmount(session->fuse); /* it sees what the kernel has unmounted already */
+    const char *mountpoint = session->config.mountpoint;
+    struct pollfd device = {.fd = fuse_session_fd(session->fuse)};
+    if (!session->has_device)
+        return;
+    session->has_device = false;
+    bool is_connected = poll(&device, 1, 0) == 0;
+    char *path = session->device != 0 ? mounts_locate(session->device, mountpoint)
+                                      : base_string(slice_str(mountpoint));
+    close_device(session);
+    if (is_connected && path != NULL)
+        mount_point_detach(path, session->device);
+    free(path);
 }
 
 static int mount_fuse(struct session *session, char *error, size_t error_size)

@@ -259,7 +259,7 @@ void session_take_device(struct session *session, int device, int namespace)
     int result = dup3(device, session_device_fd(session), O_CLOEXEC);
     assert(result >= 0); /* both are open */
     close(device);
-    session->has_inherited_device = true;
+    session->has_device = true;
     session->config.namespace = namespace;
     watchdog_set_device(session->device);
     fs_handover_resume(session->ops.fs);

@@ -31,7 +31,7 @@ struct session {
     struct device io;
     struct fuse_buf buffer; /* for the requests that are refused at the end */
     bool init_answered, read_ahead_set, ending, unmounted;
-    bool has_inherited_device; /* from a handover, so libfuse cannot unmount it */
+    bool has_device; /* the FUSE device is open: mounted by this process, or from a handover */
     unsigned device;           /* the minor number of what is mounted */
     struct mounts_names mounts;
     struct toystore *node; /* NULL: it has been freed */

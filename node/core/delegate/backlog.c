@@ -214,6 +214,8 @@ void backlog_on_published(struct core *core, struct publication *publication, bo
         list_push_back(&backlog->written, &dir->written);
     backlog->refused = backlog->refused || refused;
     publication_free(core, publication, !refused);
+    if (!refused)
+        calls_on_progress(core);
     if (--backlog->in_flight > 0)
         return;
     backlog->wave_us = max_u64(backlog->wave_us / 2, core->now_us - backlog->wave_begun_us);

@@ -1,7 +1,8 @@
 /* calls: the entry point of the module, and the requests and Recalls that wait in it.
  *
  * A waiting call is routed again after each event of a tree or the backlog. It fails at its
- * deadline, and when the batch that it waits for meets a full disk. */
+ * deadline, and when the batch that it waits for meets a full disk. The deadline of an unmount
+ * counts from the last published change, so a slow link loses nothing. */
 #include "core/delegate/delegate_priv.h"
 #include "core/lease/key_cache.h"
 
@@ -10,6 +11,11 @@
 static bool is_unmount(const struct held_call *call)
 {
     return slice_equal(slice_public(call->request.key), slice_str(KEY_DELEGATION_END));
+}
+
+static unsigned deadline_ms_of(const struct toystore_request *request)
+{
+    return request->deadline_ms ? request->deadline_ms : PUT_DEADLINE_MS;
 }
 
 static void call_free(struct core *core, struct held_call *call)
@@ -92,6 +98,27 @@ void call_finish(struct core *core, pool_handle handle, const struct toystore_re
     call_free(core, call);
 }
 
+void calls_on_progress(struct core *core)
+{
+    struct delegations *all = core->delegations;
+    if (all->unmounts == 0)
+        return;
+    all->published_at_end++;
+    LIST_EACH(link, &all->waiting)
+    {
+        struct held_call *call = container_of(link, struct held_call, link);
+        if (!is_unmount(call))
+            continue;
+        call->deadline_us = core->now_us + 1000ULL * deadline_ms_of(&call->request);
+        timer_set(core, &call->deadline, call->deadline_us, call_on_deadline);
+    }
+}
+
+uint64_t delegate_published_at_end(const struct core *core)
+{
+    return core->delegations->published_at_end;
+}
+
 void calls_fail_for_space(struct core *core)
 {
     LIST_EACH(link, &core->delegations->waiting)
@@ -131,7 +158,7 @@ void delegate_ask(struct core *core, const struct toystore_request *request, ask
     /* The mount copies flags from the versions that it has read. Only this module sets them. */
     call.request.attributes.flags &= ~(REQUEST_OF_HOLDER | DIRECTORY_DELEGATED);
     if (ask_check(core, request, done, handle))
-        call_begin(core, &call, request->deadline_ms ? request->deadline_ms : PUT_DEADLINE_MS);
+        call_begin(core, &call, deadline_ms_of(request));
 }
 
 void delegate_handle_recall(struct core *core, const struct rpc_request *request)

@@ -164,6 +164,7 @@ struct delegations {
     struct timer wake, tick;
     unsigned releases; /* puts in flight that remove the flag of an ended tree */
     unsigned unmounts; /* waiting requests for KEY_DELEGATION_END */
+    uint64_t published_at_end; /* changes that were published while such a request waited */
     struct backlog backlog;
     struct registration registration;
     struct conflicts *conflicts;
@@ -187,6 +188,8 @@ enum route route_call(struct core *core, struct held_call *call);
 
 /* Lets the waiting calls try again, and frees the trees that have ended, after the current step. */
 void calls_wake(struct core *core);
+/* Notes that a change was published, which gives a waiting unmount its whole time limit anew. */
+void calls_on_progress(struct core *core);
 /* Fails the calls that wait for a batch, because it has met a full disk. */
 void calls_fail_for_space(struct core *core);
 /* Answers a call in CALL_SENT, or lets it try again if `result` is NULL. It may have timed out. */
