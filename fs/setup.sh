@@ -69,6 +69,7 @@ no_servers() {
     for name in $missing; do
         case $name in
         nfs-ganesha) services+=(nfs-ganesha) ;;
+        prometheus) services+=(prometheus) ;;
         rpcbind) services+=(rpcbind.socket rpcbind) ;;
         samba) services+=(smbd nmbd samba-ad-dc) ;;
         esac

@@ -1,3 +1,3 @@
-foreach name : ['http', 'http_crowd', 'http_tree', 'http_versions', 'metrics', 'page']
+foreach name : ['alerts', 'http', 'http_crowd', 'http_tree', 'http_versions', 'metrics', 'page']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
