@@ -334,21 +334,22 @@ static void hand_over(struct mount *mount, const sigset_t *signals)
 
 struct progress {
     struct toystore *node;
-    uint64_t published;
+    uint64_t last_us;
 };
 
 static void read_progress(void *arg)
 {
     struct progress *progress = arg;
-    progress->published = delegate_published_at_end(driver_core(progress->node->driver));
+    const struct core *core = driver_core(progress->node->driver);
+    progress->last_us = max_u64(progress->last_us, delegate_unmount_progress_us(core));
 }
 
-/* Returns true if the node has published more of its last backlog since the previous call. */
+/* Returns true if the last backlog has made progress since the previous call. */
 static bool has_progressed(struct progress *progress)
 {
-    uint64_t before = progress->published;
+    uint64_t before_us = progress->last_us;
     node_call_on_thread(progress->node, read_progress, progress);
-    return progress->published != before;
+    return progress->last_us != before_us;
 }
 
 /* Waits until all is published after a signal or an unmount, or the node has stopped by itself.

@@ -193,6 +193,7 @@ static void wave_begin(struct core *core)
     LIST_EACH(link, &backlog->unsent)
     wave = (unsigned)min_u64(wave, container_of(link, struct publication, link)->wave);
     backlog->wave_begun_us = core->now_us;
+    backlog->retry_credit = 0;
     LIST_EACH(link, &backlog->unsent)
     {
         struct publication *publication = container_of(link, struct publication, link);
@@ -213,9 +214,10 @@ void backlog_on_published(struct core *core, struct publication *publication, bo
     if (writes && !list_linked(&dir->written))
         list_push_back(&backlog->written, &dir->written);
     backlog->refused = backlog->refused || refused;
+    publication_end_retry(core, publication, !refused);
     publication_free(core, publication, !refused);
     if (!refused)
-        calls_on_progress(core);
+        backlog->progress_us = core->now_us;
     if (--backlog->in_flight > 0)
         return;
     backlog->wave_us = max_u64(backlog->wave_us / 2, core->now_us - backlog->wave_begun_us);

@@ -2,11 +2,14 @@
  *
  * A waiting call is routed again after each event of a tree or the backlog. It fails at its
  * deadline, and when the batch that it waits for meets a full disk. The deadline of an unmount
- * counts from the last published change, so a slow link loses nothing. */
+ * counts from the last progress of the backlog, so a slow link loses nothing. */
 #include "core/delegate/delegate_priv.h"
 #include "core/lease/key_cache.h"
+#include "core/rpc/rpc.h"
 
 #include <stdlib.h>
+
+enum { LATE_PROGRESS_MS_MAX = 600000 }; /* then late replies alone no longer hold an unmount */
 
 static bool is_unmount(const struct held_call *call)
 {
@@ -40,9 +43,30 @@ static void call_refuse(struct core *core, const struct held_call *call,
         rpc_fail(core, &call->recall.origin, status, message);
 }
 
+/* A wave is sent at once. On a slow link most of its puts time out, and their repetitions queue
+ * behind them. Until that queue has drained, only late replies show that the puts arrive. */
+uint64_t delegate_unmount_progress_us(const struct core *core)
+{
+    const struct backlog *backlog = &core->delegations->backlog;
+    if (core->delegations->unmounts == 0)
+        return 0;
+    if (backlog->full || !backlog->running)
+        return backlog->progress_us;
+    uint64_t since_us = max_u64(backlog->progress_us, backlog->wave_begun_us);
+    return max_u64(backlog->progress_us,
+                   min_u64(rpc_late_reply_us(core), since_us + LATE_PROGRESS_MS_MAX * 1000ULL));
+}
+
 static void call_on_deadline(struct core *core, struct timer *timer)
 {
     struct held_call *call = container_of(timer, struct held_call, deadline);
+    uint64_t progress_us = is_unmount(call) ? delegate_unmount_progress_us(core) : 0;
+    uint64_t extended_us = progress_us + 1000ULL * deadline_ms_of(&call->request);
+    if (progress_us != 0 && extended_us > core->now_us) {
+        call->deadline_us = extended_us;
+        timer_set(core, timer, extended_us, call_on_deadline);
+        return;
+    }
     call_refuse(core, call,
                 call->request.type == TOYSTORE_PUT ? TOYSTORE_NOT_APPLIED : TOYSTORE_UNAVAILABLE,
                 "the backlog of a delegated directory could not be published in time");
@@ -96,27 +120,6 @@ void call_finish(struct core *core, pool_handle handle, const struct toystore_re
         return;
     call->done(core, call->done_handle, result);
     call_free(core, call);
-}
-
-void calls_on_progress(struct core *core)
-{
-    struct delegations *all = core->delegations;
-    if (all->unmounts == 0)
-        return;
-    all->published_at_end++;
-    LIST_EACH(link, &all->waiting)
-    {
-        struct held_call *call = container_of(link, struct held_call, link);
-        if (!is_unmount(call))
-            continue;
-        call->deadline_us = core->now_us + 1000ULL * deadline_ms_of(&call->request);
-        timer_set(core, &call->deadline, call->deadline_us, call_on_deadline);
-    }
-}
-
-uint64_t delegate_published_at_end(const struct core *core)
-{
-    return core->delegations->published_at_end;
 }
 
 void calls_fail_for_space(struct core *core)

@@ -29,9 +29,9 @@ void delegate_flush_all(struct core *core, ask_done_fn *done, uint64_t handle);
 typedef void delegate_path_fn(void *arg, struct slice path, const char *reason);
 void delegate_each_unpublished(const struct core *core, delegate_path_fn *each, void *arg);
 
-/* Returns the number of changes that were published while an unmount waited for the backlog. No
- * delegation begins during that wait, so the number stops growing. */
-uint64_t delegate_published_at_end(const struct core *core);
+/* While an unmount waits for the backlog, returns when the backlog last made progress; else 0. No
+ * delegation begins during that wait, so the progress ends. */
+uint64_t delegate_unmount_progress_us(const struct core *core);
 
 /* Adds the number of delegations and of unpublished changes to the status report. */
 struct json;

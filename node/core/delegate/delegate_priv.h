@@ -101,11 +101,13 @@ struct backlog {
     bool running;
     uint64_t begun, published; /* numbers of batches */
     uint64_t stuck_since_us;   /* start of the first batch after the last complete one, or 0 */
+    uint64_t progress_us;      /* when a change was last published */
     struct pool publications;  /* of the running batch */
     struct list unsent;        /* those of its later waves */
     size_t in_flight;
     unsigned waves_left;
     uint64_t wave_begun_us, wave_us; /* of the running wave; the recent duration of one */
+    size_t retry_bytes, retry_credit; /* of repetitions in flight; earned by quick ones */
     bool refused;                    /* the running batch has met a full disk, and ends early */
     bool full;                       /* no batch has been completed since one did */
     struct list written;             /* struct held_dir */
@@ -122,6 +124,8 @@ struct publication {
     bool in_doubt;    /* a put with an unknown outcome may still be applied */
     bool was_retired; /* the session in which the mount has made the change */
     unsigned tries;
+    size_t retry_bytes; /* its part of backlog.retry_bytes, */
+    uint64_t retry_us;  /* and since when */
     struct timer pause;
 };
 
@@ -164,7 +168,6 @@ struct delegations {
     struct timer wake, tick;
     unsigned releases; /* puts in flight that remove the flag of an ended tree */
     unsigned unmounts; /* waiting requests for KEY_DELEGATION_END */
-    uint64_t published_at_end; /* changes that were published while such a request waited */
     struct backlog backlog;
     struct registration registration;
     struct conflicts *conflicts;
@@ -188,8 +191,6 @@ enum route route_call(struct core *core, struct held_call *call);
 
 /* Lets the waiting calls try again, and frees the trees that have ended, after the current step. */
 void calls_wake(struct core *core);
-/* Notes that a change was published, which gives a waiting unmount its whole time limit anew. */
-void calls_on_progress(struct core *core);
 /* Fails the calls that wait for a batch, because it has met a full disk. */
 void calls_fail_for_space(struct core *core);
 /* Answers a call in CALL_SENT, or lets it try again if `result` is NULL. It may have timed out. */
@@ -281,6 +282,8 @@ void backlog_on_restored(struct core *core);
 
 /* Starts a publication, which ends with backlog_on_published(), never before this returns. */
 void publication_start(struct core *core, struct publication *publication);
+/* Takes the publication out of the window of repetitions, if it is in it. */
+void publication_end_retry(struct core *core, struct publication *publication, bool succeeded);
 
 /* ---- restore.c ---- */
 

@@ -9,10 +9,17 @@
  * file for unreachable. The record must then list the name, and a deleted record is a loss. */
 #include "core/delegate/delegate_priv.h"
 #include "core/losses/losses.h"
+#include "core/rpc/rpc.h"
 #include "rules/retention.h"
 #include "wire/file_names.h"
 
 enum { SAME_OP_TRIES = 3 }; /* then the replicas cannot tell what has become of the op */
+
+enum {
+    RETRY_WINDOW_BYTES = 32 << 10, /* of repetitions in flight on a congested link, at first */
+    RETRY_OVERHEAD_BYTES = 512,    /* of one, beside its value */
+    RETRY_QUICK_MS = 1000          /* a repetition that succeeds so soon widens the window */
+};
 
 #define STATE(name) PUBLICATION_##name
 #define TO(name)    (1u << PUBLICATION_##name)
@@ -63,16 +70,56 @@ static void report_loss(struct core *core, const struct publication *publication
     blob_unref(&path);
 }
 
+/* Returns true if puts of the wave have timed out although the replicas answer. If all of them were
+ * repeated at once, they would time out again, and again. */
+static bool is_congested(const struct core *core)
+{
+    const struct backlog *backlog = &core->delegations->backlog;
+    return core->now_us - backlog->wave_begun_us >= PUT_DEADLINE_MS * 1000ULL &&
+           max_u64(backlog->progress_us, rpc_late_reply_us(core)) > backlog->wave_begun_us;
+}
+
+/* Returns false if the repetition must wait for others. */
+static bool begin_retry(struct core *core, struct publication *publication)
+{
+    struct backlog *backlog = &core->delegations->backlog;
+    size_t bytes = publication->version.shown.value.size + RETRY_OVERHEAD_BYTES;
+    if (backlog->retry_bytes > 0 && is_congested(core) &&
+        backlog->retry_bytes + bytes > RETRY_WINDOW_BYTES + backlog->retry_credit)
+        return false;
+    backlog->retry_bytes += bytes;
+    publication->retry_bytes = bytes;
+    publication->retry_us = core->now_us;
+    return true;
+}
+
+void publication_end_retry(struct core *core, struct publication *publication, bool succeeded)
+{
+    struct backlog *backlog = &core->delegations->backlog;
+    if (publication->retry_bytes == 0)
+        return;
+    if (!succeeded)
+        backlog->retry_credit = 0;
+    else if (core->now_us - publication->retry_us < RETRY_QUICK_MS * 1000ULL)
+        backlog->retry_credit += publication->retry_bytes;
+    backlog->retry_bytes -= publication->retry_bytes;
+    publication->retry_bytes = 0;
+}
+
 static void pause_on_timer(struct core *core, struct timer *timer)
 {
     struct publication *publication = container_of(timer, struct publication, pause);
     bool lists = publication->op.state == PUBLICATION_LIST;
-    operation_move(core, &publication->op, lists ? PUBLICATION_LIST : PUBLICATION_READ);
+    if (!begin_retry(core, publication))
+        timer_set_after_ms(core, timer, RETRY_PAUSE_MS, pause_on_timer);
+    else
+        operation_move(core, &publication->op, lists ? PUBLICATION_LIST : PUBLICATION_READ);
 }
 
 /* Reads the name, or the file record, again after a pause. */
 static void read_later(struct core *core, struct publication *publication)
 {
+    publication_end_retry(core, publication, false);
     timer_set_after_ms(core, &publication->pause, RETRY_PAUSE_MS, pause_on_timer);
 }
 

@@ -239,6 +239,11 @@ unsigned rpc_p95_ms(const struct core *core, node_id id)
     return peer != NULL ? (unsigned)((peer->p95_us + 999) / 1000) : 0;
 }
 
+uint64_t rpc_late_reply_us(const struct core *core)
+{
+    return core->rpc->late_reply_us;
+}
+
 static bool is_small(uint8_t method)
 {
     return method == METHOD_GET || method == METHOD_LEASE || method == METHOD_WATCH ||

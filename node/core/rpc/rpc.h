@@ -55,6 +55,8 @@ void rpc_ping(struct core *core, node_id to, unsigned timeout_ms, rpc_done_fn *d
 bool rpc_reachable(const struct core *core, node_id id);
 /* Within so many milliseconds this member answers all but a twentieth of the small requests. */
 unsigned rpc_p95_ms(const struct core *core, node_id id);
+/* Returns when a reply last arrived for a call that had already ended; 0 if none has. */
+uint64_t rpc_late_reply_us(const struct core *core);
 
 /* ---- protocol versions: core/version/negotiate.h has the rule ---- */
 

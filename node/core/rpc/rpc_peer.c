@@ -522,8 +522,10 @@ void peer_frame(struct core *core, struct peer *peer, struct blob *bytes)
     peer->waiting_since_us = core->now_us;
     peer->pinged = peer->silent = false;
     struct pending *pending = pending_find(core->rpc, frame.id);
-    if (pending == NULL || pending->peer != peer || pending->state != PENDING_SENT)
+    if (pending == NULL || pending->peer != peer || pending->state != PENDING_SENT) {
+        core->rpc->late_reply_us = core->now_us;
         return; /* late, or a second time */
+    }
     pending_answered(core, pending, &frame, bytes);
 }
 

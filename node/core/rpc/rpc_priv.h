@@ -127,6 +127,7 @@ struct rpc {
 
     uint64_t p95_us; /* of all peers */
     uint64_t calls, answers, timeouts, served, refused;
+    uint64_t late_reply_us; /* see rpc_late_reply_us() */
 };
 
 static inline struct slice slice_u64(const uint64_t *value)

@@ -145,3 +145,56 @@ new_disk() {
 }
 plug_disk() { ln -s "../../$2" "$work/machines/$1/dev/disk/by-label/$2"; }
 unplug_disk() { rm "$work/machines/$1/dev/disk/by-label/$2"; }
+
+# Builds the package of this tree, as /run/work/new/*.deb on each machine.
+make_package() {
+    mkdir "$work/new"
+    ln -s "$BUILD"/fs/{toystored,mount.toystore,cli/toystore} "$work/new"
+    "$top/tests/system/boot/package.sh" "$top" "$work/new" "$work/new" >"$work/package.log" 2>&1 || die "no package"
+}
+
+# must ADDRESS COMMAND
+must() { on "$1" "$2" </dev/null >>"$work/commands.log" 2>&1 || die "$1: status $? from: $2"; }
+
+# add_unit ADDRESS NAME: writes standard input to a unit file or a drop-in.
+add_unit() { install -D -m 644 /dev/stdin "$(root_of "$1")/etc/systemd/system/$2"; }
+
+# add_networking ADDRESS: a service that is ordered like that of ifupdown, and takes the link down when it stops.
+add_networking() {
+    add_unit "$1" networking.service <<'END'
+[Unit]
+DefaultDependencies=no
+Wants=network.target
+After=local-fs.target
+Before=network.target network-online.target shutdown.target
+Conflicts=shutdown.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=ip link set eth0 up
+ExecStop=ip link set eth0 down
+[Install]
+WantedBy=multi-user.target network-online.target
+END
+    must "$1" 'systemctl enable --now networking'
+}
+
+# shut_down ADDRESS SECONDS: a shutdown that stops short of ending systemd and the journal.
+shut_down() {
+    printf '[Unit]\nDefaultDependencies=no\nRequires=%s\nAfter=%s\n' "shutdown.target umount.target"{,} | add_unit "$1" stopped.target
+    must "$1" "timeout $2 systemctl start --job-mode=replace-irreversibly stopped.target && journalctl --sync"
+    on "$1" journalctl --output cat >"$work/shutdown-$1.log"
+    ! grep 'ordering cycle' "$work/shutdown-$1.log" || fail "$1: the units have an ordering cycle"
+}
+
+# logged_in_order ADDRESS PATTERN...: in the journal up to the last shut_down, the last line that begins with each
+# pattern precedes that of the next pattern.
+logged_in_order() {
+    local pattern line previous=0
+    for pattern in "${@:2}"; do
+        line=$(grep -nE "^($pattern)" "$work/shutdown-$1.log" | tail -n 1)
+        line=${line%%:*}
+        ((${line:-0} > previous)) || fail "$1: \"$pattern\" is missing or too early in: ${*:2}"
+        previous=${line:-0}
+    done
+}

@@ -24,6 +24,7 @@ mount_tests = [
   'notify_cut',
   'options',
   'outlives_node',
+  'point',
   'programs',
   'quota_moves',
   'races',
@@ -31,6 +32,7 @@ mount_tests = [
   'root',
   'set_id',
   'sizes',
+  'slow_unmount',
   'snapshot_holds',
   'snapshots',
   'watchers',
@@ -39,6 +41,9 @@ foreach name : mount_tests
   test('mount_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
        priority: name == 'ends' ? 1 : 0, env: system_env + {'KEEP_PAST': keep_past.full_path()}, depends: keep_past)
 endforeach
+
+test('mount_congested_unmount', bash, args: [files('slow_unmount.sh'), 'long'], suite: 'system', timeout: 600,
+     env: system_env)
 
 test('mount_leaves_nothing', bash, args: [files('leaves_nothing.sh')],
      suite: ['system', 'leaks'], timeout: 120, is_parallel: false,
