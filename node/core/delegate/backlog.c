@@ -193,7 +193,7 @@ static void wave_begin(struct core *core)
     LIST_EACH(link, &backlog->unsent)
     wave = (unsigned)min_u64(wave, container_of(link, struct publication, link)->wave);
     backlog->wave_begun_us = core->now_us;
-    backlog->retry_credit = 0;
+    backlog->retry_window = 0;
     LIST_EACH(link, &backlog->unsent)
     {
         struct publication *publication = container_of(link, struct publication, link);
@@ -214,7 +214,7 @@ void backlog_on_published(struct core *core, struct publication *publication, bo
     if (writes && !list_linked(&dir->written))
         list_push_back(&backlog->written, &dir->written);
     backlog->refused = backlog->refused || refused;
-    publication_end_retry(core, publication, !refused);
+    publication_end_retry(core, publication);
     publication_free(core, publication, !refused);
     if (!refused)
         backlog->progress_us = core->now_us;

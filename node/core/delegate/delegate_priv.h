@@ -107,7 +107,7 @@ struct backlog {
     size_t in_flight;
     unsigned waves_left;
     uint64_t wave_begun_us, wave_us; /* of the running wave; the recent duration of one */
-    size_t retry_bytes, retry_credit; /* of repetitions in flight; earned by quick ones */
+    size_t retry_bytes, retry_window; /* of repetitions in flight; their limit in a congestion */
     bool refused;                    /* the running batch has met a full disk, and ends early */
     bool full;                       /* no batch has been completed since one did */
     struct list written;             /* struct held_dir */
@@ -283,7 +283,7 @@ void backlog_on_restored(struct core *core);
 /* Starts a publication, which ends with backlog_on_published(), never before this returns. */
 void publication_start(struct core *core, struct publication *publication);
 /* Takes the publication out of the window of repetitions, if it is in it. */
-void publication_end_retry(struct core *core, struct publication *publication, bool succeeded);
+void publication_end_retry(struct core *core, struct publication *publication);
 
 /* ---- restore.c ---- */
 

@@ -16,9 +16,8 @@
 enum { SAME_OP_TRIES = 3 }; /* then the replicas cannot tell what has become of the op */
 
 enum {
-    RETRY_WINDOW_BYTES = 32 << 10, /* of repetitions in flight on a congested link, at first */
-    RETRY_OVERHEAD_BYTES = 512,    /* of one, beside its value */
-    RETRY_QUICK_MS = 1000          /* a repetition that succeeds so soon widens the window */
+    RETRY_OVERHEAD_BYTES = 512,             /* of a repetition, beside its value */
+    RETRY_QUICK_MS = REPLICA_TIMEOUT_MS / 2 /* a repetition that ends so soon widens the window */
 };
 
 #define STATE(name) PUBLICATION_##name
@@ -79,13 +78,14 @@ static bool is_congested(const struct core *core)
            max_u64(backlog->progress_us, rpc_late_reply_us(core)) > backlog->wave_begun_us;
 }
 
-/* Returns false if the repetition must wait for others. */
+/* Returns false if the repetition must wait for others. On a congested link they go one at a time
+ * at first, and the window doubles with each quick round trip. */
 static bool begin_retry(struct core *core, struct publication *publication)
 {
     struct backlog *backlog = &core->delegations->backlog;
     size_t bytes = publication->version.shown.value.size + RETRY_OVERHEAD_BYTES;
     if (backlog->retry_bytes > 0 && is_congested(core) &&
-        backlog->retry_bytes + bytes > RETRY_WINDOW_BYTES + backlog->retry_credit)
+        backlog->retry_bytes + bytes > backlog->retry_window)
         return false;
     backlog->retry_bytes += bytes;
     publication->retry_bytes = bytes;
@@ -93,15 +93,13 @@ static bool begin_retry(struct core *core, struct publication *publication)
     return true;
 }
 
-void publication_end_retry(struct core *core, struct publication *publication, bool succeeded)
+void publication_end_retry(struct core *core, struct publication *publication)
 {
     struct backlog *backlog = &core->delegations->backlog;
     if (publication->retry_bytes == 0)
         return;
-    if (!succeeded)
-        backlog->retry_credit = 0;
-    else if (core->now_us - publication->retry_us < RETRY_QUICK_MS * 1000ULL)
-        backlog->retry_credit += publication->retry_bytes;
+    bool was_quick = core->now_us - publication->retry_us < RETRY_QUICK_MS * 1000ULL;
+    backlog->retry_window = was_quick ? backlog->retry_window + publication->retry_bytes : 0;
     backlog->retry_bytes -= publication->retry_bytes;
     publication->retry_bytes = 0;
 }
@@ -119,7 +117,7 @@ static void pause_on_timer(struct core *core, struct timer *timer)
 /* Reads the name, or the file record, again after a pause. */
 static void read_later(struct core *core, struct publication *publication)
 {
-    publication_end_retry(core, publication, false);
+    publication_end_retry(core, publication);
     timer_set_after_ms(core, &publication->pause, RETRY_PAUSE_MS, pause_on_timer);
 }
 
