@@ -15,7 +15,7 @@ struct mount {
     struct background background;
     char *mountpoint, *fuse_options, *secret_file;
     int namespace;
-    int marker; /* see supervision_begin() */
+    int marker;     /* see supervision_begin() */
     int point_lock; /* held until the file system is mounted; -1: none */
     struct handover handover;
     atomic_bool is_asked; /* for a handover */

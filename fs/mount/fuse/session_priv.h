@@ -32,7 +32,7 @@ struct session {
     struct fuse_buf buffer; /* for the requests that are refused at the end */
     bool init_answered, read_ahead_set, ending, unmounted;
     bool has_device; /* the FUSE device is open: mounted by this process, or from a handover */
-    unsigned device;           /* the minor number of what is mounted */
+    unsigned device; /* the minor number of what is mounted */
     struct mounts_names mounts;
     struct toystore *node; /* NULL: it has been freed */
     struct buf init_request, init_reply;

@@ -106,11 +106,11 @@ struct backlog {
     struct list unsent;        /* those of its later waves */
     size_t in_flight;
     unsigned waves_left;
-    uint64_t wave_begun_us, wave_us; /* of the running wave; the recent duration of one */
+    uint64_t wave_begun_us, wave_us;  /* of the running wave; the recent duration of one */
     size_t retry_bytes, retry_window; /* of repetitions in flight; their limit in a congestion */
-    bool refused;                    /* the running batch has met a full disk, and ends early */
-    bool full;                       /* no batch has been completed since one did */
-    struct list written;             /* struct held_dir */
+    bool refused;                     /* the running batch has met a full disk, and ends early */
+    bool full;                        /* no batch has been completed since one did */
+    struct list written;              /* struct held_dir */
 };
 
 /* The publication of one name's version in a batch. */

@@ -6,7 +6,9 @@
  * version then stays, and the holder's becomes a conflict file. A late delete is dropped.
  *
  * The record of a large file precedes its name. If the name is late, a repair may have taken the
- * file for unreachable. The record must then list the name, and a deleted record is a loss. */
+ * file for unreachable. The record must then list the name, and a deleted record is a loss.
+ *
+ * On a congested link, the repetitions of a wave share a window; see begin_retry(). */
 #include "core/delegate/delegate_priv.h"
 #include "core/losses/losses.h"
 #include "core/rpc/rpc.h"

@@ -9,10 +9,10 @@ kinds=(nofail netdev local root root_nofail automount all directory unit session
 make_package
 cp "$(dirname "$0")/writer.py" "$work"
 for address in $server $client; do
-    new_machine $address "machine${address##*.}"
-    give_address $address
-    boot $address
-    must $address 'dpkg --install /run/work/new/*.deb'
+    new_machine "$address" "machine${address##*.}"
+    give_address "$address"
+    boot "$address"
+    must "$address" 'dpkg --install /run/work/new/*.deb'
 done
 printf 'host = %s\npartitions = 32\n' $server >>"$(root_of $server)/etc/toystore/toystored.conf"
 must $server "timeout 90 systemctl start toystored && mkdir /mnt/toy && mount -t toystore $server /mnt/toy && mkdir /mnt/toy/top"

@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 : "${work:?}"
 declare -A pid_of
-endings=(umount signal) rate=4mbit timeout_s=3 least_s=4
+endings=(umount signal) rate=2500kbit timeout_s=3 least_s=4
 [ "${1:-}" != long ] || endings=(signal) rate=600kbit timeout_s=10 least_s=51
 client=$(host 9)
 
