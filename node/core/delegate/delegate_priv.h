@@ -101,14 +101,16 @@ struct backlog {
     bool running;
     uint64_t begun, published; /* numbers of batches */
     uint64_t stuck_since_us;   /* start of the first batch after the last complete one, or 0 */
+    uint64_t progress_us;      /* when a change was last published */
     struct pool publications;  /* of the running batch */
     struct list unsent;        /* those of its later waves */
     size_t in_flight;
     unsigned waves_left;
-    uint64_t wave_begun_us, wave_us; /* of the running wave; the recent duration of one */
-    bool refused;                    /* the running batch has met a full disk, and ends early */
-    bool full;                       /* no batch has been completed since one did */
-    struct list written;             /* struct held_dir */
+    uint64_t wave_begun_us, wave_us;  /* of the running wave; the recent duration of one */
+    size_t retry_bytes, retry_window; /* of repetitions in flight; their limit in a congestion */
+    bool refused;                     /* the running batch has met a full disk, and ends early */
+    bool full;                        /* no batch has been completed since one did */
+    struct list written;              /* struct held_dir */
 };
 
 /* The publication of one name's version in a batch. */
@@ -122,6 +124,8 @@ struct publication {
     bool in_doubt;    /* a put with an unknown outcome may still be applied */
     bool was_retired; /* the session in which the mount has made the change */
     unsigned tries;
+    size_t retry_bytes; /* its part of backlog.retry_bytes, */
+    uint64_t retry_us;  /* and since when */
     struct timer pause;
 };
 
@@ -278,6 +282,8 @@ void backlog_on_restored(struct core *core);
 
 /* Starts a publication, which ends with backlog_on_published(), never before this returns. */
 void publication_start(struct core *core, struct publication *publication);
+/* Takes the publication out of the window of repetitions, if it is in it. */
+void publication_end_retry(struct core *core, struct publication *publication);
 
 /* ---- restore.c ---- */
 
