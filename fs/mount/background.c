@@ -29,16 +29,6 @@ static void parent(int fd, int (*check)(void *arg), void *arg, int failed)
     _exit(failed);
 }
 
-void background_prepare(void)
-{
-    int null;
-    do
-        null = open("/dev/null", O_RDWR);
-    while (null >= 0 && null <= STDERR_FILENO);
-    if (null >= 0)
-        close(null);
-}
-
 void background_begin(struct background *background, int (*check)(void *arg), void *arg, int failed)
 {
     int fds[2];

@@ -9,10 +9,6 @@ struct background {
     int ready_fd; /* the child's end; -1: in the foreground */
 };
 
-/* Opens /dev/null on those of descriptors 0 to 2 that the caller left closed. Otherwise a socket or
- * pipe would get that number, and background_ready() would replace it. Call it first. */
-void background_prepare(void);
-
 /* Forks before anything else has begun (threads, FUSE). In the child: returns. In the parent:
  * waits for the child's word, runs `check` when that is "ready", and exits with its status; a
  * child that fails has its message shown and `failed` as the exit status. */

@@ -6,6 +6,8 @@
  * In a handover (handover/handover.h), another process of this program takes the mount over. */
 #include "mount/mount_priv.h"
 
+#include "base/output.h"
+#include "base/quote.h"
 #include "mount/handover/supervisor.h"
 #include "mount/losses.h"
 #include "mount/watchdog.h"
@@ -45,6 +47,7 @@ void log_line(void *arg, int level, const char *line)
     static const char *const words[] = {"error", "warning", "info", "debug"};
     const struct mount *mount = arg;
     level = level < 0 ? 0 : level > 3 ? 3 : level;
+    line = quote_text(line); /* a name in it must not begin another line */
     bool starting = background_starting(&mount->background);
     if (mount->options.foreground || (starting && level <= 1))
         fprintf(stderr, "mount.toystore: %s: %s\n", words[level], line);
@@ -56,7 +59,7 @@ static int fail(struct mount *mount, const char *message, int status)
 {
     if (mount->handover.role != ROLE_FIRST)
         handover_reject(&mount->handover, message);
-    background_fail(&mount->background, "mount.toystore", message);
+    background_fail(&mount->background, "mount.toystore", quote_text(message));
     return status;
 }
 
@@ -90,9 +93,7 @@ static int choose_data(struct mount *mount, char *error, size_t error_size)
                      "cannot choose a data directory because HOME is not set; pass --data DIR");
             return -EINVAL;
         }
-        int result = mount_point_data_check(data, error, error_size);
-        if (result == 0)
-            result = toystore_config_set(config, "data", data, error, error_size);
+        int result = toystore_config_set(config, "data", data, error, error_size);
         free(data);
         if (result < 0)
             return result;
@@ -206,7 +207,7 @@ static int check_mounted(void *arg)
     if (result == 0)
         return 0;
     fprintf(stderr, "mount.toystore: %s is mounted but does not answer: %s; see the system log\n",
-            checking.mount->mountpoint, strerror(-result));
+            quote_name(checking.mount->mountpoint), strerror(-result));
     return EXIT_FAILED;
 }
 
@@ -499,7 +500,7 @@ int main(int argc, char **argv)
     struct handover *handover = &mount.handover;
     char error[1000] = "";
     int status = 0;
-    background_prepare();
+    output_begin();
     process_prepare();
     proc_prepare();
     if (handover_init(handover, &argc, argv, error, sizeof error) < 0)
@@ -518,6 +519,7 @@ int main(int argc, char **argv)
             status = mount.options.remount ? remount(&mount) : mount_it(&mount);
         break;
     case PARSE_DONE:
+        status = output_end("mount.toystore", 0);
         break;
     }
     free(mount.mountpoint);

@@ -212,18 +212,6 @@ char *mount_point_data(const char *mountpoint)
     return size < 0 ? NULL : path;
 }
 
-int mount_point_data_check(const char *data, char *error, size_t error_size)
-{
-    struct stat attr;
-    if (geteuid() != 0 || lstat(data, &attr) != 0 || attr.st_uid == 0)
-        return 0;
-    snprintf(error, error_size,
-             "the default data directory %s belongs to another user than root; if you trust it, "
-             "name it with --data",
-             quote_name(data));
-    return -EPERM;
-}
-
 /* The real path of what may not exist yet: that of the nearest directory that does, and the rest.
  */
 static char *real_path_of(const char *given)

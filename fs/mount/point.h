@@ -22,10 +22,6 @@ void mount_point_detach(const char *path, unsigned device);
  * below the user's data directory (XDG). NULL: there is no home to put it in. */
 char *mount_point_data(const char *mountpoint);
 
-/* Checks a result of mount_point_data(). Returns 0, or -EPERM with a message if root would use a
- * directory or link that the service's user, who owns /var/lib/toystore, has put there. */
-int mount_point_data_check(const char *data, char *error, size_t error_size);
-
 /* Checks the absolute `path` that `option` names; NULL passes. Returns 0, or -EINVAL with a message
  * if the path leads through the mount point, so that the mount would wait for itself. */
 int mount_point_path_check(const char *mountpoint, const char *option, const char *path,

@@ -3,6 +3,7 @@
 #include "mount/point_lock.h"
 
 #include "state_directory.h"
+#include "trusted_path.h"
 
 #include <fcntl.h>
 #include <limits.h>
@@ -16,12 +17,12 @@ enum { POLL_MS = 50, NOTICE_MS = 1000 };
 /* Returns -1 unless the file is this user's alone. */
 static int open_in(const char *directory)
 {
-    char path[PATH_MAX];
     struct stat attr;
-    if (snprintf(path, sizeof path, "%s/mount.lock", directory) >= (int)sizeof path)
+    int parent = trusted_open(AT_FDCWD, directory, 0755);
+    if (parent < 0)
         return -1;
-    state_make_parents(path);
-    int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    int fd = openat(parent, "mount.lock", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    close(parent);
     if (fd < 0 || (fstat(fd, &attr) == 0 && attr.st_uid == geteuid() && (attr.st_mode & 077) == 0))
         return fd;
     close(fd);
@@ -29,7 +30,7 @@ static int open_in(const char *directory)
 }
 
 /* Prefers a directory that does not depend on the environment, which differs between a service and
- * a shell. Root's state directory belongs to the service's user. */
+ * a shell. */
 static int open_lock_file(void)
 {
     char directory[PATH_MAX];

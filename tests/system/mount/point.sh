@@ -54,15 +54,3 @@ for variant in plain handover; do
     [ "$(mounts_at "$work/other/m")" = 1 ] || die "$variant: another file system was unmounted"
     rm "$work/parent"
 done
-
-# ---- the default data directory ----
-mount -t tmpfs tmpfs /var/lib
-mkdir /var/lib/toystore /run/toy "$work/victim"
-ln -s "$work/victim" /var/lib/toystore/run-toy
-if chown --no-dereference 1000 /var/lib/toystore/run-toy 2>/dev/null; then
-    mount.toystore /run/toy --host "$(host 7)" 2>"$work/data.log"
-    [ $? = 32 ] && grep -q "belongs to another user" "$work/data.log" && rmdir "$work/victim" ||
-        fail "root follows another user's link to its data"
-else
-    skip_part "this user namespace has no second user"
-fi

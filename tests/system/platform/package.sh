@@ -48,7 +48,7 @@ rm -rf /etc/toystore "$data"
 printf 'PRUNEPATHS="/tmp"\nPRUNEFS="NFS afs"\n' >/etc/updatedb.conf
 dpkg -i "$package" >"$work/dpkg.log" 2>&1 || die "dpkg -i: status $?"
 grep -qx 'PRUNEFS="NFS afs fuse.toystore"' /etc/updatedb.conf || fail "updatedb will read whole clusters: $(cat /etc/updatedb.conf)"
-[ "$(stat -c %U:%G:%a $data)" = toystore:toystore:700 ] || fail "$data is $(stat -c %U:%G:%a $data)"
+[ "$(stat -c %U:%G:%a $data)" = root:toystore:1770 ] || fail "$data is $(stat -c %U:%G:%a $data)"
 cmp $conf "$top/fs/service/toystored.conf" || fail "the first installation creates no configuration"
 grep -q "systemctl enable --now toystored" "$work/dpkg.log" || fail "dpkg does not tell how to start"
 
@@ -80,7 +80,7 @@ start_service() {
     : >"$work/told"
     # shellcheck disable=SC2046
     setpriv --reuid "$(setting User)" --regid "$(setting Group)" --clear-groups env -i $(setting Environment) \
-        NOTIFY_SOCKET="$notify_socket" STATE_DIRECTORY="/var/lib/$(setting StateDirectory)" \
+        NOTIFY_SOCKET="$notify_socket" \
         $(setting ExecStart) 2>>"$work/service.log" &
     pid_of[service]=$!
 }
