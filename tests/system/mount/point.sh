@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# The mount point: two commands give one mount, a signal unmounts the right file system wherever it is now, and root
-# refuses a default data directory that another user has put in its way.
+# The mount point: two commands give one mount, and a signal unmounts the right file system wherever it is now.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../lib.sh"
 : "${work:?}"

@@ -41,7 +41,7 @@ take_spool "a directory of root in another user's .losses"
 # A mount then keeps its losses in /run, and a command delivers them.
 rm -r "${state:?}/.losses" && plant "$work/victim" "$state/.losses"
 rm -rf "${state:?}/ports" && plant "$work/victim" "$state/ports"
-start_mount m --host 127.0.0.9 --seed "$(host 1)"
+start_mount m --host 127.0.0.9 --seed "$(host 1)" -o timeout=2
 spared "the note of a mount's ports"
 mkfifo "$work/hold"
 python3 -c 'import os, sys; os.write(os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT), b"x"); open(sys.argv[2]).read()' \
