@@ -131,7 +131,9 @@ static void take_attributes(struct member_entry *m, const struct member *member)
 {
     enum toystore_member_state state = m->own.state;
     uint64_t since_us = m->own.state_since_us;
+    bool witness = m->own.witness;
     m->own = *member;
+    m->own.witness |= witness;
     m->own.state = state;
     m->own.state_since_us = since_us;
 }
@@ -207,6 +209,8 @@ void swim_hear(struct core *core, const struct news *news)
     /* What is only remembered may be ahead of what its member kept over a power loss. */
     if ((m->heard && member->incarnation < m->own.incarnation) || is_rival(m, member))
         return;
+    /* A member never changes its role, but an older member passes its news on without the role. */
+    m->own.witness |= member->witness;
     bool newer = member->incarnation > m->own.incarnation || !m->heard;
     switch (member->state) {
     case TOYSTORE_ALIVE:
