@@ -229,6 +229,7 @@ core_names = [
   'core/check/findings.c',
   'core/check/last_check.c',
   'core/check/lost_files.c',
+  'core/check/reported_files.c',
   'core/check/names.c',
   'core/check/run.c',
   'core/check/scan_serve.c',

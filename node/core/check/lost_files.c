@@ -1,25 +1,19 @@
-/* lost_files: adds the lost files that a check has found to the record of losses, once each.
- *
- * KEY_CHECK_LOST lists the files that earlier checks have added, as 8-byte hashes of their FILEIDs.
- * A file that the list lacks, because it is full or cannot be read, is added again: a repeated
- * warning is better than none. */
+/* lost_files: adds the lost files that a check has found to the record of losses, once each; see
+ * reported_files.h. */
 #include "core/check/check_priv.h"
 
 #include "core/ask/ask.h"
+#include "core/check/reported_files.h"
 #include "core/losses/losses.h"
 
-enum { ID_SIZE = 8, IDS_MAX = TOYSTORE_VALUE_SIZE_MAX / ID_SIZE };
+enum { ID_SIZE = REPORTED_ID_SIZE, IDS_MAX = REPORTED_IDS_MAX };
 
 /* The keys of check->lost_files are an id and a path. The lowest bit of the id is set if the file
  * is lost in the live tree, and not only in snapshots. */
 void lost_files_note(struct check *check, struct slice key, struct slice path, bool is_live)
 {
-    char text[OP_TEXT_SIZE + 1];
-    struct op_id file = key_file(key);
-    op_text(text, &file);
-    struct hash128 id = hash128(file.sequence != 0 ? slice_str(text) : key);
+    struct reported_id id = reported_id_of(key, is_live);
     struct buf item = {0};
-    id.bytes[0] = (uint8_t)((id.bytes[0] & ~1U) | is_live);
     buf_append(&item, id.bytes, ID_SIZE);
     buf_append(&item, path.data, path.size);
     map_put(&check->lost_files, buf_slice(&item), check);
@@ -79,9 +73,7 @@ static void record_on_get(struct core *core, uint64_t handle, const struct toyst
     if (check == NULL)
         return;
     struct map known = {0};
-    struct slice stored = {0};
-    if (result->status == TOYSTORE_OK && result->version_count > 0)
-        stored = slice_public(result->versions[0].value);
+    struct slice stored = reported_files_of(result);
     for (size_t at = 0; at + ID_SIZE <= stored.size; at += ID_SIZE)
         map_put(&known, slice_of(stored.data + at, ID_SIZE), check);
     add_new_losses(core, check, &known);

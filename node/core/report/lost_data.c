@@ -4,10 +4,13 @@
  * A round takes the findings that are not yet reported, sorted so that those of a file are
  * adjacent. A chunk counts only if the file or a snapshot of it uses the chunk (chunk_use.h): a
  * writer that was killed leaves chunks that nobody needs. The round ends by translating the files'
- * keys to paths. */
+ * keys to paths. It leaves out a loss in snapshots if the cluster has reported the file before, as
+ * when the administrator has deleted it since (reported_files.h). */
 #include "core/report/lost_data.h"
 
 #include "base/json.h"
+#include "base/quote.h"
+#include "core/check/reported_files.h"
 #include "core/losses/losses.h"
 #include "core/repair/body_status.h"
 #include "core/repair/chunk_use.h"
@@ -35,9 +38,11 @@ enum {
 struct lost_data {
     struct map reported, unused; /* sets of ids */
     uint64_t unused_until_us;
-    struct map dropped; /* keys from lost_data_add() that are not yet reported */
-    uint64_t files;     /* reported since the start */
-    uint64_t retry_us;  /* no round begins earlier */
+    struct map dropped;  /* keys from lost_data_add() that are not yet reported */
+    uint64_t files;      /* reported since the start */
+    uint64_t retry_us;   /* no round begins earlier */
+    struct buf unshared; /* ids of reported files that the cluster's list may lack */
+    size_t sharing_size; /* of those that are being added to it */
 
     /* The running round. */
     bool is_running;
@@ -49,6 +54,7 @@ struct lost_data {
     struct map examined;   /* the keys that it has taken from `dropped` */
     char *names[FILES_MAX];
     enum loss_cause causes[FILES_MAX];
+    struct reported_id ids[FILES_MAX];
     size_t name_count;
 };
 
@@ -85,6 +91,7 @@ void lost_data_free(struct lost_data *lost)
     map_free(&lost->reported);
     map_free(&lost->unused);
     map_free(&lost->dropped);
+    buf_free(&lost->unshared);
     free(lost);
 }
 
@@ -169,6 +176,53 @@ static void forget_examined(struct core *core)
     buf_free(&room);
 }
 
+/* ---- the cluster's list of reported files ---- */
+
+/* After a failure, a later finding only reports the files again. */
+static void share_on_put(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct lost_data *lost = core->reports->lost;
+    struct slice ids = buf_slice(&lost->unshared);
+    struct buf rest = {0};
+    (void)handle;
+    (void)result;
+    buf_append(&rest, ids.data + lost->sharing_size, ids.size - lost->sharing_size);
+    buf_free(&lost->unshared);
+    lost->unshared = rest;
+    lost->sharing_size = 0;
+}
+
+static void share_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    const struct lost_data *lost = core->reports->lost;
+    struct slice stored = reported_files_of(result);
+    struct buf list = {0};
+    bool is_read = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
+    buf_append(&list, stored.data, stored.size);
+    for (size_t at = 0; at < lost->sharing_size; at += REPORTED_ID_SIZE) {
+        struct reported_id id;
+        memcpy(id.bytes, buf_slice(&lost->unshared).data + at, sizeof id.bytes);
+        if (list.size / REPORTED_ID_SIZE < REPORTED_IDS_MAX &&
+            !reported_files_cover(buf_slice(&list), id))
+            buf_append(&list, id.bytes, sizeof id.bytes);
+    }
+    if (is_read && list.size > stored.size)
+        reported_files_put(core, buf_slice(&list), share_on_put);
+    else
+        share_on_put(core, handle, result);
+    buf_free(&list);
+}
+
+/* A file is listed only once its loss is in the cluster's record, or nothing might report it. */
+static void share_reported(struct core *core)
+{
+    struct lost_data *lost = core->reports->lost;
+    if (lost->unshared.size == 0 || lost->sharing_size > 0 || losses_pending(core)->count > 0)
+        return;
+    lost->sharing_size = lost->unshared.size;
+    reported_files_get(core, share_on_get);
+}
+
 /* ---- the end of a round ---- */
 
 static void round_on_paths(struct core *core)
@@ -180,6 +234,8 @@ static void round_on_paths(struct core *core)
                        ? "no node has a readable copy of a part that only snapshots contain"
                        : "no node has a readable copy of it, or of a part of it");
     lost->files += lost->name_count;
+    if (lost->unshared.size / REPORTED_ID_SIZE < REPORTED_IDS_MAX)
+        buf_append(&lost->unshared, lost->ids, lost->name_count * sizeof *lost->ids);
     if (lost->reported.count + lost->found.count > REPORTED_MAX)
         set_clear(&lost->reported);
     MAP_EACH(entry, &lost->found)
@@ -195,6 +251,41 @@ static void round_on_paths(struct core *core)
     round_clear(lost);
     if (has_more)
         lost_data_update(core);
+}
+
+static void round_on_reported(struct core *core, uint64_t handle,
+                              const struct toystore_result *result)
+{
+    struct lost_data *lost = core->reports->lost;
+    size_t kept = 0;
+    (void)handle;
+    for (size_t i = 0; i < lost->name_count; i++) {
+        if (lost->causes[i] == LOSS_SNAPSHOT &&
+            reported_files_cover(reported_files_of(result), lost->ids[i])) {
+            core_log(core, LOG_WARNING,
+                     "snapshots have lost a part of %s too; its loss was reported before",
+                     quote_name(lost->names[i]));
+            free(lost->names[i]);
+            continue;
+        }
+        lost->causes[kept] = lost->causes[i];
+        lost->ids[kept] = lost->ids[i];
+        lost->names[kept++] = lost->names[i];
+    }
+    lost->name_count = kept;
+    paths_find(core, PATHS_OF_LOST, lost->names, lost->name_count, round_on_paths);
+}
+
+static void round_end(struct core *core)
+{
+    struct lost_data *lost = core->reports->lost;
+    for (size_t i = 0; i < lost->name_count; i++) {
+        if (lost->causes[i] == LOSS_SNAPSHOT) {
+            reported_files_get(core, round_on_reported);
+            return;
+        }
+    }
+    paths_find(core, PATHS_OF_LOST, lost->names, lost->name_count, round_on_paths);
 }
 
 /* ---- examining one file at a time ---- */
@@ -213,6 +304,8 @@ static void settle(struct lost_data *lost, struct map *set)
 static void add_file(struct lost_data *lost, enum loss_cause cause, struct slice name)
 {
     lost->causes[lost->name_count] = cause;
+    lost->ids[lost->name_count] =
+        reported_id_of(blob_slice(lost->keys[lost->at]), cause != LOSS_SNAPSHOT);
     lost->names[lost->name_count++] = base_string(name);
     settle(lost, &lost->found);
 }
@@ -266,7 +359,7 @@ static void examine_next(struct core *core)
         else
             settle(lost, &lost->unused);
     }
-    paths_find(core, PATHS_OF_LOST, lost->names, lost->name_count, round_on_paths);
+    round_end(core);
 }
 
 /* ---- the beginning of a round ---- */
@@ -349,6 +442,7 @@ void lost_data_update(struct core *core)
     if (lost->is_running || !core->ready || core->stopping || core->now_us < lost->retry_us ||
         view_newest(core) == NULL)
         return;
+    share_reported(core);
     /* A recovery repairs or gives up a corrupt record that has other replicas. */
     size_t marks = layout_owner_count(view_newest(core)) == 1 ? tree_marked_count(core) : 0;
     size_t bodies = filler_unreadable_count(core);
