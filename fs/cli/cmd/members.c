@@ -4,6 +4,8 @@
 #include "cli/cmd/members.h"
 
 #include "base/base.h"
+#include "base/quote.h"
+#include "cli/client/remote.h"
 #include "cli/parse/size.h"
 #include "cli/render.h"
 
@@ -11,6 +13,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+
+#define PATIENCE_MS "1000" /* for each member's status */
 
 enum { LINE_WIDTH = 100, GAP = 2, CELL_WIDTH_MAX = (LINE_WIDTH - GAP) / 2 };
 
@@ -64,10 +68,11 @@ static void fill_row(struct row *row, const json_t *member)
     bool storing = json_is_true(json_object_get(member, "storing"));
     bool in_ring = json_is_true(json_object_get(member, "in_ring"));
     long long size = number_of(member, "disk_bytes");
-    set_cell(row, NAME, text_of(member, "name"));
+    set_cell(row, NAME, quote_name(text_of(member, "name")));
     set_cell(row, STATE, text_of(member, "state"));
     const char *role = text_of(member, "role")[0] != '\0' ? text_of(member, "role") : "storage";
-    set_cell(row, ROLE, in_ring ? role : storing ? "not in ring" : "client");
+    const char *outside = strcmp(role, "witness") == 0 ? "witness, not in ring" : "not in ring";
+    set_cell(row, ROLE, in_ring ? role : storing ? outside : "client");
     snprintf(text, sizeof text, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
              number_of(member, "rpc_port"));
     set_cell(row, ADDRESS, text);
@@ -76,8 +81,8 @@ static void fill_row(struct row *row, const json_t *member)
              size > 0 ? size_format((uint64_t)number_of(member, "disk_free_bytes"), text) : "");
     snprintf(text, sizeof text, "%lld%%", number_of(member, "full_percent"));
     set_cell(row, USE, json_is_integer(json_object_get(member, "full_percent")) ? text : "");
-    set_cell(row, VERSION, text_of(member, "version"));
-    set_cell(row, ZONE, text_of(member, "zone"));
+    set_cell(row, VERSION, quote_name(text_of(member, "version")));
+    set_cell(row, ZONE, quote_name(text_of(member, "zone")));
     snprintf(text, sizeof text, "%lld", number_of(member, "weight"));
     set_cell(row, WEIGHT, storing ? text : "");
     set_cell(row, ID, text_of(member, "id"));
@@ -196,6 +201,37 @@ static void rename_stopped(json_t *members)
         if (strcmp(text_of(member, "state"), "left") == 0)
             json_object_set_new(member, "state", json_string("stopped"));
     }
+}
+
+/* Gossip carries only the total of the disks for chunks, so this takes the figure from each
+ * member's status, in the report "cluster". */
+void members_add_usage(struct remote *remote, char **report)
+{
+    static const char *const fields[] = {"full_percent", "fullest"};
+    enum toystore_status result = TOYSTORE_UNAVAILABLE;
+    char *text = NULL;
+    json_t *members = json_loads(*report, 0, NULL);
+    if (members == NULL)
+        return;
+    bool is_alive = remote_report(remote, "cluster", slice_str(PATIENCE_MS), &result, &text);
+    json_t *cluster = is_alive && result == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        json_t *member = json_array_get(members, i);
+        const char *id = text_of(member, "id");
+        json_t *status =
+            json_loads(text_of(json_object_get(cluster, "reports"), id), JSON_ALLOW_NUL, NULL);
+        bool is_known = strcmp(text_of(status, "id"), id) == 0;
+        for (size_t at = 0; at < ARRAY_COUNT(fields); at++) {
+            json_t *value = is_known ? json_object_get(status, fields[at]) : NULL;
+            json_object_set_new(member, fields[at], json_pack("O?", value));
+        }
+        json_decref(status);
+    }
+    free(*report);
+    *report = json_dumps(members, 0);
+    json_decref(members);
+    json_decref(cluster);
+    free(text);
 }
 
 void members_print(const char *report)
