@@ -71,6 +71,7 @@ rules_names = [
   'rules/stripe.c',
   'rules/tally.c',
   'rules/tolerance.c',
+  'rules/warning_line.c',
   'rules/version.c',
   ]
 rules_sources = files(rules_names)
@@ -335,6 +336,7 @@ core_names = [
   'core/report/report_stat.c',
   'core/report/report_tolerance.c',
   'core/report/report_top.c',
+  'core/report/workload.c',
   'core/boot.c',
   'core/core.c',
   ]

@@ -61,6 +61,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'cmd/losses.c',
   'cmd/lost_found.c',
   'cmd/members.c',
+  'cmd/intervals.c',
   'cmd/quota.c',
   'cmd/repair.c',
   'cmd/rewrite.c',

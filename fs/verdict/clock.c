@@ -14,9 +14,9 @@ void judge_clock(struct judgement *judgement)
         return; /* without a quorum, another warning says that all records are unknown */
     if (stored->state == RECORD_UNKNOWN ||
         !clock_record_decode(buf_slice(&stored->value), &record)) {
-        warning_add(judgement, "clock_unknown", WARNING_ADVISORY, NULL,
+        warning_add(judgement, KIND_clock_unknown, WARNING_ADVISORY, NULL,
                     "cannot read the trusted clock, so no object lock ends and no lifecycle rule "
-                    "runs; try again");
+                    "runs" REMEDY "start the nodes that are down, and try again");
         return;
     }
     int64_t passed_s = record.passed_ns / 1000000000;
@@ -24,15 +24,16 @@ void judge_clock(struct judgement *judgement)
     utc_text((uint64_t)passed_s * 1000000, true, trusted);
     utc_text((uint64_t)judgement->now_s * 1000000, true, wall);
     if (judgement->now_s >= passed_s + TRUSTED_CLOCK_DOUBT_S)
-        warning_add(judgement, "clock_jumped", WARNING_ADVISORY, NULL,
+        warning_add(judgement, KIND_clock_jumped, WARNING_ADVISORY, NULL,
                     "the clock has jumped ahead to %s, or all nodes were down, so object locks and "
-                    "lifecycle rules follow the elapsed time, which gives %s; correct the clocks, "
-                    "or if they are right, run: toystore clock --confirm",
+                    "lifecycle rules follow the elapsed time, which gives %s" REMEDY
+                    "correct the clocks, or if they are right, run: toystore clock --confirm",
                     wall, trusted);
     else if (judgement->now_s <= passed_s - TRUSTED_CLOCK_DOUBT_S)
-        warning_add(judgement, "clock_jumped", WARNING_ADVISORY, NULL,
+        warning_add(judgement, KIND_clock_jumped, WARNING_ADVISORY, NULL,
                     "the clock has jumped back to %s, but by the elapsed time it is %s, from which "
-                    "new object locks count; correct the clocks, or if they are right, run: "
+                    "new object locks count" REMEDY
+                    "correct the clocks, or if they are right, run: "
                     "toystore clock --confirm",
                     wall, trusted);
 }

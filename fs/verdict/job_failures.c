@@ -1,6 +1,7 @@
 /* job_failures: see job_failures.h. */
 #include "verdict/job_failures.h"
 
+#include "verdict/job_intervals.h"
 #include "verdict/verdict_priv.h"
 
 #include <stdio.h>
@@ -11,19 +12,49 @@ enum {
     REASON_SIZE = 240
 };
 
-json_t *job_failures_decode(struct slice value, int64_t now_s)
+json_t *job_failures_decode(struct slice value)
 {
-    json_t *stored = json_loadb((const char *)value.data, value.size, 0, NULL), *entry;
-    json_t *current = json_is_object(stored) ? json_object() : NULL;
-    const char *job;
-    json_object_foreach(stored, job, entry)
-    {
-        long long time_s = field_number(entry, "time_s");
-        if (time_s > now_s - FAILURE_KEPT_S && time_s < now_s + FAILURE_KEPT_S)
-            json_object_set(current, job, entry);
-    }
+    json_t *stored = json_loadb((const char *)value.data, value.size, 0, NULL);
+    if (json_is_object(stored))
+        return stored;
     json_decref(stored);
-    return current;
+    return NULL;
+}
+
+/* Returns the job of job_intervals.h to which an entry belongs. */
+static const char *job_of(const char *key, const json_t *entry)
+{
+    return strcmp(key, JOB_BACKUP) == 0 ? JOB_BACKUP : field_text(entry, "subject");
+}
+
+void job_failures_expire(json_t *failures, const json_t *intervals, int64_t now_s)
+{
+    const char *key;
+    json_t *entry;
+    void *next;
+    json_object_foreach_safe(failures, next, key, entry)
+    {
+        int64_t overdue_s = JOB_OVERDUE_INTERVALS * job_interval_s(intervals, job_of(key, entry));
+        int64_t kept_s = overdue_s > FAILURE_KEPT_S ? overdue_s : FAILURE_KEPT_S;
+        long long time_s = field_number(entry, "time_s");
+        if (time_s <= now_s - kept_s || time_s >= now_s + kept_s)
+            json_object_del(failures, key);
+    }
+}
+
+bool job_failures_forget(json_t *failures, const char *job)
+{
+    size_t count = json_object_size(failures);
+    const char *key;
+    json_t *entry;
+    void *next;
+    json_object_foreach_safe(failures, next, key, entry)
+    {
+        if (strcmp(job_of(key, entry), job) == 0 ||
+            (strcmp(job, JOB_MIRRORS) == 0 && strcmp(key, JOB_BACKUP) != 0))
+            json_object_del(failures, key);
+    }
+    return json_object_size(failures) < count;
 }
 
 void job_failures_add(json_t *failures, const struct job_failure *failure)

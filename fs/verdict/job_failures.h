@@ -1,7 +1,7 @@
 /* job_failures: the cluster's record of the backups and mirrors whose last run has failed. Pure.
  *
  * The record is a JSON object with one entry per job: {"subject", "host", "reason", "time_s",
- * "runs"}. A successful run removes the job's entry. */
+ * "runs"}. A successful run removes the job's entry, and so does the interval "none". */
 #ifndef TOYSTORE_FS_VERDICT_JOB_FAILURES_H
 #define TOYSTORE_FS_VERDICT_JOB_FAILURES_H
 
@@ -19,9 +19,13 @@ struct job_failure {
     int64_t time_s;
 };
 
-/* Returns the entries of the stored record, without those of jobs that have not run for two days:
- * such a job has been given up, or is overdue. Returns NULL if the record is malformed. */
-json_t *job_failures_decode(struct slice value, int64_t now_s);
+/* Returns NULL if the record is malformed. */
+json_t *job_failures_decode(struct slice value);
+/* Removes the entries of jobs that have not run for two days, and are overdue by then: such a job
+ * has been given up. `intervals` is the record of job_intervals.h, or NULL. */
+void job_failures_expire(json_t *failures, const json_t *intervals, int64_t now_s);
+/* Removes the entries of a job of job_intervals.h. Returns true if there were any. */
+bool job_failures_forget(json_t *failures, const char *job);
 /* Adds a failed run. If the record is full, the oldest entry makes way. */
 void job_failures_add(json_t *failures, const struct job_failure *failure);
 

@@ -78,6 +78,20 @@ struct judged_member *member_with(const struct judgement *judgement, const char 
     return NULL;
 }
 
+const char *member_word(const struct judgement *judgement, const char *name)
+{
+    const char *id = name;
+    size_t count = 0;
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        if (strcmp(member->name, name) != 0)
+            continue;
+        if (count++ == 0 || field_is_true(member->entry, "in_ring"))
+            id = member->id;
+    }
+    return quote_shell(count > 1 || name[0] == '-' ? id : name);
+}
+
 bool member_is_too_old(const struct judged_member *member)
 {
     return member->status != NULL && json_object_get(member->status, "secrets") == NULL;
@@ -136,16 +150,23 @@ static json_t *list_absent(const struct judgement *judgement)
 }
 
 /* Returns true if data may be only on absent nodes, so that a forced removal would be refused. The
- * survey counts replicas. A node that cannot fetch a chunk knows more. */
+ * survey counts replicas. A node that cannot fetch a chunk, or cannot recover, knows more. */
 static bool needs_absent_nodes(const struct judgement *judgement)
 {
     for (size_t i = 0; i < judgement->member_count; i++) {
-        const json_t *troubles = json_object_get(judgement->members[i].status, "troubles");
-        for (size_t at = 0; at < json_array_size(troubles); at++)
-            if (field_is(json_array_get(troubles, at), "what", "chunks_missing"))
-                return true;
+        const json_t *status = judgement->members[i].status;
+        if (verdict_node_trouble(status, "chunks_missing") != NULL ||
+            verdict_node_trouble(status, "recovery_waits") != NULL)
+            return true;
     }
     return field_is_true(judgement_survey(judgement), "needs_absent_nodes");
+}
+
+/* Returns the value of --node for a change of members: the collector has just answered. */
+static const char *collector_word(const struct judgement *judgement)
+{
+    const char *address = field_text(judgement->own, "rpc_address");
+    return address[0] != '\0' ? quote_shell(address) : "HOST";
 }
 
 /* If the one absent member has a successor, only their ids tell the two apart. */
@@ -159,47 +180,47 @@ static bool judge_successor(struct judgement *judgement, const char *name)
         const struct judged_member *successor = is_absent ? member_successor(judgement, old) : NULL;
         if (successor == NULL)
             continue;
-        warning_add(judgement, "member_absent", WARNING_CONDITION, old,
-                    "%s (%s) does not answer, and a new member (%s) has its name or address; %sif "
-                    "the old data directory is lost for good, run: toystore --node %s replace %s "
-                    "%s --force%s",
-                    name, old->id, successor->id,
+        warning_add(judgement, KIND_member_absent, WARNING_CONDITION, old,
+                    "%s (%s) does not answer, and a new member (%s) has its name or address" REMEDY
+                    "%sif the old data directory is lost for good, run: toystore --node %s "
+                    "replace %s %s --force%s",
+                    quote_name(name), old->id, successor->id,
                     may_lose ? "some data may be only on the old one; " : "",
-                    field_text(judgement->own, "rpc_address"), old->id, successor->id,
+                    collector_word(judgement), old->id, successor->id,
                     may_lose ? " --accept-loss" : "");
         return true;
     }
     return false;
 }
 
+/* Without --force, `replace` would keep waiting for the dead node, and may be refused. */
 static void judge_absent(struct judgement *judgement, const json_t *absent)
 {
     const char *first = text_of(json_array_get(absent, 0));
-    bool needs_force =
-        field_is(judgement_survey(judgement), "reads", "no_quorum") ||
-        verdict_ring_lacks_majority(json_object_get(judgement->evidence->cluster, "members"));
     char names[NAMES_SIZE];
     format_names(absent, names);
     snprintf(judgement->verdict->down, sizeof judgement->verdict->down, "%s", first);
     if (json_array_size(absent) > 1)
-        warning_add(judgement, "member_absent", WARNING_CONDITION, NULL,
-                    "%s do not answer: start them again; if they will never come back, see "
-                    "toystore-trouble(7)",
+        warning_add(judgement, KIND_member_absent, WARNING_CONDITION, NULL,
+                    "%s do not answer" REMEDY_COLON
+                    "start them again; if they will never come back, see toystore-trouble(7)",
                     names);
     else if (json_array_size(absent) == 0 || judge_successor(judgement, first))
         return;
     else if (needs_absent_nodes(judgement))
-        warning_add(judgement, "member_absent", WARNING_CONDITION,
+        warning_add(judgement, KIND_member_absent, WARNING_CONDITION,
                     member_with(judgement, "name", first),
-                    "%s does not answer: start it again, because some data may be only there; if "
-                    "it is lost for good, run toystore replace %s NEW --force --accept-loss",
-                    first, first);
+                    "%s does not answer" REMEDY_COLON
+                    "start it again, because some data may be only there; if it is lost for good, "
+                    "run toystore --node %s replace %s NEW --force --accept-loss",
+                    names, collector_word(judgement), member_word(judgement, first));
     else
-        warning_add(judgement, "member_absent", WARNING_CONDITION,
+        warning_add(judgement, KIND_member_absent, WARNING_CONDITION,
                     member_with(judgement, "name", first),
-                    "%s does not answer: start it again, or replace it with a new node (toystore "
-                    "replace %s NEW%s)",
-                    first, first, needs_force ? " --force" : "");
+                    "%s does not answer" REMEDY_COLON
+                    "start it again, or if it is lost for good, replace it with a new node "
+                    "(toystore --node %s replace %s NEW --force)",
+                    names, collector_word(judgement), member_word(judgement, first));
 }
 
 /* Returns true if the storage node is outside the ring, and the others have heard that it is empty.
@@ -230,8 +251,8 @@ static void judge_storage_nodes(struct judgement *judgement)
         member->is_marked =
             is_silent && member->is_up && !has_departed && !list_has_text(absent, member->name);
     }
-    warning_add_for_marked(judgement, "member_unknown", WARNING_CONDITION, "does", "do",
-                           " not answer; check the process, its machine and the network");
+    warning_add_for_marked(judgement, KIND_member_unknown, WARNING_CONDITION, "does", "do",
+                           " not answer" REMEDY "check the process, its machine and the network");
     json_decref(absent);
 }
 
@@ -244,18 +265,29 @@ static void judge_admission(struct judgement *judgement, struct judged_member *m
     if (field_is(member->status, "place", "left"))
         return;
     if (!field_is(member->status, "refused_by", ""))
-        warning_add(judgement, "member_refused", counts ? WARNING_HOLDS : WARNING_ADVISORY, member,
-                    "%s is refused by %s", member->name, field_text(member->status, "refused_by"));
+        warning_add(judgement, KIND_member_refused, counts ? WARNING_HOLDS : WARNING_ADVISORY,
+                    member,
+                    "%s is refused by %s" REMEDY
+                    "give it the cluster's secret, name and release and restart it, or stop it",
+                    quote_name(member->name), field_text(member->status, "refused_by"));
     else if (counts && !field_is_true(member->status, "ready"))
-        warning_add(judgement, "member_not_ready", WARNING_CONDITION, member, "%s is not ready",
-                    member->name);
+        warning_add(judgement, KIND_member_not_ready, WARNING_WORK, member,
+                    "%s is not ready" REMEDY
+                    "this ends once it has started and joined; if it lasts, its log says why",
+                    quote_name(member->name));
 }
 
 /* ---- older releases ---- */
 
-#define UPGRADE_ADVICE                                                                             \
-    "upgrade toystore there, and restart each node. A mount from before protocol version 7 "       \
-    "cannot hand over, and needs one last unmount"
+#define CANNOT_ACTIVATE                                                                            \
+    " an older release, so the cluster cannot activate its newest protocol version"
+
+static const char *advise_upgrade(bool is_storing)
+{
+    return is_storing ? "upgrade toystore there, and restart each node"
+                      : "upgrade toystore there, and restart the mount or program. A mount from "
+                        "before 0.3.0 cannot hand over, and needs one last unmount";
+}
 
 /* The other reasons to wait are over within seconds, or have a warning of their own. */
 static json_t *list_upgrade_blockers(const struct judgement *judgement)
@@ -274,28 +306,54 @@ static json_t *list_upgrade_blockers(const struct judgement *judgement)
     return names;
 }
 
+/* A node and a mount may have one name. Of those, only the older one holds an upgrade back. */
+static bool member_has_older_namesake(const struct judgement *judgement,
+                                      const struct judged_member *member)
+{
+    for (size_t i = 0; member->status != NULL && i < judgement->member_count; i++) {
+        const struct judged_member *other = &judgement->members[i];
+        if (other->status != NULL && strcmp(other->name, member->name) == 0 &&
+            strverscmp(field_text(other->status, "version"),
+                       field_text(member->status, "version")) < 0)
+            return true;
+    }
+    return false;
+}
+
+/* Warns about the storage nodes, or about the clients. */
+static void judge_releases_of(struct judgement *judgement, const json_t *blockers, bool is_storing)
+{
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        struct judged_member *member = &judgement->members[i];
+        member->is_marked = member->is_storing == is_storing &&
+                            list_has_text(blockers, member->name) &&
+                            !member_has_older_namesake(judgement, member);
+    }
+    warning_add_for_marked(judgement, KIND_upgrade_waits, WARNING_ADVISORY, "runs", "run",
+                           CANNOT_ACTIVATE REMEDY "%s", advise_upgrade(is_storing));
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        struct judged_member *member = &judgement->members[i];
+        member->is_marked = member->is_storing == is_storing && member_is_too_old(member) &&
+                            !list_has_text(blockers, member->name);
+    }
+    warning_add_for_marked(judgement, KIND_member_too_old, WARNING_ADVISORY, "runs", "run",
+                           " an older release, which does not report all failures" REMEDY "%s",
+                           advise_upgrade(is_storing));
+}
+
 static void judge_releases(struct judgement *judgement)
 {
-    static const char rest[] = " an older release, so the cluster cannot activate its newest "
-                               "protocol version; " UPGRADE_ADVICE;
     json_t *blockers = list_upgrade_blockers(judgement);
     for (size_t i = 0; i < json_array_size(blockers); i++) {
         const char *name = text_of(json_array_get(blockers, i));
-        struct judged_member *member = member_with(judgement, "name", name);
-        if (member != NULL)
-            member->is_marked = true;
-        else /* a command that is connected to a node */
-            warning_add(judgement, "upgrade_waits", WARNING_ADVISORY, NULL, "%s runs%s", name,
-                        rest);
+        if (member_with(judgement, "name", name) == NULL) /* it is connected to a node */
+            warning_add(judgement, KIND_upgrade_waits, WARNING_ADVISORY, NULL,
+                        "%s runs" CANNOT_ACTIVATE REMEDY
+                        "upgrade toystore there, and end that program",
+                        quote_name(name));
     }
-    warning_add_for_marked(judgement, "upgrade_waits", WARNING_ADVISORY, "runs", "run", rest);
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
-        member->is_marked = member_is_too_old(member) && !list_has_text(blockers, member->name);
-    }
-    warning_add_for_marked(
-        judgement, "member_too_old", WARNING_ADVISORY, "runs", "run",
-        " an older release, which does not report all failures; " UPGRADE_ADVICE);
+    judge_releases_of(judgement, blockers, true);
+    judge_releases_of(judgement, blockers, false);
     json_decref(blockers);
 }
 
@@ -306,14 +364,16 @@ void judge_members(struct judgement *judgement)
     judge_storage_nodes(judgement);
     if ((judgement->own == NULL || judgement->layout == NULL) &&
         json_array_size(judgement->warnings) == 0)
-        warning_add(judgement, "member_unknown", WARNING_CONDITION, NULL,
-                    "the node returned no report of itself, its members or its ring; try again");
+        warning_add(judgement, KIND_member_unknown, WARNING_CONDITION, NULL,
+                    "the node returned no report of itself, its members or its ring" REMEDY
+                    "try again");
     for (size_t i = 0; i < judgement->member_count; i++)
         judgement->members[i].is_marked =
             member_is_silent_client(judgement, &judgement->members[i]);
-    warning_add_for_marked(judgement, "client_unknown", WARNING_ADVISORY, "is a client that does",
-                           "are clients that do",
-                           " not answer; check the mount or program, and its machine. A dead "
+    warning_add_for_marked(judgement, KIND_client_unknown, WARNING_ADVISORY,
+                           "is a client that does", "are clients that do",
+                           " not answer" REMEDY
+                           "check the mount or program, and its machine. A dead "
                            "client is forgotten after a minute");
     judge_releases(judgement);
 }

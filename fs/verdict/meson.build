@@ -2,10 +2,12 @@
 verdict_lib = static_library('toystore_verdict', files(
   'clock.c',
   'job_failures.c',
+  'job_intervals.c',
   'jobs.c',
   'members.c',
   'nodes.c',
   'records.c',
+  'routine.c',
   'secrets.c',
   'summary.c',
   'tolerance.c',

@@ -5,13 +5,13 @@
 #include "rules/key.h"
 #include "rules/loss_list.h"
 #include "verdict/job_failures.h"
+#include "verdict/job_intervals.h"
 #include "vfs/trusted_clock.h"
 
-static const char *const keys[RECORD_COUNT] = {[RECORD_LOSSES] = KEY_LOSSES,
-                                               [RECORD_SNAPSHOTS] = KEY_HISTORY,
-                                               [RECORD_BACKUP] = KEY_BACKUP,
-                                               [RECORD_FAILURES] = KEY_JOB_FAILURES,
-                                               [RECORD_CLOCK] = KEY_TRUSTED_CLOCK};
+static const char *const keys[RECORD_COUNT] = {
+    [RECORD_LOSSES] = KEY_LOSSES,           [RECORD_SNAPSHOTS] = KEY_HISTORY,
+    [RECORD_BACKUP] = KEY_BACKUP,           [RECORD_FAILURES] = KEY_JOB_FAILURES,
+    [RECORD_INTERVALS] = KEY_JOB_INTERVALS, [RECORD_CLOCK] = KEY_TRUSTED_CLOCK};
 
 static bool submit(struct verdict_record *record, enum toystore_request_type type,
                    toystore_done_fn *done)

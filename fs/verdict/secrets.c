@@ -63,9 +63,9 @@ static void judge_first_secret(struct judgement *judgement)
         if (member->is_marked && member->is_storing)
             effect = WARNING_ADVISORY;
     }
-    warning_add_for_marked(judgement, "secret_absent", effect, "has", "have",
-                           " no secret, and will be cut off when the line `open` is removed; write "
-                           "the secret file there, and restart each node and mount");
+    warning_add_for_marked(judgement, KIND_secret_absent, effect, "has", "have",
+                           " no secret, and will be cut off when the line `open` is removed" REMEDY
+                           "write the secret file there, and restart each node and mount");
 }
 
 /* Returns true if it has added a warning. */
@@ -77,8 +77,9 @@ static bool judge_accepted(struct judgement *judgement, size_t all_count)
         member->is_marked = count_secrets(member) > 0 && count_secrets(member) < all_count;
         differs |= member->is_marked;
     }
-    warning_add_for_marked(judgement, "secret_missing", WARNING_ENDS, "lacks", "lack",
-                           " a secret that other members accept; finish this round of the rotation "
+    warning_add_for_marked(judgement, KIND_secret_missing, WARNING_ENDS, "lacks", "lack",
+                           " a secret that other members accept" REMEDY
+                           "finish this round of the rotation "
                            "on every machine: add the new secret there, or in the last round "
                            "remove the old one from the others");
     return differs;
@@ -91,8 +92,9 @@ static void judge_used(struct judgement *judgement, const char *most_used)
         member->is_marked =
             count_secrets(member) > 0 && strcmp(secret_in_use(member), most_used) != 0;
     }
-    warning_add_for_marked(judgement, "secret_order", WARNING_ENDS, "has", "have",
-                           " another secret in the first line than the other members; move the new "
+    warning_add_for_marked(judgement, KIND_secret_order, WARNING_ENDS, "has", "have",
+                           " another secret in the first line than the other members" REMEDY
+                           "move the new "
                            "secret to the first line on every machine, before you remove the old "
                            "one");
 }
@@ -102,14 +104,16 @@ static void judge_unknown(struct judgement *judgement)
     for (size_t i = 0; i < judgement->member_count; i++)
         judgement->members[i].is_marked =
             member_is_silent_client(judgement, &judgement->members[i]);
-    warning_add_for_marked(judgement, "secret_unknown", WARNING_ENDS, "does", "do",
-                           " not answer during a rotation, and may lack the new secret; check the "
+    warning_add_for_marked(judgement, KIND_secret_unknown, WARNING_ENDS, "does", "do",
+                           " not answer during a rotation, and may lack the new secret" REMEDY
+                           "check the "
                            "secret file there before the next round");
     for (size_t i = 0; i < judgement->member_count; i++)
         judgement->members[i].is_marked = member_is_too_old(&judgement->members[i]);
-    warning_add_for_marked(judgement, "secret_unknown", WARNING_PLAIN, "is", "are",
-                           " too old to report secrets, and may lack the new one; check the secret "
-                           "file there before the next round, or upgrade toystore first");
+    warning_add_for_marked(judgement, KIND_secret_unknown, WARNING_PLAIN, "is", "are",
+                           " too old to report secrets, and may lack the new one" REMEDY
+                           "check the secret file there before each round, until the last one ends "
+                           "this warning, or upgrade toystore first");
 }
 
 void judge_secrets(struct judgement *judgement)

@@ -147,9 +147,9 @@ void judge_tolerance(struct judgement *judgement)
         return;
     if (field_count(survey, "can_lose_replicated") < (copies - 1) / 2 ||
         !field_is(survey, "reads", "ok"))
-        warning_add(judgement, "tolerance_reduced", WARNING_CONDITION, NULL,
-                    "some data has fewer confirmed copies than it should; stop no node, and if "
-                    "this lasts, run toystore repair");
+        warning_add(judgement, KIND_tolerance_reduced, WARNING_CONDITION, NULL,
+                    "some data has fewer confirmed copies than it should" REMEDY
+                    "stop no node, and if this lasts, run toystore repair");
 }
 
 static json_t *describe_last_check(const json_t *status)

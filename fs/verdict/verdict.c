@@ -46,9 +46,12 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
     judge_clock(&judgement);
     if (evidence->records->items[RECORD_LOSSES].state == RECORD_UNKNOWN &&
         json_array_size(ret->conditions) == 0)
-        warning_add(&judgement, "losses_unknown", WARNING_CONDITION, NULL,
-                    "cannot read the record of losses: too few of its replicas answered in time");
+        warning_add(
+            &judgement, KIND_losses_unknown, WARNING_CONDITION, NULL,
+            "cannot read the record of losses: too few of its replicas answered in time" REMEDY
+            "start the nodes that are down, and try again");
     judge_tolerance(&judgement);
+    warnings_excuse_routine(&judgement);
 
     ret->healthy = json_array_size(judgement.warnings) == 0;
     ret->may_recover = judgement.ends && !judgement.holds;

@@ -27,9 +27,10 @@ struct verdict {
     char down[100];     /* a member of the ring that is down; empty if none is */
     size_t copies;      /* that the newest layout wants; 0: unknown */
     bool healthy;       /* all warnings are advisory */
-    bool may_recover;   /* waiting can end a warning, and no other warning blocks that */
-    bool moves;         /* data is moving, and does not just wait for a member that is down */
-    bool lacks_chunks;  /* a node has yet to fetch some */
+    bool has_routine_work; /* it is healthy, but `status --wait` waits for that work */
+    bool may_recover;      /* waiting can end a warning, and no other warning blocks that */
+    bool moves;            /* data is moving, and does not just wait for a member that is down */
+    bool lacks_chunks;     /* a node has yet to fetch some */
     bool is_awaited; /* the collector has left the ring, and some node still counts on its data */
 };
 
@@ -52,12 +53,14 @@ json_t *verdict_mirrors(const struct verdict_records *records, int64_t now_s);
 bool verdict_member_is_up(const json_t *member);
 /* Returns true if, according to the report "members", too few nodes run to admit a new one. */
 bool verdict_ring_lacks_majority(const json_t *members);
+/* Returns the entry of this kind in the "troubles" of a status report, or NULL. */
+const json_t *verdict_node_trouble(const json_t *status, const char *what);
 /* Returns true if the node of this status report is fetching chunks, and is not just waiting for a
  * dead node or for space. */
 bool verdict_node_fetches_chunks(const json_t *status);
 /* Returns " (it waits for KEY ...)" if a key delays the work that the counter `field` of this
  * status report stands for, and otherwise an empty string. */
-enum { VERDICT_WAIT_SIZE = 400 };
+enum { VERDICT_WAIT_SIZE = 1100 };
 const char *verdict_node_wait(const json_t *status, const char *field, char out[VERDICT_WAIT_SIZE]);
 
 #endif

@@ -2,16 +2,28 @@
 #ifndef TOYSTORE_FS_VERDICT_VERDICT_PRIV_H
 #define TOYSTORE_FS_VERDICT_VERDICT_PRIV_H
 
+#include "base/quote.h"
+#include "rules/warning_line.h"
 #include "verdict/fields.h"
 #include "verdict/verdict.h"
 
 enum { NAMES_SIZE = 400, AGE_TEXT_SIZE = 40 };
+
+/* The remedy of a warning that ends without an administrator. */
+#define WAIT_ADVICE "this ends by itself (toystore status --wait 3600 waits for that)"
+
+enum warning_kind {
+#define WARNING(identifier) KIND_##identifier,
+#include "verdict/warnings.def"
+#undef WARNING
+};
 
 enum warning_effect {
     WARNING_ADVISORY,  /* leaves the cluster healthy */
     WARNING_PLAIN,     /* lasts until an administrator acts */
     WARNING_ENDS,      /* may end by itself */
     WARNING_CONDITION, /* likewise, and is about a member that is away or at work */
+    WARNING_WORK,      /* a condition that becomes advisory if all work is routine */
     WARNING_HOLDS      /* keeps the others from ending */
 };
 
@@ -20,7 +32,7 @@ struct judged_member {
     json_t *status;      /* NULL: the member has not answered */
     const char *id, *name;
     bool is_storing, is_up;
-    bool has_warning, has_advisory;
+    bool has_warning, has_advisory, has_work_warning;
     bool is_marked; /* for the next warning_add_for_marked() */
 };
 
@@ -34,28 +46,35 @@ struct judgement {
     const json_t *checked; /* the status that has the latest check of the store */
     int64_t now_s;
     json_t *warnings, *advisories;
+    size_t work_warnings; /* of `warnings` */
     bool ends, holds;
 };
 
 /* ---- warnings.c ---- */
 
-/* Adds a warning about `member`, or about the cluster if that is NULL. Its remedy follows the first
- * "; " outside parentheses. */
-__attribute__((format(printf, 5, 6))) void warning_add(struct judgement *judgement, const char *id,
-                                                       enum warning_effect effect,
-                                                       struct judged_member *member,
-                                                       const char *format, ...);
-/* Adds one warning about all marked members, if there are any, and unmarks them. Its text is their
- * names, then `verb_one` or `verb_many`, then `rest`. */
-void warning_add_for_marked(struct judgement *judgement, const char *id, enum warning_effect effect,
-                            const char *verb_one, const char *verb_many, const char *rest);
+/* Adds a warning about `member`, or about the cluster if that is NULL. The format is that of
+ * warning_line_format(). A command in it has --node only if it changes the members. */
+__attribute__((format(printf, 5, 6))) void
+warning_add(struct judgement *judgement, enum warning_kind kind, enum warning_effect effect,
+            struct judged_member *member, const char *format, ...);
+/* Adds one warning about all marked members, if there are any, and unmarks them. Its problem is
+ * their names, then `verb_one` or `verb_many`, then the problem of `format`. */
+__attribute__((format(printf, 6, 7))) void
+warning_add_for_marked(struct judgement *judgement, enum warning_kind kind,
+                       enum warning_effect effect, const char *verb_one, const char *verb_many,
+                       const char *format, ...);
+/* Adds a warning of a kind in health.def, about the marked members, and unmarks them. */
+void warning_add_reported(struct judgement *judgement, const char *id, enum warning_effect effect,
+                          const struct warning_line *line);
+/* Makes all warnings advisory, if all are about work in progress and that work is routine. */
+void warnings_excuse_routine(struct judgement *judgement);
 /* Returns the number of warnings with this id that are not advisory. */
 size_t warning_count(const struct judgement *judgement, const char *id);
 /* Formats a list of names as "a, b and 7 others". */
 void format_names(const json_t *names, char ret[NAMES_SIZE]);
 /* Formats an age as "3 hours ago". */
 void format_age(int64_t age_s, char ret[AGE_TEXT_SIZE]);
-/* Returns a JSON string. If `text` is not UTF-8, as a path may be, only its ASCII is kept. */
+/* Returns a JSON string. If `text` is not UTF-8, as a path may be, it has the escapes of C. */
 json_t *string_of_bytes(const char *text);
 
 /* ---- members.c ---- */
@@ -64,6 +83,9 @@ void members_load(struct judgement *judgement);
 void members_release(struct judgement *judgement);
 struct judged_member *member_with(const struct judgement *judgement, const char *field,
                                   const char *value);
+/* Returns the word by which a suggested command names the member `name`: that name, or the id of
+ * the one in the ring if the name is ambiguous. The result is one of quote.h. */
+const char *member_word(const struct judgement *judgement, const char *name);
 /* Returns true if the member's report is of a release that lacks some of the evidence. */
 bool member_is_too_old(const struct judged_member *member);
 /* Returns true if the member is a client that has neither answered, stopped nor restarted. */
@@ -71,6 +93,15 @@ bool member_is_silent_client(const struct judgement *judgement, const struct jud
 /* Warns about storage nodes and clients that do not answer, are refused, or are too old. */
 void judge_members(struct judgement *judgement);
 json_t *describe_members(const struct judgement *judgement);
+
+/* ---- routine.c ---- */
+
+/* Returns for how long a rebalance or a fetch has made no progress, or 0 if it is not stuck. */
+long long routine_stuck_s(const struct judgement *judgement);
+/* Returns true if the node's hints, if it has any, are few and recent, and their targets run. */
+bool routine_has_only_fresh_hints(const struct judgement *judgement, const json_t *status);
+/* Returns true if all data can be read, and each node's work is planned or minor, and advances. */
+bool routine_covers_all_work(const struct judgement *judgement);
 
 /* ---- witness.c ---- */
 

@@ -5,84 +5,29 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { LINE_SIZE = 1500, NAMES_SHOWN = 10, NAMES_TAIL_SIZE = 40 };
+enum { NAMES_SHOWN = 10, NAMES_TAIL_SIZE = 40 };
+
+static const char *const identifiers[] = {
+#define WARNING(identifier) #identifier,
+#include "verdict/warnings.def"
+#undef WARNING
+};
 
 json_t *string_of_bytes(const char *text)
 {
-    json_t *string = json_string(text);
-    if (string != NULL)
-        return string;
-    char *ascii = base_string(slice_str(text));
-    for (char *at = ascii; *at != '\0'; at++)
-        if ((unsigned char)*at > 0x7f)
-            *at = '?';
-    string = json_string(ascii);
-    free(ascii);
-    return string;
-}
-
-/* Returns the end of the problem in `line`, where "; " and the remedy follow, or the line ends. */
-static size_t problem_size(const char *line)
-{
-    size_t depth = 0, at = 0;
-    for (; line[at] != '\0'; at++) {
-        depth += line[at] == '(';
-        depth -= line[at] == ')' && depth > 0;
-        if (depth == 0 && strncmp(line + at, "; ", 2) == 0)
-            break;
-    }
-    /* The released wording for an absent node has a colon instead. */
-    const char *colon = strstr(line, " not answer: start ");
-    return colon != NULL ? min_size(at, (size_t)(colon - line) + strlen(" not answer")) : at;
+    return json_string(quote_is_utf8(slice_str(text)) ? text : quote_escaped(slice_str(text)));
 }
 
 static void note_effect(struct judged_member *member, enum warning_effect effect)
 {
     member->has_advisory |= effect == WARNING_ADVISORY;
-    member->has_warning |= effect != WARNING_ADVISORY;
+    member->has_work_warning |= effect == WARNING_WORK;
+    member->has_warning |= effect != WARNING_ADVISORY && effect != WARNING_WORK;
 }
 
-/* Takes over `names`, the members that the warning is about. Modifies `line`. */
-static void append_warning(struct judgement *judgement, const char *id, enum warning_effect effect,
-                           json_t *names, char *line)
+/* Returns the names of the marked members, which the next warning is about, and unmarks them. */
+static json_t *take_marked(struct judgement *judgement, enum warning_effect effect)
 {
-    json_t *whole = string_of_bytes(line);
-    size_t size = problem_size(line);
-    const char *remedy = line[size] != '\0' ? line + size + 2 : "";
-    line[size] = '\0';
-    json_t *warning =
-        json_pack("{s:s, s:O?, s:o, s:o, s:o, s:b, s:o}", "id", id, "node",
-                  json_array_size(names) == 1 ? json_array_get(names, 0) : NULL, "nodes", names,
-                  "text", string_of_bytes(line), "remedy", string_of_bytes(remedy), "advisory",
-                  effect == WARNING_ADVISORY, "line", whole);
-    if (effect == WARNING_CONDITION)
-        json_array_append(judgement->verdict->conditions, warning);
-    json_array_append_new(effect == WARNING_ADVISORY ? judgement->advisories : judgement->warnings,
-                          warning);
-    judgement->ends |= effect == WARNING_ENDS || effect == WARNING_CONDITION;
-    judgement->holds |= effect == WARNING_HOLDS;
-}
-
-void warning_add(struct judgement *judgement, const char *id, enum warning_effect effect,
-                 struct judged_member *member, const char *format, ...)
-{
-    char line[LINE_SIZE];
-    json_t *names = json_array();
-    va_list args;
-    va_start(args, format);
-    vsnprintf(line, sizeof line, format, args);
-    va_end(args);
-    if (member != NULL) {
-        json_array_append_new(names, json_string(member->name));
-        note_effect(member, effect);
-    }
-    append_warning(judgement, id, effect, names, line);
-}
-
-void warning_add_for_marked(struct judgement *judgement, const char *id, enum warning_effect effect,
-                            const char *verb_one, const char *verb_many, const char *rest)
-{
-    char line[LINE_SIZE], shown[NAMES_SIZE];
     json_t *names = json_array();
     for (size_t i = 0; i < judgement->member_count; i++) {
         struct judged_member *member = &judgement->members[i];
@@ -92,14 +37,89 @@ void warning_add_for_marked(struct judgement *judgement, const char *id, enum wa
         json_array_append_new(names, json_string(member->name));
         note_effect(member, effect);
     }
+    return names;
+}
+
+/* Takes over `names`, the members that the warning is about. */
+static void append_warning(struct judgement *judgement, const char *id, enum warning_effect effect,
+                           json_t *names, const struct warning_line *line)
+{
+    bool is_condition = effect == WARNING_CONDITION || effect == WARNING_WORK;
+    json_t *warning =
+        json_pack("{s:s, s:O?, s:o, s:s%, s:s, s:b, s:s}", "id", id, "node",
+                  json_array_size(names) == 1 ? json_array_get(names, 0) : NULL, "nodes", names,
+                  "text", line->text, line->problem_size, "remedy", warning_line_remedy(line),
+                  "advisory", effect == WARNING_ADVISORY, "line", line->text);
+    if (is_condition)
+        json_array_append(judgement->verdict->conditions, warning);
+    json_array_append_new(effect == WARNING_ADVISORY ? judgement->advisories : judgement->warnings,
+                          warning);
+    judgement->work_warnings += effect == WARNING_WORK;
+    judgement->ends |= effect == WARNING_ENDS || is_condition;
+    judgement->holds |= effect == WARNING_HOLDS;
+}
+
+void warning_add(struct judgement *judgement, enum warning_kind kind, enum warning_effect effect,
+                 struct judged_member *member, const char *format, ...)
+{
+    struct warning_line line;
+    json_t *names = json_array();
+    va_list args;
+    va_start(args, format);
+    warning_line_vformat(&line, format, args);
+    va_end(args);
+    if (member != NULL) {
+        json_array_append_new(names, json_string(member->name));
+        note_effect(member, effect);
+    }
+    append_warning(judgement, identifiers[kind], effect, names, &line);
+}
+
+void warning_add_for_marked(struct judgement *judgement, enum warning_kind kind,
+                            enum warning_effect effect, const char *verb_one, const char *verb_many,
+                            const char *format, ...)
+{
+    struct warning_line rest, line;
+    char shown[NAMES_SIZE];
+    json_t *names = take_marked(judgement, effect);
     if (json_array_size(names) == 0) {
         json_decref(names);
         return;
     }
+    va_list args;
+    va_start(args, format);
+    warning_line_vformat(&rest, format, args);
+    va_end(args);
     format_names(names, shown);
-    snprintf(line, sizeof line, "%s %s%s", shown,
-             json_array_size(names) == 1 ? verb_one : verb_many, rest);
-    append_warning(judgement, id, effect, names, line);
+    warning_line_format(&line, "%s %s%.*s" REMEDY "%s", shown,
+                        json_array_size(names) == 1 ? verb_one : verb_many, (int)rest.problem_size,
+                        rest.text, warning_line_remedy(&rest));
+    append_warning(judgement, identifiers[kind], effect, names, &line);
+}
+
+void warning_add_reported(struct judgement *judgement, const char *id, enum warning_effect effect,
+                          const struct warning_line *line)
+{
+    append_warning(judgement, id, effect, take_marked(judgement, effect), line);
+}
+
+void warnings_excuse_routine(struct judgement *judgement)
+{
+    size_t count = json_array_size(judgement->warnings);
+    bool is_routine =
+        count > 0 && count == judgement->work_warnings && routine_covers_all_work(judgement);
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        struct judged_member *member = &judgement->members[i];
+        if (member->has_work_warning)
+            note_effect(member, is_routine ? WARNING_ADVISORY : WARNING_CONDITION);
+    }
+    if (!is_routine)
+        return;
+    for (size_t i = 0; i < count; i++)
+        json_object_set_new(json_array_get(judgement->warnings, i), "advisory", json_true());
+    json_array_extend(judgement->advisories, judgement->warnings);
+    json_array_clear(judgement->warnings);
+    judgement->verdict->has_routine_work = true;
 }
 
 size_t warning_count(const struct judgement *judgement, const char *id)
@@ -115,7 +135,7 @@ void format_names(const json_t *names, char ret[NAMES_SIZE])
     size_t used = 0, shown = 0, count = json_array_size(names);
     ret[0] = '\0';
     for (; shown < min_size(count, NAMES_SHOWN); shown++) {
-        const char *name = text_of(json_array_get(names, shown));
+        const char *name = quote_name(text_of(json_array_get(names, shown)));
         if (used + strlen(name) + NAMES_TAIL_SIZE > NAMES_SIZE)
             break;
         used += (size_t)snprintf(ret + used, NAMES_SIZE - used, "%s%s", shown ? ", " : "", name);

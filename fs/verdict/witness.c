@@ -72,21 +72,22 @@ static void format_data_nodes(const struct judgement *judgement, bool down, char
 
 static void judge_down_nodes(struct judgement *judgement, const struct ring_roles *roles)
 {
-    char up[NAMES_SIZE], rest[2 * NAMES_SIZE];
+    char up[NAMES_SIZE];
     size_t down = roles->data - roles->data_up;
     if (down == 0 || roles->data_up == 0 || roles->witnesses_up == 0 ||
         down + 1 < roles->data_copies ||
         field_is(judgement_survey(judgement), "reads", "no_quorum"))
         return;
     format_data_nodes(judgement, false, up);
-    snprintf(rest, sizeof rest,
-             roles->data_up == 1 ? " down: new data has only one copy, on %s; do not stop %s"
-                                 : " down: some new data has only one copy, on %s; stop none of %s",
-             up, roles->data_up == 1 ? up : "them");
+    bool is_one = roles->data_up == 1;
     for (size_t i = 0; i < judgement->member_count; i++)
         judgement->members[i].is_marked =
             is_data_node(&judgement->members[i]) && is_down(&judgement->members[i]);
-    warning_add_for_marked(judgement, "single_copy", WARNING_CONDITION, "is", "are", rest);
+    warning_add_for_marked(judgement, KIND_single_copy, WARNING_CONDITION, "is", "are",
+                           " down: %snew data has only one copy, on %s" REMEDY
+                           "%s %s, and start or replace the missing node",
+                           is_one ? "" : "some ", up, is_one ? "do not stop" : "stop none of",
+                           is_one ? up : "them");
 }
 
 static bool has_hints_waiting(const struct judgement *judgement, const char *id)
@@ -108,20 +109,23 @@ static bool is_fetching(const struct judgement *judgement, const struct judged_m
            has_hints_waiting(judgement, member->id);
 }
 
+/* With no more data nodes than copies, a planned change means that old data has one copy. */
 static void judge_fetching_nodes(struct judgement *judgement, const struct ring_roles *roles)
 {
-    char others[NAMES_SIZE], rest[2 * NAMES_SIZE];
+    char others[NAMES_SIZE];
+    enum warning_effect effect = WARNING_WORK;
     for (size_t i = 0; i < judgement->member_count; i++) {
         struct judged_member *member = &judgement->members[i];
         member->is_marked = roles->data_up > 1 && is_data_node(member) && !is_down(member) &&
                             is_fetching(judgement, member);
+        if (member->is_marked && field_is(member->status, "work", "planned") &&
+            roles->data <= roles->data_copies)
+            effect = WARNING_CONDITION;
     }
     format_data_nodes(judgement, false, others);
-    snprintf(rest, sizeof rest,
-             " still fetching data: do not stop %s; wait for that with toystore status --wait "
-             "SECONDS",
-             others[0] != '\0' ? others : "any data node");
-    warning_add_for_marked(judgement, "still_fetching", WARNING_CONDITION, "is", "are", rest);
+    warning_add_for_marked(judgement, KIND_still_fetching, effect, "is", "are",
+                           " still fetching data: do not stop %s" REMEDY WAIT_ADVICE,
+                           others[0] != '\0' ? others : "any data node");
 }
 
 /* With more data nodes than copies, the administrator has chosen an even number on purpose. */
@@ -131,9 +135,9 @@ static void judge_standby(struct judgement *judgement, const struct ring_roles *
     size_t wanted = max_size(roles->data | 1, 3); /* more than the data nodes, or it stays idle */
     if (roles->standby > 0 && copies % 2 == 0 && (long long)roles->data <= copies &&
         wanted > roles->data)
-        warning_add(judgement, "witness_standby", WARNING_PLAIN, NULL,
+        warning_add(judgement, KIND_witness_standby, WARNING_PLAIN, NULL,
                     "the witness is on standby and protects nothing, because the cluster keeps "
-                    "%lld copies; run toystore config copies %zu",
+                    "%lld copies" REMEDY "run toystore config copies %zu",
                     copies, wanted);
 }
 
@@ -145,8 +149,8 @@ void judge_witnesses(struct judgement *judgement)
         return;
     }
     if (roles.data < 2)
-        warning_add(judgement, "one_data_node", WARNING_PLAIN, NULL,
-                    "%s; add a data node (toystored --data DIR --seed HOST)",
+        warning_add(judgement, KIND_one_data_node, WARNING_PLAIN, NULL,
+                    "%s" REMEDY "add a data node (toystored --data DIR --seed HOST)",
                     roles.data == 0 ? "there is no data node: large files cannot be stored"
                                     : "there is only one data node: large files have only one "
                                       "copy, and writes stop if it or the witness fails");

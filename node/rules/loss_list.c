@@ -4,6 +4,7 @@
 #include "rules/loss_list.h"
 
 #include "base/hash.h"
+#include "base/quote.h"
 #include "wire/cursor.h"
 #include "wire/pack.h"
 
@@ -266,18 +267,22 @@ bool loss_list_decode(struct slice bytes, struct loss_list *list)
     return false;
 }
 
-void loss_list_describe(const struct loss_list *list, const char *holder, char ret[LOSS_TEXT_SIZE])
+void loss_list_warn(const struct loss_list *list, const char *holder, struct warning_line *ret)
 {
     const struct loss *newest = &list->items[list->count - 1];
     const char *path = loss_next_path(newest, NULL);
     bool has_more = list->count > 1 || newest->count > 1;
-    int used =
-        snprintf(ret, LOSS_TEXT_SIZE, "acknowledged data was lost: %.100s%s%s%s", path ? path : "",
-                 path ? ": " : "", newest->reason, has_more ? " (and more)" : "");
-    if (holder != NULL)
-        snprintf(ret + used, LOSS_TEXT_SIZE - (size_t)used,
-                 "; %.64s has yet to record that in the cluster, which needs a quorum", holder);
-    else
-        snprintf(ret + used, LOSS_TEXT_SIZE - (size_t)used,
-                 "; list the files and acknowledge the loss with toystore losses");
+    warning_line_format(ret, "acknowledged data was lost: %s%s%s%s" REMEDY "%s%s",
+                        path ? warning_path(path) : "", path ? ": " : "", newest->reason,
+                        has_more ? " (and more)" : "", holder ? quote_name(holder) : "",
+                        holder ? " has yet to record that in the cluster, which needs a quorum: "
+                                 "start the nodes that are down"
+                               : "list the files and acknowledge the loss with toystore losses");
+}
+
+void loss_list_describe(const struct loss_list *list, const char *holder, char ret[LOSS_TEXT_SIZE])
+{
+    struct warning_line line;
+    loss_list_warn(list, holder, &line);
+    memcpy(ret, line.text, strlen(line.text) + 1);
 }

@@ -7,6 +7,7 @@
 #define TOYSTORE_RULES_LOSS_LIST_H
 
 #include "base/buf.h"
+#include "rules/warning_line.h"
 
 #define KEY_LOSSES ".toystore/config/losses"
 
@@ -26,7 +27,7 @@ enum {
     LOSS_WORD_SIZE = 24,
     LOSS_MEMBER_SIZE = 65,
     LOSS_REASON_SIZE = 200,
-    LOSS_TEXT_SIZE = 500
+    LOSS_TEXT_SIZE = WARNING_LINE_SIZE
 };
 
 /* The paths that one process has lost for one reason. */
@@ -73,6 +74,8 @@ bool loss_list_decode(struct slice bytes, struct loss_list *list);
 
 /* Describes a list that is not empty, for a health warning. `holder` is the process that has not
  * delivered it yet, or NULL for the cluster's record. */
+void loss_list_warn(const struct loss_list *list, const char *holder, struct warning_line *ret);
+/* Like loss_list_warn(), but returns only the text. */
 void loss_list_describe(const struct loss_list *list, const char *holder, char ret[LOSS_TEXT_SIZE]);
 
 #endif

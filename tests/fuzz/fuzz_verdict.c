@@ -28,7 +28,8 @@ void fuzz_one(struct slice bytes)
     assert(text != NULL && !field_is(verdict.json, "summary", ""));
     free(text);
 
-    json_t *failures = job_failures_decode(bytes, NOW_S);
+    json_t *failures = job_failures_decode(bytes);
+    job_failures_expire(failures, NULL, NOW_S);
     if (failures != NULL)
         job_failures_add(failures, &(struct job_failure){JOB_BACKUP, "", "host", "\xff", NOW_S});
     json_decref(failures);

@@ -9,5 +9,8 @@
  * the job's earlier failure. Uses a connection of its own, so it may be called from a callback. If
  * the cluster does not answer, nothing is recorded, and a failing job shows as overdue later. */
 void job_record_end(const struct cli *cli, const char *job, const char *subject, int exit_status);
+/* Removes the recorded failures of a job of verdict/job_intervals.h. Returns the exit status, after
+ * printing the cause of a failure. */
+int job_record_forget(struct cli *cli, const char *job);
 
 #endif

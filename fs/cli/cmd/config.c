@@ -1,5 +1,7 @@
 /* config: `toystore config` shows and changes the cluster's settings, one table row each. */
+#include "base/quote.h"
 #include "cli/cmd/class.h"
+#include "cli/cmd/intervals.h"
 #include "cli/cmd/quota.h"
 #include "cli/client/snapshot_settings.h"
 #include "rules/key.h"
@@ -86,7 +88,8 @@ static void print_quotas(const json_t *all)
     for (size_t i = 0; (one = json_array_get(all, i)) != NULL; i++) {
         const json_t *path = json_object_get(one, "path");
         json_int_t files = json_integer_value(json_object_get(one, "files"));
-        printf("quotas %s %lld", json_string_length(path) ? json_string_value(path) : "/",
+        printf("quotas %s %lld",
+               json_string_length(path) ? quote_name(json_string_value(path)) : "/",
                (long long)json_integer_value(json_object_get(one, "bytes")));
         if (files != 0)
             printf(" %lld", (long long)files);
@@ -107,6 +110,8 @@ static const struct setting {
     {"retention", config_retention_read, config_retention_change},
     {"history-limit", config_limit_read, config_limit_change},
     {"stripe", config_stripe_read, config_stripe_change},
+    {"backup-interval", config_backup_interval_read, config_backup_interval_change},
+    {"mirror-interval", config_mirror_interval_read, config_mirror_interval_change},
 };
 
 static const struct setting *find_setting(const char *name)
@@ -114,7 +119,7 @@ static const struct setting *find_setting(const char *name)
     for (size_t i = 0; i < ARRAY_COUNT(settings); i++)
         if (strcmp(settings[i].name, name) == 0)
             return &settings[i];
-    fprintf(stderr, "toystore: no such setting: %s. There are:", name);
+    fprintf(stderr, "toystore: no such setting: %s. There are:", quote_name(name));
     for (size_t i = 0; i < ARRAY_COUNT(settings); i++)
         fprintf(stderr, " %s", settings[i].name);
     fputs("\n", stderr);

@@ -10,9 +10,13 @@
 
 enum { POLL_MS = 250, LAST_ASK_MS = 2000 };
 
+/* The table of warnings keeps its released columns, whose text includes the remedy. */
 static void print_report(const struct health *health, bool as_json)
 {
-    json_t *report = json_copy(health->status);
+    json_t *report = json_deep_copy(health->status);
+    const json_t *troubles = json_object_get(report, "troubles");
+    for (size_t i = 0; !as_json && i < json_array_size(troubles); i++)
+        json_object_del(json_array_get(troubles, i), "remedy");
     if (as_json)
         json_object_set_new(report, "health", verdict_for_status(health->verdict.json));
     char *text = json_dumps(report, 0); /* with the spaces of the node's own text */
@@ -71,7 +75,8 @@ static void print_tolerance(const json_t *tolerance)
 }
 
 /* On a terminal, a rebalance is followed to its end below the status, and the summary is then
- * repeated. With --wait, the status comes after the progress. */
+ * repeated. With --wait, the status comes after the progress. That option also waits for routine
+ * work, and fails if some is left, because scripts take its success as leave to stop a node. */
 int run_status(struct cli *cli)
 {
     const struct change_options *options = &cli->change;
@@ -113,6 +118,9 @@ int run_status(struct cli *cli)
     bool is_healthy = health.verdict.healthy;
     if (!is_healthy)
         print_tolerance(json_object_get(health.verdict.json, "tolerance"));
+    bool is_unfinished = options->wait && health.verdict.has_routine_work;
+    if (is_unfinished)
+        fputs("toystore: the time of --wait is up, and that work continues\n", stderr);
     health_free(&health);
-    return is_healthy ? EXIT_DONE : EXIT_NO;
+    return is_healthy && !is_unfinished ? EXIT_DONE : EXIT_NO;
 }

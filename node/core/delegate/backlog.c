@@ -10,7 +10,9 @@
  *
  * If a full disk refuses a put, the batch ends after that wave and its rest joins the next one. The
  * refused files can then be deleted here before they are ever stored. */
+#include "base/quote.h"
 #include "core/delegate/delegate_priv.h"
+#include "rules/warning_line.h"
 
 #include <stdio.h>
 
@@ -311,18 +313,19 @@ void delegate_each_unpublished(const struct core *core, delegate_path_fn *each, 
     }
 }
 
-bool delegate_describe_stall(const struct core *core, char *text, size_t size)
+bool delegate_describe_stall(const struct core *core, struct warning_line *ret)
 {
     const struct backlog *backlog = &core->delegations->backlog;
     bool is_old = backlog->stuck_since_us != 0 &&
                   core->now_us - backlog->stuck_since_us >= STALL_MS * 1000ULL;
     if (!backlog->full && !is_old)
         return false;
-    snprintf(text, size,
-             "the mount %s has closed files only in its memory, because %s; do not unmount it "
-             "until this warning ends",
-             core->self.name,
-             backlog->full ? "a disk is full: free space through another mount or with toystore rm"
-                           : "too few replicas answer");
+    warning_line_format(ret,
+                        "the mount %s has closed files only in its memory, because %s" REMEDY
+                        "%s, and do not unmount it until this warning ends",
+                        quote_name(core->self.name),
+                        backlog->full ? "a disk is full" : "too few replicas answer",
+                        backlog->full ? "free space through another mount or with toystore rm"
+                                      : "start the nodes that are down");
     return true;
 }

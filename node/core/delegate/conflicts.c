@@ -3,8 +3,10 @@
  * it is deleted or renamed. */
 #include "core/delegate/delegate_priv.h"
 
+#include "base/quote.h"
 #include "base/utc.h"
 #include "rules/key_suffix.h"
+#include "rules/warning_line.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -164,10 +166,9 @@ bool delegate_describe_conflicts(const struct core *core, char *text, size_t siz
     const struct conflicts *conflicts = core->delegations->conflicts;
     if (conflicts->count == 0)
         return false;
-    snprintf(text, size,
-             "the mount %s was stalled, and has kept its version as %s%s; compare it with the "
-             "original, then delete or rename it",
-             core->self.name, container_of(conflicts->all.next, struct conflict, link)->path,
+    snprintf(text, size, "the mount %s was stalled, and has kept its version as %s%s",
+             quote_name(core->self.name),
+             warning_path(container_of(conflicts->all.next, struct conflict, link)->path),
              conflicts->count > 1 ? " (its log names more)" : "");
     return true;
 }

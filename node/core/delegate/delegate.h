@@ -32,9 +32,10 @@ void delegate_each_unpublished(const struct core *core, delegate_path_fn *each, 
 /* Adds the number of delegations and of unpublished changes to the status report. */
 struct json;
 void delegate_report(const struct core *core, struct json *json);
-/* Writes a health warning to `text` and returns true if this mount's conflict files still exist. */
+/* Describes this mount's conflict files in `text`, and returns true, if any still exists. */
 bool delegate_describe_conflicts(const struct core *core, char *text, size_t size);
-/* Writes a health warning to `text` and returns true if this mount cannot publish its backlog. */
-bool delegate_describe_stall(const struct core *core, char *text, size_t size);
+/* Writes a health warning and returns true if this mount cannot publish its backlog. */
+struct warning_line;
+bool delegate_describe_stall(const struct core *core, struct warning_line *ret);
 
 #endif

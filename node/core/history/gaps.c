@@ -3,8 +3,10 @@
  *
  * A replica knows of a gap from its notes of retained versions, and any node from a read that has
  * failed. The mark is part of the settings, and goes with its snapshot. */
+#include "base/quote.h"
 #include "core/history/history_priv.h"
 #include "core/replica/retained.h"
+#include "rules/warning_line.h"
 
 #include <stdio.h>
 
@@ -69,7 +71,7 @@ static const char *name_of(const struct history_settings *settings, const struct
     return time;
 }
 
-bool history_describe_gaps(const struct core *core, char *ret, size_t size)
+bool history_describe_gaps(const struct core *core, struct warning_line *ret)
 {
     const struct history_settings *settings = &core->history->cache.settings;
     struct buf names = {0};
@@ -78,17 +80,18 @@ bool history_describe_gaps(const struct core *core, char *ret, size_t size)
         char time[SNAPSHOT_TEXT_SIZE];
         if (settings->snapshots[i].gaps != GAPS_FOUND || count++ >= NAMES_SHOWN)
             continue;
-        const char *name = name_of(settings, &settings->snapshots[i], time);
+        const char *name = quote_name(name_of(settings, &settings->snapshots[i], time));
         buf_append(&names, ", ", count > 1 ? 2 : 0);
         buf_append(&names, name, strlen(name));
     }
     struct slice text = buf_slice(&names);
     if (count > 0)
-        snprintf(ret, size,
-                 "%zu snapshot%s lost the version of a file (%.*s%s): the logs name the files, and "
-                 "all others are readable; clear this warning with toystore history --acknowledge",
-                 count, count == 1 ? " has" : "s have", (int)text.size, (const char *)text.data,
-                 count > NAMES_SHOWN ? ", ..." : "");
+        warning_line_format(ret,
+                            "%zu snapshot%s lost the version of a file (%.*s%s): the logs name the "
+                            "files, and all others are readable" REMEDY
+                            "clear this warning with toystore history --acknowledge",
+                            count, count == 1 ? " has" : "s have", (int)text.size,
+                            (const char *)text.data, count > NAMES_SHOWN ? ", ..." : "");
     buf_free(&names);
     return count > 0;
 }

@@ -45,11 +45,12 @@ void history_moments(struct core *core, struct json *json);
  * false if there are none. Likewise, history_describe_expiry() describes the snapshots that were
  * expired for lack of space. */
 bool history_describe_named_space(const struct core *core, char *ret, size_t size);
-bool history_describe_expiry(const struct core *core, char *ret, size_t size);
+struct warning_line;
+bool history_describe_expiry(const struct core *core, struct warning_line *ret);
 /* The same for the snapshots that have lost versions, unless that has been acknowledged. */
-bool history_describe_gaps(const struct core *core, char *ret, size_t size);
+bool history_describe_gaps(const struct core *core, struct warning_line *ret);
 /* The same for an automatic snapshot that is overdue, with the probable cause and its remedy. */
-bool history_describe_overdue(const struct core *core, char *ret, size_t size);
+bool history_describe_overdue(const struct core *core, struct warning_line *ret);
 
 /* Records the free space and the absent disks, which decide about early expiry. */
 void history_on_disk_report(struct core *core, const struct body_report *report);

@@ -1,6 +1,8 @@
 /* history_report: what `status` and the report "moments" say about snapshots, from local memory. */
+#include "base/quote.h"
 #include "core/history/history_priv.h"
 #include "core/replica/retained.h"
+#include "rules/warning_line.h"
 
 #include <stdio.h>
 
@@ -118,14 +120,14 @@ bool history_describe_named_space(const struct core *core, char *ret, size_t siz
             break;
         used += (size_t)snprintf(
             ret + used, size - used, "%s%s (%llu MiB)", shown > 0 ? ", " : "",
-            settings->names[largest].text,
+            quote_name(settings->names[largest].text),
             (unsigned long long)(space_cluster_bytes(core, bytes[largest]) + (1u << 19)) >> 20);
         bytes[largest] = 0;
     }
     return shown > 0;
 }
 
-bool history_describe_expiry(const struct core *core, char *ret, size_t size)
+bool history_describe_expiry(const struct core *core, struct warning_line *ret)
 {
     const struct history_settings *settings = &core->history->cache.settings;
     char time[SNAPSHOT_TEXT_SIZE];
@@ -134,12 +136,13 @@ bool history_describe_expiry(const struct core *core, char *ret, size_t size)
     history_time_text(HISTORY_MINUTE_US,
                       settings->expired_early.time_us / HISTORY_MINUTE_US * HISTORY_MINUTE_US,
                       time);
-    snprintf(ret, size,
-             "%llu snapshot%s expired early, most recently at %s UTC, because the disk of %s was "
-             "almost full: add space or shorten the retention, then clear this warning (toystore "
-             "history --acknowledge)",
-             (unsigned long long)settings->expired_early.count,
-             settings->expired_early.count == 1 ? " was" : "s were", time,
-             settings->expired_early.by);
+    warning_line_format(ret,
+                        "%llu snapshot%s expired early, most recently at %s UTC, because the disk "
+                        "of %s was almost full" REMEDY_COLON
+                        "add space or shorten the retention, then clear this warning (toystore "
+                        "history --acknowledge)",
+                        (unsigned long long)settings->expired_early.count,
+                        settings->expired_early.count == 1 ? " was" : "s were", time,
+                        quote_name(settings->expired_early.by));
     return true;
 }

@@ -4,6 +4,7 @@
  * so the warning does not depend on the node that takes the snapshots. It measures by its monotonic
  * clock, so a wall clock that jumps neither raises the warning nor hides it. */
 #include "core/history/history_priv.h"
+#include "rules/warning_line.h"
 
 #include <stdio.h>
 
@@ -49,23 +50,30 @@ void overdue_tick(struct core *core)
     overdue->is_overdue = step_us != 0 && core->now_us > overdue->due_us + GRACE_S * SECOND_US;
 }
 
-static const char *cause_of(const struct core *core)
+struct overdue_cause {
+    const char *problem, *remedy;
+};
+
+static struct overdue_cause cause_of(const struct core *core)
 {
-    static const char *const causes[] = {
-        [KEEPER_FENCE] = "too few replicas take part; start the nodes that are down, and replace "
-                         "full or failing disks",
-        [KEEPER_BARRIER] = "recent writes cannot be made durable on enough replicas; start the "
-                           "nodes that are down, and free or replace full or failing disks",
-        [KEEPER_LIST] = "the list of snapshots cannot be written; start the nodes that are down, "
-                        "and free space in their data directories"};
+    static const struct overdue_cause causes[] = {
+        [KEEPER_FENCE] = {"too few replicas take part",
+                          "start the nodes that are down, and replace full or failing disks"},
+        [KEEPER_BARRIER] = {"recent writes cannot be made durable on enough replicas",
+                            "start the nodes that are down, and free or replace full or failing "
+                            "disks"},
+        [KEEPER_LIST] = {"the list of snapshots cannot be written",
+                         "start the nodes that are down, and free space in their data "
+                         "directories"}};
     const struct settings_cache *cache = &core->history->cache;
     if (cache->loaded_by == 0 || core->now_us > cache->loaded_asked_us + UNREAD_S * SECOND_US)
-        return "their settings cannot be read; start the nodes that are down, and check the "
-               "network and the nodes' logs";
+        return (struct overdue_cause){
+            "their settings cannot be read",
+            "start the nodes that are down, and check the network and the nodes' logs"};
     return causes[core->history->keeper.reached];
 }
 
-bool history_describe_overdue(const struct core *core, char *ret, size_t size)
+bool history_describe_overdue(const struct core *core, struct warning_line *ret)
 {
     const struct history_settings *settings = &core->history->cache.settings;
     char time[SNAPSHOT_TEXT_SIZE] = "";
@@ -75,7 +83,9 @@ bool history_describe_overdue(const struct core *core, char *ret, size_t size)
         if (settings->snapshots[i].previous_us != 0)
             history_time_text(settings->minute_us, settings->snapshots[i].time_us, time);
     bool has_one = time[0] != '\0';
-    snprintf(ret, size, "automatic snapshots are overdue%s%s%s, because %s",
-             has_one ? " (the last one is of " : "", time, has_one ? " UTC)" : "", cause_of(core));
+    struct overdue_cause cause = cause_of(core);
+    warning_line_format(ret, "automatic snapshots are overdue%s%s%s, because %s" REMEDY "%s",
+                        has_one ? " (the last one is of " : "", time, has_one ? " UTC)" : "",
+                        cause.problem, cause.remedy);
     return true;
 }

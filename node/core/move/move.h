@@ -33,8 +33,11 @@ void move_record_sole_loss(struct core *core, const char *cause, struct batch *b
 /* Does both when a member, whose newest layout is `layout`, shows that this data directory is an
  * older copy. The partitions are recovering on return; `resume` runs when that is durable. */
 void move_set_back(struct core *core, uint32_t layout, struct resume resume);
-/* Returns true, with the cause and the remedy, if a recovery waits for a replica that is down. */
-bool move_describe_recovery_wait(const struct core *core, char *text, size_t size);
+/* Returns the id of a replica that is down, and writes the cause to `text`, if a recovery waits for
+ * that replica. Otherwise returns 0. */
+node_id move_describe_recovery_wait(const struct core *core, char *text, size_t size);
+/* Returns a counter that grows while this node catches up on a partition. */
+uint64_t move_records_taken(const struct core *core);
 /* After the disk was read: founds a cluster, or waits to be taken into one; starts holds and
  * recoveries that are due. */
 void move_start(struct core *core);

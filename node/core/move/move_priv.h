@@ -99,6 +99,7 @@ struct move {
     uint64_t *not_before_us; /* a partition: taken no sooner; UINT64_MAX while it is */
     uint32_t cursor;         /* where the search for what is due goes on */
     struct pool holds, takes;
+    uint64_t records_taken; /* since the start, by holds that had not failed */
     uint64_t failed_takes;  /* since the last warning about them */
     uint64_t warn_at_us;    /* the earliest time for the next one */
     size_t holds_window;    /* how many may run now: from HOLDS_LARGE_MAX to HOLDS_MAX */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/quote.h"
 #include "core/members/members.h"
 #include "core/move/move_priv.h"
 
@@ -222,24 +223,23 @@ static void note_wait(const struct patient *patient, struct recovery_wait *wait)
     wait->set_back = wait->set_back || (answers->set_back & answers->self) != 0;
 }
 
-bool move_describe_recovery_wait(const struct core *core, char *text, size_t size)
+node_id move_describe_recovery_wait(const struct core *core, char *text, size_t size)
 {
     const struct recovery_wait *wait = &core->move->recovery_wait;
     const struct member *member = members_find(core, wait->absent);
     char id[17];
     if (wait->partitions == 0 || rpc_reachable(core, wait->absent))
-        return false;
+        return 0;
     snprintf(id, sizeof id, "%016llx", (unsigned long long)wait->absent);
     const char *name = member != NULL ? member->name : id;
     snprintf(text, size,
              "%s %s, and cannot recover %u partition%s while %s is down, which may have the only "
-             "copy of some writes; start %s, or if it will never return, run: toystore remove %s "
-             "--force --accept-loss",
-             core->self.name,
+             "copy of some writes",
+             quote_name(core->self.name),
              wait->set_back ? "was set back to an older state of its data directory"
                             : "has lost recent writes in a crash or to corruption",
-             wait->partitions, wait->partitions == 1 ? "" : "s", name, name, id);
-    return true;
+             wait->partitions, wait->partitions == 1 ? "" : "s", quote_name(name));
+    return wait->absent;
 }
 
 static struct approval approval_of(struct core *core, const struct patient *patient)

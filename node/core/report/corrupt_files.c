@@ -20,7 +20,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { TOKENS_MAX = 64 /* copies resolved in one round */ };
+enum {
+    TOKENS_MAX = 64,    /* copies resolved in one round */
+    REFRESH_MS = 30000, /* files are renamed, so the names are looked up again after this time */
+    REFRESH_FACTOR = 50 /* and after this many times the duration of the last round */
+};
 
 struct corrupt_files {
     struct hash128 tokens[TOKENS_MAX]; /* of the current or last round */
@@ -30,6 +34,9 @@ struct corrupt_files {
     size_t key_count;
     uint64_t bodies_digest; /* of the set of unreadable bodies in the current or last round */
     bool busy;
+    uint64_t began_us, refresh_us;
+    char record[sizeof KEY_FILES + OP_TEXT_SIZE]; /* the file that is being resolved */
+    struct blob *name;                            /* one that its record lists */
     struct corrupt_file_list found, published;
 };
 
@@ -51,6 +58,7 @@ void corrupt_files_free(struct corrupt_files *damage)
     files_free(&damage->published);
     while (damage->key_count > 0)
         blob_unref(&damage->keys[--damage->key_count]);
+    blob_unref(&damage->name);
     free(damage);
 }
 
@@ -90,8 +98,37 @@ static struct slice file_record_key(struct slice key, char text[sizeof KEY_FILES
     return key;
 }
 
+/* One replica is enough for a name, and the others may be down. */
+static void get_from_any(struct core *core, struct slice key, ask_done_fn *done)
+{
+    struct toystore_request request = {.type = TOYSTORE_GET,
+                                       .key = slice_to_public(key),
+                                       .r = 1,
+                                       .deadline_ms = REPLICA_TIMEOUT_MS};
+    ask(core, &request, NULL, done, 0);
+}
+
+/* A record may list a name that is gone, or that another file has taken, which a warning must not
+ * advise deleting. The walk of the tree then searches for the record's key. */
+static void name_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct corrupt_files *damage = core->reports->damage;
+    bool is_outdated = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
+    (void)handle;
+    for (size_t i = 0; result->status == TOYSTORE_OK && i < result->version_count; i++) {
+        char key[PART_KEY_SIZE_MAX];
+        struct op_id file = op_from_public(result->versions[i].attributes.file);
+        key_part(key, KEY_FILES, &file, NULL);
+        is_outdated &= strcmp(key, damage->record) != 0;
+    }
+    add_name(core, is_outdated ? slice_str(damage->record) : blob_slice(damage->name));
+    blob_unref(&damage->name);
+    resolve_next(core);
+}
+
 static void record_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
+    struct corrupt_files *damage = core->reports->damage;
     struct arena arena = {0};
     struct file_names names = {.count = 0};
     (void)handle;
@@ -103,11 +140,16 @@ static void record_on_get(struct core *core, uint64_t handle, const struct toyst
     while (at < names.count && file_name_is_bucket(names.items[at].key))
         at++;
     if (at < names.count)
-        add_name(core, names.items[at].key);
+        damage->name = blob_copy(names.items[at].key);
+    else if (result->status == TOYSTORE_OK)
+        add_name(core, slice_str(damage->record));
     else if (result->status != TOYSTORE_NOT_FOUND) /* NOT_FOUND: an orphaned part */
         add_name(core, slice_str(CORRUPT_FILE_UNNAMED));
     arena_free(&arena);
-    resolve_next(core);
+    if (damage->name != NULL)
+        get_from_any(core, blob_slice(damage->name), name_on_get);
+    else
+        resolve_next(core);
 }
 
 static void resolve_key(struct core *core, struct slice key)
@@ -119,12 +161,10 @@ static void resolve_key(struct core *core, struct slice key)
         resolve_next(core);
         return;
     }
-    /* One replica is enough for a name, and the others may be down. */
-    struct toystore_request request = {.type = TOYSTORE_GET,
-                                       .key = {record.data, record.size},
-                                       .r = 1,
-                                       .deadline_ms = REPLICA_TIMEOUT_MS};
-    ask(core, &request, NULL, record_on_get, 0);
+    struct corrupt_files *damage = core->reports->damage;
+    snprintf(damage->record, sizeof damage->record, "%.*s", (int)record.size,
+             (const char *)record.data);
+    get_from_any(core, record, record_on_get);
 }
 
 static void token_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
@@ -145,6 +185,8 @@ static void publish_on_paths(struct core *core)
     damage->published = damage->found;
     damage->found.count = 0;
     damage->busy = false;
+    damage->refresh_us = core->now_us + max_u64(REFRESH_MS * 1000ULL,
+                                                REFRESH_FACTOR * (core->now_us - damage->began_us));
 }
 
 static void resolve_next(struct core *core)
@@ -208,8 +250,10 @@ bool corrupt_files_are_current(const struct core *core)
 void corrupt_files_update(struct core *core)
 {
     struct corrupt_files *damage = core->reports->damage;
-    if (damage->busy || !core->ready || !has_changed(core))
+    bool is_old = damage->published.count > 0 && core->now_us >= damage->refresh_us;
+    if (damage->busy || !core->ready || !(is_old || has_changed(core)))
         return;
+    damage->began_us = core->now_us;
     uint64_t lost = body_status_counts(core).lost;
     damage->count = tree_marks(core, damage->tokens, TOKENS_MAX);
     damage->bodies_digest = digest_bodies(core);

@@ -19,7 +19,8 @@ struct corrupt_file_list {
 
 struct corrupt_files *corrupt_files_new(void);
 void corrupt_files_free(struct corrupt_files *damage);
-/* Starts to update the list in the background, if the set of corrupt copies has changed. */
+/* Starts to update the list in the background, if the set of corrupt copies has changed or
+ * the names are old. A file without a name is listed by the key of its record. */
 void corrupt_files_update(struct core *core);
 /* Returns the list of files with a corrupt copy as of the last update. It has at most
  * CORRUPT_FILES_MAX names. */

@@ -1,6 +1,7 @@
 /* gap_log: see gap_log.h. Keys are collected, because one walk of the tree translates many. */
 #include "core/report/gap_log.h"
 
+#include "base/quote.h"
 #include "core/report/paths.h"
 #include "core/state/state.h"
 
@@ -31,8 +32,7 @@ void gap_log_free(struct gap_log *log)
 
 static void log_gap(struct core *core, struct slice name)
 {
-    core_log(core, LOG_ERROR, "a snapshot has lost its version of \"%.*s\"", (int)name.size,
-             (const char *)name.data);
+    core_log(core, LOG_ERROR, "a snapshot has lost its version of \"%s\"", quote_escaped(name));
 }
 
 static void on_collected(struct core *core, struct timer *timer);

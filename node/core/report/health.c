@@ -3,6 +3,7 @@
 #include "core/report/health_priv.h"
 
 #include "base/json.h"
+#include "base/quote.h"
 #include "core/delegate/delegate.h"
 #include "core/history/history.h"
 #include "core/members/members.h"
@@ -10,6 +11,7 @@
 #include "core/repair/body_status.h"
 #include "core/report/corrupt_files.h"
 #include "core/report/lost_data.h"
+#include "core/report/workload.h"
 #include "core/swim/swim_priv.h"
 #include "core/view/view.h"
 #include "rules/stripe.h"
@@ -55,8 +57,8 @@ void health_checks_free(struct health_checks *troubles)
 
 /* ---- the checks ---- */
 
-void health_emit(const struct health_sink *sink, enum health_kind kind, const struct member *member,
-                 const char *format, ...)
+void health_emit_line(const struct health_sink *sink, enum health_kind kind,
+                      const struct member *member, const struct warning_line *line)
 {
     static const struct {
         const char *what;
@@ -70,70 +72,110 @@ void health_emit(const struct health_sink *sink, enum health_kind kind, const st
                                      .member = member->id,
                                      .holds = kinds[kind].effect == HOLDS,
                                      .ends = kinds[kind].effect == ENDS,
-                                     .advisory = kinds[kind].effect == ADVISORY};
+                                     .advisory = kinds[kind].effect == ADVISORY,
+                                     .line = *line};
+    sink->callback(sink->arg, &trouble);
+}
+
+void health_emit(const struct health_sink *sink, enum health_kind kind, const struct member *member,
+                 const char *format, ...)
+{
+    struct warning_line line;
     va_list args;
     va_start(args, format);
-    vsnprintf(trouble.text, sizeof trouble.text, format, args);
+    warning_line_vformat(&line, format, args);
     va_end(args);
-    sink->callback(sink->arg, &trouble);
+    health_emit_line(sink, kind, member, &line);
+}
+
+static const char *id_word(node_id id)
+{
+    char text[2 * sizeof id + 1];
+    snprintf(text, sizeof text, "%016llx", (unsigned long long)id);
+    return quote_shell(text);
+}
+
+const char *health_member_word(const struct core *core, const struct member *member)
+{
+    bool is_clear = member->name[0] != '-';
+    for (size_t i = 0; i < members_count(core); i++) {
+        const struct member *other = members_at(core, i);
+        is_clear &= other->id == member->id || strcmp(other->name, member->name) != 0;
+    }
+    return is_clear ? quote_shell(member->name) : id_word(member->id);
+}
+
+const char *health_address_word(const struct address *address)
+{
+    char text[HOST_SIZE_MAX + sizeof "[]:65535"];
+    snprintf(text, sizeof text, strchr(address->host, ':') ? "[%s]:%u" : "%s:%u", address->host,
+             address->port);
+    return quote_shell(text);
 }
 
 static void find_snapshot_problems(const struct core *core, const struct health_sink *sink)
 {
-    char text[400];
-    if (history_describe_expiry(core, text, sizeof text))
-        health_emit(sink, HEALTH_snapshots_expired, &(struct member){.id = 0}, "%s", text);
-    if (history_describe_overdue(core, text, sizeof text))
-        health_emit(sink, HEALTH_snapshots_overdue, &(struct member){.id = 0}, "%s", text);
-    char gaps[1400];
-    if (history_describe_gaps(core, gaps, sizeof gaps))
-        health_emit(sink, HEALTH_snapshot_gaps, &(struct member){.id = 0}, "%s", gaps);
+    struct warning_line line;
+    if (history_describe_expiry(core, &line))
+        health_emit_line(sink, HEALTH_snapshots_expired, &(struct member){.id = 0}, &line);
+    if (history_describe_overdue(core, &line))
+        health_emit_line(sink, HEALTH_snapshots_overdue, &(struct member){.id = 0}, &line);
+    if (history_describe_gaps(core, &line))
+        health_emit_line(sink, HEALTH_snapshot_gaps, &(struct member){.id = 0}, &line);
 }
 
 static void find_delegation_problems(const struct core *core, const struct health_sink *sink)
 {
-    char text[500];
-    if (delegate_describe_conflicts(core, text, sizeof text))
-        health_emit(sink, HEALTH_delegation_conflict, &core->self, "%s", text);
-    if (delegate_describe_stall(core, text, sizeof text))
-        health_emit(sink, HEALTH_delegation_stalled, &core->self, "%s", text);
+    struct warning_line line;
+    char problem[WARNING_LINE_SIZE];
+    if (delegate_describe_conflicts(core, problem, sizeof problem))
+        health_emit(sink, HEALTH_delegation_conflict, &core->self,
+                    "%s" REMEDY "compare it with the original, then delete or rename it", problem);
+    if (delegate_describe_stall(core, &line))
+        health_emit_line(sink, HEALTH_delegation_stalled, &core->self, &line);
 }
 
 static void find_damaged_store(const struct core *core, const struct health_sink *sink)
 {
     if (core->reports->troubles->damaged)
-        health_emit(
-            sink, HEALTH_store_damaged, &core->self,
-            "part of the database of %s cannot be read; restart the node to salvage the rest "
-            "(systemctl restart toystored)",
-            core->self.name);
+        health_emit(sink, HEALTH_store_damaged, &core->self,
+                    "part of the database of %s cannot be read" REMEDY
+                    "restart the node to salvage the rest (systemctl restart toystored)",
+                    quote_name(core->self.name));
     if (core->reports->troubles->names_missing)
-        health_emit(
-            sink, HEALTH_names_mending, &core->self,
-            "part of the directory index of %s cannot be read; the node is rebuilding it from the "
-            "files, and listings may fail until then",
-            core->self.name);
+        health_emit(sink, HEALTH_names_mending, &core->self,
+                    "part of the directory index of %s cannot be read" REMEDY
+                    "the node is rebuilding it from the files, and listings may fail until then",
+                    quote_name(core->self.name));
 }
 
 static void find_slow_machine(const struct core *core, const struct health_sink *sink)
 {
     if (core->reports->troubles->late >= LATE_CHECKS)
-        health_emit(
-            sink, HEALTH_machine_slow, &core->self,
-            "the machine of %s is too slow for its load, and requests are waiting; run less on it, "
-            "or give it more processors",
-            core->self.name);
+        health_emit(sink, HEALTH_machine_slow, &core->self,
+                    "the machine of %s is too slow for its load, and requests are waiting" REMEDY
+                    "run less on it, or give it more processors",
+                    quote_name(core->self.name));
 }
 
+/* A path that ends with "*" stands for several directories, which the shell must expand. A relative
+ * path would name other files in the administrator's working directory. */
 static void find_quarantine(const struct core *core, const struct health_sink *sink)
 {
     const char *path = core->reports->troubles->quarantine;
-    if (path != NULL)
-        health_emit(
-            sink, HEALTH_kept_aside, &core->self,
-            "%s repaired its database at startup, and the original is in %.200s; once you know "
-            "that no data is missing, delete it (rm -r %.200s)",
-            core->self.name, path, path);
+    if (path == NULL)
+        return;
+    bool is_pattern = path[strlen(path) - 1] == '*';
+    char *stem = base_string(slice_of(path, strlen(path) - is_pattern));
+    const char *operand = path[0] == '/' ? warning_operand(stem) : NULL;
+    health_emit(sink, HEALTH_kept_aside, &core->self,
+                "%s repaired its database at startup, and the original is in %s" REMEDY
+                "once you know that no data is missing, delete it (%srm -r %s%s)",
+                quote_name(core->self.name), warning_path(path),
+                operand != NULL ? "" : "in the data directory: ",
+                operand != NULL ? operand : quote_shell(strrchr(stem, '/') + 1),
+                is_pattern ? "*" : "");
+    free(stem);
 }
 
 /* Warns about dead members that are out of the ring but not permanently removed. They may have the
@@ -151,9 +193,10 @@ static void find_blocking_members(const struct core *core, const struct health_s
         health_emit(
             sink, HEALTH_member_waited_for, member,
             "%s is out of the ring and dead, but may have the only copy of some writes, so garbage "
-            "collection and upgrades wait for it; start it once more, or if it will never return, "
-            "run: toystore --node %s:%u remove %016llx --force",
-            member->name, core->self.rpc.host, core->self.rpc.port, (unsigned long long)member->id);
+            "collection and upgrades wait for it" REMEDY
+            "start it once more, or if it will never return, run: toystore --node %s remove %s "
+            "--force",
+            quote_name(member->name), health_address_word(&core->self.rpc), id_word(member->id));
     }
     free(members);
 }
@@ -163,11 +206,10 @@ static void find_outside(struct core *core, const struct health_sink *sink)
     const struct member *self = &core->self;
     const struct layout *newest = view_newest(core);
     if (core->config.storing && newest && move_came_outside(core))
-        health_emit(
-            sink, HEALTH_member_outside, self,
-            "%s has left the ring and stores nothing; make it a storage node again (toystore "
-            "--node %s:%u join), or stop it",
-            self->name, self->rpc.host, self->rpc.port);
+        health_emit(sink, HEALTH_member_outside, self,
+                    "%s has left the ring and stores nothing" REMEDY
+                    "make it a storage node again (toystore --node %s join), or stop it",
+                    quote_name(self->name), health_address_word(&self->rpc));
 }
 
 /* Returns a running storage node that has left or was removed and could rejoin, or NULL. */
@@ -185,24 +227,28 @@ static const struct member *find_former_member(const struct core *core)
 static void find_too_few_members(const struct core *core, const struct health_sink *sink)
 {
     const struct layout *newest = view_newest(core);
-    char remedy[300];
+    char remedy[WARNING_LINE_SIZE];
     /* The verdict warns of a single data node beside a witness. */
     if (!core->config.storing || !move_shrunk(core) ||
         (newest->witnessed && newest->data_count < 2))
         return;
     const struct member *former = find_former_member(core);
+    size_t copies = layout_owner_count(newest);
+    if (newest->witnessed && copies % 2 == 0) /* or the witness would go on standby */
+        copies--;
     if (former != NULL)
         snprintf(remedy, sizeof remedy,
-                 "rejoin %s while its node is running: toystore --node %s:%u join", former->name,
-                 former->rpc.host, former->rpc.port);
+                 "rejoin %s while its node is running: toystore --node %s join",
+                 quote_name(former->name), health_address_word(&former->rpc));
     else
         snprintf(remedy, sizeof remedy,
                  "add a node (toystored --data DIR --seed %s), or keep fewer copies (toystore "
-                 "config copies N)",
-                 core->self.gossip.host);
+                 "config copies %zu)",
+                 health_address_word(&core->self.gossip), copies);
     health_emit(sink, HEALTH_few_members, &(struct member){.id = 0},
-                "only %zu storage node%s left for %u copies, so %s; %s", layout_owner_count(newest),
-                layout_owner_count(newest) == 1 ? " is" : "s are", newest->n,
+                "only %zu storage node%s left for %u copies, so %s" REMEDY "%s",
+                layout_owner_count(newest), layout_owner_count(newest) == 1 ? " is" : "s are",
+                newest->n,
                 layout_owner_count(newest) <= 2 ? "writes will stop if one more fails"
                                                 : "data has fewer copies than it should",
                 remedy);
@@ -211,8 +257,10 @@ static void find_too_few_members(const struct core *core, const struct health_si
 static void find_refused_witness(const struct core *core, const struct health_sink *sink)
 {
     if (move_witness_obstacle(core) != NULL)
-        health_emit(sink, HEALTH_witness_refused, &core->self, "the witness %s cannot join: %s",
-                    core->self.name, move_witness_obstacle(core));
+        health_emit(sink, HEALTH_witness_refused, &core->self,
+                    "the witness %s cannot join: %s" REMEDY
+                    "stop the witness to end this warning, unless it can join after an upgrade",
+                    quote_name(core->self.name), move_witness_obstacle(core));
 }
 
 static void find_stripe_problems(const struct core *core, const struct health_sink *sink)
@@ -224,12 +272,13 @@ static void find_stripe_problems(const struct core *core, const struct health_si
     if (!stripe_fits_layout(newest, reason, sizeof reason))
         health_emit(sink, HEALTH_stripe_weak, &(struct member){.id = 0},
                     "erasure-coded data survives fewer failures than copies do, and new data is "
-                    "stored as copies, until you add a node: %s",
+                    "stored as copies, until you add a node: %s" REMEDY
+                    "start one (toystored --data DIR --seed HOST), in the zone that has lost one",
                     reason);
     else if (move_is_postponed(core, reason, sizeof reason))
         health_emit(sink, HEALTH_change_postponed, &(struct member){.id = 0},
                     "a decommission, or a change of zones or copies, waits because it would weaken "
-                    "erasure coding: %s",
+                    "erasure coding: %s" REMEDY "add a node, or undo the change",
                     reason);
 }
 
@@ -238,14 +287,23 @@ static void find_waiting_change(const struct core *core, const struct health_sin
     char reason[250];
     if (core->config.storing && move_waits_for_members(core, reason, sizeof reason))
         health_emit(sink, HEALTH_change_waiting, &(struct member){.id = 0},
-                    "a change of members, weights, zones or copies waits: %s", reason);
+                    "a change of members, weights, zones or copies waits: %s" REMEDY
+                    "the cluster then applies the change by itself",
+                    reason);
 }
 
 static void find_waiting_recovery(const struct core *core, const struct health_sink *sink)
 {
-    char text[600];
-    if (move_describe_recovery_wait(core, text, sizeof text))
-        health_emit(sink, HEALTH_recovery_waits, &core->self, "%s", text);
+    char problem[WARNING_LINE_SIZE];
+    node_id absent = move_describe_recovery_wait(core, problem, sizeof problem);
+    if (absent == 0)
+        return;
+    const struct member *member = members_find(core, absent);
+    health_emit(sink, HEALTH_recovery_waits, &core->self,
+                "%s" REMEDY "start %s, or if it will never return, run: toystore --node %s "
+                "remove %s --force --accept-loss",
+                problem, member != NULL ? quote_name(member->name) : id_word(absent),
+                health_address_word(&core->self.rpc), id_word(absent));
 }
 
 void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)
@@ -279,7 +337,8 @@ static void report_warning(void *arg, const struct health_warning *trouble)
     json_bool(json, "holds", trouble->holds);
     json_bool(json, "ends", trouble->ends);
     json_bool(json, "advisory", trouble->advisory);
-    json_text(json, "text", trouble->text);
+    json_text(json, "text", trouble->line.text);
+    json_text(json, "remedy", warning_line_remedy(&trouble->line));
     json_close(json, '}');
 }
 
@@ -307,13 +366,15 @@ static void log_new(void *arg, const struct health_warning *trouble)
         base_realloc(troubles->logged, (troubles->logged_count + 1) * sizeof *troubles->logged);
     troubles->logged[troubles->logged_count++] =
         (struct logged){trouble->what, trouble->member, true};
-    core_log(core, LOG_WARNING, "%s", trouble->text);
+    core_log(core, LOG_WARNING, "%s", trouble->line.text);
 }
 
 static void log_all(struct core *core)
 {
     struct health_checks *troubles = core->reports->troubles;
     size_t kept = 0;
+    if (core->config.storing)
+        workload_observe(core);
     for (size_t i = 0; i < troubles->logged_count; i++)
         troubles->logged[i].active = false;
     health_for_each_warning(core, log_new, core);

@@ -4,6 +4,7 @@
 #define TOYSTORE_CORE_REPORT_HEALTH_H
 
 #include "core/state/state.h"
+#include "rules/warning_line.h"
 
 struct health_warning {
     const char *what; /* machine-readable identifier */
@@ -11,7 +12,7 @@ struct health_warning {
     bool holds;       /* blocks other pending work until it is fixed */
     bool ends;        /* resolves itself, so a caller may wait for it */
     bool advisory;    /* everything works, so `status` does not fail for it */
-    char text[600];   /* one line for people: the problem and the command that fixes it */
+    struct warning_line line;
 };
 
 typedef void health_warning_fn(void *arg, const struct health_warning *trouble);

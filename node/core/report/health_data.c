@@ -1,5 +1,6 @@
 /* health_data: the health checks of the data on this node's disks. A node reports each kind of
  * warning once, with the first files that it concerns. */
+#include "base/quote.h"
 #include "core/losses/losses.h"
 #include "core/members/members.h"
 #include "core/repair/body_status.h"
@@ -13,33 +14,58 @@
 
 #include <stdio.h>
 
-enum { FILES_NAMED = 3, LIST_SIZE = 340 };
+enum { FILES_NAMED = 3, LIST_SIZE = 700 };
+
+#define RESTORE "restore it from a backup (toystore restore FILE)"
+
+/* A key that the walk of the tree has not translated. */
+static bool is_nameless(const char *name)
+{
+    return key_has_prefix(slice_str(name), KEY_FILES);
+}
 
 /* Formats the names as "a, b, c and others". */
 static void format_file_names(const struct corrupt_file_list *files, char ret[LIST_SIZE])
 {
-    size_t used = 0;
-    for (size_t i = 0; i < files->count && i < FILES_NAMED; i++)
-        used += (size_t)snprintf(ret + used, LIST_SIZE - used, "%s%.100s", i > 0 ? ", " : "",
-                                 files->names[i]);
-    if (files->count > FILES_NAMED)
-        snprintf(ret + used, LIST_SIZE - used, " and others");
+    static const char others[] = " and others";
+    size_t used = 0, shown = 0;
+    for (; shown < files->count && shown < FILES_NAMED; shown++) {
+        const char *name = files->names[shown];
+        const char *text = is_nameless(name) ? "a file without a name" : warning_path(name);
+        if (used + strlen(", ") + strlen(text) + sizeof others > LIST_SIZE)
+            break;
+        used += (size_t)snprintf(ret + used, LIST_SIZE - used, "%s%s", shown > 0 ? ", " : "", text);
+    }
+    snprintf(ret + used, LIST_SIZE - used, "%s",
+             shown == files->count ? ""
+             : shown > 0           ? others
+                                   : "some files");
 }
+
+/* The time is the grace of the sweep (sweep/grace.h). */
+static const char nameless_remedy[] =
+    "close the file if a program has it open. Otherwise toystore repair puts it into lost+found, "
+    "at most 10 minutes after its mount has ended; delete it there";
 
 static void find_only_copies(const struct core *core, const struct health_sink *sink,
                              const char *names, const char *first)
 {
-    if (strcmp(first, CORRUPT_FILE_UNNAMED) == 0)
-        health_emit(sink, HEALTH_copies_damaged, &core->self,
-                    "%s has the only copy of %s, and it is corrupt: reading it in a mount fails "
-                    "with Input/output error; restore it from a backup (toystore restore FILE), or "
-                    "delete it there (rm)",
-                    core->self.name, names);
+    char remedy[WARNING_LINE_SIZE];
+    const char *operand = key_is_reserved(slice_str(first)) ? NULL : warning_operand(first);
+    bool is_unreadable = strcmp(first, CORRUPT_FILE_UNNAMED) == 0;
+    if (is_unreadable)
+        snprintf(remedy, sizeof remedy, RESTORE ", or delete it there (rm)");
+    else if (is_nameless(first))
+        snprintf(remedy, sizeof remedy, "%s", nameless_remedy);
+    else if (operand == NULL)
+        snprintf(remedy, sizeof remedy, RESTORE ", or delete it (toystore check lists the files)");
     else
-        health_emit(sink, HEALTH_copies_damaged, &core->self,
-                    "%s has the only copy of %s, and it is corrupt; restore it from a backup "
-                    "(toystore restore FILE), or delete it (toystore rm '%.100s')",
-                    core->self.name, names, first);
+        snprintf(remedy, sizeof remedy, RESTORE ", or delete it (toystore rm %s)", operand);
+    health_emit(sink, HEALTH_copies_damaged, &core->self,
+                "%s has the only copy of %s, and it is corrupt%s" REMEDY "%s",
+                quote_name(core->self.name), names,
+                is_unreadable ? ": reading it in a mount fails with Input/output error" : "",
+                remedy);
 }
 
 static void find_corrupt_files(const struct core *core, const struct health_sink *sink)
@@ -58,17 +84,20 @@ static void find_corrupt_files(const struct core *core, const struct health_sink
     else if (files->has_lost)
         health_emit(
             sink, HEALTH_copies_damaged, &core->self,
-            "no node has a readable copy of a part of %s; reconnect any absent disk, or "
-            "restore from a backup (toystore restore FILE); toystore repair lists the files%s",
-            names,
+            "no node has a readable copy of a part of %s" REMEDY "%s%s", names,
+            is_nameless(files->names[0])
+                ? nameless_remedy
+                : "reconnect any absent disk, or restore from a backup (toystore restore FILE), or "
+                  "delete the files; toystore repair lists the files",
             key_is_coded(filler_lost_key(core, 0))
                 ? ". If a killed writer left that part, the file is intact and this warning ends"
                 : "");
     else
         health_emit(sink, HEALTH_copies_mending, &core->self,
-                    "%s has corrupt copies of %s; it repairs them from the other replicas as soon "
-                    "as those answer (toystore repair waits for that)",
-                    core->self.name, names);
+                    "%s has corrupt copies of %s" REMEDY
+                    "it repairs them from the other replicas as soon as those answer (toystore "
+                    "repair waits for that)",
+                    quote_name(core->self.name), names);
 }
 
 static bool is_any_node_down(const struct core *core)
@@ -86,36 +115,37 @@ static void find_missing_chunks(const struct core *core, const struct health_sin
     const struct member *self = &core->self;
     if (body_status_counts(core).blocked == 0)
         return;
+    const char *name = quote_name(self->name);
     if (filler_status(core).no_space)
         health_emit(sink, HEALTH_chunks_no_space, self,
                     "%s cannot fetch its missing chunks, because its disks are 95 %% full or "
-                    "failing; delete files, or add a disk (--disk) or a node",
-                    self->name);
+                    "failing" REMEDY "delete files, or add a disk (--disk) or a node",
+                    name);
     else if (filler_status(core).paused > 0)
         health_emit(sink, HEALTH_chunks_no_space, self,
                     "%s has paused fetching %llu missing chunks, because its disks are 89 %% full "
                     "and snapshots expire early at 90 %%; it still fetches those without a spare "
-                    "copy; delete files, or add a disk (--disk) or a node",
-                    self->name, (unsigned long long)filler_status(core).paused);
+                    "copy" REMEDY "delete files, or add a disk (--disk) or a node",
+                    name, (unsigned long long)filler_status(core).paused);
     else if (is_any_node_down(core))
         health_emit(sink, HEALTH_chunks_missing, self,
-                    "%s lacks chunks that only a node that does not answer can have; start the "
-                    "nodes that are down (toystore disks shows the numbers)",
-                    self->name);
+                    "%s lacks chunks that only a node that does not answer can have" REMEDY
+                    "start the nodes that are down (toystore disks shows the numbers)",
+                    name);
 }
 
 /* The warning about the record concerns no member, so that `status` shows it only once. */
 static void find_losses(const struct core *core, const struct health_sink *sink)
 {
     const struct loss_list *recorded = losses_recorded(core), *pending = losses_pending(core);
-    char text[LOSS_TEXT_SIZE];
+    struct warning_line line;
     if (recorded != NULL && recorded->count > 0) {
-        loss_list_describe(recorded, NULL, text);
-        health_emit(sink, HEALTH_data_lost, &(struct member){.id = 0}, "%s", text);
+        loss_list_warn(recorded, NULL, &line);
+        health_emit_line(sink, HEALTH_data_lost, &(struct member){.id = 0}, &line);
     }
     if (pending->count > 0) {
-        loss_list_describe(pending, core->self.name, text);
-        health_emit(sink, HEALTH_data_lost, &core->self, "%s", text);
+        loss_list_warn(pending, core->self.name, &line);
+        health_emit_line(sink, HEALTH_data_lost, &core->self, &line);
     }
 }
 
@@ -126,7 +156,7 @@ void health_check_data(const struct core *core, const struct health_sink *sink)
     find_missing_chunks(core, sink);
     if (convert_status(core).state == CONVERT_STALLED)
         health_emit(sink, HEALTH_conversion_stalled, &core->self,
-                    "%s cannot convert its chunks to pack files, and keeps trying; free some space "
-                    "on its disks, and check them (toystore disks)",
-                    core->self.name);
+                    "%s cannot convert its chunks to pack files, and keeps trying" REMEDY
+                    "free some space on its disks, and check them (toystore disks)",
+                    quote_name(core->self.name));
 }

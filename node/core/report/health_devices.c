@@ -1,6 +1,7 @@
 /* health_devices: the health checks of this node's data directory and disks, and of the free space
  * that other members announce. A node reports each kind of warning once, with all the disks that it
  * concerns. */
+#include "base/quote.h"
 #include "core/history/history.h"
 #include "core/members/members.h"
 #include "core/repair/body_status.h"
@@ -11,8 +12,8 @@
 #include <stdio.h>
 
 enum {
-    LIST_SIZE = 340,
-    DEVICE_SIZE = DISK_PATH_MAX + 30,
+    LIST_SIZE = WARNING_LINE_SIZE,
+    DEVICE_SIZE = WARNING_LINE_SIZE,
     FILLING_PERCENT = 85,
     NEARLY_FULL_PERCENT = 100 - 100 / SPACE_SHORT_SHARE
 };
@@ -25,7 +26,8 @@ static void name_device(const struct fullest *fullest, char ret[DEVICE_SIZE])
         snprintf(ret, DEVICE_SIZE, "the space of all disks for chunks");
     else
         snprintf(ret, DEVICE_SIZE, "the %s %s",
-                 fullest->pool == SPACE_METADATA ? "data directory" : "disk", fullest->path);
+                 fullest->pool == SPACE_METADATA ? "data directory" : "disk",
+                 warning_path(fullest->path));
 }
 
 /* Another disk for chunks does not relieve a data directory that has none. */
@@ -37,23 +39,23 @@ static const char *remedy_for(const struct core *core, const struct fullest *ful
                : "delete files, or add a disk (--disk) or a node";
 }
 
-static void emit_full_witness(const struct health_sink *sink, const struct member *witness,
-                              bool is_full)
+static void emit_full_witness(const struct core *core, const struct health_sink *sink,
+                              const struct member *witness, bool is_full)
 {
     health_emit(sink, HEALTH_witness_full, witness,
-                "the witness %s is %s a data node fails; enlarge its disk, or replace it (toystore "
-                "replace %s NEW)",
-                witness->name,
+                "the witness %s is %s a data node fails" REMEDY
+                "enlarge its disk, or replace it (toystore --node %s replace %s NEW)",
+                quote_name(witness->name),
                 is_full ? "full: writes stop if"
                         : "over 85 % full: once it is full, writes stop if",
-                witness->name);
+                health_address_word(&core->self.rpc), health_member_word(core, witness));
 }
 
 static void find_full_disks(const struct core *core, const struct health_sink *sink)
 {
     const struct body_report *report = body_status_report(core);
     struct fullest fullest = devices_fullest(report);
-    char names[330];
+    char names[LIST_SIZE];
     char device[DEVICE_SIZE];
     name_device(&fullest, device);
     for (size_t i = 0; i < members_count(core); i++) {
@@ -62,7 +64,7 @@ static void find_full_disks(const struct core *core, const struct health_sink *s
         if (!members_condition(core, member->id)->disk_full || !members_alive(core, member->id))
             continue;
         if (view_is_witness(core, member->id)) {
-            emit_full_witness(sink, member, true);
+            emit_full_witness(core, sink, member, true);
             continue;
         }
         if (member->id == core->id && fullest.space.size != 0 && body_report_devices(report) > 1)
@@ -70,15 +72,16 @@ static void find_full_disks(const struct core *core, const struct health_sink *s
         if (history_describe_named_space(core, names, sizeof names))
             health_emit(
                 sink, HEALTH_disk_full, member,
-                "the disk of %s is full%.120s, and named snapshots keep deleted data: %s; release "
-                "one (toystore snapshot --release NAME), delete files, or add a node",
-                member->name, which, names);
+                "the disk of %s is full%s, and named snapshots keep deleted data: %s" REMEDY
+                "release one (toystore snapshot --release NAME), delete files, or add a node",
+                quote_name(member->name), which, names);
         else
             health_emit(
                 sink, HEALTH_disk_full, member,
-                "the disk of %s is full and accepts no more writes%s; delete files (toystore rm "
-                "KEY), free other space on it, or add a node (toystored --data DIR --seed %s)",
-                member->name, which, member->gossip.host);
+                "the disk of %s is full and accepts no more writes%s" REMEDY
+                "delete files (toystore rm KEY), free other space on it, or add a node (toystored "
+                "--data DIR --seed %s)",
+                quote_name(member->name), which, health_address_word(&member->gossip));
     }
 }
 
@@ -92,16 +95,18 @@ static void find_filling_device(const struct core *core, const struct health_sin
     bool has_snapshots = !retention_is_off(&core->retention);
     name_device(&fullest, device);
     if (core->config.witness && percent >= FILLING_PERCENT)
-        emit_full_witness(sink, &core->self, false);
+        emit_full_witness(core, sink, &core->self, false);
     else if (percent >= NEARLY_FULL_PERCENT)
         health_emit(sink, HEALTH_disk_nearly_full, &core->self,
-                    "%s of %s is over %d %% full, %sand writes will stop when it is full; %s",
-                    device, core->self.name, NEARLY_FULL_PERCENT,
+                    "%s of %s is over %d %% full, %sand writes will stop when it is full" REMEDY
+                    "%s",
+                    device, quote_name(core->self.name), NEARLY_FULL_PERCENT,
                     has_snapshots ? "so snapshots expire early, " : "", remedy_for(core, &fullest));
     else if (percent >= FILLING_PERCENT)
         health_emit(sink, HEALTH_disk_filling, &core->self,
-                    "%s of %s is over %d %% full, and snapshots expire early from %d %%; %s",
-                    device, core->self.name, FILLING_PERCENT, NEARLY_FULL_PERCENT,
+                    "%s of %s is over %d %% full, and snapshots expire early from %d %%" REMEDY
+                    "%s",
+                    device, quote_name(core->self.name), FILLING_PERCENT, NEARLY_FULL_PERCENT,
                     remedy_for(core, &fullest));
 }
 
@@ -163,66 +168,92 @@ static bool format_disks(const struct core *core, bool (*matches)(const struct d
         bool says_why = disk->problem[0] != 0;
         if (matches(disk))
             used += (size_t)snprintf(ret + used, LIST_SIZE - used, "%s%s%s%s%s", used ? ", " : "",
-                                     disk->path, says_why ? " (" : "", disk->problem,
+                                     warning_path(disk->path), says_why ? " (" : "", disk->problem,
                                      says_why ? ")" : "");
     }
     return used > 0;
 }
 
+/* Formats the advice for taking the first matching disk out of use. There is such a disk. */
+static void format_drain(const struct core *core, bool (*matches)(const struct disk_report *disk),
+                         char ret[LIST_SIZE])
+{
+    const struct disk_report *disk = body_status_report(core)->disks;
+    while (!matches(disk))
+        disk++;
+    const char *path = disk->path[0] != '-' ? warning_operand(disk->path) : NULL;
+    if (disk->role != ROLE_CHUNKS)
+        snprintf(ret, LIST_SIZE, "replace the node");
+    else if (path == NULL)
+        snprintf(ret, LIST_SIZE, "drain it (toystore disks shows its path for the drain)");
+    else
+        snprintf(ret, LIST_SIZE, "drain it (toystore disks drain %s %s)",
+                 health_member_word(core, &core->self), path);
+}
+
 static void find_failing_devices(const struct core *core, const struct health_sink *sink)
 {
     const struct member *self = &core->self;
-    char disks[LIST_SIZE];
+    char disks[LIST_SIZE], drain[LIST_SIZE];
     bool has_metadata = format_disks(core, is_failing_data_directory, disks);
-    if (format_disks(core, is_failing, disks))
+    if (format_disks(core, is_failing, disks)) {
+        format_drain(core, has_metadata ? is_failing_data_directory : is_failing, drain);
         health_emit(sink, HEALTH_disk_failing, self,
-                    "%s loses writes on %s %s, and the copies there do not count; check the device "
-                    "(dmesg, smartctl, a thin pool, inodes), and repair it or %s",
-                    self->name, has_metadata ? "its data directory" : "the disk", disks,
-                    has_metadata ? "replace the node" : "drain it (toystore disks drain)");
+                    "%s loses writes on %s %s, and the copies there do not count" REMEDY
+                    "check the device (dmesg, smartctl, a thin pool, inodes), and repair it or %s",
+                    quote_name(self->name), has_metadata ? "its data directory" : "the disk", disks,
+                    drain);
+    }
     if (format_disks(core, is_unmeasured, disks))
         health_emit(sink, HEALTH_disk_unmeasured, self,
                     "%s does not know the state of its data directory %s, and the copies there do "
-                    "not count; put the directory back, or stop the node and replace it",
-                    self->name, disks);
+                    "not count" REMEDY "put the directory back, or stop the node and replace it",
+                    quote_name(self->name), disks);
 }
 
 static void find_bad_disks(const struct core *core, const struct health_sink *sink)
 {
     const struct member *self = &core->self;
     struct body_counts counts = body_status_counts(core);
-    char disks[LIST_SIZE];
+    char disks[LIST_SIZE], drain[LIST_SIZE];
     if (format_disks(core, is_absent, disks))
-        health_emit(
-            sink, HEALTH_disk_absent, self,
-            "%s cannot use the disk %s; mount or reconnect it, or after 10 minutes the node "
-            "fetches its chunks from the other replicas",
-            self->name, disks);
+        health_emit(sink, HEALTH_disk_absent, self,
+                    "%s cannot use the disk %s" REMEDY
+                    "mount or reconnect it, or after 10 minutes the node fetches its chunks from "
+                    "the other replicas",
+                    quote_name(self->name), disks);
     if (format_disks(core, has_failed, disks))
-        health_emit(sink, HEALTH_disk_failed, self,
-                    "%s has given up the disk %s, and fetches its chunks from the other replicas; "
-                    "replace the disk, or remove its --disk option (see toystore-trouble(7))",
-                    self->name, disks);
+        health_emit(
+            sink, HEALTH_disk_failed, self,
+            "%s has given up the disk %s, and fetches its chunks from the other replicas" REMEDY
+            "replace the disk, or remove its --disk option (see toystore-trouble(7))",
+            quote_name(self->name), disks);
     if (format_disks(core, has_changed, disks))
         health_emit(sink, HEALTH_disk_changed, self,
                     "%s is reading back the disk %s, because its pack files are not as the node "
-                    "left them; chunks that it lacks are fetched again (toystore status --wait)",
-                    self->name, disks);
+                    "left them" REMEDY
+                    "chunks that it lacks are fetched again (toystore status --wait 3600)",
+                    quote_name(self->name), disks);
     if (body_status_has_bad_sectors(core) && format_disks(core, was_outdated, disks))
         health_emit(sink, HEALTH_disk_outdated, self,
                     "%s has found older or incomplete contents on the disk %s within the last day, "
-                    "and fetches the missing chunks from the other replicas; if a newer copy of "
-                    "the disk exists, keep it until toystore disks shows nothing missing",
-                    self->name, disks);
+                    "and fetches the missing chunks from the other replicas" REMEDY
+                    "if a newer copy of the disk exists, keep it until toystore disks shows "
+                    "nothing missing. This warning ends after a day",
+                    quote_name(self->name), disks);
     if (counts.to_fetch == counts.blocked && format_disks(core, cannot_drain, disks))
         health_emit(sink, HEALTH_drain_stalled, self,
-                    "%s cannot drain the disk %s; it continues when that is resolved", self->name,
-                    disks);
-    if (body_status_has_bad_sectors(core) && format_disks(core, has_bad_sectors, disks))
+                    "%s cannot drain the disk %s" REMEDY
+                    "delete files, or add or repair a disk, and the drain continues by itself",
+                    quote_name(self->name), disks);
+    if (body_status_has_bad_sectors(core) && format_disks(core, has_bad_sectors, disks)) {
+        format_drain(core, has_bad_sectors, drain);
         health_emit(sink, HEALTH_bad_sectors, self,
-                    "%s has found unreadable chunks on the disk %s within the last day; check the "
-                    "disk (smartctl), and if it is failing, drain it (toystore disks drain)",
-                    self->name, disks);
+                    "%s has found unreadable chunks on the disk %s within the last day" REMEDY
+                    "check the disk (smartctl), and if it is failing, %s. Otherwise this warning "
+                    "ends after a day",
+                    quote_name(self->name), disks, drain);
+    }
 }
 
 void health_check_devices(const struct core *core, const struct health_sink *sink)

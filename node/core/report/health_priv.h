@@ -15,12 +15,22 @@ struct health_sink {
     void *arg;
 };
 
-/* Formats a health warning of this kind about `member`, and passes it to the sink's callback. The
- * text is also a label of a metric, so it should not contain a number that keeps changing. */
+/* Passes a health warning of this kind about `member` to the sink's callback. The text is also a
+ * label of a metric, so it should not contain a number that keeps changing. A command in its remedy
+ * has --node if it changes the members, because the local node may be the one that has failed. */
+void health_emit_line(const struct health_sink *sink, enum health_kind kind,
+                      const struct member *member, const struct warning_line *line);
+/* Like health_emit_line(), with the arguments of warning_line_format(). */
 __attribute__((format(printf, 4, 5))) void health_emit(const struct health_sink *sink,
                                                        enum health_kind kind,
                                                        const struct member *member,
                                                        const char *format, ...);
+
+/* Returns the word by which a suggested command names the member: its name, or its id if the name
+ * is ambiguous. The result is one of quote.h. */
+const char *health_member_word(const struct core *core, const struct member *member);
+/* Returns an address as the value of --node or --seed. The result is one of quote.h. */
+const char *health_address_word(const struct address *address);
 
 /* Reports to `sink` the devices that are full or failing (health_devices.c). */
 void health_check_devices(const struct core *core, const struct health_sink *sink);

@@ -24,6 +24,7 @@
 #include "core/report/paths.h"
 #include "core/report/report_cluster.h"
 #include "core/report/report_top.h"
+#include "core/report/workload.h"
 #include "core/state/load.h"
 #include "core/delegate/delegate.h"
 #include "core/report/health.h"
@@ -49,6 +50,7 @@ struct reports *reports_new(void)
     reports->lost = lost_data_new();
     reports->gaps = gap_log_new();
     reports->troubles = health_checks_new();
+    reports->workload = workload_new();
     pool_init(&reports->stats, report_stat_size, REPORTS_MAX);
     pool_init(&reports->plans, report_plan_size, REPORTS_MAX);
     pool_init(&reports->samples, report_sample_size, REPORTS_MAX);
@@ -74,6 +76,7 @@ void reports_free(struct reports *reports)
     gap_log_free(reports->gaps);
     corrupt_files_free(reports->damage);
     health_checks_free(reports->troubles);
+    free(reports->workload);
     clear(&reports->stats, report_stat_clear);
     clear(&reports->plans, report_plan_clear);
     clear(&reports->samples, report_sample_clear);
@@ -299,6 +302,7 @@ static void report_status(struct core *core, struct json *json, const struct sur
     delegate_report(core, json);
     losses_report(core, json);
     lost_data_report(core, json);
+    workload_report(core, json);
     health_report(core, json);
     json_close(json, '}');
 }

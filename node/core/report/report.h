@@ -16,6 +16,7 @@ struct reports {
     struct lost_data *lost;
     struct gap_log *gaps;
     struct health_checks *troubles;
+    struct workload *workload;
     struct pool stats, plans, samples; /* of report_stat.c, report_plan.c, report_look.c */
     struct pool drains;                /* of struct rpc_origin (report_disks.c) */
     struct pool surveys;               /* likewise (report_tolerance.c) */

@@ -19,6 +19,7 @@
 
 enum {
     COLLECTIONS_MAX = 64,
+    SURVEYS_MAX = 3, /* a change of the layout voids a survey, and comes in two steps */
     PATIENCE_MIN_MS = 100,
     PATIENCE_MAX_MS = 5000,
     CLIENT_PATIENCE_MS = 2000,
@@ -31,7 +32,7 @@ struct collection {
     struct rpc_origin origin; /* unless `done` is set */
     ask_done_fn *done;
     uint64_t done_handle;
-    unsigned patience_ms, open_calls;
+    unsigned patience_ms, open_calls, surveys;
     struct buf evidence, tolerance;
     struct json reports; /* writes the object "reports" into `evidence` */
 };
@@ -106,6 +107,9 @@ static void collection_on_survey(struct core *core, uint64_t handle,
                                  const struct survey_result *result)
 {
     struct collection *collection = pool_get(&core->reports->collections, handle);
+    if (result->other_view.node == core->id && ++collection->surveys < SURVEYS_MAX &&
+        survey_start(core, SURVEY_QUICK, 0, collection_on_survey, handle))
+        return;
     if (result->other_view.node != core->id)
         report_tolerance_fields(core, &(struct json){.out = &collection->tolerance}, result);
     collection_end_call(core, handle);

@@ -1,6 +1,7 @@
 /* report_ring: who owns what in the layouts that are live, and why they are not as one might wish:
  * zones are respected as far as the members allow. From memory alone. */
 #include "base/json.h"
+#include "base/quote.h"
 #include "core/members/members.h"
 #include "core/report/report.h"
 #include "core/view/view.h"
@@ -76,7 +77,7 @@ static struct zones count_zones(const struct core *core, const struct layout *la
 
 static const char *called(const struct zone_facts *zone)
 {
-    return zone->name[0] ? zone->name : "(none)";
+    return zone->name[0] ? quote_name(zone->name) : "(none)";
 }
 
 /* A member may own more or less than its weight says only because of the zones. */
@@ -96,9 +97,10 @@ static void why_uneven(const struct core *core, struct json *json, const struct 
         json_format(json, NULL,
                     "%s owns %llu partitions where its weight is worth %llu: few other members "
                     "stand in zone %s, and each zone takes a copy first",
-                    members_find(core, member->id) ? name_of(core, member->id) : "a newcomer",
+                    members_find(core, member->id) ? quote_name(name_of(core, member->id))
+                                                   : "a newcomer",
                     (unsigned long long)owns, (unsigned long long)worth,
-                    member->zone[0] ? member->zone : "(none)");
+                    member->zone[0] ? quote_name(member->zone) : "(none)");
     }
 }
 

@@ -86,7 +86,7 @@ static void log_uncoded(struct core *core)
     core->coord->uncoded_log_us = core->now_us + UNCODED_LOG_MS * 1000ULL;
     core_log(core, LOG_WARNING,
              "too few nodes are available for erasure coding, so new data is stored as copies; "
-             "when toystore status is healthy, convert it with toystore class DIR --rewrite");
+             "after toystore status --wait 3600, convert it with toystore class DIR --rewrite");
 }
 
 static void answer(struct core *core, struct coord_store *store, enum toystore_status status,

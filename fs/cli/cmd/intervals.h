@@ -1,0 +1,18 @@
+/* intervals: the settings backup-interval and mirror-interval of `toystore config`. */
+#ifndef TOYSTORE_CLI_CMD_INTERVALS_H
+#define TOYSTORE_CLI_CMD_INTERVALS_H
+
+#include "cli/cli.h"
+
+#include <jansson.h>
+
+/* Each returns the setting as a JSON string, or NULL after printing the cause and setting
+ * cli->exit_status. */
+json_t *config_backup_interval_read(struct cli *cli);
+json_t *config_mirror_interval_read(struct cli *cli);
+
+/* Each returns the exit status. The interval "none" also removes the job's recorded failure. */
+int config_backup_interval_change(struct cli *cli, const char *word);
+int config_mirror_interval_change(struct cli *cli, const char *word);
+
+#endif

@@ -1,0 +1,35 @@
+/* job_intervals: the cluster's record of how often its backups and mirrors should succeed. Pure.
+ *
+ * The record is a JSON object with one entry per job: {"interval_s", "since_s"}. A job without an
+ * entry has the default. No node interprets the record, so it needs no protocol version. */
+#ifndef TOYSTORE_FS_VERDICT_JOB_INTERVALS_H
+#define TOYSTORE_FS_VERDICT_JOB_INTERVALS_H
+
+#include "base/base.h"
+
+#include <jansson.h>
+
+#define KEY_JOB_INTERVALS ".toystore/config/intervals"
+/* The jobs are JOB_BACKUP, the name of a mirror, and this one for all other mirrors. */
+#define JOB_MIRRORS "mirrors"
+
+enum {
+    JOB_OVERDUE_INTERVALS = 2, /* a job is overdue after this many intervals without a success */
+    JOB_INTERVALS_MAX = 100,
+    JOB_INTERVAL_MAX_S = 10 * 366 * 86400,
+    INTERVAL_TEXT_SIZE = 32
+};
+
+/* Returns NULL if the record is malformed. */
+json_t *job_intervals_decode(struct slice value);
+/* Returns the job's interval, or 0 if no run is expected. `intervals` may be NULL. */
+int64_t job_interval_s(const json_t *intervals, const char *job);
+/* Returns when the job's own interval was set, or 0 if it has none. */
+int64_t job_interval_since_s(const json_t *intervals, const char *job);
+void job_interval_set(json_t *intervals, const char *job, int64_t interval_s, int64_t now_s);
+/* Returns true if `job` is the name of one mirror. */
+bool job_is_one_mirror(const char *job);
+/* Formats an interval as `toystore config` accepts it: "36h", "1w" or "none". */
+const char *job_interval_format(int64_t interval_s, char ret[INTERVAL_TEXT_SIZE]);
+
+#endif

@@ -1,0 +1,86 @@
+/* routine: decides whether the cluster's work in progress is routine (PROTOCOL 20), which makes its
+ * warnings advisory. That takes evidence from every storage node; an older one has none. */
+#include "verdict/verdict_priv.h"
+
+enum {
+    STUCK_S = 60, /* without progress; hints may wait as long */
+    FEW_HINTS = 1000,
+    ROUNDING_S = 2 /* of two ages in whole seconds, which were reported at different times */
+};
+
+static bool has_work(const json_t *status)
+{
+    return json_object_get(status, "work") != NULL && !field_is(status, "work", "none");
+}
+
+static bool is_receiving(const json_t *status)
+{
+    return field_number(status, "partitions_unheld") != 0 ||
+           field_number(status, "chunks_to_fetch") != 0;
+}
+
+/* A node that receives data must advance itself. The other nodes wait for such nodes, or for each
+ * other, so the progress of any of them counts. */
+long long routine_stuck_s(const struct judgement *judgement)
+{
+    long long receiver_s = 0, least_s = -1;
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const json_t *status = judgement->members[i].status;
+        long long idle_s = (long long)field_count(status, "work_idle_s");
+        if (!has_work(status) || (field_is(status, "work", "minor") && idle_s < STUCK_S))
+            continue;
+        if (is_receiving(status) && idle_s > receiver_s)
+            receiver_s = idle_s;
+        if (least_s < 0 || idle_s < least_s)
+            least_s = idle_s;
+    }
+    long long stuck_s = receiver_s > least_s ? receiver_s : least_s;
+    return stuck_s >= STUCK_S ? stuck_s : 0;
+}
+
+/* A hint that is older than its target's process stands for an outage, and not for load. */
+bool routine_has_only_fresh_hints(const struct judgement *judgement, const json_t *status)
+{
+    const json_t *queues = json_object_get(status, "hints_for");
+    if (field_number(status, "hints") != 0 && json_array_size(queues) == 0)
+        return false;
+    for (size_t i = 0; i < json_array_size(queues); i++) {
+        const json_t *queue = json_array_get(queues, i);
+        const struct judged_member *target = member_with(judgement, "id", field_text(queue, "id"));
+        size_t age_s = field_count(queue, "oldest_s");
+        if (target == NULL || !field_is_true(queue, "reachable") ||
+            json_object_get(queue, "oldest_s") == NULL || field_number(queue, "oldest_s") < 0 ||
+            age_s >= STUCK_S || field_number(queue, "hints") > FEW_HINTS)
+            return false;
+        if (age_s + ROUNDING_S > field_count(target->status, "uptime_s") &&
+            !field_is(target->status, "work", "planned"))
+            return false;
+    }
+    return true;
+}
+
+static bool is_node_routine(const struct judgement *judgement, const json_t *status)
+{
+    if (!routine_has_only_fresh_hints(judgement, status))
+        return false;
+    if (field_is(status, "work", "planned"))
+        return true;
+    return (field_is(status, "work", "none") || field_is(status, "work", "minor")) &&
+           (field_is_true(status, "ready") || field_is(status, "place", "left")) &&
+           field_number(status, "leases_forgotten_ms") == 0 &&
+           field_number(status, "partitions_uncompared") == 0;
+}
+
+bool routine_covers_all_work(const struct judgement *judgement)
+{
+    if (!field_is(judgement_survey(judgement), "reads", "ok") || routine_stuck_s(judgement) > 0 ||
+        !field_is_true(judgement->own, "ready"))
+        return false;
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        if (member->is_storing && member->status != NULL &&
+            !is_node_routine(judgement, member->status))
+            return false;
+    }
+    return true;
+}

@@ -1,0 +1,15 @@
+/* workload: why this node has data to fetch or to hand over, and when that work last advanced. The
+ * verdict needs both to tell routine work from a repair, and from work that is stuck (PROTOCOL 20).
+ */
+#ifndef TOYSTORE_CORE_REPORT_WORKLOAD_H
+#define TOYSTORE_CORE_REPORT_WORKLOAD_H
+
+#include "core/report/report.h"
+
+struct workload *workload_new(void); /* free() releases it */
+/* Compares the work with that of the last call. Call it periodically, on a storage node. */
+void workload_observe(struct core *core);
+/* Observes the work, and adds the fields "work" and "work_idle_s" to a storage node's status. */
+void workload_report(struct core *core, struct json *json);
+
+#endif

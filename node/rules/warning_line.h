@@ -1,0 +1,44 @@
+/* warning_line: the text of a health warning, which is a problem and its remedy on one line. Pure.
+ *
+ * The format string marks where the remedy begins, so no name in the arguments can move that
+ * place. The line has no character that is unsafe on a terminal (base/quote.h). */
+#ifndef TOYSTORE_RULES_WARNING_LINE_H
+#define TOYSTORE_RULES_WARNING_LINE_H
+
+#include "base/base.h"
+
+#include <stdarg.h>
+
+/* In a format string, these separate the problem from the remedy. They print as "; " and ": ". */
+#define REMEDY       ";\n"
+#define REMEDY_COLON ":\n"
+
+enum {
+    WARNING_LINE_SIZE = 1000, /* fits a line of the log */
+    WARNING_OPERAND_MAX = 400,
+    WARNING_PATH_SIZE = 200
+};
+
+struct warning_line {
+    char text[WARNING_LINE_SIZE];
+    size_t problem_size; /* if the text is longer, a separator of two bytes and the remedy follow */
+};
+
+/* A line that is too long loses the end of its problem, so that its commands stay whole. */
+__attribute__((format(printf, 2, 3))) void warning_line_format(struct warning_line *ret,
+                                                               const char *format, ...);
+__attribute__((format(printf, 2, 0))) void warning_line_vformat(struct warning_line *ret,
+                                                                const char *format, va_list args);
+/* Splits a whole line, of which `remedy` is the end. A member of an earlier release reports no
+ * remedy (NULL), which then follows the first "; " outside parentheses. */
+void warning_line_parse(struct warning_line *ret, struct slice line, const char *remedy);
+/* Returns the remedy, which is empty if the line has none. */
+const char *warning_line_remedy(const struct warning_line *line);
+
+/* Like quote_name(), for a path in a problem. A long path loses its middle. */
+const char *warning_path(const char *path);
+/* Like quote_shell_operand(), for a path in a remedy. Returns NULL if the result would be longer
+ * than WARNING_OPERAND_MAX; suggest a command without the path then. */
+const char *warning_operand(const char *path);
+
+#endif
