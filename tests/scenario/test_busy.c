@@ -1,6 +1,7 @@
 /* A machine that is too slow for the nodes that run on it. Who asks again, connects anew or takes
  * over because of that makes it slower still, and then for ever. */
 #include "cluster.h"
+#include "warning.h"
 
 enum { NODES = 25, STEP_US = 700 };
 
@@ -23,10 +24,10 @@ static void who_runs_on_a_busy_machine_says_so(void **state)
     assert_false(cluster_says(0, "status", "machine_slow"));
     cluster_busy(200000);
     cluster_run_ms(60000);
-    assert_true(cluster_says(0, "status", "machine_slow"));
+    warning_raised(0, "machine_slow");
     cluster_busy(0);
     cluster_run_ms(10000);
-    assert_false(cluster_says(0, "status", "machine_slow"));
+    warning_ended(0, "machine_slow");
     cluster_stop();
 }
 

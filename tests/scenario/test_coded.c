@@ -1,9 +1,10 @@
 /* Compressed, erasure-coded and cloned chunks (PROTOCOL 8). */
 #include "../sim/body_model.h"
-#include "rule.h"
 #include "core/view/view.h"
+#include "rule.h"
 #include "rules/frames.h"
 #include "rules/key.h"
+#include "warning.h"
 
 #include <stdio.h>
 
@@ -246,12 +247,12 @@ static void of_two_nodes_that_leave_at_once_one_waits_for_a_newcomer(void **stat
     cluster_lose(METHOD_HOLDING, false);
     cluster_run_ms(30000);
     assert_int_equal(member_count(), 6);
-    assert_true(cluster_says(0, "status", "change_postponed"));
+    warning_raised(0, "change_postponed");
     cluster_begin();
     cluster_run_ms(30000);
     assert_int_equal(member_count(), 6);
     assert_true(cluster_says(2, "status", "\"left\"") && cluster_says(3, "status", "\"left\""));
-    assert_false(cluster_says(0, "status", "change_postponed"));
+    warning_ended(0, "change_postponed");
     assert_all_read(0);
     cluster_stop();
 }
@@ -313,14 +314,14 @@ static void a_stripe_that_a_forced_removal_has_weakened_takes_no_new_data(void *
     assert_int_equal(cluster_change(0, "remove", dead, false, false), TOYSTORE_CONFLICT);
     assert_int_equal(cluster_change(0, "remove", dead, true, false), TOYSTORE_OK);
     cluster_run_ms(20000);
-    assert_true(cluster_says(1, "status", "stripe_weak"));
+    warning_raised(1, "stripe_weak");
     cluster_logged(0, "stored as copies");
     assert_int_equal(store(20 | CHUNK_CODED, value_of(20)), TOYSTORE_UNAVAILABLE);
     assert_int_equal(cluster_logged(0, "stored as copies"), 1);
     assert_all_read(0);
     cluster_begin();
     cluster_run_ms(20000);
-    assert_false(cluster_says(1, "status", "stripe_weak"));
+    warning_ended(1, "stripe_weak");
     assert_int_equal(store(21 | CHUNK_CODED, value_of(21)), TOYSTORE_OK);
     cluster_stop();
 }

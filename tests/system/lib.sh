@@ -231,6 +231,36 @@ acknowledge_losses() { ts "$1" losses --acknowledge "$(ts "$1" losses --json | j
 # A snapshot that was taken while data was corrupt has lost it too.
 is_well_once_acknowledged() { acknowledge_losses "$1"; ts "$1" history --acknowledge; ts "$1" status; }
 
+# warning_field I KIND FIELD: prints that field of the first such warning of `status` at node I. Exits
+# with 1 if there is no such warning, and with 2 if there is no verdict.
+warning_field() {
+    ts "$1" status --json 2>/dev/null | python3 -c '
+import json, sys
+text = sys.stdin.read()
+if not text:
+    sys.exit(2)
+for warning in json.loads(text)["health"]["warnings"]:
+    if warning["id"] == sys.argv[1]:
+        sys.exit(print(warning[sys.argv[2]]))
+sys.exit(1)' "$2" "$3"
+}
+has_remedy() { warning_field "$1" "$2" remedy | grep .; }
+lacks_warning() {
+    warning_field "$1" "$2" line
+    [ $? = 1 ]
+}
+# warning_raised I KIND, warning_ended I KIND: wait for that; see tests/docs/warnings.txt.
+warning_raised() { wait_for 90 has_remedy "$@" || fail "no warning $2 with a remedy"; }
+warning_ended() { wait_for 90 lacks_warning "$@" || fail "the warning $2 stays"; }
+# apply_remedy I KIND WORD: runs the "(toystore WORD ...)" that ends the remedy, as a shell would.
+apply_remedy() {
+    local remedy
+    remedy=$(warning_field "$1" "$2" remedy)
+    [[ $remedy == *"(toystore $3 "*")" ]] || die "$2 suggests no toystore $3: $remedy"
+    remedy=${remedy#*"(toystore $3 "}
+    eval "ts $1 $3 ${remedy%)}" || fail "the remedy of $2 fails: toystore $3 ${remedy%)}"
+}
+
 # keep_no_snapshots ADDRESS: for a test that waits for deleted data to go. A new cluster takes a
 # snapshot at its first full minute, which would keep that data.
 keep_no_snapshots() { toystore --node "$1" config history off >/dev/null || die "history stays on"; }

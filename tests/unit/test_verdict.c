@@ -4,6 +4,7 @@
 #include "vfs/mirror_name.h"
 #include "verdict/fields.h"
 #include "verdict/job_failures.h"
+#include "verdict/job_intervals.h"
 #include "verdict/verdict.h"
 
 #include <setjmp.h>
@@ -74,6 +75,21 @@ static void expect(const char *expected)
     assert_int_equal(strstr(verdict.brief, "all is well") != NULL, json_array_size(warnings) == 0);
 }
 
+/* Judges anew. Returns the first warning of the kind, or NULL. */
+static const json_t *find_warning(const char *kind)
+{
+    verdict_clear(&verdict);
+    verdict_make(&(struct verdict_evidence){cluster, &records, NULL}, &verdict);
+    const json_t *warnings = json_object_get(verdict.json, "warnings");
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        if (field_is(json_array_get(warnings, i), "id", kind))
+            return json_array_get(warnings, i);
+    return NULL;
+}
+
+#define warning_raised(kind) assert_string_not_equal(field_text(find_warning(kind), "remedy"), "")
+#define warning_ended(kind)  assert_null(find_warning(kind))
+
 static struct buf *replace_record(enum record_name name)
 {
     records.items[name].state = RECORD_FOUND;
@@ -141,6 +157,85 @@ static void a_bad_survey_is_never_well(void **state)
     json_object_set_new(survey, "can_lose_replicated", json_integer(1));
     json_object_set_new(survey, "reads", json_string("uncertain"));
     expect("warning tolerance_reduced");
+    warning_raised("tolerance_reduced");
+    json_object_set_new(survey, "reads", json_string("ok"));
+    warning_ended("tolerance_reduced");
+}
+
+static void unknown_records_are_read_again(void **state)
+{
+    (void)state;
+    records.items[RECORD_INTERVALS].state = records.items[RECORD_CLOCK].state = RECORD_UNKNOWN;
+    warning_raised("jobs_unknown");
+    warning_raised("clock_unknown");
+    records.items[RECORD_INTERVALS].state = records.items[RECORD_CLOCK].state = RECORD_ABSENT;
+    warning_ended("jobs_unknown");
+    warning_ended("clock_unknown");
+}
+
+static void only_the_older_members_are_to_be_restarted(void **state)
+{
+    (void)state;
+    json_object_del(report_of("m"), "secrets");
+    warning_raised("member_too_old");
+    assert_null(strstr(field_text(find_warning("member_too_old"), "remedy"), "each node"));
+    json_object_del(report_of("n2"), "secrets");
+    expect("advisory member_too_old member_too_old");
+    assert_null(strstr(field_text(find_warning("member_too_old"), "remedy"), "unmount"));
+    json_object_set_new(report_of("m"), "secrets", json_pack("[s]", "old"));
+    json_object_set_new(report_of("n2"), "secrets", json_pack("[s]", "old"));
+    warning_ended("member_too_old");
+}
+
+static void work_is_routine_only_if_all_nodes_have_measured_it(void **state)
+{
+    static const char *const nodes[] = {"n1", "n2", "n3"};
+    (void)state;
+    json_object_set_new(report_of("n1"), "moving", json_true());
+    for (size_t i = 0; i < ARRAY_COUNT(nodes); i++) {
+        expect("warning rebalance");
+        json_object_set_new(report_of(nodes[i]), "work", json_string("planned"));
+    }
+    expect("advisory rebalance");
+    assert_true(verdict.has_routine_work && verdict.may_recover);
+    json_object_del(cluster, "tolerance");
+    expect("warning rebalance");
+}
+
+static void set_trouble(const char *text, const char *remedy)
+{
+    json_object_set_new(report_of("n2"), "troubles",
+                        json_pack("[{s:s, s:s, s:s, s:s*}]", "what", "disk_absent", "member", "n2",
+                                  "text", text, "remedy", remedy));
+}
+
+static void a_name_does_not_move_the_remedy(void **state)
+{
+    (void)state;
+    set_trouble("disk a; b ( is absent; mount it", "mount it");
+    assert_string_equal(field_text(find_warning("disk_absent"), "text"), "disk a; b ( is absent");
+    assert_string_equal(field_text(find_warning("disk_absent"), "remedy"), "mount it");
+    set_trouble("an older node's disk a\nb (c; d) is absent; mount it", NULL);
+    assert_string_equal(field_text(find_warning("disk_absent"), "text"),
+                        "an older node's disk a\\nb (c; d) is absent");
+    assert_string_equal(field_text(find_warning("disk_absent"), "remedy"), "mount it");
+
+    char name[3000] = "";
+    memset(name, ';', sizeof name - 1);
+    json_t *line = json_sprintf("%s; mount it", name);
+    set_trouble(text_of(line), "mount it");
+    json_decref(line);
+    assert_string_equal(field_text(find_warning("disk_absent"), "remedy"), "mount it");
+}
+
+static void a_suggested_command_names_the_node_as_one_word(void **state)
+{
+    (void)state;
+    json_object_set_new(report_of("n1"), "absent", json_pack("[s]", "Ann's; pc"));
+    assert_string_equal(field_text(find_warning("member_absent"), "text"),
+                        "Ann's; pc does not answer");
+    assert_non_null(strstr(field_text(find_warning("member_absent"), "remedy"),
+                           " replace 'Ann'\\''s; pc' NEW --force)"));
 }
 
 static void a_loss_is_no_advisory(void **state)
@@ -190,6 +285,34 @@ static void a_backup_becomes_overdue_and_its_failure_expires(void **state)
     expect("advisory backup_failing");
     set_record(RECORD_FAILURES, json_pack("{s:{s:i}}", JOB_BACKUP, "time_s", NOW_S - 3 * DAY_S));
     expect("advisory backup_overdue");
+}
+
+static void set_interval(const char *job, int64_t interval_s, int64_t since_s)
+{
+    json_t *intervals = json_object();
+    job_interval_set(intervals, job, interval_s, since_s);
+    set_record(RECORD_INTERVALS, intervals);
+}
+
+static void the_interval_decides_when_a_backup_is_overdue(void **state)
+{
+    (void)state;
+    set_interval(JOB_BACKUP, DAY_S, NOW_S - DAY_S);
+    expect("well");
+    set_interval(JOB_BACKUP, DAY_S, NOW_S - 3 * DAY_S); /* and there has never been one */
+    expect("advisory backup_overdue");
+    set_record(RECORD_BACKUP, json_integer(NOW_S - 9 * DAY_S));
+    set_interval(JOB_BACKUP, 7LL * DAY_S, NOW_S);
+    expect("well");
+    set_record(RECORD_FAILURES, json_pack("{s:{s:i}}", JOB_BACKUP, "time_s", NOW_S - 3 * DAY_S));
+    expect("advisory backup_failing"); /* it is not overdue yet */
+    records.items[RECORD_FAILURES].state = RECORD_ABSENT;
+    set_interval(JOB_MIRRORS, 0, NOW_S);
+    expect("advisory backup_overdue");
+    set_interval(JOB_BACKUP, 0, NOW_S);
+    expect("well");
+    records.items[RECORD_INTERVALS].state = RECORD_UNKNOWN;
+    expect("advisory backup_overdue jobs_unknown");
 }
 
 static void set_cut(enum cut_state state, uint64_t age_s)
@@ -323,6 +446,12 @@ int main(void)
         TEST(a_client_cannot_count_older_nodes),
         TEST(missing_evidence_is_never_well),
         TEST(a_bad_survey_is_never_well),
+        TEST(unknown_records_are_read_again),
+        TEST(only_the_older_members_are_to_be_restarted),
+        TEST(work_is_routine_only_if_all_nodes_have_measured_it),
+        TEST(a_name_does_not_move_the_remedy),
+        TEST(a_suggested_command_names_the_node_as_one_word),
+        TEST(the_interval_decides_when_a_backup_is_overdue),
         TEST(a_loss_is_no_advisory),
         TEST(a_node_that_has_left_does_not_count),
         TEST(a_decommissioned_node_need_not_answer),

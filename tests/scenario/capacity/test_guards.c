@@ -1,4 +1,5 @@
 /* No change of members or copies makes data unreadable (PROTOCOL 7). */
+#include "../warning.h"
 #include "chunk_load.h"
 
 #include "../../sim/body_model.h"
@@ -275,9 +276,10 @@ static bool a_new_weight_waits_for_members_that_are_down(void)
     cluster_run_ms(20000);
     if (count_readable() < readable)
         return stop_with(false);
-    assert_true(cluster_says(0, "status", "change_waiting"));
+    warning_raised(0, "change_waiting");
     cluster_restart(3);
     cluster_run_ms(20000);
+    warning_ended(0, "change_waiting");
     assert_int_equal(layout_find(view_oldest(cluster_core(0)), ids[1])->weight, 1);
     return stop_with(count_readable() == KEYS);
 }

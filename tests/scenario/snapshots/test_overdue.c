@@ -2,6 +2,7 @@
  * warns, and otherwise none does (PROTOCOL 12). */
 #include "../../sim/body_model.h"
 #include "../capacity/chunk_load.h"
+#include "../warning.h"
 #include "take.h"
 
 #define HOUR_US (60 * HISTORY_MINUTE_US)
@@ -92,12 +93,12 @@ static void assert_warning_comes_and_goes(enum wire_method lost, const char *cau
     assert_quiet_for(3);
     cluster_run_ms(90000);
     for (unsigned node = 0; node < 3; node++)
-        assert_true(warns(node));
+        warning_raised(node, "snapshots_overdue");
     assert_true(cluster_says(0, "status", cause));
     cluster_lose(lost, false);
     cluster_run_ms(45000);
     for (unsigned node = 0; node < 3; node++)
-        assert_false(warns(node));
+        warning_ended(node, "snapshots_overdue");
 }
 
 static void a_failing_barrier_is_reported(void **state)

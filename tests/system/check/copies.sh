@@ -21,9 +21,9 @@ done
 ts 1 config stripe 2 >/dev/null || die "no stripe"
 ts 1 put coded/small small
 ts 1 class coded coded >/dev/null || die "no class"
-wait_for 60 ts 1 status || die "the cluster does not settle"
+wait_for 60 ts 1 status --wait 5 || die "the cluster does not settle"
 random_file coded/file 2000000
-wait_for 20 ts 1 status || die "the cluster does not settle"
+wait_for 20 ts 1 status --wait 5 || die "the cluster does not settle"
 run_check 0 1
 
 take_disk 3

@@ -52,6 +52,7 @@ expect_result named "$lost"
 expect_result '(unreferenced_chunks, unreferenced_bytes >= 100000)' '(1, True)'
 ts 2 status >"$work/status" 2>&1 || fail "status after the next check: $(tail -n 4 "$work/status")"
 [ "$(grep -c '^toystore: .*belong to no file' "$work/status")" = 1 ] || fail "no warning of the leak"
+warning_raised 2 space_leaked
 status_has 3 '"check_result": *"damage"' || fail "status does not show the result"
 
 ts 1 repair >/dev/null 2>"$work/repair.err" && fail "repair succeeds with lost files"
@@ -73,6 +74,7 @@ wait "$checking"
 expect_result '[f["kind"] for f in findings]' \
     "['wrong_links', 'wrong_links', 'unreachable_file', 'unreachable_directory']"
 run_check 0 3
+warning_ended 2 space_leaked
 start_mount m --seed "$(host 1)"
 [ "$(stat -c %a:%u "$m/lost+found")" = 700:0 ] || fail "lost+found is open to others"
 cmp "$(find "$m/lost+found" -maxdepth 1 -type f -links 1)" "$work/nameless" || fail "the file is not back"

@@ -14,7 +14,7 @@ start_cluster 3 "${options[@]}"
 ts 1 config stripe 2 >/dev/null || die "no stripe"
 ts 1 put coded/small small
 ts 1 class coded coded >/dev/null || die "no class"
-wait_for 60 ts 1 status || die "the cluster does not settle"
+wait_for 60 ts 1 status --wait 5 || die "the cluster does not settle"
 
 # Only node 1 stores its shards of the later chunks.
 mkfifo "$work/input"

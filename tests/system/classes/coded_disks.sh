@@ -34,7 +34,7 @@ write_coded() { dd if="$work/data" of="$m/coded/$1" bs=1M conv=fsync status=none
 is_two_plus_two() { "${@:2}" && has_cost "$1" 199 202; }
 wait_for 60 is_two_plus_two coded write_coded original || die "the file is not coded"
 cp "$work/data" "$m/old/file"
-wait_for 120 toystore status || die "the cluster is not well"
+wait_for 120 toystore status --wait 5 || die "the cluster is not well"
 
 echo "with two full disks, shards are refused, clones are not, and nothing is lost"
 for i in 1 2; do cat /dev/zero >"$work/platter$i/filler" 2>/dev/null; done
@@ -48,7 +48,7 @@ holds data old/file coded/{original,clone}
 rm -f "$work"/platter[12]/filler "$m"/coded/{refused,original}
 wait_for 120 is_two_plus_two old toystore class old --rewrite || fail "the conversion does not go on"
 holds data old/file coded/clone
-wait_for 120 toystore status || die "the cluster is not well"
+wait_for 120 toystore status --wait 5 || die "the cluster is not well"
 
 echo "a node that leaves keeps the shards on its absent disk, also those of a clone"
 for i in 1 2 3; do unplug "$i"; done

@@ -26,7 +26,7 @@ unset "pid_of[m]"
 is_well() { # every shard and every name is written
     local node
     for node in "${nodes[@]}"; do
-        ts "$node" status >/dev/null && settled "$node" 6 || return
+        ts "$node" status --wait 5 >/dev/null && settled "$node" 6 || return
     done
 }
 

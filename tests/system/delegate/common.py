@@ -104,3 +104,15 @@ def with_backlog(tree, change, then):
             send(then, "h")
     worker.join()
     return is_local
+
+
+def remedies(kind):
+    return [trouble["remedy"] for trouble in status()["troubles"] if trouble["what"] == kind]
+
+
+def warning_raised(kind):
+    wait_for(lambda: any(remedies(kind)), f"the holder has the warning {kind}")
+
+
+def warning_ended(kind):
+    wait_for(lambda: not remedies(kind), f"the warning {kind} ends")

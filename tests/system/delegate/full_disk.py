@@ -2,13 +2,8 @@
 import errno
 import os
 
-from common import HOLDER, errno_of, must, read, status, wait_for, write
+from common import HOLDER, errno_of, must, read, status, wait_for, warning_ended, warning_raised, write
 from filling import DATA, FILLER, fill_disk, tree_with_stuck_file
-
-
-def has_warning():
-    return "delegation_stalled" in [trouble["what"] for trouble in status()["troubles"]]
-
 
 write(f"{HOLDER}/original", b"copied into the tree")
 tree = tree_with_stuck_file()
@@ -17,10 +12,10 @@ with open(f"{HOLDER}/{tree}/kept", "rb") as file:
     assert errno_of(os.fsync, file.fileno()) == errno.ENOSPC
 assert errno_of(write, f"{HOLDER}/{tree}/refused", DATA) == errno.ENOSPC
 assert errno_of(os.unlink, f"{HOLDER}/original") == errno.ENOSPC  # it would go before its copy is stored
-assert has_warning()
+warning_raised("delegation_stalled")
 
 os.unlink(FILLER)
-wait_for(lambda: not has_warning(), "the backlog is published")
+warning_ended("delegation_stalled")
 assert must("get", f"{tree}/kept").encode() == DATA
 assert read(f"{HOLDER}/original") == b"copied into the tree"
 

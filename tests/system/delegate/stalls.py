@@ -7,8 +7,8 @@ import signal
 import subprocess
 import sys
 
-from common import (HOLDER, TRIES, WORK, errno_of, must, new_tree, read, send, toystore, wait_for, with_backlog,
-                    write)
+from common import (HOLDER, TRIES, WORK, errno_of, must, new_tree, read, send, toystore, wait_for,
+                    warning_ended, warning_raised, with_backlog, write)
 
 PLAIN = f"{WORK}/plain"
 
@@ -50,8 +50,9 @@ def lost_race():
     assert read(f"{HOLDER}/{tree}/late") == b"visitor\n"
     name = f"{tree}/{os.path.basename(kept)}"
     wait_for(lambda: name in toystore("status").stderr, "status names the conflict file")
+    warning_raised("delegation_conflict")
     os.rename(kept, f"{PLAIN}/{tree}/resolved")
-    wait_for(lambda: name not in read(f"{HOLDER}/.toystore/status").decode(), "the warning ends")
+    warning_ended("delegation_conflict")
 
 
 def lost_race_of_closed_file():

@@ -26,12 +26,14 @@ echo "delay 300000 /packs/" >"$FAULTS_FILE"
 start_faulty 1
 has_bodies() { [ "$(count_bodies "$work/d1")" -gt 0 ]; }
 wait_for 60 has_bodies || die "the conversion does not begin"
+warning_raised 1 conversion_running
 kill_node 1
 rm "$FAULTS_FILE"
 [ "$(value_files 1)" = "$files" ] || fail "a value file was deleted before its body was durable"
 truncate -s 100000 "$work"/d1/packs/* # what a power cut may leave
 start_node 1
 wait_for 60 is_converted 1 || fail "the sample is not converted"
+warning_ended 1 conversion_running
 no_leftovers() { [ "$(count_bodies "$work/d1")" = "$files" ]; }
 wait_for 30 no_leftovers || fail "$(count_bodies "$work/d1") bodies for $files value files"
 start_mount m --seed "$(host 1)" -o acl
@@ -63,6 +65,7 @@ start_faulty 1
 wait_for 60 test -e "$work/d1/packs/00000001" || die "the conversion does not begin"
 leave_free 0
 rm "$FAULTS_FILE"
+warning_raised 2 conversion_stalled
 wait_for 60 is_converted 2 || fail "node 2 is not converted"
 [ "$(count_bodies "$work/hdd")" = "$files" ] || fail "the disk of node 2 does not have its chunks"
 kill_node 1
@@ -73,6 +76,7 @@ wait_for 60 has_progressed || die "the conversion makes no progress in the reser
 kill_node 1
 start_node 1
 wait_for 120 is_converted 1 || fail "node 1 is not converted: $(value_files 1) files are left"
+warning_ended 2 conversion_stalled
 same_bodies() { [ "$(contents "$work/d1")" = "$(contents "$work/hdd")" ]; }
 wait_for 30 same_bodies || fail "the nodes have different bodies"
 wait_for 60 settled 1 2 || die "node 1 does not come back"

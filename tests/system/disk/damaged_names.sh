@@ -35,8 +35,13 @@ stop_node 1
 cp -a "$work/d1" "$work/saved"
 
 damage
-start_node 1
+FAULTS_FILE=$work/fault FAULTS_DIRECTORY=$work/d1 LD_PRELOAD=$BUILD/tests/system/libfaults.so start_node 1
 wait_for 20 settled 1 1 || die "node 1 does not come back with a damaged table"
+echo "delay 3000 /db/" >"$work/fault" # so that the rebuild lasts long enough to be seen
+ts 1 ls dir >/dev/null 2>&1 &
+warning_raised 1 names_mending
+rm "$work/fault"
+warning_ended 1 names_mending
 wait_for 20 lists_all || fail "the names do not come back: $(tail -n 3 "$work/n1.log")"
 anew || fail "nothing was damaged"
 [ "$(ts 1 get dir/10007)" = 10007 ] || fail "a file is lost"

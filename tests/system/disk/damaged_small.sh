@@ -60,11 +60,15 @@ umount "$work/m"
 # Status says what helps: to start it again, then to remove what that has put aside.
 says() { ts 1 status 2>&1 >/dev/null | grep -q "$1"; }
 wait_for 20 says "database of n1 cannot be read.*restart the node" || fail "status: $(ts 1 status 2>&1)"
+warning_raised 1 store_damaged
 stop_node 1
 start_node 1
 wait_for 20 settled 1 1 || die "node 1 does not come back"
 wait_for 20 says "rm -r $work/d1/aside-" || fail "status: $(ts 1 status 2>&1)"
-rm -r "$work"/d1/aside-*
+warning_ended 1 store_damaged
+warning_raised 1 kept_aside
+sh -c "$(warning_field 1 kept_aside remedy | sed 's/.*(\(rm .*\))$/\1/')" || fail "the remedy fails"
+warning_ended 1 kept_aside
 wait_for 20 is_well_once_acknowledged 1 || fail "not all is well without the damaged files"
 
 # The table that holds the directory cannot be opened at all: what stands in the log is found below it.

@@ -52,7 +52,9 @@ can_lose 0 || fail "the tolerance counts the failing disk"
 stop_node 1
 start_faulty
 wait_for 30 reports 1 'disk["bad"]["state"] == "failing"' || fail "a restart hides the failure"
+warning_raised 2 disk_failing
 recovers
+warning_ended 2 disk_failing
 
 echo "only the pack files fail"
 fails_with "writeback 5 /bad/packs/" shows 1 "n1 cannot use the disk $work/bad" ts 2 status || fail "no warning"

@@ -41,12 +41,18 @@ shows 0 "data directory $data of n1 is over 85 % full" ts 1 status || fail "no a
 shows 0 '^toystore_full_percent 8[6-9]$' metrics 1 || fail "the metric of fullness"
 shows 0 "^toystore_store_disk_free_bytes\\{path=\"$data\"\\} 1[0-9]{7}$" metrics 1 ||
     fail "the metric of the data directory"
+warning_raised 1 disk_filling
 fill ssd 95
+warning_raised 1 disk_nearly_full
 shows 1 "data directory $data of n1 is over 90 % full.*delete small files" ts 1 status ||
     fail "no warning at 95 %"
 fill ssd 101
 shows 1 "disk of n1 is full .*the data directory $data" ts 1 status || fail "the full device is not named"
+warning_raised 1 disk_full
 fill ssd 0
+warning_ended 1 disk_full
+warning_ended 1 disk_nearly_full
+warning_ended 1 disk_filling
 
 echo "one full disk stops no write, and all of them do"
 fill c 102
@@ -65,5 +71,7 @@ reports 1 'disk["data"]["state"] == "unknown" and disk["data"]["full_percent"] i
     "full_percent" not in node' || fail "it is not unknown"
 shows 1 "n1 does not know the state of its data directory $data" ts 1 status || fail "no warning"
 shows 0 "^n1 +$data +- +- +metadata +unknown " ts 1 disks || fail "its row"
+warning_raised 1 disk_unmeasured
 mv "$work/ssd/moved" "$data"
+warning_ended 1 disk_unmeasured
 wait_for 60 ts 1 status || fail "the warning stays"

@@ -7,7 +7,7 @@ start_cluster 1
 stop_node 1
 cp -a "$work/d1" "$work/copy"
 start_cluster 3
-wait_for 30 ts 1 status || die "the cluster does not settle"
+wait_for 30 ts 1 status --wait 5 || die "the cluster does not settle"
 stop_node 3
 echo late | ts 1 put key || die "two nodes cannot store the key"
 stop_node 2

@@ -36,4 +36,7 @@ said=$(remove_n3)
 status=$?
 [ $status != 124 ] || fail "remove --force waits for the drain: $said"
 [ $status = 0 ] || fail "remove --force: status $status: $said"
-skip_final_check "n1 has no space for all its chunks"
+
+warning_raised 1 drain_stalled
+rm "$work/small/other"
+warning_ended 1 drain_stalled

@@ -72,6 +72,8 @@ ts 3 repair >/dev/null 2>&1 && fail "repair of a damaged copy without the other 
 mends() { ts 3 status 2>&1 >/dev/null | grep -q "^toystore: n3 has corrupt copies of .*; it repairs them from the other replicas"; }
 wait_for 20 mends || fail "status does not say that others will mend it: $(ts 3 status 2>&1 >/dev/null)"
 wait_for 10 grep -q "warning: n3 has corrupt copies of" "$work/n3.log" || fail "no warning in the log"
+warning_raised 3 copies_mending
 start_node 1 --http 8001 --seed "$(host 3)"
 start_node 2 --seed "$(host 3)"
+warning_ended 3 copies_mending
 ts 3 status --wait 60 >/dev/null || fail "they do not mend it: $(ts 3 status 2>&1 >/dev/null)"

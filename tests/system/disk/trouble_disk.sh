@@ -11,7 +11,7 @@ keep_no_snapshots "$(host 1)"
 start_node 2
 start_node 3
 for i in 1 2 3; do wait_for 30 settled "$i" 3 || die "node $i is not in the layout"; done
-wait_for 30 ts 1 status || die "not all is well"
+wait_for 30 ts 1 status --wait 5 || die "not all is well"
 start_mount m --seed "$(host 1)"
 
 head -c 5000000 /dev/urandom >"$work/value"

@@ -23,8 +23,10 @@ rm "$work/d1/filler"
 stop_node 1
 start_node 1
 wait_for 30 status_says "expired early" || fail "the warning does not survive a restart"
+warning_raised 1 snapshots_expired
 says 0 "" history --acknowledge
 ! status_says "expired early" || fail "the warning stays after it was acknowledged"
+warning_ended 1 snapshots_expired
 
 head -c $((100 << 20)) /dev/urandom >"$work/named"
 toystore put named <"$work/named"

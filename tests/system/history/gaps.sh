@@ -10,7 +10,6 @@ restart() {
 }
 named() { toystore history | grep -q ' keep  (has lost versions)$'; }
 warned() { toystore status | grep -q 'lost the version of a file (.*keep'; }
-quiet() { ! toystore status | grep -q 'lost the version'; }
 
 restart --partitions 16
 mkdir "$work/src"
@@ -69,6 +68,7 @@ toystore backup --at keep "$work/a.tar" dir 2>"$work/backup.err" && fail "the ba
 grep -q "${lost[0]}" "$work/backup.err" || fail "backup: $(cat "$work/backup.err")"
 toystore backup --at keep - dir 2>/dev/null | tar t 2>/dev/null | has_kept backup
 
+warning_raised 1 snapshot_gaps
 toystore history --acknowledge || fail "history --acknowledge"
-wait_for 20 quiet || fail "the warning stays"
+warning_ended 1 snapshot_gaps
 named || fail "history no longer names the snapshot"

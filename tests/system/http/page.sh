@@ -37,7 +37,7 @@ ts 1 backup "$work/backup.tar" >/dev/null || die "no backup"
 start_node 9 --seed "$(host 9)"
 wait_for 20 toystore --node "$(host 9)" status || die "the other cluster does not come up"
 ts 1 mirror docs --state "$work/mirror" -- toystore --node "$(host 9)" receive docs >/dev/null || die "no mirror"
-wait_for 30 ts 1 status || die "not all is well"
+wait_for 30 ts 1 status --wait 5 || die "not all is well"
 
 PYTHONDONTWRITEBYTECODE=1 python3 "$(dirname "$0")/page.py" "$chromium" "$work" \
     "http://toystore:$password@127.0.0.1:8001/" "${pid_of[1]}" "${pid_of[2]}" || die "the page fails a check"

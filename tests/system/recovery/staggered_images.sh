@@ -8,7 +8,7 @@ start_cluster 3 --partitions 32
 keep_no_snapshots "$(host 1)"
 head -c 1M /dev/urandom >"$work/old"
 ts 1 put file <"$work/old" || die "cannot put"
-wait_for 30 ts 1 status || die "the cluster does not settle"
+wait_for 30 ts 1 status --wait 5 || die "the cluster does not settle"
 kill -STOP "${pid_of[2]}" # so that neither image knows a later state of the other
 take_image 1
 take_image 2

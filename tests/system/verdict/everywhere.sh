@@ -25,6 +25,7 @@ ts 1 snapshot before >/dev/null || fail "no snapshot"
 stop_node 2
 mv "$work/a2" "$work/a2.away" && mv "$work/b2" "$work/b2.away" && mkdir "$work/a2" "$work/b2"
 start_node 2 --disk "$work/a2" --disk "$work/b2" --http "$(host 2):8001"
+warning_raised 1 disk_absent
 come_to_agree "warning 1 disk_absent:n2" 1 2 3 9
 [ "$(route 1 'v["warnings"][0]["remedy"][:18]')" = "mount or reconnect" ] || fail "remedy: $(get 1 cluster)"
 [ "$(get 1 health)" = well ] || fail "the health route of n1 is not about n1: $(get 1 health)"
@@ -32,6 +33,7 @@ get 1 metrics | grep '^toystore_trouble{' && fail "the per-node metrics of n1 ar
 stop_node 2
 rm -r "$work/a2" "$work/b2" && mv "$work/a2.away" "$work/a2" && mv "$work/b2.away" "$work/b2"
 start_node 2 --disk "$work/a2" --disk "$work/b2" --http "$(host 2):8001"
+warning_ended 1 disk_absent
 come_to_agree "well 1" 1 2 3 9
 
 # ---- a stalled node is unknown ----

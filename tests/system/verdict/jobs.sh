@@ -54,4 +54,39 @@ comes_to_say 0 '^toystore: no backup of the whole store has succeeded in the las
 has_said '^last backup: 3 days ago$'
 has_said '^toystore: the mirror photos-.* has no confirmed cut of the last 2 hours'
 come_to_agree "advisory 0 backup_overdue: mirror_overdue:" 1
+
+# ---- each expectation ends with the command that its warning names, and the others stay ----
+for word in 0s 1 1y 9999w no-such-mirror=none backup=none; do
+    ts 1 config mirror-interval "$word" 2>/dev/null && fail "mirror-interval $word is accepted"
+done
+ts 1 config backup-interval 1w || fail "a weekly interval"
+warning_ended 1 backup_overdue
+ts 1 config backup-interval 36h || fail "an interval in hours"
+says 0 'no backup of the whole store has succeeded in the last 3 days' || fail "the interval is not used"
+warning_raised 1 backup_overdue
+apply_remedy 1 backup_overdue config
+warning_ended 1 backup_overdue
+for _ in 1 2 3 4; do # two mirrors, each with both sides here
+    warning_raised 1 mirror_overdue
+    apply_remedy 1 mirror_overdue config
+done
+warning_ended 1 mirror_overdue
+comes_to_say 0 'all is well'
+has_said '^last backup: 3 days ago \(no interval is set\)$'
+ts 1 config | grep -Eq '^mirror-interval 1h(,[^=]*=none){4}$' || fail "the settings: $(ts 1 config)"
+ts 1 log | grep -q 'set backup-interval to none' || fail "the change is not in the log"
+ts 1 config backup-interval default || fail "the default interval"
+warning_raised 1 backup_overdue
+
+# ---- failed jobs that will not run again ----
+echo 0 >"$work/clock"
+ts 1 backup "$work/none/all.tar" 2>/dev/null && fail "a backup into no directory succeeds"
+ts 1 mirror gone --state "$work/gone.state" -- "${receive[@]}" 2>/dev/null && fail "a mirror of nothing succeeds"
+mirror third false && fail "a mirror to false(1) succeeds"
+warning_raised 1 backup_failing
+apply_remedy 1 backup_failing config
+warning_ended 1 backup_failing
+warning_raised 1 mirror_failing
+for _ in 1 2; do lacks_warning 1 mirror_failing >/dev/null || apply_remedy 1 mirror_failing config; done
+warning_ended 1 mirror_failing
 exit 0

@@ -13,6 +13,9 @@ start_node 1 --http "$(host 1):8001"
 comes_to_say 0 '^toystore: old-mount runs an older release, so the cluster cannot activate.*needs one last unmount'
 mount.toystore none "$work/o" -o remount,restart 2>&1 | grep -q 'unmount it one last time' || fail "a handover is not refused"
 come_to_agree "advisory 0 upgrade_waits:old-mount" 1
+warning_raised 1 upgrade_waits
+warning_field 1 upgrade_waits remedy | grep "each node" && fail "status advises restarting nodes"
 umount "$work/o"
+warning_ended 1 upgrade_waits
 comes_to_say 0 'all is well'
 exit 0

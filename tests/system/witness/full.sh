@@ -45,7 +45,9 @@ done
 grep -q "No space left" "$work/said" || fail "no ENOSPC with a full witness and a node down: $(cat "$work/said")"
 rm "$work/expected/late$attempt"
 verify_all 1
+warning_raised 1 witness_full
 rm "$work/d3/filler"
+warning_ended 1 witness_full
 start_member 2
 await_well
 ! grep -h "expired early" "$work/n3.log" || fail "the witness has expired snapshots"

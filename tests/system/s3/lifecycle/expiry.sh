@@ -40,7 +40,7 @@ warns && fail "status warns before the jump"
 
 # ---- all clocks jump, and all nodes restart
 echo $((10 * 86400)) >"$work/clock"
-wait_for 30 warns || fail "status does not warn of the jump"
+warning_raised 1 clock_jumped
 for i in 1 2 3; do stop_node "$i"; done
 for i in 1 2 3; do start_s3_node "$i"; done
 wait_for 60 settled 1 3 || die "the nodes do not come back"
@@ -58,6 +58,7 @@ tar -C "$work/tree" -cf - old/copied | late restore - plain || die "restore"
 ts 1 clock --confirm 2>&1 | grep -q "not confirmed" || fail "one clock alone confirms the time"
 late clock --confirm >/dev/null || die "clock --confirm"
 warns && fail "status still warns"
+warning_ended 1 clock_jumped
 wait_for 90 summaries >/dev/null || die "the log has no summary: $(ts 3 log)"
 step expired
 summaries >"$work/summary"

@@ -1,0 +1,7 @@
+# The verdict about a cluster of real cores.
+foreach name : ['remedies', 'routine']
+  program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
+                       link_with: [scenario_lib, verdict_lib],
+                       dependencies: [cmocka, jansson, rocksdb, threads])
+  test('scenario_' + name, program, suite: 'scenario', timeout: 120)
+endforeach
