@@ -72,6 +72,7 @@ rules_names = [
   'rules/stripe.c',
   'rules/tally.c',
   'rules/tolerance.c',
+  'rules/warning_line.c',
   'rules/version.c',
   ]
 rules_sources = files(rules_names)
@@ -230,6 +231,7 @@ core_names = [
   'core/check/findings.c',
   'core/check/last_check.c',
   'core/check/lost_files.c',
+  'core/check/reported_files.c',
   'core/check/names.c',
   'core/check/run.c',
   'core/check/scan_serve.c',
@@ -335,6 +337,7 @@ core_names = [
   'core/report/report_stat.c',
   'core/report/report_tolerance.c',
   'core/report/report_top.c',
+  'core/report/workload.c',
   'core/boot.c',
   'core/core.c',
   ]
