@@ -70,20 +70,20 @@ static void add_verdict(struct metrics_page *page, const struct cluster_view *vi
     add_warnings(page, json_object_get(verdict, "warnings"));
 }
 
-static void add_mirrors(struct metrics_page *page, const json_t *mirrors)
+static void add_mirrors(struct metrics_page *page, const json_t *mirrors, const char *name,
+                        const char *field, const char *help)
 {
     bool is_described = false;
     for (size_t i = 0; i < json_array_size(mirrors); i++) {
         const json_t *mirror = json_array_get(mirrors, i);
-        if (!json_is_integer(json_object_get(mirror, "age_seconds")))
+        if (!json_is_integer(json_object_get(mirror, field)))
             continue;
         if (!is_described)
-            metrics_describe(page, "mirror_age_seconds", GAUGE,
-                             "Age of a mirror's last confirmed cut.");
+            metrics_describe(page, name, GAUGE, help);
         is_described = true;
-        metrics_printf(page, "toystore_mirror_age_seconds{mirror=\"%s\",role=\"%s\"} %lld\n",
+        metrics_printf(page, "toystore_%s{mirror=\"%s\",role=\"%s\"} %lld\n", name,
                        field_text(mirror, "name"), field_text(mirror, "role"),
-                       field_number(mirror, "age_seconds"));
+                       field_number(mirror, field));
     }
 }
 
@@ -96,7 +96,12 @@ void metrics_add_cluster(struct metrics_page *page, const struct cluster_view *v
     if (field_number(backup, "time_s") > 0)
         add_gauge(page, "last_backup_timestamp_seconds", json_object_get(backup, "time_s"),
                   "Start of the latest backup of the whole store, as Unix time.");
-    add_mirrors(page, mirrors);
+    add_gauge(page, "backup_interval_seconds", json_object_get(backup, "interval_s"),
+              "How often a backup should succeed; 0 if none is expected.");
+    add_mirrors(page, mirrors, "mirror_age_seconds", "age_seconds",
+                "Age of a mirror's last confirmed cut.");
+    add_mirrors(page, mirrors, "mirror_interval_seconds", "interval_s",
+                "How often a mirror should confirm a cut; 0 if none is expected.");
     json_decref(backup);
     json_decref(mirrors);
 }

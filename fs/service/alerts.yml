@@ -36,7 +36,7 @@ groups:
         for: 5m
         annotations: {summary: "{{ $labels.job }}: a data node is missing, and new data has only one copy; run toystore status"}
       - alert: ToystoreStillFetching
-        expr: max by (job, node) (toystore_cluster_warning{id="still_fetching"}) > 0
+        expr: max by (job, node) (toystore_cluster_warning{id="still_fetching",advisory="false"}) > 0
         for: 15m
         annotations: {summary: "{{ $labels.job }}: {{ $labels.node }} is still fetching data; stop no other data node"}
       - alert: ToystoreWitnessFull
@@ -48,6 +48,11 @@ groups:
         expr: max by (job, id, node) (toystore_cluster_warning{id=~"secret_.*|backup_failing|mirror_failing|.*_unknown|upgrade_waits|witness_standby"}) > 0
         for: 30m
         annotations: {summary: "{{ $labels.job }}: warning {{ $labels.id }} {{ $labels.node }}; run toystore status"}
+      # Routine work is advisory. What remains is stuck, or a repair that takes long.
+      - alert: ToystoreWorkUnfinished
+        expr: max by (job) (toystore_cluster_warning{id=~"rebalance|catching_up|fetching_chunks|member_not_ready",advisory="false"}) > 0
+        for: 30m
+        annotations: {summary: "{{ $labels.job }}: a join or rebalance is stuck, or a node is still catching up; run toystore status"}
       - alert: ToystoreVerdictUnknown
         expr: max by (job) (toystore_cluster_verdict_known) == 0
         for: 5m
@@ -85,20 +90,27 @@ groups:
       - alert: ToystoreCopiesDamaged
         expr: increase(toystore_copies_damaged_total[1h]) > 0
         annotations: {summary: "{{ $labels.job }}: the disk of {{ $labels.instance }} returns corrupt data"}
+      # An interval of 0 means that no run is expected. Members of an earlier release report no interval.
       - alert: ToystoreBackupOld
-        expr: time() - max by (job) (toystore_last_backup_timestamp_seconds) > 2 * 86400
+        expr: >
+          time() - max by (job) (toystore_last_backup_timestamp_seconds)
+          > 2 * (max by (job) (toystore_backup_interval_seconds) or max by (job) (toystore_last_backup_timestamp_seconds) * 0 + 86400)
+          unless max by (job) (toystore_backup_interval_seconds) == 0
         annotations: {summary: "{{ $labels.job }}: the last backup is {{ $value | humanizeDuration }} old"}
       # The metric appears with the first successful backup.
       - alert: ToystoreBackupOld
         expr: >
           max by (job) (up{job=~"toystore.*"} or toystore_build_info)
-          unless on (job) toystore_last_backup_timestamp_seconds
+          unless on (job) (toystore_last_backup_timestamp_seconds or toystore_backup_interval_seconds == 0)
         for: 2d
         labels: {backup: none}
         annotations: {summary: "{{ $labels.job }}: no node has reported a successful backup for 2 days"}
       # The age is negative after a clock was set back, and would hide a mirror that has stopped.
       - alert: ToystoreMirrorOld
-        expr: max by (job, mirror, role) (abs(toystore_mirror_age_seconds)) > 2 * 3600
+        expr: >
+          max by (job, mirror, role) (abs(toystore_mirror_age_seconds))
+          > 2 * (max by (job, mirror, role) (toystore_mirror_interval_seconds) or max by (job, mirror, role) (toystore_mirror_age_seconds) * 0 + 3600)
+          unless max by (job, mirror, role) (toystore_mirror_interval_seconds) == 0
         annotations: {summary: "{{ $labels.job }}: the last confirmed cut of {{ $labels.mirror }} is {{ $value | humanizeDuration }} old"}
       - alert: ToystoreRequestsSlow
         expr: >

@@ -33,10 +33,12 @@ static int print_report(struct cli *cli, const char *what, const char *argument)
     char *text = NULL;
     bool alive = remote_report(cli->remote, what, slice_str(argument), &status, &text);
     bool answered = alive && status == TOYSTORE_OK;
+    if (answered && strcmp(what, "members") == 0)
+        members_add_usage(cli->remote, &text);
     if (answered && !cli->json && strcmp(what, "members") == 0)
         members_print(text);
     else if (answered && (cli->json || !render(text)))
-        puts(text);
+        puts(quote_json(text));
     if (alive && status == TOYSTORE_OK && strcmp(what, "stat") == 0) {
         status = status_of_stat(text);
         cli_explain(cli, status, NULL);

@@ -4,6 +4,8 @@
 #include "cli/cmd/intervals.h"
 #include "cli/cmd/quota.h"
 #include "cli/client/snapshot_settings.h"
+#include "cli/columns.h"
+#include "cli/json_names.h"
 #include "rules/key.h"
 #include "wire/messages.h"
 
@@ -86,10 +88,8 @@ static void print_quotas(const json_t *all)
 {
     const json_t *one;
     for (size_t i = 0; (one = json_array_get(all, i)) != NULL; i++) {
-        const json_t *path = json_object_get(one, "path");
         json_int_t files = json_integer_value(json_object_get(one, "files"));
-        printf("quotas %s %lld",
-               json_string_length(path) ? quote_name(json_string_value(path)) : "/",
+        printf("quotas %s %lld", columns_listed_path("", json_names_get(one, "path")),
                (long long)json_integer_value(json_object_get(one, "bytes")));
         if (files != 0)
             printf(" %lld", (long long)files);
@@ -131,8 +131,7 @@ static void print(json_t *values, bool json)
     const char *name;
     json_t *value;
     if (json) {
-        json_dumpf(values, stdout, 0);
-        puts("");
+        json_names_print(values, 0);
         return;
     }
     json_object_foreach(values, name, value)

@@ -242,7 +242,7 @@ void members_print(const char *report)
     if (json_array_size(members) > 0 && isatty(STDOUT_FILENO))
         print_for_terminal(members);
     else if (text == NULL || !render(text))
-        puts(report);
+        puts(quote_json(report));
     free(text);
     json_decref(members);
 }

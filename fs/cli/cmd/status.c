@@ -1,5 +1,6 @@
 /* status: `toystore status` prints the cluster's verdict and the report of one node, at once, after
  * a rebalance, or when the cluster is healthy. */
+#include "base/output.h"
 #include "cli/cli.h"
 #include "cli/render.h"
 #include "cli/watch.h"
@@ -21,22 +22,22 @@ static void print_report(const struct health *health, bool as_json)
         json_object_set_new(report, "health", verdict_for_status(health->verdict.json));
     char *text = json_dumps(report, 0); /* with the spaces of the node's own text */
     if (text != NULL && (as_json || !render(text)))
-        puts(text);
+        puts(quote_json(text));
     free(text);
     json_decref(report);
-    fflush(stdout);
+    output_flush();
 }
 
 static void print_ages(const json_t *verdict)
 {
     const json_t *mirrors = json_object_get(verdict, "mirrors");
-    puts(field_text(json_object_get(verdict, "last_check"), "text"));
-    puts(field_text(json_object_get(verdict, "backup"), "text"));
+    puts(quote_text(field_text(json_object_get(verdict, "last_check"), "text")));
+    puts(quote_text(field_text(json_object_get(verdict, "backup"), "text")));
     if (!json_is_array(mirrors))
         puts("mirrors: unknown");
     for (size_t i = 0; i < json_array_size(mirrors); i++)
-        puts(field_text(json_array_get(mirrors, i), "text"));
-    fflush(stdout);
+        puts(quote_text(field_text(json_array_get(mirrors, i), "text")));
+    output_flush();
 }
 
 /* A terminal shows the summary first. Otherwise the summary is the first line of standard error,
@@ -53,9 +54,9 @@ static void print_status(const struct health *health, const struct cli *cli)
     } else if (cli->change.verbose) {
         print_report(health, false);
         print_ages(verdict);
-        puts(field_text(verdict, "summary"));
+        puts(quote_text(field_text(verdict, "summary")));
     } else {
-        puts(field_text(verdict, "summary"));
+        puts(quote_text(field_text(verdict, "summary")));
         print_ages(verdict);
     }
 }
@@ -94,7 +95,7 @@ int run_status(struct cli *cli)
             break;
         if (follows && !is_printed) {
             print_status(&health, cli);
-            fflush(stdout);
+            output_flush();
             if (health.verdict.down[0] != '\0') /* the rebalance may wait for that node for ever */
                 health_print_warnings(&health, ALL_WARNINGS);
         }
@@ -110,10 +111,10 @@ int run_status(struct cli *cli)
         return cli_complain(cli->node, *why ? why : "the node returned no status report");
     }
     if (is_printed)
-        puts(field_text(health.verdict.json, "summary"));
+        puts(quote_text(field_text(health.verdict.json, "summary")));
     else
         print_status(&health, cli);
-    fflush(stdout);
+    output_flush();
     health_print_warnings(&health, ALL_WARNINGS);
     bool is_healthy = health.verdict.healthy;
     if (!is_healthy)
