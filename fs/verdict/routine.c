@@ -84,3 +84,11 @@ bool routine_covers_all_work(const struct judgement *judgement)
     }
     return true;
 }
+
+bool routine_has_planned_work(const struct judgement *judgement)
+{
+    for (size_t i = 0; i < judgement->member_count; i++)
+        if (field_is(judgement->members[i].status, "work", "planned"))
+            return true;
+    return false;
+}

@@ -181,7 +181,7 @@ static void write_brief(const struct judgement *judgement, size_t nodes, size_t 
     }
     if (full >= 0)
         snprintf(disks, sizeof disks, " %d %% full,", full);
-    if (verdict->healthy && advisories > 0)
+    if (json_array_size(judgement->warnings) == 0 && advisories > 0)
         snprintf(advice, sizeof advice, ", %zu advisory warning%s", advisories,
                  advisories == 1 ? "" : "s");
     if (roles.data < nodes)
@@ -204,7 +204,9 @@ void write_summary(struct judgement *judgement)
     int full = percent_full(judgement);
     struct ring_roles roles = ring_roles_of(judgement);
     json_t *tolerance = describe_tolerance(judgement);
-    const char *healthy_state = json_array_size(judgement->advisories) > 0 ? "advisory" : "well";
+    const char *state = json_array_size(judgement->warnings) > 0     ? "warning"
+                        : json_array_size(judgement->advisories) > 0 ? "advisory"
+                                                                     : "well";
     verdict->copies = field_count(judgement->layout, "replicas");
     write_brief(judgement, nodes, absent, full);
     json_t *summary = nodes == 0
@@ -212,9 +214,8 @@ void write_summary(struct judgement *judgement)
                           : json_sprintf("%s; %s", verdict->brief, field_text(tolerance, "text"));
     json_object_update_new(
         verdict->json,
-        json_pack("{s:s, s:b, s:o, s:I, s:I, s:I, s:o, s:o, s:o}", "state",
-                  verdict->healthy ? healthy_state : "warning", "healthy", verdict->healthy,
-                  "summary", summary, "nodes", (json_int_t)nodes, "nodes_up",
+        json_pack("{s:s, s:b, s:o, s:I, s:I, s:I, s:o, s:o, s:o}", "state", state, "healthy",
+                  verdict->healthy, "summary", summary, "nodes", (json_int_t)nodes, "nodes_up",
                   (json_int_t)(nodes - absent), "copies", (json_int_t)roles.data_copies,
                   "percent_full", full >= 0 ? json_integer(full) : null_value(), "tolerance",
                   tolerance, "last_check", describe_last_check(judgement->checked)));

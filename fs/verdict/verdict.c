@@ -53,7 +53,9 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
     judge_tolerance(&judgement);
     warnings_excuse_routine(&judgement);
 
-    ret->healthy = json_array_size(judgement.warnings) == 0;
+    /* A rebalance needs no attention, but scripts take `healthy` as leave to stop a node. */
+    ret->healthy = json_array_size(judgement.warnings) == 0 &&
+                   !(ret->has_routine_work && routine_has_planned_work(&judgement));
     ret->may_recover = judgement.ends && !judgement.holds;
     write_summary(&judgement);
     json_array_extend(judgement.warnings, judgement.advisories);

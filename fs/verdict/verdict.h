@@ -27,7 +27,7 @@ struct verdict {
     char down[100];     /* a member of the ring that is down; empty if none is */
     size_t copies;      /* that the newest layout wants; 0: unknown */
     bool healthy;       /* all warnings are advisory */
-    bool has_routine_work; /* it is healthy, but `status --wait` waits for that work */
+    bool has_routine_work; /* its warnings are advisory, but `status --wait` waits for it */
     bool may_recover;      /* waiting can end a warning, and no other warning blocks that */
     bool moves;            /* data is moving, and does not just wait for a member that is down */
     bool lacks_chunks;     /* a node has yet to fetch some */

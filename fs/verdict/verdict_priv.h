@@ -102,6 +102,8 @@ long long routine_stuck_s(const struct judgement *judgement);
 bool routine_has_only_fresh_hints(const struct judgement *judgement, const json_t *status);
 /* Returns true if all data can be read, and each node's work is planned or minor, and advances. */
 bool routine_covers_all_work(const struct judgement *judgement);
+/* Returns true during a join, a decommission or a change of copies. */
+bool routine_has_planned_work(const struct judgement *judgement);
 
 /* ---- witness.c ---- */
 

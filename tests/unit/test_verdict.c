@@ -197,7 +197,7 @@ static void work_is_routine_only_if_all_nodes_have_measured_it(void **state)
         json_object_set_new(report_of(nodes[i]), "work", json_string("planned"));
     }
     expect("advisory rebalance");
-    assert_true(verdict.has_routine_work && verdict.may_recover);
+    assert_true(verdict.has_routine_work && verdict.may_recover && !verdict.healthy);
     json_object_del(cluster, "tolerance");
     expect("warning rebalance");
 }

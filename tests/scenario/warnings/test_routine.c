@@ -1,8 +1,13 @@
-/* Planned work that advances, and a few fresh hints, leave the cluster healthy. The same work needs
- * attention if it is stuck, or repairs an outage (PROTOCOL 20). */
+/* Planned work that advances, and a few fresh hints, need no attention. The same work does
+ * if it is stuck, or repairs an outage (PROTOCOL 20). */
 #include "judged.h"
 
 enum { CHUNKS = 300, STUCK_MS = 90000 };
+
+static bool needs_attention(void)
+{
+    return field_is(verdict.json, "state", "warning");
+}
 
 static void start_with_data(unsigned count)
 {
@@ -19,7 +24,7 @@ static unsigned begin_node(void)
     return node;
 }
 
-/* Writes go on meanwhile. Each verdict must be healthy, and some must show the work. */
+/* Writes go on meanwhile. No verdict needs attention, but some must be unhealthy with the work. */
 static void assert_routine_until_well(void)
 {
     unsigned at_work = 0;
@@ -28,11 +33,11 @@ static void assert_routine_until_well(void)
         assert_int_equal(cluster_put(0, "key", "value"), TOYSTORE_OK);
         cluster_run_ms(10);
         judge();
-        if (!verdict.healthy)
+        if (needs_attention())
             print_warnings();
-        assert_true(verdict.healthy);
+        assert_false(needs_attention());
         assert_int_equal(verdict.has_routine_work, verdict.may_recover);
-        at_work += verdict.has_routine_work;
+        at_work += !verdict.healthy;
         quiet = verdict.has_routine_work ? 0 : quiet + 1;
     }
     assert_true(at_work > 0);
@@ -40,7 +45,7 @@ static void assert_routine_until_well(void)
 
 static void assert_stuck_after_a_minute(const char *kind)
 {
-    assert_true(verdict.healthy);
+    assert_false(needs_attention());
     for (unsigned ms = 0; ms < STUCK_MS; ms += 1000) {
         char key[20];
         snprintf(key, sizeof key, "new%u", ms);
@@ -48,7 +53,7 @@ static void assert_stuck_after_a_minute(const char *kind)
         cluster_run_ms(1000);
     }
     warning_raised(kind, "logs");
-    assert_false(verdict.healthy);
+    assert_true(needs_attention());
 }
 
 static void joins_are_routine(void **state)
@@ -79,10 +84,10 @@ static void a_join_that_is_not_admitted_is_stuck(void **state)
     cluster_lose(METHOD_HOLDING, true);
     begin_node();
     warning_raised("member_not_ready", "its log says why");
-    assert_true(verdict.healthy);
+    assert_false(needs_attention());
     cluster_run_ms(STUCK_MS);
     judge();
-    assert_false(verdict.healthy);
+    assert_true(needs_attention());
     cluster_lose(METHOD_HOLDING, false);
     warning_ended("member_not_ready");
     becomes_well();
@@ -124,7 +129,7 @@ static void the_work_after_a_forced_removal_is_no_routine(void **state)
     cluster_lose(METHOD_BODY, true);
     assert_int_equal(cluster_change(0, "remove", lost, true, false), TOYSTORE_OK);
     warning_raised("fetching_chunks", "ends by itself");
-    assert_false(verdict.healthy);
+    assert_true(needs_attention());
 }
 
 static void catching_up_after_a_crash_is_no_routine(void **state)
@@ -135,7 +140,7 @@ static void catching_up_after_a_crash_is_no_routine(void **state)
     cluster_lose_comparing(true);
     judged_restart(2);
     warning_raised("catching_up", "status --wait");
-    assert_false(verdict.healthy);
+    assert_true(needs_attention());
     cluster_lose_comparing(false);
     warning_ended("catching_up");
     becomes_well();
@@ -152,7 +157,7 @@ static void writes_are_delayed_for_a_while_after_a_restart(void **state)
     judged_restart(0);
     cluster_run_ms(200);
     warning_raised("leases_expiring", "ends by itself");
-    assert_false(verdict.healthy);
+    assert_true(needs_attention());
     warning_ended("leases_expiring");
     mounted_free(mount);
 }
@@ -164,6 +169,7 @@ static void fresh_hints_are_routine_until_they_are_stuck(void **state)
     cluster_fill_disk(2, true);
     assert_int_equal(cluster_put(0, "missed", "value"), TOYSTORE_OK);
     warning_raised("hints_pending", "ends by itself");
+    assert_true(verdict.healthy);
     assert_stuck_after_a_minute("hints_pending");
     cluster_fill_disk(2, false);
     warning_ended("hints_pending");
@@ -180,7 +186,7 @@ static void the_hints_of_an_outage_are_no_routine(void **state)
     judged_restart(2);
     cluster_fill_disk(2, true);
     warning_raised("hints_pending", "caught up");
-    assert_false(verdict.healthy);
+    assert_true(needs_attention());
 }
 
 int main(void)

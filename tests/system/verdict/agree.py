@@ -21,7 +21,7 @@ def essence(state, can_stop, can_fail, warnings):
 
 
 def of_json(verdict):
-    assert verdict["healthy"] == (verdict["state"] != "warning"), verdict
+    assert verdict["healthy"] == (verdict["state"] != "warning"), verdict  # no rebalance runs
     assert ("all is well" in verdict["summary"]) == (not verdict["warnings"]), verdict
     warnings = [(warning["id"], warning["node"]) for warning in verdict["warnings"]]
     tolerance = verdict["tolerance"]

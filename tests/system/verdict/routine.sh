@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# While a node joins and one leaves under load, `status` exits with 0, and `status --wait` returns only
+# While a node joins and one leaves under load, nothing needs attention, but `status` succeeds only
 # when that work is over. A join whose disk hangs is no success for `status --wait`.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/common.sh"
@@ -8,7 +8,8 @@ declare -A pid_of
 # shellcheck disable=SC2154
 options=("${production_probes[@]}")
 export FAULTS_FILE=$work/fault
-is_routine() { says 0 'this ends by itself' && grep -q ', 1 advisory warning$' "$work/said"; }
+is_calm() { ts 1 status --json 2>"$work/said" | grep -qE '"state": *"(well|advisory)"'; }
+is_routine() { says 1 'this ends by itself' && grep -q ', 1 advisory warning$' "$work/said"; }
 
 start_cluster 3 --partitions 16 "${options[@]}"
 head -c 40M /dev/urandom | ts 1 put large || die "put"
@@ -23,14 +24,15 @@ echo "hang 1 /packs/" >"$FAULTS_FILE"
 says 1 'the time of --wait is up' --wait 2 >/dev/null || fail "--wait succeeds during a join: $(cat "$work/said")"
 rm "$FAULTS_FILE"
 while ! settled 4 4 || [ "$(ts 4 status --json | json_number chunks_to_fetch)" != 0 ]; do
-    ts 1 status >/dev/null 2>"$work/said" || fail "during the join: $(cat "$work/said")"
+    is_calm || fail "during the join: $(cat "$work/said")"
 done 2>/dev/null
 
 ts 3 leave </dev/null >/dev/null &
 leaving=$!
 while kill -0 $leaving 2>/dev/null; do
-    ts 1 status >/dev/null 2>"$work/said" || fail "during the decommission: $(cat "$work/said")"
+    is_calm || fail "during the decommission: $(cat "$work/said")"
 done
+wait_for 30 ts 1 status || fail "the decommission does not end"
 for _ in $(seq 100); do
     ts 1 status >/dev/null 2>"$work/said" || fail "under load: $(cat "$work/said")"
 done
