@@ -11,6 +11,7 @@ base_lib = static_library('base', files(
   'base/heap.c',
   'base/json.c',
   'base/map.c',
+  'base/output.c',
   'base/pool.c',
   'base/prng.c',
   'base/quote.c',
@@ -71,6 +72,7 @@ rules_names = [
   'rules/stripe.c',
   'rules/tally.c',
   'rules/tolerance.c',
+  'rules/warning_line.c',
   'rules/version.c',
   ]
 rules_sources = files(rules_names)
@@ -229,6 +231,7 @@ core_names = [
   'core/check/findings.c',
   'core/check/last_check.c',
   'core/check/lost_files.c',
+  'core/check/reported_files.c',
   'core/check/names.c',
   'core/check/run.c',
   'core/check/scan_serve.c',
@@ -334,6 +337,7 @@ core_names = [
   'core/report/report_stat.c',
   'core/report/report_tolerance.c',
   'core/report/report_top.c',
+  'core/report/workload.c',
   'core/boot.c',
   'core/core.c',
   ]
@@ -415,7 +419,7 @@ release_lib = static_library('release', vcs_tag(command: [find_program('release'
   input: 'release.c.in', output: 'release.c'), include_directories: include, pic: true)
 
 # The command line links these too.
-node_client_sources = files('host.c', 'loss_spool.c', 'state_directory.c')
+node_client_sources = files('host.c', 'loss_spool.c', 'state_directory.c', 'trusted_path.c')
 # The embedding API: fs/meson.build makes it, since it has the file layer in it.
 node_sources = node_client_sources + files(
   'directory.c',

@@ -6,19 +6,27 @@
  * In a handover (handover/handover.h), another process of this program takes the mount over. */
 #include "mount/mount_priv.h"
 
+#include "base/output.h"
+#include "base/quote.h"
 #include "mount/handover/supervisor.h"
 #include "mount/losses.h"
 #include "mount/watchdog.h"
 #include "mount/mount_table.h"
 #include "mount/namespace.h"
 #include "mount/point.h"
+#include "mount/point_lock.h"
 #include "mount/proc.h"
 #include "mount/fuse/session.h"
 #include "mount/subdir.h"
 #include "mount/supervision.h"
 
+#include "base/quote.h"
+#include "core/delegate/delegate.h"
+#include "node_thread.h"
 #include "process.h"
+#include "trusted_path.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -31,7 +39,7 @@
 
 enum { EXIT_USAGE = 1, EXIT_FAILED = 32 }; /* mount(8) */
 
-enum { END_GRACE_S = 40 };
+enum { END_GRACE_S = 40, LOCK_GRACE_S = 10 };
 
 void log_line(void *arg, int level, const char *line)
 {
@@ -39,6 +47,7 @@ void log_line(void *arg, int level, const char *line)
     static const char *const words[] = {"error", "warning", "info", "debug"};
     const struct mount *mount = arg;
     level = level < 0 ? 0 : level > 3 ? 3 : level;
+    line = quote_text(line); /* a name in it must not begin another line */
     bool starting = background_starting(&mount->background);
     if (mount->options.foreground || (starting && level <= 1))
         fprintf(stderr, "mount.toystore: %s: %s\n", words[level], line);
@@ -50,17 +59,34 @@ static int fail(struct mount *mount, const char *message, int status)
 {
     if (mount->handover.role != ROLE_FIRST)
         handover_reject(&mount->handover, message);
-    background_fail(&mount->background, "mount.toystore", message);
+    background_fail(&mount->background, "mount.toystore", quote_text(message));
     return status;
 }
 
 /* ---- before the fork ---- */
 
+/* Root's default data directory is beside the service's, whose user could have taken its name.
+ * Creates it, so that the name stays root's. Other errors show when the node opens it. */
+static int claim_default_data(const char *data, char *error, size_t error_size)
+{
+    int fd = geteuid() == 0 ? trusted_open_own(AT_FDCWD, data, 0700) : -1;
+    if (fd >= 0)
+        close(fd);
+    if (fd != TRUSTED_FOREIGN_LINK && fd != TRUSTED_FOREIGN_DIRECTORY)
+        return 0;
+    snprintf(error, error_size,
+             "%s: %s. If it has this mount's data, give it to root alone; otherwise remove it, or "
+             "pass --data DIR",
+             quote_name(data), trusted_strerror(fd));
+    return -EACCES;
+}
+
 static int choose_data(struct mount *mount, char *error, size_t error_size)
 {
     struct toystore_config *config = &mount->options.config;
     bool memory = strcmp(config->store, "memory") == 0;
-    if (config->data == NULL && config->seed_count == 0 && !memory) {
+    bool is_default = config->data == NULL && config->seed_count == 0 && !memory;
+    if (is_default) {
         char *data = mount_point_data(mount->mountpoint);
         if (data == NULL) {
             snprintf(error, error_size,
@@ -79,7 +105,9 @@ static int choose_data(struct mount *mount, char *error, size_t error_size)
         free(directory);
         free(data);
     }
-    return mount_point_path_check(mount->mountpoint, "--data", config->data, error, error_size);
+    int result =
+        mount_point_path_check(mount->mountpoint, "--data", config->data, error, error_size);
+    return result == 0 && is_default ? claim_default_data(config->data, error, error_size) : result;
 }
 
 /* The node keeps using these paths after it has mounted. */
@@ -107,7 +135,30 @@ struct checking {
     char *error;
     size_t error_size;
     int result;
+    uint64_t point_id;
 };
+
+static void identify_mount_point(void *arg)
+{
+    struct checking *checking = arg;
+    checking->point_id = mount_point_id(checking->mount->options.mountpoint);
+}
+
+/* The lock's holder may wait for the network and then for a seed. */
+static int lock_mount_point(struct checking *checking)
+{
+    struct mount *mount = checking->mount;
+    int result = mount_namespace_run(mount->namespace, identify_mount_point, checking);
+    if (result < 0 || mount->options.fake)
+        return result;
+    result = point_lock_take(checking->point_id, 2 * mount->options.join_s + LOCK_GRACE_S,
+                             &mount->point_lock);
+    if (result < 0)
+        snprintf(checking->error, checking->error_size,
+                 "%s: another command is still mounting there; wait for it, or end it",
+                 quote_name(mount->options.mountpoint));
+    return result;
+}
 
 static void check_mount_point(void *arg)
 {
@@ -133,7 +184,9 @@ static int find_mount_point(struct mount *mount, char *error, size_t error_size)
         if (mount->namespace < 0)
             return mount->namespace;
     }
-    int result = mount_namespace_run(mount->namespace, check_mount_point, &checking);
+    int result = lock_mount_point(&checking);
+    if (result == 0)
+        result = mount_namespace_run(mount->namespace, check_mount_point, &checking);
     return result < 0 ? result : checking.result;
 }
 
@@ -154,7 +207,7 @@ static int check_mounted(void *arg)
     if (result == 0)
         return 0;
     fprintf(stderr, "mount.toystore: %s is mounted but does not answer: %s; see the system log\n",
-            checking.mount->mountpoint, strerror(-result));
+            quote_name(checking.mount->mountpoint), strerror(-result));
     return EXIT_FAILED;
 }
 
@@ -223,6 +276,10 @@ static int resume_session(struct mount *mount, struct session_config *config, ch
     mount->namespace = parts.namespace;
     if (!mount->options.foreground && chdir("/") != 0)
         log_line(mount, 1, "cannot leave the directory in which the mount was started");
+    if (mount->marker < 0 && mount->namespace == NAMESPACE_OWN) {
+        supervision_register(mount->mountpoint, false);
+        mount->marker = supervision_begin(mount->mountpoint);
+    }
     return 0;
 }
 
@@ -297,10 +354,32 @@ static void hand_over(struct mount *mount, const sigset_t *signals)
     handover_exit(&mount->handover);
 }
 
-/* Until all is published after a signal or an umount, or the node has stopped by itself. */
+struct progress {
+    struct toystore *node;
+    uint64_t last_us;
+};
+
+static void read_progress(void *arg)
+{
+    struct progress *progress = arg;
+    const struct core *core = driver_core(progress->node->driver);
+    progress->last_us = max_u64(progress->last_us, delegate_unmount_progress_us(core));
+}
+
+/* Returns true if the last backlog has made progress since the previous call. */
+static bool has_progressed(struct progress *progress)
+{
+    uint64_t before_us = progress->last_us;
+    node_call_on_thread(progress->node, read_progress, progress);
+    return progress->last_us != before_us;
+}
+
+/* Waits until all is published after a signal or an unmount, or the node has stopped by itself.
+ * After a signal, it also gives up once nothing has been published for too long. */
 static void wait_for_end(struct mount *mount, const sigset_t *signals)
 {
     const struct timespec second = {.tv_sec = 1};
+    struct progress progress = {.node = mount->node};
     unsigned waited_s = 0, limit_s = mount->options.timeout_s + END_GRACE_S;
     bool ending = false;
     for (;;) {
@@ -314,6 +393,8 @@ static void wait_for_end(struct mount *mount, const sigset_t *signals)
             ending = true;
             toystore_post(mount->node, end_session, mount);
         }
+        if (ending && has_progressed(&progress))
+            waited_s = 0;
         if (toystore_stop_reason(mount->node)[0] || (ending && ++waited_s > limit_s))
             return;
         mount_losses_update(mount->losses);
@@ -336,11 +417,12 @@ static int run(struct mount *mount)
     if (result < 0)
         return fail(mount, strerror(-result), EXIT_FAILED);
     result = mount_node_join(mount, &signals, error, sizeof error);
-    if (result == 0 && !handover_is_pending(&mount->handover))
+    if (result == 0 && !handover_is_pending(&mount->handover) && mount->namespace == NAMESPACE_OWN)
         mount->marker = supervision_begin(mount->mountpoint);
     if (result < 0 || begin_session(mount, error, sizeof error) < 0) {
         status = fail(mount, error, EXIT_FAILED);
     } else {
+        point_lock_release(&mount->point_lock);
         background_ready(&mount->background);
         wait_for_end(mount, &signals);
         supervision_note_failure(mount->marker, toystore_stop_reason(mount->node));
@@ -391,6 +473,8 @@ static int mount_it(struct mount *mount)
         background_begin(&mount->background, check_mounted, mount, EXIT_FAILED);
         openlog("mount.toystore", LOG_PID, LOG_DAEMON);
     }
+    if (mount->namespace == NAMESPACE_OWN)
+        supervision_register(mount->mountpoint, !mount->options.foreground);
     return run(mount);
 }
 
@@ -411,11 +495,12 @@ static int take_over(struct mount *mount)
 
 int main(int argc, char **argv)
 {
-    struct mount mount = {.background = {.ready_fd = -1}, .namespace = NAMESPACE_OWN, .marker = -1};
+    struct mount mount = {
+        .background = {.ready_fd = -1}, .namespace = NAMESPACE_OWN, .marker = -1, .point_lock = -1};
     struct handover *handover = &mount.handover;
     char error[1000] = "";
     int status = 0;
-    background_prepare();
+    output_begin();
     process_prepare();
     proc_prepare();
     if (handover_init(handover, &argc, argv, error, sizeof error) < 0)
@@ -434,6 +519,7 @@ int main(int argc, char **argv)
             status = mount.options.remount ? remount(&mount) : mount_it(&mount);
         break;
     case PARSE_DONE:
+        status = output_end("mount.toystore", 0);
         break;
     }
     free(mount.mountpoint);

@@ -1,6 +1,8 @@
 /* history_edit: see history_edit.h. */
 #include "rules/history_edit.h"
 
+#include "base/quote.h"
+
 #include <stdio.h>
 
 #define SECOND_US 1000000ull
@@ -352,6 +354,10 @@ bool history_advance(struct history_settings *settings, const struct history_clo
                               ? clocks->sealed_us / minute_us * minute_us
                               : minus(now_us, max_u64(minute_us, LATE_S * SECOND_US) + minute_us) /
                                     minute_us * minute_us;
+    /* A clock that gives up its offset repeats one minute until another is closed. If none of the
+     * open minutes can be sealed, as after a late sloppy put, it must still get past them. */
+    if (!sealed && now_us < clocks->wall_us + settings->offset_us)
+        closing_us = max_u64(closing_us, settings->closed_us + minute_us);
     if (closing_us <= settings->closed_us)
         return false;
     settings->offset_us = now_us - clocks->wall_us;
@@ -372,10 +378,10 @@ uint32_t history_hold_minutes(const struct history_settings *settings)
 bool history_name_is_valid(struct slice name)
 {
     for (size_t i = 0; i < name.size; i++)
-        if (name.data[i] == '/' || name.data[i] < ' ' || name.data[i] == 0x7f)
+        if (name.data[i] == '/')
             return false;
     return name.size > 0 && name.size <= SNAPSHOT_NAME_SIZE_MAX && name.data[0] != '.' &&
-           (name.data[0] < '0' || name.data[0] > '9');
+           (name.data[0] < '0' || name.data[0] > '9') && quote_is_safe(name);
 }
 
 struct snapshot history_next_minute(const struct history_settings *settings, uint64_t after_us)

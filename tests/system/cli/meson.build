@@ -11,11 +11,13 @@ cli_tests = [
   'disks_command',
   'du',
   'log',
+  'odd_names',
   'quota',
   'ring_plan',
   'stalled_mount',
   'status_bars',
   'status_verdict',
+  'stored_snapshot_name',
   'top',
   'trouble_members',
 ]
