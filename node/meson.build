@@ -419,7 +419,8 @@ release_lib = static_library('release', vcs_tag(command: [find_program('release'
   input: 'release.c.in', output: 'release.c'), include_directories: include, pic: true)
 
 # The command line links these too.
-node_client_sources = files('host.c', 'loss_spool.c', 'state_directory.c', 'trusted_path.c')
+trusted_path_source = files('trusted_path.c')
+node_client_sources = files('host.c', 'loss_spool.c', 'state_directory.c') + trusted_path_source
 # The embedding API: fs/meson.build makes it, since it has the file layer in it.
 node_sources = node_client_sources + files(
   'directory.c',

@@ -106,7 +106,7 @@ static int check_directory(const char *option, const char *path,
     char line[PATH_MAX + 200];
     int status = trusted_inspect(path);
     if (status == TRUSTED_FOREIGN_LINK) {
-        snprintf(error, error_size, "--%s %s: %s; give the link's target", option, quote_name(path),
+        snprintf(error, error_size, "--%s %s: %s", option, quote_name(path),
                  trusted_strerror(status));
         return -EACCES;
     }

@@ -3,6 +3,7 @@
 
 #include "trusted_path.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>

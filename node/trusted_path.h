@@ -6,12 +6,14 @@
 #ifndef TOYSTORE_TRUSTED_PATH_H
 #define TOYSTORE_TRUSTED_PATH_H
 
-#include <errno.h>
-#include <sys/types.h>
+#include <stdbool.h>
+#include <sys/stat.h>
 
+/* Errors that no system call returns. */
 enum {
-    TRUSTED_FOREIGN_LINK = -ENOLINK,           /* the path has a link that root does not follow */
-    TRUSTED_FOREIGN_DIRECTORY = -EKEYREJECTED, /* no call on a directory returns this */
+    TRUSTED_FOREIGN_LINK = -4000, /* the path has a link that root does not follow */
+    TRUSTED_FOREIGN_DIRECTORY = -4001,
+    TRUSTED_FOREIGN_FILE = -4002, /* for callers of trusted_may_be_planted() */
 };
 
 /* Opens the directory `path`, relative to `base` as in openat(2). Unless `create_mode` is 0,
@@ -25,12 +27,29 @@ int trusted_open_own(int base, const char *path, mode_t create_mode);
  * component in `path`. */
 int trusted_open_parent(const char *path, mode_t create_mode, const char **ret_name);
 
+/* A path, resolved to an open directory and a name in it. */
+struct trusted_entry {
+    int directory; /* O_PATH; valid if `name` is set */
+    struct stat directory_attr;
+    char *name;         /* need not exist */
+    bool is_descriptor; /* the name is a link of /proc to an open file, as for /dev/stdout */
+};
+enum trusted_last { TRUSTED_FOLLOW_LAST, TRUSTED_KEEP_LAST }; /* a link as the last component */
+
+/* Resolves the path of a file. Root follows another user's link as the last component only into a
+ * directory of that user. Returns 0 or a negative errno; call trusted_entry_close() in both cases.
+ */
+int trusted_resolve(const char *path, enum trusted_last last, struct trusted_entry *ret);
+void trusted_entry_close(struct trusted_entry *entry); /* accepts a zeroed one */
+/* Returns true if the caller is root, and another user may have put the file `attr` there. */
+bool trusted_may_be_planted(const struct trusted_entry *entry, const struct stat *attr);
+
 /* For a directory that is used by its path, as a data directory is. Returns TRUSTED_FOREIGN_LINK,
  * TRUSTED_FOREIGN_DIRECTORY if another user can replace the directory, one above it or a file in
  * it, or else 0. Of a path that cannot be opened to its end, only the beginning is judged. */
 int trusted_inspect(const char *path);
 
-/* Like strerror(-error), with texts for the two errors above. */
+/* Like strerror(-error), with texts for the errors above. */
 const char *trusted_strerror(int error);
 
 #endif

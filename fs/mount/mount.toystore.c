@@ -75,8 +75,8 @@ static int claim_default_data(const char *data, char *error, size_t error_size)
     if (fd != TRUSTED_FOREIGN_LINK && fd != TRUSTED_FOREIGN_DIRECTORY)
         return 0;
     snprintf(error, error_size,
-             "%s: %s. If it has this mount's data, give it to root alone; otherwise remove it, or "
-             "pass --data DIR",
+             "the default data directory %s: %s. Name a directory with --data, or make this one "
+             "root's alone",
              quote_name(data), trusted_strerror(fd));
     return -EACCES;
 }

@@ -91,6 +91,7 @@ test('resolve', executable('test_resolve', 'test_resolve.c', include_directories
                            link_with: io_lib, dependencies: [cmocka, uv]), suite: 'unit')
 test('output', executable('test_output', 'test_output.c',
                           objects: [toystore_cli.extract_objects(backup_output_sources),
+                                    node_lib.extract_objects(trusted_path_source),
                                     fs_lib.extract_objects('vfs/pax.c')],
                           include_directories: [include, include_directories('../../fs')],
                           link_with: base_lib, dependencies: cmocka), suite: 'unit')

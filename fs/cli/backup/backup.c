@@ -64,9 +64,9 @@ static bool snapshot_was_kept(struct cli *cli, const struct copier *copier)
 
 static int complain_of_output(const struct tar_output *output)
 {
-    if (output->error != -LOCAL_PATH_UNTRUSTED)
+    if (output->error != TRUSTED_FOREIGN_FILE && output->error != TRUSTED_FOREIGN_LINK)
         return cli_complain_of_file(output->file, output->error);
-    report_path(output->file, local_path_strerror(output->error));
+    report_path(output->file, trusted_strerror(output->error));
     return EXIT_NO;
 }
 

@@ -23,7 +23,7 @@ static char *with_suffix(const char *name, const char *suffix)
 static bool fail(const struct index_file *file, const char *action, int error)
 {
     fprintf(stderr, "toystore: %s: cannot %s the index: %s\n", quote_name(file->name), action,
-            local_path_strerror(-error));
+            trusted_strerror(-error));
     return false;
 }
 
@@ -108,20 +108,20 @@ static bool publish_draft(struct index_file *file, const struct index *index, co
  * remove any file there, and may own root's files on an NFS server. */
 static int open_trusted(const char *name)
 {
-    struct local_path path;
+    struct trusted_entry path;
     struct stat attr;
-    int fd = -1, error = local_path_open(name, LOCAL_PATH_FOLLOW, &path);
+    int fd = -1, error = trusted_resolve(name, TRUSTED_FOLLOW_LAST, &path);
     if (error == 0) {
         fd = openat(path.directory, path.name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
         if (fd < 0 || fstat(fd, &attr) != 0)
             error = -errno;
         else if (attr.st_uid != 0 && attr.st_uid != path.directory_attr.st_uid &&
-                 local_path_may_be_planted(&path, &attr))
-            error = -LOCAL_PATH_UNTRUSTED;
+                 trusted_may_be_planted(&path, &attr))
+            error = TRUSTED_FOREIGN_FILE;
     }
     if (error < 0 && fd >= 0)
         close(fd);
-    local_path_close(&path);
+    trusted_entry_close(&path);
     return error < 0 ? error : fd;
 }
 
@@ -169,7 +169,7 @@ static int read_index(const struct index_file *file, const char *suffix, struct 
 /* Finds the directory of file->name, and locks the index. */
 static bool begin(struct index_file *file)
 {
-    int error = local_path_open(file->name, LOCAL_PATH_KEEP, &file->path);
+    int error = trusted_resolve(file->name, TRUSTED_KEEP_LAST, &file->path);
     if (error < 0)
         return fail(file, "write", -error);
     file->draft_name = with_suffix(file->path.name, ".new");
@@ -241,7 +241,7 @@ bool index_file_prepare(struct index_file *file, const struct index *index)
 
 bool index_file_commit(struct index_file *file)
 {
-    const struct local_path *path = &file->path;
+    const struct trusted_entry *path = &file->path;
     int error = renameat(path->directory, file->pending_name, path->directory, path->name) == 0
                     ? sync_directory_at(path->directory, ".")
                     : -errno;
@@ -268,7 +268,7 @@ void index_file_close(struct index_file *file)
         unlinkat(file->path.directory, file->draft_name, 0);
         fclose(file->draft);
     }
-    local_path_close(&file->path);
+    trusted_entry_close(&file->path);
     free(file->draft_name);
     free(file->pending_name);
 }

@@ -15,12 +15,13 @@
 #define TOYSTORE_CLI_BACKUP_INDEX_FILE_H
 
 #include "cli/backup/index_cluster.h"
-#include "cli/backup/local_path.h"
+#include "cli/backup/local_sync.h"
+#include "trusted_path.h"
 
 struct index_file {
     const char *name, *directory;        /* borrowed */
     const struct index_cluster *cluster; /* borrowed; NULL: not checked */
-    struct local_path path;
+    struct trusted_entry path;
     char *draft_name, *pending_name; /* in path.directory */
     FILE *draft; /* INDEX.new, locked against other backups; NULL once it has been renamed */
 };

@@ -7,7 +7,7 @@ backup_decoder_sources = files(
   'pax_records.c',
   'tar_trailer.c',
 )
-backup_output_sources = files('checksum.c', 'local_path.c', 'tar_output.c') # with a unit test
+backup_output_sources = files('checksum.c', 'local_sync.c', 'tar_output.c') # with a unit test
 backup_sources = backup_decoder_sources + backup_output_sources + files(
   'acl_text.c',
   'backup.c',

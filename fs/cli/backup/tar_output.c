@@ -61,31 +61,31 @@ static int open_temporary(struct tar_output *output)
 /* Opens the FIFO or device `seen`. The owner of a FIFO would receive all files of the store. */
 static int open_special(struct tar_output *output, const struct stat *seen)
 {
-    const struct local_path *path = &output->path;
+    const struct trusted_entry *path = &output->path;
     struct stat opened;
     if (S_ISDIR(seen->st_mode))
         return -EISDIR;
-    if (seen->st_uid != 0 && local_path_may_be_planted(path, seen))
-        return -LOCAL_PATH_UNTRUSTED;
+    if (seen->st_uid != 0 && trusted_may_be_planted(path, seen))
+        return TRUSTED_FOREIGN_FILE;
     output->fd = openat(path->directory, path->name, O_WRONLY | O_NOFOLLOW | O_CLOEXEC);
     if (output->fd < 0 || fstat(output->fd, &opened) != 0)
         return -errno;
     bool is_same = opened.st_dev == seen->st_dev && opened.st_ino == seen->st_ino &&
                    opened.st_uid == seen->st_uid;
-    return is_same ? 0 : -LOCAL_PATH_UNTRUSTED;
+    return is_same ? 0 : TRUSTED_FOREIGN_FILE;
 }
 
 /* A symbolic link stays, and its target is replaced. A file that is already open, such as
  * /dev/stdout, is not replaced. */
 int tar_output_open(struct tar_output *output, const char *file)
 {
-    const struct local_path *path = &output->path;
+    const struct trusted_entry *path = &output->path;
     struct stat st;
     *output = (struct tar_output){.fd = STDOUT_FILENO, .file = file};
     if (strcmp(file, "-") == 0)
         return 0;
     output->fd = -1;
-    output->error = local_path_open(file, LOCAL_PATH_FOLLOW, &output->path);
+    output->error = trusted_resolve(file, TRUSTED_FOLLOW_LAST, &output->path);
     if (output->error < 0)
         return output->error;
     if (path->is_descriptor) {
@@ -196,12 +196,12 @@ static bool copy_acl(const struct tar_output *output, int replaced)
  * nothing from a file that another user may have put there. */
 static void inherit_permissions(const struct tar_output *output)
 {
-    const struct local_path *path = &output->path;
+    const struct trusted_entry *path = &output->path;
     struct stat old, own;
     if (fstatat(path->directory, path->name, &old, AT_SYMLINK_NOFOLLOW) != 0 ||
         !S_ISREG(old.st_mode) || fstat(output->fd, &own) != 0)
         return;
-    if (local_path_may_be_planted(path, &old)) {
+    if (trusted_may_be_planted(path, &old)) {
         if (old.st_uid != own.st_uid || (old.st_mode & ~own.st_mode & 077) != 0)
             fprintf(stderr,
                     "toystore: %s: does not keep its owner and mode, because another user can "
@@ -217,16 +217,6 @@ static void inherit_permissions(const struct tar_output *output)
                 strerror(errno));
     if (replaced >= 0)
         close(replaced);
-}
-
-int sync_directory_of(const char *file)
-{
-    char *directory = base_string(slice_str(file)), *slash = strrchr(directory, '/');
-    if (slash)
-        slash[slash == directory] = '\0';
-    int error = sync_directory_at(AT_FDCWD, slash ? directory : ".");
-    free(directory);
-    return error;
 }
 
 /* Returns how many bytes the reader has taken. A pipe keeps the others after the reader has left.
@@ -310,7 +300,7 @@ void tar_output_close(struct tar_output *output)
     if (output->fd > STDOUT_FILENO)
         close(output->fd);
     buf_free(&output->label);
-    local_path_close(&output->path);
+    trusted_entry_close(&output->path);
     free(output->temporary);
     *output = (struct tar_output){.fd = -1};
 }

@@ -2,12 +2,13 @@
  *
  * A regular file is written under a temporary name, and replaces an older file only when it is
  * complete and synced. Devices, pipes and standard output are written directly, in the blocks that
- * tape drives expect. Functions return 0 or a negative errno for local_path_strerror(). */
+ * tape drives expect. Functions return 0 or a negative errno for trusted_strerror(). */
 #ifndef TOYSTORE_CLI_BACKUP_TAR_OUTPUT_H
 #define TOYSTORE_CLI_BACKUP_TAR_OUTPUT_H
 
 #include "base/buf.h"
-#include "cli/backup/local_path.h"
+#include "cli/backup/local_sync.h"
+#include "trusted_path.h"
 
 enum {
     TAR_END_MARKER_SIZE = 2 * 512,
@@ -20,7 +21,7 @@ struct tar_output {
     int fd;
     int error;        /* the first error; every later write fails with it */
     const char *file; /* as the user has named it; borrowed */
-    struct local_path path;
+    struct trusted_entry path;
     char *temporary; /* the name until it is published; NULL if the output is written directly */
     uint64_t sent_bytes; /* that write(2) has accepted */
     uint64_t blocks;     /* written so far */
@@ -48,8 +49,5 @@ int tar_output_end(struct tar_output *output);
 int tar_output_publish(struct tar_output *output, const char *suffix);
 /* Closes the output, and removes the temporary file unless it has been published. */
 void tar_output_close(struct tar_output *output);
-
-/* Makes the directory entry of a local file durable. */
-int sync_directory_of(const char *file);
 
 #endif

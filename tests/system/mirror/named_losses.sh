@@ -10,7 +10,7 @@ cluster=$(near status --json | python3 -c 'import json, sys; print(json.load(sys
 spools=0 archives=0
 
 spool() { # COUNT PATH: leaves a loss on this machine, for the next command or mount
-    mkdir -p "$XDG_STATE_HOME/toystore/.losses/$cluster"
+    (umask 022 && mkdir -p "$XDG_STATE_HOME/toystore/.losses/$cluster")
     python3 - "$@" >spooled <<'PYTHON'
 import os, sys
 text = lambda value: bytes([0xC4, len(value)]) + value

@@ -136,7 +136,7 @@ says 0 "" near mirror "my photos" --state "$work/linked" -- "${like_ssh[@]}" "'m
 has "my photos/a" one
 [[ -L $work/linked && -s $work/states/real ]] || fail "the state is not in the link's target"
 if chown -h 1 "$work/linked" 2>/dev/null; then
-    says 1 "belongs to another user" near mirror "my photos" --state "$work/linked" -- true
+    says 1 "link of another user" near mirror "my photos" --state "$work/linked" -- true
 else
     skip_part "a link of another user needs root"
 fi

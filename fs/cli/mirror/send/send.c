@@ -366,6 +366,6 @@ int run_mirror(struct cli *cli)
     if (sender.shortfall)
         run_stop(EXIT_NO, sender.run.directory, "all files are mirrored, but %s", sender.shortfall);
     run_record_end(EXIT_DONE);
-    close(sender.file.fd);
+    state_file_close(&sender.file);
     return EXIT_DONE;
 }

@@ -3,13 +3,12 @@
 #define TOYSTORE_CLI_MIRROR_SEND_STATE_FILE_H
 
 #include "cli/mirror/format/state.h"
-
-#include <limits.h>
+#include "trusted_path.h"
 
 struct state_file {
-    const char *name;    /* borrowed */
-    char path[PATH_MAX]; /* `name`, or the target of that symbolic link */
-    int fd;              /* locked until it is closed */
+    const char *name;           /* borrowed */
+    struct trusted_entry entry; /* `name`, or the target of that symbolic link */
+    int fd;                     /* locked until it is closed */
     struct state state;
 };
 
@@ -18,5 +17,6 @@ struct state_file {
 void state_file_open(struct state_file *file, const char *name, const char *directory);
 /* Writes file->state durably. */
 void state_file_save(const struct state_file *file);
+void state_file_close(struct state_file *file);
 
 #endif
