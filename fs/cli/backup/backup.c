@@ -140,8 +140,12 @@ static void prepare_label(struct cli *cli, const struct backup_request *request,
             label.top.class[i] = inherited[i];
     if (!label.whole_store)
         read_barriers(copier, &label);
-    if (request->index)
+    if (request->index) {
+        struct timespec now;
+        clock_gettime(CLOCK_REALTIME, &now);
         label.link = request->index->next;
+        label.written_us = (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+    }
     struct buf text = {0};
     label_encode(&text, &label);
     pax_global_comment(&copier->output->label, buf_slice(&text));

@@ -43,6 +43,18 @@ bool chain_starts_over(const struct chain_position *position, const struct chain
            chain_link_follows(link, FOLLOWS_NOTHING);
 }
 
+/* Returns true if the archive `file` was written after position->file. A label without a time is
+ * from an earlier release, so two such archives are compared by the times of their files. */
+static bool is_newer(const struct chain_position *position, const struct label *label,
+                     const char *file)
+{
+    struct stat before, after;
+    if (label->written_us != 0 || position->written_us != 0)
+        return label->written_us > position->written_us;
+    return stat(position->file, &before) == 0 && stat(file, &after) == 0 &&
+           after.st_mtime >= before.st_mtime;
+}
+
 static void explain(const struct chain_position *position, const struct chain_link *link,
                     const char *file)
 {
@@ -86,6 +98,13 @@ bool chain_admits(const struct chain_position *position, const struct label *lab
                 quote_name(file));
         return false;
     }
+    if (chain_starts_over(position, link) && !is_newer(position, label, file)) {
+        fprintf(stderr,
+                "toystore: %s: is a full backup that is older than %s, and would overwrite its "
+                "files: the order is wrong; move the older chain to another directory\n",
+                quote_name(file), quote_name(position->file));
+        return false;
+    }
     if (link->chain == 0 || continues(&position->record, link) ||
         resumes_after_rollback(position, link) || chain_starts_over(position, link) ||
         (position->file == NULL && may_begin(position, link)))
@@ -112,6 +131,7 @@ void chain_advance(struct chain_position *position, const struct label *label, c
     position->record =
         (struct chain_record){.chain = link->chain, .number = link->number, .id = link->id};
     position->file = file;
+    position->written_us = label->written_us;
     position->after_unlabelled = false;
 }
 

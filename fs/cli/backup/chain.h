@@ -4,7 +4,7 @@
  * Archives that belong to no chain are admitted. So is a single archive that the user names, unless
  * the target's record shows that it does not continue the last restore there. A blank archive
  * (LABEL_BLANK) is admitted only alone, and never passes a check. A full backup starts a new chain
- * anywhere. */
+ * after any archive that is older. */
 #ifndef TOYSTORE_CLI_BACKUP_CHAIN_H
 #define TOYSTORE_CLI_BACKUP_CHAIN_H
 
@@ -20,6 +20,7 @@ struct chain_record {
 struct chain_position {
     struct chain_record record;
     const char *file;      /* of record.id, if this command has restored it; borrowed */
+    int64_t written_us;    /* of `file`; see struct label */
     bool after_unlabelled; /* an archive without a label has come since `file` */
     bool is_check;         /* restore --check */
     bool is_directory;     /* the user has named a directory of archives */

@@ -143,6 +143,8 @@ void label_encode(struct buf *out, const struct label *label)
         json_pack("{s:b, s:b}", "whole_store", label->whole_store, "checksum", label->has_checksum);
     if (label->link.chain != 0)
         json_object_set_new(json, "link", link_json(&label->link));
+    if (label->written_us != 0)
+        json_object_set_new(json, "written_us", json_integer(label->written_us));
     if (label->has_settings)
         json_object_set_new(json, "settings", settings_json(&label->top));
     if (label->has_barriers)
@@ -165,6 +167,7 @@ void label_decode(struct slice comment, struct label *ret)
         (link && !link_of(link, &ret->link)) || (settings && !settings_of(settings, &ret->top))) {
         *ret = (struct label){.state = LABEL_MALFORMED};
     } else {
+        ret->written_us = json_integer_value(json_object_get(json, "written_us"));
         ret->whole_store = whole_store;
         ret->has_checksum = has_checksum;
         ret->has_settings = settings != NULL;

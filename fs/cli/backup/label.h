@@ -40,6 +40,7 @@ enum label_state {
 struct label {
     enum label_state state;
     struct chain_link link;
+    int64_t written_us;            /* by the writer's clock, in a chain; 0 before release 0.3.0 */
     bool whole_store;              /* "./" is the root of a store */
     bool has_checksum;             /* one follows the end marker, if the archive has members */
     bool has_settings;             /* a directory without a comment has no quota or class */

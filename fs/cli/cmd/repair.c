@@ -29,7 +29,7 @@ struct site {
     long long passes_before; /* of the node's fetching of missing chunks */
     long long lost_before;   /* files that the node had found lost */
     struct stall stall;
-    json_t *troubles;      /* lines that say what could not be repaired; NULL: nothing */
+    json_t *troubles; /* lines that say what could not be repaired; NULL: nothing */
     enum { REPLICA_NOT_MISSED, REPLICA_AWAITED, REPLICA_RETURNED } outage;
     bool done;
 };
@@ -255,7 +255,8 @@ static void show(const struct round *round)
 static bool stands_still(struct site *site)
 {
     const json_t *p = site->progress;
-    long long done = number(p, "mended") - number(p, "left") - number(p, "damaged_now") - number(p, "chunks_to_fetch");
+    long long done = number(p, "mended") - number(p, "left") - number(p, "damaged_now") -
+                     number(p, "chunks_to_fetch");
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
     if (site->moved_s == 0 || done != site->done_before ||
@@ -284,10 +285,14 @@ static bool concerns_data(const json_t *trouble)
 static void add_lost_files(struct site *site, const json_t *report)
 {
     const json_t *files = json_object_get(report, "lost_files");
-    for (size_t i = 0; i < json_array_size(files); i++)
+    /* JSON cannot hold every name as it is. An older node sends only that list. */
+    const json_t *quoted = json_object_get(report, "lost_files_quoted");
+    for (size_t i = 0; i < json_array_size(files); i++) {
+        const char *name = json_string_value(json_array_get(quoted, i));
+        name = name != NULL ? name : quote_name(json_string_value(json_array_get(files, i)));
         json_array_append_new(site->troubles,
-                              json_sprintf("%s: no readable copy: %s", text(report, "name"),
-                                           quote_name(json_string_value(json_array_get(files, i)))));
+                              json_sprintf("%s: no readable copy: %s", text(report, "name"), name));
+    }
     if (strcmp(text(report, "lost_files_listed"), "some") == 0)
         json_array_append_new(site->troubles,
                               json_sprintf("%s: there may be more such files; restore or delete "

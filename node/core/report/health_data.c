@@ -48,9 +48,10 @@ static const char nameless_remedy[] =
     "at most 10 minutes after its mount has ended; delete it there";
 
 static void find_only_copies(const struct core *core, const struct health_sink *sink,
-                             const char *names, const char *first)
+                             const char *names, const struct corrupt_file_list *files)
 {
     char remedy[WARNING_LINE_SIZE];
+    const char *first = files->names[0];
     const char *operand = key_is_reserved(slice_str(first)) ? NULL : warning_operand(first);
     bool is_unreadable = strcmp(first, CORRUPT_FILE_UNNAMED) == 0;
     if (is_unreadable)
@@ -60,7 +61,8 @@ static void find_only_copies(const struct core *core, const struct health_sink *
     else if (operand == NULL)
         snprintf(remedy, sizeof remedy, RESTORE ", or delete it (toystore check lists the files)");
     else
-        snprintf(remedy, sizeof remedy, RESTORE ", or delete it (toystore rm %s)", operand);
+        snprintf(remedy, sizeof remedy, "%s" RESTORE ", or delete it (toystore rm %s)",
+                 files->count > 1 ? "list them all with toystore check; for each, " : "", operand);
     health_emit(sink, HEALTH_copies_damaged, &core->self,
                 "%s has the only copy of %s, and it is corrupt%s" REMEDY "%s",
                 quote_name(core->self.name), names,
@@ -80,7 +82,7 @@ static void find_corrupt_files(const struct core *core, const struct health_sink
         return;
     format_file_names(files, names);
     if (layout_owner_count(newest) == 1)
-        find_only_copies(core, sink, names, files->names[0]);
+        find_only_copies(core, sink, names, files);
     else if (files->has_lost)
         health_emit(
             sink, HEALTH_copies_damaged, &core->self,

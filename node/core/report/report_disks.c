@@ -1,6 +1,7 @@
 /* report_disks: this node's disks and missing chunks, as the report "disks" and as a part of
  * "status"; and the RPC method Drain, which answers with that report. */
 #include "base/json.h"
+#include "base/quote.h"
 #include "core/repair/body_status.h"
 #include "core/repair/convert.h"
 #include "core/repair/filler.h"
@@ -96,6 +97,10 @@ static void put_lost_files(const struct core *core, struct json *json)
     json_open(json, "lost_files", '[');
     for (size_t i = 0; any && i < files->count; i++)
         json_text(json, NULL, files->names[i]);
+    json_close(json, ']');
+    json_open(json, "lost_files_quoted", '[');
+    for (size_t i = 0; any && i < files->count; i++)
+        json_text(json, NULL, quote_name(files->names[i]));
     json_close(json, ']');
     json_text(json, "lost_files_listed", any && files->is_partial ? "some" : "all");
 }

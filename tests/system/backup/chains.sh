@@ -26,7 +26,11 @@ refused() { # WORDS ARCHIVE...
     [ ! -e "$m/refused" ] || fail "a refused chain has created its target: ${*:2}"
 }
 
-mkdir a b "$m/t"
+mkdir a b older "$m/t"
+for n in 1 2; do
+    echo "older $n" >"$m/t/1"
+    exits 0 "" backup "older/$n.tar" t --index older/index
+done
 for n in 1 2 3; do
     echo "$n" >"$m/t/$n"
     exits 0 "" backup "a/$n.tar" t --index a/index
@@ -78,17 +82,18 @@ exits 0 "" restore --check picked
 exits 0 "" restore picked whole && same whole
 
 # ---- a full backup starts over
-chain_of b/{1,2}.tar a/{1,2,3}.tar
+chain_of older/{1,2}.tar a/{1,2,3}.tar
 exits 0 "" restore --check picked
 exits 0 "begins a new chain" restore picked twice && same twice
 exits 0 "" restore picked only-new --only 3
-refused "different chain" b/1.tar a/1.tar b/2.tar
-refused "archive 2 is missing" b/1.tar a/{1,3}.tar
+refused "different chain" older/1.tar a/1.tar older/2.tar
+refused "archive 2 is missing" older/1.tar a/{1,3}.tar
 refused "order is wrong" a/{1,2,1}.tar
-exits 0 "" restore b/1.tar inbox
-head -c 3000 a/1.tar >cut.tar && chain_of b/2.tar cut.tar
+refused "older than picked/2.tar" a/{1,2}.tar older/1.tar
+exits 0 "" restore older/1.tar inbox
+head -c 3000 a/1.tar >cut.tar && chain_of older/2.tar cut.tar
 exits 1 "truncated" restore picked inbox
-chain_of b/2.tar a/{1,2,3}.tar
+chain_of older/2.tar a/{1,2,3}.tar
 for _ in continued repeated; do exits 0 "" restore picked inbox && same inbox; done
 
 # ---- corrupt contents

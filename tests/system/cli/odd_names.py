@@ -257,7 +257,9 @@ def check_lost_files():
     for pack in glob.glob(glob.escape(DISK) + "/packs/*"):
         with open(pack, "r+b") as file:
             file.write(bytes(os.path.getsize(pack)))
-    expect_text(run("repair").stderr, "repair")
+    said = run("repair").stderr
+    expect_text(said, "repair")
+    expect(b"no readable copy" in said and b"caf\\\\351" not in said, "repair escapes a name twice:", said)
     wait_for(lambda: {name for loss in report("losses")["losses"] for name in names_of(loss, "paths")}
              >= lost, "the losses are not recorded")
     expect({name_of(found, "path") for found in report("check")["findings"]} == lost, "check --json")
