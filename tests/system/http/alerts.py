@@ -17,7 +17,10 @@ def case(alert, *series, step_s=60):
 
 
 def warning(alert, name):
-    return case(alert, (f'cluster_warning{{id="{name}",node="n"}}', "1", None))
+    """The same warning, if it is advisory, must not fire an alert that excludes routine work."""
+    series = f'cluster_warning{{{{id="{name}",node="n",advisory="{{}}"}}}}'
+    routine = [(series.format("true"), None, "1")] if alert in ("StillFetching", "WorkUnfinished") else []
+    return case(alert, (series.format("false"), "1", None), *routine)
 
 
 RISING = "0+5"
@@ -33,6 +36,7 @@ CASES = [
     case("NoNodeCanBeLost", ("cluster_can_fail_nodes", "0", "0"), ("cluster_copies", "3", "1")),
     warning("SingleCopy", "single_copy"),
     warning("StillFetching", "still_fetching"),
+    warning("WorkUnfinished", "rebalance"),
     warning("WitnessFull", "witness_full"),
     warning("ClusterWarning", "backup_failing"),
     case("VerdictUnknown", ("cluster_verdict_known", "0", "1")),
@@ -49,6 +53,12 @@ CASES = [
     case("CopiesDamaged", ("copies_damaged_total", RISING, "7")),
     case("BackupOld", ("last_backup_timestamp_seconds", str(-3 * DAY_S), "1")),
     case("BackupOld", ("last_backup_timestamp_seconds", None, "0+3600"), ("build_info", "1", "1"), step_s=3600),
+    case("BackupOld", ("last_backup_timestamp_seconds", str(-3 * DAY_S), str(-3 * DAY_S)),
+         ("backup_interval_seconds", str(DAY_S), str(7 * DAY_S))),
+    case("BackupOld", ("last_backup_timestamp_seconds", str(-3 * DAY_S), str(-3 * DAY_S)), ("backup_interval_seconds", str(DAY_S), "0")),
+    case("BackupOld", ("backup_interval_seconds", str(DAY_S), "0"), ("build_info", "1", "1"), step_s=3600),
+    case("MirrorOld", ('mirror_age_seconds{mirror="m",role="source"}', "9000", "9000"),
+         ('mirror_interval_seconds{mirror="m",role="source"}', "3600", "0")),
     case("MirrorOld", ('mirror_age_seconds{mirror="m",role="source"}', "-9000", "60")),
     case("RequestsSlow", ('request_seconds_bucket{le="1"}', "0", RISING), ('request_seconds_bucket{le="5"}', RISING, RISING),
          ('request_seconds_bucket{le="+Inf"}', RISING, RISING)),
