@@ -17,8 +17,8 @@ wait_for 20 has_copy || die "node 2 has no copy"
 bad=$(has_copy)
 
 echo "read 5 ${bad##*/}" >"$FAULTS_FILE"
-out=$(ts 1 repair 2>&1) && fail "repair succeeds although these nodes cannot check the files"
-grep -q 'not everything was checked: .*older toystore' <<<"$out" || fail "repair gives no reason: $out"
+out=$(ts 1 repair 2>&1) || fail "repair fails although only older nodes prevent its check: $out"
+grep -q 'check of the files was skipped.*older version' <<<"$out" || fail "repair does not say what it skips: $out"
 grep -q '^n2: .* 1 damaged' <<<"$out" || fail "repair does not report the bad sector: $out"
 wait_for 30 test ! -e "$bad" || fail "the unreadable file is not replaced"
 has_copy >/dev/null || fail "node 2 has no new copy"
