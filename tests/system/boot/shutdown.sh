@@ -40,6 +40,7 @@ run 'timeout 90 systemctl restart toystored && timeout 90 systemctl start /mnt/l
 run 'mkdir /mnt/hand && mount.toystore /mnt/hand --host 127.0.0.8 --data /srv/hdd3/data && head -c 3M /dev/urandom >/mnt/own/file'
 run 'systemctl restart toystore-shutdown && test -e /mnt/hand/.toystore/status'
 # The service's user can keep notes, but cannot replace what is root's, whatever it prepared while it owned the directory.
+# shellcheck disable=SC2016 # expanded on the machine
 run 'cd /var/lib/toystore && rm -r mounted && ln -s /etc mounted && chown -h toystore . mounted && mkdir of-root &&
     timeout 90 systemctl restart toystored && [ "$(stat -c %U:%G:%a /etc of-root | xargs)" = "root:root:755 root:root:755" ] &&
     runuser -u toystore -- sh -c "touch mounted/note && ! mv of-root away && ! mv mounted away"'
