@@ -20,7 +20,6 @@
 #include "mount/subdir.h"
 #include "mount/supervision.h"
 
-#include "base/quote.h"
 #include "core/delegate/delegate.h"
 #include "node_thread.h"
 #include "process.h"
