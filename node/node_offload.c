@@ -9,6 +9,11 @@ void node_offload(struct toystore *node, struct job *job)
     offload_job(node->driver, job);
 }
 
+void node_offload_io(struct toystore *node, struct job *job)
+{
+    offload_io(node->driver, job);
+}
+
 void node_offload_request(struct toystore *node, struct job *job)
 {
     offload_request(node->driver, job);

@@ -9,6 +9,8 @@ struct toystore;
 /* Call it on the node's thread. The job must not block. Its `done` is called before the node's
  * loop ends, if need be with `cancelled` set. */
 void node_offload(struct toystore *node, struct job *job);
+/* Like node_offload(), for a job that may wait for a descriptor for a few milliseconds. */
+void node_offload_io(struct toystore *node, struct job *job);
 /* Like node_offload(), for a job that reads the program's next request. It may wait for that for a
  * few milliseconds. */
 void node_offload_request(struct toystore *node, struct job *job);

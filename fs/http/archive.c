@@ -1,6 +1,6 @@
 /* GET /DIR/?tar: a directory tree as a tar file, produced while it is sent.
  *
- * Each call of the content reader that finds nothing to send starts one step: list a page of names,
+ * Each archive_pull() that finds nothing to send starts one step: list a page of names,
  * look at one entry, or read one piece of a file. A file that has been removed since it was listed
  * is left out. Any other error breaks the connection, so that a partial archive is recognizable. */
 #include "http/escape.h"
@@ -10,8 +10,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-
-enum { BLOCK = 64 * 1024 };
 
 /* A directory that is being traversed. */
 struct level {
@@ -97,7 +95,9 @@ static void add_header(struct exchange *exchange, const struct vfs_result *file,
     if (!S_ISREG(attr->st_mode))
         entry.attr.st_size = 0;
     entry.attr.st_atim = entry.attr.st_mtim;
-    pax_begin(&exchange->piece, &entry);
+    struct buf header = {0};
+    pax_begin(&header, &entry);
+    exchange->piece = buf_take(&header);
     free(path);
 }
 
@@ -161,7 +161,7 @@ static void step_on_listed(void *arg, const struct vfs_result *result)
 }
 
 /* Advances the tar archive by one step: starts to read file data, open or stat the next entry, or
- * list more names; appends padding or the end marker to exchange->piece; or leaves a finished
+ * list more names; makes padding or the end marker the next piece; or leaves a finished
  * directory. */
 static void step(struct exchange *exchange)
 {
@@ -173,9 +173,10 @@ static void step(struct exchange *exchange)
     } else if (exchange->file) {
         vfs_close(exchange->file);
         exchange->file = NULL;
-        buf_append(&exchange->piece, zeros, -exchange->end % PAX_BLOCK);
+        if (exchange->end % PAX_BLOCK > 0)
+            exchange->piece = blob_copy(slice_of(zeros, -exchange->end % PAX_BLOCK));
     } else if (level == NULL) {
-        buf_append(&exchange->piece, zeros, sizeof zeros);
+        exchange->piece = blob_copy(slice_of(zeros, sizeof zeros));
         archive->ended = true;
     } else if (level->next < level->names.size) {
         archive->name = (const char *)level->names.blob->data + level->next;
@@ -189,21 +190,20 @@ static void step(struct exchange *exchange)
     }
 }
 
-static ssize_t send_archive(void *cls, uint64_t at, char *to, size_t capacity)
+enum pull_result archive_pull(struct exchange *exchange, struct blob **ret)
 {
-    struct exchange *exchange = cls;
-    (void)at;
-    while (exchange->piece.size == exchange->sent) {
+    while (exchange->asked == 0 && exchange->piece == NULL) {
         if (exchange->broken)
-            return MHD_CONTENT_READER_END_WITH_ERROR;
+            return PULL_BROKEN;
         if (exchange->archive->ended)
-            return MHD_CONTENT_READER_END_OF_STREAM;
-        if (exchange->asked > 0)
-            return download_wait(exchange);
-        exchange->piece.size = exchange->sent = 0;
+            return PULL_END;
         step(exchange);
     }
-    return download_send(exchange, to, capacity);
+    if (exchange->asked > 0)
+        return PULL_WAIT;
+    *ret = exchange->piece;
+    exchange->piece = NULL;
+    return PULL_PIECE;
 }
 
 /* ---- starting the response ---- */
@@ -214,8 +214,7 @@ static void reply(struct exchange *exchange)
     const char *name = slash ? slash + 1 : exchange->path[0] ? exchange->path : "files";
     struct buf disposition = {0};
     exchange->status = 200;
-    exchange->response =
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, send_archive, exchange, NULL);
+    exchange->response = connection_response(exchange->connection, MHD_SIZE_UNKNOWN);
     buf_append(&disposition, "attachment; filename*=UTF-8''", 29);
     escape_encode(slice_str(name), &disposition);
     buf_append(&disposition, ".tar", 5);

@@ -7,42 +7,25 @@
 
 #include <stdio.h>
 
-enum { BLOCK = 64 * 1024, READ_SIZE = 512 * 1024 };
+enum { READ_SIZE = 1 << 20, HOLD_SIZE_MIN = 512 * 1024 };
 
 /* ---- from the file to the connection ---- */
 
 void download_read(struct exchange *exchange, vfs_done_fn *done)
 {
     size_t size = (size_t)min_u64(exchange->end - exchange->offset, READ_SIZE);
-    buf_reserve(&exchange->piece, size);
+    assert(exchange->piece == NULL);
     exchange_call(exchange);
-    vfs_read(exchange->file, exchange->offset, exchange->piece.blob->data + exchange->piece.size,
-             size, done, exchange);
+    vfs_read_shared(exchange->file, exchange->offset, size, &exchange->piece, done, exchange);
 }
 
 void download_took(struct exchange *exchange, const struct vfs_result *result)
 {
     exchange->broken = result->error < 0 || result->size == 0;
     if (exchange->broken)
-        return;
-    exchange->piece.size += result->size;
-    exchange->offset += result->size;
-}
-
-ssize_t download_send(struct exchange *exchange, char *to, size_t room)
-{
-    size_t size = min_size(exchange->piece.size - exchange->sent, room);
-    memcpy(to, exchange->piece.blob->data + exchange->sent, size);
-    exchange->sent += size;
-    metrics_note_bytes(exchange, size, 0);
-    return (ssize_t)size;
-}
-
-ssize_t download_wait(struct exchange *exchange)
-{
-    exchange->suspended = true;
-    MHD_suspend_connection(exchange->connection);
-    return 0;
+        blob_unref(&exchange->piece);
+    else
+        exchange->offset += result->size;
 }
 
 static void download_on_read(void *arg, const struct vfs_result *result)
@@ -58,21 +41,17 @@ static void download_on_read(void *arg, const struct vfs_result *result)
     exchange_wake(exchange);
 }
 
-static ssize_t send_file(void *cls, uint64_t at, char *to, size_t room)
+enum pull_result download_pull(struct exchange *exchange, struct blob **ret)
 {
-    struct exchange *exchange = cls;
-    (void)at;
-    if (exchange->sent < exchange->piece.size)
-        return download_send(exchange, to, room);
-    if (exchange->broken)
-        return MHD_CONTENT_READER_END_WITH_ERROR;
-    if (exchange->offset == exchange->end)
-        return MHD_CONTENT_READER_END_OF_STREAM;
-    if (exchange->asked == 0) {
-        exchange->piece.size = exchange->sent = 0;
+    if (exchange->asked > 0)
+        return PULL_WAIT;
+    if (exchange->piece == NULL)
+        return exchange->broken ? PULL_BROKEN : PULL_END;
+    *ret = exchange->piece;
+    exchange->piece = NULL;
+    if (exchange->offset < exchange->end)
         download_read(exchange, download_on_read);
-    }
-    return download_wait(exchange);
+    return PULL_PIECE;
 }
 
 /* ---- the response ---- */
@@ -130,9 +109,8 @@ static void reply_file(struct exchange *exchange, const struct vfs_result *file)
     exchange->status = refusal ? refusal : wants == RANGE_PART ? 206 : 200;
     exchange->offset = part.first;
     exchange->end = part.first + (refusal || exchange->method == HTTP_HEAD ? 0 : part.count);
-    exchange->response = MHD_create_response_from_callback(refusal ? MHD_SIZE_UNKNOWN : part.count,
-                                                           (size_t)min_u64(part.count + 1, BLOCK),
-                                                           send_file, exchange, NULL);
+    exchange->response =
+        connection_response(exchange->connection, refusal ? MHD_SIZE_UNKNOWN : part.count);
     if (refusal) /* else libmicrohttpd says that the file has 0 bytes, or sends an empty chunk */
         MHD_set_response_options(exchange->response, MHD_RF_HTTP_VERSION_1_0_ONLY, MHD_RO_END);
     add_file_headers(exchange, &file->attr, tag);
@@ -161,7 +139,7 @@ static void download_on_opened(void *arg, const struct vfs_result *result)
         reply_file(exchange, result);
     if (result->error == -EISDIR && exchange->snapshot == NULL)
         redirect_to_listing(exchange);
-    if (exchange->snapshot && exchange->end - exchange->offset > READ_SIZE)
+    if (exchange->snapshot && exchange->end - exchange->offset > HOLD_SIZE_MIN)
         snapshot_view_hold(exchange->snapshot);
     if (exchange->offset < exchange->end)
         download_read(exchange, download_on_read);

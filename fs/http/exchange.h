@@ -6,17 +6,16 @@
 #ifndef TOYSTORE_FS_HTTP_EXCHANGE_H
 #define TOYSTORE_FS_HTTP_EXCHANGE_H
 
-#include <microhttpd.h>
 #include <netinet/in.h>
 
 #include "base/buf.h"
 #include "base/list.h"
 #include "http/admission.h"
+#include "http/connection.h"
 #include "vfs/vfs.h"
 
 enum {
     VALUE_MAX = VFS_PUT_MAX, /* a body up to this size is received before the request is served */
-    PIECE_MAX = 1 << 20,     /* buffered bytes of a larger body, or of a response */
     HEADERS_MAX = 32768      /* bytes per request; more gives 431 */
 };
 
@@ -32,7 +31,7 @@ struct snapshot_view;
 struct exchange {
     struct list link; /* in http->exchanges */
     struct http *http;
-    struct MHD_Connection *connection;
+    struct connection *connection;
     enum http_method method;
     char *path; /* decoded, without its first slash */
     char *host; /* from an absolute request target, else from the header Host; may be NULL */
@@ -40,17 +39,17 @@ struct exchange {
     uint64_t began_ns;
     char client[INET6_ADDRSTRLEN]; /* its address */
 
-    struct buf body;    /* received, but not consumed yet */
+    struct blob *body;  /* received, but not consumed yet; or NULL */
     uint64_t body_size; /* as announced; UINT64_MAX: unknown */
-    bool body_ended, body_waits;
+    enum { EXCHANGE_HEADERS, EXCHANGE_BODY, EXCHANGE_RECEIVED } phase;
 
     struct MHD_Response *response; /* NULL until there is one */
     unsigned status;
     bool answered; /* the response was given to libmicrohttpd */
 
-    bool waits, suspended; /* until exchange_wake() */
-    unsigned asked;        /* requests to the node and calls of the vfs that are in progress */
-    bool gone;             /* the client has disconnected, or has the whole response */
+    bool waits;     /* until exchange_wake() */
+    unsigned asked; /* requests to the node and calls of the vfs that are in progress */
+    bool gone;      /* the client has disconnected, or has the whole response */
 
     struct snapshot_view *snapshot; /* that is being read; NULL: the current files */
     struct versions *versions;      /* of a file whose versions are being listed; else NULL */
@@ -64,13 +63,13 @@ struct exchange {
 
     struct rows *rows;       /* of a directory whose listing is being read; else NULL */
     struct archive *archive; /* that is being sent; else NULL */
-    struct buf piece;        /* buffered bytes of the response */
-    size_t sent;             /* bytes of `piece` already sent */
+    struct blob *piece;      /* the next bytes of the response, or NULL */
     bool broken;             /* the rest of the response cannot be sent */
 };
 
 /* Resumes the exchange. If the client has disconnected, this may free it. */
 void exchange_wake(struct exchange *exchange);
+/* Headers and arguments are available until a streamed body or the response begins. */
 const char *exchange_header(const struct exchange *exchange, const char *name); /* or NULL */
 /* Returns the decoded value of an argument in the URL's query, or NULL if it has none. */
 const char *exchange_argument(const struct exchange *exchange, const char *name);
@@ -130,21 +129,17 @@ void conditions_bind(struct exchange *exchange, const struct vfs_result *file);
 
 /* ---- download.c: GET and HEAD of a file ---- */
 void download_serve(struct exchange *exchange);
-/* Appends the next bytes of exchange->file to exchange->piece, then calls `done`, which must pass
- * the result to download_took(). */
+/* Reads the next bytes of exchange->file as exchange->piece, which must be NULL. Then calls `done`,
+ * which must pass the result to download_took(). */
 void download_read(struct exchange *exchange, vfs_done_fn *done);
 void download_took(struct exchange *exchange, const struct vfs_result *result);
-/* Copies up to `room` unsent bytes of exchange->piece, which must have some, to `to`, and returns
- * their number. For a content reader of libmicrohttpd. */
-ssize_t download_send(struct exchange *exchange, char *to, size_t room);
-/* Suspends the connection until exchange_wake(), and returns 0. For a content reader that has
- * started a call; libmicrohttpd then calls the reader again. */
-ssize_t download_wait(struct exchange *exchange);
+/* Gives up the next piece of the file, and starts to read the one after it. */
+enum pull_result download_pull(struct exchange *exchange, struct blob **ret);
 
 /* ---- upload.c: PUT and DELETE ---- */
 void upload_serve(struct exchange *exchange);
-/* Writes the buffered part of a streamed PUT body to the file, and commits the file at the end of
- * the body. Call it whenever more of the body, or its end, has arrived. */
+/* Writes the received piece of a streamed PUT body to the file, and commits the file at the end of
+ * the body. Call it whenever a piece, or the end, has arrived. */
 void upload_body(struct exchange *exchange);
 
 /* ---- listing.c ---- */
@@ -156,6 +151,8 @@ void versions_free(struct versions *versions); /* may be NULL */
 /* ---- archive.c: a directory tree as a tar file ---- */
 /* Replies with the directory at exchange->path, which has no trailing slash, as a tar file. */
 void archive_serve(struct exchange *exchange);
+/* Gives up the next piece of the archive, or starts to produce it. */
+enum pull_result archive_pull(struct exchange *exchange, struct blob **ret);
 void archive_free(struct archive *archive); /* may be NULL */
 /* ---- form.c: POST / with the fields key and value ---- */
 void form_serve(struct exchange *exchange);

@@ -36,8 +36,8 @@ void form_serve(struct exchange *exchange)
 {
     const char *type = exchange_header(exchange, "Content-Type");
     struct fields fields = {.malformed = false};
-    if (exchange->path[0] == '\0' && type && exchange->body.size > 0)
-        fields_read(slice_str(type), buf_slice(&exchange->body), &fields);
+    if (exchange->path[0] == '\0' && type && exchange->body)
+        fields_read(slice_str(type), blob_slice(exchange->body), &fields);
     if (fields.malformed || fields.key.size == 0 || !fields.has_value) {
         reply_problem(exchange, 400, "POST / needs a form with the fields key and value%s",
                       fields.malformed ? ", each once and well-formed" : "");

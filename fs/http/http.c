@@ -47,8 +47,8 @@ static void exchange_free(struct exchange *exchange)
     list_remove(&exchange->link);
     if (exchange->response)
         MHD_destroy_response(exchange->response);
-    buf_free(&exchange->body);
-    buf_free(&exchange->piece);
+    blob_unref(&exchange->body);
+    blob_unref(&exchange->piece);
     vfs_close(exchange->file); /* an upload that broke off changes nothing */
     archive_free(exchange->archive);
     listing_free(exchange->rows);
@@ -64,11 +64,10 @@ static void exchange_free(struct exchange *exchange)
 void exchange_wake(struct exchange *exchange)
 {
     exchange->waits = false;
-    if (exchange->suspended) {
-        exchange->suspended = false;
-        listener_resume(&exchange->http->listener, exchange->connection);
-    }
-    exchange_free(exchange);
+    if (exchange->gone)
+        exchange_free(exchange);
+    else
+        connection_resume(exchange->connection);
 }
 
 void exchange_submit(struct exchange *exchange, const struct toystore_request *request,
@@ -93,7 +92,7 @@ struct vfs *exchange_call(struct exchange *exchange)
     if (exchange->vfs == NULL && exchange->snapshot == NULL)
         exchange->vfs = vfs_pool_take(&exchange->http->pool);
     exchange->asked++;
-    /* A streamed body keeps arriving meanwhile, until its buffer is full. */
+    /* The next piece of a streamed body arrives meanwhile. */
     if (!exchange->streams)
         exchange->waits = true;
     return exchange->snapshot ? snapshot_view_vfs(exchange->snapshot) : exchange->vfs;
@@ -135,24 +134,28 @@ static enum MHD_Result add_header_line(void *cls, enum MHD_ValueKind kind, const
 unsigned exchange_header_list(const struct exchange *exchange, const char *name, struct buf *out)
 {
     struct header_list list = {name, out, 0};
-    MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, add_header_line, &list);
+    MHD_get_connection_values(connection_library(exchange->connection), MHD_HEADER_KIND,
+                              add_header_line, &list);
     return list.lines;
 }
 
 const char *exchange_header(const struct exchange *exchange, const char *name)
 {
-    return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
+    return MHD_lookup_connection_value(connection_library(exchange->connection), MHD_HEADER_KIND,
+                                       name);
 }
 
 const char *exchange_argument(const struct exchange *exchange, const char *name)
 {
-    return MHD_lookup_connection_value(exchange->connection, MHD_GET_ARGUMENT_KIND, name);
+    return MHD_lookup_connection_value(connection_library(exchange->connection),
+                                       MHD_GET_ARGUMENT_KIND, name);
 }
 
 bool exchange_has_argument(const struct exchange *exchange, const char *name)
 {
-    return MHD_lookup_connection_value_n(exchange->connection, MHD_GET_ARGUMENT_KIND, name,
-                                         strlen(name), NULL, NULL) == MHD_YES;
+    return MHD_lookup_connection_value_n(connection_library(exchange->connection),
+                                         MHD_GET_ARGUMENT_KIND, name, strlen(name), NULL,
+                                         NULL) == MHD_YES;
 }
 
 static enum http_method method_of(const char *word)
@@ -179,7 +182,7 @@ static void client_address(struct MHD_Connection *connection, char ret[INET6_ADD
         inet_ntop(AF_INET6, &v6->sin6_addr, ret, INET6_ADDRSTRLEN);
 }
 
-static struct exchange *exchange_new(struct http *http, struct MHD_Connection *connection,
+static struct exchange *exchange_new(struct http *http, struct connection *connection,
                                      const char *url, const char *method)
 {
     struct exchange *exchange = base_alloc(sizeof *exchange);
@@ -192,8 +195,7 @@ static struct exchange *exchange_new(struct http *http, struct MHD_Connection *c
                                   .began_ns = toystore_now_ns(),
                                   .body_size = UINT64_MAX};
     list_push_back(&http->exchanges, &exchange->link);
-    client_address(connection, exchange->client);
-    listener_set_busy(connection, true);
+    client_address(connection_library(connection), exchange->client);
     const char *host = exchange_header(exchange, "Host");
     if (absolute || host)
         exchange->host = base_string(absolute ? authority : slice_str(host));
@@ -220,25 +222,18 @@ static bool has_one_host(const struct exchange *exchange, const char *version)
     return lines == 1 || (lines == 0 && strcmp(version, MHD_HTTP_VERSION_1_0) == 0);
 }
 
-/* Suspends the connection if the exchange is waiting. */
-static enum MHD_Result suspend_if_waiting(struct exchange *exchange)
-{
-    if (exchange->waits) {
-        exchange->suspended = true;
-        MHD_suspend_connection(exchange->connection);
-    }
-    return MHD_YES;
-}
-
 /* Queues the response if it is ready, or suspends the connection if the exchange is waiting.
  * libmicrohttpd accepts a response before or after the body, but closes the connection if it gets
  * one in between. */
 static enum MHD_Result queue_response(struct exchange *exchange)
 {
+    if (exchange->waits)
+        connection_wait(exchange->connection);
     if (exchange->response == NULL || exchange->answered || exchange->waits)
-        return suspend_if_waiting(exchange);
+        return MHD_YES;
     exchange->answered = true;
-    return MHD_queue_response(exchange->connection, exchange->status, exchange->response);
+    return MHD_queue_response(connection_library(exchange->connection), exchange->status,
+                              exchange->response);
 }
 
 static bool begins(const char *path, const char *with)
@@ -271,45 +266,35 @@ static void serve(struct exchange *exchange)
         files_serve(exchange);
 }
 
-/* Advances a request: admits it when its headers arrive, buffers or streams each piece of the body,
- * serves it at the body's end, and queues the response. libmicrohttpd calls this at each of these
- * steps, and whenever the exchange is woken. */
-static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, const char *url,
-                                  const char *method, const char *version, const char *upload,
-                                  size_t *upload_size, void **state)
+/* ---- handlers of the connection ---- */
+
+static void *request_on_headers(void *server, struct connection *connection,
+                                const struct request_line *line)
 {
-    struct exchange *exchange = *state;
-    struct http *http = cls;
-    if (exchange == NULL) {
-        *state = exchange = exchange_new(http, connection, url, method);
-        admission_reload(&http->admission);
-        if (!has_one_host(exchange, version))
-            reply_problem(exchange, 400, "the request must have exactly one Host header");
-        else if (!admission_check(&http->admission, exchange))
-            ;
-        else if (*url == '\0') /* see escape_decode_text() */
-            reply_problem(exchange, 400, "the path contains a malformed %%XX escape or a NUL byte");
-        else if (!supports_coding(exchange))
-            reply_problem(exchange, 501, "only the Transfer-Encoding chunked is supported");
-        else
-            files_begin(exchange);
-        return queue_response(exchange);
-    }
-    if (*upload_size > 0) {
-        if (exchange->body.size < PIECE_MAX || exchange->response) {
-            if (exchange->response == NULL)
-                buf_append(&exchange->body, upload, *upload_size);
-            metrics_note_bytes(exchange, 0, *upload_size);
-            *upload_size = 0;
-            if (exchange->streams)
-                upload_body(exchange);
-        } else {
-            exchange->body_waits = exchange->waits = true; /* libmicrohttpd delivers it again */
-        }
-        return suspend_if_waiting(exchange);
-    }
-    if (!exchange->body_ended) {
-        exchange->body_ended = true;
+    struct http *http = server;
+    struct exchange *exchange = exchange_new(http, connection, line->path, line->method);
+    admission_reload(&http->admission);
+    if (!has_one_host(exchange, line->version))
+        reply_problem(exchange, 400, "the request must have exactly one Host header");
+    else if (!admission_check(&http->admission, exchange))
+        ;
+    else if (*line->path == '\0') /* see escape_decode_text() */
+        reply_problem(exchange, 400, "the path contains a malformed %%XX escape or a NUL byte");
+    else if (!supports_coding(exchange))
+        reply_problem(exchange, 501, "only the Transfer-Encoding chunked is supported");
+    else
+        files_begin(exchange);
+    return exchange;
+}
+
+/* Serves the request at the end of its body, and queues the response when it is ready. */
+static enum MHD_Result request_on_step(void *request)
+{
+    struct exchange *exchange = request;
+    if (exchange->phase == EXCHANGE_HEADERS) {
+        exchange->phase = EXCHANGE_BODY;
+    } else if (exchange->phase == EXCHANGE_BODY) {
+        exchange->phase = EXCHANGE_RECEIVED;
         if (exchange->streams)
             upload_body(exchange);
         else if (exchange->response == NULL)
@@ -318,20 +303,51 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
     return queue_response(exchange);
 }
 
-static void on_ended(void *cls, struct MHD_Connection *connection, void **state,
-                     enum MHD_RequestTerminationCode why)
+/* A streamed body begins only once its file is open, because the headers are needed until then. */
+static bool request_has_room(void *request)
 {
-    struct exchange *exchange = *state;
-    (void)cls;
-    (void)why;
-    if (exchange == NULL)
-        return;
-    listener_set_busy(connection, false);
+    const struct exchange *exchange = request;
+    return exchange->response || (exchange->body == NULL && (!exchange->streams || exchange->file));
+}
+
+static bool request_on_piece(void *request, struct blob *piece)
+{
+    static_assert((size_t)VALUE_MAX <= CONNECTION_PIECE_SIZE,
+                  "only a streamed body has two pieces");
+    struct exchange *exchange = request;
+    blob_unref(&exchange->body); /* which was not needed, because there is a response */
+    exchange->body = piece;
+    if (exchange->streams)
+        upload_body(exchange);
+    return true;
+}
+
+static enum pull_result request_on_pull(void *request, struct blob **ret)
+{
+    struct exchange *exchange = request;
+    return exchange->archive ? archive_pull(exchange, ret) : download_pull(exchange, ret);
+}
+
+static void request_on_transferred(void *request, size_t sent, size_t received)
+{
+    metrics_note_bytes(request, sent, received);
+}
+
+static void request_on_ended(void *request)
+{
+    struct exchange *exchange = request;
     metrics_note(exchange);
-    *state = NULL;
     exchange->gone = true;
     exchange_free(exchange);
 }
+
+static const struct request_handlers handlers = {.on_headers = request_on_headers,
+                                                 .on_step = request_on_step,
+                                                 .has_room = request_has_room,
+                                                 .on_piece = request_on_piece,
+                                                 .on_pull = request_on_pull,
+                                                 .on_transferred = request_on_transferred,
+                                                 .on_ended = request_on_ended};
 
 /* ---- responses ---- */
 
@@ -442,11 +458,10 @@ int http_start(struct toystore *node, const struct http_config *config, struct h
                                          .certificate_option = "--http-cert"};
         status = admission_begin(&http->admission, node, &files, error, error_size);
     }
-    struct listener_config serving = {.certificate = admission_certificate(&http->admission),
-                                      .memory = HEADERS_MAX,
-                                      .on_request = on_request,
-                                      .on_ended = on_ended,
-                                      .arg = http};
+    struct connection_config serving = {.certificate = admission_certificate(&http->admission),
+                                        .memory = HEADERS_MAX,
+                                        .handlers = &handlers,
+                                        .server = http};
     if (status == 0)
         status = listener_start(&http->listener, node, &address, &serving, error, error_size);
     if (status < 0)
@@ -471,13 +486,6 @@ void http_free(struct http *http)
     if (http == NULL)
         return;
     http->node = NULL;
-    LIST_EACH(link, &http->exchanges)
-    {
-        struct exchange *exchange = container_of(link, struct exchange, link);
-        if (exchange->suspended) /* libmicrohttpd cannot stop otherwise */
-            MHD_resume_connection(exchange->connection);
-        exchange->suspended = false;
-    }
     listener_stop(&http->listener);
     vfs_pool_abandon(&http->pool);
     admission_free(&http->admission);

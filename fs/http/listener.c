@@ -1,15 +1,17 @@
 #include "http/listener.h"
 
-#include "http/escape.h"
-
 #include <arpa/inet.h>
-#include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 enum {
-    IDLE_TIMEOUT_S = 60, /* an idle connection is closed after this time */
+    CONNECTIONS_MAX = 256, /* further ones wait in the listen queue */
+    ACCEPTS_A_TURN = 16,
+    CHECK_MS = 500,
+    CHECK_FULL_MS = 10,  /* at the connection limit */
+    IDLE_FULL_MS = 1000, /* idle time allowed at that limit */
     LINGER_MS = 10000,
     LINGERING_MAX = 64
 };
@@ -46,94 +48,138 @@ static void lingering_on_readable(void *arg, int fd)
     lingering_end(lingering);
 }
 
-/* Starts a lingering close: keeps the socket open through a duplicate of `fd`, which libmicrohttpd
- * is about to close, and discards its input for up to LINGER_MS. Does nothing if LINGERING_MAX
- * sockets already linger. */
+/* Takes over the socket `fd`, and discards its input for up to LINGER_MS. Closes it at once if
+ * LINGERING_MAX sockets already linger. */
 static void lingering_begin(struct listener *listener, int fd)
 {
-    int copy = listener->lingering_count < LINGERING_MAX ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
-    if (copy < 0)
-        return;
-    struct lingering *lingering = base_alloc(sizeof *lingering);
-    *lingering = (struct lingering){.listener = listener, .fd = copy};
-    list_push_back(&listener->lingering, &lingering->link);
-    listener->lingering_count++;
-    shutdown(copy, SHUT_WR);
-    lingering->timer = toystore_after(listener->node, LINGER_MS, lingering_end, lingering);
-    toystore_watch(listener->node, copy, lingering_on_readable, lingering);
-}
-
-/* ---- the loop ---- */
-
-static void run(void *arg);
-
-static void run_after(struct listener *listener, unsigned ms)
-{
-    if (listener->timer)
-        toystore_cancel(listener->node, listener->timer);
-    listener->timer = toystore_after(listener->node, ms, run, listener);
-}
-
-static void run(void *arg)
-{
-    struct listener *listener = arg;
-    MHD_UNSIGNED_LONG_LONG ms;
-    if (listener->timer)
-        toystore_cancel(listener->node, listener->timer);
-    listener->timer = 0;
-    listener->closed = false;
-    MHD_run(listener->daemon);
-    unsigned check_ms = clients_check(&listener->clients, toystore_now_ns());
-    if (listener->closed)
-        run_after(listener, 0);
-    else if (MHD_get_timeout(listener->daemon, &ms) == MHD_YES)
-        run_after(listener, (unsigned)min_u64(ms, check_ms));
-}
-
-/* Creates the client state when a connection opens. When it closes, frees that state, starts a
- * lingering close if one was requested, and requests another run of libmicrohttpd. At its
- * connection limit libmicrohttpd stops listening until its next run after a close; when all
- * connections close at once, nothing else causes that run. */
-static void on_connection(void *cls, struct MHD_Connection *connection, void **client,
-                          enum MHD_ConnectionNotificationCode what)
-{
-    struct listener *listener = cls;
-    if (what == MHD_CONNECTION_NOTIFY_STARTED) {
-        int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-        *client = client_new(&listener->clients, fd, toystore_now_ns());
+    if (listener->lingering_count == LINGERING_MAX) {
+        close(fd);
         return;
     }
-    if (((struct client *)*client)->lingers && listener->node)
-        lingering_begin(listener, ((struct client *)*client)->fd);
-    client_free(&listener->clients, *client);
-    listener->closed = true;
+    struct lingering *lingering = base_alloc(sizeof *lingering);
+    *lingering = (struct lingering){.listener = listener, .fd = fd};
+    list_push_back(&listener->lingering, &lingering->link);
+    listener->lingering_count++;
+    shutdown(fd, SHUT_WR);
+    lingering->timer = toystore_after(listener->node, LINGER_MS, lingering_end, lingering);
+    toystore_watch(listener->node, fd, lingering_on_readable, lingering);
 }
 
-static struct client *client_of(struct MHD_Connection *connection)
+/* ---- clients ---- */
+
+struct client {
+    struct list link;
+    struct listener *listener;
+    struct connection *connection;
+};
+
+static void listener_on_readable(void *arg, int fd);
+static void listener_on_timer(void *arg);
+
+static void set_accepting(struct listener *listener, bool is_accepting)
 {
-    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    if (listener->is_accepting != is_accepting)
+        toystore_watch(listener->node, listener->fd, is_accepting ? listener_on_readable : NULL,
+                       listener);
+    listener->is_accepting = is_accepting;
 }
 
-static void on_readable(void *arg, int fd)
+static void schedule_check(struct listener *listener)
 {
+    unsigned ms = listener->client_count == CONNECTIONS_MAX ? CHECK_FULL_MS : CHECK_MS;
+    if (listener->timer && ms == CHECK_MS)
+        return;
+    if (listener->timer)
+        toystore_cancel(listener->node, listener->timer);
+    listener->timer = toystore_after(listener->node, ms, listener_on_timer, listener);
+}
+
+static void client_on_closed(void *arg, int lingering_fd)
+{
+    struct client *client = arg;
+    struct listener *listener = client->listener;
+    list_remove(&client->link);
+    listener->client_count--;
+    free(client);
+    if (lingering_fd >= 0)
+        lingering_begin(listener, lingering_fd);
+    set_accepting(listener, true);
+}
+
+/* Returns 0 or a negative errno. */
+static int accept_client(struct listener *listener)
+{
+    struct sockaddr_storage address = {0};
+    socklen_t size = sizeof address;
+    int fd =
+        accept4(listener->fd, (struct sockaddr *)&address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    if (fd < 0)
+        return -errno;
+    struct client *client = base_alloc(sizeof *client);
+    client->listener = listener;
+    client->connection =
+        connection_open(listener->node, &listener->config, fd, &address, client_on_closed, client);
+    if (client->connection == NULL) {
+        free(client);
+        return -EMFILE;
+    }
+    list_push_back(&listener->clients, &client->link);
+    listener->client_count++;
+    return 0;
+}
+
+/* Without a free slot, descriptor or memory, clients wait until a close or the next check. */
+static void listener_on_readable(void *arg, int fd)
+{
+    struct listener *listener = arg;
+    int error = 0;
     (void)fd;
-    run(arg);
+    for (int i = 0; i < ACCEPTS_A_TURN && error == 0; i++)
+        error = listener->client_count < CONNECTIONS_MAX ? accept_client(listener) : -EMFILE;
+    if (error == -EMFILE || error == -ENFILE || error == -ENOBUFS || error == -ENOMEM)
+        set_accepting(listener, false);
+    schedule_check(listener);
 }
 
-void listener_resume(struct listener *listener, struct MHD_Connection *connection)
+/* Makes libmicrohttpd notice closed connections. It polls edge-triggered (EPOLLET), and assumes
+ * that a socket is empty after a short read. If a client has sent data and closed before that read,
+ * no further event follows, and the connection would last until its timeout. Shutting down the side
+ * that the client has already closed raises an event, and has no other effect. */
+static void signal_hangups(const struct listener *listener)
 {
-    MHD_resume_connection(connection);
-    run_after(listener, 0);
+    struct pollfd polls[CONNECTIONS_MAX];
+    nfds_t count = 0;
+    LIST_EACH(link, &listener->clients)
+    {
+        int fd = connection_socket(container_of(link, struct client, link)->connection);
+        polls[count++] = (struct pollfd){.fd = fd, .events = POLLRDHUP};
+    }
+    if (poll(polls, count, 0) <= 0)
+        return;
+    for (nfds_t i = 0; i < count; i++)
+        if (polls[i].revents)
+            shutdown(polls[i].fd, SHUT_RD);
 }
 
-void listener_set_busy(struct MHD_Connection *connection, bool busy)
+/* Frees the slots of clients that are disconnected or idle. */
+static void listener_on_timer(void *arg)
 {
-    client_of(connection)->silent_ns = busy ? 0 : toystore_now_ns();
-}
-
-void listener_linger(struct MHD_Connection *connection)
-{
-    client_of(connection)->lingers = true;
+    struct listener *listener = arg;
+    bool is_full = listener->client_count == CONNECTIONS_MAX;
+    uint64_t now_ns = toystore_now_ns();
+    listener->timer = 0;
+    signal_hangups(listener);
+    LIST_EACH(link, &listener->clients)
+    {
+        struct connection *connection = container_of(link, struct client, link)->connection;
+        connection_check_timeout(connection);
+        if (is_full && connection_socket(connection) >= 0 &&
+            connection_idle_ns(connection, now_ns) > IDLE_FULL_MS * UINT64_C(1000000))
+            shutdown(connection_socket(connection), SHUT_RDWR);
+    }
+    set_accepting(listener, !is_full);
+    if (listener->client_count > 0)
+        schedule_check(listener);
 }
 
 /* ---- start-up ---- */
@@ -177,16 +223,8 @@ int listener_parse_address(const char *option, const char *text, struct listener
     return status;
 }
 
-static size_t unescape(void *cls, struct MHD_Connection *connection, char *text)
-{
-    (void)cls;
-    (void)connection;
-    return escape_decode_text(text);
-}
-
 /* Opens a non-blocking socket that listens at the address, and returns it or a negative errno.
- * libmicrohttpd could open it, but some of its versions do not report why that failed. SO_REUSEADDR
- * allows a restart right after a stop. */
+ * SO_REUSEADDR allows a restart right after a stop. */
 static int listen_at(const struct sockaddr_storage *at)
 {
     const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)at;
@@ -205,57 +243,38 @@ static int listen_at(const struct sockaddr_storage *at)
     return error;
 }
 
-/* Starts libmicrohttpd on the listening socket `fd`, which it takes over. Returns false on
- * failure. */
-static bool start_daemon(struct listener *listener, const struct listener_config *config, int fd)
-{
-    union {
-        gnutls_certificate_retrieve_function3 *function;
-        void *pointer;
-    } certificate = {.function = config->certificate};
-    struct MHD_OptionItem secure[] = {{MHD_OPTION_HTTPS_CERT_CALLBACK2, 0, certificate.pointer},
-                                      {MHD_OPTION_END, 0, NULL}};
-    struct MHD_OptionItem none[] = {{MHD_OPTION_END, 0, NULL}};
-    unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME;
-    flags |= config->certificate ? (unsigned)MHD_USE_TLS : 0;
-    listener->daemon = MHD_start_daemon(
-        flags, 0, NULL, NULL, config->on_request, config->arg, MHD_OPTION_LISTEN_SOCKET, fd,
-        MHD_OPTION_URI_LOG_CALLBACK, config->on_target, config->arg, MHD_OPTION_NOTIFY_COMPLETED,
-        config->on_ended, config->arg, MHD_OPTION_NOTIFY_CONNECTION, on_connection, listener,
-        MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTIONS, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-        config->memory, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_TIMEOUT_S,
-        MHD_OPTION_UNESCAPE_CALLBACK, unescape, NULL, MHD_OPTION_ARRAY,
-        config->certificate ? secure : none, MHD_OPTION_END);
-    return listener->daemon != NULL;
-}
-
 int listener_start(struct listener *listener, struct toystore *node,
-                   const struct listener_address *address, const struct listener_config *config,
+                   const struct listener_address *address, const struct connection_config *config,
                    char *error, size_t error_size)
 {
-    *listener = (struct listener){.node = node};
-    list_init(&listener->clients.all);
-    list_init(&listener->lingering);
-    int fd = listen_at(&address->socket);
-    if (fd < 0 || !start_daemon(listener, config, fd)) {
+    bool is_supported = connection_is_supported(config);
+    int fd = is_supported ? listen_at(&address->socket) : -ENOTSUP;
+    if (fd < 0) {
         snprintf(error, error_size, "%s %.100s: %s%s", address->option, address->text,
-                 fd < 0 ? strerror(-fd) : "libmicrohttpd did not start; it needs epoll and TLS",
+                 is_supported ? strerror(-fd)
+                              : "libmicrohttpd did not start; it needs epoll and TLS",
                  fd == -EACCES ? "; a port below 1024 needs CAP_NET_BIND_SERVICE" : "");
-        return fd < 0 ? fd : -ENOTSUP;
+        return fd;
     }
-    const union MHD_DaemonInfo *info =
-        MHD_get_daemon_info(listener->daemon, MHD_DAEMON_INFO_EPOLL_FD);
-    toystore_watch(node, info->epoll_fd, on_readable, listener);
-    run_after(listener, 0);
+    *listener = (struct listener){.node = node, .config = *config, .fd = fd};
+    list_init(&listener->clients);
+    list_init(&listener->lingering);
+    set_accepting(listener, true);
     return 0;
 }
 
 void listener_stop(struct listener *listener)
 {
-    if (listener->daemon == NULL)
+    if (listener->node == NULL)
         return;
     listener->node = NULL;
-    MHD_stop_daemon(listener->daemon);
+    close(listener->fd);
+    LIST_EACH(link, &listener->clients)
+    {
+        struct client *client = container_of(link, struct client, link);
+        connection_abandon(client->connection);
+        free(client);
+    }
     LIST_EACH(link, &listener->lingering)
     {
         lingering_end(container_of(link, struct lingering, link));

@@ -13,9 +13,9 @@ http_text_lib = static_library('toystore_http_text', files('content_type.c', 'es
 http_lib = static_library('toystore_http', files(
   'admission.c',
   'archive.c',
-  'clients.c',
   'cluster.c',
   'conditions.c',
+  'connection.c',
   'control.c',
   'credentials.c',
   'download.c',

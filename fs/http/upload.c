@@ -2,12 +2,10 @@
  *
  * With preconditions, the file is looked at first (conditions.c). A body that is already in memory
  * is then stored by vfs_put(). A streamed body goes through the same calls one by one, while
- * libmicrohttpd fills the buffer; the connection is suspended when the buffer is full, and from the
- * end of the body until the response. After an error, the rest of the body is discarded. */
+ * the next piece arrives; the connection waits when that is complete, and from the end of the body
+ * until the response. After an error, the rest of the body is discarded. */
 #include "http/exchange.h"
 #include "http/headers.h"
-
-enum { WRITE_SIZE_MIN = 256 * 1024 };
 
 static void upload_on_stored(void *arg, const struct vfs_result *result)
 {
@@ -60,26 +58,24 @@ void upload_body(struct exchange *exchange)
 {
     if (exchange->response)
         return;
-    if (exchange->body_ended)
+    if (exchange->phase == EXCHANGE_RECEIVED)
         exchange->waits = true;
     if (exchange->asked > 0)
         return;
-    struct slice body = buf_slice(&exchange->body);
-    if (body.size >= WRITE_SIZE_MIN || (body.size > 0 && exchange->body_ended)) {
+    if (exchange->body) {
         exchange_call(exchange);
-        vfs_write(exchange->file, exchange->offset, body, stream_on_written, exchange);
-        exchange->offset += body.size;
-        exchange->body.size = 0;
-    } else if (exchange->body_ended) {
+        vfs_write(exchange->file, exchange->offset, blob_slice(exchange->body), stream_on_written,
+                  exchange);
+        exchange->offset += exchange->body->size;
+        blob_unref(&exchange->body);
+    } else if (exchange->phase == EXCHANGE_RECEIVED) {
         struct vfs_file *file = exchange->file;
         exchange->file = NULL;
         exchange_call(exchange);
         vfs_commit(file, NULL, upload_on_stored, exchange);
     }
-    if (exchange->body_waits) {
-        exchange->body_waits = false;
-        exchange_wake(exchange);
-    }
+    if (exchange->phase != EXCHANGE_RECEIVED)
+        connection_resume(exchange->connection);
 }
 
 /* ---- the beginning ---- */
@@ -94,7 +90,7 @@ static void upload_start(struct exchange *exchange)
     else if (exchange->streams)
         vfs_create(vfs, path, exchange->existing, condition, stream_on_created, exchange);
     else
-        vfs_put(vfs, path, exchange->existing, condition, buf_slice(&exchange->body),
+        vfs_put(vfs, path, exchange->existing, condition, blob_slice(exchange->body),
                 upload_on_stored, exchange);
 }
 

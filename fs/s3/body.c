@@ -1,5 +1,5 @@
 /* Passes the decoded body to the handler. While the handler has one piece, a bulk thread decodes
- * and checksums the next, and a third arrives; when that is full, the connection is suspended. */
+ * and checksums the next, and a third arrives; when that is complete, the connection waits. */
 #include "s3/exchange.h"
 
 #include "base/bulk.h"
@@ -14,13 +14,19 @@ static bool is_discarding(const struct s3_exchange *exchange)
 
 bool s3_input_has_room(const struct s3_exchange *exchange)
 {
-    return is_discarding(exchange) || exchange->input.raw.size < S3_PIECE_MIN;
+    return is_discarding(exchange) || exchange->input.waiting == NULL;
+}
+
+static bool is_full(const struct buf *decoded)
+{
+    return decoded->size == CONNECTION_PIECE_SIZE;
 }
 
 bool s3_input_is_due(const struct s3_exchange *exchange)
 {
     const struct s3_input *input = &exchange->input;
-    return input->done && (input->state != S3_INPUT_OPEN || input->decoded.size >= S3_PIECE_MIN);
+    return input->done &&
+           (input->state != S3_INPUT_OPEN || (!input->is_decoding && is_full(&input->decoded)));
 }
 
 static void schedule_if_due(struct s3_exchange *exchange)
@@ -36,8 +42,7 @@ void s3_input_fail(struct s3_exchange *exchange, enum s3_error error)
         return;
     input->state = S3_INPUT_FAILED;
     input->error = error;
-    buf_free(&input->raw);
-    buf_free(&input->decoded);
+    blob_unref(&input->waiting);
 }
 
 /* ---- decoding ---- */
@@ -45,91 +50,98 @@ void s3_input_fail(struct s3_exchange *exchange, enum s3_error error)
 struct decoding {
     struct job job;
     struct s3_exchange *exchange;
-    struct buf raw, decoded;
     enum s3_error error;
 };
+
+/* Decodes `rest` until `decoded` is full. Decoding never adds bytes, so that buffer does not move.
+ */
+static enum s3_error decode(struct s3_input *input)
+{
+    enum s3_error error = S3_OK;
+    while (error == S3_OK && input->rest.size > 0 && !is_full(&input->decoded)) {
+        size_t size = min_size(input->rest.size, CONNECTION_PIECE_SIZE - input->decoded.size);
+        error = s3_payload_feed(&input->payload, slice_of(input->rest.data, size), &input->decoded);
+        input->rest = slice_of(input->rest.data + size, input->rest.size - size);
+    }
+    return error;
+}
 
 static void decode_if_due(struct s3_exchange *exchange);
 
 static void decoding_run(struct job *job)
 {
     struct decoding *decoding = container_of(job, struct decoding, job);
-    decoding->error = s3_payload_feed(&decoding->exchange->input.payload, buf_slice(&decoding->raw),
-                                      &decoding->decoded);
+    decoding->error = decode(&decoding->exchange->input);
 }
 
 static void decoding_on_done(struct job *job)
 {
     struct decoding *decoding = container_of(job, struct decoding, job);
     struct s3_exchange *exchange = decoding->exchange;
-    struct s3_input *input = &exchange->input;
-    input->is_decoding = false;
-    buf_free(&input->decoded);
-    if (is_discarding(exchange))
-        buf_free(&decoding->decoded);
-    input->decoded = decoding->decoded;
+    exchange->input.is_decoding = false;
     if (job->cancelled || decoding->error != S3_OK)
         s3_input_fail(exchange, job->cancelled ? S3_INCOMPLETE_BODY : decoding->error);
-    buf_free(&decoding->raw);
     free(decoding);
     decode_if_due(exchange);
-    if (exchange->phase == S3_PHASE_BODY)
-        s3_exchange_resume(exchange);
     if (exchange->ended && exchange->gone)
         s3_exchange_schedule(exchange);
 }
 
 static void decode_on_thread(struct s3_exchange *exchange)
 {
-    struct s3_input *input = &exchange->input;
     struct decoding *decoding = base_alloc(sizeof *decoding);
-    *decoding = (struct decoding){{.run = decoding_run, .done = decoding_on_done},
-                                  exchange,
-                                  input->raw,
-                                  input->decoded,
-                                  S3_OK};
-    input->raw = input->decoded = (struct buf){0};
-    input->is_decoding = true;
+    *decoding = (struct decoding){{.run = decoding_run, .done = decoding_on_done}, exchange, S3_OK};
+    exchange->input.is_decoding = true;
     node_offload(exchange->server->node, &decoding->job);
 }
 
-static void decode_here(struct s3_exchange *exchange)
+/* Starts or does one step of decoding. Returns false if none is possible. */
+static bool decode_step(struct s3_exchange *exchange)
 {
     struct s3_input *input = &exchange->input;
-    enum s3_error error = s3_payload_feed(&input->payload, buf_slice(&input->raw), &input->decoded);
-    buf_free(&input->raw);
-    if (error == S3_OK && input->is_complete)
-        error = s3_payload_end(&input->payload);
+    const struct s3_payload *payload = &input->payload;
+    enum s3_error error = S3_OK;
+    if (input->rest.size == 0) {
+        blob_unref(&input->raw);
+        input->raw = input->waiting;
+        input->rest = blob_slice(input->raw);
+        input->waiting = NULL;
+    }
+    if (input->rest.size == 0 ? !input->is_complete : is_full(&input->decoded))
+        return false;
+    if (input->rest.size > 0 && input->decoded.blob == NULL) /* no more than is announced fits */
+        input->decoded.blob =
+            bulk_new((size_t)min_u64(payload->announced - payload->size, CONNECTION_PIECE_SIZE));
+    if (is_bulk(input->rest.size))
+        decode_on_thread(exchange);
+    else if (input->rest.size > 0)
+        error = decode(input);
+    else if ((error = s3_payload_end(&input->payload)) == S3_OK)
+        input->state = S3_INPUT_VERIFIED;
     if (error != S3_OK)
         s3_input_fail(exchange, error);
-    else if (input->is_complete)
-        input->state = S3_INPUT_VERIFIED;
+    return true;
 }
 
-/* Decodes the waiting bytes once they fill a piece or end the body, and there is room for them. */
 static void decode_if_due(struct s3_exchange *exchange)
 {
-    const struct s3_input *input = &exchange->input;
-    bool is_due = !is_discarding(exchange) && !input->is_decoding &&
-                  (input->is_complete || input->raw.size >= S3_PIECE_MIN);
-    if (is_due && !is_bulk(input->raw.size))
-        decode_here(exchange);
-    else if (is_due && input->decoded.size < S3_PIECE_MIN)
-        decode_on_thread(exchange);
+    while (!is_discarding(exchange) && !exchange->input.is_decoding && decode_step(exchange))
+        continue;
+    if (exchange->phase == S3_PHASE_BODY && s3_input_has_room(exchange))
+        s3_exchange_resume(exchange);
     schedule_if_due(exchange);
 }
 
-void s3_input_take(struct s3_exchange *exchange, struct slice bytes)
+void s3_input_take(struct s3_exchange *exchange, struct blob *piece)
 {
     struct s3_input *input = &exchange->input;
-    s3_metrics_note_bytes(exchange, 0, bytes.size);
     if (is_discarding(exchange)) {
-        input->discarded += bytes.size;
+        input->discarded += piece->size;
+        blob_unref(&piece);
         return;
     }
-    if (input->raw.size == 0 && is_bulk(bytes.size))
-        buf_reserve(&input->raw, S3_PIECE_MIN + bytes.size);
-    buf_append(&input->raw, bytes.data, bytes.size);
+    assert(input->waiting == NULL);
+    input->waiting = piece;
     decode_if_due(exchange);
 }
 
@@ -147,20 +159,19 @@ void s3_input_deliver(struct s3_exchange *exchange)
     s3_piece_fn *done = input->done;
     if (exchange->revoked != S3_OK)
         s3_input_fail(exchange, exchange->revoked);
-    struct buf emptied = {input->delivered.blob, 0};
-    input->delivered = input->decoded;
-    input->decoded = emptied;
+    struct s3_piece piece = {.error = input->error, .last = input->state == S3_INPUT_VERIFIED};
     input->done = NULL;
-    struct s3_piece piece = {.error = input->error,
-                             .data = buf_slice(&input->delivered),
-                             .last = input->state == S3_INPUT_VERIFIED};
+    blob_unref(&input->delivered);
+    if (piece.error == S3_OK) {
+        piece.data = buf_slice(&input->decoded);
+        input->delivered = input->decoded.blob;
+        input->decoded = (struct buf){0};
+    }
     if (piece.last) {
         memcpy(exchange->request.body_md5, input->payload.md5.bytes, S3_MD5_SIZE);
         exchange->request.body_checksum = input->payload.checksum;
     }
     decode_if_due(exchange);
-    if (exchange->phase == S3_PHASE_BODY)
-        s3_exchange_resume(exchange);
     done(input->arg, &piece);
 }
 

@@ -1,6 +1,9 @@
 /* The lifetime of an exchange, and the resources that its handler gets from it. */
 #include "s3/exchange.h"
 
+#include "base/bulk.h"
+#include "node_offload.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -16,7 +19,7 @@ static const struct s3_exchange *exchange_of_const(const struct s3_request *requ
     return (const struct s3_exchange *)request;
 }
 
-struct s3_exchange *s3_exchange_new(struct s3_server *server, struct MHD_Connection *connection)
+struct s3_exchange *s3_exchange_new(struct s3_server *server, struct connection *connection)
 {
     struct s3_exchange *exchange = base_alloc(sizeof *exchange);
     exchange->server = server;
@@ -68,9 +71,10 @@ void s3_exchange_free(struct s3_exchange *exchange)
     if (exchange->output.response)
         MHD_destroy_response(exchange->output.response);
     s3_payload_free(&exchange->input.payload);
-    buf_free(&exchange->input.raw);
+    blob_unref(&exchange->input.waiting);
+    blob_unref(&exchange->input.raw);
     buf_free(&exchange->input.decoded);
-    buf_free(&exchange->input.delivered);
+    blob_unref(&exchange->input.delivered);
     s3_head_free(&exchange->head);
     list_remove(&exchange->link);
     free(exchange);
@@ -110,18 +114,10 @@ void s3_exchange_schedule(struct s3_exchange *exchange)
         exchange->timer = face->after(face->arg, 0, exchange_on_timer, exchange);
 }
 
-void s3_exchange_suspend(struct s3_exchange *exchange)
-{
-    exchange->suspended = true;
-    MHD_suspend_connection(exchange->connection);
-}
-
 void s3_exchange_resume(struct s3_exchange *exchange)
 {
-    if (!exchange->suspended)
-        return;
-    exchange->suspended = false;
-    listener_resume(&exchange->server->listener, exchange->connection);
+    if (!exchange->gone)
+        connection_resume(exchange->connection);
 }
 
 void s3_exchange_end(struct s3_exchange *exchange)
@@ -210,6 +206,40 @@ void s3_recheck_key(struct s3_request *request, void (*done)(void *arg), void *a
     exchange->recheck.done = done;
     exchange->recheck.arg = arg;
     s3_exchange_schedule(exchange);
+}
+
+struct computation {
+    struct job job;
+    void (*run)(void *arg), (*done)(void *arg);
+    void *arg;
+};
+
+static void computation_run(struct job *job)
+{
+    const struct computation *computation = container_of(job, struct computation, job);
+    computation->run(computation->arg);
+}
+
+static void computation_on_done(struct job *job)
+{
+    struct computation *computation = container_of(job, struct computation, job);
+    if (!job->cancelled) /* else the node stops, and the request stays interrupted */
+        computation->done(computation->arg);
+    free(computation);
+}
+
+void s3_compute(struct s3_request *request, size_t size, void (*run)(void *arg),
+                void (*done)(void *arg), void *arg)
+{
+    if (!is_bulk(size)) {
+        run(arg);
+        done(arg);
+        return;
+    }
+    struct computation *computation = base_alloc(sizeof *computation);
+    *computation =
+        (struct computation){{.run = computation_run, .done = computation_on_done}, run, done, arg};
+    node_offload(s3_exchange_of(request)->server->node, &computation->job);
 }
 
 bool s3_client_gone(const struct s3_request *request)

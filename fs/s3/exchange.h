@@ -2,7 +2,8 @@
  *
  * An exchange has two owners: its connection, until `gone`, and its handler, until `ended`. The
  * steps before the handler (admit.c) count as the handler. The exchange is freed when both have let
- * go. The handler's callbacks run only from the exchange's timer, never inside libmicrohttpd. */
+ * go. The handler's callbacks run only from the exchange's timer, never inside a handler
+ * of the connection. */
 #ifndef TOYSTORE_FS_S3_EXCHANGE_H
 #define TOYSTORE_FS_S3_EXCHANGE_H
 
@@ -32,9 +33,8 @@ struct s3_server {
     struct s3_lifecycle *lifecycle; /* NULL until the node runs */
 };
 
-/* How far libmicrohttpd has read the request. */
+/* How far the request has been read. */
 enum s3_phase {
-    S3_PHASE_TARGET,  /* the request line; there is no handler yet */
     S3_PHASE_HEADERS, /* the body is held back, and can still be refused unread */
     S3_PHASE_BODY,    /* no response can be sent before the end of the body */
     S3_PHASE_RESPONSE
@@ -47,14 +47,16 @@ struct s3_input {
     enum s3_input_state state;
     enum s3_error error;
     struct s3_payload payload;
-    struct buf raw;       /* not yet decoded */
-    bool is_complete;     /* `raw` ends with the end of the body */
-    bool is_decoding;     /* a bulk thread has `payload` */
-    struct buf decoded;   /* not yet delivered */
-    struct buf delivered; /* the handler's current piece */
-    uint64_t discarded;   /* bytes received after a failure or the response */
-    bool wanted;          /* s3_body_read() has been called */
-    s3_piece_fn *done;    /* of the read in progress, or NULL */
+    struct blob *waiting;   /* the next piece from the connection, or NULL */
+    bool is_complete;       /* no piece follows `waiting` */
+    bool is_decoding;       /* a bulk thread has `payload`, `raw`, `rest` and `decoded` */
+    struct blob *raw;       /* the piece that is being decoded */
+    struct slice rest;      /* of `raw` */
+    struct buf decoded;     /* not yet delivered; it is full at its capacity */
+    struct blob *delivered; /* the handler's current piece */
+    uint64_t discarded;     /* bytes received after a failure or the response */
+    bool wanted;            /* s3_body_read() has been called */
+    s3_piece_fn *done;      /* of the read in progress, or NULL */
     void *arg;
 };
 
@@ -69,7 +71,7 @@ struct s3_output {
     bool failed;         /* for the metrics: a 5xx error followed a status of success */
     bool refused;        /* the request has ended with any error */
     uint64_t size;       /* of a stream */
-    struct slice unsent; /* of a stream, or of what follows an early 200 */
+    struct slice unsent; /* of a stream, or of what follows an early 200; not yet pulled */
     void (*done)(void *arg, bool sent); /* of the write in progress, or NULL */
     void *arg;
     uint64_t timer; /* s3_keep_alive() */
@@ -79,9 +81,9 @@ struct s3_exchange {
     struct s3_request request;
     struct list link; /* in server->exchanges */
     struct s3_server *server;
-    struct MHD_Connection *connection;
+    struct connection *connection; /* NULL once `gone` */
     enum s3_phase phase;
-    bool suspended, gone, ended;
+    bool gone, ended;
     uint64_t timer;
     uint64_t began_ns, received, sent;
 
@@ -111,14 +113,13 @@ static inline struct s3_exchange *s3_exchange_of(struct s3_request *request)
 }
 
 /* ---- exchange.c ---- */
-struct s3_exchange *s3_exchange_new(struct s3_server *server, struct MHD_Connection *connection);
+struct s3_exchange *s3_exchange_new(struct s3_server *server, struct connection *connection);
 /* Frees the exchange, or leaves that to its timer if a bulk thread still uses it. */
 void s3_exchange_free(struct s3_exchange *exchange);
 /* Schedules the exchange's timer to run at once. The timer completes the handler's pending read or
  * write if that is ready, or frees the exchange if both the connection and the handler have
  * finished. */
 void s3_exchange_schedule(struct s3_exchange *exchange);
-void s3_exchange_suspend(struct s3_exchange *exchange); /* only in a callback of libmicrohttpd */
 void s3_exchange_resume(struct s3_exchange *exchange);
 void s3_exchange_end(struct s3_exchange *exchange); /* the handler lets go */
 void *s3_server_shared(struct s3_server *server, const struct s3_shared_kind *kind);
@@ -138,7 +139,7 @@ bool s3_identity_is_current(struct s3_exchange *exchange);
 
 /* ---- body.c ---- */
 bool s3_input_has_room(const struct s3_exchange *exchange);
-void s3_input_take(struct s3_exchange *exchange, struct slice bytes);
+void s3_input_take(struct s3_exchange *exchange, struct blob *piece); /* takes it over */
 void s3_input_end(struct s3_exchange *exchange);
 void s3_input_fail(struct s3_exchange *exchange, enum s3_error error);
 bool s3_input_is_due(const struct s3_exchange *exchange); /* a read can be answered */
@@ -153,6 +154,7 @@ struct MHD_Response *s3_output_copy(struct s3_exchange *exchange, struct slice b
 /* ---- stream.c ---- */
 bool s3_output_is_due(const struct s3_exchange *exchange); /* a write can be answered */
 void s3_output_deliver(struct s3_exchange *exchange);
+enum pull_result s3_output_pull(struct s3_exchange *exchange, struct blob **ret);
 /* Sends `document` as the rest of a response for which s3_keep_alive() has already sent status 200
  * and spaces. */
 void s3_output_after_spaces(struct s3_exchange *exchange, struct slice document);

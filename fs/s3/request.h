@@ -153,18 +153,21 @@ enum s3_error s3_adopt_form(struct s3_request *request, const char *key,
 
 /* ---- the body, with S3_BODY_STREAM ---- */
 
-enum { S3_PIECE_MIN = 256 * 1024 };
 struct s3_piece {
     enum s3_error error; /* bad digest, signature or framing, too large, or the client has gone */
     struct slice data;   /* valid until the next s3_body_read() or the end of the request */
     bool last;           /* all digests and signatures of the whole body have been verified */
 };
 typedef void s3_piece_fn(void *arg, const struct s3_piece *piece);
-/* Delivers the next decoded bytes: at least S3_PIECE_MIN and less than 1 MiB, or the last piece,
- * which may be empty. A body under S3_PIECE_MIN bytes therefore arrives whole. The client is slowed
- * down while the handler does not read. Publish nothing before `last`. "100 Continue" is sent at
- * the first call. A request may be ended without reading all of its body. */
+/* Delivers the next decoded bytes: 1 MiB, which the file layer stores without a copy, or the last
+ * piece, which may be shorter or empty. The client is slowed down while the handler does not read.
+ * Publish nothing before `last`. "100 Continue" is sent at the first call. A request may be ended
+ * without reading all of its body. */
 void s3_body_read(struct s3_request *request, s3_piece_fn *done, void *arg);
+/* Calls `run`, which processes `size` bytes, and then `done`. For more than 32 KiB, `run` is called
+ * on a bulk thread, and may use only the handler's own data. Otherwise both are called at once. */
+void s3_compute(struct s3_request *request, size_t size, void (*run)(void *arg),
+                void (*done)(void *arg), void *arg);
 
 /* ---- the response ---- */
 
@@ -201,8 +204,9 @@ void s3_keep_alive(struct s3_request *request);
 
 /* Starts a response of `size` bytes. Nothing is sent before the first s3_stream_write(). */
 void s3_stream_begin(struct s3_request *request, unsigned status, uint64_t size);
-/* Sends `data`, which is not copied and must last until `done`. One write at a time; the handler
- * may read the next piece meanwhile. `sent` is false if the client has gone. */
+/* Sends `data`, which must last until `done`, and is not copied if it is in a bulk buffer. One
+ * write at a time: `done` is called when the connection begins to send it, or with `sent` false if
+ * the client has gone. */
 void s3_stream_write(struct s3_request *request, struct slice data,
                      void (*done)(void *arg, bool sent), void *arg);
 /* Ends a streamed response and its request, and breaks off the connection if bytes are missing.

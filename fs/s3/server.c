@@ -1,4 +1,4 @@
-/* Connects libmicrohttpd to exchanges, and starts and stops the server. */
+/* Turns the requests of connections into exchanges, and starts and stops the server. */
 #include "s3/server.h"
 
 #include "options.h"
@@ -20,13 +20,6 @@ enum {
 
 /* ---- one request ---- */
 
-static void *server_on_target(void *arg, const char *target, struct MHD_Connection *connection)
-{
-    struct s3_exchange *exchange = s3_exchange_new(arg, connection);
-    s3_head_set_target(&exchange->head, target);
-    return exchange;
-}
-
 static enum MHD_Result add_header(void *arg, enum MHD_ValueKind kind, const char *name,
                                   const char *value)
 {
@@ -34,17 +27,32 @@ static enum MHD_Result add_header(void *arg, enum MHD_ValueKind kind, const char
     return s3_head_add_header(arg, name, value ? value : "") ? MHD_YES : MHD_NO;
 }
 
+static void *request_on_headers(void *server, struct connection *connection,
+                                const struct request_line *line)
+{
+    struct s3_exchange *exchange = s3_exchange_new(server, connection);
+    exchange->began_ns = toystore_now_ns();
+    s3_head_set_target(&exchange->head, line->target);
+    MHD_get_connection_values(connection_library(connection), MHD_HEADER_KIND, add_header,
+                              &exchange->head);
+    if (exchange->head.error == S3_OK)
+        s3_head_finish(&exchange->head, line->method);
+    s3_admit(exchange);
+    return exchange;
+}
+
 static enum MHD_Result respond_or_wait(struct s3_exchange *exchange)
 {
     struct s3_output *output = &exchange->output;
     if (output->response == NULL) {
-        s3_exchange_suspend(exchange);
+        connection_wait(exchange->connection);
         return MHD_YES;
     }
     if (output->queued)
         return MHD_YES;
     output->queued = true;
-    return MHD_queue_response(exchange->connection, output->status, output->response);
+    return MHD_queue_response(connection_library(exchange->connection), output->status,
+                              output->response);
 }
 
 /* Decides the step after the headers: lets libmicrohttpd read the body, queues an early response,
@@ -65,49 +73,15 @@ static enum MHD_Result after_headers(struct s3_exchange *exchange)
         return MHD_YES;
     }
     if (responds)
-        listener_linger(exchange->connection);
+        connection_linger(exchange->connection);
     return respond_or_wait(exchange);
 }
 
-static enum MHD_Result take_body(struct s3_exchange *exchange, const char *bytes, size_t *size)
+static enum MHD_Result request_on_step(void *request)
 {
-    if (!s3_input_has_room(exchange)) {
-        s3_exchange_suspend(exchange); /* libmicrohttpd delivers the bytes again */
-        return MHD_YES;
-    }
-    s3_input_take(exchange, slice_of(bytes, *size));
-    *size = 0;
-    uint64_t announced = exchange->input.payload.announced;
-    uint64_t tolerated = DISCARD_MAX + (announced == S3_SIZE_UNKNOWN ? 0 : announced);
-    return exchange->input.discarded <= tolerated ? MHD_YES : MHD_NO;
-}
-
-/* Advances a request on each call from libmicrohttpd: admits it after the headers, passes on each
- * piece of the body and its end, and queues the response when it is ready. Also called after every
- * resumption. */
-static enum MHD_Result server_on_request(void *arg, struct MHD_Connection *connection,
-                                         const char *url, const char *method, const char *version,
-                                         const char *upload, size_t *upload_size, void **state)
-{
-    struct s3_exchange *exchange = *state;
-    (void)arg;
-    (void)url;
-    (void)version;
-    if (exchange == NULL)
-        return MHD_NO;
-    if (exchange->phase == S3_PHASE_TARGET) {
-        exchange->phase = S3_PHASE_HEADERS;
-        exchange->began_ns = toystore_now_ns();
-        listener_set_busy(connection, true);
-        MHD_get_connection_values(connection, MHD_HEADER_KIND, add_header, &exchange->head);
-        if (exchange->head.error == S3_OK)
-            s3_head_finish(&exchange->head, method);
-        s3_admit(exchange);
-    }
+    struct s3_exchange *exchange = request;
     if (exchange->phase == S3_PHASE_HEADERS)
         return after_headers(exchange);
-    if (*upload_size > 0)
-        return take_body(exchange, upload, upload_size);
     if (exchange->phase == S3_PHASE_BODY) {
         exchange->phase = S3_PHASE_RESPONSE;
         s3_input_end(exchange);
@@ -115,21 +89,37 @@ static enum MHD_Result server_on_request(void *arg, struct MHD_Connection *conne
     return respond_or_wait(exchange);
 }
 
-static void server_on_ended(void *arg, struct MHD_Connection *connection, void **state,
-                            enum MHD_RequestTerminationCode why)
+static bool request_has_room(void *request)
 {
-    struct s3_exchange *exchange = *state;
-    (void)arg;
-    (void)why;
-    if (exchange == NULL)
-        return;
-    *state = NULL;
-    listener_set_busy(connection, false);
+    return s3_input_has_room(request);
+}
+
+static bool request_on_piece(void *request, struct blob *piece)
+{
+    struct s3_exchange *exchange = request;
+    s3_input_take(exchange, piece);
+    uint64_t announced = exchange->input.payload.announced;
+    uint64_t tolerated = DISCARD_MAX + (announced == S3_SIZE_UNKNOWN ? 0 : announced);
+    return exchange->input.discarded <= tolerated;
+}
+
+static enum pull_result request_on_pull(void *request, struct blob **ret)
+{
+    return s3_output_pull(request, ret);
+}
+
+static void request_on_transferred(void *request, size_t sent, size_t received)
+{
+    s3_metrics_note_bytes(request, sent, received);
+}
+
+static void request_on_ended(void *request)
+{
+    struct s3_exchange *exchange = request;
     exchange->gone = true;
-    exchange->suspended = false;
-    if (exchange->phase != S3_PHASE_TARGET)
-        s3_metrics_note(exchange);
-    if (exchange->ended || exchange->phase == S3_PHASE_TARGET) {
+    exchange->connection = NULL;
+    s3_metrics_note(exchange);
+    if (exchange->ended) {
         s3_exchange_free(exchange);
         return;
     }
@@ -137,6 +127,14 @@ static void server_on_ended(void *arg, struct MHD_Connection *connection, void *
         s3_input_fail(exchange, S3_INCOMPLETE_BODY);
     s3_exchange_schedule(exchange);
 }
+
+static const struct request_handlers handlers = {.on_headers = request_on_headers,
+                                                 .on_step = request_on_step,
+                                                 .has_room = request_has_room,
+                                                 .on_piece = request_on_piece,
+                                                 .on_pull = request_on_pull,
+                                                 .on_transferred = request_on_transferred,
+                                                 .on_ended = request_on_ended};
 
 /* ---- start and stop ---- */
 
@@ -201,12 +199,10 @@ int s3_server_start(struct toystore *node, const struct options_more *options,
     status = listener_parse_address("--s3", options->s3, &address, error, error_size);
     if (status == 0)
         status = admission_begin(&server->admission, node, &files, error, error_size);
-    struct listener_config serving = {.certificate = admission_certificate(&server->admission),
-                                      .memory = CONNECTION_MEMORY,
-                                      .on_target = server_on_target,
-                                      .on_request = server_on_request,
-                                      .on_ended = server_on_ended,
-                                      .arg = server};
+    struct connection_config serving = {.certificate = admission_certificate(&server->admission),
+                                        .memory = CONNECTION_MEMORY,
+                                        .handlers = &handlers,
+                                        .server = server};
     if (status == 0)
         status = listener_start(&server->listener, node, &address, &serving, error, error_size);
     if (status < 0) {
@@ -230,9 +226,6 @@ void s3_server_free(struct s3_server *server)
     LIST_EACH(link, &server->exchanges)
     {
         struct s3_exchange *exchange = container_of(link, struct s3_exchange, link);
-        if (exchange->suspended) /* libmicrohttpd cannot stop otherwise */
-            MHD_resume_connection(exchange->connection);
-        exchange->suspended = false;
         if (exchange->gone && exchange->ended)
             s3_exchange_free(exchange);
     }

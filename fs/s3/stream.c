@@ -1,14 +1,11 @@
 /* Responses whose body is produced while it is sent: the bytes of an object, and the spaces that
- * keep a client waiting for a slow operation. libmicrohttpd pulls them from `unsent`, and its
- * connection is suspended while there are none. */
+ * keep a client waiting for a slow operation. The connection pulls them from `unsent`, and waits
+ * while there are none. */
 #include "s3/exchange.h"
 
-enum {
-    BLOCK_SIZE = 256 * 1024,
-    EARLY_STATUS_MS = 10000,
-    SPACE_INTERVAL_MS = 3000,
-    SPACES_BLOCK_SIZE = 4096
-};
+#include "base/bulk.h"
+
+enum { EARLY_STATUS_MS = 10000, SPACE_INTERVAL_MS = 3000 };
 
 bool s3_output_is_due(const struct s3_exchange *exchange)
 {
@@ -25,31 +22,18 @@ void s3_output_deliver(struct s3_exchange *exchange)
     done(output->arg, sent);
 }
 
-static ssize_t output_on_pull(void *arg, uint64_t offset, char *to, size_t room)
+enum pull_result s3_output_pull(struct s3_exchange *exchange, struct blob **ret)
 {
-    struct s3_exchange *exchange = arg;
     struct s3_output *output = &exchange->output;
-    size_t size = min_size(output->unsent.size, room);
-    (void)offset;
-    if (size == 0 && exchange->ended) /* a complete stream is not asked for more */
-        return output->kind == S3_OUTPUT_SPACES ? MHD_CONTENT_READER_END_OF_STREAM
-                                                : MHD_CONTENT_READER_END_WITH_ERROR;
-    if (size == 0) {
-        s3_exchange_suspend(exchange);
-        return 0;
-    }
-    memcpy(to, output->unsent.data, size);
-    output->unsent = slice_of(output->unsent.data + size, output->unsent.size - size);
-    s3_metrics_note_bytes(exchange, size, 0);
+    if (output->unsent.size == 0 && exchange->ended) /* a complete stream is not asked for more */
+        return output->kind == S3_OUTPUT_SPACES ? PULL_END : PULL_BROKEN;
+    if (output->unsent.size == 0)
+        return PULL_WAIT;
+    *ret = bulk_share(output->unsent);
+    output->unsent.size = 0;
     if (s3_output_is_due(exchange))
         s3_exchange_schedule(exchange);
-    return (ssize_t)size;
-}
-
-static struct MHD_Response *pulled_response(struct s3_exchange *exchange, uint64_t size,
-                                            size_t block_size)
-{
-    return MHD_create_response_from_callback(size, block_size, output_on_pull, exchange, NULL);
+    return PULL_PIECE;
 }
 
 /* ---- objects ---- */
@@ -57,7 +41,7 @@ static struct MHD_Response *pulled_response(struct s3_exchange *exchange, uint64
 void s3_reply_head(struct s3_request *request, unsigned status, uint64_t size)
 {
     struct s3_exchange *exchange = s3_exchange_of(request);
-    s3_output_set(exchange, status, pulled_response(exchange, size, 1));
+    s3_output_set(exchange, status, connection_head_response(exchange->connection, size));
     s3_exchange_end(exchange);
 }
 
@@ -78,14 +62,14 @@ void s3_stream_write(struct s3_request *request, struct slice data,
     assert(output->kind == S3_OUTPUT_STREAM && output->done == NULL);
     output->done = done;
     output->arg = arg;
-    if (output->response == NULL && data.size == output->size && data.size <= BLOCK_SIZE) {
+    if (output->response == NULL && data.size == output->size && !is_bulk(data.size)) {
         /* The headers and the body then leave in one system call. */
         s3_output_set(exchange, output->status, s3_output_copy(exchange, data));
     } else {
         output->unsent = data;
         if (output->response == NULL)
             s3_output_set(exchange, output->status,
-                          pulled_response(exchange, output->size, BLOCK_SIZE));
+                          connection_response(exchange->connection, output->size));
         s3_exchange_resume(exchange);
     }
     if (s3_output_is_due(exchange))
@@ -98,7 +82,8 @@ void s3_stream_end(struct s3_request *request)
     struct s3_output *output = &exchange->output;
     assert(output->kind == S3_OUTPUT_STREAM);
     if (output->response == NULL)
-        s3_output_set(exchange, output->status, pulled_response(exchange, output->size, 1));
+        s3_output_set(exchange, output->status,
+                      connection_response(exchange->connection, output->size));
     s3_exchange_end(exchange);
 }
 
@@ -117,8 +102,7 @@ static void spaces_on_timer(void *arg)
         output->kind = S3_OUTPUT_SPACES;
         output->unsent = slice_str(S3_XML_DECLARATION);
         s3_reply_header(&exchange->request, "Content-Type", "application/xml");
-        s3_output_set(exchange, 200,
-                      pulled_response(exchange, MHD_SIZE_UNKNOWN, SPACES_BLOCK_SIZE));
+        s3_output_set(exchange, 200, connection_response(exchange->connection, MHD_SIZE_UNKNOWN));
     } else if (output->unsent.size == 0) {
         output->unsent = slice_str(" ");
         s3_exchange_resume(exchange);

@@ -231,7 +231,7 @@ struct vfs_condition {
 void vfs_create(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
                 const struct vfs_condition *condition, vfs_done_fn *done, void *arg);
 /* Writes `data` at `offset` of a file that is open for writing. Ranges that are never written are
- * holes. One write at a time for each file. */
+ * holes. One write at a time for each file. Data in a bulk buffer is kept instead of copied. */
 void vfs_write(struct vfs_file *file, uint64_t offset, struct slice data, vfs_done_fn *done,
                void *arg);
 /* Like vfs_write(), with up to `size` bytes at `from_offset` of a file that is open for reading, on

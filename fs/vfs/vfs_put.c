@@ -1,12 +1,14 @@
 /* vfs_put(): create, write and commit in one call, repeated if another client removes the file in
  * between. */
+#include "base/bulk.h"
 #include "vfs/vfs_priv.h"
 
 struct put_call {
     struct vfs_call call;
     enum vfs_existing existing;
     struct vfs_condition condition;
-    struct slice contents;
+    struct blob *kept;
+    struct slice contents; /* of `kept` */
     struct vfs_file *file; /* between the create and the commit */
 };
 
@@ -59,16 +61,22 @@ static int put_finish(struct vfs_call *call, int error)
     return vfs_condition_error(&container_of(call, struct put_call, call)->condition, error);
 }
 
+static void put_release(struct vfs_call *call)
+{
+    blob_unref(&container_of(call, struct put_call, call)->kept);
+}
+
 void vfs_put(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
              const struct vfs_condition *condition, struct slice contents, vfs_done_fn *done,
              void *arg)
 {
-    static const struct vfs_call_kind kind = {.finish = put_finish};
+    static const struct vfs_call_kind kind = {put_finish, put_release};
     assert(contents.size <= VFS_PUT_MAX);
     struct put_call *put = base_alloc(sizeof *put);
     vfs_call_init(&put->call, &kind, vfs, path, done, arg);
     put->existing = existing;
-    put->contents = arena_copy(&put->call.arena, contents);
+    put->kept = bulk_share(contents);
+    put->contents = blob_slice(put->kept);
     if (condition)
         put->condition = *condition;
     vfs_call_start_restartable(&put->call, put_start, true);

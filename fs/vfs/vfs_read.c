@@ -160,7 +160,7 @@ static void share_start(struct vfs_call *call)
 {
     const struct position *position = container_of(call, struct position, call);
     fs_read(call->vfs->fs, position->file->handle, position->offset,
-            min_u64(position->size, VFS_PIECE_SIZE), share_on_answer, call);
+            min_u64(position->size, SEQUENTIAL_CHUNK_SIZE), share_on_answer, call);
 }
 
 static void seek_on_answer(void *arg, const struct fs_answer *answer)

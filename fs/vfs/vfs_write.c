@@ -4,6 +4,7 @@
  * until the commit. Everything else writes an unnamed file (O_TMPFILE) that the commit links into
  * place. Either way one publication shows all of the file, whatever its size, and a file that is
  * closed without a commit leaves only chunks that the file layer deletes. */
+#include "base/bulk.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/quotas/quotas.h"
 #include "vfs/vfs_priv.h"
@@ -234,7 +235,13 @@ void vfs_resolve_destination(struct vfs_write_call *write, uint64_t size, vfs_st
 struct write_call {
     struct vfs_write_call base;
     struct slice data;
+    struct blob *kept; /* `data`, if the write cannot begin at once */
 };
+
+static void write_release(struct vfs_call *call)
+{
+    blob_unref(&container_of(call, struct write_call, base.call)->kept);
+}
 
 static void write_on_written(void *arg, const struct fs_answer *answer)
 {
@@ -267,13 +274,14 @@ static void write_start(struct vfs_call *call)
 void vfs_write(struct vfs_file *file, uint64_t offset, struct slice data, vfs_done_fn *done,
                void *arg)
 {
+    static const struct vfs_call_kind kind = {.release = write_release};
     struct write_call *write = base_alloc(sizeof *write);
     struct vfs_call *call = &write->base.call;
-    vfs_file_call_init(call, NULL, file, done, arg);
+    vfs_file_call_init(call, &kind, file, done, arg);
     write->base.file = file;
     write->base.offset = offset;
-    write->data = data; /* fs_write() copies it, unless the destination is resolved first */
     if (file->destination == DESTINATION_UNRESOLVED)
-        write->data.data = (const uint8_t *)vfs_text(call, data);
+        write->kept = bulk_share(data);
+    write->data = write->kept ? blob_slice(write->kept) : data;
     vfs_call_start(call, write_start);
 }

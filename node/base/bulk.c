@@ -110,13 +110,25 @@ static void unmap_oldest_spare(void)
     free(bulk);
 }
 
-/* Returns a spare buffer that wastes at most a fifth of its capacity, or else a new one. */
+static size_t capacity_for(size_t size)
+{
+    size_t padded = size + 2 * (size_t)PADDING;
+    return (padded + CAPACITY_STEP - 1) / CAPACITY_STEP * CAPACITY_STEP;
+}
+
+/* Returns true if the buffer has the capacity, and would waste at most a fifth of its own. */
+static bool suits(const struct bulk *bulk, size_t capacity)
+{
+    return bulk->capacity >= capacity && bulk->capacity <= capacity + capacity / 4;
+}
+
+/* Returns a spare buffer that suits, or else a new one. */
 static struct bulk *take_buffer(size_t capacity)
 {
     LIST_EACH(link, &buffers.spare)
     {
         struct bulk *bulk = container_of(link, struct bulk, spare);
-        if (bulk->capacity >= capacity && bulk->capacity <= capacity + capacity / 4) {
+        if (suits(bulk, capacity)) {
             list_remove(link);
             buffers.spare_bytes -= bulk->capacity;
             return bulk;
@@ -142,9 +154,8 @@ struct blob *bulk_new(size_t size)
 {
     if (!is_bulk(size))
         return blob_new(size);
-    size_t padded = size + 2 * (size_t)PADDING;
     pthread_mutex_lock(&buffers.mutex);
-    struct bulk *bulk = take_buffer((padded + CAPACITY_STEP - 1) / CAPACITY_STEP * CAPACITY_STEP);
+    struct bulk *bulk = take_buffer(capacity_for(size));
     bulk->used = slice_of(bulk->memory + PADDING, size);
     bulk->is_wrapped = false;
     bulk->checksum_count = 0;
@@ -221,6 +232,18 @@ static bool same_place(struct slice a, struct slice b)
 static bool has_padding(const struct bulk *bulk, struct slice inner)
 {
     return bulk != NULL && same_place(bulk->used, inner) && !bulk->is_wrapped;
+}
+
+struct blob *bulk_find_whole(struct slice bytes)
+{
+    if (!is_bulk(bytes.size))
+        return NULL;
+    pthread_mutex_lock(&buffers.mutex);
+    struct bulk *bulk = containing(bytes);
+    bool is_whole = has_padding(bulk, bytes) && suits(bulk, capacity_for(bytes.size));
+    struct blob *blob = is_whole ? view_of(bulk, bytes) : NULL;
+    pthread_mutex_unlock(&buffers.mutex);
+    return blob;
 }
 
 bool bulk_has_padding(struct slice inner)

@@ -25,6 +25,9 @@ struct blob *bulk_copy(struct slice bytes);
 /* Returns a blob that refers to `bytes` where they are, or NULL unless they are in a bulk buffer.
  */
 struct blob *bulk_find(struct slice bytes);
+/* Like bulk_find(), but returns NULL unless `bytes` are all that is used of their buffer, and
+ * nearly fill it. */
+struct blob *bulk_find_whole(struct slice bytes);
 /* Like bulk_find(), but returns a copy instead of NULL. */
 struct blob *bulk_share(struct slice bytes);
 

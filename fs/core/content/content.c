@@ -230,8 +230,9 @@ static struct blob *chunk_in_place(struct slice data)
 {
     if (data.size == SEQUENTIAL_CHUNK_SIZE)
         return bulk_share(data);
-    return data.size > SEQUENTIAL_CHUNK_SIZE / 8 * 7 ? bulk_extend(data, SEQUENTIAL_CHUNK_SIZE)
-                                                     : NULL;
+    struct blob *extended =
+        data.size > SEQUENTIAL_CHUNK_SIZE / 8 * 7 ? bulk_extend(data, SEQUENTIAL_CHUNK_SIZE) : NULL;
+    return extended != NULL ? extended : bulk_find_whole(data);
 }
 
 /* Appends `data` to the tail segment, without a copy where possible. The segment gets a capacity of
@@ -283,7 +284,9 @@ void content_write(struct content *content, uint64_t offset, struct slice data, 
 {
     struct fs *fs = content->fs;
     while (data.size > 0) {
-        if (content->tail && offset != content->tail_end && content->tail->size >= CHUNK_SIZE_MAX)
+        /* A write that is a chunk by itself would have to be copied to continue the tail. */
+        bool starts_chunk = offset != content->tail_end || data.size == SEQUENTIAL_CHUNK_SIZE;
+        if (content->tail && starts_chunk && content->tail->size >= CHUNK_SIZE_MAX)
             close_tail(content);
         if (content->tail == NULL)
             content->tail = segment_new(0);

@@ -3,6 +3,7 @@
  * The credentials are fields of the body, so the request starts anonymous. Once the fields have
  * arrived, their signature and policy are checked, and only then is the file written. It is
  * published when the whole form has been read and found well-formed. */
+#include "base/bulk.h"
 #include "s3/bucket/form_parser.h"
 #include "s3/bucket/form_policy.h"
 #include "s3/head.h"
@@ -21,9 +22,12 @@ struct post {
 
     struct s3_writer *writer; /* NULL until the form has been admitted */
     uint64_t size, size_min, size_max;
-    bool last;
-    struct s3_hasher hashers[S3_CHECKSUM_KINDS]; /* for each checksum that the form has */
-    struct s3_checksum expected[S3_CHECKSUM_KINDS];
+    struct s3_hasher hashers[S3_CHECKSUM_KINDS];    /* MD5, and each checksum that the form has */
+    struct s3_checksum expected[S3_CHECKSUM_KINDS]; /* or kind NONE */
+
+    struct s3_piece piece; /* the current one; its `error` becomes the parser's */
+    struct slice parsed;   /* the file's bytes in it */
+    struct blob *copy;     /* of those, which the file layer can keep */
 };
 
 static void post_on_piece(void *arg, const struct s3_piece *piece);
@@ -171,6 +175,8 @@ static bool start_writer(struct post *post)
     if (!s3_metadata_take(metadata, post->request, S3_METADATA_HEADERS | S3_METADATA_TAGS) ||
         (tags && !take_tags(post, metadata, tags)))
         return false;
+    if (post->hashers[S3_CHECKSUM_MD5].kind == S3_CHECKSUM_NONE)
+        s3_hasher_begin(&post->hashers[S3_CHECKSUM_MD5], S3_CHECKSUM_MD5);
     post->writer = s3_writer_new(post->request, metadata);
     return true;
 }
@@ -241,7 +247,7 @@ static void post_on_committed(void *arg, const struct vfs_result *result, const 
 
 static void post_continue(struct post *post)
 {
-    if (!post->last) {
+    if (!post->piece.last) {
         s3_body_read(post->request, post_on_piece, post);
         return;
     }
@@ -249,19 +255,19 @@ static void post_continue(struct post *post)
         refuse(post, S3_ENTITY_TOO_SMALL, "The file is smaller than the form's policy allows.");
         return;
     }
-    struct s3_checksum stored = {.kind = S3_CHECKSUM_NONE};
+    struct s3_checksum stored = {.kind = S3_CHECKSUM_NONE}, md5 = stored;
     for (size_t kind = 0; kind < S3_CHECKSUM_KINDS; kind++) {
         if (post->hashers[kind].kind == S3_CHECKSUM_NONE)
             continue;
         struct s3_checksum found = s3_hasher_end(&post->hashers[kind]);
-        if (!s3_checksum_equal(&found, &post->expected[kind])) {
+        if (post->expected[kind].kind != S3_CHECKSUM_NONE &&
+            !s3_checksum_equal(&found, &post->expected[kind])) {
             s3_fail(post->request, S3_BAD_DIGEST);
             return;
         }
-        if (kind != S3_CHECKSUM_MD5)
-            stored = found;
+        *(kind == S3_CHECKSUM_MD5 ? &md5 : &stored) = found;
     }
-    s3_writer_commit(post->writer, &stored, post_on_committed, post);
+    s3_writer_commit(post->writer, &md5, &stored, post_on_committed, post);
 }
 
 static void post_on_written(void *arg, const struct vfs_result *result, const char *etag)
@@ -274,36 +280,60 @@ static void post_on_written(void *arg, const struct vfs_result *result, const ch
         post_continue(post);
 }
 
-static void post_on_piece(void *arg, const struct s3_piece *piece)
+static void post_digest(void *arg)
 {
     struct post *post = arg;
-    struct slice data;
-    if (!check(post, piece->error))
-        return;
-    enum s3_error error = s3_form_feed(&post->form, piece->data, piece->last, &data);
-    if (error != S3_OK) {
-        refuse(post, error, post->form.why);
+    for (size_t kind = 0; kind < S3_CHECKSUM_KINDS; kind++)
+        s3_hasher_add(&post->hashers[kind], post->parsed);
+    post->copy = bulk_copy(post->parsed);
+}
+
+static void post_on_digested(void *arg)
+{
+    struct post *post = arg;
+    s3_writer_write(post->writer, blob_slice(post->copy), post_on_written, post);
+    blob_unref(&post->copy);
+}
+
+static void post_parse(void *arg)
+{
+    struct post *post = arg;
+    struct s3_piece *piece = &post->piece;
+    piece->error = s3_form_feed(&post->form, piece->data, piece->last, &post->parsed);
+}
+
+static void post_on_parsed(void *arg)
+{
+    struct post *post = arg;
+    if (post->piece.error != S3_OK) {
+        refuse(post, post->piece.error, post->form.why);
         return;
     }
     if (post->form.filename && post->writer == NULL &&
         !(expand_fields(post) && check_policy(post) && adopt_fields(post) && start_writer(post)))
         return;
-    post->last = piece->last;
-    post->size += data.size;
-    for (size_t kind = 0; kind < S3_CHECKSUM_KINDS; kind++)
-        s3_hasher_add(&post->hashers[kind], data);
+    post->size += post->parsed.size;
     if (post->size > post->size_max)
         refuse(post, S3_ENTITY_TOO_LARGE, "The file is larger than the form's policy allows.");
-    else if (data.size > 0)
-        s3_writer_write(post->writer, data, post_on_written, post);
+    else if (post->parsed.size > 0)
+        s3_compute(post->request, post->parsed.size, post_digest, post_on_digested, post);
     else
         post_continue(post);
+}
+
+static void post_on_piece(void *arg, const struct s3_piece *piece)
+{
+    struct post *post = arg;
+    post->piece = *piece;
+    if (check(post, piece->error))
+        s3_compute(post->request, piece->data.size, post_parse, post_on_parsed, post);
 }
 
 static void post_free(void *arg)
 {
     struct post *post = arg;
     s3_form_free(&post->form);
+    blob_unref(&post->copy);
     for (size_t kind = 0; kind < S3_CHECKSUM_KINDS; kind++)
         s3_hasher_free(&post->hashers[kind]);
 }

@@ -114,9 +114,9 @@ struct s3_writer *s3_writer_new(struct s3_request *request, struct s3_metadata *
  * error. */
 void s3_writer_write(struct s3_writer *writer, struct slice data, s3_writer_done_fn *done,
                      void *arg);
-/* Publishes the object durably, with a checksum of its data that may have the kind NONE. */
-void s3_writer_commit(struct s3_writer *writer, const struct s3_checksum *checksum,
-                      s3_writer_done_fn *done, void *arg);
+/* Publishes the object durably, with its MD5 and a checksum that may have the kind NONE. */
+void s3_writer_commit(struct s3_writer *writer, const struct s3_checksum *md5,
+                      const struct s3_checksum *checksum, s3_writer_done_fn *done, void *arg);
 /* Ends the request with the error of a writer, or of any other change to an object. */
 void s3_fail_write(struct s3_request *request, const struct vfs_result *result);
 

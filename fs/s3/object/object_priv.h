@@ -7,7 +7,7 @@
 #include "vfs/vfs_install.h"
 
 enum {
-    S3_READ_SIZE = 512 * 1024,
+    S3_READ_SIZE = 1024 * 1024,
     S3_TRIES_MAX = 32 /* of a conditional change, while the object keeps changing */
 };
 
@@ -42,7 +42,6 @@ struct s3_writer {
     struct s3_metadata *metadata;
     struct vfs_file *file; /* NULL for a directory */
     uint64_t size;
-    struct s3_hasher md5; /* of what s3_writer_write() got */
     char etag[S3_ETAG_SIZE];
     struct s3_object_checksum checksum;
     struct timespec modified;
@@ -123,8 +122,9 @@ struct s3_transfer {
     struct s3_checksum checksum;
 
     struct s3_hasher md5_hasher, hasher;
-    uint8_t *buffer;
-    uint64_t copied; /* by vfs_copy(), before any of it is digested */
+    struct blob *read; /* from the source */
+    struct slice data; /* the current piece */
+    uint64_t copied;   /* by vfs_copy(), before any of it is digested */
     bool last;
     void (*found)(void *arg, const struct vfs_result *source);
     void (*done)(void *arg);

@@ -3,6 +3,8 @@
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object_priv.h"
 
+enum { EARLY_QUOTA_CHECK_MIN = 256 * 1024 };
+
 struct put {
     struct s3_request *request;
     struct s3_metadata *metadata;
@@ -74,7 +76,7 @@ static void put_check_quota(struct put *put)
 {
     struct s3_request *request = put->request;
     uint64_t size = put->transfer->range.size;
-    if (size >= S3_PIECE_MIN && size != S3_SIZE_UNKNOWN)
+    if (size >= EARLY_QUOTA_CHECK_MIN && size != S3_SIZE_UNKNOWN)
         vfs_check_quota(s3_vfs(request), s3_object_path(request, request->key), size,
                         put_on_quota_checked, put);
     else

@@ -10,6 +10,7 @@ static void transfer_on_request_freed(void *arg)
 {
     struct s3_transfer *transfer = arg;
     vfs_close(transfer->from);
+    blob_unref(&transfer->read);
     s3_hasher_free(&transfer->md5_hasher);
     s3_hasher_free(&transfer->hasher);
 }
@@ -124,6 +125,24 @@ static void transfer_on_written(void *arg, const struct vfs_result *result)
         transfer_next(transfer);
 }
 
+static void transfer_digest(void *arg)
+{
+    struct s3_transfer *transfer = arg;
+    s3_hasher_add(&transfer->md5_hasher, transfer->data);
+    s3_hasher_add(&transfer->hasher, transfer->data);
+}
+
+static void transfer_on_digested(void *arg)
+{
+    struct s3_transfer *transfer = arg;
+    uint64_t offset = transfer->offset + transfer->size;
+    transfer->size += transfer->data.size;
+    if (transfer->copied > 0)
+        transfer_on_written(transfer, &(struct vfs_result){0});
+    else
+        vfs_write(transfer->to, offset, transfer->data, transfer_on_written, transfer);
+}
+
 static void transfer_write(struct s3_transfer *transfer, struct slice data, bool last)
 {
     transfer->last = last;
@@ -133,14 +152,11 @@ static void transfer_write(struct s3_transfer *transfer, struct slice data, bool
         s3_fail_with(transfer->request, S3_INVALID_REQUEST,
                      "A key that ends with / is a directory, and cannot hold data.");
     } else {
-        s3_hasher_add(&transfer->md5_hasher, data);
-        s3_hasher_add(&transfer->hasher, data);
-        uint64_t offset = transfer->offset + transfer->size;
-        transfer->size += data.size;
-        if (transfer->copied > 0)
-            transfer_on_written(transfer, &(struct vfs_result){0});
-        else
-            vfs_write(transfer->to, offset, data, transfer_on_written, transfer);
+        bool has_digest = transfer->md5_hasher.kind != S3_CHECKSUM_NONE ||
+                          transfer->hasher.kind != S3_CHECKSUM_NONE;
+        transfer->data = data;
+        s3_compute(transfer->request, has_digest ? data.size : 0, transfer_digest,
+                   transfer_on_digested, transfer);
     }
 }
 
@@ -161,16 +177,17 @@ static void transfer_on_read(void *arg, const struct vfs_result *result)
     else if (result->size == 0 || s3_client_gone(transfer->request))
         s3_fail(transfer->request, S3_INCOMPLETE_BODY);
     else
-        transfer_write(transfer, slice_of(transfer->buffer, result->size),
+        transfer_write(transfer, blob_slice(transfer->read),
                        transfer->size + result->size == transfer->range.size);
 }
 
 static void transfer_read(void *arg)
 {
     struct s3_transfer *transfer = arg;
-    vfs_read(transfer->from, transfer->range.offset + transfer->size, transfer->buffer,
-             min_u64(transfer->range.size - transfer->size, S3_READ_SIZE), transfer_on_read,
-             transfer);
+    blob_unref(&transfer->read);
+    vfs_read_shared(transfer->from, transfer->range.offset + transfer->size,
+                    min_u64(transfer->range.size - transfer->size, S3_READ_SIZE), &transfer->read,
+                    transfer_on_read, transfer);
 }
 
 static void transfer_next(struct s3_transfer *transfer)
@@ -225,10 +242,8 @@ void s3_transfer_run(struct s3_transfer *transfer, void (*done)(void *arg), void
     transfer->arg = arg;
     if (transfer->wanted != S3_CHECKSUM_NONE && !body_has_checksum(request, transfer->wanted))
         s3_hasher_begin(&transfer->hasher, transfer->wanted);
-    if (request->source_key) {
+    if (request->source_key)
         s3_hasher_begin(&transfer->md5_hasher, S3_CHECKSUM_MD5);
-        transfer->buffer = s3_alloc(request, min_u64(transfer->range.size + 1, S3_READ_SIZE));
-    }
     if (request->source_key && transfer->range.size == 0)
         transfer_end(transfer);
     else if (request->source_key && transfer->to && transfer->range.size > VFS_SMALL_MAX)

@@ -73,7 +73,6 @@ static void writer_on_request_freed(void *arg)
 {
     struct s3_writer *writer = arg;
     vfs_close(writer->file);
-    s3_hasher_free(&writer->md5);
 }
 
 struct s3_writer *s3_writer_alloc(struct s3_request *request, struct s3_metadata *metadata)
@@ -267,20 +266,14 @@ void s3_writer_write(struct s3_writer *writer, struct slice data, s3_writer_done
         face->after(face->arg, 0, writer_on_data_for_directory, writer);
         return;
     }
-    if (writer->md5.kind == S3_CHECKSUM_NONE)
-        s3_hasher_begin(&writer->md5, S3_CHECKSUM_MD5);
-    s3_hasher_add(&writer->md5, data);
     vfs_write(writer->file, writer->size, data, writer_on_written, writer);
     writer->size += data.size;
 }
 
-void s3_writer_commit(struct s3_writer *writer, const struct s3_checksum *checksum,
-                      s3_writer_done_fn *done, void *arg)
+void s3_writer_commit(struct s3_writer *writer, const struct s3_checksum *md5,
+                      const struct s3_checksum *checksum, s3_writer_done_fn *done, void *arg)
 {
     writer->checksum.sum = *checksum;
-    if (writer->md5.kind == S3_CHECKSUM_NONE)
-        s3_hasher_begin(&writer->md5, S3_CHECKSUM_MD5);
-    struct s3_checksum md5 = s3_hasher_end(&writer->md5);
-    s3_hex_encode(slice_of(md5.bytes, S3_MD5_SIZE), writer->etag);
+    s3_hex_encode(slice_of(md5->bytes, S3_MD5_SIZE), writer->etag);
     s3_writer_publish(writer, done, arg);
 }

@@ -1,0 +1,107 @@
+/* connection: one client's connection to the HTTP or the S3 server.
+ *
+ * Each connection has its own instance of libmicrohttpd, so that it can change threads. The node's
+ * loop runs it for headers and small bodies. For each piece of a body over 32 KiB, the loop lends
+ * it to a bulk thread, which does the socket calls, the TLS and the copying.
+ *
+ * A server sees none of that: its handlers run on the loop, and get and give bodies as blobs. */
+#ifndef TOYSTORE_FS_HTTP_CONNECTION_H
+#define TOYSTORE_FS_HTTP_CONNECTION_H
+
+#include <toystore/toystore.h>
+
+#include <gnutls/abstract.h>
+#include <microhttpd.h>
+#include <sys/socket.h>
+
+#include "base/blob.h"
+
+struct connection;
+
+/* The size of each piece of a request's body but the last. The file layer stores such a piece as a
+ * chunk without copying it. */
+enum { CONNECTION_PIECE_SIZE = 1 << 20 };
+
+struct request_line {
+    const char *method, *version;
+    const char *target; /* as it was sent */
+    const char *path;   /* decoded, and without the query */
+};
+
+enum pull_result {
+    PULL_PIECE,
+    PULL_WAIT, /* the handler is called again after connection_resume() */
+    PULL_END,  /* of a response of unknown size */
+    PULL_BROKEN
+};
+
+/* `request` is the result of `on_headers`. */
+struct request_handlers {
+    void *(*on_headers)(void *server, struct connection *connection,
+                        const struct request_line *line);
+    /* Called after `on_headers` and after the end of the body, and again whenever it has called
+     * connection_wait() and is resumed. It may queue a response. If it does neither the first time,
+     * libmicrohttpd sends "100 Continue", and takes no response until the body has ended. */
+    enum MHD_Result (*on_step)(void *request);
+    /* Returns true if the next piece of the body may be received; if not, it is asked again after
+     * connection_resume(). */
+    bool (*has_room)(void *request);
+    /* Takes over a piece of the body. Returns false to close the connection. */
+    bool (*on_piece)(void *request, struct blob *piece);
+    /* Gives up the next piece of a connection_response(), which must not be empty. */
+    enum pull_result (*on_pull)(void *request, struct blob **ret);
+    /* Reports bytes of pieces as they are transferred. */
+    void (*on_transferred)(void *request, size_t sent, size_t received);
+    /* The last call: the response has been sent, or the connection is closed. */
+    void (*on_ended)(void *request);
+};
+
+struct connection_config {
+    gnutls_certificate_retrieve_function3 *certificate; /* for HTTPS; NULL: plain HTTP */
+    size_t memory; /* per connection, for the headers and for each read from the socket */
+    const struct request_handlers *handlers;
+    void *server;
+};
+
+/* ---- for a server, between `on_headers` and `on_ended` ---- */
+
+/* Returns libmicrohttpd's connection, for the request's headers and for queueing the response. It
+ * is not available while a body is transferred, except inside `on_step`. */
+struct MHD_Connection *connection_library(const struct connection *connection);
+/* Returns a response whose body comes from `on_pull`. `size` may be MHD_SIZE_UNKNOWN. */
+struct MHD_Response *connection_response(struct connection *connection, uint64_t size);
+/* Returns a response that announces `size` bytes but has none, for HEAD. Another method gets
+ * `on_pull`, which may break off. */
+struct MHD_Response *connection_head_response(struct connection *connection, uint64_t size);
+/* Suspends the request until connection_resume(). Call it only in `on_step`. */
+void connection_wait(struct connection *connection);
+/* Continues the request from a timer, if it waits. */
+void connection_resume(struct connection *connection);
+/* Keeps the socket open for a while after the response, and discards its input. Use it for a
+ * response that is sent before the request's body was read. Closing at once would reset the
+ * connection, and the client would lose the response. Call it only in `on_step`. */
+void connection_linger(struct connection *connection);
+
+/* ---- for the listener ---- */
+
+/* `lingering_fd` is a duplicate of the socket, which the callee owns, or -1. */
+typedef void connection_closed_fn(void *arg, int lingering_fd);
+
+/* Returns false if libmicrohttpd lacks a feature that `config` needs. */
+bool connection_is_supported(const struct connection_config *config);
+/* Serves the accepted socket `fd`, which it takes over. After the socket has been closed, it frees
+ * itself and calls `on_closed`. Returns NULL if it lacks a descriptor. `config` must outlive it. */
+struct connection *connection_open(struct toystore *node, const struct connection_config *config,
+                                   int fd, const struct sockaddr_storage *client,
+                                   connection_closed_fn *on_closed, void *arg);
+/* Returns the socket, or -1 while a bulk thread may close it. */
+int connection_socket(const struct connection *connection);
+/* Returns how long the connection has been without a request, or 0 during one. */
+uint64_t connection_idle_ns(const struct connection *connection, uint64_t now_ns);
+/* Closes the connection from a timer if it has been silent for too long. */
+void connection_check_timeout(struct connection *connection);
+/* Ends the request and frees the connection, without calling `on_closed`. Call it only after the
+ * node has been freed. */
+void connection_abandon(struct connection *connection);
+
+#endif
