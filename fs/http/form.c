@@ -2,6 +2,8 @@
 #include "http/exchange.h"
 #include "http/fields.h"
 
+#include "base/bulk.h"
+#include "node_offload.h"
 #include "rules/key.h"
 
 #include <stdlib.h>
@@ -32,17 +34,49 @@ static void form_store(struct exchange *exchange, struct slice key, struct slice
     free(text);
 }
 
+struct form {
+    struct exchange *exchange;
+    char *type; /* NULL: the request cannot be a form */
+    struct fields fields;
+    struct blob *value; /* a copy that the file layer can keep */
+};
+
+static void form_decode(void *arg)
+{
+    struct form *form = arg;
+    if (form->type)
+        fields_read(slice_str(form->type), blob_slice(form->exchange->body), &form->fields);
+    form->value = bulk_copy(buf_slice(&form->fields.value));
+}
+
+static void form_on_decoded(void *arg)
+{
+    struct form *form = arg;
+    struct exchange *exchange = form->exchange;
+    const struct fields *fields = &form->fields;
+    if (exchange_returned(exchange)) {
+        if (fields->malformed || fields->key.size == 0 || !fields->has_value)
+            reply_problem(exchange, 400, "POST / needs a form with the fields key and value%s",
+                          fields->malformed ? ", each once and well-formed" : "");
+        else
+            form_store(exchange, buf_slice(&fields->key), blob_slice(form->value));
+        if (exchange->response)
+            exchange_wake(exchange);
+    }
+    fields_free(&form->fields);
+    blob_unref(&form->value);
+    free(form->type);
+    free(form);
+}
+
 void form_serve(struct exchange *exchange)
 {
     const char *type = exchange_header(exchange, "Content-Type");
-    struct fields fields = {.malformed = false};
+    struct form *form = base_alloc(sizeof *form);
+    form->exchange = exchange;
     if (exchange->path[0] == '\0' && type && exchange->body)
-        fields_read(slice_str(type), blob_slice(exchange->body), &fields);
-    if (fields.malformed || fields.key.size == 0 || !fields.has_value) {
-        reply_problem(exchange, 400, "POST / needs a form with the fields key and value%s",
-                      fields.malformed ? ", each once and well-formed" : "");
-    } else {
-        form_store(exchange, buf_slice(&fields.key), buf_slice(&fields.value));
-    }
-    fields_free(&fields);
+        form->type = base_string(slice_str(type));
+    exchange_call(exchange);
+    node_compute(http_node(exchange->http), blob_slice(exchange->body).size, form_decode,
+                 form_on_decoded, form);
 }

@@ -1,7 +1,6 @@
 /* The lifetime of an exchange, and the resources that its handler gets from it. */
 #include "s3/exchange.h"
 
-#include "base/bulk.h"
 #include "node_offload.h"
 
 #include <inttypes.h>
@@ -208,38 +207,10 @@ void s3_recheck_key(struct s3_request *request, void (*done)(void *arg), void *a
     s3_exchange_schedule(exchange);
 }
 
-struct computation {
-    struct job job;
-    void (*run)(void *arg), (*done)(void *arg);
-    void *arg;
-};
-
-static void computation_run(struct job *job)
-{
-    const struct computation *computation = container_of(job, struct computation, job);
-    computation->run(computation->arg);
-}
-
-static void computation_on_done(struct job *job)
-{
-    struct computation *computation = container_of(job, struct computation, job);
-    if (!job->cancelled) /* else the node stops, and the request stays interrupted */
-        computation->done(computation->arg);
-    free(computation);
-}
-
 void s3_compute(struct s3_request *request, size_t size, void (*run)(void *arg),
                 void (*done)(void *arg), void *arg)
 {
-    if (!is_bulk(size)) {
-        run(arg);
-        done(arg);
-        return;
-    }
-    struct computation *computation = base_alloc(sizeof *computation);
-    *computation =
-        (struct computation){{.run = computation_run, .done = computation_on_done}, run, done, arg};
-    node_offload(s3_exchange_of(request)->server->node, &computation->job);
+    node_compute(s3_exchange_of(request)->server->node, size, run, done, arg);
 }
 
 bool s3_client_gone(const struct s3_request *request)

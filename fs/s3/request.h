@@ -164,8 +164,7 @@ typedef void s3_piece_fn(void *arg, const struct s3_piece *piece);
  * Publish nothing before `last`. "100 Continue" is sent at the first call. A request may be ended
  * without reading all of its body. */
 void s3_body_read(struct s3_request *request, s3_piece_fn *done, void *arg);
-/* Calls `run`, which processes `size` bytes, and then `done`. For more than 32 KiB, `run` is called
- * on a bulk thread, and may use only the handler's own data. Otherwise both are called at once. */
+/* Like node_compute(), for bytes of an object. The request must not end before `done`. */
 void s3_compute(struct s3_request *request, size_t size, void (*run)(void *arg),
                 void (*done)(void *arg), void *arg);
 

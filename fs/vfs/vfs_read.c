@@ -130,16 +130,24 @@ static void read_next(struct vfs_call *call)
             min_u64(position->size - call->result.size, VFS_PIECE_SIZE), read_on_piece, call);
 }
 
+static struct blob *find_large(struct iovec piece)
+{
+    return is_bulk(piece.iov_len) ? bulk_find(slice_of(piece.iov_base, piece.iov_len)) : NULL;
+}
+
+/* Returns the answer's first piece if it can be shared, and else a copy of all before such a one. */
 static struct blob *share_or_join(const struct fs_answer *answer)
 {
     const struct iovec *iov = answer->iov;
-    struct blob *shared = answer->iov_count > 0 && is_bulk(iov[0].iov_len)
-                              ? bulk_find(slice_of(iov[0].iov_base, iov[0].iov_len))
-                              : NULL;
-    if (shared != NULL)
+    struct blob *shared = NULL;
+    size_t count = 0, size = 0;
+    while (count < answer->iov_count && (shared = find_large(iov[count])) == NULL)
+        size += iov[count++].iov_len;
+    if (shared != NULL && size == 0)
         return shared;
-    struct blob *joined = bulk_new(answer->size);
-    for (size_t i = 0, at = 0; i < answer->iov_count; at += iov[i++].iov_len)
+    blob_unref(&shared);
+    struct blob *joined = bulk_new(size);
+    for (size_t i = 0, at = 0; i < count; at += iov[i++].iov_len)
         memcpy(joined->data + at, iov[i].iov_base, iov[i].iov_len);
     return joined;
 }

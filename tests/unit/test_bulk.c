@@ -131,6 +131,21 @@ static void only_the_end_of_a_buffer_is_extended(void **state)
     blob_unref(&request);
 }
 
+static void only_a_slice_that_fills_its_buffer_is_whole(void **state)
+{
+    (void)state;
+    struct blob *fitting = filled(LARGE, 'a');
+    struct blob *roomy = filled(2 * (size_t)LARGE, 'b');
+    bulk_narrow(slice_of(roomy->data, LARGE));
+    assert_null(bulk_find_whole(slice_of(roomy->data, LARGE)));
+    assert_null(bulk_find_whole(slice_of(fitting->data, LARGE - 1)));
+    struct blob *found = bulk_find_whole(blob_slice(fitting));
+    assert_true(found != NULL && found->data == fitting->data && found->size == LARGE);
+    blob_unref(&found);
+    blob_unref(&roomy);
+    blob_unref(&fitting);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -139,6 +154,7 @@ int main(void)
         cmocka_unit_test(a_checksum_is_kept_only_for_the_same_bytes),
         cmocka_unit_test(only_the_first_message_gets_the_padding),
         cmocka_unit_test(only_the_end_of_a_buffer_is_extended),
+        cmocka_unit_test(only_a_slice_that_fills_its_buffer_is_whole),
         cmocka_unit_test(trimming_leaves_buffers_in_use),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

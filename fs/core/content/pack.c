@@ -1,6 +1,8 @@
 /* pack: copies small pieces of data into chunks (see content/pack.h). */
 #include "fs/core/content/pack.h"
 
+#include "base/bulk.h"
+
 enum {
     PACKED_PIECES = 16,         /* a segment with fewer pieces is uploaded as it is */
     PACKED_MAX = 16 << 20,      /* bytes of one file that may wait to be packed */
@@ -18,14 +20,33 @@ static void send_open_chunk(struct pack *pack)
     pack->open = NULL;
 }
 
+/* Returns a segment that is filled by the extent's bytes where they are, or NULL if those are few,
+ * or would keep a much larger buffer alive. */
+static struct segment *segment_in_place(const struct extent *extent)
+{
+    const struct segment *from = extent->segment;
+    struct blob *bytes = is_bulk(extent->size) && extent->size >= from->capacity / 2
+                             ? bulk_find(slice_of(from->data + extent->start, extent->size))
+                             : NULL;
+    struct segment *segment = bytes != NULL ? segment_new(0) : NULL;
+    if (segment != NULL)
+        segment_set_buffer(segment, bytes);
+    return segment;
+}
+
 void pack_add(struct pack *pack, struct extent *extent)
 {
+    size_t capacity = max_size(min_size(pack->bytes, CHUNK_SIZE_MAX), extent->size);
     if (pack->open && pack->open->size + extent->size > pack->open->capacity)
         send_open_chunk(pack);
+    if (pack->open == NULL && capacity == extent->size)
+        pack->open = segment_in_place(extent);
     if (pack->open == NULL)
-        pack->open = segment_new(max_size(min_size(pack->bytes, CHUNK_SIZE_MAX), extent->size));
+        pack->open = segment_new(capacity);
     struct segment *to = pack->open;
-    memcpy(to->data + to->size, extent->segment->data + extent->start, extent->size);
+    const uint8_t *bytes = extent->segment->data + extent->start;
+    if (to->data + to->size != bytes)
+        memcpy(to->data + to->size, bytes, extent->size);
     segment_unref(extent->segment);
     extent->segment = segment_ref(to);
     extent->start = to->size;

@@ -4,12 +4,12 @@
 . "$(dirname "$0")/../lib.sh"
 
 url=http://127.0.0.1:8001
-connections=256 # CONNECTIONS in fs/http/clients.h: more wait
+connections=256 # CONNECTIONS_MAX in fs/http/listener.c: more wait
 start_node 1 --http 8001
 wait_for 20 settled 1 1 || die "node 1 does not come up"
 descriptors() { ls "/proc/${pid_of[1]}/fd" | wc -l; }
 alone=$(descriptors)
-full() { [ "$(descriptors)" -ge $((alone + connections)) ]; }
+full() { [ "$(descriptors)" -ge $((alone + 2 * connections)) ]; } # each has a socket and an epoll instance
 empty() { [ "$(descriptors)" -le $((alone + 5)) ]; }
 answers_within() { curl -sf --max-time "$1" -o /dev/null "$url/.toystore/status"; }
 
