@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # Large files pass through bulk threads, not through the event loops, and arrive whole: with TLS,
-# compressed, erasure-coded and through S3, and while a node is paused or stops. tests/run --all also
-# runs this under ThreadSanitizer.
+# compressed, erasure-coded and through S3, and while a node is paused or stops.
 # shellcheck source=tests/system/classes/common.sh
 . "$(dirname "$0")/common.sh"
-export TSAN_OPTIONS="suppressions=$system_tests/../unit/tsan.supp ${TSAN_OPTIONS:-}"
+# shellcheck source=tests/system/lib/threads.sh
+. "$system_tests/lib/threads.sh"
 secret_file=$work/secret size_mib=16
 (umask 077 && command toystore secret >"$secret_file")
 options+=(--secret-file "$secret_file")
 
+for i in 1 2 3 4; do count_loop_bytes "$i"; done
 start_s3_cluster 4 "${options[@]}"
 ts 1 config stripe 2 >/dev/null || die "no stripe"
 wait_for 60 settled 1 4 || die "the stripe does not settle"
@@ -47,6 +48,10 @@ done
 for name in reader 1 2 3 4; do
     wait_for 10 loop_stays_below "$name" $((size_mib / 2)) || fail "the loop of $name has moved the data"
 done
+for i in 1 2 3 4; do
+    bytes=$(od -An -tu8 "$work/loop$i")
+    ((bytes > 0 && bytes < size_mib * MIB / 2)) || fail "the loop of node $i has sent, received or copied $bytes bytes"
+done
 for name in reader 1; do
     nice_values=$(ps -L -o nice= "${pid_of[$name]}" | sort -nu | xargs)
     [ "$nice_values" = "$({ nice && nice -n 5 nice; } | uniq | xargs)" ] || fail "the threads of $name have the nice values $nice_values"
@@ -81,4 +86,4 @@ for name in writer reader; do
     unset "pid_of[$name]"
 done
 for i in 1 2 4; do stop_node "$i" || fail "node $i ends with status $?"; done
-! grep -h -m 1 -A 40 'ThreadSanitizer' "$work"/*.log || fail "a sanitizer has found an error"
+no_sanitizer_report

@@ -1,18 +1,15 @@
 #!/usr/bin/env bash
 # Large bodies of HTTP and S3 pass through bulk threads, not through the event loop, and arrive whole,
-# with and without TLS. A node stops cleanly while it transfers some. tests/run --all also runs this
-# under ThreadSanitizer.
+# with and without TLS. A node stops cleanly while it transfers some.
 # shellcheck source=tests/system/s3/lib.sh
 . "$(dirname "$0")/../s3/lib.sh"
-export TSAN_OPTIONS="suppressions=$system_tests/../unit/tsan.supp ${TSAN_OPTIONS:-}"
+# shellcheck source=tests/system/lib/threads.sh
+. "$system_tests/lib/threads.sh"
 
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=s3 -days 2 \
     -addext "subjectAltName=IP:$(host 2)" -keyout "$work/key.pem" -out "$work/ca.pem" 2>/dev/null
 cat "$work/ca.pem" "$work/key.pem" >"$work/s3.pem"
-for i in 1 2; do
-    within[$i]="env LD_PRELOAD=$BUILD/tests/system/http/libloop_bytes.so LOOP_BYTES=$work/loop$i"
-    within[$i]+=" ASAN_OPTIONS=verify_asan_link_order=0"
-done
+for i in 1 2; do count_loop_bytes "$i"; done
 start_s3_cluster 1 --http "$(host 1):8001"
 start_s3_node 2 --s3-cert "$work/s3.pem"
 wait_for 30 settled 2 2 || die "node 2 does not join"
@@ -21,4 +18,4 @@ python3 "$(dirname "$0")/large_bodies.py" "$work" "$(host 1)" "$(host 2)" "${pid
 wait "${pid_of[1]}" || fail "node 1 ends with status $?"
 unset "pid_of[1]"
 stop_node 2 || fail "node 2 ends with status $?"
-! grep -h -m 1 -A 40 'Sanitizer' "$work"/*.log || fail "a sanitizer has found an error"
+no_sanitizer_report

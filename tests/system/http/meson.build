@@ -1,7 +1,5 @@
 foreach name : ['alerts', 'http', 'http_crowd', 'http_tree', 'http_versions', 'metrics', 'page']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
-shared_module('loop_bytes', 'loop_bytes.c', name_prefix: 'lib', dependencies: dependency('dl'),
-  c_args: ['-fno-builtin', '-U_FORTIFY_SOURCE'], override_options: ['b_sanitize=none'])
 test('http_large_bodies', bash, args: [files('large_bodies.sh')], suite: ['system', 'threads'], timeout: 400,
   env: system_env)
