@@ -1,14 +1,16 @@
 """large.py BUILD WORK [options]: measures and prints the table of tests/bench/large."""
 
 import argparse
+import functools
 import os
+import pathlib
 import statistics
 import subprocess
 import time
 import zlib
 
 from large_cluster import Cluster, Link, run
-from s3client import Client, b64
+from s3client import Client, b64, sha256
 
 DELAY_MS = 10
 THIRD_COPY_S = 0.2  # it is written after the reply
@@ -118,12 +120,35 @@ def measure_stat(cluster):
     note(cluster, "stat beside a large write, 99th percentile, ms", 1000 * sorted(took)[len(took) * 99 // 100])
 
 
+def timed(action):
+    """Returns the seconds that action() takes."""
+    began = time.perf_counter()
+    action()
+    return time.perf_counter() - began
+
+
+def measure_medium(cluster):
+    """These files are just large enough for the bulk threads, and so pay most for waking them."""
+    directory, count, data = f"data/{time.monotonic_ns()}", options.mib, os.urandom(100_000)
+    os.makedirs(f"{cluster.writer}/{directory}")
+    written, read = ([pathlib.Path(mount, directory, str(i)) for i in range(count)]
+                     for mount in (cluster.writer, cluster.reader))
+    note(cluster, "create files of 100 KB, /s", count / timed(lambda: [path.write_bytes(data) for path in written]))
+    note(cluster, "read files of 100 KB, /s", count / timed(lambda: [path.read_bytes() for path in read]))
+
+
 def measure_s3(cluster):
     client, mib = Client(cluster.s3_address), max(options.mib // 4, 1)
     body, path = os.urandom(mib << 20), f"/data/{time.monotonic_ns()}"
     headers = {"x-amz-checksum-crc32": b64(zlib.crc32(body).to_bytes(4, "big"))}
-    with_loops(cluster, None, "S3 PUT", mib, lambda: client.request("PUT", path, body=body, headers=headers).expect(200))
-    assert with_loops(cluster, None, "S3 GET", mib, lambda: client.request("GET", path).expect(200)).body == body
+    target, headers, _ = client.sign("PUT", path, headers=headers, payload=sha256(body))
+    replies = []
+    for method, request in (("PUT", lambda: replies.append(client.send("PUT", target, headers, body))),
+                            ("GET", lambda: replies.append(client.request("GET", path)))):
+        seconds = with_loops(cluster, None, f"S3 {method}", mib, functools.partial(timed, request))
+        note(cluster, f"S3 {method} of {mib} MiB, MiB/s", mib / seconds)
+        replies[-1].expect(200)
+    assert replies[-1].body == body
 
 
 def measure_idle(clusters):
@@ -141,6 +166,7 @@ def plain():
     measure_files(clusters, "", [options.mib, options.mib // 8 or 1])
     in_turns(clusters, measure_fsync)
     in_turns(clusters, measure_stat)
+    in_turns(clusters, measure_medium)
     for cluster in clusters:
         cluster.ask("key", "add", "bench", "--import")
     in_turns(clusters, measure_s3)
