@@ -135,7 +135,8 @@ static struct blob *find_large(struct iovec piece)
     return is_bulk(piece.iov_len) ? bulk_find(slice_of(piece.iov_base, piece.iov_len)) : NULL;
 }
 
-/* Returns the answer's first piece if it can be shared, and else a copy of all before such a one. */
+/* Returns the answer's first piece if it can be shared, and else a copy of all before such a one.
+ */
 static struct blob *share_or_join(const struct fs_answer *answer)
 {
     const struct iovec *iov = answer->iov;
