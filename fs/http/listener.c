@@ -4,10 +4,12 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 enum {
-    CONNECTIONS_MAX = 256, /* further ones wait in the listen queue */
+    CONNECTIONS_MAX = 256,    /* further ones wait in the listen queue */
+    DESCRIPTORS_PER_SLOT = 8, /* a connection has two, so two servers leave the store half */
     ACCEPTS_A_TURN = 16,
     CHECK_MS = 500,
     CHECK_FULL_MS = 10,  /* at the connection limit */
@@ -86,7 +88,7 @@ static void set_accepting(struct listener *listener, bool is_accepting)
 
 static void schedule_check(struct listener *listener)
 {
-    unsigned ms = listener->client_count == CONNECTIONS_MAX ? CHECK_FULL_MS : CHECK_MS;
+    unsigned ms = listener->client_count == listener->clients_max ? CHECK_FULL_MS : CHECK_MS;
     if (listener->timer && ms == CHECK_MS)
         return;
     if (listener->timer)
@@ -135,7 +137,7 @@ static void listener_on_readable(void *arg, int fd)
     int error = 0;
     (void)fd;
     for (int i = 0; i < ACCEPTS_A_TURN && error == 0; i++)
-        error = listener->client_count < CONNECTIONS_MAX ? accept_client(listener) : -EMFILE;
+        error = listener->client_count < listener->clients_max ? accept_client(listener) : -EMFILE;
     if (error == -EMFILE || error == -ENFILE || error == -ENOBUFS || error == -ENOMEM)
         set_accepting(listener, false);
     schedule_check(listener);
@@ -165,7 +167,7 @@ static void signal_hangups(const struct listener *listener)
 static void listener_on_timer(void *arg)
 {
     struct listener *listener = arg;
-    bool is_full = listener->client_count == CONNECTIONS_MAX;
+    bool is_full = listener->client_count == listener->clients_max;
     uint64_t now_ns = toystore_now_ns();
     listener->timer = 0;
     signal_hangups(listener);
@@ -243,6 +245,13 @@ static int listen_at(const struct sockaddr_storage *at)
     return error;
 }
 
+static unsigned allowed_connections(void)
+{
+    struct rlimit files = {.rlim_cur = RLIM_INFINITY};
+    getrlimit(RLIMIT_NOFILE, &files);
+    return (unsigned)min_u64(max_u64(files.rlim_cur / DESCRIPTORS_PER_SLOT, 1), CONNECTIONS_MAX);
+}
+
 int listener_start(struct listener *listener, struct toystore *node,
                    const struct listener_address *address, const struct connection_config *config,
                    char *error, size_t error_size)
@@ -256,7 +265,8 @@ int listener_start(struct listener *listener, struct toystore *node,
                  fd == -EACCES ? "; a port below 1024 needs CAP_NET_BIND_SERVICE" : "");
         return fd;
     }
-    *listener = (struct listener){.node = node, .config = *config, .fd = fd};
+    *listener = (struct listener){
+        .node = node, .config = *config, .fd = fd, .clients_max = allowed_connections()};
     list_init(&listener->clients);
     list_init(&listener->lingering);
     set_accepting(listener, true);

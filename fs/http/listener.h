@@ -23,7 +23,7 @@ struct listener {
     bool is_accepting;
     uint64_t timer;
     struct list clients, lingering;
-    unsigned client_count, lingering_count;
+    unsigned client_count, clients_max, lingering_count;
 };
 
 /* Starts listening at `address` and serving HTTP on the node's loop. Returns 0, or a negative errno

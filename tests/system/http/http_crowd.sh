@@ -7,7 +7,7 @@ url=http://127.0.0.1:8001
 connections=256 # CONNECTIONS_MAX in fs/http/listener.c: more wait
 start_node 1 --http 8001
 wait_for 20 settled 1 1 || die "node 1 does not come up"
-descriptors() { ls "/proc/${pid_of[1]}/fd" | wc -l; }
+descriptors() { ls "/proc/${pid_of[${1:-1}]}/fd" | wc -l; }
 alone=$(descriptors)
 full() { [ "$(descriptors)" -ge $((alone + 2 * connections)) ]; } # each has a socket and an epoll instance
 empty() { [ "$(descriptors)" -le $((alone + 5)) ]; }
@@ -16,7 +16,7 @@ answers_within() { curl -sf --max-time "$1" -o /dev/null "$url/.toystore/status"
 crowd() { # REQUEST: 300 connections send it, and wait
     local fd
     for _ in {1..300}; do
-        exec {fd}<>/dev/tcp/127.0.0.1/8001 && printf '%b' "$1" >&$fd || exit 1
+        exec {fd}<>"/dev/tcp/127.0.0.1/${port:-8001}" && printf '%b' "$1" >&$fd || exit 1
     done
     touch "$work/sent"
     exec sleep 60
@@ -59,3 +59,15 @@ client.sendall(b"GET /.toystore/health HTTP/1.1\r\nHost: localhost\r\n\r\n")
 client.shutdown(socket.SHUT_WR)
 print(client.makefile().read())') || fail "a connection does not end that its client has closed"
 [[ $answer == *well* ]] || fail "whoever closes his side is not answered: $answer"
+
+# With few descriptors, a crowd leaves the store its share.
+within[2]="prlimit --nofile=400"
+start_node 2 --http 8002 --seed "$(host 2)" --cluster small
+wait_for 20 settled 2 1 || die "node 2 does not come up"
+port=8002 crowd 'PUT /slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n' &
+pid_of[slow]=$!
+has_descriptors() { [ "$(descriptors 2)" -ge "$1" ]; }
+wait_for 10 has_descriptors 100 || die "the crowd does not get in"
+head -c 100000 /dev/urandom >"$work/value"
+ts 2 put beside <"$work/value" || fail "the node cannot store a file beside the crowd"
+! has_descriptors 200 || fail "the crowd has got $(descriptors 2) of 400 descriptors"

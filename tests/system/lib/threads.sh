@@ -2,7 +2,7 @@
 # For the tests of the bulk threads, which tests/run --all also runs under ThreadSanitizer. Source it
 # after lib.sh.
 export TSAN_OPTIONS="suppressions=$system_tests/../unit/tsan.supp ${TSAN_OPTIONS:-}"
-if [ -e "$BUILD/tests/system/libvisible_close.so" ]; then
+if grep -q libtsan "$BUILD/fs/toystored"; then
     export LD_PRELOAD=$BUILD/tests/system/libvisible_close.so
 fi
 

@@ -123,6 +123,18 @@ void payload_free(struct store_payload *payload)
         blob_unref(&payload->shards[i]);
 }
 
+/* Returns true if `packed` names the view of this attempt. A retry then needs no copy of the value,
+ * of which many would pile up behind a replica that does not read. */
+static bool is_packed_for(const struct store_payload *payload, const struct quorum_call *call)
+{
+    struct buf head = {0};
+    transfer_pack_head(&head, transfer_head(call));
+    bool is_same = payload->packed->size >= head.size &&
+                   memcmp(payload->packed->data, head.blob->data, head.size) == 0;
+    buf_free(&head);
+    return is_same;
+}
+
 void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_done_fn *answered)
 {
     struct blob *params = NULL;
@@ -132,10 +144,11 @@ void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_
         params = blob_ref(payload->packed);
         break;
     case PAYLOAD_VALUE:
-        params = !payload->sent ? blob_ref(payload->packed)
-                                : transfer_pack(transfer_head(call),
-                                                &(struct transfer_item){.key = call->key,
-                                                                        .record = payload->record});
+        params = is_packed_for(payload, call)
+                     ? blob_ref(payload->packed)
+                     : transfer_pack(
+                           transfer_head(call),
+                           &(struct transfer_item){.key = call->key, .record = payload->record});
         break;
     case PAYLOAD_LINK:
         params = RPC_PARAMS(link_request, {.view = call->view,
@@ -148,7 +161,6 @@ void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_
     case PAYLOAD_SHARDS:
         break;
     }
-    payload->sent = true;
     quorum_begin_request(call, payload->kind == PAYLOAD_LINK ? METHOD_LINK : METHOD_TRANSFER,
                          params, answered);
 }

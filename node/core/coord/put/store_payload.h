@@ -14,7 +14,6 @@ struct store_payload {
     struct blob *source; /* of a link: the key of the chunk that it shares */
     struct blob *head;   /* of a value with a body, for witnesses; NULL until one is sent it */
     struct blob *shards[ELECTORATE_MAX]; /* those of struct encoded_value */
-    bool sent;                           /* `packed` was used for an attempt */
 };
 
 /* Packs the request, whose value has been encoded. `call` has its key and partition. */
