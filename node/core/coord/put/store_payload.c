@@ -22,12 +22,13 @@ static struct transfer_request transfer_head(const struct quorum_call *call)
 /* Encodes a Transfer around the record's value; its item has the fields of transfer_item. A large
  * value thus goes from the writer's buffer to the sockets, and to this node's own disk. */
 static struct blob *pack_transfer(const struct quorum_call *call, const struct record *record,
-                                  struct slice *ret_record)
+                                  size_t *ret_item_offset, struct slice *ret_record)
 {
     struct slice value = record->reg.version.value;
     struct buf out = {0};
     buf_reserve(&out, 1024);
     transfer_pack_head(&out, transfer_head(call));
+    *ret_item_offset = out.size;
     pack_array(&out, 3);
     pack_bytes(&out, call->key);
     size_t begun = pack_bytes_begin(&out);
@@ -45,7 +46,7 @@ static void set_record(struct store_payload *payload, const struct quorum_call *
                        const struct record *record)
 {
     blob_unref(&payload->packed);
-    payload->packed = pack_transfer(call, record, &payload->record);
+    payload->packed = pack_transfer(call, record, &payload->item_offset, &payload->record);
 }
 
 /* It has the era of its attempt: the replicas may have collected the partition since the last one,
@@ -123,16 +124,23 @@ void payload_free(struct store_payload *payload)
         blob_unref(&payload->shards[i]);
 }
 
-/* Returns true if `packed` names the view of this attempt. A retry then needs no copy of the value,
- * of which many would pile up behind a replica that does not read. */
-static bool is_packed_for(const struct store_payload *payload, const struct quorum_call *call)
+/* Copies the value only if its message names another view than this attempt. A copy for each retry
+ * would pile up behind a replica that does not read. */
+static void update_view(struct store_payload *payload, const struct quorum_call *call)
 {
     struct buf head = {0};
+    struct blob *old = payload->packed;
     transfer_pack_head(&head, transfer_head(call));
-    bool is_same = payload->packed->size >= head.size &&
-                   memcmp(payload->packed->data, head.blob->data, head.size) == 0;
+    if (!slice_equal(buf_slice(&head), slice_of(old->data, payload->item_offset))) {
+        struct slice item =
+            slice_of(old->data + payload->item_offset, old->size - payload->item_offset);
+        payload->packed = bulk_insert(buf_slice(&head), head.size, item);
+        payload->item_offset = head.size;
+        payload->record.data =
+            payload->packed->data + head.size + (payload->record.data - item.data);
+        blob_unref(&old);
+    }
     buf_free(&head);
-    return is_same;
 }
 
 void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_done_fn *answered)
@@ -144,11 +152,8 @@ void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_
         params = blob_ref(payload->packed);
         break;
     case PAYLOAD_VALUE:
-        params = is_packed_for(payload, call)
-                     ? blob_ref(payload->packed)
-                     : transfer_pack(
-                           transfer_head(call),
-                           &(struct transfer_item){.key = call->key, .record = payload->record});
+        update_view(payload, call);
+        params = blob_ref(payload->packed);
         break;
     case PAYLOAD_LINK:
         params = RPC_PARAMS(link_request, {.view = call->view,
@@ -182,12 +187,13 @@ static void send_shard(struct core *core, const struct store_payload *payload,
 {
     struct record record = *whole;
     struct slice encoded;
+    size_t item_offset;
     int point = view_point(core, call->tally.electorate.members[member]);
     if (point < 0) /* it has left since this attempt began, which will end as stale */
         return;
     struct blob *shard = shard_at(payload, whole, (uint8_t)point);
     record.reg.version.value = blob_slice(shard);
-    quorum_send_one(core, call, member, pack_transfer(call, &record, &encoded));
+    quorum_send_one(core, call, member, pack_transfer(call, &record, &item_offset, &encoded));
     blob_unref(&shard);
 }
 

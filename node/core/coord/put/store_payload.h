@@ -9,7 +9,8 @@ struct store_payload {
     enum { PAYLOAD_TOMBSTONE, PAYLOAD_VALUE, PAYLOAD_SHARDS, PAYLOAD_LINK } kind;
     struct op_id name;
     uint64_t time_us;    /* when it was made, or deleted */
-    struct blob *packed; /* contains `record`; of a value, it is the first Transfer */
+    struct blob *packed; /* contains `record`; of a value, it is the Transfer */
+    size_t item_offset;  /* in `packed`, behind the view */
     struct slice record; /* encoded; for shards, with the whole value; for a link, empty */
     struct blob *source; /* of a link: the key of the chunk that it shares */
     struct blob *head;   /* of a value with a body, for witnesses; NULL until one is sent it */
