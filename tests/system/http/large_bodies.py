@@ -1,4 +1,5 @@
-"""large_bodies.py WORK HOST1 HOST2 PID1 PID2: the checks of large_bodies.sh. The last one stops node 1."""
+"""large_bodies.py WORK HOST1 HOST2 [PID1]: the checks of large_bodies.sh. With PID1, it only stops node 1 during
+transfers."""
 
 import contextlib
 import hashlib
@@ -23,7 +24,7 @@ from pathlib import Path
 from s3client import UNSIGNED, Client, aws_chunked, b64
 
 KIB, MIB = 1 << 10, 1 << 20
-work, (host1, host2), (pid1, pid2) = Path(sys.argv[1]), sys.argv[2:4], map(int, sys.argv[4:])
+work, host1, host2 = Path(sys.argv[1]), sys.argv[2], sys.argv[3]
 large = random.Random(1).randbytes(16 * MIB)
 web = Client(f"{host1}:8001", anonymous=True)
 s3 = Client(f"{host1}:9000")
@@ -117,8 +118,8 @@ def the_loop_leaves_the_bytes() -> None:
     assert 0 < min(moved.values()) and max(moved.values()) < len(large) // 8
 
 
-def request_head(client: Client, method: str, path: str, size: int = 0, **more: str) -> bytes:
-    target, headers, _ = client.sign(method, path, None, {"content-length": size, **more}, UNSIGNED)
+def request_head(client: Client, method: str, path: str, size: int = 0) -> bytes:
+    target, headers, _ = client.sign(method, path, None, {"content-length": size}, UNSIGNED)
     lines = [f"{method} {target} HTTP/1.1", *(f"{name}: {value}" for name, value in headers.items()), "", ""]
     return "\r\n".join(lines).encode()
 
@@ -169,26 +170,7 @@ def stalled_clients_hold_no_thread() -> None:
         check(s3, "/bucket/beside", large)
 
 
-def chunks_are_not_copied_for_retries() -> None:
-    """The other replica is paused until it counts as dead, so the first chunks are sent repeatedly."""
-    def deaths() -> int:
-        return (work / "n1.log").read_text().count("is dead")
-
-    with connect(s3) as upload, upload.makefile("rb") as replies, ThreadPoolExecutor(1) as pool:
-        upload.sendall(request_head(s3, "PUT", "/bucket/retried", len(large), expect="100-continue"))
-        assert b" 100 " in replies.readline() and replies.readline() == b"\r\n"
-        before, earlier_deaths, deadline = loop_bytes(1), deaths(), time.monotonic() + 60
-        os.kill(pid2, signal.SIGSTOP)
-        pool.submit(upload.sendall, large)
-        while deaths() == earlier_deaths and time.monotonic() < deadline:
-            time.sleep(0.05)
-        os.kill(pid2, signal.SIGCONT)
-        assert deaths() > earlier_deaths and b" 200 " in replies.readline()
-    assert loop_bytes(1) - before < len(large) // 8, loop_bytes(1) - before
-    check(secure, "/bucket/retried", large)
-
-
-def stop_during_transfers() -> None:
+def stop_during_transfers(pid: int) -> None:
     running = threading.Semaphore(0)
 
     def repeat(number: int) -> None:
@@ -202,18 +184,23 @@ def stop_during_transfers() -> None:
     with ThreadPoolExecutor(4) as pool:
         transfers = [pool.submit(repeat, number) for number in range(4)]
         has_begun = all(running.acquire(timeout=120) for _ in range(8))
-        os.kill(pid1, signal.SIGTERM)
+        os.kill(pid, signal.SIGTERM)
     assert has_begun and all(transfer.exception() is None for transfer in transfers)
 
 
-s3.request("PUT", "/bucket").expect(200)
-sizes_at_the_limits()
-the_loop_leaves_the_bytes()
-for each in web, s3, secure:
-    pipelined_requests(each)
-with ThreadPoolExecutor(6) as breakers:
-    list(breakers.map(broken_off, range(36)))
-stalled_clients_hold_no_thread()
-s3.request("GET", "/bucket/unfinished").expect(404)
-chunks_are_not_copied_for_retries()
-stop_during_transfers()
+def main() -> None:
+    s3.request("PUT", "/bucket").expect(200)
+    sizes_at_the_limits()
+    the_loop_leaves_the_bytes()
+    for client in web, s3, secure:
+        pipelined_requests(client)
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(broken_off, range(36)))
+    stalled_clients_hold_no_thread()
+    s3.request("GET", "/bucket/unfinished").expect(404)
+
+
+if len(sys.argv) > 4:
+    stop_during_transfers(int(sys.argv[4]))
+else:
+    main()

@@ -14,8 +14,14 @@ start_s3_cluster 1 --http "$(host 1):8001"
 start_s3_node 2 --s3-cert "$work/s3.pem"
 wait_for 30 settled 2 2 || die "node 2 does not join"
 
-python3 "$(dirname "$0")/large_bodies.py" "$work" "$(host 1)" "$(host 2)" "${pid_of[1]}" "${pid_of[2]}" ||
-    die "large_bodies.py"
+checks() { python3 "$(dirname "$0")/large_bodies.py" "$work" "$(host 1)" "$(host 2)" "$@" || die "large_bodies.py $*"; }
+checks
+stop_node 1 || fail "node 1 ends with status $?"
+
+# A process that exits does not free the requests that it interrupts.
+LSAN_OPTIONS=detect_leaks=0 start_s3_node 1 --http "$(host 1):8001"
+wait_for 30 settled 1 2 || die "node 1 does not return"
+checks "${pid_of[1]}"
 wait "${pid_of[1]}" || fail "node 1 ends with status $?"
 unset "pid_of[1]"
 stop_node 2 || fail "node 2 ends with status $?"
