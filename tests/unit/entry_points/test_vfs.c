@@ -303,7 +303,7 @@ static void shared_reads_give_chunks_and_holes_in_order(void **state)
     }
     vfs_close(file);
     assert_int_equal(pieces[0]->size, PART - 1); /* the chunk itself, and not what follows it */
-    assert_in_range(pieces[1]->size, HOLE, HOLE + PART / 2); /* copied, up to the next large piece */
+    assert_in_range(pieces[1]->size, HOLE, HOLE + PART / 2); /* up to the next large piece */
     assert_int_equal(pieces[2]->size, 0);
     for (size_t i = 0; i < 3; i++) {
         assert_memory_equal(pieces[i]->data, buffer + offsets[i], pieces[i]->size);
