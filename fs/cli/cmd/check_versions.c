@@ -12,9 +12,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct auditor {
+struct versions_checker {
     struct store_io io;
-    enum versions_audit audit;
+    enum versions_mode mode;
     struct check_report *report;
     struct map findings; /* a set: the last components of the paths that the node has found */
     struct map data; /* of one bucket: name of a data file -> its place, until a list names it */
@@ -24,56 +24,57 @@ struct auditor {
     bool has_loss;      /* so a file without a name may be the only copy of something */
 };
 
-static void note_problem(struct auditor *auditor, const char *path, const struct reply *reply)
+static void note_problem(struct versions_checker *checker, const char *path,
+                         const struct reply *reply)
 {
     if (reply && reply->why)
         report_path(path, reply->why);
-    if (auditor->report->summary.problem.size == 0)
-        auditor->report->summary.problem = slice_str("some object versions could not be read");
+    if (checker->report->summary.problem.size == 0)
+        checker->report->summary.problem = slice_str("some object versions could not be read");
 }
 
 /* Takes over `path`. */
-static void add_finding(struct auditor *auditor, uint32_t kind, char *path)
+static void add_finding(struct versions_checker *checker, uint32_t kind, char *path)
 {
-    struct check_report *report = auditor->report;
+    struct check_report *report = checker->report;
     report->findings =
         base_realloc(report->findings, (report->finding_count + 1) * sizeof *report->findings);
     report->findings[report->finding_count++] = (struct check_finding){
         .kind = kind, .path = arena_copy(&report->arena, slice_str(path)), .live = true};
     ++*(kind == CHECK_LOST ? &report->summary.lost : &report->summary.unreachable);
-    auditor->has_loss = true;
-    auditor->differences++;
+    checker->has_loss = true;
+    checker->differences++;
     free(path);
 }
 
-static int change_key(struct auditor *auditor, struct vfs_node *bucket, const char *key,
+static int change_key(struct versions_checker *checker, struct vfs_node *bucket, const char *key,
                       const struct versions_change *change)
 {
     struct reply reply = {0};
     versions_change(bucket, key, change, NULL, reply_store, &reply);
-    int error = store_io_wait(&auditor->io, &reply);
+    int error = store_io_wait(&checker->io, &reply);
     if (error < 0)
-        note_problem(auditor, key, &reply);
+        note_problem(checker, key, &reply);
     reply_clear(&reply);
     return error;
 }
 
 /* ---- the data files of a bucket ---- */
 
-/* Adds the files of one page to auditor->data, and its directories to `places`. */
-static void take_page(struct auditor *auditor, const char *place, const struct reply *page,
+/* Adds the files of one page to checker->data, and its directories to `places`. */
+static void take_page(struct versions_checker *checker, const char *place, const struct reply *page,
                       struct buf *places)
 {
     for (size_t i = 0; i < page->count; i++) {
         const char *name = page->entries[i].name;
         size_t size = strlen(place) + strlen(name) + sizeof "/";
         bool is_directory = S_ISDIR(page->entries[i].attr.st_mode);
-        char *text = arena_alloc(&auditor->arena, size);
+        char *text = arena_alloc(&checker->arena, size);
         snprintf(text, size, "%s%s%s", place, is_directory ? name : "", is_directory ? "/" : "");
         if (is_directory)
             buf_append(places, (const void *)&text, sizeof text);
         else
-            map_put(&auditor->data, slice_str(name), text);
+            map_put(&checker->data, slice_str(name), text);
     }
 }
 
@@ -88,7 +89,7 @@ static int find_annex(const struct version_walk *walk, struct reply *ret)
 
 static void read_data_names(struct version_walk *walk)
 {
-    struct auditor *auditor = walk->arg;
+    struct versions_checker *checker = walk->arg;
     struct reply annex = {0};
     struct buf places = {0}; /* pointers */
     const char *place = "";
@@ -103,8 +104,8 @@ static void read_data_names(struct version_walk *walk)
         vfs_list(walk->io->vfs, (struct vfs_path){.at = annex.node, .text = place}, after,
                  VFS_LIST_NAMES, reply_store, &page);
         if (store_io_wait(walk->io, &page) < 0)
-            note_problem(auditor, walk->bucket_name, &page);
-        take_page(auditor, place, &page, &places);
+            note_problem(checker, walk->bucket_name, &page);
+        take_page(checker, place, &page, &places);
         after = page.next;
         reply_clear(&page);
     }
@@ -140,7 +141,7 @@ static bool data_exists(const struct version_walk *walk, struct vfs_path path, s
 /* A data file outlives its list if the cluster loses that list. */
 static void check_unlisted(const struct version_walk *walk, struct vfs_path path, const char *place)
 {
-    struct auditor *auditor = walk->arg;
+    struct versions_checker *checker = walk->arg;
     struct versions_change change = {.action = VERSIONS_RELIST};
     struct reply before = {0};
     struct reply after = {0};
@@ -150,15 +151,15 @@ static void check_unlisted(const struct version_walk *walk, struct vfs_path path
     change.version.place = place;
     if (key && !may_be_listed(walk, key, &change.version) && data_exists(walk, path, &after)) {
         char *shown = version_walk_path(walk->bucket_name, key, &change.version.id);
-        auditor->has_loss = true;
-        if (auditor->audit == VERSIONS_REPAIR &&
-            change_key(auditor, walk->bucket, key, &change) == 0) {
+        checker->has_loss = true;
+        if (checker->mode == VERSIONS_REPAIR &&
+            change_key(checker, walk->bucket, key, &change) == 0) {
             report_path(shown, "was missing from its version list, and is back");
-            auditor->differences++;
-            auditor->outcome.relisted++;
+            checker->differences++;
+            checker->outcome.relisted++;
             free(shown);
         } else {
-            add_finding(auditor, CHECK_UNREACHABLE_FILE, shown);
+            add_finding(checker, CHECK_UNREACHABLE_FILE, shown);
         }
     }
     free(key);
@@ -185,10 +186,10 @@ static void drop_slot_findings(struct check_report *report, const char *bucket)
 
 static void finish_bucket(struct version_walk *walk)
 {
-    struct auditor *auditor = walk->arg;
+    struct versions_checker *checker = walk->arg;
     struct reply reply = {0};
     if (walk->directory[0] == '\0' && walk->errors == 0 && find_annex(walk, &reply) == 0) {
-        MAP_EACH(entry, &auditor->data)
+        MAP_EACH(entry, &checker->data)
         {
             char *name = base_string(map_key(entry));
             char *text = path_join(entry->value, name);
@@ -200,30 +201,30 @@ static void finish_bucket(struct version_walk *walk)
         }
     }
     reply_clear(&reply);
-    if (auditor->audit == VERSIONS_REPAIR && !store_io_failed(walk->io)) {
+    if (checker->mode == VERSIONS_REPAIR && !store_io_failed(walk->io)) {
         vfs_annex_prune(walk->bucket, ANNEX_LISTS, reply_store, &reply);
         store_io_wait(walk->io, &reply); /* it fails unless the bucket has no versions */
         reply_clear(&reply);
     }
-    if (auditor->differences > 0)
-        drop_slot_findings(auditor->report, walk->bucket_name);
-    auditor->differences = 0;
-    map_free(&auditor->data);
-    auditor->data = (struct map){0};
-    arena_free(&auditor->arena);
+    if (checker->differences > 0)
+        drop_slot_findings(checker->report, walk->bucket_name);
+    checker->differences = 0;
+    map_free(&checker->data);
+    checker->data = (struct map){0};
+    arena_free(&checker->arena);
 }
 
 /* ---- the lists ---- */
 
 static void check_version(const struct version_walk *walk, const struct object_version *version)
 {
-    struct auditor *auditor = walk->arg;
-    struct check_report *report = auditor->report;
+    struct versions_checker *checker = walk->arg;
+    struct check_report *report = checker->report;
     struct op_id identity = op_from_public(version->identity);
     char name[OP_TEXT_SIZE + 1];
     op_text(name, &identity);
-    bool is_found = map_get(&auditor->findings, slice_str(name)) != NULL;
-    bool exists = map_remove(&auditor->data, slice_str(name)) != NULL;
+    bool is_found = map_get(&checker->findings, slice_str(name)) != NULL;
+    bool exists = map_remove(&checker->data, slice_str(name)) != NULL;
     if (exists && !is_found)
         return;
     char *path = version_walk_path(walk->bucket_name, walk->key, &version->id);
@@ -233,9 +234,9 @@ static void check_version(const struct version_walk *walk, const struct object_v
     struct reply reply = {0};
     int error = exists ? 0 : version_walk_open(walk, version, &reply);
     if (error == -EIO && reply.status == TOYSTORE_NOT_FOUND)
-        add_finding(auditor, CHECK_LOST, base_string(slice_str(path)));
+        add_finding(checker, CHECK_LOST, base_string(slice_str(path)));
     else if (error < 0 && error != -ENOENT)
-        note_problem(auditor, path, &reply);
+        note_problem(checker, path, &reply);
     vfs_close(reply.file);
     reply_clear(&reply);
     free(path);
@@ -243,11 +244,11 @@ static void check_version(const struct version_walk *walk, const struct object_v
 
 static void check_key(struct version_walk *walk, const struct reply *reply)
 {
-    struct auditor *auditor = walk->arg;
+    struct versions_checker *checker = walk->arg;
     const struct version_history *history = &walk->history;
     if (reply->error < 0) {
         char *path = version_walk_path(walk->bucket_name, walk->key, NULL);
-        note_problem(auditor, path, reply);
+        note_problem(checker, path, reply);
         free(path);
         return;
     }
@@ -255,68 +256,68 @@ static void check_key(struct version_walk *walk, const struct reply *reply)
     const struct object_version *version;
     for (size_t at = 0; (version = version_walk_next_data(walk, &at)) != NULL;)
         check_version(walk, version);
-    if (history->is_untidy && auditor->audit == VERSIONS_REPAIR)
-        change_key(auditor, walk->bucket, walk->key,
+    if (history->is_untidy && checker->mode == VERSIONS_REPAIR)
+        change_key(checker, walk->bucket, walk->key,
                    &(struct versions_change){.action = VERSIONS_TIDY});
     else
-        auditor->outcome.leftovers += history->is_untidy;
+        checker->outcome.leftovers += history->is_untidy;
 }
 
 /* ---- file records without a name ---- */
 
-static void take_nameless(struct auditor *auditor)
+static void take_nameless(struct versions_checker *checker)
 {
-    struct check_report *report = auditor->report;
-    bool frees = auditor->audit == VERSIONS_REPAIR && report->summary.problem.size == 0;
+    struct check_report *report = checker->report;
+    bool frees = checker->mode == VERSIONS_REPAIR && report->summary.problem.size == 0;
     size_t kept = 0;
     for (size_t i = 0; i < report->finding_count; i++) {
         const struct check_finding *finding = &report->findings[i];
         struct reply reply = {0};
         bool is_leftover =
             finding->kind == CHECK_UNREACHABLE_FILE && finding->want != NAMELESS_FILE;
-        report->summary.unreachable += is_leftover && auditor->has_loss;
-        if (!is_leftover || auditor->has_loss) {
+        report->summary.unreachable += is_leftover && checker->has_loss;
+        if (!is_leftover || checker->has_loss) {
             report->findings[kept++] = *finding;
             continue;
         }
         if (frees) {
-            versions_discard(auditor->io.vfs, op_to_public(key_file(finding->key)),
+            versions_discard(checker->io.vfs, op_to_public(key_file(finding->key)),
                              finding->want == NAMELESS_VERSION_OF_WRITER, reply_store, &reply);
-            if (store_io_wait(&auditor->io, &reply) < 0)
-                note_problem(auditor, "a leftover of an object version", &reply);
+            if (store_io_wait(&checker->io, &reply) < 0)
+                note_problem(checker, "a leftover of an object version", &reply);
         }
-        auditor->outcome.leftovers += reply.size == 0;
+        checker->outcome.leftovers += reply.size == 0;
         reply_clear(&reply);
     }
     report->finding_count = kept;
 }
 
-struct versions_outcome check_versions(struct cli *cli, const char *path, enum versions_audit audit,
+struct versions_outcome check_versions(struct cli *cli, const char *path, enum versions_mode mode,
                                        struct check_report *report)
 {
-    struct auditor auditor = {
-        .audit = audit, .report = report, .has_loss = report->summary.lost > 0};
-    struct version_walk walk = {.io = &auditor.io,
+    struct versions_checker checker = {
+        .mode = mode, .report = report, .has_loss = report->summary.lost > 0};
+    struct version_walk walk = {.io = &checker.io,
                                 .on_key = check_key,
                                 .before_bucket = read_data_names,
                                 .after_bucket = finish_bucket,
-                                .arg = &auditor};
+                                .arg = &checker};
     struct reply top = {0};
     for (size_t i = 0; i < report->finding_count; i++)
-        map_put(&auditor.findings, key_name(report->findings[i].path), &auditor);
+        map_put(&checker.findings, key_name(report->findings[i].path), &checker);
     if (report->summary.problem.size == 0) {
-        version_walk_open_io(&auditor.io, cli->remote);
-        vfs_stat(auditor.io.vfs, (struct vfs_path){.text = path, .flags = VFS_FOLLOW}, reply_store,
+        version_walk_open_io(&checker.io, cli->remote);
+        vfs_stat(checker.io.vfs, (struct vfs_path){.text = path, .flags = VFS_FOLLOW}, reply_store,
                  &top);
-        if (store_io_wait(&auditor.io, &top) == 0)
+        if (store_io_wait(&checker.io, &top) == 0)
             version_walk_run(&walk, top.node);
-        if (top.error < 0 || walk.errors > 0 || store_io_failed(&auditor.io))
-            note_problem(&auditor, path, &top);
+        if (top.error < 0 || walk.errors > 0 || store_io_failed(&checker.io))
+            note_problem(&checker, path, &top);
         reply_clear(&top);
     }
-    take_nameless(&auditor);
-    if (auditor.io.vfs)
-        store_io_close(&auditor.io);
-    map_free(&auditor.findings);
-    return auditor.outcome;
+    take_nameless(&checker);
+    if (checker.io.vfs)
+        store_io_close(&checker.io);
+    map_free(&checker.findings);
+    return checker.outcome;
 }

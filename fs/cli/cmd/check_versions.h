@@ -6,7 +6,7 @@
 #include "cli/cli.h"
 #include "cli/client/check_call.h"
 
-enum versions_audit { VERSIONS_CHECK, VERSIONS_REPAIR };
+enum versions_mode { VERSIONS_CHECK, VERSIONS_REPAIR };
 
 struct versions_outcome {
     size_t leftovers; /* of interrupted changes */
@@ -17,7 +17,7 @@ struct versions_outcome {
  * data files the paths of their versions, and takes out what interrupted changes have left, which
  * is no damage. With VERSIONS_REPAIR it lists the unlisted
  * versions again, removes the leftovers, and counts only those that remain. */
-struct versions_outcome check_versions(struct cli *cli, const char *path, enum versions_audit audit,
+struct versions_outcome check_versions(struct cli *cli, const char *path, enum versions_mode mode,
                                        struct check_report *report);
 
 #endif

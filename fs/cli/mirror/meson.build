@@ -25,7 +25,7 @@ mirror_sources = mirror_decoder_sources + files(
   'window.c',
   'receive/admit.c',
   'receive/apply.c',
-  'receive/audit.c',
+  'receive/comparison.c',
   'receive/bucket_upkeep.c',
   'receive/lost.c',
   'receive/notes.c',

@@ -9,7 +9,7 @@ disks_sources = files(
   'pack_file.c',
   'pack_format.c',
   'packs.c',
-  'packs_audit.c',
+  'packs_revalidate.c',
   'packs_confirm.c',
   'packs_drain.c',
   'packs_read.c',

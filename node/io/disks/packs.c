@@ -130,7 +130,7 @@ void disk_advance(struct disk *disk)
     tidy_advance(disk);
     if (disk->packs->state != PACKS_ACTIVE)
         return;
-    audit_advance(disk);
+    revalidation_advance(disk);
     scrub_advance(disk);
     drain_advance(disk);
     note_state(disk);
@@ -186,7 +186,7 @@ static void disk_on_tick(struct disk *disk, uint64_t elapsed_ms)
         stages_evade(disk);
     while (!disk->packs->quarantine && !list_empty(&disk->quarantined))
         pack_want_tidy(container_of(disk->quarantined.next, struct pack, untidy));
-    audit_patrol(disk);
+    revalidation_patrol(disk);
     scrub_on_tick(disk, elapsed_ms);
     disk_advance(disk);
 }

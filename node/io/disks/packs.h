@@ -80,7 +80,7 @@ enum pack_doubt {
     DOUBT_NONE,
     DOUBT_EDITED,    /* another program has written to the file while the disk was in use */
     DOUBT_UNSTAMPED, /* a release without stamps has written it, and left it complete */
-    DOUBT_UNKNOWN,   /* after a crash, a repair, or an audit that was cut short */
+    DOUBT_UNKNOWN,   /* after a crash, a repair, or a revalidation that was cut short */
     DOUBT_REPLACED   /* it is gone, shorter or another file, or changed while the disk was away */
 };
 
@@ -116,15 +116,15 @@ struct pack {
 
     struct pack_stamp stamp; /* as the node has left the file */
     unsigned changes;        /* counts the writes and punches that have begun */
-    unsigned adoptions;      /* counts the stamps that audits have taken over */
+    unsigned adoptions;      /* counts the stamps that revalidations have taken over */
     bool is_compared;        /* with its stamp, since the disk came online */
     enum pack_doubt doubt;
     struct {
-        enum { AUDIT_WAITING, AUDIT_STAMPING, AUDIT_READING } state;
+        enum { REVALIDATION_WAITING, REVALIDATION_STAMPING, REVALIDATION_READING } state;
         uint32_t next; /* the offset to read from */
         uint64_t since_ms;
         bool skims;
-    } audit;
+    } revalidation;
 };
 
 struct scrub {
@@ -165,11 +165,11 @@ enum disk_option {
 
 /* The kinds of a disk's background jobs. Different kinds run at the same time. */
 enum disk_work {
-    WORK_PROBE,  /* checks the directory */
-    WORK_SYNC,   /* fsyncs a pack, or verifies its tail */
-    WORK_TIDY,   /* a chore of packs_tidy.c */
-    WORK_PATROL, /* compares stamps */
-    WORK_AUDIT,  /* stamps or reads a pack that is in doubt */
+    WORK_PROBE,        /* checks the directory */
+    WORK_SYNC,         /* fsyncs a pack, or verifies its tail */
+    WORK_TIDY,         /* a chore of packs_tidy.c */
+    WORK_PATROL,       /* compares stamps */
+    WORK_REVALIDATION, /* stamps or reads a pack that is in doubt */
     WORK_SCRUB
 };
 
@@ -209,7 +209,7 @@ struct disk {
     struct list unstable, untidy, quarantined; /* packs; the last ones wait for aside-DATE to go */
     struct list doubted;                       /* packs, the latest first */
     uint64_t bodies, bad, bytes, corrupt, outdated;
-    uint64_t audited_bytes; /* since the node started */
+    uint64_t revalidated_bytes; /* since the node started */
     struct {
         uint32_t below; /* the next one compares the packs with lower numbers */
         bool hurries;   /* the first round does not wait for ticks */
@@ -459,7 +459,7 @@ int skim_begin(struct pack *pack, uint32_t offset,
 /* Answers a check of the body at request->place, like read_begin(). */
 void confirm_begin(struct request *request, struct disk *disk);
 
-/* ---- packs_audit.c ---- */
+/* ---- packs_revalidate.c ---- */
 
 /* Has the pack read back. Until then its bodies are confirmed only by reading them. */
 void pack_doubt(struct pack *pack, enum pack_doubt doubt);
@@ -478,12 +478,12 @@ void pack_changed(struct pack *pack, const struct pack_watch *watch);
  * true if it was, and the pack is not in doubt. */
 bool pack_compare_cached(struct pack *pack);
 /* Makes all packs of a disk that has come online count as unverified until they are compared. */
-void audit_restart(struct disk *disk);
+void revalidation_restart(struct disk *disk);
 /* Starts to compare the stamps of the disk's next packs. */
-void audit_patrol(struct disk *disk);
-void audit_advance(struct disk *disk);
+void revalidation_patrol(struct disk *disk);
+void revalidation_advance(struct disk *disk);
 /* Fills in `outdated`, `unverified` and `has_changed`. */
-void audit_report(const struct disk *disk, struct disk_report *ret);
+void revalidation_report(const struct disk *disk, struct disk_report *ret);
 
 /* ---- packs_sync.c ---- */
 

@@ -88,17 +88,18 @@ static void confirm_on_thread(struct request *request, struct pack *pack)
 {
     struct disk *disk = pack->disk;
     struct confirmation *confirm = base_alloc(sizeof *confirm);
-    *confirm = (struct confirmation){
-        .job = {.run = confirm_run, .done = confirm_on_done},
-        .request = request,
-        .disk = disk,
-        .dir = shared_fd_ref(disk->dir),
-        .name = pack_name_of(disk, disk->dir, pack->number),
-        .place = request->place,
-        .key = blob_ref(request->key),
-        .watch = pack_watch(pack),
-        .reads = pack->doubt != DOUBT_NONE || (!pack->is_compared && pack->tidying),
-        .syncs = (request->flags & BODY_DURABLE) != 0 && pack->audit.state != AUDIT_READING};
+    *confirm = (struct confirmation){.job = {.run = confirm_run, .done = confirm_on_done},
+                                     .request = request,
+                                     .disk = disk,
+                                     .dir = shared_fd_ref(disk->dir),
+                                     .name = pack_name_of(disk, disk->dir, pack->number),
+                                     .place = request->place,
+                                     .key = blob_ref(request->key),
+                                     .watch = pack_watch(pack),
+                                     .reads = pack->doubt != DOUBT_NONE ||
+                                              (!pack->is_compared && pack->tidying),
+                                     .syncs = (request->flags & BODY_DURABLE) != 0 &&
+                                              pack->revalidation.state != REVALIDATION_READING};
     request->job_link = &confirm->request;
     list_push_back(&disk->reads, &request->link);
     lane_submit(disk->lanes[LANE_READ], &confirm->job, JOB_CLIENT);

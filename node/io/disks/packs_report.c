@@ -48,7 +48,7 @@ static void report_disk(struct disk *disk, struct disk_report *ret)
         memcpy(ret->problem, disk->problem, sizeof ret->problem);
     if (disk_is_online(disk) && disk->pack_count > 0) /* the next patrol may be a second away */
         pack_compare_cached(disk->table[disk->pack_count - 1]);
-    audit_report(disk, ret);
+    revalidation_report(disk, ret);
     if (disk->number == DATA_DISK && disk_is_online(disk)) /* it is not probed */
         disk_measure(disk->dir->fd, &disk->space);
     if (ret->state != DISK_ABSENT && ret->state != DISK_FAILED) {

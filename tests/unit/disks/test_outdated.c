@@ -58,7 +58,7 @@ static void an_older_pack_confirms_nothing_after_a_start(void **state)
         fill(disks, directory);
         stop();
         roll_back(directory, rollbacks[i]);
-        assert_int_equal(open_packs(disks), 0); /* no audit runs yet */
+        assert_int_equal(open_packs(disks), 0); /* no revalidation runs yet */
         assert_int_equal(report()->unverified, COUNT);
         expect_only_old_bodies();
         start_again_from_nothing();
@@ -134,7 +134,7 @@ static void an_edited_pack_is_read_back_after_a_while(void **state)
     roll_back("a", rollbacks[3]);
     tick();
     assert_int_equal(report()->unverified, COUNT);
-    pack_find(disk_of(0), 1)->audit.since_ms -= 60000;
+    pack_find(disk_of(0), 1)->revalidation.since_ms -= 60000;
     tick();
     tick();
     assert_int_equal(count_listed(), COUNT - OLD);
@@ -163,7 +163,7 @@ static void fill_as_an_earlier_release(void)
 static void start_with_a_large_disk(void)
 {
     assert_int_equal(open_packs("a"), 0);
-    disk_of(0)->audited_bytes = 1ULL << 40;
+    disk_of(0)->revalidated_bytes = 1ULL << 40;
     packs_allow(fixture.bodies, fixture.node_id, 0);
     settle();
 }

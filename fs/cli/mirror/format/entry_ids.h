@@ -2,7 +2,7 @@
  *
  *   plan_id    the tree that a plan describes; on the sender, the cut that it is sending
  *   base_id    the receiver's last confirmed cut, to which the plan refers
- *   found_id   the receiver's directory, as an audit finds it
+ *   found_id   the receiver's directory, as a comparison finds it
  *   old_id     the sender's own snapshot of the receiver's last cut
  *
  * The trees have mostly equal numbers, so an id of the wrong tree would pass most tests. With these

@@ -1,5 +1,5 @@
-/* Applies a plan; see apply.h. Every call names a directory of the audited tree by its node, and
- * one name in it, so no symbolic link is ever followed. */
+/* Applies a plan; see apply.h. Every call names a directory of the comparisoned tree by its node,
+ * and one name in it, so no symbolic link is ever followed. */
 #include "cli/mirror/receive/apply.h"
 
 #include "cli/mirror/receive/staging.h"
@@ -27,7 +27,7 @@ struct supply {
 };
 
 struct applier {
-    const struct audit *audit;
+    const struct comparison *comparison;
     const struct plan *plan;
     struct found_tree found;
     struct plan_tree wanted;
@@ -53,7 +53,7 @@ static struct vfs_path path_in(const struct applier *applier, struct found_id di
 {
     /* Without a node, the path would begin at the root of the store. */
     assert(found_entry(applier->found, directory)->node != NULL);
-    return scanned_tree_child(applier->audit->found, directory.at, name);
+    return scanned_tree_child(applier->comparison->found, directory.at, name);
 }
 
 static struct vfs_path name_of(const struct applier *applier, struct found_id entry)
@@ -65,7 +65,7 @@ static struct vfs_path name_of(const struct applier *applier, struct found_id en
 
 static struct vfs_path in_staging(const struct applier *applier, const struct short_name *slot)
 {
-    return path_in(applier, applier->audit->staging, slot->text);
+    return path_in(applier, applier->comparison->staging, slot->text);
 }
 
 /* Both return the reply for one more call, whose failure names the entry. */
@@ -98,36 +98,39 @@ static bool moves_alone(const struct applier *applier, struct plan_id entry)
 /* Returns true if an entry neither stays where it is nor moves. */
 static bool is_spare(const struct applier *applier, struct found_id entry)
 {
-    return !plan_exists(audit_of_found(applier->audit, entry)->place) &&
+    return !plan_exists(comparison_of_found(applier->comparison, entry)->place) &&
            !plan_exists(move_of(applier, entry)->slot);
 }
 
 static void assign_slot(struct applier *applier, struct found_id entry, struct plan_id slot)
 {
     assert(!plan_exists(move_of(applier, entry)->slot) && !supply_of(applier, slot)->filled);
-    assert(plan_same(audit_object(applier->audit, entry), plan_primary(applier->wanted, slot)));
+    assert(plan_same(comparison_object(applier->comparison, entry),
+                     plan_primary(applier->wanted, slot)));
     move_of(applier, entry)->slot = slot;
     supply_of(applier, slot)->filled = true;
 }
 
 /* Chooses an entry for each slot: the one that is there, or one that has a name that it must lose.
- * Fills the other slots with new hard links, while all entries still have their audited names. */
+ * Fills the other slots with new hard links, while all entries still have their comparisoned names.
+ */
 static void assign_slots(struct applier *applier)
 {
-    const struct audit *audit = applier->audit;
+    const struct comparison *comparison = applier->comparison;
     struct plan_tree wanted = applier->wanted;
     for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
         if (supply_of(applier, id)->filled)
             continue;
         struct found_id there =
-            found_child(applier->found, audit->staging, staging_slot(id.at).text);
-        if (found_exists(there) && plan_same(audit_object(audit, there), plan_primary(wanted, id)))
+            found_child(applier->found, comparison->staging, staging_slot(id.at).text);
+        if (found_exists(there) &&
+            plan_same(comparison_object(comparison, there), plan_primary(wanted, id)))
             assign_slot(applier, there, id);
     }
     for (struct found_id id = {1}; id.at < found_count(applier->found); id.at++) {
-        if (!plan_exists(audit_object(audit, id)) || !is_spare(applier, id))
+        if (!plan_exists(comparison_object(comparison, id)) || !is_spare(applier, id))
             continue;
-        struct supply *object = supply_of(applier, audit_object(audit, id));
+        struct supply *object = supply_of(applier, comparison_object(comparison, id));
         move_of(applier, id)->next_spare = object->spare;
         object->spare = id;
     }
@@ -143,7 +146,7 @@ static void assign_slots(struct applier *applier)
         struct short_name slot = staging_slot(id.at);
         assert(
             !plan_is_directory(wanted, id)); /* its instance is in place, in its slot, or spare */
-        vfs_link(applier->vfs, name_of(applier, audit_instance(audit, id)),
+        vfs_link(applier->vfs, name_of(applier, comparison_instance(comparison, id)),
                  in_staging(applier, &slot), VFS_EXCLUSIVE, reply_store,
                  call_for_wanted(applier, id));
         window_drain(&applier->window);
@@ -160,7 +163,7 @@ static void gather(struct applier *applier)
         if (!plan_exists(target))
             continue;
         struct short_name slot = staging_slot(target.at);
-        if (found_same(parent, applier->audit->staging) &&
+        if (found_same(parent, applier->comparison->staging) &&
             strcmp(found_entry(applier->found, id)->name, slot.text) == 0)
             continue;
         move_of(applier, parent)->touched = true;
@@ -179,13 +182,14 @@ static void gather(struct applier *applier)
 static bool is_replaced(const struct applier *applier, struct found_id id)
 {
     const struct tree_entry *entry = found_entry(applier->found, id);
-    struct plan_id directory = audit_object(applier->audit, found_parent(applier->found, id));
+    struct plan_id directory =
+        comparison_object(applier->comparison, found_parent(applier->found, id));
     struct plan_id comes = plan_child(applier->wanted, directory, entry->name);
     if (!plan_exists(comes) || found_is_directory(applier->found, id) ||
         plan_is_directory(applier->wanted, comes))
         return false;
     const struct tree_entry *other =
-        found_entry(applier->found, audit_instance(applier->audit, comes));
+        found_entry(applier->found, comparison_instance(applier->comparison, comes));
     return !op_equal(&other->identity.file, &entry->identity.file);
 }
 
@@ -194,7 +198,7 @@ static void remove_surplus(struct applier *applier, bool directories)
     struct found_tree found = applier->found;
     for (struct found_id id = {found_count(found)}; id.at-- > 1;) {
         if (found_is_directory(found, id) != directories ||
-            found_same(id, applier->audit->staging) || !is_spare(applier, id) ||
+            found_same(id, applier->comparison->staging) || !is_spare(applier, id) ||
             is_replaced(applier, id))
             continue;
         bool alone = directories || !found_is_primary(found, id);
@@ -213,7 +217,7 @@ static void remove_surplus(struct applier *applier, bool directories)
 static void admit_transient(struct applier *applier, struct plan_id id, struct found_id directory)
 {
     const struct tree_entry *instance =
-        found_entry(applier->found, audit_instance(applier->audit, id));
+        found_entry(applier->found, comparison_instance(applier->comparison, id));
     if (!file_is_transient(instance->identity.file.sequence) ||
         vfs_may_have_transient_files(found_entry(applier->found, directory)->node))
         return;
@@ -227,10 +231,11 @@ static void attach(struct applier *applier, bool directories)
     struct plan_tree wanted = applier->wanted;
     for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
         assert(supply_of(applier, id)->filled);
-        if (audit_of_plan(applier->audit, id)->present ||
+        if (comparison_of_plan(applier->comparison, id)->present ||
             plan_is_directory(wanted, id) != directories)
             continue;
-        struct found_id directory = audit_instance(applier->audit, plan_parent(wanted, id));
+        struct found_id directory =
+            comparison_instance(applier->comparison, plan_parent(wanted, id));
         struct short_name slot = staging_slot(id.at);
         move_of(applier, directory)->touched = true;
         admit_transient(applier, id, directory);
@@ -250,12 +255,12 @@ static void attach(struct applier *applier, bool directories)
 static struct vfs_path object_path(const struct applier *applier, struct plan_id object,
                                    bool attached, struct short_name *slot)
 {
-    const struct audit *audit = applier->audit;
+    const struct comparison *comparison = applier->comparison;
     struct plan_tree wanted = applier->wanted;
     if (plan_is_directory(wanted, object))
-        return path_in(applier, audit_instance(audit, object), NULL);
-    if (attached || audit_of_plan(audit, object)->present)
-        return path_in(applier, audit_instance(audit, plan_parent(wanted, object)),
+        return path_in(applier, comparison_instance(comparison, object), NULL);
+    if (attached || comparison_of_plan(comparison, object)->present)
+        return path_in(applier, comparison_instance(comparison, plan_parent(wanted, object)),
                        plan_entry(wanted, object)->name);
     *slot = staging_slot(object.at);
     return in_staging(applier, slot);
@@ -307,19 +312,19 @@ static void update_attributes(struct applier *applier)
 
 static void finish(struct applier *applier)
 {
-    const struct audit *audit = applier->audit;
+    const struct comparison *comparison = applier->comparison;
     struct plan_tree wanted = applier->wanted;
-    vfs_remove(applier->vfs, name_of(applier, audit->staging), VFS_RMDIR, NULL, reply_store,
-               call_for_found(applier, audit->staging));
+    vfs_remove(applier->vfs, name_of(applier, comparison->staging), VFS_RMDIR, NULL, reply_store,
+               call_for_found(applier, comparison->staging));
     window_drain(&applier->window);
     move_of(applier, found_top())->touched = true;
-    bool has_base = audit->goal->base->tree.entries[TREE_TOP].node != NULL;
+    bool has_base = comparison->goal->base->tree.entries[TREE_TOP].node != NULL;
     for (struct plan_id id = {has_base || is_updated(applier, plan_top()) ? 0 : 1};
          id.at < plan_count(wanted); id.at++) {
         if (!plan_is_primary(wanted, id) ||
             (is_updated(applier, id) && !plan_is_directory(wanted, id)))
             continue;
-        struct found_id instance = audit_instance(audit, id);
+        struct found_id instance = comparison_instance(comparison, id);
         const struct tree_attributes *old = &found_entry(applier->found, instance)->attr;
         const struct tree_attributes *new = &plan_entry(wanted, id)->attr;
         if (is_updated(applier, id) || move_of(applier, instance)->touched ||
@@ -329,28 +334,29 @@ static void finish(struct applier *applier)
     window_drain(&applier->window);
 }
 
-void apply_plan(const struct audit *audit)
+void apply_plan(const struct comparison *comparison)
 {
-    struct found_tree found = {&audit->found->tree};
-    struct plan_tree wanted = plan_tree_of(&audit->goal->plan);
-    struct applier applier = {.audit = audit,
-                              .plan = &audit->goal->plan,
+    struct found_tree found = {&comparison->found->tree};
+    struct plan_tree wanted = plan_tree_of(&comparison->goal->plan);
+    struct applier applier = {.comparison = comparison,
+                              .plan = &comparison->goal->plan,
                               .found = found,
                               .wanted = wanted,
-                              .vfs = audit->found->io.vfs,
-                              .window.scanned = audit->found,
+                              .vfs = comparison->found->io.vfs,
+                              .window.scanned = comparison->found,
                               .moves = base_alloc(found_count(found) * sizeof(struct move)),
                               .supplies = base_alloc(plan_count(wanted) * sizeof(struct supply))};
-    assert(audit->mode == AUDIT_UNDER_WAY);
-    bool has_staging = found_exists(audit->staging) && found_is_directory(found, audit->staging);
+    assert(comparison->mode == COMPARISON_UNDER_WAY);
+    bool has_staging =
+        found_exists(comparison->staging) && found_is_directory(found, comparison->staging);
     for (struct found_id id = found_top(); id.at < found_count(found); id.at++)
         *move_of(&applier, id) = (struct move){.slot = plan_none(), .next_spare = found_none()};
     for (struct plan_id id = plan_top(); id.at < plan_count(wanted); id.at++) {
-        *supply_of(&applier, id) =
-            (struct supply){.spare = found_none(), .filled = audit_of_plan(audit, id)->present};
+        *supply_of(&applier, id) = (struct supply){
+            .spare = found_none(), .filled = comparison_of_plan(comparison, id)->present};
         supply_of(&applier, plan_primary(wanted, id))->linked = !plan_is_primary(wanted, id);
-        if (!found_exists(audit_instance(audit, id)) || !has_staging)
-            run_stop(EXIT_NO, tree_path(wanted.tree, id.at, audit->found->path),
+        if (!found_exists(comparison_instance(comparison, id)) || !has_staging)
+            run_stop(EXIT_NO, tree_path(wanted.tree, id.at, comparison->found->path),
                      "was changed on the receiver during the run; stop the writer, and try again");
     }
     gather(&applier);

@@ -8,14 +8,14 @@
  *
  * Every move passes through a slot, so swaps, cycles and a directory that moves into its former
  * child need no special order. No step drops the last name of an object that the plan needs, so
- * after a kill a new audit and a new application complete the work. */
+ * after a kill a new comparison and a new application complete the work. */
 #ifndef TOYSTORE_CLI_MIRROR_RECEIVE_APPLY_H
 #define TOYSTORE_CLI_MIRROR_RECEIVE_APPLY_H
 
-#include "cli/mirror/receive/audit.h"
+#include "cli/mirror/receive/comparison.h"
 
-/* Applies the plan of an audit of the live directory, in mode AUDIT_UNDER_WAY. Removes or reverts
- * whatever local changes the audit has found. */
-void apply_plan(const struct audit *audit);
+/* Applies the plan of a comparison of the live directory, in mode COMPARISON_UNDER_WAY. Removes or
+ * reverts whatever local changes the comparison has found. */
+void apply_plan(const struct comparison *comparison);
 
 #endif

@@ -68,25 +68,26 @@ static void remove_versions(void *arg, const struct saved_key *saved)
     }
 }
 
-static void each_removed_key(const struct audit *audit,
+static void each_removed_key(const struct comparison *comparison,
                              void (*visit)(void *arg, const struct saved_key *saved))
 {
     struct import_outcome outcome = {0};
-    struct clearing clearing = {.run = audit->found->run, .import.outcome = &outcome};
-    for (struct found_id id = {1}; id.at < audit->found->tree.count; id.at++) {
-        if (!tree_is_bucket(&audit->found->tree, id.at) || plan_exists(audit_object(audit, id)))
+    struct clearing clearing = {.run = comparison->found->run, .import.outcome = &outcome};
+    for (struct found_id id = {1}; id.at < comparison->found->tree.count; id.at++) {
+        if (!tree_is_bucket(&comparison->found->tree, id.at) ||
+            plan_exists(comparison_object(comparison, id)))
             continue;
         clearing.now_ns = read_clock(clearing.run);
-        clearing.import.bucket = bucket_of_entry(audit->found, id.at);
+        clearing.import.bucket = bucket_of_entry(comparison->found, id.at);
         bucket_each_key(&clearing.import.bucket, visit, &clearing);
         bucket_of_entry_close(&clearing.import.bucket);
     }
 }
 
-void buckets_clear_removed(const struct audit *audit)
+void buckets_clear_removed(const struct comparison *comparison)
 {
-    each_removed_key(audit, stop_if_locked);
-    each_removed_key(audit, remove_versions);
+    each_removed_key(comparison, stop_if_locked);
+    each_removed_key(comparison, remove_versions);
 }
 
 /* ---- promotion ---- */

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_CLI_MIRROR_RECEIVE_PUBLIC_BUCKETS_H
 #define TOYSTORE_CLI_MIRROR_RECEIVE_PUBLIC_BUCKETS_H
 
-#include "cli/mirror/receive/audit.h"
+#include "cli/mirror/receive/comparison.h"
 
 /* Call before the plan is applied, so that a run that is killed has said it too. */
 void public_buckets_announce(const struct goal *goal);

@@ -9,7 +9,7 @@
 
 #include "cli/mirror/format/buckets.h"
 #include "cli/mirror/link.h"
-#include "cli/mirror/receive/audit.h"
+#include "cli/mirror/receive/comparison.h"
 
 /* The buckets of the cut that is being received. */
 struct cut_buckets {
@@ -36,9 +36,9 @@ void receive_buckets(struct cut_buckets *buckets, const struct goal *goal);
 
 /* ---- bucket_upkeep.c ---- */
 
-/* Deletes the versions of the buckets that the audited plan removes. If one of them is locked,
+/* Deletes the versions of the buckets that the compared plan removes. If one of them is locked,
  * deletes nothing and stops the run. */
-void buckets_clear_removed(const struct audit *audit);
+void buckets_clear_removed(const struct comparison *comparison);
 /* After a promotion: names the buckets whose lifecycle rules are paused, or with --lifecycle
  * activates them. */
 void buckets_promote(const struct run *run);

@@ -15,10 +15,10 @@
 /* A local file that came and went can change the times of a directory up to 0.5 s later. */
 enum { APPLICATIONS_MAX = 4 };
 
-/* The live directory, and its audit. */
+/* The live directory, and its comparison. */
 struct inspection {
     struct scanned_tree scanned;
-    struct audit audit;
+    struct comparison comparison;
 };
 
 struct scanned_tree *receiver_base(struct receiver *receiver)
@@ -38,15 +38,17 @@ void goal_free(struct goal *goal)
     free(goal->journal.staged);
 }
 
-/* Makes a goal of the last confirmed cut. `audit` says what must be restored; NULL: nothing. */
-static void goal_of_cut(struct receiver *receiver, const struct audit *audit, struct goal *ret)
+/* Makes a goal of the last confirmed cut. `comparison` says what must be restored; NULL: nothing.
+ */
+static void goal_of_cut(struct receiver *receiver, const struct comparison *comparison,
+                        struct goal *ret)
 {
     struct buf bytes = {0};
     *ret = (struct goal){.base = receiver_base(receiver), .journal.cut = receiver->cut.name.cut};
     const struct tree *tree = &ret->base->tree;
-    struct plan_item *unchanged = audit ? NULL : plan_items_unchanged(tree);
-    if (audit)
-        repairs_encode(audit, &bytes);
+    struct plan_item *unchanged = comparison ? NULL : plan_items_unchanged(tree);
+    if (comparison)
+        repairs_encode(comparison, &bytes);
     else
         plan_encode(tree, tree, unchanged, &bytes);
     if (!plan_decode(tree, buf_slice(&bytes), &ret->plan))
@@ -64,13 +66,14 @@ static bool scan_live(struct receiver *receiver, const char *skipped, struct sca
 
 static void inspection_end(struct inspection *inspection)
 {
-    audit_free(&inspection->audit);
+    comparison_free(&inspection->comparison);
     scanned_tree_close(&inspection->scanned);
 }
 
-static _Noreturn void stop_for_changes(const struct receiver *receiver, const struct audit *audit)
+static _Noreturn void stop_for_changes(const struct receiver *receiver,
+                                       const struct comparison *comparison)
 {
-    audit_print(audit);
+    comparison_print(comparison);
     run_stop(
         EXIT_NO, receiver->run.directory, "%s",
         receiver->run.cli->mirror.discard_changes
@@ -80,13 +83,14 @@ static _Noreturn void stop_for_changes(const struct receiver *receiver, const st
 }
 
 /* Stops at local changes, or announces that they are discarded. Returns true if there are any. */
-static bool has_changes_to_discard(const struct receiver *receiver, const struct audit *audit)
+static bool has_changes_to_discard(const struct receiver *receiver,
+                                   const struct comparison *comparison)
 {
-    if (audit->change_count == 0)
+    if (comparison->change_count == 0)
         return false;
     if (!receiver->run.cli->mirror.discard_changes)
-        stop_for_changes(receiver, audit);
-    audit_print(audit);
+        stop_for_changes(receiver, comparison);
+    comparison_print(comparison);
     report_path(receiver->run.directory, "discarding these local changes");
     return true;
 }
@@ -127,14 +131,14 @@ static bool verify_and_confirm(struct receiver *receiver, const struct goal *goa
 {
     struct inspection taken;
     struct cut cut = take_and_scan(receiver, goal->journal.cut, &taken.scanned);
-    audit_run(goal, &taken.scanned, AUDIT_COMPLETE, &taken.audit);
-    bool exact = taken.audit.change_count == 0 && !taken.audit.times_differ;
+    comparison_run(goal, &taken.scanned, COMPARISON_COMPLETE, &taken.comparison);
+    bool exact = taken.comparison.change_count == 0 && !taken.comparison.times_differ;
     if (exact)
         confirm(receiver, cut, &taken.scanned.tree);
     else
         cuts_release(&receiver->run, CUT_RECEIVING);
-    if (taken.audit.change_count > 0)
-        stop_for_changes(receiver, &taken.audit);
+    if (taken.comparison.change_count > 0)
+        stop_for_changes(receiver, &taken.comparison);
     inspection_end(&taken);
     return exact;
 }
@@ -169,7 +173,7 @@ static void inspect_under_way(struct receiver *receiver, const struct goal *goal
 {
     staging_create(&receiver->run);
     scan_live(receiver, NULL, &ret->scanned);
-    audit_run(goal, &ret->scanned, AUDIT_UNDER_WAY, &ret->audit);
+    comparison_run(goal, &ret->scanned, COMPARISON_UNDER_WAY, &ret->comparison);
 }
 
 /* Applies the goal to the inspected directory, confirms it, and ends the inspection. */
@@ -177,8 +181,8 @@ static void apply_and_confirm(struct receiver *receiver, const struct goal *goal
                               struct inspection *live)
 {
     for (unsigned count = 1;; count++) {
-        buckets_clear_removed(&live->audit);
-        apply_plan(&live->audit);
+        buckets_clear_removed(&live->comparison);
+        apply_plan(&live->comparison);
         inspection_end(live);
         if (count == 1)
             receive_buckets(&receiver->buckets, goal);
@@ -188,13 +192,13 @@ static void apply_and_confirm(struct receiver *receiver, const struct goal *goal
             run_stop(EXIT_NO, receiver->run.directory,
                      "a program on the receiver keeps creating or deleting files; stop it");
         inspect_under_way(receiver, goal, live);
-        if (live->audit.change_count > 0)
-            stop_for_changes(receiver, &live->audit);
+        if (live->comparison.change_count > 0)
+            stop_for_changes(receiver, &live->comparison);
     }
     scanned_tree_close(&receiver->base);
 }
 
-/* Scans the live directory, records the identities of the staged objects in the goal, and audits.
+/* Scans the live directory, records the identities of the staged objects in the goal, and compares.
  */
 static void inspect_staged(struct receiver *receiver, struct goal *goal, struct inspection *ret)
 {
@@ -220,7 +224,7 @@ static void inspect_staged(struct receiver *receiver, struct goal *goal, struct 
     inspector_end(&inspector);
     free(files.items);
     free(found);
-    audit_run(goal, &ret->scanned, AUDIT_UNDER_WAY, &ret->audit);
+    comparison_run(goal, &ret->scanned, COMPARISON_UNDER_WAY, &ret->comparison);
 }
 
 static void write_journal(const struct receiver *receiver, struct journal *journal)
@@ -237,8 +241,8 @@ void receiver_advance(struct receiver *receiver, struct goal *goal)
 {
     struct inspection live;
     inspect_staged(receiver, goal, &live);
-    if (live.audit.change_count > 0)
-        stop_for_changes(receiver, &live.audit);
+    if (live.comparison.change_count > 0)
+        stop_for_changes(receiver, &live.comparison);
     goal->journal.plan = blob_slice(goal->plan.encoded);
     write_journal(receiver, &goal->journal);
     apply_and_confirm(receiver, goal, &live);
@@ -252,8 +256,8 @@ static void plan_repairs(struct receiver *receiver, struct goal *ret)
     struct inspection live;
     goal_of_cut(receiver, NULL, &cut);
     scan_live(receiver, staging_name(receiver->run.name.mirror).text, &live.scanned);
-    audit_run(&cut, &live.scanned, AUDIT_COMPLETE, &live.audit);
-    goal_of_cut(receiver, &live.audit, ret);
+    comparison_run(&cut, &live.scanned, COMPARISON_COMPLETE, &live.comparison);
+    goal_of_cut(receiver, &live.comparison, ret);
     inspection_end(&live);
     goal_free(&cut);
 }
@@ -320,10 +324,10 @@ void receiver_require_cut(struct receiver *receiver, bool exactly)
             "receive with --discard-changes");
     bool is_missing = live.scanned.tree.entries[TREE_TOP].node == NULL, changed = is_missing;
     if (!is_missing) {
-        audit_run(&goal, &live.scanned, AUDIT_COMPLETE, &live.audit);
-        changed = has_changes_to_discard(receiver, &live.audit);
-        exactly = exactly && (has_staging || live.audit.times_differ);
-        audit_free(&live.audit);
+        comparison_run(&goal, &live.scanned, COMPARISON_COMPLETE, &live.comparison);
+        changed = has_changes_to_discard(receiver, &live.comparison);
+        exactly = exactly && (has_staging || live.comparison.times_differ);
+        comparison_free(&live.comparison);
     }
     scanned_tree_close(&live.scanned);
     goal_free(&goal);
@@ -372,7 +376,7 @@ void receiver_recover(struct receiver *receiver, bool wanted)
         note_remove(&receiver->run, NOTE_JOURNAL);
     } else {
         inspect_under_way(receiver, &goal, &live);
-        if (!has_changes_to_discard(receiver, &live.audit) && wanted) {
+        if (!has_changes_to_discard(receiver, &live.comparison) && wanted) {
             apply_and_confirm(receiver, &goal, &live);
         } else {
             inspection_end(&live);

@@ -14,7 +14,7 @@ struct addition {
 };
 
 struct repairer {
-    const struct audit *audit;
+    const struct comparison *comparison;
     struct scanned_tree *base;
     struct plan_item *of_base, *of_live; /* by the entries of these two trees */
     /* For each primary of the base: */
@@ -29,11 +29,11 @@ struct repairer {
 static uint32_t take_substitute(struct repairer *repairer, const char *below)
 {
     const struct run *run = repairer->base->run;
-    const struct tree *live = &repairer->audit->found->tree;
+    const struct tree *live = &repairer->comparison->found->tree;
     uint32_t found = tree_lookup(live, below);
     if (!run->cli->mirror.promote || found == TREE_NONE ||
         !S_ISREG(live->entries[found].attr.mode) ||
-        plan_exists(audit_object(repairer->audit, (struct found_id){found})))
+        plan_exists(comparison_object(repairer->comparison, (struct found_id){found})))
         return TREE_NONE;
     found = live->entries[found].primary;
     if (repairer->of_live[found].described)
@@ -66,7 +66,7 @@ static int compare_additions(const void *left, const void *right)
 
 static void find_additions(struct repairer *repairer)
 {
-    const struct tree *live = &repairer->audit->found->tree;
+    const struct tree *live = &repairer->comparison->found->tree;
     const struct map *corrupt = &repairer->base->corrupt;
     char **paths = paths_sorted(corrupt);
     repairer->additions = base_alloc((corrupt->count + 1) * sizeof *repairer->additions);
@@ -93,10 +93,11 @@ static void decide(struct repairer *repairer)
     for (uint32_t i = 0; i < tree->count; i++) {
         if (tree->entries[i].primary != i)
             continue;
-        /* The audit was for a plan that changes nothing, so every object has a successor. */
-        struct plan_id object = plan_successor(&repairer->audit->goal->plan, (struct base_id){i});
-        bool is_gone = !found_exists(audit_instance(repairer->audit, object));
-        bool is_altered = audit_of_plan(repairer->audit, object)->altered;
+        /* The comparison was for a plan that changes nothing, so every object has a successor. */
+        struct plan_id object =
+            plan_successor(&repairer->comparison->goal->plan, (struct base_id){i});
+        bool is_gone = !found_exists(comparison_instance(repairer->comparison, object));
+        bool is_altered = comparison_of_plan(repairer->comparison, object)->altered;
         bool is_copied = is_gone && S_ISREG(tree->entries[i].attr.mode);
         repairer->of_base[i] = (struct plan_item){.origin = is_gone ? TREE_NONE : i,
                                                   .basis = is_copied ? i : TREE_NONE,
@@ -123,7 +124,7 @@ static bool precedes(const struct addition *addition, const struct tree *base, u
 
 static void encode(const struct repairer *repairer, struct buf *out)
 {
-    const struct tree *base = &repairer->base->tree, *live = &repairer->audit->found->tree;
+    const struct tree *base = &repairer->base->tree, *live = &repairer->comparison->found->tree;
     const struct addition *added = repairer->additions, *end = added + repairer->addition_count;
     struct plan_item *items = base_alloc((base->count + repairer->addition_count) * sizeof *items);
     uint32_t *numbers = tree_new_table(base); /* in `tree` */
@@ -154,20 +155,20 @@ static void encode(const struct repairer *repairer, struct buf *out)
     free(items);
 }
 
-void repairs_encode(const struct audit *audit, struct buf *out)
+void repairs_encode(const struct comparison *comparison, struct buf *out)
 {
-    struct scanned_tree *base = audit->goal->base;
+    struct scanned_tree *base = comparison->goal->base;
     struct arena arena = {0};
-    struct repairer repairer = {.audit = audit,
+    struct repairer repairer = {.comparison = comparison,
                                 .base = base,
                                 .of_base = plan_items_unchanged(&base->tree),
-                                .of_live = plan_items_unchanged(&audit->found->tree),
+                                .of_live = plan_items_unchanged(&comparison->found->tree),
                                 .lost = base_alloc(base->tree.count * sizeof(bool)),
                                 .substitutes = tree_new_table(&base->tree)};
     decide(&repairer);
     find_additions(&repairer);
     describe_items(repairer.of_base, base, &arena);
-    describe_items(repairer.of_live, audit->found, &arena);
+    describe_items(repairer.of_live, comparison->found, &arena);
     encode(&repairer, out);
     arena_free(&arena);
     free(repairer.of_base);

@@ -6,10 +6,11 @@
 #ifndef TOYSTORE_CLI_MIRROR_RECEIVE_REPAIRS_H
 #define TOYSTORE_CLI_MIRROR_RECEIVE_REPAIRS_H
 
-#include "cli/mirror/receive/audit.h"
+#include "cli/mirror/receive/comparison.h"
 
-/* Appends the encoded plan. `audit` compares the live directory with the unchanged cut. A regular
- * file that the plan creates is a copy of its basis, or without one, the live file of its name. */
-void repairs_encode(const struct audit *audit, struct buf *out);
+/* Appends the encoded plan. `comparison` compares the live directory with the unchanged cut. A
+ * regular file that the plan creates is a copy of its basis, or without one, the live file of its
+ * name. */
+void repairs_encode(const struct comparison *comparison, struct buf *out);
 
 #endif

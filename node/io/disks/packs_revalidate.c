@@ -1,16 +1,16 @@
-/* packs_audit: notices pack files that have changed behind the node's back, as when a disk returns
- * with older contents, and reads them back.
+/* packs_revalidate: notices pack files that have changed behind the node's back, as when a disk
+ * returns with older contents, and reads them back.
  *
  * The node records a pack's stamp after each of its own writes and punches, and stores it in the
  * pack's row. A patrol compares the stamps of all packs when the disk comes online, and of some at
  * every tick. A pack with another stamp is in doubt:
  *
- *   AUDIT_WAITING   until it is due, stable and has no staged bodies
- *   AUDIT_STAMPING  the file is fsynced, and its stamp is adopted
- *   AUDIT_READING   its bodies are read; those that are not there are listed as missing
+ *   REVALIDATION_WAITING   until it is due, stable and has no staged bodies
+ *   REVALIDATION_STAMPING  the file is fsynced, and its stamp is adopted
+ *   REVALIDATION_READING   its bodies are read; those that are not there are listed as missing
  *
- * A change during the reading sends it back to AUDIT_WAITING. A stamp is stored only for a pack
- * that is not in doubt, so a restart repeats an unfinished audit. */
+ * A change during the reading sends it back to REVALIDATION_WAITING. A stamp is stored only for a
+ * pack that is not in doubt, so a restart repeats an unfinished revalidation. */
 #include <stdlib.h>
 
 #include "io/disks/packs.h"
@@ -39,14 +39,14 @@ struct patrol {
 void pack_doubt(struct pack *pack, enum pack_doubt doubt)
 {
     struct disk *disk = pack->disk;
-    if (pack->doubt == DOUBT_UNSTAMPED && pack->audit.state == AUDIT_READING &&
+    if (pack->doubt == DOUBT_UNSTAMPED && pack->revalidation.state == REVALIDATION_READING &&
         doubt < DOUBT_UNKNOWN)
         doubt = DOUBT_UNKNOWN; /* skimming would not find an edit */
     bool is_news = doubt > pack->doubt;
-    if (pack->audit.state == AUDIT_READING)
-        pack->audit.state = AUDIT_WAITING;
+    if (pack->revalidation.state == REVALIDATION_READING)
+        pack->revalidation.state = REVALIDATION_WAITING;
     if (pack->doubt == DOUBT_NONE)
-        pack->audit.since_ms = workers_now_ms();
+        pack->revalidation.since_ms = workers_now_ms();
     if (!is_news)
         return;
     pack->doubt = doubt;
@@ -62,12 +62,12 @@ void pack_doubt(struct pack *pack, enum pack_doubt doubt)
 void pack_trust(struct pack *pack)
 {
     pack->doubt = DOUBT_NONE;
-    pack->audit.state = AUDIT_WAITING;
+    pack->revalidation.state = REVALIDATION_WAITING;
     pack->is_compared = true;
     list_remove(&pack->doubted);
 }
 
-void audit_restart(struct disk *disk)
+void revalidation_restart(struct disk *disk)
 {
     for (size_t i = 0; i < disk->pack_count; i++)
         disk->table[i]->is_compared = false;
@@ -75,7 +75,7 @@ void audit_restart(struct disk *disk)
     disk->patrol.hurries = true;
 }
 
-void audit_report(const struct disk *disk, struct disk_report *ret)
+void revalidation_report(const struct disk *disk, struct disk_report *ret)
 {
     ret->outdated = disk->outdated;
     if (!disk_is_online(disk) && disk_state(disk) == DISK_DRAINING) /* see dropped_on_checked() */
@@ -168,9 +168,10 @@ static void adopt_stamp(struct pack *pack, const struct pack_watch *watch)
 {
     bool is_current = was_alone(pack, watch);
     pack_compare(pack, watch);
-    pack->audit.state = is_current ? AUDIT_READING : AUDIT_WAITING;
-    pack->audit.next = 0;
-    pack->audit.skims = pack->doubt == DOUBT_UNSTAMPED && pack->disk->audited_bytes >= FULL_BYTES;
+    pack->revalidation.state = is_current ? REVALIDATION_READING : REVALIDATION_WAITING;
+    pack->revalidation.next = 0;
+    pack->revalidation.skims =
+        pack->doubt == DOUBT_UNSTAMPED && pack->disk->revalidated_bytes >= FULL_BYTES;
     if (!is_current)
         return;
     pack->stamp = watch->before;
@@ -198,7 +199,7 @@ static void patrol_on_done(struct job *job)
 {
     struct patrol *patrol = container_of(job, struct patrol, job);
     struct disk *disk = patrol->disk;
-    disk_work_end(disk, patrol->adopts ? WORK_AUDIT : WORK_PATROL);
+    disk_work_end(disk, patrol->adopts ? WORK_REVALIDATION : WORK_PATROL);
     if (!job->cancelled && patrol->dir == disk->dir && disk->packs->state != PACKS_CLOSED)
         patrol_end(patrol);
     shared_fd_unref(disk, &patrol->dir);
@@ -223,7 +224,7 @@ static void patrol_add(struct patrol *patrol, const struct pack *pack)
 }
 
 /* The newest pack is in every patrol, since an older copy of the disk differs there. */
-void audit_patrol(struct disk *disk)
+void revalidation_patrol(struct disk *disk)
 {
     if (!disk_is_online(disk) || disk_runs(disk, WORK_PATROL) || disk->pack_count == 0)
         return;
@@ -241,7 +242,7 @@ void audit_patrol(struct disk *disk)
 /* ---- reading back ---- */
 
 /* Bodies that the index does not know are left to the scrub: it may be the index that is older. */
-static void audit_end(struct pack *pack)
+static void revalidation_end(struct pack *pack)
 {
     struct packs *packs = pack->disk->packs;
     if (pack->doubt == DOUBT_REPLACED)
@@ -250,61 +251,63 @@ static void audit_end(struct pack *pack)
     pack_save(pack);
 }
 
-static void audit_on_read(struct pack *pack, const struct inspection_result *result)
+static void revalidation_on_read(struct pack *pack, const struct inspection_result *result)
 {
     struct disk *disk = pack->disk;
-    disk_work_end(disk, WORK_AUDIT);
+    disk_work_end(disk, WORK_REVALIDATION);
     disk->paused = disk->paused || result->status < 0;
-    if (result->status == 0 && pack->audit.state == AUDIT_READING) {
-        pack->audit.next = result->next;
-        disk->audited_bytes += result->bytes;
+    if (result->status == 0 && pack->revalidation.state == REVALIDATION_READING) {
+        pack->revalidation.next = result->next;
+        disk->revalidated_bytes += result->bytes;
         if (result->next == PACK_SIZE_MAX)
-            audit_end(pack);
+            revalidation_end(pack);
     }
     disk_advance(disk);
 }
 
-static bool audit_is_due(const struct pack *pack)
+static bool revalidation_is_due(const struct pack *pack)
 {
-    return pack->doubt != DOUBT_EDITED || pack->audit.state != AUDIT_WAITING ||
-           pack->disk->scrub.asked || workers_now_ms() - pack->audit.since_ms >= EDIT_PATIENCE_MS;
+    return pack->doubt != DOUBT_EDITED || pack->revalidation.state != REVALIDATION_WAITING ||
+           pack->disk->scrub.asked ||
+           workers_now_ms() - pack->revalidation.since_ms >= EDIT_PATIENCE_MS;
 }
 
-static void audit_step(struct pack *pack)
+static void revalidation_step(struct pack *pack)
 {
     struct disk *disk = pack->disk;
-    if (pack->audit.state == AUDIT_READING) {
-        int status = pack->audit.skims
-                         ? skim_begin(pack, pack->audit.next, audit_on_read)
-                         : inspect_begin(pack, pack->audit.next, false, 0, audit_on_read);
+    if (pack->revalidation.state == REVALIDATION_READING) {
+        int status =
+            pack->revalidation.skims
+                ? skim_begin(pack, pack->revalidation.next, revalidation_on_read)
+                : inspect_begin(pack, pack->revalidation.next, false, 0, revalidation_on_read);
         if (status == 0)
-            disk_work_begin(disk, WORK_AUDIT);
+            disk_work_begin(disk, WORK_REVALIDATION);
         else
             disk->paused = true;
         return;
     }
     struct patrol *patrol = patrol_new(disk, 1);
     patrol->adopts = true;
-    disk_work_begin(disk, WORK_AUDIT);
+    disk_work_begin(disk, WORK_REVALIDATION);
     patrol_add(patrol, pack);
-    pack->audit.state = AUDIT_STAMPING;
+    pack->revalidation.state = REVALIDATION_STAMPING;
     lane_submit(disk->lanes[LANE_SYNC], &patrol->job, JOB_BACKGROUND);
 }
 
-void audit_advance(struct disk *disk)
+void revalidation_advance(struct disk *disk)
 {
     if (disk->patrol.hurries)
-        audit_patrol(disk);
-    if (!disk_is_online(disk) || disk->paused || disk_runs(disk, WORK_AUDIT))
+        revalidation_patrol(disk);
+    if (!disk_is_online(disk) || disk->paused || disk_runs(disk, WORK_REVALIDATION))
         return;
     LIST_EACH(link, &disk->doubted)
     {
         struct pack *pack = container_of(link, struct pack, doubted);
-        if (!audit_is_due(pack))
+        if (!revalidation_is_due(pack))
             continue;
         pack_seal(pack);
         if (pack->state == PACK_STABLE && pack->tickets + pack->writes == 0 && !pack->tidying) {
-            audit_step(pack);
+            revalidation_step(pack);
             return;
         }
     }
