@@ -1,7 +1,7 @@
 /* Shows a tree with the last confirmed cut in place of each receiver's directory.
  *
  * A receiver's directory is consistent only between runs, so backups and mirrors must not read it.
- * An overlay belongs to a store_io, and replaces such a directory by a *graft*: its node in the
+ * An overlay belongs to a store_io, and replaces such a directory by a *redirect*: its node in the
  * snapshot of the cut, which has a vfs of its own. Use vfs_of() with every node below the top.
  *
  * Where there is no such snapshot, the receiver's journal decides:
@@ -26,7 +26,7 @@ void overlay_open(struct store_io *io, const char *top, uint64_t at_us);
 void overlay_open_top(struct store_io *io, const char *top, uint64_t at_us, struct reply *reply);
 /* Like overlay_open(), with given cuts, which the caller keeps from being released. */
 void overlay_open_with(struct store_io *io, const char *top, const struct received_cuts *cuts);
-/* Frees the overlay of `io`, if any. No node of a graft may be referenced any more. */
+/* Frees the overlay of `io`, if any. No node of a redirect may be referenced any more. */
 void overlay_close(struct store_io *io);
 
 /* Returns the failure that may have hidden a cut from the overlay, or NULL. */

@@ -1,4 +1,4 @@
-/* Finds the grafts of an overlay, and holds their snapshots; see overlay.h. */
+/* Finds the redirects of an overlay, and holds their snapshots; see overlay.h. */
 #include "cli/cli.h"
 #include "cli/mirror/overlay_priv.h"
 
@@ -17,16 +17,16 @@ static void hold_on_result(void *arg, const struct toystore_result *result)
     *(enum toystore_status *)arg = result->status;
 }
 
-static enum toystore_status ask_for_hold(struct graft *graft, enum snapshot_action action)
+static enum toystore_status ask_for_hold(struct redirect *redirect, enum snapshot_action action)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     struct buf value = {0};
     /* With a name, the hold outlasts the snapshot's own name (PROTOCOL 12). */
     struct toystore_request request = snapshot_request_of(
         &(struct snapshot_request){
-            .action = action, .name = slice_str("cut"), .time_us = graft->cut.time_us},
+            .action = action, .name = slice_str("cut"), .time_us = redirect->cut.time_us},
         &value);
-    remote_call(graft->io.remote, &request, hold_on_result, &status);
+    remote_call(redirect->io.remote, &request, hold_on_result, &status);
     buf_free(&value);
     return status;
 }
@@ -36,53 +36,56 @@ static enum toystore_status ask_for_hold(struct graft *graft, enum snapshot_acti
 static bool hold_cuts(const struct overlay *overlay)
 {
     bool kept = overlay->receivers.outage.status != TOYSTORE_EXPIRED;
-    for (struct graft *graft = overlay->grafts; graft && kept; graft = graft->next) {
-        if (graft->kind != GRAFT_CUT)
+    for (struct redirect *redirect = overlay->redirects; redirect && kept;
+         redirect = redirect->next) {
+        if (redirect->kind != REDIRECT_CUT)
             continue;
-        enum toystore_status status = ask_for_hold(graft, SNAPSHOT_HOLD);
-        graft->is_held = status == TOYSTORE_OK;
+        enum toystore_status status = ask_for_hold(redirect, SNAPSHOT_HOLD);
+        redirect->is_held = status == TOYSTORE_OK;
         kept = status != TOYSTORE_EXPIRED;
     }
     return kept;
 }
 
-/* ---- grafts ---- */
+/* ---- redirects ---- */
 
-static void graft_free(const struct overlay *overlay, struct graft *graft)
+static void redirect_free(const struct overlay *overlay, struct redirect *redirect)
 {
-    reply_clear(&graft->directory);
+    reply_clear(&redirect->directory);
     if (overlay->receivers.io->state == STORE_IO_DISCONNECTED)
-        graft->io.state = STORE_IO_DISCONNECTED;
-    if (graft->kind == GRAFT_CUT && store_io_close(&graft->io) && graft->is_held)
-        ask_for_hold(graft, SNAPSHOT_UNHOLD);
-    free(graft->path);
-    free(graft);
+        redirect->io.state = STORE_IO_DISCONNECTED;
+    if (redirect->kind == REDIRECT_CUT && store_io_close(&redirect->io) && redirect->is_held)
+        ask_for_hold(redirect, SNAPSHOT_UNHOLD);
+    free(redirect->path);
+    free(redirect);
 }
 
-/* Adds the graft to the overlay, or frees it if it has no path or another graft has that path. */
-static void graft_add(struct overlay *overlay, struct graft *graft)
+/* Adds the redirect to the overlay, or frees it if it has no path or another redirect has that
+ * path. */
+static void redirect_add(struct overlay *overlay, struct redirect *redirect)
 {
-    struct graft **link = &overlay->grafts;
-    if (graft->path == NULL || overlay_find_graft(overlay, slice_str(graft->path)) != NULL) {
-        graft_free(overlay, graft);
+    struct redirect **link = &overlay->redirects;
+    if (redirect->path == NULL ||
+        overlay_find_redirect(overlay, slice_str(redirect->path)) != NULL) {
+        redirect_free(overlay, redirect);
         return;
     }
-    while (*link != NULL && strcmp((*link)->path, graft->path) < 0)
+    while (*link != NULL && strcmp((*link)->path, redirect->path) < 0)
         link = &(*link)->next;
-    graft->next = *link;
-    *link = graft;
+    redirect->next = *link;
+    *link = redirect;
 }
 
 /* Adds the directory at `path` of the overlay's own store_io, if it exists. */
-static void add_own(struct overlay *overlay, enum graft_kind kind, const char *path)
+static void add_own(struct overlay *overlay, enum redirect_kind kind, const char *path)
 {
     struct receivers *receivers = &overlay->receivers;
-    struct graft *graft = base_alloc(sizeof *graft);
-    graft->kind = kind;
+    struct redirect *redirect = base_alloc(sizeof *redirect);
+    redirect->kind = kind;
     if (receivers_stat(receivers, receivers->io, (struct vfs_path){.text = path},
-                       &graft->directory))
-        graft->path = base_string(slice_str(path));
-    graft_add(overlay, graft);
+                       &redirect->directory))
+        redirect->path = base_string(slice_str(path));
+    redirect_add(overlay, redirect);
 }
 
 static void forget_application(struct receivers *receivers, uint32_t receiver)
@@ -95,36 +98,36 @@ static void forget_application(struct receivers *receivers, uint32_t receiver)
 static void add_cut(struct overlay *overlay, struct received_cut cut)
 {
     struct receivers *receivers = &overlay->receivers;
-    struct graft *graft = base_alloc(sizeof *graft);
-    *graft = (struct graft){.kind = GRAFT_CUT, .cut = cut};
-    store_io_open_at(&graft->io, receivers->io->remote, cut.time_us);
-    char *path = receivers_find_in_cut(receivers, &graft->io, cut.receiver);
-    if (path != NULL &&
-        receivers_stat(receivers, &graft->io, (struct vfs_path){.text = path}, &graft->directory)) {
-        struct vfs_identity identity = vfs_node_identity(graft->directory.node);
-        graft->path = receivers_find_again(receivers, path, &identity.file, overlay->top);
+    struct redirect *redirect = base_alloc(sizeof *redirect);
+    *redirect = (struct redirect){.kind = REDIRECT_CUT, .cut = cut};
+    store_io_open_at(&redirect->io, receivers->io->remote, cut.time_us);
+    char *path = receivers_find_in_cut(receivers, &redirect->io, cut.receiver);
+    if (path != NULL && receivers_stat(receivers, &redirect->io, (struct vfs_path){.text = path},
+                                       &redirect->directory)) {
+        struct vfs_identity identity = vfs_node_identity(redirect->directory.node);
+        redirect->path = receivers_find_again(receivers, path, &identity.file, overlay->top);
     }
-    if (graft->path != NULL)
+    if (redirect->path != NULL)
         forget_application(receivers, cut.receiver);
     free(path);
-    graft_add(overlay, graft);
+    redirect_add(overlay, redirect);
 }
 
-/* Adds the directories above a graft that the cut of an enclosing receiver lacks. */
-static void add_passages(struct overlay *overlay, const struct graft *graft)
+/* Adds the directories above a redirect that the cut of an enclosing receiver lacks. */
+static void add_ancestors(struct overlay *overlay, const struct redirect *redirect)
 {
-    for (const char *slash = strchr(graft->path, '/'); slash; slash = strchr(slash + 1, '/')) {
+    for (const char *slash = strchr(redirect->path, '/'); slash; slash = strchr(slash + 1, '/')) {
         struct reply reply = {0};
-        char *above = base_string(slice_of(graft->path, (size_t)(slash - graft->path)));
+        char *above = base_string(slice_of(redirect->path, (size_t)(slash - redirect->path)));
         overlay_stat(overlay, above, &reply);
         if (reply.error == -ENOENT || (reply.error == 0 && !S_ISDIR(reply.attr.st_mode)))
-            add_own(overlay, GRAFT_PASSAGE, above);
+            add_own(overlay, REDIRECT_ANCESTOR, above);
         reply_clear(&reply);
         free(above);
     }
 }
 
-static void add_grafts(struct overlay *overlay, const struct received_cuts *cuts)
+static void add_redirects(struct overlay *overlay, const struct received_cuts *cuts)
 {
     for (size_t i = 0; i < cuts->count; i++) {
         struct received_cut cut = cuts->items[i];
@@ -133,10 +136,10 @@ static void add_grafts(struct overlay *overlay, const struct received_cuts *cuts
         if (cut.time_us != 0)
             add_cut(overlay, cut);
         else if (path != NULL)
-            add_own(overlay, GRAFT_UNCUT, path);
+            add_own(overlay, REDIRECT_LIVE, path);
     }
-    for (const struct graft *graft = overlay->grafts; graft; graft = graft->next)
-        add_passages(overlay, graft);
+    for (const struct redirect *redirect = overlay->redirects; redirect; redirect = redirect->next)
+        add_ancestors(overlay, redirect);
 }
 
 /* ---- the overlay ---- */
@@ -156,7 +159,7 @@ void overlay_open(struct store_io *io, const char *top, uint64_t at_us)
         struct received_cuts cuts = {0};
         if (overlay->receivers.notes != NOTES_NONE)
             receivers_list_cuts(&overlay->receivers, at_us, &cuts);
-        add_grafts(overlay, &cuts);
+        add_redirects(overlay, &cuts);
         if (hold_cuts(overlay) || attempt == ATTEMPTS_MAX || store_io_failed(io))
             return;
         overlay_close(io);
@@ -176,7 +179,7 @@ void overlay_open_top(struct store_io *io, const char *top, uint64_t at_us, stru
 
 void overlay_open_with(struct store_io *io, const char *top, const struct received_cuts *cuts)
 {
-    add_grafts(overlay_new(io, top), cuts);
+    add_redirects(overlay_new(io, top), cuts);
 }
 
 void overlay_close(struct store_io *io)
@@ -184,10 +187,10 @@ void overlay_close(struct store_io *io)
     struct overlay *overlay = io->overlay;
     if (overlay == NULL)
         return;
-    while (overlay->grafts != NULL) {
-        struct graft *graft = overlay->grafts;
-        overlay->grafts = graft->next;
-        graft_free(overlay, graft);
+    while (overlay->redirects != NULL) {
+        struct redirect *redirect = overlay->redirects;
+        overlay->redirects = redirect->next;
+        redirect_free(overlay, redirect);
     }
     receivers_free(&overlay->receivers);
     free(overlay->top);
@@ -204,20 +207,22 @@ const struct reply *overlay_outage(const struct store_io *io)
 void overlay_list_cuts(const struct store_io *io, struct received_cuts *ret)
 {
     ret->count = 0;
-    for (const struct graft *graft = io->overlay->grafts; graft; graft = graft->next)
-        if (graft->kind == GRAFT_CUT)
-            ret->items[ret->count++] = graft->cut;
+    for (const struct redirect *redirect = io->overlay->redirects; redirect;
+         redirect = redirect->next)
+        if (redirect->kind == REDIRECT_CUT)
+            ret->items[ret->count++] = redirect->cut;
 }
 
 void overlay_announce(const struct store_io *io)
 {
-    for (const struct graft *graft = io->overlay->grafts; graft; graft = graft->next) {
+    for (const struct redirect *redirect = io->overlay->redirects; redirect;
+         redirect = redirect->next) {
         char time[SNAPSHOT_TEXT_SIZE];
-        if (graft->kind != GRAFT_CUT)
+        if (redirect->kind != REDIRECT_CUT)
             continue;
-        history_time_text(HISTORY_MINUTE_US, graft->cut.time_us, time);
+        history_time_text(HISTORY_MINUTE_US, redirect->cut.time_us, time);
         cli_say("%s: receives a mirror, and is read from the cut that was confirmed at "
                 "%s UTC",
-                *graft->path ? quote_name(graft->path) : "/", time);
+                *redirect->path ? quote_name(redirect->path) : "/", time);
     }
 }

@@ -4,18 +4,19 @@
 
 #include "cli/mirror/overlay.h"
 
-enum graft_kind {
-    GRAFT_CUT,    /* a receiver's directory in the snapshot of its cut */
-    GRAFT_UNCUT,  /* a receiver's directory itself, because its cut is too new */
-    GRAFT_PASSAGE /* a directory that the cut around it lacks; it shows only the grafts below it */
+enum redirect_kind {
+    REDIRECT_CUT,     /* a receiver's directory in the snapshot of its cut */
+    REDIRECT_LIVE,    /* a receiver's directory itself, because its cut is too new */
+    REDIRECT_ANCESTOR /* a directory that the cut around it lacks; it shows only the redirects below
+                         it */
 };
 
-struct graft {
-    struct graft *next; /* in the order of paths */
-    enum graft_kind kind;
+struct redirect {
+    struct redirect *next; /* in the order of paths */
+    enum redirect_kind kind;
     char *path; /* from the root of the store */
     struct reply directory;
-    /* Only for GRAFT_CUT: */
+    /* Only for REDIRECT_CUT: */
     struct received_cut cut;
     struct store_io io;
     bool is_held;
@@ -24,12 +25,12 @@ struct graft {
 struct overlay {
     char *top;
     struct receivers receivers; /* without the applications that a cut hides */
-    struct graft *grafts;
+    struct redirect *redirects;
 };
 
 /* Completes the zeroed `reply` like vfs_stat() of `path`, which starts at the root of the store. */
 void overlay_stat(struct overlay *overlay, const char *path, struct reply *reply);
-/* Returns the graft at `path`, or NULL. */
-struct graft *overlay_find_graft(const struct overlay *overlay, struct slice path);
+/* Returns the redirect at `path`, or NULL. */
+struct redirect *overlay_find_redirect(const struct overlay *overlay, struct slice path);
 
 #endif

@@ -8,22 +8,22 @@
 
 enum contents { CONTENTS_SHOWN, CONTENTS_HIDDEN, CONTENTS_UNSETTLED };
 
-struct graft *overlay_find_graft(const struct overlay *overlay, struct slice path)
+struct redirect *overlay_find_redirect(const struct overlay *overlay, struct slice path)
 {
-    struct graft *graft = overlay->grafts;
-    while (graft != NULL && !slice_equal(slice_str(graft->path), path))
-        graft = graft->next;
-    return graft;
+    struct redirect *redirect = overlay->redirects;
+    while (redirect != NULL && !slice_equal(slice_str(redirect->path), path))
+        redirect = redirect->next;
+    return redirect;
 }
 
 uint8_t overlay_part_of(const struct store_io *io, const struct vfs_node *node)
 {
     uint8_t part = 0;
-    for (const struct graft *graft = io->overlay ? io->overlay->grafts : NULL; graft;
-         graft = graft->next) {
-        if (graft->kind == GRAFT_CUT)
+    for (const struct redirect *redirect = io->overlay ? io->overlay->redirects : NULL; redirect;
+         redirect = redirect->next) {
+        if (redirect->kind == REDIRECT_CUT)
             part++;
-        if (graft->io.vfs == vfs_of(node))
+        if (redirect->io.vfs == vfs_of(node))
             return part;
     }
     return 0;
@@ -70,15 +70,15 @@ static enum contents judge_contents(struct overlay *overlay, struct vfs_node *di
                                     const char *path)
 {
     struct receivers *receivers = &overlay->receivers;
-    const struct graft *graft = overlay_find_graft(overlay, slice_str(path));
-    if (graft != NULL && graft->kind == GRAFT_PASSAGE)
+    const struct redirect *redirect = overlay_find_redirect(overlay, slice_str(path));
+    if (redirect != NULL && redirect->kind == REDIRECT_ANCESTOR)
         return CONTENTS_HIDDEN;
     if (vfs_of(directory) != receivers->io->vfs)
         return CONTENTS_SHOWN;
     for (size_t i = 0; i < receivers->application_count; i++) {
         const struct application *application = &receivers->applications[i];
         /* The last steps of an application follow the removal of the staging directory. */
-        if ((graft != NULL && application->receiver == mirror_name_of(path).path) ||
+        if ((redirect != NULL && application->receiver == mirror_name_of(path).path) ||
             receivers_has_staging(receivers, directory, application->mirror))
             return application->is_first ? CONTENTS_HIDDEN : CONTENTS_UNSETTLED;
     }
@@ -102,13 +102,15 @@ static void drop_entry(struct reply *page, size_t index)
             (page->count - index) * sizeof *page->entries);
 }
 
-/* Replaces the entries of the directory at `path` by its grafts, which come with the last page. */
-static void insert_grafts(const struct overlay *overlay, const char *path, struct reply *page)
+/* Replaces the entries of the directory at `path` by its redirects, which come with the last page.
+ */
+static void insert_redirects(const struct overlay *overlay, const char *path, struct reply *page)
 {
-    for (const struct graft *graft = overlay->grafts; graft; graft = graft->next) {
-        if (*graft->path == '\0' || !slice_equal(path_parent(graft->path), slice_str(path)))
+    for (const struct redirect *redirect = overlay->redirects; redirect;
+         redirect = redirect->next) {
+        if (*redirect->path == '\0' || !slice_equal(path_parent(redirect->path), slice_str(path)))
             continue;
-        const char *name = graft->path + strlen(path) + (*path != '\0');
+        const char *name = redirect->path + strlen(path) + (*path != '\0');
         for (size_t i = page->count; i-- > 0;)
             if (strcmp(page->entries[i].name, name) == 0)
                 drop_entry(page, i);
@@ -117,9 +119,9 @@ static void insert_grafts(const struct overlay *overlay, const char *path, struc
         page->entries = base_realloc(page->entries, (page->count + 1) * sizeof *page->entries);
         page->entries[page->count++] =
             (struct vfs_entry){.name = base_string(slice_str(name)),
-                               .attr = graft->directory.attr,
-                               .node = vfs_node_ref(graft->directory.node),
-                               .identity = vfs_node_identity(graft->directory.node)};
+                               .attr = redirect->directory.attr,
+                               .node = vfs_node_ref(redirect->directory.node),
+                               .identity = vfs_node_identity(redirect->directory.node)};
     }
 }
 
@@ -142,7 +144,7 @@ static void edit_page(struct overlay *overlay, struct vfs_node *directory, const
         reply_clear(page);
         page->done = true;
     }
-    insert_grafts(overlay, path, page);
+    insert_redirects(overlay, path, page);
 }
 
 void overlay_edit_page(struct store_io *io, struct vfs_node *directory, const char *path,
@@ -199,14 +201,14 @@ static void step(struct overlay *overlay, const char *path, const char *name, st
 void overlay_stat(struct overlay *overlay, const char *path, struct reply *reply)
 {
     struct receivers *receivers = &overlay->receivers;
-    const struct graft *last = NULL;
-    if (overlay->grafts == NULL && receivers->application_count == 0 && !is_blind(overlay)) {
+    const struct redirect *last = NULL;
+    if (overlay->redirects == NULL && receivers->application_count == 0 && !is_blind(overlay)) {
         receivers_stat(receivers, receivers->io, (struct vfs_path){.text = path}, reply);
         return;
     }
-    for (const struct graft *graft = overlay->grafts; graft; graft = graft->next)
-        if (path_is_within(path, graft->path))
-            last = graft;
+    for (const struct redirect *redirect = overlay->redirects; redirect; redirect = redirect->next)
+        if (path_is_within(path, redirect->path))
+            last = redirect;
     receivers_stat(receivers, receivers->io,
                    (struct vfs_path){.at = last ? last->directory.node : NULL}, reply);
     for (size_t size = last ? strlen(last->path) : 0; path[size] != '\0' && reply->error == 0;) {
