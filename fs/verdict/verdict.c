@@ -51,7 +51,7 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
             "cannot read the record of losses: too few of its replicas answered in time" REMEDY
             "start the nodes that are down, and try again");
     judge_tolerance(&judgement);
-    warnings_excuse_routine(&judgement);
+    warnings_demote_routine(&judgement);
 
     /* A rebalance needs no attention, but scripts take `healthy` as leave to stop a node. */
     ret->healthy = json_array_size(judgement.warnings) == 0 &&

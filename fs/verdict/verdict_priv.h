@@ -67,7 +67,7 @@ warning_add_for_marked(struct judgement *judgement, enum warning_kind kind,
 void warning_add_reported(struct judgement *judgement, const char *id, enum warning_effect effect,
                           const struct warning_line *line);
 /* Makes all warnings advisory, if all are about work in progress and that work is routine. */
-void warnings_excuse_routine(struct judgement *judgement);
+void warnings_demote_routine(struct judgement *judgement);
 /* Returns the number of warnings with this id that are not advisory. */
 size_t warning_count(const struct judgement *judgement, const char *id);
 /* Formats a list of names as "a, b and 7 others". */

@@ -103,7 +103,7 @@ void warning_add_reported(struct judgement *judgement, const char *id, enum warn
     append_warning(judgement, id, effect, take_marked(judgement, effect), line);
 }
 
-void warnings_excuse_routine(struct judgement *judgement)
+void warnings_demote_routine(struct judgement *judgement)
 {
     size_t count = json_array_size(judgement->warnings);
     bool is_routine =

@@ -40,7 +40,7 @@ bool late_put_needs_round(const struct electorate *electorate, node_id from,
                           const struct record *incoming, const struct record *own,
                           uint64_t fence_us)
 {
-    if (!is_sealed(incoming, fence_us) || incoming->reg.vouched ||
+    if (!is_sealed(incoming, fence_us) || incoming->reg.has_final_stamp ||
         has_same_version(incoming, own) ||
         (own->has_register && ballot_compare(&incoming->reg.ballot, &own->reg.ballot) <= 0))
         return false;
@@ -60,7 +60,7 @@ static enum standing_of_put classify(const struct tally *tally, const struct rec
         if (vote == NULL || !vote->has_register)
             continue;
         bool same = has_same_version(vote, record);
-        if (same && (tally->votes[i].settled || vote->reg.vouched))
+        if (same && (tally->votes[i].settled || vote->reg.has_final_stamp))
             return CHOSEN;
         if (same)
             holders |= 1u << i | bit_of(electorate, vote->reg.ballot.node);
@@ -79,8 +79,8 @@ bool late_put_check(struct tally *tally, uint64_t fence_us)
     struct record *base = &tally->base;
     if (!base->has_register || base->reg.since_us == 0)
         return true;
-    base->reg.vouched = classify(tally, base) == CHOSEN;
-    return base->reg.vouched || !is_sealed(base, fence_us);
+    base->reg.has_final_stamp = classify(tally, base) == CHOSEN;
+    return base->reg.has_final_stamp || !is_sealed(base, fence_us);
 }
 
 /* Returns the record among the votes with the highest ballot below that of `above`, or an empty
@@ -120,7 +120,7 @@ void late_put_resolve(struct tally *tally, const struct old_version_rules *rules
 bool late_put_is_audited_out(const struct record *incoming, const struct record *own,
                              uint64_t audited_us)
 {
-    return is_sealed(incoming, audited_us) && !incoming->reg.vouched &&
+    return is_sealed(incoming, audited_us) && !incoming->reg.has_final_stamp &&
            !has_same_version(incoming, own);
 }
 
@@ -144,7 +144,7 @@ bool late_put_agrees(const struct record *own, bool chosen, const struct record 
                     ? ballot_compare(&own->reg.ballot, &theirs->reg.ballot)
                     : (int)own->has_register - (int)theirs->has_register;
     if (order >= 0)
-        return order == 0 || chosen || own->reg.vouched || own->reg.since_us > at_us;
+        return order == 0 || chosen || own->reg.has_final_stamp || own->reg.since_us > at_us;
     struct past ours = entry_at(own, at_us), other = entry_at(theirs, at_us);
     return theirs->reg.since_us > at_us && ours.since_us == other.since_us &&
            op_id_equal(&ours.version.op, &other.version.op);
@@ -161,8 +161,8 @@ static bool proves(const struct tally *tally, const struct late_evidence *eviden
             ballot_compare(&vote->reg.ballot, &reg->ballot) == 0)
             holders |= 1U << i;
     }
-    return tally->votes[index].settled || reg->vouched ||
-           max_u64(reg->since_us, 1) <= evidence->witnesses[index].audited_us ||
+    return tally->votes[index].settled || reg->has_final_stamp ||
+           max_u64(reg->since_us, 1) <= evidence->progress[index].audited_us ||
            ballot_compare(&reg->ballot, &evidence->chosen) == 0 ||
            electorate_has(&tally->electorate, holders, QUORUM_ACCEPT);
 }
@@ -172,10 +172,10 @@ static bool proves(const struct tally *tally, const struct late_evidence *eviden
 static uint64_t complete_until_us(const struct tally *tally, const struct late_evidence *evidence,
                                   unsigned index)
 {
-    const struct witness *witness = &evidence->witnesses[index];
+    const struct audit_progress *progress = &evidence->progress[index];
     bool outlived =
-        witness->caught_up && era_compare(tally->base.reg.ballot.era, evidence->era) < 0;
-    return max_u64(witness->audited_us, outlived ? evidence->fence_us : 0);
+        progress->caught_up && era_compare(tally->base.reg.ballot.era, evidence->era) < 0;
+    return max_u64(progress->audited_us, outlived ? evidence->fence_us : 0);
 }
 
 /* A snapshot may have been listed without an audit by any of these replicas, so the rule of
@@ -187,11 +187,10 @@ static enum late_verdict judge_unaudited(struct tally *tally, const struct late_
     enum standing_of_put standing = classify(tally, &tally->base);
     for (unsigned i = 0; i < tally->electorate.member_count; i++) {
         const struct record *vote = tally->votes[i].record;
-        if (evidence->witnesses[i].recovering)
+        if (evidence->progress[i].recovering)
             silent &= ~(1U << i);
         if (vote != NULL && has_same_version(vote, &tally->base) &&
-            evidence->witnesses[i].caught_up &&
-            era_compare(vote->reg.ballot.era, evidence->era) < 0)
+            evidence->progress[i].caught_up && era_compare(vote->reg.ballot.era, evidence->era) < 0)
             standing = CHOSEN;
     }
     if (standing == MAYBE_CHOSEN && silent != 0)
@@ -205,9 +204,9 @@ enum late_verdict late_put_judge(struct tally *tally, const struct late_evidence
                                  const struct old_version_rules *rules)
 {
     struct record *base = &tally->base;
-    const struct record *witness = NULL;
+    const struct record *audited_copy = NULL;
     uint64_t stamp_us = max_u64(base->reg.since_us, 1), until_us = 0;
-    bool excused = false;
+    bool is_unaudited = false;
     if (!base->has_register)
         return LATE_PROVEN;
     for (unsigned i = 0; i < tally->electorate.member_count; i++) {
@@ -215,24 +214,24 @@ enum late_verdict late_put_judge(struct tally *tally, const struct late_evidence
         if (vote == NULL)
             continue;
         if (!has_same_version(vote, base) && complete_until_us(tally, evidence, i) > until_us) {
-            witness = vote;
+            audited_copy = vote;
             until_us = complete_until_us(tally, evidence, i);
         } else if (has_same_version(vote, base) && proves(tally, evidence, i)) {
-            base->reg.vouched = true;
+            base->reg.has_final_stamp = true;
             return LATE_PROVEN;
         }
-        excused = excused || (evidence->witnesses[i].excused_us >= stamp_us &&
-                              (tally->electorate.layouts[0].mask & 1U << i) != 0);
+        is_unaudited = is_unaudited || (evidence->progress[i].unaudited_us >= stamp_us &&
+                                        (tally->electorate.layouts[0].mask & 1U << i) != 0);
     }
     if (stamp_us > evidence->fence_us)
         return LATE_UNPROVEN;
-    if (witness != NULL && stamp_us <= until_us) {
-        old_versions_restamp_after(&tally->arena, rules, witness, until_us, &base->reg);
+    if (audited_copy != NULL && stamp_us <= until_us) {
+        old_versions_restamp_after(&tally->arena, rules, audited_copy, until_us, &base->reg);
         return LATE_UNPROVEN;
     }
     /* An audited replica that has not promised would refuse the accept. */
     if (!electorate_has(&tally->electorate, tally->shown, QUORUM_ACCEPT))
         return LATE_UNDECIDED;
-    return excused && base->reg.since_us != 0 ? judge_unaudited(tally, evidence, rules)
-                                              : LATE_UNPROVEN;
+    return is_unaudited && base->reg.since_us != 0 ? judge_unaudited(tally, evidence, rules)
+                                                   : LATE_UNPROVEN;
 }

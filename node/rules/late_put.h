@@ -23,11 +23,11 @@ bool late_put_needs_round(const struct electorate *electorate, node_id from,
 /* ---- from protocol version 6 ---- */
 
 /* What a replica's promise says about its copy of the partition. */
-struct witness {
-    uint64_t audited_us; /* it has audited the partition up to this time */
-    uint64_t excused_us; /* snapshots up to this time may have been listed without its audit */
-    bool caught_up;      /* in the era of the round */
-    bool recovering;     /* it has promised nothing, because it has lost state */
+struct audit_progress {
+    uint64_t audited_us;   /* it has audited the partition up to this time */
+    uint64_t unaudited_us; /* snapshots up to this time may have been listed without its audit */
+    bool caught_up;        /* in the era of the round */
+    bool recovering;       /* it has promised nothing, because it has lost state */
 };
 
 /* Returns true if a replica that has audited up to `audited_us` must not put `incoming` in place of
@@ -40,14 +40,14 @@ bool late_put_agrees(const struct record *own, bool chosen, const struct record 
                      uint64_t at_us);
 
 enum late_verdict {
-    LATE_PROVEN,   /* the base was chosen, and is now marked as vouched */
+    LATE_PROVEN,   /* the base was chosen, and its stamp is now final */
     LATE_UNPROVEN, /* it may be accepted, but nothing may be built on it before it is chosen */
     LATE_UNDECIDED /* more replicas must promise */
 };
 
-/* What a round knows besides the records. `witnesses` is indexed like the tally's votes. */
+/* What a round knows besides the records. `progress` is indexed like the tally's votes. */
 struct late_evidence {
-    const struct witness *witnesses;
+    const struct audit_progress *progress;
     struct era era;
     uint64_t fence_us;
     struct ballot chosen; /* one that the coordinator has seen chosen, or zero */
@@ -60,9 +60,9 @@ enum late_verdict late_put_judge(struct tally *tally, const struct late_evidence
 /* ---- protocol version 5 ---- */
 
 /* Returns true if a Paxos round's merged record, tally->base, may keep its stamp: the stamp is
- * after `fence_us`, or the promises show that the record was chosen. A chosen record is marked as
- * vouched, since accepting it again would destroy that evidence. After false, more promises may
- * still decide it. */
+ * after `fence_us`, or the promises show that the record was chosen. A chosen record's stamp is
+ * marked final, since accepting it again would destroy that evidence. After false, more promises
+ * may still decide it. */
 bool late_put_check(struct tally *tally, uint64_t fence_us);
 /* Gives tally->base, which late_put_check() has rejected, a new stamp and the history that
  * snapshots have shown so far. */

@@ -416,15 +416,16 @@ void old_versions_restamp(struct arena *arena, const struct old_version_rules *r
 }
 
 void old_versions_restamp_after(struct arena *arena, const struct old_version_rules *rules,
-                                const struct record *witness, uint64_t audited_us, struct reg *reg)
+                                const struct record *audited_copy, uint64_t audited_us,
+                                struct reg *reg)
 {
     reg->since_us = audited_us + 1;
-    if (!witness->has_register || witness->reg.since_us <= audited_us) {
-        fit_record(inherit(arena, rules, witness, reg), reg);
+    if (!audited_copy->has_register || audited_copy->reg.since_us <= audited_us) {
+        fit_record(inherit(arena, rules, audited_copy, reg), reg);
         return;
     }
-    struct past *list = copy_list(arena, &witness->reg, 0);
-    size_t count = witness->reg.past_count;
+    struct past *list = copy_list(arena, &audited_copy->reg, 0);
+    size_t count = audited_copy->reg.past_count;
     while (count > 0 && list[count - 1].since_us > audited_us)
         count--;
     keep_needed(rules, list, count, reg);

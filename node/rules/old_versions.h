@@ -57,10 +57,11 @@ void old_versions_restamp(struct arena *arena, const struct old_version_rules *r
 void old_versions_restamp_with_gap(struct arena *arena, const struct old_version_rules *rules,
                                    const struct record *older, struct reg *reg);
 
-/* Stamps a late put just after `audited_us`, and gives it the history that `witness`, the record of
- * a replica that has audited up to that time, has until then. */
+/* Stamps a late put just after `audited_us`, and gives it the history that `audited_copy`, the
+ * record of a replica that has audited up to that time, has until then. */
 void old_versions_restamp_after(struct arena *arena, const struct old_version_rules *rules,
-                                const struct record *witness, uint64_t audited_us, struct reg *reg);
+                                const struct record *audited_copy, uint64_t audited_us,
+                                struct reg *reg);
 
 /* Removes from the register's history the old versions that no snapshot needs. */
 void old_versions_expire(struct arena *arena, const struct old_version_rules *rules,

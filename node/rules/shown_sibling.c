@@ -80,7 +80,7 @@ bool shown_sibling_admit(struct arena *arena, const struct old_version_rules *ru
         next.reg = (struct reg){.born = era, .version.kind = TOYSTORE_TOMBSTONE};
         next.reg.version.checksum = version_checksum(&next.reg.version);
     }
-    next.reg.vouched = false;
+    next.reg.has_final_stamp = false;
     if (!old_versions_on_put(arena, rules, record, 0, &next.reg, ret_copy))
         return false;
     shown_sibling_set(arena, &next);

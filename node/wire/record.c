@@ -1,7 +1,7 @@
 /* A key's record as bytes, format 1: [1, register or nil, [sloppy ...]] in MessagePack, shortest
  * forms only, lists in order. No record is no bytes. In format 2 the register says besides since
  * when it has stood, and what stood before: what has neither is written in format 1, so that it is
- * the same bytes as ever. Format 3 adds `vouched` to the register and two stamps to each sloppy
+ * the same bytes as ever. Format 3 adds `has_final_stamp` to the register and two stamps to each sloppy
  * put, and is used only if one of these is set. Format 4 is for an immutable key that is a head, or
  * deleted, or both: [4, register as in format 1, and the six fields of
  * struct chunk_fields]. Framed, coded and cloned chunks have it too.
@@ -60,7 +60,7 @@ static uint64_t format_of(const struct record *record)
     if (record->chunk.body_size != 0 || record->chunk.deleted_us != 0 ||
         record->chunk.frames.size != 0)
         return RECORD_FORMAT_CHUNK;
-    if (record->has_register && record->reg.vouched)
+    if (record->has_register && record->reg.has_final_stamp)
         return RECORD_FORMAT_STAMPED;
     for (size_t i = 0; i < record->sloppy_count; i++)
         if (record->sloppy[i].since_us != 0)
@@ -111,7 +111,7 @@ static void put_register(struct buf *out, uint64_t format, const struct reg *reg
     if (format != RECORD_FORMAT)
         put_past(out, reg);
     if (format == RECORD_FORMAT_STAMPED)
-        pack_bool(out, reg->vouched);
+        pack_bool(out, reg->has_final_stamp);
 }
 
 static void put_chunk(struct buf *out, const struct record *record, size_t *ret_gap)
@@ -279,7 +279,7 @@ static bool get_register(struct cursor *cursor, struct arena *arena, uint64_t fo
            get_recent(cursor, ret) && cursor_u64(cursor, &ret->floor) &&
            wire_get_ERA(cursor, &ret->born) &&
            (format == RECORD_FORMAT || get_past(cursor, arena, ret)) &&
-           (format != RECORD_FORMAT_STAMPED || cursor_bool(cursor, &ret->vouched));
+           (format != RECORD_FORMAT_STAMPED || cursor_bool(cursor, &ret->has_final_stamp));
 }
 
 static bool get_sloppy(struct cursor *cursor, struct arena *arena, uint64_t format,

@@ -121,7 +121,7 @@ struct reg {
     uint64_t since_us;       /* when it took its place; 0: before the past was kept */
     const struct past *past; /* oldest first */
     size_t past_count;
-    bool vouched; /* accepted again after it was known to be chosen, so its stamp is final */
+    bool has_final_stamp; /* it was accepted again after it was known to be chosen */
     const struct past *sibling; /* snapshots show it in place of `version`: rules/shown_sibling.h */
 };
 

@@ -44,7 +44,7 @@ struct put {
 struct state {
     struct replica replicas[REPLICAS];
     struct put puts[PUTS];
-    uint8_t promised_puts; /* acknowledged, and not excused since */
+    uint8_t promised_puts; /* acknowledged, and required to survive */
     uint8_t faults;
 };
 

@@ -149,19 +149,19 @@ void versions_free(struct versions *versions)
 /* ---- what must hold ---- */
 
 /* Of a member that was removed for good, or set up anew, nobody knows any more what it lets in. */
-static bool counts(const struct sim *sim, const struct sim_node *witness, unsigned index)
+static bool counts(const struct sim *sim, const struct sim_node *observer, unsigned index)
 {
     const struct versions *versions = sim->versions;
     return versions->nodes[index].member && !sim->nodes[index].removed &&
-           !gone_is(witness->core, versions->nodes[index].id);
+           !gone_is(observer->core, versions->nodes[index].id);
 }
 
-static void check_refused(struct sim *sim, const struct sim_node *witness)
+static void check_refused(struct sim *sim, const struct sim_node *observer)
 {
     for (unsigned i = 0; i < sim->node_count; i++)
-        if (counts(sim, witness, i) && sim->versions->nodes[i].lets_in < sim->versions->new)
+        if (counts(sim, observer, i) && sim->versions->nodes[i].lets_in < sim->versions->new)
             sim_fail(sim, "node %u answers the new version, and node %u lets old ones in",
-                     witness->index, i);
+                     observer->index, i);
 }
 
 void versions_step(struct sim *sim, const struct sim_node *node)

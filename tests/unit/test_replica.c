@@ -284,7 +284,7 @@ static void test_sync_makes_durable_unless_mute(void **state)
     }
 }
 
-static void test_sync_does_not_vouch_for_a_version_that_is_missing(void **state)
+static void test_sync_does_not_confirm_a_version_that_is_missing(void **state)
 {
     (void)state;
     assert_int_equal(sync_keys(op_of(5), slice_str("")), TOYSTORE_UNKNOWN);
@@ -300,7 +300,7 @@ static void test_sync_does_not_vouch_for_a_version_that_is_missing(void **state)
     assert_int_equal(sync_keys((struct op_id){{{2}}, 1}, slice_str("")), TOYSTORE_UNKNOWN);
 }
 
-static void test_sync_does_not_vouch_for_a_chunk_that_is_missing(void **state)
+static void test_sync_does_not_confirm_a_chunk_that_is_missing(void **state)
 {
     (void)state;
     struct slice chunk = slice_str(".toystore/chunks/0011/22");
@@ -480,8 +480,8 @@ int main(void)
         TEST(a_full_disk_and_a_broken_one_are_told),
         TEST(durable_only_where_asked_and_for_layouts),
         TEST(sync_makes_durable_unless_mute),
-        TEST(sync_does_not_vouch_for_a_version_that_is_missing),
-        TEST(sync_does_not_vouch_for_a_chunk_that_is_missing),
+        TEST(sync_does_not_confirm_a_version_that_is_missing),
+        TEST(sync_does_not_confirm_a_chunk_that_is_missing),
         TEST(settled_by_message_and_by_the_second_of_two),
         TEST(transfer_stores_and_refuses),
         TEST(only_owners_give_registers),

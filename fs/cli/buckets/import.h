@@ -75,7 +75,8 @@ void key_import_complete(struct key_import *key);
 /* Deletes own.versions[at], unless it is locked. */
 void key_import_remove(struct key_import *key, size_t at);
 /* Lets the visible file count as the newest version, if it does so in the wanted key. The caller
- * vouches that the file came from the same source. Returns false if the bucket has a newer version.
+ * guarantees that the file came from the same source. Returns false if the bucket has a newer
+ * version.
  */
 bool key_import_tie(struct key_import *key);
 void key_import_end(struct key_import *key);

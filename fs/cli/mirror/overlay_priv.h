@@ -7,8 +7,7 @@
 enum redirect_kind {
     REDIRECT_CUT,     /* a receiver's directory in the snapshot of its cut */
     REDIRECT_LIVE,    /* a receiver's directory itself, because its cut is too new */
-    REDIRECT_ANCESTOR /* a directory that the cut around it lacks; it shows only the redirects below
-                         it */
+    REDIRECT_ANCESTOR /* missing from the cut around it; shows only the redirects below it */
 };
 
 struct redirect {

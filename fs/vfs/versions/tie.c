@@ -12,7 +12,7 @@ struct tie {
     struct version_id id;
     struct toystore_op if_version;
     struct toystore_op identity; /* of the version */
-    uint32_t content_version;    /* of the file that the caller vouches for */
+    uint32_t content_version;    /* at which the caller knows the contents */
 };
 
 static void tie_on_twinned(void *arg, const struct toystore_result *result)

@@ -208,7 +208,7 @@ void versions_change(struct vfs_node *bucket, const char *key, const struct vers
                      struct object_version *ret, vfs_done_fn *done, void *arg);
 
 /* Lets the visible file count as the copy of the newest stored version, `id`, and keeps its FILEID
- * and mtime. The caller vouches that the contents are equal while the file has `if_version`.
+ * and mtime. The caller guarantees that the contents are equal while the file has `if_version`.
  * -ECANCELED: the file has another version, or `id` is not the newest. */
 void versions_tie(struct vfs_node *bucket, const char *key, const struct version_id *id,
                   struct toystore_op if_version, vfs_done_fn *done, void *arg);

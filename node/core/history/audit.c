@@ -46,10 +46,10 @@ void audit_free(struct audit *audit)
 
 static bool is_done(struct core *core, uint32_t partition, uint64_t at_us)
 {
-    struct witness witness = audited_witness(core, partition);
+    struct audit_progress progress = audited_progress(core, partition);
     return view_owner(core, partition, core->id) && !view_mute(core, partition) &&
-           (witness.audited_us >= at_us ||
-            (witness.excused_us >= at_us && audited_is_excused(core, partition)));
+           (progress.audited_us >= at_us ||
+            (progress.unaudited_us >= at_us && audited_is_learner(core, partition)));
 }
 
 /* ---- the reply ---- */
@@ -113,8 +113,8 @@ static void partition_finish(struct core *core, uint32_t number)
 {
     struct audit *audit = core->history->audit;
     audit->partitions[number].state = AUDIT_IDLE;
-    if (audit->partitions[number].excused)
-        audited_excuse(core, number, audit->target_us);
+    if (audit->partitions[number].is_learner)
+        audited_skip(core, number, audit->target_us);
     else
         audited_raise(core, number, audit->target_us);
 }
@@ -178,12 +178,12 @@ static void pass_begin(struct core *core)
         int self = electorate_index(&electorate, core->id);
         if (self < 0 || view_mute(core, i) || is_done(core, i, audit->target_us))
             continue;
-        bool excused = audited_is_excused(core, i);
-        *partition = (struct audit_partition){.state = excused ? AUDIT_COMPARED : AUDIT_PROBED,
+        bool is_learner = audited_is_learner(core, i);
+        *partition = (struct audit_partition){.state = is_learner ? AUDIT_COMPARED : AUDIT_PROBED,
                                               .view = view_of(core, i),
                                               .fenced = 1U << self,
                                               .compared = 1U << self,
-                                              .excused = excused};
+                                              .is_learner = is_learner};
     }
     audit_probe(core);
     audit_wake(core);

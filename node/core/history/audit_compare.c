@@ -191,7 +191,7 @@ static void key_work(struct core *core, struct replica_work *work)
         record_decode(&work->arena, key->theirs, &theirs) != 0)
         return;
     bool chosen = work->entry.settled ||
-                  work->record.reg.since_us < audited_witness(core, key->partition).audited_us;
+                  work->record.reg.since_us < audited_progress(core, key->partition).audited_us;
     key->agrees = late_put_agrees(&work->record, chosen, &theirs, audit->target_us);
 }
 

@@ -25,7 +25,7 @@ struct audit_partition {
     uint32_t behind;   /* of these, the ones that are catching up */
     uint32_t compared; /* of these, the ones that have nothing that this node lacks */
     uint32_t tried;    /* a comparison of the trees has begun */
-    bool excused;      /* see audited_is_excused() */
+    bool is_learner;   /* see audited_is_learner() */
     bool failed;       /* a key of the running comparison could not be settled */
 };
 

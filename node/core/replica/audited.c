@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 struct audited {
-    uint64_t audited_us[PARTITIONS_MAX], excused_us[PARTITIONS_MAX];
+    uint64_t audited_us[PARTITIONS_MAX], unaudited_us[PARTITIONS_MAX];
 };
 
 struct audited *audited_new(void)
@@ -24,12 +24,12 @@ void audited_restore(struct core *core, struct slice value)
 {
     struct audited *audited = core->audited;
     struct cursor cursor = cursor_of(value);
-    uint64_t audited_us, excused_us;
-    for (size_t i = 0;
-         i < PARTITIONS_MAX && cursor_u64(&cursor, &audited_us) && cursor_u64(&cursor, &excused_us);
+    uint64_t audited_us, unaudited_us;
+    for (size_t i = 0; i < PARTITIONS_MAX && cursor_u64(&cursor, &audited_us) &&
+                       cursor_u64(&cursor, &unaudited_us);
          i++) {
         audited->audited_us[i] = audited_us;
-        audited->excused_us[i] = excused_us;
+        audited->unaudited_us[i] = unaudited_us;
     }
 }
 
@@ -40,25 +40,25 @@ void audited_save(struct core *core, struct resume resume)
     struct buf value = {0};
     for (uint32_t i = 0; i < view_ring_size(core); i++) {
         wire_put_U64(&value, audited->audited_us[i]);
-        wire_put_U64(&value, audited->excused_us[i]);
+        wire_put_U64(&value, audited->unaudited_us[i]);
     }
     batch_put_blob(&batch, TOYSTORE_META, slice_str(META_AUDITED), buf_take(&value));
     disk_commit(core, &batch, false, resume);
 }
 
-struct witness audited_witness(struct core *core, uint32_t partition)
+struct audit_progress audited_progress(struct core *core, uint32_t partition)
 {
     const struct audited *audited = core->audited;
     if (!protocol_allows(core, PROTOCOL_AUDITS) || partition >= view_ring_size(core))
-        return (struct witness){0};
-    uint64_t excused_us =
-        max_u64(audited->excused_us[partition], core->snapshot_clock.unaudited_us);
-    return (struct witness){.audited_us = audited->audited_us[partition],
-                            .excused_us = excused_us,
-                            .caught_up = view_holds(core, partition)};
+        return (struct audit_progress){0};
+    uint64_t unaudited_us =
+        max_u64(audited->unaudited_us[partition], core->snapshot_clock.unaudited_us);
+    return (struct audit_progress){.audited_us = audited->audited_us[partition],
+                                   .unaudited_us = unaudited_us,
+                                   .caught_up = view_holds(core, partition)};
 }
 
-bool audited_is_excused(struct core *core, uint32_t partition)
+bool audited_is_learner(struct core *core, uint32_t partition)
 {
     return view_oldest(core) != view_newest(core) && !view_holds(core, partition) &&
            !layout_owns(view_oldest(core), partition, core->id);
@@ -67,18 +67,18 @@ bool audited_is_excused(struct core *core, uint32_t partition)
 void audited_raise(struct core *core, uint32_t partition, uint64_t at_us)
 {
     core->audited->audited_us[partition] =
-        max_u64(audited_witness(core, partition).audited_us, at_us);
+        max_u64(audited_progress(core, partition).audited_us, at_us);
 }
 
-void audited_excuse(struct core *core, uint32_t partition, uint64_t at_us)
+void audited_skip(struct core *core, uint32_t partition, uint64_t at_us)
 {
-    core->audited->excused_us[partition] =
-        max_u64(audited_witness(core, partition).excused_us, at_us);
+    core->audited->unaudited_us[partition] =
+        max_u64(audited_progress(core, partition).unaudited_us, at_us);
 }
 
 void audited_forget(struct core *core, uint32_t partition)
 {
-    if (audited_witness(core, partition).audited_us == 0)
+    if (audited_progress(core, partition).audited_us == 0)
         return;
     core->audited->audited_us[partition] = 0;
     audited_save(core, resume_to(NULL, 0, 0));

@@ -16,13 +16,13 @@ void audited_free(struct audited *audited);
 void audited_restore(struct core *core, struct slice value);
 
 /* Returns what this replica's promises say about the partition; all zero before protocol 6. */
-struct witness audited_witness(struct core *core, uint32_t partition);
-/* Returns true while the partition is moving to this node, which has not caught up. The replicas
- * of the older layout audit it instead. */
-bool audited_is_excused(struct core *core, uint32_t partition);
-/* Notes that the partition is audited, or excused, up to `at_us`. audited_save() stores that. */
+struct audit_progress audited_progress(struct core *core, uint32_t partition);
+/* Returns true while this node is a learner: the partition is moving to it, and it has not caught
+ * up. The replicas of the older layout audit the partition instead. */
+bool audited_is_learner(struct core *core, uint32_t partition);
+/* Notes that the partition is audited, or skipped, up to `at_us`. audited_save() stores that. */
 void audited_raise(struct core *core, uint32_t partition, uint64_t at_us);
-void audited_excuse(struct core *core, uint32_t partition, uint64_t at_us);
+void audited_skip(struct core *core, uint32_t partition, uint64_t at_us);
 /* Commits what has changed. `resume` is called also if nothing has. */
 void audited_save(struct core *core, struct resume resume);
 /* Withdraws the audit of a partition whose records are about to be deleted or replaced. */

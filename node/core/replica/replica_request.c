@@ -112,7 +112,7 @@ bool replica_refuses_late(struct core *core, const struct replica_work *work,
     uint64_t fence_us = core->snapshot_clock.marks.fence_us;
     if (incoming->reg.since_us > fence_us)
         return false;
-    struct witness own = audited_witness(core, view_partition_of(core, work->key));
+    struct audit_progress own = audited_progress(core, view_partition_of(core, work->key));
     return late_put_is_fenced(incoming, &work->record, fence_us, known_fence_us) ||
            late_put_is_audited_out(incoming, &work->record, own.audited_us);
 }
@@ -340,29 +340,29 @@ static bool leases(const struct replica_request *request)
 }
 
 /* If this replica had the register when it caught up in a later era, encodes the record into `out`
- * as vouched. The catch-up saw that register at a majority, so its stamp is final (PROTOCOL 12). A
+ * with a final stamp, because the catch-up saw that register at a majority (PROTOCOL 12). A
  * coordinator without a copy cannot know that while other replicas are silent, and would leave a
  * gap in the snapshots. */
-static void vouch_for_outlived(struct core *core, uint32_t partition, struct slice stored,
+static void mark_outlived_stamp_final(struct core *core, uint32_t partition, struct slice stored,
                                struct buf *out)
 {
     struct arena arena = {0};
     struct record record;
     if (protocol_allows(core, PROTOCOL_SEALS) && record_decode(&arena, stored, &record) == 0 &&
-        record.has_register && record.reg.since_us != 0 && !record.reg.vouched &&
+        record.has_register && record.reg.since_us != 0 && !record.reg.has_final_stamp &&
         era_compare(record.reg.ballot.era, view_partition(core, partition)->held) < 0) {
-        record.reg.vouched = true;
+        record.reg.has_final_stamp = true;
         record_encode(out, &record);
     }
     arena_free(&arena);
 }
 
-static void promise_encode(struct buf *out, const struct lease_reply *reply, struct witness witness)
+static void promise_encode(struct buf *out, const struct lease_reply *reply, struct audit_progress progress)
 {
     promise_reply_encode(out, &(struct promise_reply){reply->status, reply->view, reply->promised,
                                                       reply->settled, reply->record,
-                                                      witness.audited_us, witness.excused_us,
-                                                      witness.caught_up});
+                                                      progress.audited_us, progress.unaudited_us,
+                                                      progress.caught_up});
 }
 
 /* READ and PROMISE show the record as it was stored; an accept's answer needs none. */
@@ -379,22 +379,22 @@ static void request_reply(struct core *core, const struct replica_request *reque
                                 .settled = work->entry.settled,
                                 .record = shows ? work->entry.record : work->listed,
                                 .granted = request->granted};
-    struct buf out = {0}, vouched = {0};
+    struct buf out = {0}, finalized = {0};
     bool promises = shows && request->method == METHOD_PREPARE;
     bool audits = protocol_allows(core, PROTOCOL_AUDITS);
     if (promises && !audits)
-        vouch_for_outlived(core, request->partition, reply.record, &vouched);
-    if (vouched.size > 0)
-        reply.record = buf_slice(&vouched);
+        mark_outlived_stamp_final(core, request->partition, reply.record, &finalized);
+    if (finalized.size > 0)
+        reply.record = buf_slice(&finalized);
     if (leases(request))
         lease_reply_encode(&out, &reply);
     else if (promises && audits)
-        promise_encode(&out, &reply, audited_witness(core, request->partition));
+        promise_encode(&out, &reply, audited_progress(core, request->partition));
     else
         replica_reply_encode(&out, &(struct replica_reply){reply.status, reply.view, reply.promised,
                                                            reply.settled, reply.record});
     rpc_reply(core, &request->origin, &out);
-    buf_free(&vouched);
+    buf_free(&finalized);
 }
 
 /* He counts who has accepted. An owner has the leader's accept, which stands before any other, and

@@ -85,16 +85,16 @@ void unsettled_remove(struct core *core, struct slice key, struct batch *batch)
 
 static bool is_behind_fence(const struct core *core, const struct reg *reg)
 {
-    return !reg->vouched && reg->since_us <= core->snapshot_clock.marks.fence_us;
+    return !reg->has_final_stamp && reg->since_us <= core->snapshot_clock.marks.fence_us;
 }
 
 void unsettled_on_accept(struct core *core, struct replica_work *work)
 {
     const struct reg *reg = &work->record.reg;
-    if (!protocol_allows(core, PROTOCOL_AUDITS) || reg->since_us == 0 || reg->vouched)
+    if (!protocol_allows(core, PROTOCOL_AUDITS) || reg->since_us == 0 || reg->has_final_stamp)
         return;
     if (!is_behind_fence(core, reg) &&
-        !audited_is_excused(core, view_partition_of(core, work->key)))
+        !audited_is_learner(core, view_partition_of(core, work->key)))
         return;
     struct unsettled_key *note = note_add(core, work);
     note->stamp_us = note->stamp_us == 0 ? reg->since_us : min_u64(note->stamp_us, reg->since_us);

@@ -152,7 +152,7 @@ static void an_acknowledged_put_stays_in_while_a_replica_is_down(void)
         B, (struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str("s")});
     assert_true(snapshot_reply_decode(slice_public(taken->versions[0].value), &reply));
     uint32_t partition = view_partition_of(cluster_core(B), slice_str("k"));
-    for (unsigned ms = 0; audited_witness(cluster_core(B), partition).audited_us < reply.at_us;) {
+    for (unsigned ms = 0; audited_progress(cluster_core(B), partition).audited_us < reply.at_us;) {
         assert_in_range(ms += 100, 0, 2 * MINUTE_MS);
         cluster_run_ms(100);
     }
@@ -372,7 +372,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(a_put_that_surfaces_late_stays_out, 0),
-        STORY(it_stays_out_while_a_replica_is_down, WITHOUT(witness_ignored)),
+        STORY(it_stays_out_while_a_replica_is_down, WITHOUT(audit_ignored)),
         STORY(it_stays_out_when_a_replica_recovers, WITHOUT(recovery_takes_late)),
         STORY(it_stays_out_after_a_power_cut_everywhere, WITHOUT(salvage_takes_late)),
         STORY(it_stays_out_when_nodes_join, 0),

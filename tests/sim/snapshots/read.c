@@ -77,8 +77,8 @@ bool snapshots_is_superseded(struct sim *sim, const struct actor *actor)
 
 /* ---- reading ---- */
 
-static bool is_excused(const struct sim *sim, const struct actor *actor,
-                       enum toystore_status status)
+static bool is_allowed_error(const struct sim *sim, const struct actor *actor,
+                             enum toystore_status status)
 {
     for (unsigned key = 0; status == TOYSTORE_IO && key < SNAPSHOT_KEYS; key++)
         if ((actor->key == key || actor->key == SNAPSHOT_KEYS) && oracle_predates_audits(sim, key))
@@ -95,7 +95,7 @@ static void on_error(struct sim *sim, const struct actor *actor, const char *wha
     trace_say(sim, actor->node, "snapshots: %s in %llu: %s", what,
               (unsigned long long)actor->snapshot->time_us, status);
     bool gap = result->message != NULL && strstr(result->message, "has lost this version") != NULL;
-    if ((sim->snapshots->verifying || gap) && !is_excused(sim, actor, result->status) &&
+    if ((sim->snapshots->verifying || gap) && !is_allowed_error(sim, actor, result->status) &&
         is_listed(sim, actor->node, actor->snapshot))
         sim_fail(sim, "snapshot %llu is listed, but %s (key %u) fails%s: %s",
                  (unsigned long long)actor->snapshot->time_us, what, actor->key,

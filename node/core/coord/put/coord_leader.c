@@ -125,7 +125,7 @@ static bool judge_base(struct coord_put *put, struct replica_work *work, struct 
     *record = work->record;
     old_versions_expire(&work->arena, &put->past, &record->reg);
     /* After a put that was not chosen, this node would not lead the key. */
-    record->reg.vouched = put->past.monotonic && record->reg.since_us != 0;
+    record->reg.has_final_stamp = put->past.monotonic && record->reg.since_us != 0;
     put->answer = TOYSTORE_OK;
     return record->has_register && !shown_sibling_is_due(record);
 }

@@ -33,7 +33,7 @@ static bool check_late_by_votes(struct core *core, struct coord_put *put)
 {
     struct tally *tally = &put->call.tally;
     if (base_outlived_catch_up(core, put)) {
-        tally->base.reg.vouched = tally->base.reg.since_us != 0;
+        tally->base.reg.has_final_stamp = tally->base.reg.since_us != 0;
         return true;
     }
     if (late_put_check(tally, put->call.view.marks.fence_us))
@@ -55,13 +55,13 @@ enum late_verdict put_check_late(struct core *core, struct coord_put *put)
     bool stamped = put->past.now_us != 0 || (put->past.audited && tally->base.reg.since_us != 0);
     if (!put->past.monotonic || !stamped)
         return LATE_PROVEN;
-    struct late_evidence evidence = {.witnesses = put->witnesses,
+    struct late_evidence evidence = {.progress = put->progress,
                                      .era = put->ballot.era,
                                      .fence_us = put->call.view.marks.fence_us,
                                      .chosen = put->proven};
     for (unsigned i = 0; i < tally->electorate.member_count; i++)
         if (gone_is(core, tally->electorate.members[i]))
-            put->witnesses[i].recovering = true;
+            put->progress[i].recovering = true;
     enum late_verdict verdict = put->past.audited ? late_put_judge(tally, &evidence, &put->past)
                                 : check_late_by_votes(core, put) ? LATE_PROVEN
                                                                  : LATE_UNDECIDED;

@@ -53,10 +53,11 @@ struct coord_put {
     bool durable;
     struct arena request_arena;
     struct old_version_rules past;
-    struct old_version_copy *copies; /* of what it replaces; the last one is being stored (coord_old_versions.c) */
+    struct old_version_copy
+        *copies; /* of what it replaces; the last one is being stored (coord_old_versions.c) */
     bool wants_copy;
     bool admitted; /* an accept was made that admits a sloppy put, and may refer to the copies */
-    struct witness witnesses[ELECTORATE_MAX]; /* of the promises */
+    struct audit_progress progress[ELECTORATE_MAX]; /* of the promises */
     bool proving;         /* this attempt only has the base chosen; another one follows */
     struct ballot proven; /* of the last such attempt */
 
@@ -78,8 +79,8 @@ struct coord_put {
     uint32_t others;             /* those that are asked to accept */
     bool chosen;                 /* q accepted */
     bool unknown;                /* the own copy is damaged */
-    bool unread; /* it is the only one: judged by what the directory's index says of it */
-    bool siblings;               /* there are sloppy puts that may be dropped once settled */
+    bool unread;   /* it is the only one: judged by what the directory's index says of it */
+    bool siblings; /* there are sloppy puts that may be dropped once settled */
 };
 
 enum {
@@ -159,7 +160,8 @@ void put_copy(struct core *core, struct operation *operation);
 /* Applies the rule for late puts to the merged promises. LATE_UNDECIDED: the round waits for more
  * promises, or has been given up. */
 enum late_verdict put_check_late(struct core *core, struct coord_put *put);
-/* The put is answered: deletes its copies, which their replicas keep while a snapshot shows them. */
+/* The put is answered: deletes its copies, which their replicas keep while a snapshot shows them.
+ */
 void put_end_past(struct core *core, struct coord_put *put, enum toystore_status status);
 
 /* ---- the key's own leadership (coord_leader.c) ---- */

@@ -55,8 +55,8 @@ static void promise_work(struct core *core, struct replica_work *work)
     if (put->unknown || era_compare(promised->era, era) > 0)
         return;
     int self = electorate_index(&put->call.tally.electorate, core->id);
-    memset(put->witnesses, 0, sizeof put->witnesses);
-    put->witnesses[self] = audited_witness(core, put->call.partition);
+    memset(put->progress, 0, sizeof put->progress);
+    put->progress[self] = audited_progress(core, put->call.partition);
     if (work->damaged) {
         show_listed(put, work, self);
         return;
@@ -115,7 +115,7 @@ static bool needs_value(const struct coord_put *put)
 }
 
 /* Has the base chosen as it is, and then begins again (PROTOCOL 12). So the history of a register
- * has only chosen versions, and a late put ends as vouched. */
+ * has only chosen versions, and a late put ends with a final stamp. */
 static void prove_base(struct core *core, struct coord_put *put)
 {
     put->proving = true;
@@ -251,17 +251,19 @@ static void prepare_answer(struct core *core, uint64_t handle, uint64_t index,
                            const struct rpc_answer *answer)
 {
     struct replica_reply reply;
-    struct coord_put *put = quorum_on_reply(core, &core->coord->puts, handle, index, answer, &reply);
+    struct coord_put *put =
+        quorum_on_reply(core, &core->coord->puts, handle, index, answer, &reply);
     if (!put)
         return;
     if (reply.status == TOYSTORE_OK && !tally_show(&put->call.tally, quorum_member(index),
                                                    reply.record, reply.settled, answer->frame))
         quorum_unreadable(&put->call, index);
     struct promise_reply promise;
-    struct witness *witness = &put->witnesses[quorum_member(index)];
+    struct audit_progress *progress = &put->progress[quorum_member(index)];
     if (reply.status == TOYSTORE_OK && promise_reply_decode(answer->result, &promise))
-        *witness = (struct witness){promise.audited_us, promise.excused_us, promise.caught_up, false};
-    witness->recovering = reply.status == TOYSTORE_MUTE;
+        *progress = (struct audit_progress){promise.audited_us, promise.unaudited_us,
+                                            promise.caught_up, false};
+    progress->recovering = reply.status == TOYSTORE_MUTE;
     if (reply.status == TOYSTORE_NACK)
         put_nacked(core, put, &reply.promised);
     else if (reply.status == TOYSTORE_RETIRED)
@@ -277,11 +279,11 @@ void put_prepare(struct core *core, struct operation *operation)
     if (put->kind == TASK_PUT && !put->finishing)
         on_behalf = put->put.op.id;
     quorum_begin_request(&put->call, METHOD_PREPARE,
-                    RPC_PARAMS(prepare_request, {.view = put->call.view,
-                                                 .key = put->call.key,
-                                                 .ballot = put->ballot,
-                                                 .on_behalf = on_behalf}),
-                    prepare_answer);
+                         RPC_PARAMS(prepare_request, {.view = put->call.view,
+                                                      .key = put->call.key,
+                                                      .ballot = put->ballot,
+                                                      .on_behalf = on_behalf}),
+                         prepare_answer);
     put->call.asked = put->call.good = put_self(core, put);
     quorum_send(core, &put->call, put_targets(core, put, QUORUM_MAJORITY));
     check_promises(core, put);
