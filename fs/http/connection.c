@@ -25,7 +25,7 @@ enum {
 /* The state of whichever thread runs libmicrohttpd. */
 struct transfer {
     struct MHD_Daemon *daemon;
-    struct MHD_Connection *library; /* NULL once it is closed */
+    struct MHD_Connection *mhd; /* NULL once it is closed */
     bool is_suspended;
     char *target; /* of the latest request line */
 
@@ -61,14 +61,14 @@ struct connection {
 static void suspend(struct transfer *transfer)
 {
     if (!transfer->is_suspended)
-        MHD_suspend_connection(transfer->library);
+        MHD_suspend_connection(transfer->mhd);
     transfer->is_suspended = true;
 }
 
 static void resume(struct transfer *transfer)
 {
     if (transfer->is_suspended)
-        MHD_resume_connection(transfer->library);
+        MHD_resume_connection(transfer->mhd);
     transfer->is_suspended = false;
 }
 
@@ -129,21 +129,21 @@ static void begin_piece(struct connection *connection)
     transfer->body_left = left - transfer->incoming->size;
 }
 
-static uint64_t announced_size(struct MHD_Connection *library)
+static uint64_t announced_size(struct MHD_Connection *mhd)
 {
-    const char *length = MHD_lookup_connection_value(library, MHD_HEADER_KIND, "Content-Length");
+    const char *length = MHD_lookup_connection_value(mhd, MHD_HEADER_KIND, "Content-Length");
     uint64_t size;
-    bool is_known = !MHD_lookup_connection_value(library, MHD_HEADER_KIND, "Transfer-Encoding") &&
+    bool is_known = !MHD_lookup_connection_value(mhd, MHD_HEADER_KIND, "Transfer-Encoding") &&
                     length && number_read(slice_str(length), &size);
     return is_known ? size : UINT64_MAX;
 }
 
 /* ---- on either thread: callbacks of libmicrohttpd ---- */
 
-static void *library_on_target(void *arg, const char *target, struct MHD_Connection *library)
+static void *library_on_target(void *arg, const char *target, struct MHD_Connection *mhd)
 {
     struct transfer *transfer = &((struct connection *)arg)->transfer;
-    (void)library;
+    (void)mhd;
     free(transfer->target);
     transfer->target = base_string(slice_str(target));
     return NULL;
@@ -155,7 +155,7 @@ static size_t receive(struct connection *connection, struct slice bytes)
     struct transfer *transfer = &connection->transfer;
     if (!connection->is_lent && !transfer->is_suspended) {
         if (transfer->body == BODY_NOT_BEGUN)
-            transfer->body_left = announced_size(transfer->library);
+            transfer->body_left = announced_size(transfer->mhd);
         transfer->body = BODY_ARRIVING;
         deliver_piece(connection);
         if (transfer->incoming == NULL)
@@ -174,14 +174,14 @@ static size_t receive(struct connection *connection, struct slice bytes)
     return size;
 }
 
-static enum MHD_Result library_on_request(void *arg, struct MHD_Connection *library,
-                                          const char *path, const char *method, const char *version,
+static enum MHD_Result library_on_request(void *arg, struct MHD_Connection *mhd, const char *path,
+                                          const char *method, const char *version,
                                           const char *upload, size_t *upload_size, void **state)
 {
     struct connection *connection = arg;
     struct transfer *transfer = &connection->transfer;
     const struct connection_config *config = connection->config;
-    (void)library;
+    (void)mhd;
     (void)state;
     if (*upload_size > 0) {
         *upload_size -= receive(connection, slice_of(upload, *upload_size));
@@ -232,12 +232,12 @@ static ssize_t library_on_pull(void *arg, uint64_t offset, char *to, size_t room
     return (ssize_t)size;
 }
 
-static void library_on_ended(void *arg, struct MHD_Connection *library, void **state,
+static void library_on_ended(void *arg, struct MHD_Connection *mhd, void **state,
                              enum MHD_RequestTerminationCode why)
 {
     struct connection *connection = arg;
     struct transfer *transfer = &connection->transfer;
-    (void)library;
+    (void)mhd;
     (void)state;
     (void)why;
     blob_unref(&transfer->incoming);
@@ -248,21 +248,21 @@ static void library_on_ended(void *arg, struct MHD_Connection *library, void **s
         report_progress(connection);
 }
 
-static void library_on_connection(void *arg, struct MHD_Connection *library, void **state,
+static void library_on_connection(void *arg, struct MHD_Connection *mhd, void **state,
                                   enum MHD_ConnectionNotificationCode what)
 {
     struct connection *connection = arg;
     struct transfer *transfer = &connection->transfer;
     (void)state;
-    transfer->library = what == MHD_CONNECTION_NOTIFY_STARTED ? library : NULL;
-    if (transfer->library == NULL && connection->lingers) /* the library closes it next */
+    transfer->mhd = what == MHD_CONNECTION_NOTIFY_STARTED ? mhd : NULL;
+    if (transfer->mhd == NULL && connection->lingers) /* the library closes it next */
         transfer->lingering_fd = fcntl(connection->fd, F_DUPFD_CLOEXEC, 0);
 }
 
-static size_t library_unescape(void *arg, struct MHD_Connection *library, char *text)
+static size_t library_unescape(void *arg, struct MHD_Connection *mhd, char *text)
 {
     (void)arg;
-    (void)library;
+    (void)mhd;
     return escape_decode_text(text);
 }
 
@@ -367,7 +367,7 @@ static void advance(struct connection *connection)
     }
     MHD_run(transfer->daemon);
     report_progress(connection);
-    if (transfer->library == NULL)
+    if (transfer->mhd == NULL)
         finish(connection);
     else if (transfer->is_suspended ? !connection->is_waiting : wants_to_run(transfer))
         schedule(connection);
@@ -380,7 +380,7 @@ static void advance(struct connection *connection)
 struct MHD_Connection *connection_library(const struct connection *connection)
 {
     assert(!connection->is_lent && !connection->transfer.has_request_ended);
-    return connection->transfer.library;
+    return connection->transfer.mhd;
 }
 
 struct MHD_Response *connection_response(struct connection *connection, uint64_t size)
@@ -476,7 +476,7 @@ struct connection *connection_open(struct toystore *node, const struct connectio
 
 int connection_socket(const struct connection *connection)
 {
-    return connection->is_lent || connection->transfer.library == NULL ? -1 : connection->fd;
+    return connection->is_lent || connection->transfer.mhd == NULL ? -1 : connection->fd;
 }
 
 uint64_t connection_idle_ns(const struct connection *connection, uint64_t now_ns)
