@@ -382,8 +382,13 @@ store_sources = files(
   )
 has_identity_option = cc.has_header_symbol('rocksdb/c.h', 'rocksdb_options_set_write_identity_file',
   dependencies: rocksdb)
-store_lib = static_library('store', store_sources, include_directories: include,
-  c_args: has_identity_option ? '-DHAVE_ROCKSDB_IDENTITY_OPTION' : [],
+store_args = has_identity_option ? ['-DHAVE_ROCKSDB_IDENTITY_OPTION'] : []
+if cc.compiles('''#include <rocksdb/c.h>
+    void enable(rocksdb_t *db, char **error) { rocksdb_enable_file_deletions(db, 0, error); }''',
+    name: 'rocksdb_enable_file_deletions() with a flag', dependencies: rocksdb)
+  store_args += '-DHAVE_ROCKSDB_FORCED_DELETIONS'
+endif
+store_lib = static_library('store', store_sources, include_directories: include, c_args: store_args,
   link_with: base_lib, dependencies: [rocksdb, threads], pic: true)
 
 io_sources = files(

@@ -118,7 +118,7 @@ static double keys_per_tick(const struct core *core)
     uint64_t keys = 0;
     for (uint32_t i = 0; i < view_partition_count(core); i++)
         keys += tree_key_count(core, i);
-    return (double)keys * core->config.handoff_interval_ms / (SCRUB_DAYS * 86400000.0);
+    return (double)keys * core->config.handoff_interval_ms / ((double)SCRUB_DAYS * 86400000);
 }
 
 void scrub_tick(struct core *core)
@@ -129,7 +129,7 @@ void scrub_tick(struct core *core)
     if (scrub->rest > 0 && !scrub->asked)
         scrub->rest--;
     scrub->keys_owed += keys_per_tick(core);
-    bool behind = scrub->keys_owed >= SCRUB_TICK_KEYS;
+    bool behind = scrub->keys_owed >= (double)SCRUB_TICK_KEYS;
     if (behind)
         scrub->rest = 0;
     bool waits = (scrub->rest > 0 && !scrub->asked) || scrub->bytes > 0;

@@ -304,8 +304,13 @@ static void delete_untracked(struct rocks *rocks)
 {
     char *text = NULL;
     rocksdb_disable_file_deletions(rocks->db, &text);
-    if (text == NULL)
+    if (text == NULL) {
+#ifdef HAVE_ROCKSDB_FORCED_DELETIONS /* RocksDB 9 has dropped this parameter */
         rocksdb_enable_file_deletions(rocks->db, 0, &text);
+#else
+        rocksdb_enable_file_deletions(rocks->db, &text);
+#endif
+    }
     rocksdb_free(text); /* the caller notices files that stay */
 }
 
