@@ -1,11 +1,13 @@
 /* audit: a storage node audits its partitions up to its fence (PROTOCOL 12).
  *
  * A *pass* takes each partition through these states:
+ *   IDLE       no pass works on it; the next Audit request starts one
  *   PROBED     its Merkle root is with the other replicas, which fence on receipt
  *   COMPARING  it is compared with one whose root differs, and differing keys are settled
  *   COMPARED   it agrees with a majority, and waits for the keys of replica/unsettled.h
- *   IDLE       it is audited, or was given up: the next Audit request starts another pass
+ *   FINISHED   it is recorded as audited, and becomes IDLE
  *
+ * A partition returns to IDLE unfinished if its view changes, or if a key cannot be settled.
  * An Audit request is answered when the pass ends, or after REPLY_MS with what is done so far. */
 #include "core/history/audit_priv.h"
 #include "core/replica/audited.h"
@@ -75,6 +77,48 @@ static void call_answer(struct core *core, struct timer *timer)
     audited_save(core, resume_to(call_on_saved, call->handle, 0));
 }
 
+/* ---- the states of a partition ---- */
+
+static struct audit_partition *partition_of(struct operation *operation)
+{
+    return container_of(operation, struct audit_partition, operation);
+}
+
+static void partition_finished(struct core *core, struct operation *operation)
+{
+    uint64_t target_us = core->history->audit->target_us;
+    assert(target_us != 0);
+    if (partition_of(operation)->is_learner)
+        audited_skip(core, (uint32_t)operation->handle, target_us);
+    else
+        audited_raise(core, (uint32_t)operation->handle, target_us);
+    operation_move(core, operation, AUDIT_IDLE);
+}
+
+#define STATE(name) AUDIT_##name
+#define TO(name)    (1U << AUDIT_##name)
+
+#define AUDIT_STATES(S)                                                                            \
+    S(IDLE, NULL, TO(PROBED) | TO(COMPARED))                                                       \
+    S(PROBED, NULL, TO(COMPARING) | TO(COMPARED) | TO(IDLE))                                       \
+    S(COMPARING, NULL, TO(PROBED) | TO(IDLE))                                                      \
+    S(COMPARED, NULL, TO(FINISHED) | TO(IDLE))                                                     \
+    S(FINISHED, partition_finished, TO(IDLE))
+
+/* Only replicas that have the fence count, a learner compares nothing, and a partition with a key
+ * that could not be settled goes no further. */
+static bool partition_holds(struct operation *operation)
+{
+    const struct audit_partition *partition = partition_of(operation);
+    bool is_comparing = operation->state == AUDIT_PROBED || operation->state == AUDIT_COMPARING;
+    return ((partition->behind | partition->compared | partition->tried) & ~partition->fenced) ==
+               0 &&
+           !(partition->is_learner && is_comparing) &&
+           (!partition->failed || operation->state == AUDIT_IDLE);
+}
+
+OPERATION_TABLE_THAT(partition_table, "audit", AUDIT_STATES, partition_holds)
+
 /* ---- a pass ---- */
 
 /* Every chosen put is at a majority of the oldest layout, unless that layout has finished
@@ -101,22 +145,12 @@ static void partition_advance(struct core *core, uint32_t number)
     struct audit_partition *partition = &audit->partitions[number];
     struct electorate electorate;
     view_electorate(core, number, 0, 0, &electorate);
-    if (is_compared(partition, &electorate))
-        partition->state = AUDIT_COMPARED;
-    else if (audit->probes == 0 && audit->syncs < AUDIT_SYNCS_MAX)
-        partition->state = may_compare(core, number) && audit_compare(core, number, &electorate)
-                               ? AUDIT_COMPARING
-                               : AUDIT_IDLE;
-}
-
-static void partition_finish(struct core *core, uint32_t number)
-{
-    struct audit *audit = core->history->audit;
-    audit->partitions[number].state = AUDIT_IDLE;
-    if (audit->partitions[number].is_learner)
-        audited_skip(core, number, audit->target_us);
-    else
-        audited_raise(core, number, audit->target_us);
+    if (is_compared(partition, &electorate)) {
+        operation_move(core, &partition->operation, AUDIT_COMPARED);
+    } else if (audit->probes == 0 && audit->syncs < AUDIT_SYNCS_MAX) {
+        bool has_begun = may_compare(core, number) && audit_compare(core, number, &electorate);
+        operation_move(core, &partition->operation, has_begun ? AUDIT_COMPARING : AUDIT_IDLE);
+    }
 }
 
 static void pass_end(struct core *core)
@@ -141,18 +175,17 @@ static void pass_step(struct core *core, struct timer *timer)
     bool settling = settler_blocks(core, audit->target_us, blocked);
     for (uint32_t i = 0; i < view_ring_size(core); i++) {
         struct audit_partition *partition = &audit->partitions[i];
-        if (partition->state == AUDIT_PROBED || partition->state == AUDIT_COMPARED) {
+        struct operation *operation = &partition->operation;
+        if (operation->state == AUDIT_PROBED || operation->state == AUDIT_COMPARED) {
             struct view view = view_of(core, i);
             if (!view_at_least(&partition->view, &view) || view_mute(core, i))
-                partition->state = AUDIT_IDLE;
+                operation_move(core, operation, AUDIT_IDLE);
         }
-        if (partition->state == AUDIT_PROBED)
+        if (operation->state == AUDIT_PROBED)
             partition_advance(core, i);
-        if (partition->state == AUDIT_COMPARED && !blocked[i])
-            partition_finish(core, i);
-        else if (partition->state == AUDIT_COMPARED && !settling)
-            partition->state = AUDIT_IDLE;
-        running = running || partition->state != AUDIT_IDLE;
+        if (operation->state == AUDIT_COMPARED && (!blocked[i] || !settling))
+            operation_move(core, operation, blocked[i] ? AUDIT_IDLE : AUDIT_FINISHED);
+        running = running || operation->state != AUDIT_IDLE;
     }
     if (!running)
         pass_end(core);
@@ -178,12 +211,14 @@ static void pass_begin(struct core *core)
         int self = electorate_index(&electorate, core->id);
         if (self < 0 || view_mute(core, i) || is_done(core, i, audit->target_us))
             continue;
-        bool is_learner = audited_is_learner(core, i);
-        *partition = (struct audit_partition){.state = is_learner ? AUDIT_COMPARED : AUDIT_PROBED,
+        assert(partition->operation.state == AUDIT_IDLE);
+        *partition = (struct audit_partition){.operation = {.table = &partition_table, .handle = i},
                                               .view = view_of(core, i),
                                               .fenced = 1U << self,
                                               .compared = 1U << self,
-                                              .is_learner = is_learner};
+                                              .is_learner = audited_is_learner(core, i)};
+        operation_move(core, &partition->operation,
+                       partition->is_learner ? AUDIT_COMPARED : AUDIT_PROBED);
     }
     audit_probe(core);
     audit_wake(core);

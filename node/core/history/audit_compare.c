@@ -55,7 +55,7 @@ static void probe_on_reply(struct core *core, uint64_t pass, uint64_t peer,
     for (uint32_t i = 0; i < view_ring_size(core); i++) {
         struct audit_partition *partition = &audit->partitions[i];
         uint8_t says = reply.done.data[i];
-        if (partition->state != AUDIT_PROBED || says == AUDIT_PEER_UNFIT)
+        if (partition->operation.state != AUDIT_PROBED || says == AUDIT_PEER_UNFIT)
             continue;
         uint32_t bit = peer_bit(core, i, peer);
         partition->fenced |= bit;
@@ -91,7 +91,7 @@ void audit_probe(struct core *core)
     struct map probes = {0};
     for (uint32_t i = 0; i < view_ring_size(core); i++) {
         struct electorate electorate;
-        if (audit->partitions[i].state != AUDIT_PROBED)
+        if (audit->partitions[i].operation.state != AUDIT_PROBED)
             continue;
         view_electorate(core, i, 0, 0, &electorate);
         for (unsigned at = 0; at < electorate.member_count; at++)
@@ -227,7 +227,7 @@ static void sync_on_done(struct core *core, uint64_t number, node_id peer,
     struct audit_partition *partition = &audit->partitions[number];
     if (status == TOYSTORE_OK && !partition->failed)
         partition->compared |= peer_bit(core, (uint32_t)number, peer);
-    partition->state = partition->failed ? AUDIT_IDLE : AUDIT_PROBED;
+    operation_move(core, &partition->operation, partition->failed ? AUDIT_IDLE : AUDIT_PROBED);
     audit->syncs--;
     audit_wake(core);
 }

@@ -6,6 +6,7 @@
 
 #include "core/history/audit.h"
 #include "core/history/history_priv.h"
+#include "core/state/operation.h"
 
 enum { AUDIT_SYNCS_MAX = 32, AUDIT_TIMEOUT_MS = 2000, SETTLER_ROUNDS_MAX = 16 };
 
@@ -17,9 +18,12 @@ enum audit_peer {
     AUDIT_PEER_EQUAL
 };
 
+/* The states of a partition. audit.c has their table. */
+enum audit_state { AUDIT_IDLE, AUDIT_PROBED, AUDIT_COMPARING, AUDIT_COMPARED, AUDIT_FINISHED };
+
 /* One partition in a pass. The masks are over its electorate. */
 struct audit_partition {
-    enum { AUDIT_IDLE, AUDIT_PROBED, AUDIT_COMPARING, AUDIT_COMPARED } state;
+    struct operation operation; /* its handle is the number of the partition */
     struct view view;
     uint32_t fenced;   /* have the fence, and the same layouts */
     uint32_t behind;   /* of these, the ones that are catching up */
