@@ -23,6 +23,25 @@ static const json_t *find_latest_check(const struct judgement *judgement)
     return latest;
 }
 
+/* A healthy verdict has no warning about any member, and every storage node in service that is up
+ * has given a report. Only a warning that may end lets the cluster recover by itself. */
+static void assert_invariants(const struct judgement *judgement)
+{
+    const struct verdict *verdict = judgement->verdict;
+    size_t warnings = json_array_size(judgement->warnings);
+    assert(!verdict->healthy || warnings == 0);
+    assert(!verdict->has_routine_work || warnings == 0);
+    assert(!verdict->may_recover || warnings > 0 || verdict->has_routine_work);
+    assert(json_array_size(verdict->conditions) <= warnings || verdict->has_routine_work);
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        bool is_unknown = member->is_storing && member->is_up && member->status == NULL &&
+                          !list_has_text(verdict->departed, member->id);
+        assert(!member->is_marked); /* else its warning was never added */
+        assert(warnings > 0 || (!member->has_warning && !is_unknown));
+    }
+}
+
 void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
 {
     const json_t *layouts = json_object_get(json_object_get(evidence->cluster, "ring"), "layouts");
@@ -57,6 +76,7 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
     ret->healthy = json_array_size(judgement.warnings) == 0 &&
                    !(ret->has_routine_work && routine_has_planned_work(&judgement));
     ret->may_recover = judgement.ends && !judgement.holds;
+    assert_invariants(&judgement);
     write_summary(&judgement);
     json_array_extend(judgement.warnings, judgement.advisories);
     json_decref(judgement.advisories);

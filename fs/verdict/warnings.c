@@ -50,6 +50,7 @@ static void append_warning(struct judgement *judgement, const char *id, enum war
                   json_array_size(names) == 1 ? json_array_get(names, 0) : NULL, "nodes", names,
                   "text", line->text, line->problem_size, "remedy", warning_line_remedy(line),
                   "advisory", effect == WARNING_ADVISORY, "line", line->text);
+    assert(warning != NULL); /* a warning that is dropped would leave the cluster healthy */
     if (is_condition)
         json_array_append(judgement->verdict->conditions, warning);
     json_array_append_new(effect == WARNING_ADVISORY ? judgement->advisories : judgement->warnings,
@@ -106,6 +107,7 @@ void warning_add_reported(struct judgement *judgement, const char *id, enum warn
 void warnings_demote_routine(struct judgement *judgement)
 {
     size_t count = json_array_size(judgement->warnings);
+    assert(judgement->work_warnings <= count);
     bool is_routine =
         count > 0 && count == judgement->work_warnings && routine_covers_all_work(judgement);
     for (size_t i = 0; i < judgement->member_count; i++) {

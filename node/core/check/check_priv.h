@@ -78,7 +78,8 @@ enum stream_id { STREAM_OF_NAMES, STREAM_OF_RECORDS, STREAM_OF_PAGES, STREAM_OF_
 struct scan_stream {
     struct scan_source *sources;
     size_t source_count;
-    struct buf from; /* the position; smaller keys have been passed */
+    struct buf from;  /* the position; smaller keys have been passed */
+    struct buf taken; /* the last key that was taken; the next one is greater */
     const char *to;
 };
 

@@ -81,6 +81,7 @@ static bool fetch_copies(struct core *core, struct check *check)
 
 static bool add_record(struct file_parts *parts, struct file_version *version)
 {
+    assert(version->value != NULL && version->views != 0);
     struct file_pieces *pieces = &version->pieces;
     if (file_pieces_open(blob_slice(version->value), pieces) != 0)
         return false;

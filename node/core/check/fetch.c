@@ -36,6 +36,7 @@ static void fetch_on_result(struct core *core, uint64_t handle,
     if (check == NULL || check->problem[0] != '\0')
         return;
     struct fetched *fetched = map_get(&check->fetches.by_key, slice_str(fetch.key));
+    assert(fetched != NULL && fetched->is_asked && check->fetches.open > 0);
     check->fetches.open--;
     fetched->is_asked = false;
     if (result->status == TOYSTORE_OK && result->version_count > 0) {
@@ -72,6 +73,7 @@ enum fetch_state fetch_value(struct core *core, struct check *check, struct slic
         return FETCH_WAITS;
     }
     *fetch = (struct fetch){.check = check->operation.handle, .asked_us = core->now_us};
+    assert(key.size < sizeof fetch->key);
     memcpy(fetch->key, key.data, key.size);
     fetched->is_asked = true;
     check->fetches.open++;

@@ -24,6 +24,7 @@ void checked_file_free(struct checked_file *file)
 
 void check_files_begin(struct check *check)
 {
+    assert(check->file.step == FILE_NEXT && check->copied_directories == NULL);
     check->next_suspect_file = 0;
     if (check->pass == 1)
         check->result.summary.chunks = check->result.summary.stored_chunks = 0;
@@ -89,6 +90,7 @@ static void begin_file(struct check *check, const struct op_id *id)
 {
     struct checked_file *file = &check->file;
     bool is_wanted = check_is_whole(check) || check->pass > 1;
+    assert(file->step == FILE_NEXT && file->names == NULL && file->copies == NULL);
     file->id = *id;
     for (struct reference *name; (name = references_take(&check->references, id)) != NULL;) {
         struct reference **list = name->copy.sequence != 0 ? &file->copies : &file->names;
@@ -183,8 +185,10 @@ static void check_record(struct core *core, struct check *check, struct arena *a
         suspect_note_copies(
             core, check, scanned,
             (struct suspect){.version = record->reg.version.op, .file = file->id, .views = found});
-    if (found & VIEW_LIVE)
+    if (found & VIEW_LIVE) {
+        assert(shown.items[0].views & VIEW_LIVE);
         links_compare(core, check, scanned->key, shown.items[0].version);
+    }
 }
 
 static bool read_record(struct core *core, struct check *check)
@@ -241,6 +245,9 @@ static void note_unreferenced(struct check *check, const struct scanned *scanned
         check_may_write(check, &name->session) ||
         map_get(&check->record_copies, scanned->key) != NULL)
         return;
+    /* Every version of the record, and every page of each, has been read. */
+    assert(file->parts.has_pages && file->parts.next_page == file->parts.pages.count);
+    assert(file->parts.unreadable == 0);
     suspect_note(check, &(struct suspect){.kind = CHECK_UNREFERENCED,
                                           .key = scanned->key,
                                           .file = file->id,
@@ -315,6 +322,7 @@ static void file_on_in_use(struct core *core, uint64_t handle, const struct rpc_
     struct check *check = check_find(core, handle);
     if (check == NULL || check->problem[0] != '\0')
         return;
+    assert(check->file.step == FILE_IN_USE && check->pass == CHECK_PASSES);
     struct in_use in_use = in_use_evaluate(answers, count);
     check->file.may_use_any_chunk = in_use.open || !in_use.answered;
     check->file.step = FILE_PAGES;

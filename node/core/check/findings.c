@@ -56,6 +56,7 @@ static void add_name(struct collector *collector, const struct suspect *suspect,
     while (views != 0) {
         path.size = 0;
         view_set shown = directory_path(parent, views, &path);
+        assert(shown != 0 && (shown & ~views) == 0);
         buf_append(&path, "/", path.size > 0);
         buf_append(&path, name.data, name.size);
         add(collector, suspect, buf_slice(&path), buf_slice(&entry), shown);
@@ -68,6 +69,8 @@ static void add_name(struct collector *collector, const struct suspect *suspect,
 static void add_suspect(struct collector *collector, const struct suspect *suspect)
 {
     struct check *check = collector->check;
+    /* Repairs act on findings, so each one was seen in the same views by every pass. */
+    assert(suspect->pass == CHECK_PASSES && suspect->views != 0);
     if (suspect->kind == CHECK_UNREFERENCED) {
         check->result.summary.unreferenced_chunks++;
         check->result.summary.unreferenced_bytes += suspect->have;
@@ -86,6 +89,7 @@ static void add_suspect(struct collector *collector, const struct suspect *suspe
     }
     view_set named = 0;
     const struct suspect_file *file = suspects_find_file(&check->suspects, &suspect->file);
+    assert(file != NULL);
     for (const struct reference *name = file->names; name != NULL; name = name->next) {
         add_name(collector, suspect, name->parent, slice_str(name->name),
                  name->views & suspect->views);
@@ -130,6 +134,8 @@ void findings_make(struct check *check, view_set listed)
 {
     struct collector collector = {.check = check, .listed = listed};
     struct check_result *result = &check->result;
+    assert(check->problem[0] == '\0' && result->finding_count == 0);
+    assert((listed & VIEW_LIVE) != 0 && (listed & ~check->views.all) == 0);
     MAP_EACH(entry, &check->suspects.all)
     add_suspect(&collector, entry->value);
     struct check_finding *items =

@@ -12,6 +12,7 @@ enum { ID_SIZE = REPORTED_ID_SIZE, IDS_MAX = REPORTED_IDS_MAX };
  * is lost in the live tree, and not only in snapshots. */
 void lost_files_note(struct check *check, struct slice key, struct slice path, bool is_live)
 {
+    assert(check->pass == CHECK_PASSES);
     struct reported_id id = reported_id_of(key, is_live);
     struct buf item = {0};
     buf_append(&item, id.bytes, ID_SIZE);

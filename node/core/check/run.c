@@ -47,12 +47,12 @@ static struct check *check_of(struct operation *operation)
     return container_of(operation, struct check, operation);
 }
 
-/* Only a check that has seen everything has findings. */
+/* Only a check that has seen everything has findings, and a check that has failed reads no more. */
 static bool run_invariant(struct operation *operation)
 {
     const struct check *check = check_of(operation);
-    return check->pass <= CHECK_PASSES &&
-           (operation->state >= RUN_LOSSES || check->result.finding_count == 0);
+    bool has_outcome = check->result.finding_count > 0 || check->problem[0] != '\0';
+    return check->pass <= CHECK_PASSES && (operation->state >= RUN_LOSSES || !has_outcome);
 }
 
 OPERATION_TABLE_THAT(run_table, "check", RUN_STATES, run_invariant)
@@ -263,6 +263,9 @@ static void run_read_files(struct core *core, struct operation *operation)
 static void end_pass(struct core *core, struct check *check)
 {
     uint64_t next_us = core->now_us + PASS_PAUSE_MS * 1000ULL;
+    /* A pass is over only when every file and every value that it asked for has been read. */
+    assert(check->file.step == FILE_NEXT && check->fetches.open == 0);
+    assert(check->copied_directories == NULL && check->problem[0] == '\0');
     if (check->layout_oldest != view_oldest(core)->number ||
         check->layout_newest != view_newest(core)->number) {
         suspects_clear(&check->suspects);

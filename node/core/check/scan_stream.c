@@ -14,12 +14,15 @@ void stream_free(struct scan_stream *stream)
         blob_unref(&stream->sources[i].frame);
     free(stream->sources);
     buf_free(&stream->from);
+    buf_free(&stream->taken);
     *stream = (struct scan_stream){0};
 }
 
 void stream_open(struct check *check, enum stream_id id, const char *from, const char *to)
 {
     struct scan_stream *stream = &check->streams[id];
+    for (size_t i = 0; i < stream->source_count; i++)
+        assert(stream->sources[i].state != SOURCE_ASKED); /* its page would join the new range */
     stream_free(stream);
     stream->to = to;
     buf_append(&stream->from, from, strlen(from));
@@ -43,7 +46,9 @@ static void source_on_page(struct core *core, uint64_t handle, uint64_t index,
     struct check *check = check_find(core, handle);
     if (check == NULL || check->problem[0] != '\0')
         return;
+    assert(index / STREAMS < check->streams[index % STREAMS].source_count);
     struct scan_source *source = &check->streams[index % STREAMS].sources[index / STREAMS];
+    assert(source->state == SOURCE_ASKED && !source->has_head && source->items_left == 0);
     struct scan_reply reply = {.status = answer->status};
     if (answer->status == TOYSTORE_OK && !scan_reply_decode(answer->result, &reply))
         reply.status = TOYSTORE_INVALID;
@@ -77,7 +82,10 @@ static bool source_advance(struct core *core, struct check *check, enum stream_i
         if (source->items_left == 0)
             break;
         source->items_left--;
-        source->has_head = scan_item_read(&source->items, &source->head);
+        /* A key that is out of order has been judged absent from this node already. */
+        source->has_head = scan_item_read(&source->items, &source->head) &&
+                           (stream->taken.size == 0 ||
+                            slice_compare(source->head.key, buf_slice(&stream->taken)) > 0);
         if (!source->has_head) {
             check_fail_at_node(core, check, source->node, TOYSTORE_INVALID);
             return false;
@@ -162,9 +170,14 @@ void stream_take(struct core *core, struct check *check, enum stream_id id, stru
     struct scan_stream *stream = &check->streams[id];
     struct slice newest = {0};
     *ret = (struct scanned){.key = key};
+    stream->taken.size = 0;
+    buf_append(&stream->taken, key.data, key.size);
     for (size_t i = 0; i < stream->source_count; i++) {
         struct scan_source *source = &stream->sources[i];
-        if (!source->has_head || !slice_equal(source->head.key, key))
+        int order = source->has_head ? slice_compare(source->head.key, key) : 1;
+        /* Every node has shown this key, a later one, or the end of the range. */
+        assert(order >= 0 && (source->has_head || source->state == SOURCE_ENDED));
+        if (order > 0)
             continue;
         source->has_head = false;
         if (source->head.state == SCAN_CORRUPT)

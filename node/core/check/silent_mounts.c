@@ -111,6 +111,7 @@ void silent_mounts_describe(const struct check *check, const struct suspect *sus
         return;
     const struct file_writer *creator = find_writer(check, &suspect->file.session);
     const struct file_writer *writer = find_writer(check, &suspect->version.session);
+    assert(creator != NULL && writer != NULL && check->silent.unread == NULL);
     if (creator->grace_us > writer->grace_us ||
         (creator->grace_us == writer->grace_us && writer->mount.size == 0))
         writer = creator;

@@ -40,6 +40,8 @@ static void add_file(struct suspects *suspects, const struct op_id *id)
     uint8_t bytes[OP_BYTES];
     if (id->sequence == 0 || suspects_find_file(suspects, id) != NULL)
         return;
+    assert(suspects->file_count == 0 ||
+           op_id_compare(&suspects->ordered[suspects->file_count - 1]->id, id) < 0);
     if (suspects->file_count == suspects->file_capacity) {
         suspects->file_capacity = max_size(64, 2 * suspects->file_capacity);
         suspects->ordered = (struct suspect_file **)base_realloc(
@@ -72,6 +74,11 @@ void suspect_note(struct check *check, const struct suspect *seen)
 {
     struct suspects *suspects = &check->suspects;
     uint8_t bytes[OP_BYTES];
+    assert(seen->kind < CHECK_KINDS && check->pass >= 1 && check->pass <= CHECK_PASSES);
+    assert((seen->views & ~check->views.all) == 0);
+    /* Only the whole store shows that nothing refers to a key. */
+    assert(check_is_whole(check) ||
+           (seen->kind != CHECK_UNREFERENCED && seen->kind != CHECK_UNREACHABLE_DIRECTORY));
     struct hash128 identity = hash128(seen->key);
     struct hash128 version = hash128(op_bytes(bytes, &seen->version));
     hash128_xor(&identity, &version);

@@ -86,6 +86,7 @@ static void show(const struct snapshot_views *views, struct shown_list *list, st
             return;
         }
     }
+    assert(list->count < ARRAY_COUNT(list->items));
     list->items[list->count++] = shown;
 }
 
