@@ -10,7 +10,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "runner"))
-from plan import TESTS, Test, read_tests
+from plan import TESTS, Test, read_tests  # noqa: E402
 
 # The check must find the seeds that these tests draw.
 KNOWN_TO_DRAW = ("torture", "history_story", "snapshot_power_cut", "power_loss", "classes_coded_loses_two")

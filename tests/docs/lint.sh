@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # lint.sh TOP BUILD [--quick]: runs shellcheck, clang-format and clang-tidy on the files that were added after
-# the first release. A file that was only moved counts as old. Without the git history the test is skipped.
+# the first release, and flake8 on the Python files that were added after 0.2.0. A file that was only moved counts as
+# old. Without the git history the test is skipped.
 # With --quick, clang-tidy leaves out the static analyzer, and checks a file once even if several targets compile it.
-top=$1 build=$2 mode=${3:-} release=3154f3d
+top=$1 build=$2 mode=${3:-} release=3154f3d python_release=1b805b21
 cd "$top" || exit 1
 git cat-file -e "$release^{commit}" 2>/dev/null || { echo "SKIP: this checkout has no history" && exit 77; }
-for tool in shellcheck clang-format clang-tidy; do
+for tool in shellcheck clang-format clang-tidy flake8; do
     command -v $tool >/dev/null || { echo "SKIP: $tool is not installed" && exit 77; }
 done
 # git does not recognize a file that was moved into a subfolder and has also changed much.
@@ -30,6 +31,12 @@ while read -r file; do
         scripts+=("$file")
     fi
 done < <(git diff --name-only --diff-filter=A -M -l 0 "$release")
+python=()
+while read -r file; do
+    if [[ $file == *.py ]] || head -n 1 "$file" | grep -aq '^#!.*python'; then
+        python+=("$file")
+    fi
+done < <(git diff --name-only --diff-filter=A -M -l 0 "$python_release")
 
 tidy=(--quiet --extra-arg=-Wno-unknown-warning-option) # gcc has warnings that clang does not know
 if [ "$mode" = --quick ]; then
@@ -52,6 +59,7 @@ fi
 
 status=0
 printf '%s\0' "${scripts[@]}" | xargs -0 -P "$(nproc)" -n 16 shellcheck || status=1
+flake8 "${python[@]}" || status=1
 clang-format --dry-run -Werror "${new[@]}" || status=1
 # One file at a time: of a second one, clang-tidy 14 says that its va_list is not initialized.
 printf '%s\0' "${sources[@]}" | xargs -0 -P "$(nproc)" -n 1 clang-tidy "${tidy[@]}" 2>/dev/null || status=1

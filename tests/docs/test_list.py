@@ -10,7 +10,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "runner"))
-from plan import TESTS, Test, read_stages, read_tests, stage_of
+from plan import TESTS, Test, read_stages, read_tests, stage_of  # noqa: E402
 
 OUTSIDE_QUALIFICATION = (["soak"], ["containers"])  # --long and --containers run them
 SYSTEM_TESTS_PER_STAGE = 110  # at 14 s each on a slow machine, with 12 minutes for packages and builds

@@ -66,7 +66,7 @@ def stage_of(test: Test, build: str, stages: list[Stage]) -> str | None:
 
 
 def read_passed(directory: Path, allowed_path: str | None) -> set[tuple[str, str]]:
-    """Returns the first suite and the name of each test that the logs of tests/run show as passed or rightly skipped."""
+    """Returns the first suite and the name of each test that the logs of tests/run show as passed or duly skipped."""
     allowed = None if allowed_path is None else read_allowed(allowed_path)
     runs = [run for log in directory.glob("meson-logs/run-*.json") for run in read_runs(str(log))]
     return {(run.suites[0], run.name) for run in runs

@@ -15,7 +15,8 @@ failures = []
 
 
 def restore(*arguments, node=NODE, data=b""):
-    return subprocess.run(["toystore", "--node", node, "restore", *arguments], input=data, capture_output=True, check=False)
+    return subprocess.run(["toystore", "--node", node, "restore", *arguments], input=data, capture_output=True,
+                          check=False)
 
 
 def expect(status, what, *arguments, says="", data=b""):

@@ -1,6 +1,7 @@
 """alerts.py SERVICE_DIR WORK: checks alerts.yml and the queries of grafana.json with promtool.
 
-Two clusters with equal labels, except for `job`, share one Prometheus. Each rule must fire for exactly those in trouble."""
+Two clusters with equal labels, except for `job`, share one Prometheus.
+Each rule must fire for exactly those in trouble."""
 import json
 import re
 import subprocess
@@ -29,8 +30,10 @@ CASES = [
     case("MemberAbsent", ('member_absent{member="n"}', "1", "0")),
     case("RequestsFail", ("request_failures_total", RISING, "7")),
     case("Trouble", ('trouble{what="w",text="t"}', "1", None)),
-    case("NoNodeCanFail", ("cluster_can_stop_nodes", "0", "1"), ("cluster_can_fail_nodes", "1", "1"), ("cluster_copies", "3", "3")),
-    case("NoNodeCanFail", ("cluster_can_stop_nodes", None, "1"), ("cluster_can_fail_nodes", "0", "1"), ("cluster_copies", "3", "3")),
+    case("NoNodeCanFail", ("cluster_can_stop_nodes", "0", "1"), ("cluster_can_fail_nodes", "1", "1"),
+         ("cluster_copies", "3", "3")),
+    case("NoNodeCanFail", ("cluster_can_stop_nodes", None, "1"), ("cluster_can_fail_nodes", "0", "1"),
+         ("cluster_copies", "3", "3")),
     case("NoNodeCanFail", ("cluster_can_stop_nodes", "0", "0"), ("cluster_copies", "3", "1")),
     case("NoNodeCanBeLost", ("cluster_can_fail_nodes", "0", "1"), ("cluster_copies", "3", "3")),
     case("NoNodeCanBeLost", ("cluster_can_fail_nodes", "0", "0"), ("cluster_copies", "3", "1")),
@@ -42,7 +45,8 @@ CASES = [
     case("VerdictUnknown", ("cluster_verdict_known", "0", "1")),
     case("DataLost", ("losses", "2", "0")),
     case("DiskFills", ("disk_free_bytes", "10", "90"), ("disk_bytes", "100", "100")),
-    case("DiskFills", ('store_disk_free_bytes{path="/d"}', "10", "10"), ('store_disk_size_bytes{path="/d"}', "100", "100"),
+    case("DiskFills", ('store_disk_free_bytes{path="/d"}', "10", "10"),
+         ('store_disk_size_bytes{path="/d"}', "100", "100"),
          ("fullest_free_bytes", "10", "90"), ("fullest_bytes", "100", "100")),
     case("DiskErrors", ('store_disk_write_errors_total{path="/d"}', RISING, "7")),
     case("DiskErrors", ('store_disk_failing{path="/d"}', "1", "0")),
@@ -55,12 +59,14 @@ CASES = [
     case("BackupOld", ("last_backup_timestamp_seconds", None, "0+3600"), ("build_info", "1", "1"), step_s=3600),
     case("BackupOld", ("last_backup_timestamp_seconds", str(-3 * DAY_S), str(-3 * DAY_S)),
          ("backup_interval_seconds", str(DAY_S), str(7 * DAY_S))),
-    case("BackupOld", ("last_backup_timestamp_seconds", str(-3 * DAY_S), str(-3 * DAY_S)), ("backup_interval_seconds", str(DAY_S), "0")),
+    case("BackupOld", ("last_backup_timestamp_seconds", str(-3 * DAY_S), str(-3 * DAY_S)),
+         ("backup_interval_seconds", str(DAY_S), "0")),
     case("BackupOld", ("backup_interval_seconds", str(DAY_S), "0"), ("build_info", "1", "1"), step_s=3600),
     case("MirrorOld", ('mirror_age_seconds{mirror="m",role="source"}', "9000", "9000"),
          ('mirror_interval_seconds{mirror="m",role="source"}', "3600", "0")),
     case("MirrorOld", ('mirror_age_seconds{mirror="m",role="source"}', "-9000", "60")),
-    case("RequestsSlow", ('request_seconds_bucket{le="1"}', "0", RISING), ('request_seconds_bucket{le="5"}', RISING, RISING),
+    case("RequestsSlow", ('request_seconds_bucket{le="1"}', "0", RISING),
+         ('request_seconds_bucket{le="5"}', RISING, RISING),
          ('request_seconds_bucket{le="+Inf"}', RISING, RISING)),
 ]
 
@@ -77,28 +83,34 @@ def input_series(series, job, is_in_trouble):
 def rule_test(alert, series, step_s, jobs_in_trouble):
     firing = f'max by (job) (ALERTS{{alertname="Toystore{alert}",alertstate="firing"}})'
     return {"name": f"{alert}, {series[0][0]}, in trouble: {jobs_in_trouble}", "interval": f"{step_s}s",
-            "input_series": [one for job in ("toystore", "site") for one in input_series(series, job, job in jobs_in_trouble)],
+            "input_series": [one for job in ("toystore", "site")
+                             for one in input_series(series, job, job in jobs_in_trouble)],
             "promql_expr_test": [{"expr": firing, "eval_time": f"{STEPS * step_s}s",
-                                  "exp_samples": [{"labels": f'{{job="{job}"}}', "value": 1} for job in jobs_in_trouble]}]}
+                                  "exp_samples": [{"labels": f'{{job="{job}"}}', "value": 1}
+                                                  for job in jobs_in_trouble]}]}
 
 
 def promtool(*arguments, content):
     with open(f"{work}/input.yml", "w") as file:
         json.dump(content, file)
-    result = subprocess.run(["promtool", *arguments, file.name], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    result = subprocess.run(["promtool", *arguments, file.name], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                            text=True)
     if result.returncode != 0:
         failures.append(result.stdout)
 
 
 failures = []
-for name in set(re.findall(r"- alert: Toystore(\w+)", open(f"{service}/alerts.yml").read())) - {one[0] for one in CASES}:
+alerts = set(re.findall(r"- alert: Toystore(\w+)", open(f"{service}/alerts.yml").read()))
+for name in alerts - {one[0] for one in CASES}:
     failures.append(f"no case covers Toystore{name}")
 for step_s in {one[2] for one in CASES}:
     tests = [rule_test(*one, jobs) for one in CASES if one[2] == step_s
              for jobs in ([], ["toystore"], ["site"], ["toystore", "site"])]
-    promtool("test", "rules", content={"rule_files": [f"{service}/alerts.yml"], "evaluation_interval": f"{step_s}s", "tests": tests})
+    promtool("test", "rules",
+             content={"rule_files": [f"{service}/alerts.yml"], "evaluation_interval": f"{step_s}s", "tests": tests})
 
-queries = [target["expr"] for panel in json.load(open(f"{service}/grafana.json"))["panels"] for target in panel["targets"]]
+queries = [target["expr"] for panel in json.load(open(f"{service}/grafana.json"))["panels"]
+           for target in panel["targets"]]
 for query in queries:
     if re.search(r'\btoystore_\w+\b(?!\{job="\$job"[,}])', query):
         failures.append(f"this query mixes clusters: {query}")

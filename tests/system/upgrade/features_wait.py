@@ -1,6 +1,7 @@
 """features_wait.py NEW NODE OTHER OLD_CLI STEP: a step of features_wait.sh.
 
-NEW is a node of the new cluster. NODE and OTHER are the nodes that are upgraded, in this order, and `old` is their mount.
+NEW is a node of the new cluster. NODE and OTHER are the nodes that are upgraded, in this order, and `old` is their
+mount.
 """
 import os
 import sys

@@ -128,6 +128,7 @@ says(far.run("restore", first, "truncated", status=1), ids["large"])
 assert ids["large"] not in [version for _, version, _, _ in Bucket(far, "truncated").listed()]
 far.run("check")
 
+
 # ---- a large file that S3 has not written keeps its ETag in every copy, until its contents change
 def etag(site, bucket):
     return site.s3("HEAD", f"/{bucket}/file").expect(200).headers["ETag"]

@@ -20,7 +20,8 @@ def retain(bucket, key, mode, date, headers=None, via=0):
 
 
 def hold(bucket, key, status, via=0):
-    return bucket.request("PUT", key, {"legal-hold": ""}, BYPASS, f"<LegalHold><Status>{status}</Status></LegalHold>", via)
+    return bucket.request("PUT", key, {"legal-hold": ""}, BYPASS, f"<LegalHold><Status>{status}</Status></LegalHold>",
+                          via)
 
 
 officer = new_client("officer", "--bypass-governance")

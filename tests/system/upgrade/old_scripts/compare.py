@@ -37,11 +37,12 @@ def read_results(directory: str) -> list[Result]:
 
 def read_accepted() -> list[Accepted]:
     lines = [line for line in (HERE / "accepted.txt").read_text().splitlines() if line and not line.startswith("#")]
-    return [Accepted(*first.split(maxsplit=1), second.strip()) for first, second in zip(lines[::2], lines[1::2], strict=True)]
+    return [Accepted(*first.split(maxsplit=1), second.strip())
+            for first, second in zip(lines[::2], lines[1::2], strict=True)]
 
 
 def shapes(output: str) -> set[tuple[str, ...]]:
-    """Returns the columns of each line. Numbers, versions, IDs and times become N, since they differ between two runs."""
+    """Returns the columns of each line. Numbers, versions, IDs and times become N, since they differ between runs."""
     output = re.sub(r"\d+\.\d+\.\d+[+-]\S+|\b[0-9a-f]{8,}\b|-?\d+([.:T-]\d+)*", "N", output)
     return {tuple(line.split()) for line in output.splitlines() if line.strip()}
 
@@ -103,10 +104,12 @@ def failures(protocol: str, old_results: list[Result], new_results: list[Result]
 
 
 def main(protocol: str, old: str, new: str, operations: str) -> str | None:
-    upgrade = " ".join(re.search(r"^## Upgrade\n(.*?)^## ", pathlib.Path(operations).read_text(), re.S | re.M)[1].split())
+    upgrade = " ".join(re.search(r"^## Upgrade\n(.*?)^## ", pathlib.Path(operations).read_text(),
+                                 re.S | re.M)[1].split())
     old_results = read_results(old)
     print(f"compared {len(old_results)} steps")
-    return "\n".join(f"FAIL: {failure}" for failure in failures(protocol, old_results, read_results(new), upgrade)) or None
+    return "\n".join(f"FAIL: {failure}"
+                     for failure in failures(protocol, old_results, read_results(new), upgrade)) or None
 
 
 sys.exit(main(*sys.argv[1:]))

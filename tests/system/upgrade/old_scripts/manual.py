@@ -1,7 +1,8 @@
 """Reads the commands, options and recipes of a release's manual, which is the directory MAN.
 
 manual.py recipes MAN DIR      write each recipe of the man pages that needs no other machines to a file in DIR
-manual.py uncovered MAN CALLS  fail unless the file CALLS has each command and option, and each example's combination of them
+manual.py uncovered MAN CALLS  fail unless the file CALLS has each command and option, also as each example
+                               combines them
 
 CALLS has a line for each successful call of a program, with its arguments between tabs.
 """
@@ -12,7 +13,8 @@ from collections.abc import Iterator
 
 PROGRAM_PAGES = {"toystore": "toystore.1", "toystored": "toystored.8", "mount.toystore": "mount.toystore.8"}
 # The steps run these commands in a cluster that is in the right state, and old_guides.sh on simulated machines.
-NEEDS_MACHINES = re.compile(r"systemctl|toystored |mount[. ]|/etc/(toystore|prometheus)|\b(leave|remove|replace|drain)\b")
+NEEDS_MACHINES = re.compile(
+    r"systemctl|toystored |mount[. ]|/etc/(toystore|prometheus)|\b(leave|remove|replace|drain)\b")
 
 
 def blocks(page: pathlib.Path) -> Iterator[str]:
@@ -77,14 +79,16 @@ def demands(man: pathlib.Path) -> Iterator[frozenset[str]]:
                 words = call.split(" -- ")[0].split()
                 command = [word for word in words if word in commands][:1]
                 if command:
-                    yield frozenset(("toystore", *command, *(word for word in words if re.match("(?!--node)--?[a-z]", word))))
+                    yield frozenset(("toystore", *command,
+                                     *(word for word in words if re.match("(?!--node)--?[a-z]", word))))
 
 
 def uncovered(man: str, calls: str) -> str | None:
     made = [set(re.split("[\t,=]", line)) for line in pathlib.Path(calls).read_text(errors="replace").splitlines()]
     missing = {" ".join(sorted(words, reverse=True)) for words in demands(pathlib.Path(man))
                if not any(words <= call for call in made)}
-    return "\n".join(f"FAIL: the manual has what no step runs with success: {words}" for words in sorted(missing)) or None
+    return "\n".join(f"FAIL: the manual has what no step runs with success: {words}"
+                     for words in sorted(missing)) or None
 
 
 def recipes(man: str, directory: str) -> None:
