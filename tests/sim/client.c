@@ -245,6 +245,7 @@ static void think(struct sim *sim, struct sim_event *event)
 
 void clients_start(struct sim *sim)
 {
+    assert(sim->plan.calls <= PLAN_CALLS_MAX);
     for (unsigned i = 0; sim->plan.runs[WORKLOAD_KEYS] && i < sim->clients->count; i++)
         think_later(sim, i, between(sim, 0, sim->plan.think_us));
     files_start(sim);

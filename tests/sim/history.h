@@ -2,9 +2,14 @@
 #ifndef TOYSTORE_SIM_HISTORY_H
 #define TOYSTORE_SIM_HISTORY_H
 
-#include "core/core.h"
+#include "sim/sim.h"
 
-enum { OPERATIONS_MAX = 2000, MATCH_VALUES = 8 };
+/* The calls of a plan, a last read of each key at each node, and four last puts. */
+enum {
+    PLAN_CALLS_MAX = 2000,
+    OPERATIONS_MAX = PLAN_CALLS_MAX + NODES_MAX * KEYS_MAX + 4,
+    MATCH_VALUES = 8
+};
 
 enum operation_kind { OPERATION_GET, OPERATION_PUT, OPERATION_DELETE };
 

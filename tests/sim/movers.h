@@ -50,6 +50,7 @@ struct blocking_call {
     struct fs_answer answer;
     struct buf data;
     bool is_answered;
+    void *context; /* of the caller, for a call with a second callback */
 };
 
 struct movers {

@@ -362,8 +362,8 @@ static void sync_log(struct sim *sim, struct sim_event *event)
 static bool has_no_record(void *arg, const struct toystore_op *file)
 {
     static const uint8_t zeros[SESSION_SIZE - 1];
-    (void)arg;
-    return memcmp(file->session + 1, zeros, sizeof zeros) == 0;
+    const struct sim *sim = arg;
+    return !sim->is_emptied && memcmp(file->session + 1, zeros, sizeof zeros) == 0;
 }
 
 void node_start(struct sim *sim, struct sim_node *node)
@@ -384,7 +384,7 @@ void node_start(struct sim *sim, struct sim_node *node)
     rot_start(node);
     clients_on_start(sim);
     node->core = core_new(&node->config);
-    in_use_set_open_files(node->core, has_no_record, NULL);
+    in_use_set_open_files(node->core, has_no_record, sim);
     sim_at_node(sim, sim->now_us + SECOND, sync_log, node);
     struct actions out = {0};
     core_start(node->core, node_now(sim, node), read_wall(sim, node), &out);

@@ -6,8 +6,7 @@
 
 #include <stdlib.h>
 
-/* Returns true if the node waits for a former storage node that was wiped, but never removed. */
-static bool misses_a_node(const struct sim *sim, const struct sim_node *node)
+bool references_miss_a_node(const struct sim *sim, const struct sim_node *node)
 {
     size_t count, running = 0;
     node_id *ids = view_everybody(node->core, &count);
@@ -95,7 +94,7 @@ void references_check(struct sim *sim)
         result = check_result(running.node->core, running.id);
     }
     struct slice problem = result->summary.problem;
-    bool must_be_incomplete = misses_a_node(sim, running.node);
+    bool must_be_incomplete = references_miss_a_node(sim, running.node);
     if (problem.size == 0 && must_be_incomplete)
         sim_fail(sim, "the check is complete without a node that may have data");
     if (problem.size > 0 && !must_be_incomplete)

@@ -10,6 +10,8 @@ struct concurrent_check {
     unsigned count;
 };
 
+/* Returns true if the node waits for a former storage node that was wiped, but never removed. */
+bool references_miss_a_node(const struct sim *sim, const struct sim_node *node);
 /* Checks a healthy cluster. The check must be complete exactly if all storage nodes exist. */
 void references_check(struct sim *sim);
 /* Keeps a check running among the writers and faults of a plan with mounts. It need not be

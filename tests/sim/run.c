@@ -1,6 +1,7 @@
 /* run: one seed: a cluster stands up, works while things fail, is mended, and must then agree. */
 #include "sim/files.h"
 #include "sim/client.h"
+#include "sim/emptied.h"
 #include "sim/fault.h"
 #include "sim/guards.h"
 #include "sim/references.h"
@@ -169,6 +170,8 @@ static void phases(struct sim *sim)
     liveness_phase(sim);
     if (sim->plan.flavour == FLAVOUR_ACCIDENTS)
         accidents_run(sim);
+    else
+        emptied_check(sim);
 }
 
 bool sim_run(struct sim *sim)

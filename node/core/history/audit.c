@@ -79,7 +79,7 @@ static void call_answer(struct core *core, struct timer *timer)
 
 /* ---- the states of a partition ---- */
 
-static struct audit_partition *partition_of(struct operation *operation)
+static struct audit_partition *audit_partition_of(struct operation *operation)
 {
     return container_of(operation, struct audit_partition, operation);
 }
@@ -88,7 +88,7 @@ static void partition_finished(struct core *core, struct operation *operation)
 {
     uint64_t target_us = core->history->audit->target_us;
     assert(target_us != 0);
-    if (partition_of(operation)->is_learner)
+    if (audit_partition_of(operation)->is_learner)
         audited_skip(core, (uint32_t)operation->handle, target_us);
     else
         audited_raise(core, (uint32_t)operation->handle, target_us);
@@ -109,7 +109,7 @@ static void partition_finished(struct core *core, struct operation *operation)
  * that could not be settled goes no further. */
 static bool partition_holds(struct operation *operation)
 {
-    const struct audit_partition *partition = partition_of(operation);
+    const struct audit_partition *partition = audit_partition_of(operation);
     bool is_comparing = operation->state == AUDIT_PROBED || operation->state == AUDIT_COMPARING;
     return ((partition->behind | partition->compared | partition->tried) & ~partition->fenced) ==
                0 &&
