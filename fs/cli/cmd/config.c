@@ -63,8 +63,8 @@ static json_t *copies_read(struct cli *cli)
     if (wanted != now)
         fprintf(stderr, "toystore: the layout has %lld copies, and changes soon\n", (long long)now);
     else if (members < wanted)
-        fprintf(stderr, "toystore: every key has %lld copies until more storage nodes join\n",
-                (long long)members);
+        fprintf(stderr, "toystore: every key has %lld cop%s until more storage nodes join\n",
+                (long long)members, members == 1 ? "y" : "ies");
     return json_integer(wanted);
 }
 
