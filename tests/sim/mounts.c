@@ -172,7 +172,7 @@ static void ask_put(struct sim *sim, struct mount *mount, bool removes)
                                    .op = in_this_session,
                                    .change = removes ? TOYSTORE_DELETE : TOYSTORE_SET,
                                    .kind = TOYSTORE_INTERNAL,
-                                   .strict = sim->plan.strict};
+                                   .strict = removes || sim->plan.strict}; /* as in burial.c */
     if (!removes)
         put.value = public_bytes(buf_slice(&bytes));
     if (file->exists) {
