@@ -98,7 +98,7 @@ static int fill_core(const struct toystore_config *config, struct driver_options
     return -EIO;
 }
 
-/* The stores open their files by path, so whoever controls that path directs their writes. Root
+/* The stores open their files by path, so the owner of that path can redirect their writes. Root
  * may run on another user's directory, as in a container, but not through that user's link. */
 static int check_directory(const char *option, const char *path,
                            const struct driver_options *callbacks, char *error, size_t error_size)

@@ -34,7 +34,7 @@ static void confirm_run(struct job *job)
     struct blob *body = blob_new(confirm->place.size);
     confirm->status =
         pack_read_body(&confirm->name, fd, confirm->place.offset, blob_slice(confirm->key), body);
-    if (confirm->status == 0 && confirm->syncs) /* whoever copied the file may not have synced it */
+    if (confirm->status == 0 && confirm->syncs) /* a file that was copied here may be unsynced */
         confirm->sync_status = pack_sync(&confirm->name, fd, true);
     blob_unref(&body);
     close(fd);
