@@ -45,6 +45,18 @@ static uint64_t count_unlisted(const struct loss *loss)
     return loss->count - min_u64(listed, loss->count);
 }
 
+static void advise_on_losses(const struct loss_list *list)
+{
+    bool names_all = true;
+    for (size_t i = 0; i < list->count; i++)
+        names_all = names_all && list->items[i].paths.size > 0;
+    cli_say("%s, then run: toystore losses --acknowledge %llu",
+            names_all ? "restore or write these files again"
+                      : "not all lost files are known by name; compare the store with a backup, "
+                        "restore what is missing",
+            (unsigned long long)list->last_number);
+}
+
 static void print_text(const struct loss_list *list)
 {
     char time[UTC_TEXT_SIZE];
@@ -147,10 +159,7 @@ static int list_losses(struct cli *cli, struct loss_list *record, struct loss_li
     if (!cli->json && record->count + undelivered->count == 0 && isatty(STDOUT_FILENO))
         cli_say("there are no losses");
     if (!cli->json && record->count > 0)
-        fprintf(stderr,
-                "toystore: restore or write these files again, then run: toystore losses "
-                "--acknowledge %llu\n",
-                (unsigned long long)record->last_number);
+        advise_on_losses(record);
     return record->count + undelivered->count > 0 ? EXIT_NO : EXIT_DONE;
 }
 

@@ -26,3 +26,5 @@ files_are_intact 10.0.0.1
 on 10.0.0.1 toystore put after yes || fail "the survivor takes no writes"
 lists_removals() { [ "$(on 10.0.0.1 toystore losses | grep -c " accepted: ")" = 2 ]; }
 wait_for 60 lists_removals || fail "the accepted losses are not recorded"
+on 10.0.0.1 toystore losses 2>&1 | grep -q "not all lost files are known by name" ||
+    fail "losses does not say that the lost files are unknown"
