@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mount.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #ifndef MS_NOSYMFOLLOW
@@ -102,7 +103,9 @@ static int remount_restart(const char *mountpoint, char *message, size_t message
         return -EINVAL;
     }
     int directory = is_found ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-    int result = directory < 0 ? -1 : ioctl(directory, HANDOVER_IOCTL, &answer), error = errno;
+    /* The ioctl() of musl takes an int, which this request overflows. */
+    long result = directory < 0 ? -1 : syscall(SYS_ioctl, directory, HANDOVER_IOCTL, &answer);
+    int error = errno;
     if (directory >= 0)
         close(directory);
     answer.message[sizeof answer.message - 1] = '\0';

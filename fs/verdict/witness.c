@@ -116,7 +116,7 @@ static void judge_fetching_nodes(struct judgement *judgement, const struct ring_
     enum warning_effect effect = WARNING_WORK;
     for (size_t i = 0; i < judgement->member_count; i++) {
         struct judged_member *member = &judgement->members[i];
-        member->is_marked = roles->data_up > 1 && is_data_node(member) && !is_down(member) &&
+        member->is_marked = roles->data_up > 1 && is_data_node(member) && member->status != NULL &&
                             is_fetching(judgement, member);
         if (member->is_marked && field_is(member->status, "work", "planned") &&
             roles->data <= roles->data_copies)

@@ -24,7 +24,8 @@ void fuzz_example(struct prng *prng, struct buf *out)
     if (prng_chance(prng, 1, 4)) { /* the head of a chunk */
         record = (struct record){.has_register = true,
                                  .reg.version.kind = TOYSTORE_INTERNAL,
-                                 .chunk = {1 + prng_below(prng, 1 << 20), prng_below(prng, 3)}};
+                                 .chunk = {.body_size = 1 + prng_below(prng, 1 << 20),
+                                           .deleted_us = prng_below(prng, 3)}};
         prng_bytes(prng, record.chunk.plain.bytes, sizeof record.chunk.plain.bytes);
     }
     record_encode(out, &record);

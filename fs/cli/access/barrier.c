@@ -162,7 +162,7 @@ static void rights_to_file(struct rights *rights, struct stat *attr, struct buf 
             mask |= rights->entries[i].permissions;
     choose_group(rights, mask, attr);
     unsigned owner = rights_sure(rights, false, attr->st_uid);
-    attr->st_mode &= ~(mode_t)ACCESSPERMS;
+    attr->st_mode &= ~(mode_t)0777;
     attr->st_mode |= owner << OWNER_SHIFT | (unsigned)mask << GROUP_SHIFT;
     for (size_t i = 0; i < rights->count; i++)
         has_named |= is_named(&rights->entries[i], attr);

@@ -161,7 +161,7 @@ static int read_attributes(struct bucket *bucket, struct saved_key *saved,
     }
     if (error < 0)
         return error;
-    version->mode = found->attr.st_mode & ALLPERMS;
+    version->mode = found->attr.st_mode & 07777;
     version->uid = found->attr.st_uid;
     version->gid = found->attr.st_gid;
     version->mtime_ns = saved_time_ns(found->attr.st_mtim);

@@ -148,7 +148,7 @@ static void decode_version(struct cursor *cursor, struct arena *arena, struct sa
     version->order = take_number(cursor, INT64_MAX);
     version->size = take_number(cursor, SIZE_MAX_BYTES);
     ret->data = (enum saved_data)take_number(cursor, SAVED_DATA_KINDS - 1);
-    ret->mode = (uint32_t)take_number(cursor, ALLPERMS);
+    ret->mode = (uint32_t)take_number(cursor, 07777);
     ret->uid = take_u32(cursor);
     ret->gid = take_u32(cursor);
     ret->mtime_ns = take_time(cursor);

@@ -143,7 +143,7 @@ static const char *add_member(struct rows *rows, const json_t *earlier, const js
 static double weight_of(const struct row *row)
 {
     return row->rates[OPERATIONS] +
-           (row->rates[READ_BYTES] + row->rates[WRITTEN_BYTES]) / BYTES_PER_OPERATION;
+           (row->rates[READ_BYTES] + row->rates[WRITTEN_BYTES]) / (double)BYTES_PER_OPERATION;
 }
 
 static int row_compare(const void *a, const void *b)

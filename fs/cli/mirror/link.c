@@ -111,7 +111,7 @@ static void write_some(struct link *link)
     compact(&link->output, &link->sent);
     if (link->rate == 0)
         return;
-    double earliest_ms = (double)run_now_ms() - BURST_MS;
+    double earliest_ms = (double)run_now_ms() - (double)BURST_MS;
     link->sendable_ms = (link->sendable_ms > earliest_ms ? link->sendable_ms : earliest_ms) +
                         1000.0 * (double)written / (double)link->rate;
 }

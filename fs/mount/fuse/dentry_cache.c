@@ -201,7 +201,7 @@ double dentry_cache_grant(struct dentry_cache *cache, uint64_t parent, uint64_t 
     cache->count++;
     cache->sent_count++;
     cache_schedule_check(cache);
-    return DENTRY_TIMEOUT_MS / 1000.0;
+    return (double)DENTRY_TIMEOUT_MS / 1000;
 }
 
 void dentry_cache_note_request(struct dentry_cache *cache, uint32_t thread)

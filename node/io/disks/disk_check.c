@@ -9,6 +9,7 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
@@ -103,7 +104,8 @@ static bool is_btrfs(int dir)
 static uint64_t identify_file_system(int dir, const struct stat *directory)
 {
     struct btrfs_ioctl_fs_info_args btrfs = {0};
-    if (is_btrfs(dir) && ioctl(dir, BTRFS_IOC_FS_INFO, &btrfs) == 0)
+    /* The ioctl() of musl takes an int, which this request overflows. */
+    if (is_btrfs(dir) && syscall(SYS_ioctl, dir, BTRFS_IOC_FS_INFO, &btrfs) == 0)
         return hash64(slice_of(btrfs.fsid, sizeof btrfs.fsid));
     return directory->st_dev;
 }
