@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # guides.sh SOURCE: the guides are installed, a test runs each of their procedures, toystore-trouble(7)
-# uses only those tested commands, quotes only real messages and has every warning of a node, and the
-# operations guide explains every alert.
+# uses only those tested commands, names only real procedures, quotes only real messages and has every
+# warning of a node, and the operations guide explains every alert.
 set -u
 cd "$1" || exit 1
 failures=0
@@ -26,6 +26,11 @@ commands=$(sed -e 's/^ *//' -e 's/  *# .*//' man/operations.md)
 while read -r command; do
     grep -qFx -- "$command" <<<"$commands" || fail "toystore-trouble(7) has a command that man/operations.md lacks: $command"
 done < <(sed -n '/^\.Bd -literal/,/^\.Ed/{/^\./!p}' man/toystore-trouble.7)
+
+while read -r heading; do
+    sed -n 's/^##* //p' man/operations.md | grep -qFx -- "$heading" ||
+        fail "toystore-trouble(7) names a procedure that man/operations.md lacks: $heading"
+done < <(grep -o '(guide: [^)]*' man/toystore-trouble.7 | cut -d ' ' -f 2-)
 
 # The sources, with adjacent string literals joined.
 literals=$(find fs node -name '*.c' -exec cat {} + | tr '\n' ' ' | sed 's/"  *"//g')
