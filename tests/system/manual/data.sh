@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The operations guide: snapshots, quotas, and restoring from snapshots and backups.
+# The operations guide: snapshots, quotas, changes, and restoring from snapshots and backups.
 # shellcheck source=tests/system/manual/machines.sh
 . "$(dirname "$0")/machines.sh"
 
@@ -12,6 +12,10 @@ follow operations.md "Disk usage and quotas"
 
 on 10.0.0.1 'head -c 3M /dev/urandom > /mnt/toy/big.iso && toystore snapshot before-upgrade' || die "no snapshot"
 on 10.0.0.1 'rm -r /mnt/toy/photos/2026 && echo "second draft" > /mnt/toy/report.txt'
+sleep 2
+placeholders=([1d]=2s)
+follow operations.md "See what changed since yesterday"
+placeholders=()
 follow operations.md "Restore a deleted file or directory"
 follow operations.md "Restore an earlier version"
 on 10.0.0.1 mv /mnt/toy/report.old.txt /mnt/toy/report.txt
