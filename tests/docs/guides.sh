@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # guides.sh SOURCE: the guides are installed, a test runs each of their procedures, toystore-trouble(7)
 # uses only those tested commands, names only real procedures, quotes only real messages and has every
-# warning of a node, and the operations guide explains every alert.
+# warning of a node, the operations guide explains every alert, the index names every command, and the
+# manual stays within its limit of words.
 set -u
 cd "$1" || exit 1
-failures=0
+failures=0 words_max=50000
 fail() {
     echo "$*"
     failures=$((failures + 1))
@@ -13,6 +14,15 @@ fail() {
 for file in man/*.{md,svg,png}; do
     grep -qF "'${file#man/}'" man/meson.build || fail "$file is not installed"
 done
+
+commands=$(sed -n 's/^COMMAND("\([a-z]*\)".*/\1/p' fs/cli/commands.def)
+[ -n "$commands" ] || fail "commands.def: no commands found"
+for command in $commands; do
+    grep -qF "\`$command\`" man/README.md || fail "the index man/README.md does not name the command $command"
+done
+
+words=$(cat README.md man/*.md man/*.[178] | wc -w)
+[ "$words" -le $words_max ] || fail "the manual has $words words, over its limit of $words_max; remove what it says twice"
 
 for guide in deployment.md operations.md s3.md; do
     headings=$(python3 tests/system/manual/guide.py procedures "man/$guide")

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The recipe of mount.toystore(8), CONTAINERS: the host mounts the store, and each container gets a
+# The recipe for shared volumes in containers.md: the host mounts the store, and each container gets a
 # bind mount. Namespaces stand in for the container engine, and a second mount for another host.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
