@@ -284,7 +284,7 @@ static void test_copy_of_a_running_node(void **state)
     net_run_ms(2 * NEW_PROBES * PROBE_MS);
     start_twin(true);
     net_until(twin_stopped, 50 * PROBE_MS);
-    assert_int_equal(net.nodes[2].stop_status, -EEXIST);
+    assert_int_equal(net.nodes[2].stop_status, -ESTALE); /* which marks the directory */
     assert_true(net.nodes[1].up);
     net_close();
 }

@@ -36,12 +36,17 @@ static void on_rival(struct core *core, const struct member *rival)
     swim->rival_incarnation = rival->incarnation;
     if (++swim->rival_claims < RIVAL_CLAIMS_MAX)
         return;
-    if (is_own_start(core, rival->nonces[0]) ||
-        (!is_own_start(core, rival->nonces[1]) &&
-         session_compare(&core->session, &rival->session) > 0))
-        core_stop(core, -EEXIST, "this member runs already, at %s:%u; stop that process, or use"
-                                 " another --data", rival->rpc.host,
-                  rival->rpc.port);
+    if (!is_own_start(core, rival->nonces[0]) &&
+        (is_own_start(core, rival->nonces[1]) ||
+         session_compare(&core->session, &rival->session) <= 0))
+        return;
+    /* A recent copy is not behind yet, but must not take over when its original next stops. */
+    if (core->config.storing)
+        identity_stop_duplicate(core, &rival->rpc);
+    else
+        core_stop(core, -EEXIST,
+                  "this member runs already, at %s:%u; stop that process, or use another --data",
+                  rival->rpc.host, rival->rpc.port);
 }
 
 static bool is_unknown_start(const struct core *core, const struct member *member)
