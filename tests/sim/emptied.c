@@ -103,15 +103,22 @@ static void remove_files(struct sim *sim)
 
 /* ---- the disks ---- */
 
-/* Returns a key below `prefix` that some node stores and that is no tombstone, or an empty slice.
- */
-static struct slice find_stored(const struct sim *sim, const char *prefix, unsigned *ret_node)
+struct stored {
+    struct slice key;
+    unsigned node;
+    struct toystore_op versions[VISIBLE_MAX];
+    size_t version_count;
+};
+
+/* Finds a key below `prefix` that some node stores and that is not deleted, or an empty one. */
+static struct stored find_stored(const struct sim *sim, const char *prefix)
 {
-    for (*ret_node = 0; *ret_node < sim->node_count; ++*ret_node) {
-        const struct disk *disk = &sim->nodes[*ret_node].disk;
+    for (unsigned node = 0; node < sim->node_count; node++) {
+        const struct disk *disk = &sim->nodes[node].disk;
         const struct disk_space *space = &disk->spaces[TOYSTORE_RECORDS];
         for (size_t at = disk_find(disk, TOYSTORE_RECORDS, slice_str(prefix));
              at < space->count && key_has_prefix(blob_slice(space->pairs[at].key), prefix); at++) {
+            struct stored found = {.key = blob_slice(space->pairs[at].key), .node = node};
             struct arena arena = {0};
             struct entry entry;
             struct record record;
@@ -119,12 +126,14 @@ static struct slice find_stored(const struct sim *sim, const char *prefix, unsig
             if (entry_decode(blob_slice(space->pairs[at].value), &entry) == 0 &&
                 record_decode(&arena, entry.record, &record) == 0)
                 record_visible(&record, &visible);
+            for (size_t i = 0; i < visible.count; i++)
+                found.versions[found.version_count++] = op_to_public(visible.versions[i]->op);
             arena_free(&arena);
-            if (visible.count > 0)
-                return blob_slice(space->pairs[at].key);
+            if (found.version_count > 0)
+                return found;
         }
     }
-    return slice_of(NULL, 0);
+    return (struct stored){0};
 }
 
 static void delete_on_reply(struct sim *sim, uint64_t call, const struct toystore_result *result)
@@ -132,16 +141,19 @@ static void delete_on_reply(struct sim *sim, uint64_t call, const struct toystor
     (void)sim, (void)call, (void)result; /* the disks show the outcome */
 }
 
+/* Names all versions, because a put leaves the siblings that it does not name. */
 static const char *delete_records(struct sim *sim)
 {
-    unsigned node;
-    struct slice key = find_stored(sim, KEY_FILES, &node);
-    if (key.size == 0)
+    struct stored record = find_stored(sim, KEY_FILES);
+    if (record.key.size == 0)
         return NULL;
     sim->on_reply = delete_on_reply;
     node_call(sim, serving_node(sim), CALL_OF_ACCIDENTS,
               &(struct toystore_request){.type = TOYSTORE_PUT,
-                                         .key = slice_to_public(key),
+                                         .key = slice_to_public(record.key),
+                                         .condition = TOYSTORE_IF_MATCH,
+                                         .match = record.versions,
+                                         .match_count = record.version_count,
                                          .change = TOYSTORE_DELETE,
                                          .kind = TOYSTORE_INTERNAL,
                                          .strict = 1});
@@ -165,20 +177,18 @@ static void restart_nodes(struct sim *sim)
 static const char *find_chunk(const struct sim *sim)
 {
     static _Thread_local char text[200];
-    unsigned node;
-    struct slice key = find_stored(sim, KEY_CHUNKS, &node);
-    if (key.size == 0)
-        key = find_stored(sim, KEY_PAGES, &node);
-    for (unsigned i = 0; key.size == 0 && i < sim->node_count; i++) {
+    struct stored found = find_stored(sim, KEY_CHUNKS);
+    if (found.key.size == 0)
+        found = find_stored(sim, KEY_PAGES);
+    for (unsigned i = 0; found.key.size == 0 && i < sim->node_count; i++) {
         const struct disk_space *bodies = &sim->nodes[i].disk.spaces[DISK_BODIES];
-        if (bodies->count > 0) {
-            key = blob_slice(bodies->pairs[0].key);
-            node = i;
-        }
+        if (bodies->count > 0)
+            found = (struct stored){.key = blob_slice(bodies->pairs[0].key), .node = i};
     }
-    if (key.size == 0)
+    if (found.key.size == 0)
         return NULL;
-    snprintf(text, sizeof text, "node %u has %.*s", node, (int)key.size, (const char *)key.data);
+    snprintf(text, sizeof text, "node %u has %.*s", found.node, (int)found.key.size,
+             (const char *)found.key.data);
     return text;
 }
 
