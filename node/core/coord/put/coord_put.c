@@ -23,7 +23,7 @@ static void put_done(struct core *core, struct operation *operation);
 
 #define PUT_STATES(S)                                                                              \
     S(NEW, NULL, TO(QUEUED) | TO(DONE))                                                            \
-    S(QUEUED, put_queued, RUN | END)                                                               \
+    S(QUEUED, put_queued, RUN | TO(PAUSE) | END)                                                   \
     S(LEAD, put_lead, TO(ACCEPT) | TO(PROMISE) | TO(COPY) | TO(STALE) | END)                       \
     S(PROMISE, put_promise, TO(PREPARE) | TO(PAUSE) | TO(STALE) | END)                             \
     S(PREPARE, put_prepare, TO(ADOPT) | TO(COPY) | TO(PAUSE) | TO(STALE) | END)                    \
@@ -80,7 +80,11 @@ static void put_done(struct core *core, struct operation *operation)
 static void run_first(struct core *core, struct coord_key *at)
 {
     struct coord_put *put = container_of(at->queue.next, struct coord_put, link);
-    if (put->call.op.state == PUT_QUEUED)
+    if (put->call.op.state != PUT_QUEUED)
+        return;
+    if (put->kind != TASK_PUT && put->call.durable && at->lost_rounds > 0)
+        put_move(core, put, PUT_PAUSE); /* the previous task has timed out in a contest */
+    else
         put_move(core, put, put_may_lead(core, put) ? PUT_LEAD : PUT_PROMISE);
 }
 
@@ -99,6 +103,7 @@ static bool enqueue(struct core *core, struct coord_put *put)
     at->count++;
     list_push_back(&at->queue, &put->link);
     put->at = at;
+    put->queued_us = core->now_us;
     return true;
 }
 
@@ -185,6 +190,22 @@ static void reply_repair(struct core *core, struct coord_put *put, enum toystore
                .record = status == TOYSTORE_OK ? blob_slice(put->record) : slice_of(NULL, 0)});
 }
 
+/* A round that has settled the key answers the tasks that asked for that before it began. Rounds of
+ * their own would make the replicas differ again, and so cause further tasks. */
+static void answer_settled(struct core *core, const struct coord_put *round)
+{
+    for (struct list *link = round->link.next, *next; link != &round->at->queue; link = next) {
+        struct coord_put *task = container_of(link, struct coord_put, link);
+        next = link->next;
+        if (task->kind == TASK_PUT || task->queued_us >= round->call.begun_us ||
+            ballot_compare(&round->ballot, &task->seen) < 0)
+            continue;
+        task->ballot = round->ballot;
+        task->record = blob_ref(round->record);
+        put_answer(core, task, TOYSTORE_OK);
+    }
+}
+
 void put_answer(struct core *core, struct coord_put *put, enum toystore_status status)
 {
     /* A node that stops refuses commits. The asker must try again, and IO would end its put. */
@@ -201,6 +222,11 @@ void put_answer(struct core *core, struct coord_put *put, enum toystore_status s
         put->done(core, put->done_handle, put->done_index, status);
     put_end_past(core, put, status);
     bool accepting = put->call.op.state == PUT_ACCEPT;
+    if (accepting && put->chosen) {
+        put->at->lost_rounds = 0;
+        if (put->kind != TASK_PUT && !put->leading)
+            answer_settled(core, put);
+    }
     if (put->at)
         leave_queue(core, put);
     put_move(core, put, accepting ? PUT_BEHIND : PUT_DONE);
@@ -245,10 +271,10 @@ static void again(struct core *core, struct timer *timer)
 
 /* A round that waits for slow disks takes seconds: two that make only short pauses cut each other
  * off for ever. */
-static uint64_t slow_pause_ms(const struct core *core, const struct coord_put *put)
+static uint64_t slow_pause_ms(const struct coord_put *put)
 {
-    uint64_t took_ms = (core->now_us - put->call.begun_us) / 1000;
-    return put->call.durable ? min_u64(put->tries * took_ms, SLOW_PAUSE_MS_MAX) : 0;
+    const struct coord_key *at = put->at;
+    return put->call.durable ? min_u64(at->lost_rounds * at->lost_round_ms, SLOW_PAUSE_MS_MAX) : 0;
 }
 
 static void put_pause(struct core *core, struct operation *operation)
@@ -259,7 +285,7 @@ static void put_pause(struct core *core, struct operation *operation)
         most = COORD_PAUSE_MS;
     most = min_u64(most, COORD_PAUSE_MS_MAX);
     uint64_t least = most / 2;
-    most = max_u64(most, slow_pause_ms(core, put));
+    most = max_u64(most, slow_pause_ms(put));
     quorum_end_request(&put->call);
     timer_set(core, &put->call.timer,
               core->now_us + 1000 * least + prng_below(&core->prng, 1000 * (most - least) + 1),
@@ -276,6 +302,8 @@ void put_nacked(struct core *core, struct coord_put *put, const struct ballot *p
         put_move(core, put, PUT_PROMISE);
         return;
     }
+    put->at->lost_rounds++;
+    put->at->lost_round_ms = (core->now_us - put->call.begun_us) / 1000;
     if (++put->tries >= ROUNDS_MAX)
         on_deadline(core, &put->call.deadline);
     else

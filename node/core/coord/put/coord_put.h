@@ -21,6 +21,8 @@ struct coord_key {
     size_t count;
     struct ballot chosen;  /* the last register that is known to be chosen from here, */
     struct view chosen_in; /* in this view */
+    unsigned lost_rounds;  /* of all its tasks, since a task last succeeded */
+    uint64_t lost_round_ms; /* how long the last of them took */
     size_t name_size;
     uint8_t name[];
 };
@@ -36,6 +38,7 @@ struct coord_put {
     struct list link; /* in its key's queue, while it waits or runs */
     struct coord_key *at;
     enum task_kind kind;
+    uint64_t queued_us;
 
     /* where the answer goes */
     struct rpc_origin origin;
