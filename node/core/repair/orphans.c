@@ -160,9 +160,11 @@ static void group_on_answers(struct core *core, uint64_t handle, const struct rp
     struct in_use use = evaluate_running(core, answers, count);
     (void)handle;
     for (size_t i = orphans->at; i < orphans->end; i++) {
-        /* An unlinked file that may be open has no record to say which chunks it uses. */
+        /* An unlinked file that may be open has no record to say which chunks it uses. A member
+         * that is silent must not make a chunk count as lost, but it may make it unavailable. */
+        bool counts = use.answered || orphans->chunks[i].cause == UNFETCHED_UNANSWERED;
         if (use.open && !orphans->has_record)
-            orphans->chunks[i].need = use.answered ? CHUNK_NEEDED : CHUNK_UNPUBLISHED;
+            orphans->chunks[i].need = counts ? CHUNK_NEEDED : CHUNK_UNPUBLISHED;
         else
             judge_unused(core, &orphans->chunks[i], &use);
     }
