@@ -98,7 +98,8 @@ static void check_drop(struct sim *sim, const struct sim_node *node, struct slic
 {
     node_id owners[REPLICAS_MAX];
     bool was_head = chunk_body_size(record_in(disk_get(&node->disk, TOYSTORE_RECORDS, key))) > 0;
-    if (!was_head || !body_model_has(&node->bodies, &node->disk, key) ||
+    /* In an emptied store, a chunk that nobody can complete is abandoned (PROTOCOL 8). */
+    if (sim->is_emptied || !was_head || !body_model_has(&node->bodies, &node->disk, key) ||
         view_newest(node->core) == NULL)
         return;
     size_t count =

@@ -88,6 +88,14 @@ static void free_undo(struct disk_undo *undo)
     blob_unref(&undo->before);
 }
 
+struct blob *disk_get_synced(const struct disk *disk, enum toystore_space space, struct slice key)
+{
+    for (size_t i = 0; i < disk->undo_count; i++)
+        if (disk->undos[i].space == space && slice_equal(blob_slice(disk->undos[i].key), key))
+            return disk->undos[i].before;
+    return disk_get(disk, space, key);
+}
+
 void disk_sync(struct disk *disk, uint64_t writes)
 {
     if (writes <= disk->synced)

@@ -32,6 +32,8 @@ struct disk {
 };
 
 struct blob *disk_get(const struct disk *disk, enum toystore_space space, struct slice key);
+/* Like disk_get(), but returns the value that a power loss would leave at least. */
+struct blob *disk_get_synced(const struct disk *disk, enum toystore_space space, struct slice key);
 void disk_write(struct disk *disk, const struct batch *batch); /* all or none; counts as one */
 void disk_sync(struct disk *disk, uint64_t writes);            /* the first so many are safe */
 /* Takes back all but the first `writes`, which are at least those synced. */

@@ -299,6 +299,15 @@ void guards_start(struct sim *sim)
         survey_later(sim, NULL);
 }
 
+/* A node whose removal was requested answers no client, even if the request was lost. */
+static void survey_at_any_node(struct sim *sim)
+{
+    unsigned index = 0;
+    while (index + 1 < sim->node_count && !node_answers(&sim->nodes[index]))
+        index++;
+    survey(sim, &sim->nodes[index]);
+}
+
 static const char *survey_falls_short(struct sim *sim)
 {
     const struct layout *layout = view_newest(sim->nodes[0].core);
@@ -307,7 +316,7 @@ static const char *survey_falls_short(struct sim *sim)
     size_t bodies = min_size(electorate.layouts[0].q, layout_data_owner_count(layout));
     if (sim->guards->reported.replicated >= (int)bodies - 1)
         return NULL;
-    survey(sim, &sim->nodes[0]);
+    survey_at_any_node(sim);
     return "a survey reports less tolerance than the layout has";
 }
 
@@ -319,6 +328,6 @@ void guards_survey_at_rest(struct sim *sim)
         !sim->plan.total_loss && !bodies_are_lost(sim))
         sim_wait_for(sim, survey_falls_short, 60 * SECOND, "when all is quiet");
     else
-        survey(sim, &sim->nodes[0]);
+        survey_at_any_node(sim);
     sim_wait_for(sim, survey_is_open, 20 * SECOND, "when all is quiet");
 }

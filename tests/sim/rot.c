@@ -65,10 +65,20 @@ void rot_synced(struct sim *sim, struct sim_node *node)
     if (rot == NULL)
         return;
     kept_free(&rot->now);
-    for (size_t i = 0; i < meta->count; i++)
-        if (core_start_keeps(blob_slice(meta->pairs[i].key)))
-            kept_add(&rot->now, &meta->pairs[i]);
+    for (size_t i = 0; i < meta->count; i++) {
+        struct disk_pair pair = meta->pairs[i];
+        if (!core_start_keeps(blob_slice(pair.key)))
+            continue;
+        /* A start file has no write that came after its sync began. */
+        pair.value = disk_get_synced(&node->disk, TOYSTORE_META, blob_slice(pair.key));
+        if (pair.value != NULL)
+            kept_add(&rot->now, &pair);
+    }
     if (sim->plan.flavour != FLAVOUR_ROT || !sim_chance(sim, STREAM_FLAVOUR, FLUSH_CHANCE))
+        return;
+    /* Without a seed, a copy from before its cluster is an empty directory, and creates another. */
+    if (node->config.seed_count == 0 &&
+        disk_get_synced(&node->disk, TOYSTORE_META, slice_str("layouts")) == NULL)
         return;
     disk_copy(&rot->tables, &node->disk);
     kept_copy(&rot->then, &rot->now);
