@@ -322,7 +322,7 @@ const char *check_settled(struct sim *sim)
     return NULL;
 }
 
-static bool damaged_on(const struct sim_node *node, struct slice key)
+bool check_is_damaged(const struct sim_node *node, struct slice key)
 {
     struct entry entry;
     const struct blob *stored = disk_get(&node->disk, TOYSTORE_RECORDS, key);
@@ -370,7 +370,7 @@ static const char *compare_key(struct sim *sim, struct slice key)
             continue;
         if (first == NULL)
             first = node;
-        if (damaged_on(first, key) || damaged_on(node, key) ||
+        if (check_is_damaged(first, key) || check_is_damaged(node, key) ||
             slice_equal(record_on(first, key), record_on(node, key)))
             continue; /* damage shows when somebody reads it */
         if (is_absent_or_unindexed(sim, record_on(first, key)) &&

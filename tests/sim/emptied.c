@@ -9,6 +9,7 @@
 
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
+#include "core/sweep/grace.h"
 #include "rules/key.h"
 #include "rules/version.h"
 #include "sim/blocking.h"
@@ -212,7 +213,10 @@ void emptied_check(struct sim *sim)
         remove_files(sim);
     sim_wait_for(sim, delete_records, PATIENCE_US, "while the store is emptied");
     restart_nodes(sim);
-    for (uint64_t end_us = sim->now_us + PATIENCE_US; find_chunk(sim) != NULL;) {
+    snapshots_turn_off(sim); /* a node that had not read the settings yet has reported it as off */
+    /* One grace passes for the sessions of the restart, and one for those that a repair retires. */
+    uint64_t end_us = sim->now_us + 2 * grace_max_us(serving_node(sim)->core) + PATIENCE_US;
+    while (find_chunk(sim) != NULL) {
         if (sim->now_us >= end_us)
             sim_fail(sim, "the store is empty, but %s", find_chunk(sim));
         for (unsigned i = 0; i < sim->node_count; i++)

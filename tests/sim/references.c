@@ -17,6 +17,15 @@ bool references_miss_a_node(const struct sim *sim, const struct sim_node *node)
     return running < count;
 }
 
+/* A corrupt record stays until it is read or scrubbed, and the check is right to report it. */
+static bool has_corrupt_record(const struct sim *sim, struct slice key)
+{
+    for (unsigned i = 0; i < sim->node_count; i++)
+        if (check_is_damaged(&sim->nodes[i], key))
+            return true;
+    return false;
+}
+
 /* A killed mount may leave a file or a directory without a name. The workloads without mounts put
  * keys and file records that never have one. */
 static void judge(struct sim *sim, const struct check_result *result, bool is_quiet)
@@ -26,7 +35,8 @@ static void judge(struct sim *sim, const struct check_result *result, bool is_qu
         bool is_wrong = finding->kind == CHECK_LOST || finding->kind == CHECK_WRONG_LINKS ||
                         (is_quiet && finding->kind == CHECK_UNAVAILABLE) ||
                         (is_quiet && finding->kind == CHECK_DEGRADED);
-        if (is_wrong && !clients_key_is_ruined(sim, finding->key))
+        if (is_wrong && !clients_key_is_ruined(sim, finding->key) &&
+            !has_corrupt_record(sim, finding->key))
             sim_fail(sim,
                      "the checker has a finding of kind %u (%llu of %llu) at %.*s, for %.*s, %s "
                      "and in %u snapshots",

@@ -167,6 +167,8 @@ static void get_key(struct sim *sim, struct actor *actor)
     actor_call(sim, actor, &get, on_get);
 }
 
+#define LISTED_AS_GAP UINT64_MAX
+
 static void list_page(struct sim *sim, struct actor *actor);
 
 static void on_page(struct sim *sim, struct actor *actor, const struct toystore_result *result)
@@ -182,7 +184,9 @@ static void on_page(struct sim *sim, struct actor *actor, const struct toystore_
         unsigned key = (unsigned)(*(const char *)entry->name.data - '0');
         if (key >= SNAPSHOT_KEYS || actor->listed[key] != 0)
             sim_fail(sim, "a snapshot lists an unknown key, or one key twice");
-        actor->listed[key] = write_in(sim, &entry->attributes, key);
+        /* A listing shows a gap as an entry without attributes. Only protocol 5 may leave one. */
+        bool is_gap = entry->attributes.mtime_ns == 0 && oracle_predates_audits(sim, key);
+        actor->listed[key] = is_gap ? LISTED_AS_GAP : write_in(sim, &entry->attributes, key);
         actor->cookie = entry->cookie;
     }
     if (result->more) {
@@ -193,7 +197,8 @@ static void on_page(struct sim *sim, struct actor *actor, const struct toystore_
         trace_say(sim, actor->node, "snapshots: key %u in %llu is listed with write %llu", key,
                   (unsigned long long)actor->snapshot->time_us,
                   (unsigned long long)actor->listed[key]);
-        oracle_check(sim, actor->snapshot, key, actor->listed[key]);
+        if (actor->listed[key] != LISTED_AS_GAP)
+            oracle_check(sim, actor->snapshot, key, actor->listed[key]);
     }
 }
 
