@@ -40,6 +40,9 @@ passes() { # FILE PATH BLOCK
     cmp "$work/$1" "$work/reader/$2" || fail "$2 differs"
 }
 
+# Forming the cluster costs a loop 3 to 9 MiB, which the bound on its bytes leaves out.
+declare -A bytes_before
+for i in 1 2 3 4; do bytes_before[$i]=$(od -An -tu8 "$work/loop$i"); done
 for class in copies coded; do
     passes random $class/random 1M
     passes text $class/text 1M
@@ -49,8 +52,8 @@ for name in reader 1 2 3 4; do
     wait_for 10 loop_stays_below "$name" $((size_mib / 2)) || fail "the loop of $name has moved the data"
 done
 for i in 1 2 3 4; do
-    bytes=$(od -An -tu8 "$work/loop$i")
-    ((bytes > 0 && bytes < size_mib * MIB / 2)) || fail "the loop of node $i has sent, received or copied $bytes bytes"
+    bytes=$(($(od -An -tu8 "$work/loop$i") - bytes_before[$i]))
+    ((bytes > 0 && bytes < size_mib * MIB / 4)) || fail "the loop of node $i has sent, received or copied $bytes bytes"
 done
 for name in reader 1; do
     nice_values=$(ps -L -o nice= "${pid_of[$name]}" | sort -nu | xargs)
