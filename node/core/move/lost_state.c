@@ -18,6 +18,12 @@ static bool has_other_replicas(const struct core *core, uint32_t partition)
     return electorate.member_count > 1;
 }
 
+bool move_awaits_layout(const struct core *core, uint32_t partition)
+{
+    return newest_number(core) < core->move->set_back.lacks_layout &&
+           !has_other_replicas(core, partition);
+}
+
 bool move_forgot(struct core *core, enum state_loss loss, struct batch *batch)
 {
     bool recovers = false;
@@ -25,7 +31,7 @@ bool move_forgot(struct core *core, enum state_loss loss, struct batch *batch)
         struct partition *partition = view_partition(core, i);
         if (!view_owner(core, i, core->id) || (loss == STATE_INTACT && !partition->mute))
             continue;
-        if (has_other_replicas(core, i))
+        if (has_other_replicas(core, i) || move_awaits_layout(core, i))
             view_note_lost_state(core, i, loss == STATE_SET_BACK);
         else
             partition->mute = false; /* what it has is all there is */
@@ -93,7 +99,7 @@ void move_set_back(struct core *core, uint32_t layout, struct resume resume)
 }
 
 /* The node may have voted in layouts that its copy does not know. No recovery ends before it has
- * learned them, because the sources refuse an older view. */
+ * learned them: the sources refuse an older view, and a sole replica waits. */
 void move_forget_on_view_changed(struct core *core)
 {
     struct move *move = core->move;

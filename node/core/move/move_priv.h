@@ -231,6 +231,9 @@ void move_raises_free(struct move *move);
 /* lost_state.c */
 /* Extends the recovery of an older copy to the layouts that it learns meanwhile. */
 void move_forget_on_view_changed(struct core *core);
+/* Returns true if this node is the only replica in the layouts of an older copy, and a peer has
+ * named a newer layout. The partition must then stay recovering. */
+bool move_awaits_layout(const struct core *core, uint32_t partition);
 /* Commits the loss that a forked recovery implies, unless this process has recorded one. */
 void move_record_forked_loss(struct core *core);
 /* move_recover.c */

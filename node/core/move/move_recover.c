@@ -308,7 +308,8 @@ bool move_approved(const struct core *core, uint32_t partition)
 static bool is_patient(struct core *core, uint32_t partition)
 {
     return view_partition(core, partition)->mute && view_owner(core, partition, core->id) &&
-           core->move->not_before_us[partition] <= core->now_us && !move_approved(core, partition);
+           core->move->not_before_us[partition] <= core->now_us &&
+           !move_approved(core, partition) && !move_awaits_layout(core, partition);
 }
 
 static void patient_init(struct core *core, struct patient *patient, uint32_t partition)
