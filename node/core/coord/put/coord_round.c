@@ -212,9 +212,19 @@ static void settle_round(struct core *core, struct coord_put *put, bool admits)
     put_answer(core, put, TOYSTORE_OK); /* no register: nothing to settle */
 }
 
+/* A round that finds no register sends no accept. If a slow replica alone has one, the replicas would
+ * still differ, and the next such round would pre-empt that replica's own again. */
+static bool awaits_register(const struct coord_put *put)
+{
+    return put->kind == TASK_SETTLE && !put->call.tally.base.has_register &&
+           quorum_pending(&put->call) != 0;
+}
+
 static void prepared(struct core *core, struct coord_put *put)
 {
     tally_merge(&put->call.tally);
+    if (awaits_register(put))
+        return;
     bool chosen = tally_chosen(&put->call.tally);
     put_follow_past(core, put);
     enum late_verdict late = put_check_late(core, put);
