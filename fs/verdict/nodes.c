@@ -185,6 +185,10 @@ static bool moves_data(const json_t *status)
 
 static const char *advise_on_work(const struct judgement *judgement, const json_t *status)
 {
+    struct ring_roles roles = ring_roles_of(judgement);
+    if (roles.witnesses > 0 && roles.data == 0 && field_number(status, "keys_to_give") != 0)
+        return "it has the only copy of large files, which a witness cannot take: keep it running, "
+               "and add a data node (toystored --data DIR --seed HOST)";
     if (routine_stuck_s(judgement) > 0)
         return "that has made no progress for over a minute: resolve any other warning, and check "
                "the network and the logs of the nodes (journalctl -u toystored)";

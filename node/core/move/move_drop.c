@@ -32,13 +32,18 @@ static struct give *give_of(struct core *core, uint64_t handle)
     return pool_get(&core->move->gives->attempts, handle);
 }
 
-/* Members may have left at the same time. Shards stay until a whole stripe exists elsewhere. */
+/* Members may have left at the same time. A body stays until a data node has it, because a witness
+ * confirms with the head. Shards stay until a whole stripe exists elsewhere. */
 static bool has_enough_replicas(const struct core *core, const struct give *give)
 {
     const struct layout *newest = view_newest(core);
-    return !layout_is_coded(newest, give->partition) ||
-           give->owner_count >=
-               (give->keeps ? layout_shard_quorum(newest) : newest->stripe + newest->n - 1);
+    size_t data_nodes = 0;
+    for (size_t i = 0; i < give->owner_count; i++)
+        data_nodes += !view_is_witness(core, give->owners[i]);
+    if (!layout_is_coded(newest, give->partition))
+        return data_nodes > 0;
+    return data_nodes >=
+           (give->keeps ? layout_shard_quorum(newest) : newest->stripe + newest->n - 1);
 }
 
 static bool is_confirmed(struct core *core, const struct give *give, const struct give_item *item)
