@@ -212,8 +212,8 @@ static void settle_round(struct core *core, struct coord_put *put, bool admits)
     put_answer(core, put, TOYSTORE_OK); /* no register: nothing to settle */
 }
 
-/* A round that finds no register sends no accept. If a slow replica alone has one, the replicas would
- * still differ, and the next such round would pre-empt that replica's own again. */
+/* A round that finds no register sends no accept. If a slow replica alone has one, the replicas
+ * would still differ, and the next such round would pre-empt that replica's own again. */
 static bool awaits_register(const struct coord_put *put)
 {
     return put->kind == TASK_SETTLE && !put->call.tally.base.has_register &&
