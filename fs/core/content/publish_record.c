@@ -7,7 +7,9 @@
  * record has the changes of both, whichever mount puts the reference.
  *
  * After an interrupted rename, two inline files may share a FILEID. The first that needs a record
- * keeps it, and the other gets a new FILEID. */
+ * keeps it, and the other gets a new FILEID. A rename that is still running looks the same, but
+ * its mount would lose the open file under a new FILEID. So a record counts as another file's only
+ * if it can take effect there. */
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/content/file_id.h"
 #include "fs/core/content/publish.h"
@@ -58,12 +60,46 @@ static bool shows(const struct sharing *sharing, int error, const struct seen *s
     return error == 0 && op_equal(&seen->file, &sharing->publication->content->file);
 }
 
-/* Ends the check after reading our own name. The FILEID is shared only if that name still has the
- * file; otherwise the file was renamed, and the record is its own. */
+/* Returns true if the entry is an inline version that the record was not made from. No reference to
+ * the record can then replace it. */
+static bool outdates_record(const struct sharing *sharing, const struct seen *seen)
+{
+    struct toystore_op original = copied_from(seen->extra);
+    return seen->kind == TOYSTORE_FILE && seen->equal == NULL && !seen->conflict &&
+           !op_equal(&sharing->record.made_from, op_none(&original) ? &seen->op : &original);
+}
+
+/* The names were read after the record, which may since have been made again from our version. */
+static void sharing_on_record_read(void *arg, const struct toystore_result *result)
+{
+    struct sharing *sharing = arg;
+    struct file_record record;
+    bool shared = false;
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
+        sharing_end(sharing, error_of(result), false);
+        return;
+    }
+    if (result->version_count > 0 &&
+        file_record_decode(slice_from(result->versions[0].value),
+                           &sharing->publication->content->file, &record) == 0) {
+        shared = op_equal(&record.made_from, &sharing->record.made_from);
+        file_record_free(&record);
+    }
+    sharing_end(sharing, 0, shared);
+}
+
+/* The FILEID is shared only if our own name still has the file; otherwise the file was renamed, and
+ * the record is its own. */
 static void own_name_seen(void *arg, int error, const struct seen *seen)
 {
-    bool known = error == 0 || error == -ENOENT;
-    sharing_end(arg, known ? 0 : error, shows(arg, error, seen));
+    struct sharing *sharing = arg;
+    const struct content *content = sharing->publication->content;
+    struct file_key key;
+    file_record_key(&key, &content->file);
+    if (shows(sharing, error, seen))
+        fs_get(content->fs, file_key_slice(&key), 0, sharing_on_record_read, sharing);
+    else
+        sharing_end(sharing, error == -ENOENT ? 0 : error, false);
 }
 
 static void rival_name_seen(void *arg, int error, const struct seen *seen)
@@ -72,7 +108,7 @@ static void rival_name_seen(void *arg, int error, const struct seen *seen)
     const struct content *content = sharing->publication->content;
     if (error < 0 && error != -ENOENT)
         sharing_end(sharing, error, false);
-    else if (shows(sharing, error, seen))
+    else if (shows(sharing, error, seen) && !outdates_record(sharing, seen))
         dentry_read(content->fs, content->key, own_name_seen, sharing);
     else
         next_name(sharing);
