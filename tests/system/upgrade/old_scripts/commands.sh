@@ -66,7 +66,8 @@ since 4 && report fields config
 since 5 && report rows disks
 if since 6; then
     for words in check 'check docs' losses log; do report rows "$words"; done
-    json 'toystore --json top 1'
+    # An idle node has no latencies.
+    json 'toystore --json top 1 & while kill -0 $! 2>/dev/null; do toystore get docs/a >/dev/null; done; wait $!'
     succeeds 'toystore top 1'
 fi
 
