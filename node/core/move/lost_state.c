@@ -29,13 +29,14 @@ bool move_forgot(struct core *core, enum state_loss loss, struct batch *batch)
     bool recovers = false;
     for (uint32_t i = 0; i < view_partition_count(core); i++) {
         struct partition *partition = view_partition(core, i);
-        if (!view_owner(core, i, core->id) || (loss == STATE_INTACT && !partition->mute))
+        bool owns = view_owner(core, i, core->id);
+        if (!partition->mute && (!owns || loss == STATE_INTACT))
             continue;
-        if (has_other_replicas(core, i) || move_awaits_layout(core, i))
+        if (!has_other_replicas(core, i) && !(owns && move_awaits_layout(core, i)))
+            partition->mute = false; /* what the one replica has is all there is */
+        else if (owns)
             view_note_lost_state(core, i, loss == STATE_SET_BACK);
-        else
-            partition->mute = false; /* what it has is all there is */
-        recovers = recovers || partition->mute;
+        recovers = recovers || (owns && partition->mute);
         view_save_partition(core, i, batch);
     }
     return recovers;
