@@ -49,6 +49,8 @@ struct change {
     struct toystore_attributes attributes;
     int64_t time_ns; /* when it was made */
     bool awaited;    /* its caller waits for the publication; if that fails, it is undone */
+    /* A failed publication has left it in a file record that was made from this inline version. */
+    struct toystore_op recorded_from;
 };
 
 struct changes {

@@ -110,6 +110,27 @@ void content_publish_later(struct content *content, unsigned ms)
 
 /* ---- the first step and the last ---- */
 
+/* Returns true if another mount may have built the base on the record of a failed publication, and
+ * that record had an append. Other changes can be replayed twice. */
+static bool may_append_twice(const struct publication *publication)
+{
+    const struct content *content = publication->content;
+    if (publication->included || !content->base.reference || op_none(&content->base.made_from))
+        return false;
+    for (size_t i = 0; i < content->frozen; i++)
+        if (content->log.items[i].type == CHANGE_APPEND &&
+            op_equal(&content->log.items[i].recorded_from, &content->base.made_from))
+            return true;
+    return false;
+}
+
+static void refuse_replay(struct publication *publication)
+{
+    publication->why = "another mount may have published some of them after an earlier failure";
+    publication->last_try = true;
+    publish_end(publication, -EIO);
+}
+
 static void prepare(struct publication *publication)
 {
     struct content *content = publication->content;
@@ -120,6 +141,8 @@ static void prepare(struct publication *publication)
         publish_end(publication, 0);
     else if (content->lock_lost)
         publish_end(publication, -EIO);
+    else if (may_append_twice(publication))
+        refuse_replay(publication);
     else
         publish_next(publication, small && extent_map_in_memory(&target->extents) ? PUBLISH_NAME
                                                                                   : PUBLISH_CHUNKS);
@@ -270,6 +293,8 @@ static bool end_failed(struct publication *publication, int error)
     if (!shared)
         content->orphan = publication->put_record;
     bool keeps = is_passing(error) && !publication->last_try && !shared && content_keeps(content);
+    for (size_t i = 0; keeps && !op_none(&publication->put_record) && i < content->frozen; i++)
+        content->log.items[i].recorded_from = publication->put_record_from;
     if (keeps)
         keep(content, error);
     else
