@@ -1,4 +1,5 @@
 /* fault_disk: sectors and whole disks of the body store fail, at one node at a time. */
+#include "core/view/view.h"
 #include "sim/broken.h"
 #include "sim/fault.h"
 #include "sim/files.h"
@@ -44,6 +45,29 @@ void fault_sector(struct sim *sim)
     spoil(sim, node, body_model_find(&node->bodies, &node->disk, key));
 }
 
+/* A clone has the same body. */
+static void mark_ruined(struct sim *sim, unsigned index)
+{
+    for (unsigned i = 0; i < sim->files->chunk_count; i++)
+        sim->files->chunks[i].ruined |=
+            sim->files->chunks[i].number == sim->files->chunks[index].number;
+}
+
+void bodies_note_sole_replica(struct sim *sim, const struct sim_node *node)
+{
+    char room[128];
+    const struct layout *newest = view_newest(node->core);
+    if (sim->files == NULL || newest == NULL || layout_owner_count(newest) > 1 ||
+        layout_find(newest, node->id) == NULL)
+        return;
+    for (unsigned i = 0; i < sim->files->chunk_count; i++) {
+        const struct model_body *body = body_model_find(
+            &node->bodies, &node->disk, slice_public(files_chunk_key(sim, i, room)));
+        if (body != NULL && body->state == MODEL_BAD_UNNOTICED)
+            mark_ruined(sim, i);
+    }
+}
+
 /* Every copy of one chunk's body. Reads of it must fail, and everything else must go on. */
 void fault_all_sectors(struct sim *sim)
 {
@@ -52,9 +76,7 @@ void fault_all_sectors(struct sim *sim)
         return;
     unsigned index = (unsigned)between(sim, 0, sim->files->chunk_count - 1);
     struct slice key = slice_public(files_chunk_key(sim, index, room));
-    for (unsigned i = 0; i < sim->files->chunk_count; i++) /* and its clones */
-        sim->files->chunks[i].ruined |=
-            sim->files->chunks[i].number == sim->files->chunks[index].number;
+    mark_ruined(sim, index);
     for (unsigned i = 0; i < sim->node_count; i++) {
         struct sim_node *node = &sim->nodes[i];
         spoil(sim, node, body_model_find(&node->bodies, &node->disk, key));

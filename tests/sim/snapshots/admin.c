@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "core/members/members.h"
+#include "core/members/protocol.h"
 #include "core/view/view.h"
 #include "rules/history_edit.h"
 #include "rules/key.h"
@@ -358,8 +359,18 @@ void snapshots_configure(struct sim *sim)
         sim_wait_for(sim, minute_differs, 120 * SECOND, "before anything fails");
 }
 
+/* A cluster whose nodes were never all up together negotiates its version only after the faults. */
+static const char *version_is_older(struct sim *sim)
+{
+    for (unsigned i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].state == NODE_UP && !protocol_allows(sim->nodes[i].core, PROTOCOL_SEALS))
+            return "a node has not activated the version for snapshots";
+    return NULL;
+}
+
 void admin_take_last(struct sim *sim)
 {
+    sim_wait_for(sim, version_is_older, 60 * SECOND, "before the last snapshot");
     run_change(sim, turn_on);
     /* A disk that needs seconds for a sync can make a request time out. A killed mount with
      * -o delegate fails each request after 2 s, until its registration expires after 60 s. */
