@@ -174,14 +174,12 @@ static void open_loaded(void *arg, int error)
         owned(opening, error);
 }
 
-/* A failed publication is reported to the writers, and the open shows their changes regardless. */
+/* After a failed publication, the open shows the newest version with the changes that were kept. */
 static void changed_on_published(void *arg, int error)
 {
     struct opening *opening = arg;
-    if (error < 0)
-        open_loaded(opening, 0);
-    else
-        content_revalidate(opening->content, &opening->newest, false, open_loaded, opening);
+    (void)error; /* reported to the writers */
+    content_revalidate(opening->content, &opening->newest, false, open_loaded, opening);
 }
 
 static void changed_on_read(void *arg, int error, const struct seen *seen)
