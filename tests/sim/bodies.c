@@ -120,8 +120,9 @@ void bodies_check_commit(struct sim *sim, struct sim_node *node, const struct ba
     for (size_t i = 0; i < batch->count; i++) {
         const struct batch_write *write = &batch->writes[i];
         struct slice key = blob_slice(write->key);
-        if (write->space == TOYSTORE_META && slice_equal(key, slice_str("layouts")))
-            bodies_note_sole_replica(sim, node);
+        if (sim->on_layouts != NULL && write->space == TOYSTORE_META &&
+            slice_equal(key, slice_str("layouts")))
+            sim->on_layouts(sim, node);
         if (write->space != TOYSTORE_RECORDS || !key_is_immutable(key))
             continue;
         if (write->remove)

@@ -26,25 +26,6 @@ static void scrub(struct sim *sim, struct sim_event *event)
         bodies_report(sim, node);
 }
 
-static void spoil(struct sim *sim, struct sim_node *node, struct model_body *body)
-{
-    if (body == NULL || body->state != MODEL_INTACT)
-        return;
-    trace_say(sim, node, "has a bad sector in %.*s", (int)body->key->size, body->key->data);
-    body->state = MODEL_BAD_UNNOTICED;
-    sim_at(sim, sim->now_us + between(sim, 10 * MS, 5 * SECOND), scrub)->who = node->index;
-}
-
-void fault_sector(struct sim *sim)
-{
-    struct sim_node *node = victim(sim);
-    const struct disk_space *index = node != NULL ? &node->disk.spaces[DISK_BODIES] : NULL;
-    if (index == NULL || index->count == 0)
-        return;
-    struct slice key = blob_slice(index->pairs[between(sim, 0, index->count - 1)].key);
-    spoil(sim, node, body_model_find(&node->bodies, &node->disk, key));
-}
-
 /* A clone has the same body. */
 static void mark_ruined(struct sim *sim, unsigned index)
 {
@@ -53,7 +34,8 @@ static void mark_ruined(struct sim *sim, unsigned index)
             sim->files->chunks[i].number == sim->files->chunks[index].number;
 }
 
-void bodies_note_sole_replica(struct sim *sim, const struct sim_node *node)
+/* If the ring has shrunk to one replica, a bad sector that it has not noticed ruins the chunk. */
+static void ruin_at_sole_replica(struct sim *sim, const struct sim_node *node)
 {
     char room[128];
     const struct layout *newest = view_newest(node->core);
@@ -66,6 +48,26 @@ void bodies_note_sole_replica(struct sim *sim, const struct sim_node *node)
         if (body != NULL && body->state == MODEL_BAD_UNNOTICED)
             mark_ruined(sim, i);
     }
+}
+
+static void spoil(struct sim *sim, struct sim_node *node, struct model_body *body)
+{
+    if (body == NULL || body->state != MODEL_INTACT)
+        return;
+    trace_say(sim, node, "has a bad sector in %.*s", (int)body->key->size, body->key->data);
+    body->state = MODEL_BAD_UNNOTICED;
+    sim->on_layouts = ruin_at_sole_replica;
+    sim_at(sim, sim->now_us + between(sim, 10 * MS, 5 * SECOND), scrub)->who = node->index;
+}
+
+void fault_sector(struct sim *sim)
+{
+    struct sim_node *node = victim(sim);
+    const struct disk_space *index = node != NULL ? &node->disk.spaces[DISK_BODIES] : NULL;
+    if (index == NULL || index->count == 0)
+        return;
+    struct slice key = blob_slice(index->pairs[between(sim, 0, index->count - 1)].key);
+    spoil(sim, node, body_model_find(&node->bodies, &node->disk, key));
 }
 
 /* Every copy of one chunk's body. Reads of it must fail, and everything else must go on. */
