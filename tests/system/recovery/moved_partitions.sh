@@ -25,4 +25,3 @@ wait_for 60 settled 1 3 || die "node 1 does not restart"
 before=$(recorded_losses)
 ts 3 leave >"$work/said" 2>&1 || fail "leave: $(cat "$work/said")"
 [ "$(recorded_losses)" = "$before" ] || fail "the move has recorded a loss: $(ts 1 losses)"
-skip_final_check "the rollback of the only replica has lost writes"
