@@ -55,7 +55,7 @@ since 6 && exact 'ln -s a "$toy/docs/l" && toystore get --no-follow docs/l && to
 shows_history() { toystore status | grep -q '^history  *yes'; }
 ! since 4 || wait_for 120 shows_history || die "the node does not read the setting"
 wait_for 60 toystore status || die "the cluster is not healthy"
-for words in status 'stat docs/a' 'locate docs/a' ring 'ring --plan join' collect; do report fields "$words"; done
+for words in status 'stat docs/a' 'locate docs/a' ring 'ring --plan join'; do report fields "$words"; done
 report rows members
 report rows repair
 succeeds 'toystore status --no-wait'
@@ -70,6 +70,9 @@ if since 6; then
     json 'toystore --json top 1 & while kill -0 $! 2>/dev/null; do toystore get docs/a >/dev/null; done; wait $!'
     succeeds 'toystore top 1'
 fi
+# A collection appears in the next reports as a brief movement, so it comes last, and each form has its own cluster.
+json 'toystore --node 127.0.0.11 --json collect'
+fields 'toystore collect'
 
 # ---- snapshots
 if since 4; then
