@@ -13,8 +13,8 @@ since 4 && toystore config history off
 for n in {1..20}; do toystore put "file$n" text; done
 
 report rows members
-# With a weight of 5 in its own zone, the plan remarks on uneven shares whatever the random node ids are.
-for change in leave 'remove node42' 'join 5 zone' 'weight node42 2'; do report fields "ring --plan $change"; done
+# Beside five times the default weight, the other nodes own more than their share whatever their random ids are.
+for change in leave 'remove node42' 'join 500 zone' 'weight node42 2'; do report fields "ring --plan $change"; done
 since 4 && succeeds 'toystore config copies 2 --no-wait && toystore status --wait 100 && toystore config copies 3'
 since 4 && report rows 'config copies'
 if since 5; then
