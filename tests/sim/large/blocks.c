@@ -3,6 +3,7 @@
 #include "sim/blocking.h"
 #include "sim/large/large.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 
@@ -95,29 +96,36 @@ void blocks_check(struct sim *sim, unsigned file, struct slice bytes, uint32_t o
 
 /* ---- the start and the end ---- */
 
-static const struct fs_answer *must_succeed(struct sim *sim)
+static int create_file(struct sim *sim, struct mover_mount *mount, unsigned file)
 {
-    const struct fs_answer *answer = blocking_wait(sim);
-    if (answer->error < 0)
-        sim_fail(sim, "a healthy cluster creates no large file: %s", strerror(-answer->error));
-    return answer;
+    static const struct fs_caller user = {.uid = 1000, .gid = 1000, .pid = 7};
+    fs_create(mount->fs, FS_ROOT, large_file_name(file), 0644, O_RDWR, user, blocking_done,
+              blocking_begin(sim));
+    const struct fs_answer *created = blocking_wait(sim);
+    if (created->error < 0)
+        return created->error;
+    uint64_t handle = created->handle;
+    fs_allocate(mount->fs, handle, 0, 0, LARGE_FILE_SIZE, user, blocking_done, blocking_begin(sim));
+    int error = blocking_wait(sim)->error;
+    if (error == 0) {
+        fs_fsync(mount->fs, handle, blocking_done, blocking_begin(sim));
+        error = blocking_wait(sim)->error;
+    }
+    fs_release(mount->fs, handle, blocking_done, blocking_begin(sim));
+    int release_error = blocking_wait(sim)->error;
+    return error < 0 ? error : release_error;
 }
 
 static void large_prepare(struct sim *sim)
 {
-    static const struct fs_caller user = {.uid = 1000, .gid = 1000, .pid = 7};
     struct mover_mount *mount = movers_use_mount(sim, 0);
     for (unsigned file = 0; file < LARGE_FILES; file++) {
-        fs_create(mount->fs, FS_ROOT, large_file_name(file), 0644, O_RDWR, user, blocking_done,
-                  blocking_begin(sim));
-        uint64_t handle = must_succeed(sim)->handle;
-        fs_allocate(mount->fs, handle, 0, 0, LARGE_FILE_SIZE, user, blocking_done,
-                    blocking_begin(sim));
-        must_succeed(sim);
-        fs_fsync(mount->fs, handle, blocking_done, blocking_begin(sim));
-        must_succeed(sim);
-        fs_release(mount->fs, handle, blocking_done, blocking_begin(sim));
-        must_succeed(sim);
+        int error = create_file(sim, mount, file);
+        /* No fault has begun yet, but several delay spikes in a row can outlast the timeout. */
+        if (error == -ETIMEDOUT && sim->plan.spike_chance != 0)
+            error = create_file(sim, mount, file);
+        if (error < 0)
+            sim_fail(sim, "a healthy cluster creates no large file: %s", strerror(-error));
     }
     mount->users--;
 }
