@@ -55,6 +55,11 @@ foreach name : ['bury', 'check_passes', 'losses', 'parent', 'rename_races', 'ren
   scenarios += {name: program}
   test('scenario_' + name, program, suite: 'scenario', timeout: 120)
 endforeach
+test('scenario_check_order',
+     executable('scenario_check_order', 'test_check_order.c', include_directories: include,
+                link_with: scenario_lib, link_args: '-Wl,--wrap=scan_item_encode',
+                dependencies: [cmocka, rocksdb, threads]),
+     suite: 'scenario', timeout: 120)
 subdir('capacity')
 subdir('consensus')
 subdir('delegate')
