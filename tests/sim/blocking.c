@@ -1,6 +1,7 @@
 /* blocking: see blocking.h. */
 #include "sim/blocking.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 
@@ -41,6 +42,17 @@ const struct fs_answer *blocking_wait(struct sim *sim)
     return &call->answer;
 }
 
+const struct fs_answer *blocking_lookup_in(struct mover_mount *mount, uint64_t directory,
+                                           const char *name, struct fs_caller caller)
+{
+    fs_lookup(mount->fs, directory, name, caller, blocking_done, blocking_begin(mount->sim));
+    const struct fs_answer *answer = blocking_wait(mount->sim);
+    if (answer->error != -ESTALE)
+        return answer;
+    fs_lookup(mount->fs, directory, name, caller, blocking_done, blocking_begin(mount->sim));
+    return blocking_wait(mount->sim);
+}
+
 const struct fs_answer *blocking_lookup(struct mover_mount *mount, const char *path)
 {
     static const struct fs_answer root = {.node = FS_ROOT, .attr.st_mode = S_IFDIR};
@@ -51,9 +63,7 @@ const struct fs_answer *blocking_lookup(struct mover_mount *mount, const char *p
         static const struct fs_answer no_directory = {.error = -ENOTDIR};
         if (!S_ISDIR(answer->attr.st_mode))
             return &no_directory;
-        fs_lookup(mount->fs, answer->node, strsep(&rest, "/"), user, blocking_done,
-                  blocking_begin(mount->sim));
-        answer = blocking_wait(mount->sim);
+        answer = blocking_lookup_in(mount, answer->node, strsep(&rest, "/"), user);
     }
     return answer;
 }

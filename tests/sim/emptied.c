@@ -48,13 +48,18 @@ static bool listing_on_entry(void *arg, const char *name, const struct fs_entry 
     return true;
 }
 
-static const struct fs_answer *wait_for_success(struct sim *sim, const char *call, const char *name)
+static const struct fs_answer *require_success(struct sim *sim, const struct fs_answer *answer,
+                                               const char *call, const char *name)
 {
-    const struct fs_answer *answer = blocking_wait(sim);
     if (answer->error < 0)
         sim_fail(sim, "while the store is emptied, %s of %s fails: %s", call, name,
                  strerror(-answer->error));
     return answer;
+}
+
+static const struct fs_answer *wait_for_success(struct sim *sim, const char *call, const char *name)
+{
+    return require_success(sim, blocking_wait(sim), call, name);
 }
 
 static void list_names(struct mover_mount *mount, uint64_t directory, struct listing *ret)
@@ -81,8 +86,8 @@ static void remove_entries(struct mover_mount *mount, uint64_t directory)
     for (size_t at = 0; at < listing.names.size;) {
         const char *name = (const char *)buf_slice(&listing.names).data + at;
         at += strlen(name) + 1;
-        fs_lookup(mount->fs, directory, name, root, blocking_done, blocking_begin(sim));
-        struct fs_answer found = *wait_for_success(sim, "lookup", name);
+        struct fs_answer found =
+            *require_success(sim, blocking_lookup_in(mount, directory, name, root), "lookup", name);
         if (S_ISDIR(found.attr.st_mode)) {
             remove_entries(mount, found.node);
         } else {
