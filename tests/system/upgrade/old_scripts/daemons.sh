@@ -30,8 +30,11 @@ if since 3; then
     since 4 && exact 'toystore --secret-file secret secret --http --below photos --read-only | cut -d : -f 1'
     since 4 && exact 'toystore --secret-file secret secret --client limited --below photos --read-only && ls limited'
     since 6 && exact 'toystore --secret-file secret secret --http --metrics | cut -d : -f 1'
-    fields 'curl -skf -u "toystore:$(toystore --secret-file secret secret --http)" https://127.0.0.21:8080/.toystore/metrics |
-        grep -o "^toystore_[a-z_]*"'
+    scrape='curl -skf -u "toystore:$(toystore --secret-file secret secret --http)" https://127.0.0.21:8080/.toystore/metrics'
+    has_verdict() { eval "$scrape" | grep -x 'toystore_cluster_verdict_known 1' >/dev/null; }
+    ! since 6 || wait_for 60 has_verdict || die "the metrics have no verdict"
+    # Warnings come and go, so that metric counts by its declaration.
+    fields "$scrape"' | grep -v ^toystore_cluster_warning | grep -oE "^toystore_[a-z_]*|TYPE toystore_cluster_warning"'
 fi
 # An alert that reads other metrics has another meaning. The build only selects the nodes, and the intervals are settings.
 metrics_of_alerts() {
