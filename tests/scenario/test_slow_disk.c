@@ -3,10 +3,13 @@
 #include "cluster.h"
 
 #include "core/coord/lead.h"
+#include "core/rpc/rpc.h"
+#include "rules/key.h"
 
 #define CHUNK                                                                                      \
     ".toystore/chunks/000000000000000000000000000000000000000000000001/"                           \
     "000000000000000000000000-0000000000000001"
+#define DURABLE_KEY KEY_SESSIONS "test"
 
 enum { SYNC_MS = 3000, CALLER_MS = 25000, AT_ONCE_US = 100000 };
 
@@ -141,6 +144,79 @@ static void members_come_and_go(void **state)
     cluster_stop();
 }
 
+static struct ballot stored_ballot(unsigned node)
+{
+    struct entry entry;
+    struct record record;
+    assert_true(cluster_stored(node, DURABLE_KEY, &entry, &record));
+    return record.reg.ballot;
+}
+
+static struct {
+    struct ballot seen;
+    bool is_answered;
+} repair;
+
+static void repair_on_answer(struct core *core, uint64_t handle, uint64_t index,
+                             const struct rpc_answer *answer)
+{
+    (void)core;
+    (void)handle;
+    (void)index;
+    struct replica_reply reply;
+    assert_int_equal(answer->status, TOYSTORE_OK);
+    assert_true(replica_reply_decode(answer->result, &reply));
+    assert_int_equal(reply.status, TOYSTORE_OK);
+    assert_true(reply.settled && reply.record.size > 0);
+    repair.is_answered = true;
+}
+
+static void repair_send(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)event;
+    (void)resume;
+    struct slice key = slice_str(DURABLE_KEY);
+    struct view view = view_of(core, view_partition_of(core, key));
+    rpc_call(core, core->id, METHOD_REPAIR,
+             RPC_PARAMS(repair_request, {.view = view, .key = key, .seen = repair.seen}), CALLER_MS,
+             repair_on_answer, 0, 0);
+}
+
+/* Asks a node to settle the key, as a get does that has seen this ballot. */
+static void request_repair(unsigned node, struct ballot seen)
+{
+    repair.seen = seen;
+    repair.is_answered = false;
+    cluster_resume(node, resume_to(repair_send, 0, 0));
+    cluster_run_until(&repair.is_answered, CALLER_MS);
+    cluster_run_ms(2 * SYNC_MS);
+}
+
+/* Another accept would make the replicas differ during its syncs, and cause further requests. */
+static void a_chosen_durable_key_is_not_accepted_again(void **state)
+{
+    (void)state;
+    unsigned owners[CLUSTER_MAX];
+    cluster_start(3);
+    assert_int_equal(cluster_put(0, DURABLE_KEY, "0"), TOYSTORE_OK);
+    cluster_run_ms(1000);
+    slow_down(3, SYNC_MS);
+    cluster_owners(DURABLE_KEY, owners);
+    struct ballot chosen = stored_ballot(owners[1]);
+
+    request_repair(owners[1], chosen);
+    struct ballot now = stored_ballot(owners[1]);
+    assert_int_equal(ballot_compare(&now, &chosen), 0);
+
+    /* A later register that the get has seen may yet be chosen, unless a round overtakes it. */
+    struct ballot later = chosen;
+    later.turn++;
+    request_repair(owners[1], later);
+    now = stored_ballot(owners[1]);
+    assert_true(ballot_compare(&now, &later) > 0);
+    cluster_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +224,7 @@ int main(void)
         cmocka_unit_test(one_slow_disk_of_three_delays_nobody),
         cmocka_unit_test(who_comes_back_is_asked_again),
         cmocka_unit_test(members_come_and_go),
+        cmocka_unit_test(a_chosen_durable_key_is_not_accepted_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

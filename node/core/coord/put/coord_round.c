@@ -220,6 +220,21 @@ static bool awaits_register(const struct coord_put *put)
            quorum_pending(&put->call) != 0;
 }
 
+/* True if another round has done what a get has asked for. Accepting the base again would make the
+ * replicas differ for as long as their syncs take, and the gets of that time would ask again. */
+static bool is_repaired(const struct coord_put *put, bool chosen)
+{
+    const struct record *base = &put->call.tally.base;
+    return put->kind == TASK_REPAIR && put->call.durable && chosen && base->has_register &&
+           ballot_compare(&base->reg.ballot, &put->seen) >= 0;
+}
+
+static void answer_repaired(struct core *core, struct coord_put *put)
+{
+    encode_base(put);
+    put_answer(core, put, TOYSTORE_OK);
+}
+
 static void prepared(struct core *core, struct coord_put *put)
 {
     tally_merge(&put->call.tally);
@@ -239,6 +254,8 @@ static void prepared(struct core *core, struct coord_put *put)
         prove_base(core, put);
     else if (put->kind == TASK_PUT)
         judge_round(core, put, chosen, late);
+    else if (!admits && is_repaired(put, chosen))
+        answer_repaired(core, put);
     else
         settle_round(core, put, admits);
 }
