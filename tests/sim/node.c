@@ -26,6 +26,14 @@ static void add_seed(struct core_config *config, unsigned index)
     snprintf(text, sizeof config->seeds[0], "%s:%u", seed.host, seed.port);
 }
 
+void node_seed_with_all(const struct sim *sim, struct sim_node *node)
+{
+    node->config.seed_count = 0;
+    for (unsigned i = 0; i < sim->node_count; i++)
+        if (i != node->index)
+            add_seed(&node->config, i);
+}
+
 void node_init(struct sim *sim, unsigned index, bool storing, unsigned seed_of)
 {
     struct sim_node *node = &sim->nodes[index];
@@ -461,10 +469,7 @@ void node_replace(struct sim *sim, struct sim_node *node)
     node->removals = 0;
     node->forgot = false;
     node->id = 0;
-    node->config.seed_count = 0; /* the founder too: it is one of many now */
-    for (unsigned i = 0; i < sim->node_count; i++)
-        if (i != node->index)
-            add_seed(&node->config, i);
+    node_seed_with_all(sim, node); /* the founder too: it is one of many now */
     node->boots++;
 }
 

@@ -13,7 +13,7 @@ struct census {
     struct sim *sim;
     struct vfs *vfs;
     struct map versions; /* a set of identities */
-    unsigned other_files;
+    struct map others;   /* a set of inode numbers: an interrupted rename leaves two names */
     unsigned pending; /* calls */
 };
 
@@ -51,7 +51,7 @@ static void census_on_stat(void *arg, const struct vfs_result *found)
         map_put(&census->versions, buf_slice(&identity), census);
         buf_free(&identity);
     } else {
-        census->other_files++;
+        map_put(&census->others, slice_of(&found->attr.st_ino, sizeof found->attr.st_ino), census);
     }
     free(key);
     census->pending--;
@@ -97,7 +97,8 @@ unsigned versioned_count_files(struct mover_mount *mount)
     census.pending = 1;
     vfs_free(census.vfs, census_on_freed, &census);
     census_wait(&census);
-    unsigned count = census.other_files + (unsigned)census.versions.count;
+    unsigned count = (unsigned)(census.others.count + census.versions.count);
+    map_free(&census.others);
     map_free(&census.versions);
     return count;
 }
