@@ -271,7 +271,9 @@ int rocks_read_begin(struct rocks *rocks)
     if (rocks->db != NULL)
         return 0;
     pthread_rwlock_unlock(&rocks->lock);
-    reopen(rocks); /* to write, or at least to read */
+    if (now_ms() < atomic_load(&rocks->mend_at_ms))
+        return -EIO; /* an attempt for every read would occupy the event loop */
+    reopen(rocks);   /* to write, or at least to read */
     pthread_rwlock_rdlock(&rocks->lock);
     if (rocks->db != NULL)
         return 0;

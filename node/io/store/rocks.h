@@ -27,7 +27,7 @@ struct rocks {
     atomic_bool failed;       /* takes no writes until it is opened again */
     atomic_uint damaged;      /* a bit for each family in which a damaged block was found; the one
                                  above them: nobody knows in which */
-    atomic_ullong mend_at_ms; /* it could not be opened again, but to read: the next attempt */
+    atomic_ullong mend_at_ms; /* the next attempt, after it could not be opened for writing */
     atomic_int mend_status;   /* and why */
     atomic_uint openings;     /* how often it was closed to be opened again */
     struct log_sync logs;
