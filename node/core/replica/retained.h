@@ -26,6 +26,9 @@ void retained_restore(struct core *core, struct slice meta_key, struct slice val
  * the earliest time of its deletion, so the fact reaches every later replica. Returns OK, or
  * INVALID for a malformed record. */
 enum toystore_status retained_immutable(struct core *core, struct replica_work *work);
+/* Frees the chunk if it is marked as deleted and no snapshot shows it. Its note does that too, but
+ * a repair of the database may have lost the note. */
+void retained_review(struct core *core, struct replica_work *work);
 
 enum chunk_life { CHUNK_UNKNOWN, CHUNK_LIVE, CHUNK_DELETED /* kept for snapshots or not */ };
 /* Returns what the record of an immutable key says; CHUNK_UNKNOWN if it is empty or malformed. */

@@ -133,6 +133,15 @@ enum toystore_status retained_immutable(struct core *core, struct replica_work *
     return TOYSTORE_OK;
 }
 
+void retained_review(struct core *core, struct replica_work *work)
+{
+    struct copy own = {work->entry.record, chunk_decode(&work->arena, work->entry.record)};
+    if (!core->retention.known || !is_chunk(own) || deleted_at(own) == 0)
+        return;
+    if (!retain(core, work, own, own, deleted_at(own)))
+        retained_chunk_free(core, work, deleted_at(own));
+}
+
 enum chunk_life retained_chunk_life(struct replica_work *work, struct slice record)
 {
     struct copy copy = {record, chunk_decode(&work->arena, record)};

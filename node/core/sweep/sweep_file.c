@@ -6,6 +6,7 @@
 #include "core/ask/ask.h"
 #include "core/members/protocol.h"
 #include "core/replica/replica.h"
+#include "core/replica/retained.h"
 #include "core/retire/in_use.h"
 #include "core/retire/retire.h"
 #include "core/state/operation.h"
@@ -20,7 +21,7 @@
     S(NEW, NULL, TO(READ))                                                                         \
     /* Reads the file record, and drops the pieces that it refers to. */                           \
     S(READ, sweep_read, TO(LOAD) | TO(END))                                                        \
-    /* Drops the pieces that are already deleted. */                                               \
+    /* Drops the pieces that are already deleted, and frees those that no snapshot shows. */       \
     S(LOAD, sweep_load, TO(ASK) | TO(JUDGE) | TO(END))                                             \
     /* Drops the pieces that a process may still use, and fences unknown writers. */               \
     S(ASK, sweep_ask, TO(JUDGE) | TO(END))                                                         \
@@ -126,12 +127,6 @@ static void sweep_read(struct core *core, struct operation *operation)
 
 /* ---- LOAD ---- */
 
-static void load_work(struct core *core, struct replica_work *work)
-{
-    (void)core;
-    (void)work;
-}
-
 static void sweep_on_loaded(struct core *core, struct replica_work *work)
 {
     struct file_sweep *file = current(core);
@@ -156,8 +151,8 @@ static void sweep_load(struct core *core, struct operation *operation)
     struct file_sweep *file = file_sweep_of(operation);
     char text[PART_KEY_SIZE_MAX];
     replica_run_immutable(core, slice_public(piece_key(text, &file->pieces[file->next])),
-                          &(struct replica_incoming){.record = {0}}, load_work, sweep_on_loaded, 0,
-                          0);
+                          &(struct replica_incoming){.record = {0}}, retained_review,
+                          sweep_on_loaded, 0, 0);
 }
 
 /* ---- ASK ---- */
