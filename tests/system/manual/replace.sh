@@ -14,6 +14,7 @@ follow operations.md "Replace the data directory" 02
 files_are_intact 10.0.0.2
 
 destroy_machine 10.0.0.3
+wait_for 60 sh -c 'ssh 10.0.0.1 toystore members | grep "10.0.0.3.* dead"' || die "10.0.0.3 does not count as dead"
 new_machine 10.0.0.4
 follow operations.md "Replace a dead node"
 files_are_intact 10.0.0.4
