@@ -11,7 +11,7 @@
     "000000000000000000000000-0000000000000001"
 #define DURABLE_KEY KEY_SESSIONS "test"
 
-enum { SYNC_MS = 3000, CALLER_MS = 25000, AT_ONCE_US = 100000 };
+enum { SYNC_MS = 3000, CALLER_MS = 25000, AT_ONCE_US = 100000, REPAIRS = 3 };
 
 static void slow_down(unsigned nodes, unsigned ms)
 {
@@ -154,6 +154,7 @@ static struct ballot stored_ballot(unsigned node)
 
 static struct {
     struct ballot seen;
+    unsigned pending;
     bool is_answered;
 } repair;
 
@@ -168,7 +169,7 @@ static void repair_on_answer(struct core *core, uint64_t handle, uint64_t index,
     assert_true(replica_reply_decode(answer->result, &reply));
     assert_int_equal(reply.status, TOYSTORE_OK);
     assert_true(reply.settled && reply.record.size > 0);
-    repair.is_answered = true;
+    repair.is_answered = --repair.pending == 0;
 }
 
 static void repair_send(struct core *core, const struct core_event *event, struct resume resume)
@@ -182,12 +183,14 @@ static void repair_send(struct core *core, const struct core_event *event, struc
              repair_on_answer, 0, 0);
 }
 
-/* Asks a node to settle the key, as a get does that has seen this ballot. */
+/* Asks a node to settle the key, as several gets do that have seen this ballot. */
 static void request_repair(unsigned node, struct ballot seen)
 {
     repair.seen = seen;
+    repair.pending = REPAIRS;
     repair.is_answered = false;
-    cluster_resume(node, resume_to(repair_send, 0, 0));
+    for (unsigned i = 0; i < REPAIRS; i++)
+        cluster_resume(node, resume_to(repair_send, 0, 0));
     cluster_run_until(&repair.is_answered, CALLER_MS);
     cluster_run_ms(2 * SYNC_MS);
 }
@@ -204,7 +207,9 @@ static void a_chosen_durable_key_is_not_accepted_again(void **state)
     cluster_owners(DURABLE_KEY, owners);
     struct ballot chosen = stored_ballot(owners[1]);
 
+    cluster_sent(METHOD_PREPARE);
     request_repair(owners[1], chosen);
+    assert_in_range(cluster_sent(METHOD_PREPARE), 1, 2); /* one round */
     struct ballot now = stored_ballot(owners[1]);
     assert_int_equal(ballot_compare(&now, &chosen), 0);
 

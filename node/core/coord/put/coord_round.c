@@ -229,8 +229,12 @@ static bool is_repaired(const struct coord_put *put, bool chosen)
            ballot_compare(&base->reg.ballot, &put->seen) >= 0;
 }
 
+/* The queued requests then need no round either; see known_chosen(). */
 static void answer_repaired(struct core *core, struct coord_put *put)
 {
+    put->at->chosen = put->call.tally.base.reg.ballot;
+    put->at->chosen_in = put->call.view;
+    put->at->lost_rounds = 0;
     encode_base(put);
     put_answer(core, put, TOYSTORE_OK);
 }
