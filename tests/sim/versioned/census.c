@@ -14,7 +14,7 @@ struct census {
     struct vfs *vfs;
     struct map versions; /* a set of identities */
     struct map others;   /* a set of inode numbers: an interrupted rename leaves two names */
-    unsigned pending; /* calls */
+    unsigned pending;    /* calls */
 };
 
 static void census_on_listed(void *arg, const struct vfs_result *page);
