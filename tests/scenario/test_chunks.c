@@ -384,6 +384,97 @@ static void a_sync_of_what_a_power_loss_took_is_not_ok(void **state)
     cluster_stop();
 }
 
+/* Puts the key twice, and returns the op of the first put. */
+static struct toystore_op put_and_replace(unsigned node, const char *key)
+{
+    struct toystore_request put = put_request_of(key, "first");
+    const struct toystore_result *result = cluster_call(node, &put);
+    assert_int_equal(result->status, TOYSTORE_OK);
+    struct toystore_op first = result->op;
+    assert_int_equal(cluster_put(node, key, "second"), TOYSTORE_OK);
+    return first;
+}
+
+static void a_sync_lists_only_the_keys_that_are_lost(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    struct toystore_bytes keys[] = {bytes_text("replaced"), bytes_text("lost")};
+    struct toystore_op first = put_and_replace(0, "replaced"), ops[] = {first, first};
+    struct toystore_request sync = {
+        .type = TOYSTORE_SYNC, .keys = keys, .key_count = 2, .key_ops = ops, .deadline_ms = 2000};
+    const struct toystore_result *result = cluster_call(0, &sync);
+    assert_int_equal(result->status, TOYSTORE_INDETERMINATE);
+    assert_int_equal(result->entry_count, 1);
+    assert_true(slice_equal(slice_public(result->entries[0].name), slice_str("lost")));
+    cluster_stop();
+}
+
+/* Finds a key of which the node is not a replica. */
+static void key_not_on(unsigned node, char *key, size_t size)
+{
+    unsigned owners[CLUSTER_MAX], number = 0;
+    do {
+        snprintf(key, size, "k%u", number++);
+        assert_int_equal(cluster_owners(key, owners), 3);
+    } while (owners[0] == node || owners[1] == node || owners[2] == node);
+}
+
+/* The only replica of "offline" that runs has missed its put. The sync therefore fails, after it
+ * has read both keys. */
+static void a_sync_without_a_quorum_does_not_report_a_replaced_put_as_lost(void **state)
+{
+    (void)state;
+    char replaced[16];
+    unsigned owners[CLUSTER_MAX];
+    cluster_start(5);
+    unsigned client = cluster_join_client();
+    cluster_owners("offline", owners);
+    key_not_on(owners[0], replaced, sizeof replaced);
+    struct toystore_op ops[2] = {put_and_replace(client, replaced)};
+    cluster_kill(owners[2]);
+    ops[1] = put_and_replace(client, "offline");
+    cluster_kill(owners[0]);
+    cluster_kill(owners[1]);
+    cluster_restart(owners[2]);
+    cluster_run_ms(1000);
+
+    struct toystore_bytes keys[] = {bytes_text(replaced), bytes_text("offline")};
+    struct toystore_request sync = {
+        .type = TOYSTORE_SYNC, .keys = keys, .key_count = 2, .key_ops = ops, .deadline_ms = 5000};
+    const struct toystore_result *result = cluster_call(client, &sync);
+    assert_int_equal(result->entry_count, 0);
+    assert_int_equal(result->status, TOYSTORE_UNAVAILABLE);
+    cluster_restart(owners[0]);
+    assert_int_equal(cluster_call(client, &sync)->status, TOYSTORE_OK);
+    cluster_stop();
+}
+
+static void configure_reads_from_one(unsigned node, struct core_config *config)
+{
+    (void)node;
+    config->read_quorum = 1;
+}
+
+/* With R = 1, a get may be answered by the one replica that has missed the put. */
+static void a_sync_does_not_take_one_stale_replica_for_a_loss(void **state)
+{
+    (void)state;
+    cluster_configure(configure_reads_from_one);
+    cluster_start(3);
+    unsigned client = cluster_join_client();
+    cluster_kill(2);
+    struct toystore_op op = put_and_replace(client, "k");
+    cluster_kill(0);
+    cluster_kill(1);
+    cluster_restart(2);
+    cluster_configure(NULL);
+    cluster_run_ms(10000);
+    assert_int_equal(cluster_get(client, "k")->status, TOYSTORE_NOT_FOUND);
+    assert_int_equal(sync_of_one(client, "k", &op), TOYSTORE_UNAVAILABLE);
+    cluster_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -402,6 +493,9 @@ int main(void)
         cmocka_unit_test(a_sync_does_not_count_who_has_missed_the_put),
         RULE_TEST(a_sync_does_not_count_a_replica_that_missed_the_put, sync_unread),
         cmocka_unit_test(a_sync_of_what_a_power_loss_took_is_not_ok),
+        cmocka_unit_test(a_sync_does_not_take_one_stale_replica_for_a_loss),
+        cmocka_unit_test(a_sync_lists_only_the_keys_that_are_lost),
+        cmocka_unit_test(a_sync_without_a_quorum_does_not_report_a_replaced_put_as_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
 
 #include "rule.h"
 
+#include "core/lease/dir_cache.h"
 #include "core/replica/grave.h"
 #include "core/view/view.h"
 
@@ -106,6 +107,30 @@ static void a_sync_of_what_was_forgotten_is_of_what_stands_there(void **state)
     struct toystore_request sync = {
         .type = TOYSTORE_SYNC, .keys = &key, .key_count = 1, .key_ops = &op, .deadline_ms = 2000};
     assert_int_equal(cluster_call(0, &sync)->status, TOYSTORE_OK);
+    cluster_stop();
+}
+
+/* The client knows from a listing that the key is absent, but has not heard of the collection. */
+static void a_sync_does_not_take_a_cached_absence_for_a_loss(void **state)
+{
+    (void)state;
+    start(3);
+    unsigned client = cluster_join_client();
+    struct toystore_bytes key = bytes_text("d/k");
+    struct toystore_request put = put_request_of("d/k", "here");
+    struct toystore_op op = cluster_call(client, &put)->op;
+    assert_int_equal(delete_key(1, "d/k"), TOYSTORE_OK);
+    cluster_run_ms(20000);
+    assert_int_equal(tombstones(0), 0);
+    struct toystore_request list = {.type = TOYSTORE_LIST, .key = bytes_text("d"), .limit = 32};
+    for (unsigned i = 0; !dir_cache_is_absent(cluster_core(client), slice_public(key)); i++) {
+        assert_true(i < 50); /* replicas refuse their first lease */
+        cluster_run_ms(100);
+        assert_int_equal(cluster_call(client, &list)->status, TOYSTORE_OK);
+    }
+    struct toystore_request sync = {
+        .type = TOYSTORE_SYNC, .keys = &key, .key_count = 1, .key_ops = &op, .deadline_ms = 500};
+    assert_int_equal(cluster_call(client, &sync)->status, TOYSTORE_OK);
     cluster_stop();
 }
 
@@ -381,6 +406,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(deleted_keys_leave_all_disks),
         cmocka_unit_test(a_sync_of_what_was_forgotten_is_of_what_stands_there),
+        cmocka_unit_test(a_sync_does_not_take_a_cached_absence_for_a_loss),
         cmocka_unit_test(a_node_alone_collects_too),
         cmocka_unit_test(few_tombstones_wait_until_they_outweigh),
         cmocka_unit_test(many_in_all_partitions_do_not_stay),

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "core/coord/coord_priv.h"
+#include "core/coord/get/coord_get.h"
 #include "core/coord/stand_in.h"
 #include "core/view/view.h"
 
@@ -114,11 +115,13 @@ void rpc_call(struct core *core, node_id to, enum wire_method method, struct blo
     calls[call_count++] = (struct call){to, done, handle, index};
 }
 
-void coord_get(struct core *core, const struct toystore_request *request, ask_done_fn *done,
-               uint64_t handle)
+void coord_get_find(struct core *core, struct slice key, const struct op_id *op,
+                    unsigned deadline_ms, ask_done_fn *done, uint64_t handle)
 {
     (void)core;
-    (void)request;
+    (void)key;
+    (void)op;
+    (void)deadline_ms;
     (void)done;
     (void)handle;
     fail(); /* the versions are known */

@@ -169,7 +169,8 @@ static void firm_synced(void *arg, const struct toystore_result *result)
 {
     struct firm *firm = arg;
     if (result->status == TOYSTORE_INDETERMINATE) {
-        struct slice first = firm->keys[firm->synced].text;
+        struct slice first = result->entry_count > 0 ? slice_from(result->entries[0].name)
+                                                     : firm->keys[firm->synced].text;
         fs_log(firm->fs, 1, "%.*s: %s", (int)first.size, (const char *)first.data, result->message);
         for (size_t i = 0; i < result->entry_count; i++)
             firm->fs->lost(firm->fs, LOSS_VANISHED, slice_from(result->entries[i].name),

@@ -6,15 +6,16 @@
  * settles the key and mends who has missed it; and what it shows stands for the caller's version,
  * where that may have been replaced, and forgotten with a collection, since.
  *
- * Of an op that this process has made since the last collection nobody has forgotten anything. When
- * a get does not show it, and the owners do not have it afterwards, it is lost: to a power loss of
- * all that had it, before it was durable. That is INDETERMINATE, at the deadline, never OK. The
- * result's entries then have the lost keys as their names.
+ * No replica can have forgotten an op that this process has made since the last collection. If a
+ * get finds neither that op nor a version that replaced it, it is lost: all replicas that had it
+ * lost power before it was durable. That is INDETERMINATE, at the deadline, never OK. The result's
+ * entries then have the lost keys as their names.
  *
  * For a file chunk, a witness counts only in place of data replicas that are down (stand_in.h).
  *
  * Enters from: ask.c. Leaves to: coord_get.c, SYNC (replica_transfer.c). */
 #include "core/coord/coord_priv.h"
+#include "core/coord/get/coord_get.h"
 #include "core/coord/stand_in.h"
 #include "core/view/view.h"
 
@@ -34,7 +35,7 @@ struct sync_member {
 struct sync_key {
     struct op_id op; /* sequence 0: nothing */
     bool known;      /* else a get tells */
-    bool unseen;     /* a get did not show it, and nobody can have forgotten it */
+    bool lost;       /* a get did not find it, and nobody can have forgotten it */
 };
 
 struct coord_sync {
@@ -47,7 +48,6 @@ struct coord_sync {
     struct sync_key *keys;
     size_t read;                 /* the key that a get is under way for */
     bool missed;                 /* an owner has not what it should have */
-    bool was_missed; /* in any round; otherwise the replicas may only have been silent */
     struct sync_member *members; /* at most one for each member of the live layouts */
     size_t member_count;
     uint32_t questions;
@@ -125,8 +125,8 @@ static void finish(struct core *core, struct coord_sync *sync, enum toystore_sta
         .status = status,
         .message = lost ? "what was put last is not there, nor anything that replaced it" : ""};
     struct toystore_entry *entries = base_alloc((sync->request.key_count + 1) * sizeof *entries);
-    for (size_t k = 0; lost && sync->was_missed && k < sync->request.key_count; k++)
-        if (sync->keys[k].unseen)
+    for (size_t k = 0; lost && k < sync->request.key_count; k++)
+        if (sync->keys[k].lost)
             entries[result.entry_count++].name = sync->request.keys[k];
     result.entries = entries;
     operation_answer(core, &sync->op, toystore_status_word(status));
@@ -138,30 +138,20 @@ static void finish(struct core *core, struct coord_sync *sync, enum toystore_sta
 static void on_deadline(struct core *core, struct timer *timer)
 {
     struct coord_sync *sync = sync_find(core, timer->handle);
-    bool unseen = false;
+    bool lost = false;
     for (size_t k = 0; k < sync->request.key_count; k++)
-        unseen = unseen || sync->keys[k].unseen;
-    finish(core, sync, unseen ? TOYSTORE_INDETERMINATE : TOYSTORE_UNAVAILABLE);
+        lost = lost || sync->keys[k].lost;
+    finish(core, sync, lost ? TOYSTORE_INDETERMINATE : TOYSTORE_UNAVAILABLE);
 }
 
 /* ---- what must be there ---- */
 
-static bool shows(const struct toystore_result *result, const struct op_id *op)
-{
-    for (size_t i = 0; i < result->version_count; i++) {
-        struct op_id shown = op_from_public(result->versions[i].op);
-        if (op_id_equal(&shown, op))
-            return true;
-    }
-    return false;
-}
-
 static void take_read(struct core *core, struct slice name, struct sync_key *key,
                       const struct toystore_result *result)
 {
-    bool shown = shows(result, &key->op);
-    key->unseen = !shown && view_uncollected(core, name, &key->op);
-    if (shown || key->unseen)
+    bool found = result->more;
+    key->lost = !found && view_uncollected(core, name, &key->op);
+    if (found || key->lost)
         return;
     key->op = op_from_public(result->op);
     if (key->op.sequence == 0 && result->version_count > 0) /* sloppy puts alone */
@@ -193,11 +183,8 @@ static void sync_read(struct core *core, struct operation *operation)
         operation_move(core, &sync->op, SYNC_ASK);
         return;
     }
-    struct toystore_request get = {.type = TOYSTORE_GET,
-                                   .key = sync->request.keys[sync->read],
-                                   .strict = 1,
-                                   .deadline_ms = until_ms(core, sync->deadline_us, 60000)};
-    coord_get(core, &get, on_read, sync->op.handle);
+    coord_get_find(core, slice_public(sync->request.keys[sync->read]), &sync->keys[sync->read].op,
+                   until_ms(core, sync->deadline_us, 60000), on_read, sync->op.handle);
 }
 
 static void read_again(struct coord_sync *sync)
@@ -291,7 +278,6 @@ static void on_synced(struct core *core, uint64_t handle, uint64_t index,
     if (member->synced)
         stand_in_on_answer(core, member->id);
     sync->missed = sync->missed || (good && reply.status == TOYSTORE_UNKNOWN);
-    sync->was_missed = sync->was_missed || sync->missed;
     if (all_synced(core, sync))
         finish(core, sync, TOYSTORE_OK);
     else if (sync->op.state == SYNC_PAUSE)

@@ -88,6 +88,11 @@ static void remember(struct core *core, const struct coord_get *get)
                 tally->votes[first].frame);
 }
 
+static bool has_sought(const struct coord_get *get)
+{
+    return get->sought.sequence != 0 && record_has(&get->call.tally.base, &get->sought);
+}
+
 void get_answer(struct core *core, struct coord_get *get, bool sloppy)
 {
     struct tally *tally = &get->call.tally;
@@ -105,7 +110,7 @@ void get_answer(struct core *core, struct coord_get *get, bool sloppy)
     result.status = result.version_count > 0 ? TOYSTORE_OK : TOYSTORE_NOT_FOUND;
     if (result.version_count == 0)
         result_tombstone(&tally->arena, &tally->base, &result);
-    result.more = get->reports_lease && has_lease(get);
+    result.more = get->reports_lease ? has_lease(get) : has_sought(get);
     quorum_answer(core, &get->call, &result);
     if (!sloppy) {
         remember(core, get);
@@ -438,7 +443,8 @@ static void answer_known(struct core *core, struct timer *timer)
                    ? !touch->held && dir_cache_put_previous(core, touch->listing, get->call.key, &listing)
                    : !key_cache_get(core, get->call.key, &record) && listed(core, get, &listing)) {
         answer_listed(core, get, &listing);
-    } else if (record.size == 0 || record_decode(&tally->arena, record, &tally->base) == 0) {
+    } else if ((record.size == 0 || record_decode(&tally->arena, record, &tally->base) == 0) &&
+               (get->sought.sequence == 0 || has_sought(get))) {
         note_answer(core, get);
         get_answer(core, get, false);
     } else {
@@ -505,6 +511,35 @@ void coord_get_lease(struct core *core, struct slice key, unsigned deadline_ms, 
         return;
     get->strict = get->reports_lease = true;
     get_move(core, get, GET_ASK);
+}
+
+/* Returns a read quorum that overlaps every write quorum, or 0 if the configured one does. */
+static unsigned overlapping_quorum(const struct core *core, struct slice key)
+{
+    struct electorate electorate;
+    unsigned r = 0;
+    bool overlaps = true;
+    view_electorate_key(core, key, 0, 0, &electorate);
+    for (unsigned l = 0; l < electorate.layout_count; l++) {
+        unsigned n = electorate.layouts[l].n;
+        overlaps = overlaps && electorate.layouts[l].r + electorate.layouts[l].q > n;
+        r = (unsigned)max_size(r, electorate.layouts[l].maj);
+    }
+    return overlaps ? 0 : r;
+}
+
+void coord_get_find(struct core *core, struct slice key, const struct op_id *op,
+                    unsigned deadline_ms, ask_done_fn *done, uint64_t handle)
+{
+    struct toystore_request request = {.key = slice_to_public(key), .deadline_ms = deadline_ms};
+    request.r = overlapping_quorum(core, key);
+    struct coord_get *get =
+        quorum_new_for_request(core, &core->coord->gets, &get_kind, &request, done, handle);
+    if (!get)
+        return;
+    get->strict = true;
+    get->sought = *op;
+    get_move(core, get, certain(core, get) ? GET_KNOWN : GET_ASK);
 }
 
 void coord_get_repair(struct core *core, struct slice key)

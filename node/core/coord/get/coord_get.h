@@ -18,6 +18,7 @@ struct coord_get {
     bool leasing; /* it asks for leases, and these owners have granted them */
     uint32_t granted;
     bool reports_lease; /* see coord_get_lease() */
+    struct op_id sought; /* see coord_get_find(); sequence 0: none */
     struct key_cache_request lease;
     bool watches;              /* TOYSTORE_WATCH, where everybody knows what that is */
     struct key_cache_watch watch;
@@ -44,6 +45,12 @@ static inline struct coord_get *get_of(struct operation *operation)
  * a lease. A Recall may have overtaken it, which the caller must check. */
 void coord_get_lease(struct core *core, struct slice key, unsigned deadline_ms, ask_done_fn *done,
                      uint64_t handle);
+
+/* Reads the key strictly, from enough replicas to see every acknowledged put. The result has `more`
+ * if the record has `op` or a version that replaced it. The cache can confirm that, but only the
+ * replicas can deny it: they tell this node of a collection that it has not heard of. */
+void coord_get_find(struct core *core, struct slice key, const struct op_id *op,
+                    unsigned deadline_ms, ask_done_fn *done, uint64_t handle);
 
 void get_move(struct core *core, struct coord_get *get, unsigned state);
 /* Begins the question for the key's record. */
