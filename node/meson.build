@@ -221,6 +221,7 @@ core_names = [
   'core/delegate/route.c',
   'core/delegate/table.c',
   'core/delegate/tree.c',
+  'core/delegate/unapplied.c',
   'core/quota/counter.c',
   'core/check/check_serve.c',
   'core/check/directories.c',

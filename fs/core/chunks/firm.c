@@ -174,8 +174,8 @@ static void firm_synced(void *arg, const struct toystore_result *result)
         fs_log(firm->fs, 1, "%.*s: %s", (int)first.size, (const char *)first.data, result->message);
         for (size_t i = 0; i < result->entry_count; i++)
             firm->fs->lost(firm->fs, LOSS_VANISHED, slice_from(result->entries[i].name),
-                           "its last version is on no replica; they probably all lost power before "
-                           "it was synced");
+                           "a quorum of its replicas lacks its last version; they probably lost "
+                           "power before it was synced");
         firm_end(firm, -EIO);
         return;
     }

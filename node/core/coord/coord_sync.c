@@ -7,7 +7,7 @@
  * where that may have been replaced, and forgotten with a collection, since.
  *
  * No replica can have forgotten an op that this process has made since the last collection. If a
- * get finds neither that op nor a version that replaced it, it is lost: all replicas that had it
+ * get finds neither that op nor a version that replaced it, it is lost: a majority of the replicas
  * lost power before it was durable. That is INDETERMINATE, at the deadline, never OK. The result's
  * entries then have the lost keys as their names.
  *

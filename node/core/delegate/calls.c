@@ -226,5 +226,6 @@ void delegations_free(struct delegations *all)
     restore_free(all->restore);
     flush_free(all->flush);
     conflicts_free(all->conflicts);
+    unapplied_clear(all);
     free(all);
 }

@@ -125,14 +125,6 @@ void conflicts_add(struct core *core, const struct conflict_file *added)
     conflicts->checking = true;
 }
 
-bool conflicts_include(const struct core *core, struct slice key)
-{
-    LIST_EACH(link, &core->delegations->conflicts->all)
-    if (slice_equal(blob_slice(container_of(link, struct conflict, link)->lost_key), key))
-        return true;
-    return false;
-}
-
 void conflicts_answer(struct core *core, const struct held_call *call)
 {
     bool wants_key = slice_equal(slice_public(call->request.key), slice_str(KEY_DELEGATION_MOVED));

@@ -171,6 +171,7 @@ struct delegations {
     struct backlog backlog;
     struct registration registration;
     struct conflicts *conflicts;
+    struct map unapplied;    /* see unapplied.c */
     struct restore *restore; /* NULL: none is running */
     struct flush *flush;     /* NULL: none is running */
 };
@@ -309,10 +310,16 @@ struct blob *conflict_key_new(struct core *core, struct slice key);
 /* Logs a conflict file, and reports it until it is deleted or renamed. */
 void conflicts_add(struct core *core, const struct conflict_file *added);
 bool conflicts_exist(const struct core *core);
-/* Returns true if this mount's version of `key` has become a conflict file. */
-bool conflicts_include(const struct core *core, struct slice key);
 /* Answers a get of KEY_DELEGATION_LOST or KEY_DELEGATION_MOVED. */
 void conflicts_answer(struct core *core, const struct held_call *call);
+
+/* ---- unapplied.c ---- */
+
+/* Notes that the replicas will never have the ops that the table has made for `key` so far. */
+void unapplied_add(struct core *core, struct slice key);
+/* Returns true if `op` may be one of those. */
+bool unapplied_includes(const struct core *core, struct slice key, struct toystore_op op);
+void unapplied_clear(struct delegations *all);
 
 /* ---- registration.c ---- */
 

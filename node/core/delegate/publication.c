@@ -389,12 +389,14 @@ static void publication_on_read(struct core *core, uint64_t handle,
     /* The replicas remember an op that they have applied, even if a visitor has replaced it. */
     bool may_ask_again = publication->tries < SAME_OP_TRIES;
     if (!is_unchanged && is_published(found, &ours)) {
+        unapplied_add(core, blob_slice(name->key));
         publication_succeed(core, publication, found->op);
     } else if (is_unchanged || (publication->in_doubt && may_ask_again)) {
         if (!may_ask_again)
             take_new_op(core, publication);
         operation_move(core, &publication->op, PUBLICATION_PUT);
     } else {
+        unapplied_add(core, blob_slice(name->key));
         lose_race(core, publication, found);
     }
 }

@@ -59,11 +59,10 @@ static struct toystore_op op_to_sync(const struct core *core, struct slice key,
 {
     static const struct toystore_op any;
     const struct held_name *name = map_get(&core->delegations->names, key);
-    if (conflicts_include(core, key))
-        return any;
     if (name != NULL)
-        return name->stored_op;
-    return map_get(&core->delegations->dirs, key_parent(key)) != NULL ? any : op;
+        return name->conflict_key != NULL ? any : name->stored_op;
+    bool is_held = map_get(&core->delegations->dirs, key_parent(key)) != NULL;
+    return is_held || unapplied_includes(core, key, op) ? any : op;
 }
 
 static enum route route_sync(struct core *core, struct held_call *call)

@@ -7,6 +7,8 @@
 #include "core/delegate/delegate_priv.h"
 #include "rules/key.h"
 
+#include <stdio.h>
+
 static struct mounted *holder, *visitor;
 static unsigned holder_node, visitor_node, owners[CLUSTER_MAX];
 
@@ -81,8 +83,8 @@ static bool the_holder_finds_a_file_after_replicas_restart(void)
     return holds;
 }
 
-/* Lists /tree by the prefix that a listing of the root shows, and counts its entries. */
-static size_t count_entries(unsigned node)
+/* Lists /tree by the prefix that a listing of the root shows. */
+static const struct toystore_result *list_tree(unsigned node)
 {
     char prefix[PART_KEY_SIZE_MAX];
     struct toystore_request list = {.type = TOYSTORE_LIST};
@@ -92,7 +94,7 @@ static size_t count_entries(unsigned node)
     list.key = key_part(prefix, KEY_DIRS, &directory, NULL);
     result = cluster_call(node, &list);
     assert_int_equal(result->status, TOYSTORE_OK);
-    return result->entry_count;
+    return result;
 }
 
 static void ignore_answer(void *arg, const struct fs_answer *answer)
@@ -109,26 +111,63 @@ static bool a_listing_during_the_recall_waits_for_the_backlog(void)
     mounted_create(holder, "file", "holder");
     fs_lookup(mounted_fs(visitor), FS_ROOT, "tree", (struct fs_caller){0}, ignore_answer, NULL);
     cluster_run_ms(20);
-    bool holds = count_entries(owners[0]) == 1;
+    bool holds = list_tree(owners[0])->entry_count == 1;
     stop();
     return holds;
 }
 
-/* The holder is cut off with the file in its backlog, for longer than its lease. Its file must
- * become a conflict file. */
-static bool a_late_batch_leaves_the_visitors_file(void)
+/* The holder is cut off with /tree/file in its backlog, for longer than its lease. */
+static void let_the_visitor_take_the_name(void)
 {
-    start();
-    mounted_create(holder, "file", "holder");
     for (unsigned node = 0; node < 3; node++)
         cluster_cut(holder_node, node);
     mounted_create(visitor, "/tree/file", "visitor");
     cluster_heal();
     cluster_run_ms(10000);
-    bool holds =
-        mounted_file_has(visitor, "/tree/file", "visitor") && count_entries(visitor_node) == 2;
+}
+
+/* The holder's file must become a conflict file. */
+static bool a_late_batch_leaves_the_visitors_file(void)
+{
+    start();
+    mounted_create(holder, "file", "holder");
+    let_the_visitor_take_the_name();
+    bool holds = mounted_file_has(visitor, "/tree/file", "visitor") &&
+                 list_tree(visitor_node)->entry_count == 2;
     stop();
     return holds;
+}
+
+static void rename_the_conflict_file(void)
+{
+    char path[128];
+    const struct toystore_result *listed = list_tree(visitor_node);
+    assert_int_equal(listed->entry_count, 2);
+    struct toystore_bytes name = listed->entries[0].name;
+    if (name.size == strlen("file"))
+        name = listed->entries[1].name;
+    snprintf(path, sizeof path, "/tree/%.*s", (int)name.size, (const char *)name.data);
+    must(mounted_rename(visitor, path, "/tree/kept"));
+    cluster_run_ms(5000);
+    assert_false(conflicts_exist(cluster_core(holder_node)));
+}
+
+/* The replicas never had the version that the holder's open file names, but it is not lost. */
+static void a_resolved_conflict_is_not_taken_for_a_loss(void **state)
+{
+    (void)state;
+    uint64_t handle;
+    start();
+    must(mounted_open(holder, "file", O_CREAT | O_RDWR, &handle));
+    must(mounted_write(holder, handle, "holder"));
+    must(mounted_close_copy(holder, handle));
+    let_the_visitor_take_the_name();
+    rename_the_conflict_file();
+    must(mounted_fsync(holder, handle));
+    assert_true(mounted_file_has(visitor, "/tree/kept", "holder"));
+    must(mounted_close(holder, handle));
+    stop();
+    cluster_stop();
 }
 
 int main(void)
@@ -138,6 +177,7 @@ int main(void)
         RULE_TEST(the_holder_finds_a_file_after_replicas_restart, delegate_bar),
         RULE_TEST(a_listing_during_the_recall_waits_for_the_backlog, delegate_chosen),
         RULE_TEST(a_late_batch_leaves_the_visitors_file, delegate_cond),
+        cmocka_unit_test(a_resolved_conflict_is_not_taken_for_a_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

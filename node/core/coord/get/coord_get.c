@@ -513,7 +513,7 @@ void coord_get_lease(struct core *core, struct slice key, unsigned deadline_ms, 
     get_move(core, get, GET_ASK);
 }
 
-/* Returns a read quorum that overlaps every write quorum, or 0 if the configured one does. */
+/* Returns a read quorum that overlaps every write quorum, or 0 if that of the layouts does. */
 static unsigned overlapping_quorum(const struct core *core, struct slice key)
 {
     struct electorate electorate;

@@ -47,8 +47,9 @@ void coord_get_lease(struct core *core, struct slice key, unsigned deadline_ms, 
                      uint64_t handle);
 
 /* Reads the key strictly, from enough replicas to see every acknowledged put. The result has `more`
- * if the record has `op` or a version that replaced it. The cache can confirm that, but only the
- * replicas can deny it: they tell this node of a collection that it has not heard of. */
+ * if the record has `op` or a version that replaced it. A cached record without it is read again
+ * from the replicas, which also updates this node's last collected era. With sequence 0 nothing is
+ * sought, and any cached record will do. */
 void coord_get_find(struct core *core, struct slice key, const struct op_id *op,
                     unsigned deadline_ms, ask_done_fn *done, uint64_t handle);
 
