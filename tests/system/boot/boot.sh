@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Three nodes and a client under systemd, set up with the package and the guides' commands. They are upgraded
-# from the previous release, return after a power outage without a command, and are upgraded again while they work.
+# from release 0.2.0, return after a power outage without a command, and are upgraded again while they work.
 # shellcheck source=tests/system/boot/machines.sh
 . "$(dirname "$0")/machines.sh"
 one=10.0.0.1 two=10.0.0.2 three=10.0.0.3 client=10.0.0.4
@@ -36,7 +36,7 @@ mount_disk() {
 }
 
 step "packages"
-old_programs=$("$top/tests/system/upgrade/build_release.sh" "$BUILD" previous) || exit
+old_programs=$("$top/tests/system/upgrade/build_release.sh" "$BUILD" 6) || exit
 mkdir "$work"/{old,new,next}
 release=$(basename "$(dirname "$old_programs")")
 git -C "$top" archive "${release#release-}" LICENSE meson.build fs/package fs/service node/release | tar -x -C "$work/old"
@@ -52,7 +52,7 @@ for program in toystored mount.toystore toystore; do
 done
 "$top/tests/system/boot/package.sh" "$top" "$work/next" "$work/next" >"$work/package.log" 2>&1 || die "no second package"
 
-step "the previous release"
+step "release 0.2.0"
 for address in "${all[@]}"; do new_machine "$address" "machine${address##*.}"; done
 for address in "${all[@]}"; do
     give_address "$address"

@@ -5,7 +5,7 @@
 set -u
 releases=([1]=3154f3d4ad79ea505ce7a4d59224491eb95c9de2 [3]=ce6c5796cbd994caeec3643ffc45588b90342be5
     [4]=d7de0375f6166b0b43cf88bf71710d2be0de7774 [5]=c23a15547469b437c0793d33a3e0af0834fa1368
-    [6]=1b805b21a39527c292e1f039585d590b3e631075)
+    [6]=1b805b21a39527c292e1f039585d590b3e631075 [7]=95fcf4e7156510c3a25f1feaf07cd9724c1484ee)
 if [ $# = 1 ]; then
     for protocol in "${!releases[@]}"; do "$0" "$1" "$protocol" || exit; done
     exit

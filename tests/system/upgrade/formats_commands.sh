@@ -4,9 +4,6 @@
 # shellcheck source=tests/system/upgrade/cluster_sample.sh
 . "$(dirname "$0")/cluster_sample.sh"
 
-prints() { # types|values COMMAND [ARGUMENT...]
-    ts 1 --json "${@:2}" 2>/dev/null | python3 "$tests/system/upgrade/json_covers.py" "$1" "$directory/$2.json"
-}
 prints_top() {
     (for _ in {1..30}; do ts 1 get docs/small >/dev/null && sleep 0.1; done) &
     prints types top 2
@@ -14,10 +11,9 @@ prints_top() {
     wait $!
     return $status
 }
-has_format() { [ "$(head -qn 1 "$work"/d[1-6]/CLUSTER | sort -u)" = "toystore $1" ]; }
 
 open_sample format-5
-wait_for 30 has_format 3 || fail "the directories do not get the newest format"
+wait_for 30 have_newest_format "$work"/d[1-6] || fail "the directories do not get the newest format"
 for words in "values log" "values losses" "values diff released" "types members" "types check"; do
     # shellcheck disable=SC2086
     wait_for 60 prints $words || fail "the output differs: $words"

@@ -1,4 +1,4 @@
-foreach name : ['formats', 'formats_commands']
+foreach name : ['formats', 'formats_commands', 'formats_witness']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
 foreach name, sample : {'formats_cluster': 'format-4', 'formats_cluster_6': 'format-5'}

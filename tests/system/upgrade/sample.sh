@@ -7,7 +7,8 @@
 #   manifest.jsonl    the output of manifest.py in a mount with -o acl
 #   snapshot.jsonl    the same for the snapshot named "released" (optional in the oldest samples)
 #   metrics.txt, status-keys.txt    the names of all metrics and status keys, one per line (likewise)
-#   COMMAND.json      the output of toystore --json COMMAND, for formats_commands.sh (likewise)
+#   COMMAND.json      the output of toystore --json COMMAND, for prints (likewise)
+#   bucket-NAME.json  the output of bucket_sample.py record (likewise)
 # shellcheck source=tests/system/s3/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../s3/lib.sh"
 tests=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
@@ -42,6 +43,16 @@ check_interfaces() {
     curl -sf -o /dev/null "http://$http/" || fail "$sample: HTTP does not answer"
     check_names metrics.txt metric_names
     check_names status-keys.txt status_keys
+}
+
+prints() { # types|values COMMAND [ARGUMENT...]
+    ts 1 --json "${@:2}" 2>/dev/null | python3 "$tests/system/upgrade/json_covers.py" "$1" "$directory/$2.json"
+}
+
+have_newest_format() { # DATA_DIRECTORY...
+    local newest
+    newest=$(sed -n 's/.* DIRECTORY_FORMAT = \([0-9]\).*/\1/p' "$tests/../node/directory.c")
+    [ "$(head -qn 1 "${@/%//CLUSTER}" | sort -u)" = "toystore $newest" ]
 }
 
 speaks_newest() {

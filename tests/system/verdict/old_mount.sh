@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# A mount of the previous release holds an upgrade back: status names it, and exits with 0.
+# A mount of release 0.2.0, which cannot hand over, holds an upgrade back: status names it, and exits with 0.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/common.sh"
 : "${work:?}"
-old=$("$(dirname "$0")/../upgrade/build_release.sh" "$BUILD" previous) || exit
+old=$("$(dirname "$0")/../upgrade/build_release.sh" "$BUILD" 6) || exit
 
 TOYSTORED=$old/toystored start_node 1
 wait_for 30 settled 1 1 || die "no node"
