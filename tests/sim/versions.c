@@ -59,7 +59,8 @@ void versions_plan(struct sim *sim)
 {
     struct plan *plan = &sim->plan;
     /* From the protocol version of each release to the newest one. */
-    static const uint32_t released[] = {1, 3, PROTOCOL_PAST, PROTOCOL_SEALS, PROTOCOL_AUDITS};
+    static const uint32_t released[] = {
+        1, 3, PROTOCOL_PAST, PROTOCOL_SEALS, PROTOCOL_AUDITS, PROTOCOL_WITNESSES};
     versions_new(sim, released[sim->seed / 16 % ARRAY_COUNT(released)], PROTOCOL_HIGH);
     plan->gateways = (unsigned)between(sim, 1, 2);
     plan->storing = (unsigned)between(sim, 1, 5);
