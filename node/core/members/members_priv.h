@@ -51,6 +51,7 @@ struct member_entry {
     /* progress.c */
     struct node_progress progress;      /* the highest counters that the member has sent */
     struct node_progress progress_told; /* those of this node that it has last reported as lost */
+    bool progress_is_compared;          /* it has sent what it remembers to this process */
     uint64_t progress_ask_us;      /* no Hello about its counters before this time */
 };
 

@@ -336,13 +336,15 @@ bool progress_hear_of_self(struct core *core, node_id from, struct node_progress
                            uint32_t layout)
 {
     struct progress_state *state = core->progress;
+    struct member_entry *entry = members_get(core, from);
+    if (entry != NULL)
+        entry->progress_is_compared = true;
     if (!core->config.storing || remembered.start == 0)
         return true;
     if (has_reached(state, remembered)) {
         state->peers = state->peers == PEERS_SILENT ? PEERS_CONFIRM : state->peers;
         return true;
     }
-    struct member_entry *entry = members_get(core, from);
     if (entry != NULL)
         entry->progress_told = remembered;
     state->peers = PEERS_KNOW_MORE;
@@ -364,6 +366,17 @@ bool progress_has_reached(const struct core *core, struct node_progress progress
 bool progress_is_confirmed(const struct core *core)
 {
     return core->progress->peers == PEERS_CONFIRM;
+}
+
+bool progress_is_behind(const struct core *core)
+{
+    return core->progress->peers == PEERS_KNOW_MORE;
+}
+
+bool progress_is_compared(const struct core *core, node_id id)
+{
+    const struct member_entry *entry = members_get(core, id);
+    return entry != NULL && entry->progress_is_compared;
 }
 
 bool progress_was_behind(const struct core *core, uint64_t start)

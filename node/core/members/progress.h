@@ -48,6 +48,10 @@ bool progress_hear_of_self(struct core *core, node_id from, struct node_progress
 bool progress_has_reached(const struct core *core, struct node_progress progress);
 /* Returns true if members remember this node, and none has shown this process to be behind. */
 bool progress_is_confirmed(const struct core *core);
+/* Returns true if a member has shown this process that it started from an older copy. */
+bool progress_is_behind(const struct core *core);
+/* Returns true if this process has compared its counters with those that the member remembers. */
+bool progress_is_compared(const struct core *core, node_id id);
 /* Returns true if a member has shown that this start of the node went further than this directory.
  */
 bool progress_was_behind(const struct core *core, uint64_t start);
