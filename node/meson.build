@@ -270,6 +270,7 @@ core_names = [
   'core/sweep/sweep_file.c',
   'core/sweep/sweep_repair.c',
   'core/repair/body_status.c',
+  'core/repair/index_standing.c',
   'core/repair/chunk_use.c',
   'core/repair/convert.c',
   'core/repair/filler.c',

@@ -17,6 +17,11 @@ static void purge_on_compacted(struct core *core, const struct core_event *event
     purge->remains[0] = '\0';
     if (event->status == -ENOTSUP)
         snprintf(purge->remains, sizeof purge->remains, "its custom store cannot erase old values");
+    else if (event->status == -EINPROGRESS)
+        snprintf(
+            purge->remains, sizeof purge->remains,
+            "its disks, which it does not erase while its data directory may be an older copy; "
+            "see toystore status");
     else if (event->status != 0)
         snprintf(purge->remains, sizeof purge->remains,
                  "its database cannot be compacted (%s); the node keeps trying",

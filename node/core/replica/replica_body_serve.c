@@ -201,6 +201,12 @@ static void only_read(struct core *core, struct replica_work *work)
     (void)core, (void)work;
 }
 
+/* After a rollback, the disks may have the body of a head that the recovery has yet to bring. */
+static bool is_recovering(const struct core *core, struct slice key)
+{
+    return view_partition_count(core) > 0 && view_mute(core, view_partition_of(core, key));
+}
+
 /* Answers a Body request once the key's record has been read. Loads the body from the body store,
  * also if the head is corrupt, because the body may have outlived it. For a chunk that is not yet
  * converted, replies with the value in its record. */
@@ -215,7 +221,9 @@ static void body_on_record(struct core *core, struct replica_work *work)
     else if (record != NULL && record->reg.version.value.size > 0)
         body_reply(core, request, TOYSTORE_OK, record->reg.version.value);
     else
-        body_reply(core, request, TOYSTORE_NOT_FOUND, slice_of(NULL, 0));
+        body_reply(core, request,
+                   is_recovering(core, work->key) ? TOYSTORE_BUSY : TOYSTORE_NOT_FOUND,
+                   slice_of(NULL, 0));
 }
 
 static bool is_chunk_key(struct slice key)

@@ -26,7 +26,8 @@ void body_unstage(struct core *core, uint64_t ticket);
 
 /* Reads a body and verifies its checksum; EVENT_BODY has the bytes. `flags` is BODY_BACKGROUND or
  * 0. Errors: -ENOENT if the store has nothing for the key; -ENODATA if the body is missing, has
- * just been found corrupt or is on an absent disk; -EBUSY if the disk's queue is full. */
+ * just been found corrupt or is on an absent disk; -EBUSY if the disk's queue is full, and to a
+ * background load of a body that a running search of the disks may still find. */
 void body_load(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
 /* Like body_load(), but reads only `size` bytes from `offset` on, and does not verify them. If they
@@ -52,7 +53,8 @@ void body_flush(struct core *core, struct resume resume);
 
 /* Lists the bodies that should be fetched from other nodes: the missing ones, and those of disks
  * that have been given up. In the pairs of EVENT_SCANNED, the value is the chunk's key, and the key
- * is a position to pass as `after`. An empty `after` starts at the beginning. */
+ * is a position to pass as `after`. An empty `after` starts at the beginning. The answer waits
+ * while the store searches its own disks for bodies. */
 void body_list_missing(struct core *core, struct slice after, size_t limit, struct resume resume);
 
 /* Starts to verify all bodies at full speed. body_report.scrub_asked is set until that is done. */

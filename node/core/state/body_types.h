@@ -74,6 +74,19 @@ struct body_change {
     uint64_t ticket;
 };
 
+/* What the other members know about the age of the data directory, which has the body index. */
+enum index_standing {
+    INDEX_UNCONFIRMED, /* the node is starting or catching up, or a storage node is silent */
+    INDEX_ALONE,       /* no other replica could restore what the directory lacks */
+    INDEX_CONFIRMED,   /* all storage nodes have answered, and none knows a later state */
+    INDEX_SET_BACK,    /* a member knows a later state, and the node is recovering */
+    INDEX_RECOVERED    /* that recovery has finished */
+};
+
+/* In the data directory: the administrator removes it to free the chunks that a rollback has left.
+ */
+#define KEEP_FILE "KEEP-CHUNKS"
+
 enum disk_state {
     DISK_OK,
     DISK_ABSENT,   /* not mounted, or failing; its bodies are unreadable, but not yet refetched */
@@ -111,7 +124,9 @@ struct body_report {
     uint64_t corrupt;    /* unreadable bodies found since the node started */
     uint64_t unverified; /* the sum over the disks; none of these is in `missing` */
     uint64_t scrubbed;   /* bodies that scrubs have read since the node started */
-    bool scrub_asked;    /* the scrub that body_scrub() started is still running */
+    uint64_t adopted;    /* missing bodies that searches of the disks have found since then */
+    bool scrub_asked;    /* the scrub that body_scrub() started, or such a search, is running */
+    bool keeps_unknown;  /* the disks are newer than the index, and KEEP_FILE protects them */
     struct pool_space pools[SPACE_POOLS]; /* all zero: the store has just one space */
     bool metadata_takes_bodies;           /* SPACE_BODIES includes SPACE_METADATA */
     size_t disk_count;                    /* the disks that take or have bodies come first */

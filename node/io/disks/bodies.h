@@ -80,6 +80,9 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
  * `reserve` is the space to keep free on the file system of the data directory. Call it before each
  * request, and before each tick. */
 void packs_allow(struct bodies *bodies, node_id id, uint64_t reserve);
+/* Passes on what the other members know about the age of the index; call it before each tick. Until
+ * then, the gaps that a crash has left are not freed. */
+void packs_set_standing(struct bodies *bodies, enum index_standing standing);
 /* Probes the disks and starts the background work; call it every packs_tick_ms(). */
 void packs_tick(struct bodies *bodies, int64_t wall_s);
 uint64_t packs_tick_ms(const struct bodies *bodies);
@@ -90,8 +93,8 @@ uint64_t packs_tick_ms(const struct bodies *bodies);
 uint64_t packs_sync_begins(struct bodies *bodies);
 void packs_synced(struct bodies *bodies, uint64_t generation);
 /* Checks whether the bodies freed before the sync `generation` (from packs_sync_begins()) are
- * erased from the disks. Returns 0 if so, -EAGAIN if not yet, or -EIO if an absent disk still has
- * some. */
+ * erased from the disks. Returns 0 if so, -EAGAIN if not yet, -EINPROGRESS while the index may be
+ * older than the disks, or -EIO if an absent disk still has some. */
 int packs_purged(struct bodies *bodies, uint64_t generation);
 
 /* Replaces *size and *free, the size and free space of the data directory, with the totals over the

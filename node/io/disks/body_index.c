@@ -65,9 +65,9 @@ bool location_decode(struct scan_pair row, struct place *ret_place, struct slice
     return place_is_possible(ret_place);
 }
 
-int body_find(struct packs *packs, struct slice key, struct place *ret)
+int place_read(struct packs *packs, uint8_t kind, struct slice key, struct place *ret)
 {
-    struct blob *row = key_row(ROW_PLACE, key), *value = NULL;
+    struct blob *row = key_row(kind, key), *value = NULL;
     int status = index_read(packs->host.store, ROCKSDB_BODY_INDEX, blob_slice(row), &value);
     *ret = (struct place){.state = PLACE_NONE};
     if (status == 0 && (!place_decode(blob_slice(value), ret) ||
@@ -76,6 +76,11 @@ int body_find(struct packs *packs, struct slice key, struct place *ret)
     blob_unref(&row);
     blob_unref(&value);
     return status == -ENOENT ? 0 : status;
+}
+
+int body_find(struct packs *packs, struct slice key, struct place *ret)
+{
+    return place_read(packs, ROW_PLACE, key, ret);
 }
 
 /* ---- updates ---- */
@@ -122,9 +127,9 @@ static void count_in(struct packs *packs, const struct place *place)
                pack->bytes + place->size);
 }
 
-static void put_place(struct batch *rows, struct slice key, const struct place *place)
+void place_row(struct batch *rows, uint8_t kind, struct slice key, const struct place *place)
 {
-    struct blob *row = key_row(ROW_PLACE, key);
+    struct blob *row = key_row(kind, key);
     uint8_t value[PLACE_SIZE] = {(uint8_t)place->state};
     put_big_endian(value + 1, 4, place->disk);
     put_big_endian(value + 5, 4, place->pack);
@@ -151,7 +156,7 @@ void update_set(struct index_update *update, struct slice key, const struct plac
                 const struct place *after)
 {
     uint8_t location[LOCATION_KEY_SIZE];
-    put_place(&update->rows, key, after);
+    place_row(&update->rows, ROW_PLACE, key, after);
     if (is_listed(before) != is_listed(after)) {
         struct blob *row = key_row(ROW_MISSING, key);
         if (is_listed(after))
@@ -199,6 +204,27 @@ static void put_pack_rows(struct index_update *update)
     }
 }
 
+/* Adds to the update the next serial of each disk that gets a newly written body. Returns a bit for
+ * the slot of each. */
+static uint64_t put_serial_rows(struct index_update *update)
+{
+    uint64_t slots = 0;
+    for (size_t i = 0; i < update->count; i++) {
+        const struct index_step *step = &update->steps[i];
+        if (!place_located(&step->after) || place_same(&step->before, &step->after))
+            continue;
+        const struct pack *pack = pack_at(update->packs, &step->after);
+        if (pack->is_own && (slots >> pack->disk->slot & 1) == 0) {
+            serial_row(&update->rows, pack->disk, serial_next(pack->disk));
+            slots |= 1ULL << pack->disk->slot;
+        }
+    }
+    /* The new serial replaces the disk's proof of a rollback. */
+    if (slots != 0 && update->packs->rollback.unsaved)
+        rollback_row(&update->rows, update->packs);
+    return slots;
+}
+
 /* Reverts the counts in memory after an update has failed, and marks its packs for a sweep. A
  * failed write may reappear when the database is reopened. So nothing is freed here, and the sweep
  * later follows whatever the index says. */
@@ -221,10 +247,14 @@ int update_commit(struct index_update *update, int status, const struct toystore
     struct packs *packs = update->packs;
     bool newly_missing = false;
     put_pack_rows(update);
+    uint64_t grown_slots = put_serial_rows(update);
     if (status == 0)
         status = index_write(packs->host.store, writes, count, &update->rows);
     if (status < 0)
         update_undo(update);
+    for (size_t i = 0; i < packs->disk_count && status == 0; i++)
+        if ((grown_slots >> i & 1) != 0)
+            serial_committed(packs->disks[i]);
     for (size_t i = 0; i < update->count && status == 0; i++) {
         const struct index_step *step = &update->steps[i];
         newly_missing = newly_missing || (is_listed(&step->after) && !is_listed(&step->before));

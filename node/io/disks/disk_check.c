@@ -60,6 +60,20 @@ static int read_label(struct disk_check *check, int dir)
     return disk_label_decode(slice_of(text, (size_t)got), &check->found);
 }
 
+static void read_serial(struct disk_check *check)
+{
+    uint8_t bytes[DISK_SERIAL_SIZE];
+    check->has_packs = faccessat(check->fd, PACKS, F_OK, 0) == 0 || errno != ENOENT;
+    int fd = openat(check->fd, SERIAL_FILE, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    ssize_t got = read(fd, bytes, sizeof bytes);
+    close(fd);
+    if (got > 0)
+        check->serial = disk_serial_decode(slice_of(bytes, (size_t)got), check->label.owner,
+                                           check->is_data ? DATA_DISK : check->found.number);
+}
+
 static int write_draft(int dir, const char *text)
 {
     int fd = openat(dir, DRAFT_FILE, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
@@ -121,7 +135,7 @@ static int write_label(const struct disk_check *check, int dir)
     return status;
 }
 
-/* Checks that the directory is empty, apart from dot files, lost+found and NEW. Returns 0,
+/* Checks that the directory is empty, apart from dot files, lost+found, NEW and SERIAL. Returns 0,
  * -ENOTEMPTY, or the error from listing it. */
 static int check_empty(int dir)
 {
@@ -136,7 +150,7 @@ static int check_empty(int dir)
     struct dirent *item;
     while (errno = 0, (item = readdir(files)) != NULL)
         if (item->d_name[0] != '.' && strcmp(item->d_name, "lost+found") != 0 &&
-            strcmp(item->d_name, NEW_FILE) != 0)
+            strcmp(item->d_name, NEW_FILE) != 0 && strcmp(item->d_name, SERIAL_FILE) != 0)
             break;
     int status = item != NULL ? -ENOTEMPTY : -errno;
     closedir(files);
@@ -217,8 +231,10 @@ void disk_check(struct disk_check *check)
         check->mounts.note(check->path);
     if (check->result == CHECKED_OURS && check->renewed && unlinkat(dir, NEW_FILE, 0) == 0)
         fsync(dir);
-    if (check->result == CHECKED_OURS && check->purpose < CHECK_ONLINE)
+    if (check->result == CHECKED_OURS && check->purpose < CHECK_ONLINE) {
         check->fd = dir;
-    else
+        read_serial(check);
+    } else {
         close(dir);
+    }
 }

@@ -7,6 +7,8 @@
 #include "io/disks/bodies.h"
 #include "io/disks/pack_file.h"
 
+#define SERIAL_FILE "SERIAL" /* see packs_serial.c */
+
 enum check_purpose {
     CHECK_START,  /* a disk that is not in use; may create a fresh directory, but writes no file */
     CHECK_RETURN, /* a disk that is not in use; may make a new disk this node's */
@@ -41,7 +43,9 @@ struct disk_check {
     int error;
     int fd; /* of the directory, locked, for CHECKED_OURS of a disk that is not in use; else -1 */
     struct disk_label found;
-    bool renewed; /* it had the file NEW */
+    uint64_t serial; /* of a disk that is not in use; 0: its file is missing or unreadable */
+    bool has_packs;  /* such a disk has the directory PACKS */
+    bool renewed;    /* it had the file NEW */
     bool can_read_cached, cannot_punch;
     bool frees_whole_extents; /* it is Btrfs; see pack_end_extent() */
     bool has_tried;           /* a trial write, whose result is `trial_status` */

@@ -247,6 +247,7 @@ static void go_online(struct disk *at, struct disk_check *check)
     disk->can_read_cached = check->can_read_cached;
     disk->cannot_punch = check->cannot_punch;
     disk->frees_whole_extents = check->frees_whole_extents;
+    serial_compare(disk, check->serial, check->has_packs);
     revalidation_restart(disk);
     revalidation_patrol(disk);
     disk_advance(disk);

@@ -23,7 +23,7 @@ struct disk *disk_add(struct packs *packs, uint32_t number, const char *path)
     list_init(&disk->writes);
     list_init(&disk->unstable);
     list_init(&disk->untidy);
-    list_init(&disk->quarantined);
+    list_init(&disk->kept);
     list_init(&disk->doubted);
     packs->disks[packs->disk_count++] = disk;
     return disk;
@@ -142,7 +142,7 @@ struct pack *pack_ensure(struct disk *disk, uint32_t number)
     if (pack != NULL)
         return pack;
     pack = pack_insert(disk, number, PACK_UNVERIFIED);
-    pack->must_search = true;
+    pack->has_tail = pack->must_search = true;
     pack_doubt(pack, DOUBT_UNKNOWN);
     pack_want_sweep(pack);
     return pack;

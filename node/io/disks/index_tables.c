@@ -5,7 +5,8 @@
  *                           the stamp: inode, size, ctime (8 each), zero while it is in doubt
  *   ROW_DISK, disk       -> flags (1), next pack, the scrub's pack, offset and end (4 each), its
  *                           bytes done, start and last end (8 each), path
- *   ROW_OWNER            -> the owner in this node's DISK files (8) */
+ *   ROW_OWNER            -> the owner in this node's DISK files (8)
+ *   ROW_SERIAL, disk     -> see packs_serial.c (8); it outlives the disk's other rows */
 #include <stdlib.h>
 
 #include "io/disks/packs.h"
@@ -13,7 +14,7 @@
 
 enum { PACK_KEY_SIZE = 9, PACK_ROW_SIZE = 21, DISK_KEY_SIZE = 5, DISK_ROW_FIXED = 41 };
 enum { PACK_STAMP_SIZE = 24 }; /* earlier releases ignore it, and write rows without it */
-enum { PACK_HAS_TAIL = 1, PACK_HAS_LEFTOVERS = 2, PACK_MUST_SEARCH = 4 };
+enum { PACK_HAS_TAIL = 1, PACK_HAS_LEFTOVERS = 2, PACK_MUST_SEARCH = 4, PACK_HAD_TAIL = 8 };
 enum { DISK_DRAINS = 1, DISK_REPLACED = 2, DISK_MUST_LIST = 4 };
 
 static uint32_t get_u32(const uint8_t *at)
@@ -87,7 +88,8 @@ void pack_row(struct batch *rows, const struct pack *pack, bool frees)
         frees || pack->must_sweep || pack->tidying || pack->freed_count > 0 || pack->tickets > 0;
     value[0] = (uint8_t)((pack->state != PACK_STABLE ? PACK_HAS_TAIL : 0) |
                          (leftovers ? PACK_HAS_LEFTOVERS : 0) |
-                         (pack->must_search ? PACK_MUST_SEARCH : 0));
+                         (pack->must_search ? PACK_MUST_SEARCH : 0) |
+                         (pack->has_tail ? PACK_HAD_TAIL : 0));
     put_big_endian(value + 1, 4, pack->bodies);
     put_big_endian(value + 5, 4, pack->bad);
     put_big_endian(value + 9, 4, pack->synced);
@@ -192,6 +194,7 @@ static int load_pack(void *arg, struct slice key, struct slice value)
     pack_count(pack, get_u32(at + 1), get_u32(at + 5), get_big_endian(at + 13, 8));
     pack->synced = pack->verify_from = get_u32(at + 9);
     pack->must_search = (at[0] & PACK_MUST_SEARCH) != 0;
+    pack->has_tail = (at[0] & (PACK_HAS_TAIL | PACK_HAD_TAIL)) != 0;
     load_stamp(pack, value);
     if (at[0] != 0 || pack->bodies == 0)
         pack_want_sweep(pack);

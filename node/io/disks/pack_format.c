@@ -91,3 +91,20 @@ int disk_label_decode(struct slice bytes, struct disk_label *ret)
     ret->number = (uint32_t)strtoul(id + 17, NULL, 16);
     return ret->owner != 0 && ret->number > 1 ? 0 : -EBADMSG;
 }
+
+void disk_serial_encode(uint8_t out[DISK_SERIAL_SIZE], uint64_t serial, uint64_t owner,
+                        uint32_t disk)
+{
+    put_big_endian(out, 8, serial);
+    put_big_endian(out + 8, 8, hash64_of_two(slice_of(out, 8), slice_str("serial"), owner ^ disk));
+}
+
+uint64_t disk_serial_decode(struct slice bytes, uint64_t owner, uint32_t disk)
+{
+    uint8_t expected[DISK_SERIAL_SIZE];
+    if (bytes.size < DISK_SERIAL_SIZE)
+        return 0;
+    uint64_t serial = get_big_endian(bytes.data, 8);
+    disk_serial_encode(expected, serial, owner, disk);
+    return memcmp(expected, bytes.data, sizeof expected) == 0 ? serial : 0;
+}

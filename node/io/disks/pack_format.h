@@ -1,4 +1,4 @@
-/* pack_format: the two formats on a disk of bodies: the header before each body, and the DISK file.
+/* pack_format: the formats on a disk of bodies: the header before each body, DISK and SERIAL.
  *
  * A body starts on a PACK_BLOCK boundary of its pack file, with this header, in big-endian order:
  *   "TSBY", version (2 bytes), key size (2), body size (4), body checksum (8), header checksum (8),
@@ -13,12 +13,14 @@
 #include "base/buf.h"
 
 enum {
+    DATA_DISK = 1, /* the number of the place below the data directory */
     PACK_BLOCK = 4096,
     PACK_SIZE_MAX = 1 << 30,
     PACK_BODY_MAX = 1100 << 10,
     PACK_HEADER_FIXED = 28,
     PACK_HEADER_MAX = PACK_HEADER_FIXED + TOYSTORE_KEY_SIZE_MAX,
     DISK_LABEL_MAX = 256,
+    DISK_SERIAL_SIZE = 16,
 };
 
 struct pack_header {
@@ -51,6 +53,12 @@ struct disk_label {
 void disk_label_encode(char out[DISK_LABEL_MAX], const struct disk_label *label);
 /* Decodes a disk's label. Returns 0, -EPROTO for a later format, or -EBADMSG. */
 int disk_label_decode(struct slice bytes, struct disk_label *ret);
+
+/* The SERIAL file: the number (8 bytes), and a checksum (8) that is seeded with the disk's id. */
+void disk_serial_encode(uint8_t out[DISK_SERIAL_SIZE], uint64_t serial, uint64_t owner,
+                        uint32_t disk);
+/* Returns the number, or 0 if the bytes are corrupt or belong to another disk. */
+uint64_t disk_serial_decode(struct slice bytes, uint64_t owner, uint32_t disk);
 
 static inline void put_big_endian(uint8_t *at, size_t size, uint64_t value)
 {

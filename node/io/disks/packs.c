@@ -51,6 +51,9 @@ void request_finish(struct request *request, int status)
     struct core_event event = {
         .type = EVENT_BODY, .resume = request->resume, .status = status, .ticket = request->ticket};
     request_detach(request);
+    if (status == -ENODATA && request->kind == BODY_LOAD &&
+        (request->flags & BODY_BACKGROUND) != 0 && packs_search_runs(packs))
+        event.status = -EBUSY; /* or the node that asks would report the body as lost */
     if (status == 0 && request->kind == BODY_LOAD)
         event.bytes = request->body;
     if (packs->state != PACKS_CLOSED && request->done != NULL)
@@ -62,14 +65,39 @@ void request_finish(struct request *request, int status)
     free(request);
 }
 
+bool packs_search_runs(const struct packs *packs)
+{
+    for (size_t i = 0; i < packs->disk_count && packs->state == PACKS_ACTIVE; i++)
+        if (packs->disks[i]->tidy_error == 0 && disk_must_search(packs->disks[i]))
+            return true;
+    return false;
+}
+
+/* Answers the requests for the list of missing bodies. A body that a search is about to find must
+ * not be fetched, or reported as lost. */
+static void answer_listings(struct packs *packs)
+{
+    while (!list_empty(&packs->listings) && !packs_search_runs(packs)) {
+        struct request *request = container_of(packs->listings.next, struct request, link);
+        list_remove(&request->link);
+        struct index_page page = {.limit = request->limit};
+        struct core_event event = {.resume = request->resume};
+        event.status = missing_page(packs, blob_slice(request->key), &page);
+        blob_unref(&request->key);
+        free(request);
+        index_page_to_event(&page, &event);
+        packs->host.answer(packs->host.arg, &event);
+        index_page_free(&page);
+    }
+}
+
 static void list_missing(struct packs *packs, const struct action *action)
 {
-    struct index_page page = {.limit = action->limit};
-    struct core_event event = {.resume = action->resume};
-    event.status = missing_page(packs, blob_slice(action->key), &page);
-    index_page_to_event(&page, &event);
-    packs->host.answer(packs->host.arg, &event);
-    index_page_free(&page);
+    struct request *request = request_new(packs, BODY_LIST_MISSING, blob_slice(action->key), 0);
+    request->resume = action->resume;
+    request->limit = action->limit;
+    list_push_back(&packs->listings, &request->link);
+    answer_listings(packs);
 }
 
 static void packs_request(struct bodies *bodies, const struct action *action)
@@ -130,6 +158,7 @@ void disk_advance(struct disk *disk)
     tidy_advance(disk);
     if (disk->packs->state != PACKS_ACTIVE)
         return;
+    serial_advance(disk);
     revalidation_advance(disk);
     scrub_advance(disk);
     drain_advance(disk);
@@ -140,6 +169,23 @@ static void advance_all(struct packs *packs)
 {
     for (size_t i = 0; i < packs->disk_count; i++)
         disk_advance(packs->disks[i]);
+}
+
+void packs_resume_after_search(struct packs *packs)
+{
+    rollback_advance(packs);
+    for (size_t i = 0; i < packs->disk_count && packs->rollback.state == ROLLBACK_NONE; i++)
+        tidy_release(packs->disks[i]);
+    answer_listings(packs);
+}
+
+void packs_set_standing(struct bodies *bodies, enum index_standing standing)
+{
+    struct packs *packs = packs_of(bodies);
+    if (standing == packs->standing)
+        return;
+    packs->standing = standing;
+    rollback_advance(packs);
 }
 
 void packs_allow(struct bodies *bodies, node_id id, uint64_t reserve)
@@ -154,6 +200,7 @@ void packs_allow(struct bodies *bodies, node_id id, uint64_t reserve)
     for (size_t i = 0; i < packs->disk_count; i++)
         if (packs->disks[i]->number == 0)
             disk_probe(packs->disks[i]);
+    rollback_advance(packs);
     advance_all(packs);
 }
 
@@ -184,8 +231,6 @@ static void disk_on_tick(struct disk *disk, uint64_t elapsed_ms)
     }
     if (lane_stuck_ms(disk->lanes[LANE_WRITE]) > STALLED_MS)
         stages_evade(disk);
-    while (!disk->packs->quarantine && !list_empty(&disk->quarantined))
-        pack_want_tidy(container_of(disk->quarantined.next, struct pack, untidy));
     revalidation_patrol(disk);
     scrub_on_tick(disk, elapsed_ms);
     disk_advance(disk);
@@ -207,21 +252,29 @@ void packs_tick(struct bodies *bodies, int64_t wall_s)
         return;
     if (packs->quarantine) /* only a start creates it */
         look_for_quarantine(packs);
+    packs_resume_after_search(packs);
     for (size_t i = 0; i < packs->disk_count; i++)
         disk_on_tick(packs->disks[i], elapsed_ms);
     stages_dispatch(packs);
+    answer_listings(packs);
     packs->host.reclaimed(packs->host.arg);
 }
 
 uint64_t packs_sync_begins(struct bodies *bodies)
 {
-    return packs_of(bodies)->generation++;
+    struct packs *packs = packs_of(bodies);
+    for (size_t i = 0; i < packs->disk_count && !packs->rollback.unsaved; i++)
+        packs->disks[i]->serial.syncing = packs->disks[i]->serial.committed;
+    return packs->generation++;
 }
 
 void packs_synced(struct bodies *bodies, uint64_t generation)
 {
-    packs_of(bodies)->durable = generation;
-    advance_all(packs_of(bodies));
+    struct packs *packs = packs_of(bodies);
+    packs->durable = generation;
+    for (size_t i = 0; i < packs->disk_count; i++)
+        packs->disks[i]->serial.durable = packs->disks[i]->serial.syncing;
+    advance_all(packs);
 }
 
 int packs_purged(struct bodies *bodies, uint64_t generation)
@@ -247,6 +300,16 @@ static bool is_flushing(const struct disk *disk)
     return false;
 }
 
+static void flush_serial(struct disk *disk)
+{
+    uint64_t deadline_ms = workers_now_ms() + FLUSH_STUCK_MS;
+    do {
+        disk->serial.next_sync_ms = 0;
+        serial_advance(disk);
+    } while (disk_runs(disk, WORK_SERIAL) && workers_wait(disk->packs->host.workers, deadline_ms) &&
+             workers_now_ms() < deadline_ms);
+}
+
 void packs_flush(struct bodies *bodies)
 {
     struct packs *packs = packs_of(bodies);
@@ -262,6 +325,7 @@ void packs_flush(struct bodies *bodies)
             workers_wait(packs->host.workers, workers_now_ms() + STALLED_MS);
         if (is_flushing(disk))
             disk_fail(disk, HEALTH_READ_ONLY, "it does not respond", 0);
+        flush_serial(disk);
     }
 }
 
@@ -276,6 +340,7 @@ void packs_close(struct bodies *bodies)
     struct packs *packs = packs_of(bodies);
     bool active = packs->state == PACKS_ACTIVE;
     packs->state = PACKS_CLOSED;
+    finish_all(&packs->listings);
     for (size_t i = 0; i < JOB_PRIORITIES; i++)
         finish_all(&packs->stages[i]);
     for (size_t i = 0; i < packs->disk_count; i++) {
@@ -422,6 +487,8 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
     packs->opened_ms = packs->ticked_ms = workers_now_ms();
     packs->wall_s = time(NULL);
     packs->generation = 1;
+    packs->was_repaired = options->repaired;
+    list_init(&packs->listings);
     prng_seed(&packs->prng, options->random_seed);
     for (size_t i = 0; i < JOB_PRIORITIES; i++)
         list_init(&packs->stages[i]);
@@ -430,6 +497,8 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
     int status = tables_load(packs);
     if (status == 0 && options->repaired)
         status = index_rebuild(packs);
+    if (status == 0)
+        status = rollback_load(packs);
     if (status < 0) {
         snprintf(error, error_size, "--data %s: the index of chunks cannot be read: %s",
                  options->data, strerror(-status));

@@ -3,6 +3,7 @@
  *
  * Invariants:
  * - A range is punched only when a durable index has no body in it, and no ticket names it.
+ * - Nothing is freed on the word of an index that may be older than the disks; see pack_is_kept().
  * - A body counts as durable only below its pack's `synced`, or in a stable pack.
  * - A body is confirmed only if its pack's file has the stamp that the node left, or after a read.
  * - After a write error, a disk accepts a body only with an fsync, until one such fsync succeeds
@@ -21,7 +22,6 @@
 #include "io/disks/write_health.h"
 
 enum {
-    DATA_DISK = 1,           /* the number of the place below the data directory */
     GIVE_UP_PROBES = 600,    /* probe intervals after which an absent disk has failed */
     STALLED_MS = 1000,       /* a disk that takes longer for one job is not waited for */
     HUNG_MS = 30000,         /* and after this time it is absent */
@@ -102,7 +102,8 @@ struct pack {
     uint32_t flush_upto;           /* `written` when the last flush began */
     uint32_t verify_from;
     bool lost_writes; /* since the node started, writes from `synced` on may have been lost */
-    bool is_own;      /* created since the node started, so a repair has orphaned nothing in it */
+    bool is_own;      /* this process has created the file, so the index knows all of it */
+    bool has_tail;    /* the index does not know where it ends, and it has not been swept since */
     bool must_search; /* its gaps may hold bodies that the index has lost */
     bool must_sweep;  /* its gaps may hold data that `freed` does not list */
     bool tidying;     /* a chore runs on it */
@@ -145,7 +146,25 @@ struct drain {
     bool is_implied; /* by dropping the --disk option, so it ends if the option returns */
 };
 
-enum disk_lane { LANE_READ, LANE_WRITE, LANE_SYNC, LANE_CHORE, DISK_LANES };
+/* The stages of a disk's serial number, from the index to the disk's file; see packs_serial.c. */
+struct disk_serial {
+    uint64_t committed, syncing, durable; /* in the index */
+    uint64_t written, synced;             /* in the file; 0: it is missing */
+    uint64_t next_sync_ms, retry_ms;
+    bool has_grown; /* since the disk came online */
+};
+
+/* See packs_rollback.c. These numbers are stored. */
+enum rollback_state {
+    ROLLBACK_NONE,
+    ROLLBACK_POSSIBLE,
+    ROLLBACK_PROVEN,
+    ROLLBACK_RECOVERING,
+    ROLLBACK_UNRESOLVED,
+    ROLLBACK_ENDING
+};
+
+enum disk_lane { LANE_READ, LANE_WRITE, LANE_SYNC, LANE_CHORE, LANE_SERIAL, DISK_LANES };
 
 /* What a disk can do now, from worst to best. disk_state() derives the reported state from it. */
 enum disk_health {
@@ -170,7 +189,8 @@ enum disk_work {
     WORK_TIDY,         /* a chore of packs_tidy.c */
     WORK_PATROL,       /* compares stamps */
     WORK_REVALIDATION, /* stamps or reads a pack that is in doubt */
-    WORK_SCRUB
+    WORK_SCRUB,
+    WORK_SERIAL /* writes the file SERIAL */
 };
 
 struct disk {
@@ -206,8 +226,8 @@ struct disk {
     size_t pack_count, pack_capacity;
     uint32_t next_pack;
     struct pack *open;
-    struct list unstable, untidy, quarantined; /* packs; the last ones wait for aside-DATE to go */
-    struct list doubted;                       /* packs, the latest first */
+    struct list unstable, untidy, kept; /* packs; for the last ones see pack_is_kept() */
+    struct list doubted;                /* packs, the latest first */
     uint64_t bodies, bad, bytes, corrupt, outdated;
     uint64_t revalidated_bytes; /* since the node started */
     struct {
@@ -216,6 +236,7 @@ struct disk {
     } patrol;
     struct scrub scrub;
     struct drain drain;
+    struct disk_serial serial;
 };
 
 static inline bool disk_is_online(const struct disk *disk)
@@ -243,6 +264,7 @@ struct request {
     struct blob *key, *body; /* `body` holds `bytes` */
     struct slice bytes;
     struct pack_range part; /* of the body, for a load; size 0: all of it, verified */
+    size_t limit;           /* of a list */
     struct resume resume;
     void (*done)(struct request *request, int status); /* NULL: the core is answered */
     struct request **job_link; /* where its job points to it; see request_detach() */
@@ -268,6 +290,14 @@ struct packs {
     struct disk_label label; /* of this node's disks, without a number */
     bool quarantine;         /* aside-DATE exists */
     bool history_is_off;     /* as of the last BODY_DRAIN, so drains have no snapshots to spare */
+    bool was_repaired;       /* at this start */
+    enum index_standing standing;
+    struct {
+        enum rollback_state state;
+        bool unsaved;     /* the state, or a disk's serial */
+        bool has_found;   /* an unknown body, in a pack that `has_tail` */
+        bool is_reported; /* by a member, to this process */
+    } rollback;
     struct mount_notes mounts;
     struct prng prng;
     uint32_t probe_interval_ms;
@@ -275,13 +305,20 @@ struct packs {
     uint64_t reserve, opened_ms, ticked_ms;
     uint64_t generation, durable; /* of the next sync of the store, and of the last finished one */
     uint64_t missing;             /* rows in the list of missing bodies */
-    uint64_t scrubbed, replaced, last_ticket;
-    struct map tickets; /* ticket -> struct staged */
+    uint64_t scrubbed, replaced, adopted, last_ticket;
+    struct map tickets;   /* ticket -> struct staged */
+    struct list listings; /* requests BODY_LIST_MISSING that wait for a search */
     struct list stages[JOB_PRIORITIES];
     size_t stage_count[JOB_PRIORITIES];
     int refusal; /* why the node must not start */
     char refusal_text[700];
 };
+
+/* Whether the index may be old, and may still get the heads of bodies that it does not know. */
+static inline bool rollback_is_open(const struct packs *packs)
+{
+    return packs->rollback.state != ROLLBACK_NONE && packs->rollback.state != ROLLBACK_ENDING;
+}
 
 /* ---- packs.c ---- */
 
@@ -295,6 +332,10 @@ void request_finish(struct request *request, int status);
 void request_detach(struct request *request);
 /* Starts the disk's next background work: fsyncs, freeing of space, scrub and drain. */
 void disk_advance(struct disk *disk);
+/* Whether a search of the disks is running, which may find bodies that are listed as missing. */
+bool packs_search_runs(const struct packs *packs);
+/* Starts what has waited for the end of such a search, if it has ended. */
+void packs_resume_after_search(struct packs *packs);
 
 /* ---- packs_report.c ---- */
 
@@ -359,6 +400,9 @@ struct index_update {
     struct map latest; /* key -> struct place */
 };
 
+/* Read and write a row of `kind` that maps the key to a place. PLACE_NONE stands for no row. */
+int place_read(struct packs *packs, uint8_t kind, struct slice key, struct place *ret);
+void place_row(struct batch *rows, uint8_t kind, struct slice key, const struct place *place);
 int body_find(struct packs *packs, struct slice key, struct place *ret);
 int update_find(struct index_update *update, struct slice key, struct place *ret);
 void update_set(struct index_update *update, struct slice key, const struct place *before,
@@ -377,7 +421,17 @@ int missing_page(struct packs *packs, struct slice after, struct index_page *pag
 
 /* ---- index_tables.c ---- */
 
-enum index_row { ROW_PLACE = 0x10, ROW_MISSING, ROW_LOCATION, ROW_PACK, ROW_DISK, ROW_OWNER };
+enum index_row {
+    ROW_PLACE = 0x10,
+    ROW_MISSING,
+    ROW_LOCATION,
+    ROW_PACK,
+    ROW_DISK,
+    ROW_OWNER,
+    ROW_SERIAL,
+    ROW_ROLLBACK,
+    ROW_UNKNOWN
+};
 
 int tables_load(struct packs *packs);
 /* Returns the disk with this number. If its row is lost, adds the disk, without a path. */
@@ -395,6 +449,33 @@ void disk_forget(struct disk *disk);
 /* ---- index_rebuild.c ---- */
 
 int index_rebuild(struct packs *packs);
+
+/* ---- packs_serial.c ---- */
+
+/* Compares the index with a disk that has come online. `on_disk` is its serial, or 0. */
+void serial_compare(struct disk *disk, uint64_t on_disk, bool has_packs);
+void serial_row(struct batch *rows, const struct disk *disk, uint64_t serial);
+/* A commit that adds bodies to the disk stores serial_next(), and on success calls the second. */
+uint64_t serial_next(const struct disk *disk);
+void serial_committed(struct disk *disk);
+/* Copies the last durable serial to the disk, if that is due. */
+void serial_advance(struct disk *disk);
+
+/* ---- packs_rollback.c ---- */
+
+int rollback_load(struct packs *packs); /* after tables_load() */
+void rollback_row(struct batch *rows, const struct packs *packs);
+/* Writes the state and all serials to the index. rollback_advance() repeats a failed write. */
+void rollback_save(struct packs *packs);
+/* Stops the freeing of space in older packs, and has them searched. ROLLBACK_POSSIBLE replaces no
+ * other open state. */
+void rollback_suspect(struct packs *packs, enum rollback_state state);
+void rollback_advance(struct packs *packs);
+bool rollback_awaits_decision(const struct packs *packs);
+/* Notes a body that is kept at `place`, although the index does not locate it there. */
+void unknown_add(struct index_update *update, struct slice key, const struct place *place);
+/* Returns the place of such a body and removes the note, or returns PLACE_MISSING. */
+struct place unknown_take(struct index_update *update, struct slice key);
 
 /* ---- disk_probe.c ---- */
 
@@ -505,9 +586,16 @@ void sync_advance(struct disk *disk);
 void pack_free_range(struct pack *pack, struct pack_range range);
 void pack_want_sweep(struct pack *pack);
 void pack_want_tidy(struct pack *pack);
+/* Whether the pack must be neither swept nor unlinked, since the index may lack bodies in it. */
+bool pack_is_kept(const struct pack *pack);
+/* Queues the disk's packs that need not be kept any more. */
+void tidy_release(struct disk *disk);
+/* Whether an online disk has yet to be listed, or has packs to search. */
+bool disk_must_search(const struct disk *disk);
 void tidy_advance(struct disk *disk);
 /* Checks whether the bodies freed before the sync `generation` are erased from this disk. Returns 0
- * if so, -EAGAIN if not yet, or -EIO if the disk is offline or fails to erase them. */
+ * if so, -EAGAIN if not yet, -EINPROGRESS while packs are kept because the index may be old, or
+ * -EIO if the disk is offline or fails to erase them. */
 int disk_purged(const struct disk *disk, uint64_t generation);
 
 /* ---- packs_scrub.c, packs_drain.c ---- */

@@ -71,6 +71,10 @@ void drain_problem(const struct disk *disk, char *text, size_t size)
     else if (disk->bad > 0 && disk->bad == disk->bodies)
         snprintf(text, size, "%llu chunks are unreadable, and must come from other nodes",
                  (unsigned long long)disk->bad);
+    else if (disk->bodies == 0 && !list_empty(&disk->kept))
+        snprintf(text, size,
+                 "it may have chunks that the database lacks; first resolve the other warnings of "
+                 "toystore status");
 }
 
 /* ---- one body ---- */
@@ -137,7 +141,7 @@ static bool is_empty(const struct disk *disk)
     if (!disk_is_online(disk))
         return moves_are_durable(disk);
     return disk->tickets == 0 && !disk_runs(disk, WORK_TIDY) && list_empty(&disk->untidy) &&
-           list_empty(&disk->unstable);
+           list_empty(&disk->unstable) && list_empty(&disk->kept) && !disk->must_list;
 }
 
 static void moves_begin(struct disk *disk)

@@ -67,6 +67,9 @@ void packs_report(struct bodies *bodies, struct body_report *ret)
     struct packs *packs = container_of(bodies, struct packs, bodies);
     ret->missing = packs->missing;
     ret->scrubbed = packs->scrubbed;
+    ret->adopted = packs->adopted;
+    ret->scrub_asked = packs_search_runs(packs);
+    ret->keeps_unknown = rollback_awaits_decision(packs);
     for (size_t i = 0; i < packs->disk_count; i++) {
         struct disk *disk = packs->disks[i];
         if (!disk_is_online(disk) && disk_state(disk) != DISK_DRAINING)

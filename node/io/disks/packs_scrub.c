@@ -43,6 +43,8 @@ void scrub_ask(struct disk *disk)
         return;
     pass_begin(disk);
     disk->scrub.asked = true;
+    disk->must_list = true; /* an unknown pack may have the missing bodies */
+    tidy_advance(disk);
     scrub_advance(disk);
 }
 

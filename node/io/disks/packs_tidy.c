@@ -3,8 +3,8 @@
  * A freed range is punched once its commit is durable, and an empty pack is unlinked. The list of
  * ranges is in memory only. Where it is lost, by a crash or an absent disk, the pack's row says so,
  * and the pack is swept: all its gaps between indexed bodies are punched. Before that, the gaps of
- * a pack that the index may have forgotten are searched for missing bodies. While aside-DATE
- * exists, older packs are neither swept nor unlinked. */
+ * a pack that the index may have forgotten are searched for missing bodies. A pack in which
+ * the index may lack needed bodies is neither swept nor unlinked; see pack_is_kept(). */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -65,6 +65,37 @@ void pack_free_range(struct pack *pack, struct pack_range range)
     packs->host.want_sync(packs->host.arg);
 }
 
+bool pack_is_kept(const struct pack *pack)
+{
+    const struct packs *packs = pack->disk->packs;
+    if (pack->is_own)
+        return false;
+    /* A disk's serial may lag by a second, so only the members can tell a very recent image from
+     * a power cut. */
+    return packs->quarantine || packs->rollback.state != ROLLBACK_NONE ||
+           (pack->has_tail && packs->standing == INDEX_UNCONFIRMED);
+}
+
+void tidy_release(struct disk *disk)
+{
+    LIST_EACH(link, &disk->kept)
+    {
+        struct pack *pack = container_of(link, struct pack, untidy);
+        if (!pack_is_kept(pack))
+            pack_want_sweep(pack); /* which waits until the end of a rollback is durable */
+    }
+}
+
+bool disk_must_search(const struct disk *disk)
+{
+    if (!disk_is_online(disk))
+        return false;
+    LIST_EACH(link, &disk->untidy)
+    if (container_of(link, struct pack, untidy)->must_search)
+        return true;
+    return disk->must_list;
+}
+
 /* ---- on the thread ---- */
 
 static void found_body(void *arg, uint32_t offset, const struct pack_header *header)
@@ -117,16 +148,39 @@ static void chore_run(struct job *job)
 
 /* ---- results ---- */
 
-static int adopt_body(struct disk *disk, struct finding *finding)
+/* Whether a drain that an old index does not know may have moved the body from `known` to `found`.
+ */
+static bool may_have_moved(struct packs *packs, const struct place *known,
+                           const struct place *found)
 {
-    struct index_update update = {.packs = disk->packs};
+    struct disk *disk = disk_by_number(packs, known->disk);
+    const struct pack *pack = pack_find(disk, known->pack);
+    if (!rollback_is_open(packs) || known->disk == found->disk || known->size != found->size)
+        return false;
+    return !disk_is_online(disk) || pack == NULL || !pack->is_compared || pack->doubt != DOUBT_NONE;
+}
+
+static int adopt_body(struct pack *pack, struct finding *finding)
+{
+    struct packs *packs = pack->disk->packs;
+    struct index_update update = {.packs = packs};
+    struct slice key = blob_slice(finding->key);
     struct place before;
-    int status = body_find(disk->packs, blob_slice(finding->key), &before);
-    if (status < 0 || (before.state != PLACE_MISSING && before.state != PLACE_BAD))
+    int status = body_find(packs, key, &before);
+    finding->place.disk = pack->disk->number;
+    if (status < 0 || (before.state == PLACE_NONE && !rollback_is_open(packs)) ||
+        (before.state == PLACE_GOOD && !may_have_moved(packs, &before, &finding->place)))
         return status;
-    finding->place.disk = disk->number;
-    update_set(&update, blob_slice(finding->key), &before, &finding->place);
-    return update_commit(&update, 0, NULL, 0);
+    if (before.state == PLACE_NONE) {
+        unknown_add(&update, key, &finding->place);
+        packs->rollback.has_found = packs->rollback.has_found || pack->has_tail;
+    } else {
+        update_set(&update, key, &before, &finding->place);
+    }
+    status = update_commit(&update, 0, NULL, 0);
+    packs->adopted += status == 0 && before.state == PLACE_MISSING;
+    packs->scrubbed++;
+    return status;
 }
 
 /* Adds what a chore found on the disk to the index: bodies that were missing or bad, and unknown
@@ -138,7 +192,7 @@ static int take_findings(struct chore *chore, int status)
         struct finding finding;
         memcpy(&finding, findings.data + at, sizeof finding);
         if (status == 0 && finding.key != NULL)
-            status = adopt_body(chore->disk, &finding);
+            status = adopt_body(chore->pack, &finding);
         else if (status == 0 && pack_find(chore->disk, finding.place.pack) == NULL)
             pack_save(pack_ensure(chore->disk, finding.place.pack));
         blob_unref(&finding.key);
@@ -167,6 +221,7 @@ static void chore_end(struct chore *chore, int status)
     }
     disk->packs->host.reclaimed(disk->packs->host.arg);
     disk_advance(disk);
+    packs_resume_after_search(disk->packs);
 }
 
 static void chore_on_done(struct job *job)
@@ -268,6 +323,7 @@ static void gaps_begin(struct pack *pack, enum chore_kind kind)
         if (kind == CHORE_UNLINK)
             pack_set_state(pack, PACK_STABLE);
         pack->must_sweep = pack->must_sweep && kind == CHORE_SEARCH;
+        pack->has_tail = pack->has_tail && kind == CHORE_SEARCH;
         pack->freed_count = 0;
         disk->tidy_generation = 0;
         chore_begin(disk, pack, kind, &gaps);
@@ -293,15 +349,19 @@ static void tidy_pack(struct pack *pack)
 {
     struct disk *disk = pack->disk;
     const struct packs *packs = disk->packs;
-    bool quarantined = packs->quarantine && !pack->is_own;
+    if (packs->rollback.state != ROLLBACK_NONE && !pack->is_own && pack->freed_count > 0) {
+        pack->freed_count = 0; /* a newer index may need even the bodies that this one frees */
+        pack_want_sweep(pack);
+    }
+    bool is_kept = pack_is_kept(pack);
     bool idle =
         pack->tickets == 0 && pack->writes == 0 && pack->jobs == 0 && list_empty(&pack->waiting);
     bool all_durable =
         pack->sweep_generation <= packs->durable &&
         (pack->freed_count == 0 || pack->freed[pack->freed_count - 1].generation <= packs->durable);
     bool gaps_known = idle && pack->state == PACK_STABLE && pack->freed_count == 0;
-    pack->must_search = pack->must_search && packs->missing > 0;
-    if (pack->bodies == 0 && idle && all_durable && !pack->must_search && !quarantined) {
+    pack->must_search = pack->must_search && (packs->missing > 0 || rollback_is_open(packs));
+    if (pack->bodies == 0 && idle && all_durable && !pack->must_search && !is_kept) {
         gaps_begin(pack, CHORE_UNLINK);
     } else if (pack->freed_count > 0) {
         if (pack->freed[0].generation <= packs->durable)
@@ -309,9 +369,9 @@ static void tidy_pack(struct pack *pack)
     } else if (pack->must_search) {
         if (gaps_known)
             gaps_begin(pack, CHORE_SEARCH);
-    } else if (quarantined && (pack->must_sweep || pack->bodies == 0)) {
+    } else if (is_kept && (pack->must_sweep || pack->bodies == 0)) {
         list_remove(&pack->untidy);
-        list_push_back(&disk->quarantined, &pack->untidy);
+        list_push_back(&disk->kept, &pack->untidy);
     } else if (pack->must_sweep) {
         if (gaps_known && all_durable)
             gaps_begin(pack, CHORE_PUNCH);
@@ -350,5 +410,6 @@ int disk_purged(const struct disk *disk, uint64_t generation)
             (pack->freed_count > 0 && pack->freed[0].generation <= generation))
             return !disk_is_online(disk) || (disk->paused && disk->tidy_error < 0) ? -EIO : -EAGAIN;
     }
-    return 0;
+    /* The purge itself reports aside-DATE. */
+    return list_empty(&disk->kept) || disk->packs->quarantine ? 0 : -EINPROGRESS;
 }

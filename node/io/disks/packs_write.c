@@ -88,11 +88,13 @@ static int check_space(struct write_job *write)
 
 static int write_body(struct write_job *write)
 {
-    int status = check_space(write);
     write->refused = true;
+    write->watch.before = pack_stamp_at(&write->name);
+    if (write->file->fd < 0 && write->watch.before.inode != 0)
+        return -EEXIST; /* also on a full disk, so that the file is searched */
+    int status = check_space(write);
     if (status < 0)
         return status;
-    write->watch.before = pack_stamp_at(&write->name);
     if (!pack_stamp_continues(&write->watch.known, &write->watch.before))
         return -EIDRM; /* the name no longer leads to the file that is open */
     if (write->file->fd < 0) {
@@ -149,8 +151,7 @@ static void write_failed(struct write_job *write, int status)
     struct disk *disk = pack->disk;
     bool is_replaced = status == -EIDRM;
     if (status == -EEXIST) { /* the index has lost this pack, so it is not ours to write */
-        pack->is_own = false;
-        pack->must_search = true;
+        pack->has_tail = pack->must_search = true;
         pack_distrust(pack);
     } else if (is_replaced) {
         pack_doubt(pack, DOUBT_REPLACED);
@@ -177,8 +178,11 @@ static void write_end(struct write_job *write)
         disk->space = write->space;
     disk->cannot_punch = disk->cannot_punch || write->cannot_punch;
     disk->writes_slowly = write->took_ms > INLINE_SLOW_MS;
-    if (!write->refused)
+    if (!write->refused) {
+        pack->is_own = true;
+        pack->has_tail = pack->must_search = false;
         pack_changed(pack, &write->watch);
+    }
     if (write->status == 0) {
         if (pack->written == pack->synced)
             pack->unsynced_since_ms = workers_now_ms();
@@ -218,7 +222,8 @@ static void write_on_done(struct job *job)
 
 /* Returns the disk's open pack, first starting a new one if there is none or `span` more bytes do
  * not fit. A new pack's row is written before its file, so that a crash leaves no pack that the
- * next start does not know. */
+ * next start does not know. An index that is old may give out the number of an existing file, so
+ * the pack counts as unknown until a write has created it. */
 static struct pack *pack_for(struct disk *disk, uint32_t span)
 {
     uint32_t size_max = disk->cannot_punch ? SMALL_PACK_SIZE : PACK_SIZE_MAX;
@@ -226,7 +231,7 @@ static struct pack *pack_for(struct disk *disk, uint32_t span)
         pack_seal(disk->open);
     if (disk->open == NULL) {
         disk->open = pack_insert(disk, disk->next_pack, PACK_OPEN);
-        disk->open->is_own = true;
+        disk->open->has_tail = disk->open->must_search = true;
         pack_trust(disk->open);
         disk->open->file = shared_fd_new(-1, "");
         disk_save(disk);
@@ -427,6 +432,14 @@ void stages_evade(struct disk *disk)
 
 /* ---- commits ---- */
 
+/* A recovery may take a deletion back, and the body then is still in its pack. */
+static void note_kept_body(struct index_update *update, struct slice key, const struct place *place)
+{
+    if (rollback_is_open(update->packs) && place->state == PLACE_GOOD &&
+        !pack_ensure(disk_by_number(update->packs, place->disk), place->pack)->is_own)
+        unknown_add(update, key, place);
+}
+
 static int apply_change(struct index_update *update, const struct body_change *change, int status)
 {
     struct slice key = blob_slice(change->key);
@@ -443,6 +456,10 @@ static int apply_change(struct index_update *update, const struct body_change *c
         after = ticket_take(update->packs, change->ticket);
     else if (before.state == after.state || (change->kind == BODY_WANT && place_located(&before)))
         return 0;
+    else if (change->kind == BODY_WANT)
+        after = unknown_take(update, key);
+    else if (change->kind == BODY_REMOVE)
+        note_kept_body(update, key, &before);
     if (before.state == PLACE_BAD && after.state == PLACE_GOOD &&
         ++update->packs->replaced <= CORRUPT_LINES_MAX)
         packs_log(update->packs, 2, "the damaged copy of \"%.*s\" is replaced",

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "core/members/identity.h"
+#include "core/repair/index_standing.h"
 #include "io/disks/bodies.h"
 #include "io/store/ledger.h"
 #include "io/store/stores.h"
@@ -105,6 +106,7 @@ static void tick_on_timer(uv_timer_t *timer)
                    "--disk is not used yet: chunks stay in %s until all members have been "
                    "upgraded to protocol version %d",
                    ledger->data, BODIES_PROTOCOL);
+    packs_set_standing(ledger->bodies.packs, index_standing(driver->core));
     packs_tick(ledger->bodies.packs, time(NULL));
 }
 
@@ -301,7 +303,8 @@ void ledger_bodies_report(struct ledger *ledger, struct core_event *event,
     struct ledger_bodies *bodies = &ledger->bodies;
     if (bodies->store == NULL)
         return;
-    allow_packs(ledger, false);
+    if (allow_packs(ledger, false))
+        packs_set_standing(bodies->packs, index_standing(ledger->driver->core));
     bodies->store->ops->report(bodies->store, report);
     ledger_device_report(ledger, event, report);
     event->bodies = report;

@@ -14,6 +14,8 @@ disk_tests = [
   'disk_lost_file',
   'disk_rot',
   'leave_absent_disk',
+  'older_data_directories',
+  'older_data_directory',
   'outdated_disk',
   'lost_in_snapshot',
   'power_loss',

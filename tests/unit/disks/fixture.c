@@ -54,7 +54,8 @@ int set_up(void **state)
     snprintf(directory, sizeof directory, "%s/toystore-disks.XXXXXX", tmp != NULL ? tmp : "/tmp");
     if (mkdtemp(directory) == NULL || mkdir(path_of("data"), 0700) < 0)
         return -1;
-    fixture = (struct fixture){.probe_interval_ms = 1000, .node_id = 77, .wall_s = 1800000000};
+    fixture = (struct fixture){
+        .probe_interval_ms = 1000, .node_id = 77, .wall_s = 1800000000, .standing = INDEX_ALONE};
     setenv("FAULTS_DIRECTORY", directory, 1);
     return setenv("FAULTS_FILE", path_of("fault"), 1);
 }
@@ -150,6 +151,7 @@ void start(const char *disks)
 {
     if (open_packs(disks) < 0)
         fail_msg("%s", fixture.error);
+    packs_set_standing(fixture.bodies, fixture.standing);
     packs_allow(fixture.bodies, fixture.node_id, fixture.reserve);
     settle();
 }

@@ -21,6 +21,7 @@ struct fixture {
     uint64_t node_id, reserve;
     int64_t wall_s;
     bool repaired;
+    enum index_standing standing; /* for start() */
     char error[800];
 };
 extern struct fixture fixture;

@@ -1,7 +1,7 @@
 disks_fixture = static_library('disks_fixture', 'fixture.c', include_directories: include,
                                dependencies: [cmocka, uv, rocksdb])
 # faults.c is linked in, so that a test can make the calls on one disk fail.
-foreach name : ['bodies', 'disks', 'outdated', 'sharing']
+foreach name : ['bodies', 'disks', 'outdated', 'rollback', 'sharing']
   test(name, executable('test_' + name, 'test_' + name + '.c', link_whole: [disks_fixture, faults_lib],
                         include_directories: include, link_with: io_lib,
                         dependencies: [cmocka, uv, rocksdb, cc.find_library('dl', required: false)]),

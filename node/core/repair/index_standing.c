@@ -1,0 +1,50 @@
+/* index_standing: see index_standing.h. */
+#include "core/repair/index_standing.h"
+
+#include "core/core.h"
+#include "core/members/members.h"
+#include "core/members/progress.h"
+#include "core/view/view.h"
+
+static bool is_recovering(const struct core *core)
+{
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        if (view_mute(core, i))
+            return true;
+    return false;
+}
+
+static bool has_all_heads(const struct core *core)
+{
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        if (layout_owns(view_newest(core), i, core->id) && !view_holds(core, i))
+            return false;
+    return true;
+}
+
+static bool all_have_answered(const struct core *core, const struct layout *layout)
+{
+    for (size_t i = 0; i < layout->member_count; i++) {
+        node_id id = layout->members[i].id;
+        if (id != core->id && !layout->members[i].gone && !gone_is(core, id) &&
+            !progress_is_compared(core, id))
+            return false;
+    }
+    return true;
+}
+
+enum index_standing index_standing(const struct core *core)
+{
+    if (!core->started || view_newest(core) == NULL)
+        return INDEX_UNCONFIRMED;
+    if (is_recovering(core))
+        return progress_is_behind(core) ? INDEX_SET_BACK : INDEX_UNCONFIRMED;
+    /* A node outside the ring gets no heads back, but may have had bodies to hand over. */
+    if (!core_is_replicated(core) || layout_find(view_newest(core), core->id) == NULL)
+        return INDEX_ALONE;
+    if (progress_is_behind(core))
+        return has_all_heads(core) ? INDEX_RECOVERED : INDEX_UNCONFIRMED;
+    return all_have_answered(core, view_oldest(core)) && all_have_answered(core, view_newest(core))
+               ? INDEX_CONFIRMED
+               : INDEX_UNCONFIRMED;
+}

@@ -1,0 +1,13 @@
+/* index_standing: what the other members know about the age of this node's data directory. The body
+ * store needs that before it frees anything that its index does not know (PROTOCOL 8). */
+#ifndef TOYSTORE_CORE_REPAIR_INDEX_STANDING_H
+#define TOYSTORE_CORE_REPAIR_INDEX_STANDING_H
+
+#include "core/state/body_types.h"
+
+struct core;
+
+/* For drivers; the core does not change. Its cost grows with the number of partitions. */
+enum index_standing index_standing(const struct core *core);
+
+#endif

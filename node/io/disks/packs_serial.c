@@ -1,0 +1,156 @@
+/* packs_serial: lets a disk show that the index is older than the disk's contents.
+ *
+ * The index has a serial number for each disk, which grows in every commit that adds a body to that
+ * disk. Once the commit is durable, the number is copied to the disk's file SERIAL. A crash can
+ * therefore leave the file behind the index, but never ahead of it. A file that is ahead proves
+ * that the data directory was rolled back; see packs_rollback.c.
+ *
+ * The file is written after each sync of the store, and fsynced at most every SERIAL_SYNC_MS. */
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "io/disks/disk_check.h"
+#include "io/disks/packs.h"
+#include "io/store/stores.h"
+
+enum {
+    SERIAL_SYNC_MS = 1000,
+    SERIAL_KEY_SIZE = 5,
+    EMPTY_SERIAL = 1, /* of a disk that has had no body; every index has reached it */
+    /* The first step of each process. Another copy of the data directory may have counted a little
+     * beyond the file, and must still find the file ahead after this process has added a body. */
+    FIRST_STEP = 1 << 24
+};
+
+struct serial_job {
+    struct job job;
+    struct disk *disk;
+    struct shared_fd *dir;
+    uint64_t serial;
+    uint8_t bytes[DISK_SERIAL_SIZE];
+    bool syncs, is_new;
+    int status;
+};
+
+/* ---- in the index ---- */
+
+static struct slice serial_key(uint8_t out[SERIAL_KEY_SIZE], const struct disk *disk)
+{
+    out[0] = ROW_SERIAL;
+    put_big_endian(out + 1, 4, disk->number);
+    return slice_of(out, SERIAL_KEY_SIZE);
+}
+
+void serial_row(struct batch *rows, const struct disk *disk, uint64_t serial)
+{
+    uint8_t key[SERIAL_KEY_SIZE], value[8];
+    put_big_endian(value, sizeof value, serial);
+    batch_put(rows, ROCKSDB_BODY_INDEX, serial_key(key, disk), slice_of(value, sizeof value));
+}
+
+uint64_t serial_next(const struct disk *disk)
+{
+    return disk->serial.committed + (disk->serial.has_grown ? 1 : FIRST_STEP);
+}
+
+void serial_committed(struct disk *disk)
+{
+    disk->serial.committed = serial_next(disk);
+    disk->serial.has_grown = true;
+}
+
+/* If the row is missing or unreadable, a disk that has had a body counts as ahead. */
+static uint64_t stored_serial(const struct disk *disk)
+{
+    uint8_t key[SERIAL_KEY_SIZE];
+    struct blob *value = NULL;
+    int status =
+        index_read(disk->packs->host.store, ROCKSDB_BODY_INDEX, serial_key(key, disk), &value);
+    uint64_t serial =
+        status == 0 && value->size >= 8 ? get_big_endian(value->data, 8) : EMPTY_SERIAL;
+    blob_unref(&value);
+    return serial;
+}
+
+void serial_compare(struct disk *disk, uint64_t on_disk, bool has_packs)
+{
+    struct disk_serial *serial = &disk->serial;
+    uint64_t in_index = max_u64(serial->committed, stored_serial(disk));
+    *serial = (struct disk_serial){
+        .committed = max_u64(in_index, on_disk), .written = on_disk, .synced = on_disk};
+    if (on_disk > in_index) {
+        packs_log(
+            disk->packs, 1,
+            "disk %s has newer chunks than the database knows: the data directory is an older "
+            "copy, or was repaired. The node keeps those chunks",
+            disk->path);
+        rollback_suspect(disk->packs, ROLLBACK_PROVEN);
+    } else if (on_disk == 0 && has_packs) {
+        serial_committed(disk);
+        rollback_suspect(disk->packs, ROLLBACK_POSSIBLE);
+    } else if (on_disk == 0) {
+        serial->syncing = serial->durable = EMPTY_SERIAL; /* written before the first crash */
+    }
+}
+
+/* ---- on the disk ---- */
+
+static void serial_run(struct job *job)
+{
+    struct serial_job *write = container_of(job, struct serial_job, job);
+    int fd = openat(write->dir->fd, SERIAL_FILE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        write->status = -errno;
+        return;
+    }
+    errno = ENOSPC; /* of a short write */
+    if (pwrite(fd, write->bytes, sizeof write->bytes, 0) != (ssize_t)sizeof write->bytes ||
+        (write->syncs && fdatasync(fd) < 0) || (write->is_new && fsync(write->dir->fd) < 0))
+        write->status = -errno;
+    close(fd);
+}
+
+static void serial_on_done(struct job *job)
+{
+    struct serial_job *write = container_of(job, struct serial_job, job);
+    struct disk *disk = write->disk;
+    disk_work_end(disk, WORK_SERIAL);
+    bool counts = !job->cancelled && write->dir == disk->dir;
+    if (counts && write->status < 0) {
+        disk->serial.retry_ms = workers_now_ms() + SERIAL_SYNC_MS;
+        disk_suspect(disk);
+    } else if (counts) {
+        disk->serial.written = write->serial;
+        disk->serial.synced = write->syncs ? write->serial : disk->serial.synced;
+    }
+    shared_fd_unref(disk, &write->dir);
+    free(write);
+    serial_advance(disk);
+}
+
+void serial_advance(struct disk *disk)
+{
+    struct disk_serial *serial = &disk->serial;
+    uint64_t now_ms = workers_now_ms();
+    if (disk->packs->state != PACKS_ACTIVE || !disk_is_online(disk) ||
+        disk_runs(disk, WORK_SERIAL) || now_ms < serial->retry_ms)
+        return;
+    if (!disk_is_configured(disk) && disk->pack_count == 0) /* a data directory without bodies */
+        return;
+    bool syncs = now_ms >= serial->next_sync_ms || serial->synced == 0;
+    if (serial->durable <= (syncs ? serial->synced : serial->written))
+        return;
+    struct serial_job *write = base_alloc(sizeof *write);
+    *write = (struct serial_job){.job = {.run = serial_run, .done = serial_on_done},
+                                 .disk = disk,
+                                 .dir = shared_fd_ref(disk->dir),
+                                 .serial = serial->durable,
+                                 .syncs = syncs,
+                                 .is_new = serial->synced == 0};
+    disk_serial_encode(write->bytes, write->serial, disk->packs->label.owner, disk->number);
+    if (syncs)
+        serial->next_sync_ms = now_ms + SERIAL_SYNC_MS;
+    disk_work_begin(disk, WORK_SERIAL);
+    lane_submit(disk->lanes[LANE_SERIAL], &write->job, JOB_CLIENT);
+}
