@@ -31,6 +31,7 @@
 #include "core/retire/retire.h"
 #include "core/state/state.h"
 #include "core/swim/swim.h"
+#include "core/view/lineage.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
@@ -124,6 +125,7 @@ static void start_modules(struct core *core)
     fill_self(core);
     core->started = true;
     progress_start(core);
+    lineage_start(core);
     swim_start(core);
     negotiate_start(core);
     grants_start(core);
@@ -318,6 +320,8 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         swim_restore(core, value);
     else if (slice_equal(key, slice_str(META_PROGRESS)) || slice_equal(key, slice_str(META_STARTS)))
         progress_restore(core, key, value);
+    else if (slice_equal(key, slice_str(META_RESUMED)))
+        lineage_restore(core, value);
     else if (slice_equal(key, slice_str(META_GONE)))
         gone_restore(core, value);
     else if (has_prefix(key, "layout") || has_prefix(key, "partition/"))

@@ -50,6 +50,7 @@
 #include "core/state/state.h"
 #include "core/swim/swim.h"
 #include "core/view/holders.h"
+#include "core/view/lineage.h"
 #include "core/view/view.h"
 #include "rules/key.h"
 
@@ -74,6 +75,7 @@ struct core *core_new(const struct core_config *config)
     core->progress = progress_new();
     core->rpc = rpc_new(core);
     core->views = views_new(core);
+    core->lineage = lineage_new();
     core->levels = negotiate_new();
     core->holders = holders_new();
     core->swim = swim_new(core);
@@ -163,6 +165,7 @@ void core_free(struct core *core)
     swim_free(core->swim);
     holders_free(core->holders);
     negotiate_free(core->levels);
+    lineage_free(core->lineage);
     views_free(core->views);
     rpc_free(core->rpc);
     progress_free(core->progress);
@@ -646,6 +649,9 @@ static const struct core_hooks hooks = {
     .gone_noted = swim_on_gone,
     .fewer = view_on_fewer,
     .greeted = swim_clock_greeted,
+    .describe_lineage = lineage_describe,
+    .hear_lineage = lineage_hear,
+    .keeps_out = lineage_keeps_out,
     .self_changed = swim_update_self,
     .partitions = trees_size,
     .view_changed = on_view_changed,

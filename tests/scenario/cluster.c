@@ -55,6 +55,7 @@ struct test_node {
     unsigned seek_us, seeks;
     uint64_t seeks_end_us;
     struct batch undo; /* restores what the commits since the last sync have replaced */
+    struct batch image; /* see cluster_take_image() */
     bool syncs_fail, is_full;
     size_t received; /* see cluster_received_bytes() */
 };
@@ -1167,6 +1168,43 @@ void cluster_wipe(unsigned node)
     open_store(node);
 }
 
+struct imaging {
+    struct batch *image;
+    enum toystore_space space;
+};
+
+static bool image_on_entry(void *arg, struct toystore_bytes key, struct toystore_bytes value)
+{
+    const struct imaging *imaging = arg;
+    batch_put(imaging->image, imaging->space, slice_public(key), slice_public(value));
+    return true;
+}
+
+void cluster_take_image(unsigned node)
+{
+    struct test_node *own = &cluster.nodes[node];
+    const struct toystore_bytes all = {"", 0};
+    batch_free(&own->image);
+    for (unsigned space = 0; space < TOYSTORE_SPACES; space++) {
+        struct imaging imaging = {&own->image, (enum toystore_space)space};
+        assert_int_equal(
+            own->store->ops->scan(own->store, imaging.space, all, all, image_on_entry, &imaging), 0);
+    }
+}
+
+void cluster_restore_image(unsigned node)
+{
+    struct test_node *own = &cluster.nodes[node];
+    cluster_wipe(node);
+    for (size_t i = 0; i < own->image.count; i++) {
+        const struct batch_write *kept = &own->image.writes[i];
+        struct toystore_write write = {.space = kept->space,
+                                       .key = slice_to_public(blob_slice(kept->key)),
+                                       .value = slice_to_public(blob_slice(kept->value))};
+        assert_int_equal(own->store->ops->write(own->store, &write, 1), 0);
+    }
+}
+
 void cluster_start(unsigned count)
 {
     cluster =
@@ -1193,6 +1231,11 @@ static unsigned begin(bool client)
 unsigned cluster_begin(void)
 {
     return begin(false);
+}
+
+unsigned cluster_begin_client(void)
+{
+    return begin(true);
 }
 
 unsigned cluster_join(void)
@@ -1231,8 +1274,10 @@ void cluster_stop(void)
         flight_free(container_of(first, struct flight, node));
     }
     heap_free(&cluster.flights);
-    for (unsigned i = 0; i < cluster.count; i++)
+    for (unsigned i = 0; i < cluster.count; i++) {
         close_store(i);
+        batch_free(&cluster.nodes[i].image);
+    }
     cluster.count = 0;
     LIST_EACH(link, &cluster.asked)
     free(container_of(link, struct asked, link)); /* who was never answered */

@@ -37,12 +37,18 @@ typedef void cluster_configure_fn(unsigned node, struct core_config *config);
 void cluster_configure(cluster_configure_fn *change);
 /* Empties the store of a node that was killed. */
 void cluster_wipe(unsigned node);
+/* Copies the node's database, without bodies. A node has one image, which lasts until the next. */
+void cluster_take_image(unsigned node);
+/* Replaces the store of a node that was killed with its image. */
+void cluster_restore_image(unsigned node);
 /* One more storing node; runs until its layout alone is live. Returns its number. */
 unsigned cluster_join(void);
 /* One that is only started: it joins as time goes on. */
 unsigned cluster_begin(void);
 /* A member that stores nothing, as a mount is. */
 unsigned cluster_join_client(void);
+/* Like cluster_begin(), for such a member. */
+unsigned cluster_begin_client(void);
 /* Asks a node to end well, and runs until its process has. */
 void cluster_end(unsigned node);
 

@@ -274,7 +274,7 @@ void pending_answered(struct core *core, struct pending *pending, const struct f
     }
     core->rpc->answers++;
     if (pending->method == METHOD_HELLO && !frame->failed)
-        hello_hear_progress(core, frame->result);
+        hello_hear_reply(core, pending->peer->address.host, frame->result);
     pending->peer->carries_bulk |= bytes->size > RPC_LARGE_SIZE;
     if (is_small(pending->method) && bytes->size < RPC_LARGE_SIZE) {
         p95_sample(&core->rpc->p95_us, core->now_us - pending->sent_us);

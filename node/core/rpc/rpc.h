@@ -49,6 +49,19 @@ void rpc_call_address(struct core *core, const struct address *to, enum wire_met
 void rpc_ping(struct core *core, node_id to, unsigned timeout_ms, rpc_done_fn *done,
               uint64_t handle);
 
+/* What a member's Hello, or the reply to one, says about its sender's history. It is borrowed. */
+struct rpc_greeting {
+    node_id node;
+    struct session session;
+    bool is_reply, stores;
+    bool says_removed; /* the reply refuses this member as permanently removed */
+    bool has_memory;   /* false: the sender did not know which member it was calling */
+    struct node_progress remembered; /* of this node */
+    uint32_t layout;                 /* the sender's newest */
+    struct slice lineage;            /* a lineage_item; empty from an older member */
+    const char *host;
+};
+
 /* Can this node be asked now: known, not dead in gossip, its connection not refused just now and
  * not silent for SILENT_MS with a request open. This node itself: yes. Muteness is known per
  * partition, see view.h. */

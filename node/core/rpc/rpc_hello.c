@@ -25,17 +25,65 @@ static bool same_cluster(const struct core *core, struct slice theirs)
 
 struct blob *hello_params(const struct core *core, node_id callee)
 {
-    return RPC_PARAMS(hello_progress_request,
-                      {.version_low = core->protocol.lets_in,
-                       .version_high = core->protocol.speaks,
-                       .cluster_name = slice_str(core->config.cluster_name),
-                       .cluster_id = slice_of(core->self.cluster, CLUSTER_ID_SIZE),
-                       .node = core->id,
-                       .session = core->session,
-                       .member = core->config.storing ? 2 : 1,
-                       .callee = callee,
-                       .remembered = progress_of(core, callee),
-                       .layout = core->self.layout_newest});
+    struct buf lineage = {0};
+    core->hooks->describe_lineage(core, callee, &lineage);
+    struct blob *params = RPC_PARAMS(hello_lineage_request,
+                                     {.version_low = core->protocol.lets_in,
+                                      .version_high = core->protocol.speaks,
+                                      .cluster_name = slice_str(core->config.cluster_name),
+                                      .cluster_id = slice_of(core->self.cluster, CLUSTER_ID_SIZE),
+                                      .node = core->id,
+                                      .session = core->session,
+                                      .member = core->config.storing ? 2 : 1,
+                                      .callee = callee,
+                                      .remembered = progress_of(core, callee),
+                                      .layout = core->self.layout_newest,
+                                      .lineage = buf_slice(&lineage)});
+    buf_free(&lineage);
+    return params;
+}
+
+/* Returns false if the caller is a member that is kept out (core/view/lineage.h). */
+static bool admits_caller(struct core *core, const struct inbound *inbound, struct slice params)
+{
+    struct hello_progress_request hello;
+    struct hello_lineage_request full;
+    if (!hello_progress_request_decode(params, &hello) || hello.member == 0 || hello.node == 0 ||
+        hello.node == core->id)
+        return true;
+    struct rpc_greeting greeting = {.node = hello.node,
+                                    .session = hello.session,
+                                    .stores = hello.member == 2,
+                                    .has_memory = hello.callee == core->id,
+                                    .layout = hello.layout,
+                                    .host = inbound->from.host};
+    if (greeting.has_memory)
+        greeting.remembered = hello.remembered;
+    if (hello_lineage_request_decode(params, &full))
+        greeting.lineage = full.lineage;
+    return core->hooks->hear_lineage(core, &greeting);
+}
+
+/* The same for the sender of a reply. */
+static bool admits_callee(struct core *core, const char *host, struct slice result,
+                          const struct hello_progress_reply *reply)
+{
+    struct hello_lineage_reply full;
+    if (reply->node == 0 || reply->node == core->id)
+        return true;
+    const struct member *member = members_find(core, reply->node);
+    struct rpc_greeting greeting = {.node = reply->node,
+                                    .session = reply->session,
+                                    .is_reply = true,
+                                    .stores = member != NULL ? member->storing : reply->own.start != 0,
+                                    .says_removed = reply->status == TOYSTORE_REMOVED,
+                                    .has_memory = true,
+                                    .remembered = reply->remembered,
+                                    .layout = reply->layout,
+                                    .host = host};
+    if (hello_lineage_reply_decode(result, &full))
+        greeting.lineage = full.lineage;
+    return core->hooks->hear_lineage(core, &greeting);
 }
 
 /* Returns the counters of this node that a member's Hello reports, if this node confirms them. */
@@ -63,13 +111,15 @@ static bool stops_as_duplicate(struct core *core, const struct hello_progress_re
     return true;
 }
 
-void hello_hear_progress(struct core *core, struct slice result)
+void hello_hear_reply(struct core *core, const char *host, struct slice result)
 {
     struct hello_progress_reply reply;
-    if (!hello_progress_reply_decode(result, &reply) || reply.status != TOYSTORE_OK ||
-        !same_cluster(core, reply.cluster_id) || stops_as_duplicate(core, &reply))
+    if (!hello_progress_reply_decode(result, &reply) || reply.status == TOYSTORE_MISMATCH ||
+        !same_cluster(core, reply.cluster_id) || stops_as_duplicate(core, &reply) ||
+        !admits_callee(core, host, result, &reply) || reply.status == TOYSTORE_REMOVED)
         return;
-    progress_hear(core, reply.node, reply.own, reply.confirmed);
+    if (reply.status == TOYSTORE_OK) /* else this member's memory may be evidence of a restore */
+        progress_hear(core, reply.node, reply.own, reply.confirmed);
     progress_hear_of_self(core, reply.node, reply.remembered, reply.layout);
 }
 
@@ -130,7 +180,12 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
         return;
     }
     enum toystore_status status = judge_request(core, &hello, error, sizeof error);
-    if (status == TOYSTORE_OK) {
+    if (status == TOYSTORE_OK && !admits_caller(core, inbound, params)) {
+        status = TOYSTORE_BUSY;
+        snprintf(error, sizeof error,
+                 "the caller knows changes of the cluster that a restore may have abandoned; see "
+                 "toystore status on this node");
+    } else if (status == TOYSTORE_OK) {
         /* Who calls for the first time sends nothing before it has read what holds here. */
         uint64_t told = inbound->greeted ? inbound->lets_in : core->protocol.agreed;
         inbound->lets_in = (uint32_t)max_u64(hello.version_low, told);
@@ -149,7 +204,10 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
     const struct member *caller = hello.node != core->id ? members_find(core, hello.node) : NULL;
     struct address runs_at =
         caller != NULL && caller->state == TOYSTORE_ALIVE ? caller->rpc : (struct address){0};
-    RPC_REPLY(core, origin, hello_progress_reply,
+    struct buf lineage = {0};
+    if (hello.member != 0 && status != TOYSTORE_MISMATCH)
+        core->hooks->describe_lineage(core, hello.node, &lineage);
+    RPC_REPLY(core, origin, hello_lineage_reply,
               {.status = (uint32_t)status,
                .message = slice_str(error),
                .version = core->protocol.agreed,
@@ -165,7 +223,9 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
                .remembered = progress_of(core, hello.node),
                .layout = core->self.layout_newest,
                .host = slice_str(runs_at.host),
-               .port = runs_at.port});
+               .port = runs_at.port,
+               .lineage = buf_slice(&lineage)});
+    buf_free(&lineage);
 }
 
 /* Has the cluster left this process behind, or something that it lets in? An asleep member that is
@@ -184,10 +244,19 @@ enum toystore_status hello_check_reply(const struct core *core, node_id expected
         snprintf(error, error_size, "malformed reply to Hello");
         return TOYSTORE_INVALID;
     }
+    if (ret->status == TOYSTORE_BUSY ||
+        (ret->status != TOYSTORE_MISMATCH && core->hooks->keeps_out(core, ret->node))) {
+        snprintf(error, error_size, "it may have another history of this cluster");
+        return TOYSTORE_BUSY;
+    }
+    if (ret->status == TOYSTORE_REMOVED) { /* an older member's text advises erasing the data */
+        snprintf(error, error_size, CORE_GONE_MESSAGE);
+        return TOYSTORE_REMOVED;
+    }
     if (ret->status != TOYSTORE_OK) {
         snprintf(error, error_size, "%.*s", (int)min_size(ret->message.size, error_size - 1),
                  (const char *)ret->message.data);
-        return ret->status == TOYSTORE_REMOVED ? TOYSTORE_REMOVED : TOYSTORE_MISMATCH;
+        return TOYSTORE_MISMATCH;
     }
     if (ret->version < PROTOCOL_VERSION_LOW || ret->version > core->protocol.speaks) {
         snprintf(error, error_size,

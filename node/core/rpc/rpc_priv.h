@@ -169,13 +169,13 @@ struct peer *peer_for_request(struct core *core, struct peer *main, enum wire_me
 
 /* ---- rpc_hello.c ---- */
 struct blob *hello_params(const struct core *core, node_id callee); /* 0: not known */
-/* Takes the counters from the reply to any Hello, before its caller sees the reply. */
-void hello_hear_progress(struct core *core, struct slice result);
+/* Takes the history and the counters from the reply to any Hello, before its caller sees it. */
+void hello_hear_reply(struct core *core, const char *host, struct slice result);
 void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_origin *origin,
                  struct slice params);
 /* Has the cluster left this caller behind? Then nothing is taken from it. */
 bool hello_outdated(const struct core *core, const struct inbound *inbound);
-/* OK, or why the peer must not be talked to, in `error`. */
+/* OK, or why the peer must not be talked to, in `error`. BUSY: one side keeps the other out. */
 enum toystore_status hello_check_reply(const struct core *core, node_id expected,
                                        struct slice result, struct hello_reply *ret, char *error,
                                        size_t error_size);

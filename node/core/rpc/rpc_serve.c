@@ -132,7 +132,8 @@ void inbound_frame(struct core *core, struct inbound *inbound, struct blob *byte
         return;
     }
     bool outdated = hello_outdated(core, inbound) && frame.method != METHOD_HELLO;
-    if ((inbound->node != 0 && gone_is(core, inbound->node)) ||
+    bool kept_out = frame.method != METHOD_HELLO && core->hooks->keeps_out(core, inbound->node);
+    if ((inbound->node != 0 && gone_is(core, inbound->node)) || kept_out ||
         (outdated && inbound->open_count == 0)) {
         core_act(core, ACTION_CLOSE)->conn = inbound->conn; /* the next Hello tells it why */
         inbound_closed(core, inbound->conn);

@@ -70,6 +70,9 @@ void disk_commit(struct core *core, struct batch *batch, bool durable, struct re
     bool has_data = false; /* in TOYSTORE_META, snapshot marks advance at rest too */
     for (size_t i = 0; i < batch->count; i++)
         has_data = has_data || batch->writes[i].space != TOYSTORE_META;
+    for (size_t i = 0; i < batch->count && !core->has_user_writes; i++)
+        core->has_user_writes = batch->writes[i].space == TOYSTORE_RECORDS &&
+                                snapshot_covers_key(blob_slice(batch->writes[i].key));
     if (has_data)
         core->changed_us = core->now_us;
     if (has_data || (durable && batch->count == 0))

@@ -12,6 +12,7 @@
 #include "core/state/snapshot_clock.h"
 #include "core/state/timer.h"
 
+struct rpc_greeting;
 struct rpc_request;
 
 /* Why a session is retired. A silent process may only be asleep, and gets time to return. */
@@ -25,6 +26,10 @@ struct core_hooks {
     void (*member)(struct core *core, enum toystore_event_type type, const struct member *member);
     /* A member has answered this storage node's Hello with its clocks: see swim_clock_greeted(). */
     void (*greeted)(struct core *core, node_id id, uint64_t wall_us, uint64_t cluster_us);
+    /* The history in a Hello: see lineage_describe(), lineage_hear() and lineage_keeps_out(). */
+    void (*describe_lineage)(const struct core *core, node_id receiver, struct buf *out);
+    bool (*hear_lineage)(struct core *core, const struct rpc_greeting *greeting);
+    bool (*keeps_out)(const struct core *core, node_id id);
     /* A process has ended: nobody goes on under its session. `name`: of its member. */
     void (*session_over)(struct core *core, const struct session *session, const char *name,
                          enum session_end end);
@@ -114,6 +119,7 @@ struct core {
     uint64_t *nonces;              /* of this directory's starts, newest first */
     size_t nonce_count;
     bool forgot;       /* this start may have lost accepts and promises (PROTOCOL 7 Forgetting) */
+    bool has_user_writes; /* this process has committed a name, a directory or a file record */
     bool clean_marked; /* the directory is marked clean: no commit any more */
     size_t calls_open; /* EVENT_CALLs not yet answered */
     struct timer leave_timer;
@@ -128,6 +134,7 @@ struct core {
     struct rpc *rpc;
     struct swim *swim;
     struct views *views;
+    struct lineage *lineage;
     struct negotiation *levels;
     struct holders *holders;
     struct grants *grants;
@@ -171,7 +178,8 @@ struct core {
 struct action *core_act(struct core *core, enum action_type type); /* appended; fill it in */
 
 #define CORE_GONE_MESSAGE                                                                          \
-    "this member was removed from its cluster for good: begin again with an empty data directory"
+    "this member was removed from its cluster for good. Keep its data directory, which may have "  \
+    "the only copy of some writes; to join as a new member, start with another, empty one"
 
 enum { LOG_ERROR, LOG_WARNING, LOG_INFO, LOG_DEBUG };
 __attribute__((format(printf, 3, 4))) void core_log(struct core *core, int level,

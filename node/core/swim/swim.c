@@ -7,6 +7,7 @@
 #include "core/members/identity.h"
 #include "core/members/progress.h"
 #include "core/swim/swim_priv.h"
+#include "core/view/lineage.h"
 
 #include <stdlib.h>
 
@@ -203,8 +204,13 @@ void swim_on_datagram(struct core *core, const struct address *from, struct slic
     }
     if (swim->left || datagram.speaks < core->protocol.agreed)
         return; /* who was left behind is told so by its Hello */
-    hear_all(core, &datagram.news);
+    if (lineage_keeps_out(core, datagram.from))
+        return;
+    /* A sender that no exchange has introduced may be from an abandoned history (PROTOCOL 7). */
     struct member_entry *m = members_get(core, datagram.from);
+    if (core->self.layout_newest == 0 || (m != NULL && m->heard))
+        hear_all(core, &datagram.news);
+    m = members_get(core, datagram.from);
     if (m != NULL && datagram.from != core->id) {
         swim_clock_heard(core, m, datagram.wall_us);
         condition_heard(&m->condition, &datagram.condition);

@@ -1,0 +1,10 @@
+/* rift_warnings: the health warnings about members that have another history (PROTOCOL 7). */
+#ifndef TOYSTORE_CORE_REPORT_RIFT_WARNINGS_H
+#define TOYSTORE_CORE_REPORT_RIFT_WARNINGS_H
+
+#include "core/report/health_priv.h"
+
+/* Reports to `sink` each running peer that this member keeps out, or that keeps this member out. */
+void rift_warnings_find(const struct core *core, const struct health_sink *sink);
+
+#endif
