@@ -140,6 +140,7 @@ core_names = [
   'core/replica/hint.c',
   'core/replica/hint_set.c',
   'core/replica/journal.c',
+  'core/replica/received.c',
   'core/replica/replica.c',
   'core/replica/replica_body.c',
   'core/replica/replica_body_serve.c',

@@ -101,6 +101,8 @@ static void key_work(struct core *core, struct replica_work *work)
         take_immutable(core, work, key);
     else if (replica_from_owner(core, work->key, key->peer)) /* its reply may be of an old layout */
         take_record(core, work, key);
+    if (work->write)
+        received_note(core);
 }
 
 /* ---- there ---- */

@@ -1,9 +1,9 @@
 /* filler: walks the body store's list of missing bodies, several at a time. For each it reads the
  * head, asks the replicas and then all other storage nodes in turn, verifies the body against the
- * head, and attaches it if the head is still there. A body that nobody supplies stays listed, and
- * the next pass tries again. For a coded chunk it gathers k shards, decodes and verifies the value,
- * and computes this node's own shard. A pass ends by asking orphans.c which of the bodies that it
- * could not fetch are needed at all.
+ * head, fsyncs it, and attaches it if the head is still there. A body that nobody supplies stays
+ * listed, and the next pass tries again. For a coded chunk it gathers k shards, decodes and
+ * verifies the value, and computes this node's own shard. A pass ends by asking orphans.c which of
+ * the bodies that it could not fetch are needed at all.
  *
  * Whatever has asked for a body, only fill_on_spare_copies() lets it make snapshots expire. */
 #include "core/repair/filler.h"
@@ -205,6 +205,12 @@ static void only_read(struct core *core, struct replica_work *work)
     (void)core, (void)work;
 }
 
+static void fill_on_store(struct core *core, struct replica_work *work)
+{
+    (void)work;
+    core->filler->status.filled_mark = received_note(core);
+}
+
 static void ask_next(struct core *core, struct fill *fill);
 
 static void fill_on_spare_copies(struct core *core, uint64_t handle,
@@ -304,10 +310,11 @@ static void fill_on_reply(struct core *core, uint64_t handle, uint64_t index,
     const struct replica_incoming fetched = {.record = blob_slice(fill->head),
                                              .body = reply.body,
                                              .in = fill->frame,
+                                             .durable = true,
                                              .background = true,
                                              .is_urgent = fill->is_urgent};
-    replica_run_immutable(core, blob_slice(fill->key), &fetched, only_read, fill_on_stored, handle,
-                          0);
+    replica_run_immutable(core, blob_slice(fill->key), &fetched, fill_on_store, fill_on_stored,
+                          handle, 0);
 }
 
 static void ask_next(struct core *core, struct fill *fill)
@@ -565,6 +572,10 @@ void filler_on_member(struct core *core, const struct member *member)
 {
     if (member->storing && core->filler->retry_ms != 0)
         filler_retry(core);
+    /* While this node was cut off, a witness may have confirmed the fsync of a body in its place.
+     */
+    if (member->storing && can_fill(core) && view_newest(core)->witnessed)
+        received_note(core);
 }
 
 struct filler_status filler_status(const struct core *core)

@@ -9,6 +9,7 @@ enum { FILLER_LOST_MAX = 1024, FILLER_UNREADABLE_MAX = 16384 };
 
 struct filler_status {
     uint64_t filled;      /* bodies fetched since the node started */
+    uint64_t filled_mark; /* of the last one; see core/replica/received.h */
     uint64_t passes;      /* finished passes over the missing bodies */
     uint64_t lost;        /* in the last pass: no storage node had the body, and all answered */
     uint64_t unavailable; /* in the last pass: no node supplied it, but some did not answer */

@@ -1,6 +1,9 @@
 /* survey_serve: records the view of the question, notes the state and Merkle root of each
  * partition, and then counts the missing bodies. In this order, every head that a root stands for
- * is counted. */
+ * is counted.
+ *
+ * A copy counts once it is on disk, so the answer then waits for a flush of what it describes. If
+ * the disk is too slow for that, data that was received from other replicas counts as lacking. */
 #include "core/repair/survey_serve.h"
 
 #include "core/move/survey.h"
@@ -8,21 +11,34 @@
 #include "core/repair/entropy.h"
 #include "core/repair/filler.h"
 #include "core/replica/hint.h"
+#include "core/replica/received.h"
 #include "core/replica/tree.h"
+#include "core/state/body_store.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
 
-enum { SERVES_MAX = 256 };
+enum {
+    SERVES_MAX = 256,
+    /* The time for a flush. Each is well below the asker's timeout. */
+    QUICK_FLUSH_MS = REPLICA_TIMEOUT_MS / 2,
+    REMOVAL_FLUSH_MS = 2000
+};
 
 struct survey_serves {
     struct pool open;
+    uint64_t flushed_us; /* all earlier changes are durable */
 };
 
 struct survey_serve {
     struct rpc_origin origin;
     struct survey_request request;
-    struct buf partitions;
+    struct buf partitions, hinted;
+    struct survey_hints_reply reply; /* its numbers */
+    uint64_t measured_us;
+    uint64_t mark;        /* of all that was received until then */
+    uint64_t needed_mark; /* of what must be durable for this node to count */
+    struct timer timer;
 };
 
 struct survey_serves *survey_serves_new(void)
@@ -38,6 +54,7 @@ void survey_serves_free(struct survey_serves *serves)
     POOL_EACH(serve, &serves->open)
     {
         buf_free(&serve->partitions);
+        buf_free(&serve->hinted);
     }
     pool_free(&serves->open);
     free(serves);
@@ -96,31 +113,106 @@ static uint32_t list_hinted(const struct core *core, struct buf *ids)
 static void serve_reply(struct core *core, uint64_t handle, enum toystore_status status)
 {
     struct survey_serve *serve = pool_get(&core->survey_serves->open, handle);
-    struct survey_hints_reply reply = {.status = status,
-                                       .partitions = buf_slice(&serve->partitions)};
-    struct buf removals = {0}, hinted = {0}, out = {0};
+    struct survey_hints_reply reply = serve->reply;
+    struct buf removals = {0}, out = {0};
+    reply.status = status;
+    reply.partitions = buf_slice(&serve->partitions);
     if (view_oldest(core)->number != serve->request.oldest ||
         view_newest(core)->number != serve->request.newest)
         reply.status = TOYSTORE_STALE;
     count_missing(core, serve->request.leaver != 0, &reply);
+    reply.blocked = max_u64(reply.blocked, serve->reply.blocked);
+    reply.untried = max_u64(reply.untried, serve->reply.untried);
+    if (!received_is_durable(core, serve->needed_mark))
+        reply.untried = max_u64(reply.untried, 1);
     reply.removals.count = survey_note_removal(core, serve->request.leaver, &removals);
     reply.removals.items = buf_slice(&removals);
-    reply.hinted.count = list_hinted(core, &hinted);
-    reply.hinted.items = buf_slice(&hinted);
+    reply.hinted.items = buf_slice(&serve->hinted);
     survey_hints_reply_encode(&out, &reply);
     rpc_reply(core, &serve->origin, &out);
     buf_free(&removals);
-    buf_free(&hinted);
+    timer_cancel(core, &serve->timer);
+    buf_free(&serve->hinted);
     buf_free(&serve->partitions);
     pool_delete(&core->survey_serves->open, handle);
+}
+
+/* ---- the flush; the timer may have ended the answer before any of its steps ---- */
+
+static enum toystore_status status_of_measuring(const struct core_event *event)
+{
+    return event->bodies != NULL || event->status == 0 ? TOYSTORE_OK : TOYSTORE_IO;
+}
+
+static void flush_on_measured(struct core *core, const struct core_event *event,
+                              struct resume resume)
+{
+    if (pool_get(&core->survey_serves->open, resume.handle) != NULL)
+        serve_reply(core, resume.handle, status_of_measuring(event));
+}
+
+/* resume.index: the bodies were flushed. If not, the body store now reports those in doubt. */
+static void flush_on_committed(struct core *core, const struct core_event *event,
+                               struct resume resume)
+{
+    struct survey_serves *serves = core->survey_serves;
+    const struct survey_serve *serve = pool_get(&serves->open, resume.handle);
+    if (serve == NULL)
+        return;
+    if (event->status == 0)
+        received_on_flushed(core, serve->mark);
+    if (event->status == 0 && resume.index)
+        serves->flushed_us = max_u64(serves->flushed_us, serve->measured_us);
+    if (!resume.index && body_status_can_measure(core))
+        disk_room(core, resume_to(flush_on_measured, resume.handle, 0));
+    else
+        serve_reply(core, resume.handle, TOYSTORE_OK);
+}
+
+static void flush_on_bodies(struct core *core, const struct core_event *event, struct resume resume)
+{
+    disk_commit(core, &(struct batch){0}, true,
+                resume_to(flush_on_committed, resume.handle, event->status == 0));
+}
+
+static void flush_on_timer(struct core *core, struct timer *timer)
+{
+    serve_reply(core, timer->handle, TOYSTORE_OK);
+}
+
+/* Beside a witness, or after a removal, anything here may be the only second copy, even of a write
+ * whose fsync this node has missed. Otherwise a quorum has fsynced each record, and only fetched
+ * bodies replace durable copies. */
+static void serve_flush(struct core *core, uint64_t handle)
+{
+    struct survey_serve *serve = pool_get(&core->survey_serves->open, handle);
+    bool removes = serve->request.leaver != 0;
+    bool needs_all = removes || view_oldest(core)->witnessed;
+    count_missing(core, removes, &serve->reply);
+    serve->measured_us = core->now_us;
+    serve->mark = received_latest(core);
+    serve->needed_mark = needs_all ? serve->mark : filler_status(core).filled_mark;
+    if (received_is_durable(core, serve->mark) &&
+        !(needs_all && core->changed_us >= core->survey_serves->flushed_us)) {
+        serve_reply(core, handle, TOYSTORE_OK);
+        return;
+    }
+    serve->timer.handle = handle;
+    timer_set_after_ms(core, &serve->timer, removes ? REMOVAL_FLUSH_MS : QUICK_FLUSH_MS,
+                       flush_on_timer);
+    body_flush(core, resume_to(flush_on_bodies, handle, 0));
 }
 
 static void serve_on_measured(struct core *core, const struct core_event *event,
                               struct resume resume)
 {
-    bool is_counted = event->bodies != NULL || event->status == 0;
-    serve_reply(core, resume.handle, is_counted ? TOYSTORE_OK : TOYSTORE_IO);
+    if (status_of_measuring(event) == TOYSTORE_OK)
+        serve_flush(core, resume.handle);
+    else
+        serve_reply(core, resume.handle, TOYSTORE_IO);
 }
+
+/* ---- the request ---- */
 
 /* An older node that is told to remove a member asks only for missing bodies, and refuses or waits
  * if there are any. What a survey finds is therefore reported to it as a missing body. */
@@ -164,8 +256,9 @@ void survey_handle(struct core *core, const struct rpc_request *request)
     if (is_older)
         return;
     describe_partitions(core, &serve->partitions);
+    serve->reply.hinted.count = list_hinted(core, &serve->hinted);
     if (body_status_can_measure(core))
         disk_room(core, resume_to(serve_on_measured, handle, 0));
     else
-        serve_reply(core, handle, TOYSTORE_OK);
+        serve_flush(core, handle);
 }

@@ -4,6 +4,7 @@
 
 #include "core/replica/grave.h"
 #include "core/replica/journal.h"
+#include "core/replica/received.h"
 #include "core/replica/replica.h"
 #include "core/rpc/rpc.h"
 #include "core/state/state.h"
@@ -91,6 +92,7 @@ struct replica {
     struct map undecodable;   /* a set of keys; see replica_note_undecodable() */
     uint64_t undecodable_until_us;
     struct journal journal;
+    struct received received;
 };
 
 static inline struct replica_op *replica_op_of(struct replica_work *work)

@@ -43,6 +43,9 @@ static void transfer_work(struct core *core, struct replica_work *work)
 {
     struct replica_request *request = pool_get(&core->replica->requests, work->handle);
     request->results[work->index] = transfer_one(core, request, work);
+    /* A hint for data that is here already may still stand for a missed fsync. */
+    if (!work->from_writer && (work->write || request->transfer.reason == TRANSFER_HINT))
+        received_note(core);
 }
 
 /* A result of STALE or MUTE: it became so while the request waited, so for all that came later. */

@@ -1,5 +1,5 @@
 # Two data nodes and a witness.
-foreach name : ['cost', 'rules']
+foreach name : ['cost', 'durable', 'rules']
   program = executable('scenario_witness_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
   scenarios += {'witness/' + name: program}
