@@ -183,12 +183,24 @@ static bool moves_data(const json_t *status)
     return json_array_size(absent) == 0 && field_number(status, "keys_to_give") != 0;
 }
 
-static const char *advise_on_work(const struct judgement *judgement, const json_t *status)
+bool work_has_obstacle(const struct judgement *judgement)
+{
+    static const char *const kinds[] = {"chunks_no_space", "disk_absent",     "disk_failing",
+                                        "disk_full",       "disk_unmeasured", "witness_full"};
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+        if (warning_count(judgement, kinds[i]) > 0)
+            return true;
+    return false;
+}
+
+const char *advise_on_work(const struct judgement *judgement, const json_t *status)
 {
     struct ring_roles roles = ring_roles_of(judgement);
     if (roles.witnesses > 0 && roles.data == 0 && field_number(status, "keys_to_give") != 0)
         return "it has the only copy of large files, which a witness cannot take: keep it running, "
                "and add a data node (toystored --data DIR --seed HOST)";
+    if (work_has_obstacle(judgement))
+        return "a full, absent or failing disk can hold this up, so resolve that warning first";
     if (routine_stuck_s(judgement) > 0)
         return "that has made no progress for over a minute: resolve any other warning, and check "
                "the network and the logs of the nodes (journalctl -u toystored)";

@@ -71,10 +71,43 @@ static bool is_node_routine(const struct judgement *judgement, const json_t *sta
            field_number(status, "partitions_uncompared") == 0;
 }
 
+/* Returns true if a write that one data node has missed is still on two others. */
+static bool has_spare_copy(const struct judgement *judgement)
+{
+    return ring_roles_of(judgement).data_copies > 2 &&
+           field_number(judgement->layout, "write_quorum") > 1;
+}
+
+/* Returns true if the work that is left may stand for a file with only one copy. */
+static bool may_have_single_copy(const struct judgement *judgement)
+{
+    if (ring_roles_of(judgement).data_copies < 2 || has_spare_copy(judgement))
+        return false;
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        if (!member_is_witness(member) && member_lacks_writes(judgement, member))
+            return true;
+    }
+    return !survey_proves_second_copy(judgement);
+}
+
+bool member_lacks_writes(const struct judgement *judgement, const struct judged_member *member)
+{
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const json_t *hints = json_object_get(judgement->members[i].status, "hints_for");
+        for (size_t at = 0; at < json_array_size(hints); at++)
+            if (field_is(json_array_get(hints, at), "id", member->id))
+                return true;
+    }
+    return field_number(member->status, "chunks_to_fetch") != 0;
+}
+
+/* Planned work may be routine with a single copy, because it keeps the verdict unhealthy. */
 bool routine_covers_all_work(const struct judgement *judgement)
 {
     if (!field_is(judgement_survey(judgement), "reads", "ok") || routine_stuck_s(judgement) > 0 ||
-        !field_is_true(judgement->own, "ready"))
+        !field_is_true(judgement->own, "ready") ||
+        (!routine_has_planned_work(judgement) && may_have_single_copy(judgement)))
         return false;
     for (size_t i = 0; i < judgement->member_count; i++) {
         const struct judged_member *member = &judgement->members[i];

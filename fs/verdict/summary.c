@@ -136,16 +136,25 @@ static const char *describe_availability(const struct judgement *judgement, size
     return "reads and writes go on";
 }
 
-/* The survey measures when it is asked, so it can be ahead of the nodes' periodic checks. */
+bool survey_proves_second_copy(const struct judgement *judgement)
+{
+    const json_t *survey = judgement_survey(judgement);
+    return field_count(survey, "can_lose_replicated") > 0 &&
+           (json_object_get(survey, "can_lose_coded") == NULL ||
+            field_count(survey, "can_lose_coded") > 0);
+}
+
+/* The survey measures when it is asked, so it can be ahead of the nodes' periodic checks. One that
+ * has failed is empty, and proves nothing. Only an older release makes none. */
 void judge_tolerance(struct judgement *judgement)
 {
     const json_t *survey = judgement_survey(judgement);
     struct ring_roles roles = ring_roles_of(judgement);
     size_t copies = roles.data_copies + (roles.witnesses > 0);
-    if (json_array_size(judgement->warnings) > 0 || copies == 0 ||
-        json_object_get(survey, "can_lose_replicated") == NULL)
+    if (json_array_size(judgement->warnings) > 0 || copies == 0 || survey == NULL)
         return;
     if (field_count(survey, "can_lose_replicated") < (copies - 1) / 2 ||
+        (roles.data_copies > 1 && !survey_proves_second_copy(judgement)) ||
         !field_is(survey, "reads", "ok"))
         warning_add(judgement, KIND_tolerance_reduced, WARNING_CONDITION, NULL,
                     "some data has fewer confirmed copies than it should" REMEDY

@@ -100,7 +100,10 @@ json_t *describe_members(const struct judgement *judgement);
 long long routine_stuck_s(const struct judgement *judgement);
 /* Returns true if the node's hints, if it has any, are few and recent, and their targets run. */
 bool routine_has_only_fresh_hints(const struct judgement *judgement, const json_t *status);
-/* Returns true if all data can be read, and each node's work is planned or minor, and advances. */
+/* Returns true if the member has chunks to fetch, or another member has hints for it. */
+bool member_lacks_writes(const struct judgement *judgement, const struct judged_member *member);
+/* Returns true if all data can be read, and each node's work is planned or minor, and advances.
+ * Minor work is routine only if every acknowledged write is on two machines meanwhile. */
 bool routine_covers_all_work(const struct judgement *judgement);
 /* Returns true during a join, a decommission or a change of copies. */
 bool routine_has_planned_work(const struct judgement *judgement);
@@ -144,6 +147,12 @@ void judge_tolerance(struct judgement *judgement);
 void judge_clock(struct judgement *judgement);
 /* summary.c: the survey of the fault tolerance, or NULL if there is none */
 const json_t *judgement_survey(const struct judgement *judgement);
+/* summary.c: true if the survey has found that all data survives the loss of any one node */
+bool survey_proves_second_copy(const struct judgement *judgement);
+/* nodes.c: the remedy of a warning about the work of the node with this report */
+const char *advise_on_work(const struct judgement *judgement, const json_t *status);
+/* nodes.c: true if a warning so far is about a device that can hold up the work of any node */
+bool work_has_obstacle(const struct judgement *judgement);
 void judge_secrets(struct judgement *judgement);
 void judge_jobs(struct judgement *judgement);    /* also sets "backup", "mirrors" and "snapshots" */
 void write_summary(struct judgement *judgement); /* sets all fields that sum up the others */

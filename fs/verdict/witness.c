@@ -90,42 +90,67 @@ static void judge_down_nodes(struct judgement *judgement, const struct ring_role
                            is_one ? up : "them");
 }
 
-static bool has_hints_waiting(const struct judgement *judgement, const char *id)
+/* What a running data node lacks, from the weakest evidence to the strongest. */
+enum shortfall {
+    SHORTFALL_NONE,
+    SHORTFALL_POSSIBLE, /* it has yet to compare or confirm what it has */
+    SHORTFALL_FETCHING, /* it has yet to fetch chunks */
+    SHORTFALL_DISK      /* it cannot have its copies until a disk is repaired */
+};
+
+static enum shortfall shortfall_of(const struct judgement *judgement,
+                                   const struct judged_member *member)
 {
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const json_t *hints = json_object_get(judgement->members[i].status, "hints_for");
-        for (size_t at = 0; at < json_array_size(hints); at++)
-            if (field_is(json_array_get(hints, at), "id", id))
-                return true;
-    }
-    return false;
+    const json_t *status = member->status;
+    size_t to_fetch = field_count(status, "chunks_to_fetch");
+    if (!is_data_node(member) || status == NULL)
+        return SHORTFALL_NONE;
+    if (field_count(status, "chunks_missing") > to_fetch + field_count(status, "chunks_lost") ||
+        verdict_node_trouble(status, "chunks_no_space") != NULL ||
+        verdict_node_trouble(status, "disk_failing") != NULL ||
+        verdict_node_trouble(status, "disk_unmeasured") != NULL)
+        return SHORTFALL_DISK;
+    if (to_fetch > 0)
+        return SHORTFALL_FETCHING;
+    bool is_possible = field_number(status, "partitions_unheld") != 0 ||
+                       field_number(status, "partitions_uncompared") != 0 ||
+                       member_lacks_writes(judgement, member);
+    return is_possible ? SHORTFALL_POSSIBLE : SHORTFALL_NONE;
 }
 
-static bool is_fetching(const struct judgement *judgement, const struct judged_member *member)
-{
-    return field_number(member->status, "partitions_unheld") != 0 ||
-           field_number(member->status, "partitions_uncompared") != 0 ||
-           field_number(member->status, "chunks_to_fetch") != 0 ||
-           has_hints_waiting(judgement, member->id);
-}
-
-/* With no more data nodes than copies, a planned change means that old data has one copy. */
-static void judge_fetching_nodes(struct judgement *judgement, const struct ring_roles *roles)
+/* Names only the nodes with the strongest evidence, so that the others are named as having the
+ * data. A full witness can keep hints and catch-ups open although the data nodes are equal. With no
+ * more data nodes than copies, a planned change means that old data has one copy. */
+static void judge_running_nodes(struct judgement *judgement, const struct ring_roles *roles)
 {
     char others[NAMES_SIZE];
     enum warning_effect effect = WARNING_WORK;
+    enum shortfall worst = SHORTFALL_NONE;
+    for (size_t i = 0; i < judgement->member_count; i++)
+        if (shortfall_of(judgement, &judgement->members[i]) > worst)
+            worst = shortfall_of(judgement, &judgement->members[i]);
+    if (roles->data_up < 2 || worst == SHORTFALL_NONE ||
+        (worst != SHORTFALL_FETCHING && work_has_obstacle(judgement) &&
+         survey_proves_second_copy(judgement)))
+        return;
     for (size_t i = 0; i < judgement->member_count; i++) {
         struct judged_member *member = &judgement->members[i];
-        member->is_marked = roles->data_up > 1 && is_data_node(member) && member->status != NULL &&
-                            is_fetching(judgement, member);
+        member->is_marked = shortfall_of(judgement, member) == worst;
         if (member->is_marked && field_is(member->status, "work", "planned") &&
             roles->data <= roles->data_copies)
             effect = WARNING_CONDITION;
     }
     format_data_nodes(judgement, false, others);
-    warning_add_for_marked(judgement, KIND_still_fetching, effect, "is", "are",
-                           " still fetching data: do not stop %s" REMEDY WAIT_ADVICE,
-                           others[0] != '\0' ? others : "any data node");
+    const char *keepers = others[0] != '\0' ? others : "any data node";
+    if (worst == SHORTFALL_DISK && roles->data_copies == 2)
+        warning_add_for_marked(judgement, KIND_single_copy, WARNING_CONDITION, "has", "have",
+                               " a full, absent or failing disk: some data has only one "
+                               "copy%s%s" REMEDY "do not stop %s, and resolve the disk's warning",
+                               others[0] != '\0' ? ", on " : "", others, keepers);
+    else
+        warning_add_for_marked(judgement, KIND_still_fetching, effect, "is", "are",
+                               " still fetching data: do not stop %s" REMEDY "%s", keepers,
+                               advise_on_work(judgement, NULL));
 }
 
 /* With more data nodes than copies, the administrator has chosen an even number on purpose. */
@@ -155,5 +180,5 @@ void judge_witnesses(struct judgement *judgement)
                                     : "there is only one data node: large files have only one "
                                       "copy, and writes stop if it or the witness fails");
     judge_down_nodes(judgement, &roles);
-    judge_fetching_nodes(judgement, &roles);
+    judge_running_nodes(judgement, &roles);
 }

@@ -411,6 +411,47 @@ static json_t *layout_with(int nodes, int copies, int writes, int reads)
                      writes, "read_quorum", reads);
 }
 
+static void a_healthy_cluster_has_a_proven_second_copy(void **state)
+{
+    (void)state;
+    json_t *layouts = json_object_get(json_object_get(cluster, "ring"), "layouts");
+    json_t *survey = json_object_get(cluster, "tolerance");
+    json_object_set_new(survey, "can_lose_coded", json_integer(0));
+    expect("warning tolerance_reduced");
+    json_object_set_new(survey, "can_lose_coded", json_integer(1));
+    json_array_set_new(layouts, 0, layout_with(3, 2, 2, 1));
+    expect("well");
+    json_object_set_new(survey, "can_lose_replicated", json_integer(0));
+    expect("warning tolerance_reduced");
+    json_array_set_new(layouts, 0, layout_with(3, 1, 1, 1));
+    expect("well");
+    json_object_clear(survey);
+    expect("warning tolerance_reduced");
+}
+
+static void a_hint_is_routine_only_if_the_write_has_two_copies(void **state)
+{
+    static const char *const nodes[] = {"n1", "n2", "n3"};
+    (void)state;
+    json_t *layouts = json_object_get(json_object_get(cluster, "ring"), "layouts");
+    for (size_t i = 0; i < ARRAY_COUNT(nodes); i++)
+        json_object_update_new(report_of(nodes[i]),
+                               json_pack("{s:s, s:i}", "work", "none", "uptime_s", HOUR_S));
+    json_object_update_new(report_of("n1"),
+                           json_pack("{s:i, s:[{s:s, s:b, s:i, s:i}]}", "hints", 1, "hints_for",
+                                     "id", "n2", "reachable", 1, "hints", 1, "oldest_s", 1));
+    expect("advisory hints_pending");
+    json_array_set_new(layouts, 0, layout_with(3, 3, 1, 3));
+    expect("warning hints_pending");
+    json_array_set_new(layouts, 0, layout_with(3, 2, 2, 1));
+    expect("warning hints_pending");
+
+    assert_non_null(strstr(field_text(find_warning("hints_pending"), "remedy"), "by itself"));
+    json_object_set_new(report_of("n2"), "troubles",
+                        json_pack("[{s:s, s:s}]", "what", "witness_full", "member", "n2"));
+    assert_null(strstr(field_text(find_warning("hints_pending"), "remedy"), "by itself"));
+}
+
 /* Such a survey lacks "can_lose_writable". */
 static void the_survey_of_an_earlier_release_promises_no_more(void **state)
 {
@@ -461,6 +502,8 @@ int main(void)
         TEST(delayed_writes_do_not_prove_a_restart),
         TEST(failing_disks_on_most_nodes_endanger_writes),
         TEST(a_node_can_fail_only_if_service_goes_on),
+        TEST(a_healthy_cluster_has_a_proven_second_copy),
+        TEST(a_hint_is_routine_only_if_the_write_has_two_copies),
         TEST(the_survey_of_an_earlier_release_promises_no_more),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,6 +3,10 @@
  * tolerance, and the report "status" of every member that seems alive. Those are asked for at once,
  * and one that does not arrive in time is left out.
  *
+ * With a witness, a chunk that lacks its second copy shows as a hint on one node, and then as a
+ * missing body on another. Answers of the same instant can miss both, so the survey is repeated
+ * once all reports have arrived.
+ *
  * A client knows less than a storage node, and may be unable to reach other clients. So it passes
  * the question to a storage node, and collects the reports itself only if that fails. */
 #include "core/report/report_cluster.h"
@@ -33,6 +37,7 @@ struct collection {
     ask_done_fn *done;
     uint64_t done_handle;
     unsigned patience_ms, open_calls, surveys;
+    enum { REPEAT_UNDECIDED, REPEAT_DUE, REPEAT_BEGUN } repeat; /* of the survey */
     struct buf evidence, tolerance;
     struct json reports; /* writes the object "reports" into `evidence` */
 };
@@ -71,12 +76,21 @@ static void append_text(struct buf *out, const char *text)
     buf_append(out, text, strlen(text));
 }
 
+static survey_done_fn collection_on_survey;
+
 static void collection_end_call(struct core *core, uint64_t handle)
 {
     struct collection *collection = pool_get(&core->reports->collections, handle);
     struct buf *out = &collection->evidence;
     if (--collection->open_calls > 0)
         return;
+    if (collection->repeat == REPEAT_DUE) {
+        collection->repeat = REPEAT_BEGUN;
+        collection->tolerance.size = 0;
+        collection->open_calls += survey_start(core, SURVEY_QUICK, 0, collection_on_survey, handle);
+        if (collection->open_calls > 0)
+            return;
+    }
     append_text(out, "},\"tolerance\":{");
     buf_append(out, buf_slice(&collection->tolerance).data, collection->tolerance.size);
     append_text(out, "}}\n");
@@ -112,6 +126,9 @@ static void collection_on_survey(struct core *core, uint64_t handle,
         return;
     if (result->other_view.node != core->id)
         report_tolerance_fields(core, &(struct json){.out = &collection->tolerance}, result);
+    if (collection->repeat == REPEAT_UNDECIDED && view_newest(core)->witnessed &&
+        result->now.replicated > 0 && result->silent.node == 0)
+        collection->repeat = REPEAT_DUE;
     collection_end_call(core, handle);
 }
 

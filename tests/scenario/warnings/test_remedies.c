@@ -265,6 +265,20 @@ static void a_failed_disk_is_replaced(void **state)
     becomes_well();
 }
 
+static void a_disk_beside_a_witness_is_reconnected(void **state)
+{
+    (void)state;
+    judged_start(3, 1U << 2);
+    store_one_chunk();
+    unsigned disk = cluster_body(1, first_chunk())->disk;
+    set_disk(disk, DISK_ABSENT);
+    const json_t *warning = warning_raised("single_copy", "do not stop n0");
+    assert_true(field_is(warning, "node", "n1"));
+    assert_non_null(strstr(field_text(warning, "text"), "only one copy, on n0"));
+    set_disk(disk, DISK_OK);
+    becomes_well();
+}
+
 static void probe_rarely(unsigned node, struct core_config *config)
 {
     (void)node;
@@ -336,6 +350,7 @@ int main(void)
         TEST(all_replicas_of_a_lost_chunk_give_one_warning),
         TEST(a_fetch_goes_on_once_there_is_space),
         TEST(a_failed_disk_is_replaced),
+        TEST(a_disk_beside_a_witness_is_reconnected),
         TEST(the_findings_on_a_disk_are_shown_for_a_day),
         TEST(the_record_of_losses_is_read_once_nodes_are_started),
         TEST(an_overdue_check_is_run),

@@ -2,6 +2,8 @@
  * if it is stuck, or repairs an outage (PROTOCOL 20). */
 #include "judged.h"
 
+#include "../published.h"
+
 enum { CHUNKS = 300, STUCK_MS = 90000 };
 
 static bool needs_attention(void)
@@ -189,6 +191,78 @@ static void the_hints_of_an_outage_are_no_routine(void **state)
     assert_true(needs_attention());
 }
 
+/* Node 1 runs all the time, and cannot fetch the body of a chunk that it should have. */
+static void miss_one_body(void)
+{
+    char key[PART_KEY_SIZE_MAX];
+    chunk_load_run(0, TOYSTORE_STORE, 1, 1);
+    chunk_request(TOYSTORE_FETCH, 0, key);
+    publish_chunk(0, key);
+    cluster_run_ms(DEAD_MS);
+    becomes_well();
+    cluster_lose(METHOD_BODY, true);
+    cluster_body(1, key)->state = MODEL_BAD;
+    cluster_report_bodies(1);
+}
+
+static void assert_unhealthy_until_fetched(const char *kind)
+{
+    warning_raised(kind, "ends by itself");
+    assert_true(cluster_says(1, "status", "minor"));
+    assert_true(needs_attention() && !verdict.healthy);
+    cluster_lose(METHOD_BODY, false);
+    becomes_well();
+}
+
+static void a_missing_chunk_is_routine_among_three_copies(void **state)
+{
+    (void)state;
+    judged_start(3, 0);
+    miss_one_body();
+    warning_raised("fetching_chunks", "ends by itself");
+    assert_true(verdict.healthy);
+}
+
+static void a_missing_chunk_is_no_routine_beside_a_witness(void **state)
+{
+    (void)state;
+    judged_start(3, 1U << 2);
+    miss_one_body();
+    assert_unhealthy_until_fetched("still_fetching");
+}
+
+static void a_missing_chunk_is_no_routine_with_two_nodes(void **state)
+{
+    (void)state;
+    judged_start(2, 0);
+    miss_one_body();
+    assert_unhealthy_until_fetched("fetching_chunks");
+}
+
+static void fresh_hints_are_routine_only_for_the_witness(void **state)
+{
+    (void)state;
+    for (unsigned behind = 1; behind <= 2; behind++) {
+        judged_start(3, 1U << 2);
+        cluster_run_ms(DEAD_MS);
+        cluster_fill_disk(behind, true);
+        assert_int_equal(cluster_put(0, "missed", "value"), TOYSTORE_OK);
+        warning_raised(behind == 2 ? "hints_pending" : "still_fetching", "ends by itself");
+        assert_int_equal(verdict.healthy, behind == 2);
+        cluster_stop();
+    }
+}
+
+static void a_witness_is_surveyed_again_after_the_reports(void **state)
+{
+    (void)state;
+    judged_start(3, 1U << 2);
+    becomes_well();
+    cluster_sent(METHOD_MISSING);
+    judge();
+    assert_int_equal(cluster_sent(METHOD_MISSING), 2 * 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +276,11 @@ int main(void)
         TEST(writes_are_delayed_for_a_while_after_a_restart),
         TEST(fresh_hints_are_routine_until_they_are_stuck),
         TEST(the_hints_of_an_outage_are_no_routine),
+        TEST(a_missing_chunk_is_routine_among_three_copies),
+        TEST(a_missing_chunk_is_no_routine_beside_a_witness),
+        TEST(a_missing_chunk_is_no_routine_with_two_nodes),
+        TEST(fresh_hints_are_routine_only_for_the_witness),
+        TEST(a_witness_is_surveyed_again_after_the_reports),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
