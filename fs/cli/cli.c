@@ -121,6 +121,10 @@ json_t *cli_report(struct cli *cli, const char *what, const char *argument)
                 : text[0] != '\0'       ? text
                                         : toystore_status_meaning(status));
         cli->exit_status = EXIT_NO_QUORUM;
+    } else if (strcmp(what, "status") == 0) {
+        /* The node may have joined its cluster since it has answered the Hello. */
+        json_int_t version = json_integer_value(json_object_get(report, "protocol"));
+        remote_hear_protocol(cli->remote, (unsigned)version);
     }
     free(text);
     return report;

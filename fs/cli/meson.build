@@ -20,6 +20,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'cli.c',
   'client/change_log.c',
   'client/check_call.c',
+  'client/cluster_version.c',
   'client/connect.c',
   'client/dial.c',
   'client/directory.c',

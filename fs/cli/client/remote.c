@@ -182,6 +182,12 @@ static void face_cancel(void *arg, uint64_t timer)
     }
 }
 
+void remote_hear_protocol(struct remote *remote, unsigned version)
+{
+    if (version > remote->protocol && version <= PROTOCOL_VERSION_HIGH)
+        remote->protocol = version;
+}
+
 static unsigned face_protocol(void *arg)
 {
     const struct remote *remote = arg;

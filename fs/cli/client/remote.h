@@ -39,6 +39,8 @@ bool remote_is_past(const struct remote *remote);
 
 /* The store that it is, for the file layer. */
 struct store_face remote_face(struct remote *remote);
+/* Raises the protocol version of that interface to one that the node has reported as active. */
+void remote_hear_protocol(struct remote *remote, unsigned version);
 
 /* One request, waited for; `seen` is shown the result. False: the connection is lost and
  * remote_error says how; the outcome is not known. */

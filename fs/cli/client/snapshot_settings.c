@@ -11,22 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-bool cluster_allows(struct cli *cli, enum protocol_allows feature)
-{
-    struct store_face face = remote_face(cli->remote);
-    return face.protocol(face.arg) >= (unsigned)feature;
-}
-
-bool cluster_must_allow(struct cli *cli, enum protocol_allows feature, const char *what)
-{
-    if (cluster_allows(cli, feature))
-        return true;
-    cli->exit_status =
-        cli_complain(what, "a member runs an older version of toystore; upgrade the members that "
-                           "toystore status -v lists under protocol_waits_for");
-    return false;
-}
-
 /* ---- reading ---- */
 
 struct fetch {
@@ -146,6 +130,8 @@ int settings_change(struct cli *cli, settings_change_fn *change, void *arg)
 int settings_change_logged(struct cli *cli, struct logged_change *logged,
                            settings_change_fn *change, void *arg)
 {
+    if (!cluster_version_is_known(cli))
+        return cli->exit_status;
     struct settings_edit edit = {change, arg, cluster_allows(cli, PROTOCOL_SEALS)};
     if (setting_update_logged(cli, logged, KEY_HISTORY, edit_settings, &edit) && edit.sealed)
         json_decref(settings_announce(cli)); /* a node that misses this reads them within 10 s */
@@ -156,6 +142,8 @@ int settings_change_logged(struct cli *cli, struct logged_change *logged,
 
 json_t *config_history_read(struct cli *cli)
 {
+    if (!cluster_version_is_known(cli))
+        return NULL;
     struct stored_settings *stored = settings_fetch(cli);
     bool on = stored && stored->settings.minute_us != 0 && cluster_allows(cli, PROTOCOL_PAST);
     json_t *value = stored != NULL ? json_string(on ? "on" : "off") : NULL;

@@ -5,8 +5,8 @@
 
 #include "cli/cli.h"
 #include "cli/client/change_log.h"
+#include "cli/client/cluster_version.h"
 #include "rules/history_edit.h"
-#include "wire/messages.h"
 
 #include <jansson.h>
 
@@ -30,12 +30,6 @@ int settings_change_logged(struct cli *cli, struct logged_change *logged,
 /* Makes all storage nodes read the history settings again. Returns an array with an object for each
  * node: name, answered, purged_serial and remains; or NULL, without a message. */
 json_t *settings_announce(struct cli *cli);
-
-/* Returns true if the cluster's protocol version allows a feature. */
-bool cluster_allows(struct cli *cli, enum protocol_allows feature);
-/* Returns true if the cluster's protocol version allows a feature. Otherwise prints that `what`
- * must wait for an upgrade, and returns false. */
-bool cluster_must_allow(struct cli *cli, enum protocol_allows feature, const char *what);
 
 /* Each pair implements one setting of `toystore config`: history, retention or history-limit. The
  * first function returns the current value as JSON, or NULL. The second sets it from `word`, and

@@ -5,6 +5,7 @@
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "fs/core/classes/class_list.h"
+#include "cli/client/cluster_version.h"
 #include "cli/client/directory.h"
 #include "cli/client/setting.h"
 #include "cli/cmd/class_snapshots.h"
@@ -260,8 +261,9 @@ static int change(struct cli *cli, struct class_edit *edit)
 
 static bool cluster_has_classes(struct cli *cli)
 {
-    struct store_face face = remote_face(cli->remote);
-    if (face.protocol(face.arg) >= PROTOCOL_FRAMES)
+    if (!cluster_version_is_known(cli))
+        return false;
+    if (cluster_allows(cli, PROTOCOL_FRAMES))
         return true;
     cli_complain("class",
                  "a node or mount is too old for storage classes; upgrade the members that "

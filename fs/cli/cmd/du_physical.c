@@ -5,6 +5,7 @@
 #include "cli/cmd/class.h"
 
 #include "cli/backup/scan.h"
+#include "cli/client/cluster_version.h"
 #include "cli/client/version_walk.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
@@ -259,10 +260,11 @@ static int measure_tree(struct meter *meter, const struct cli *cli, struct vfs_n
 
 int du_physical(struct cli *cli, const char *directory)
 {
-    struct store_face face = remote_face(cli->remote);
     struct meter meter = {0};
     struct reply top = {0};
-    if (face.protocol(face.arg) < PROTOCOL_FRAMES)
+    if (!cluster_version_is_known(cli))
+        return cli->exit_status;
+    if (!cluster_allows(cli, PROTOCOL_FRAMES))
         return cli_complain("du", "a node or mount is too old for --physical; upgrade the members "
                                   "that toystore status -v lists under protocol_waits_for");
     if (!copies_get(cli, &meter.copies))

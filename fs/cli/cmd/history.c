@@ -177,6 +177,8 @@ int run_history(struct cli *cli)
             change_describe("snapshot", "acknowledged the warnings about snapshots");
         return settings_change_logged(cli, &logged, acknowledge, NULL);
     }
+    if (cli->forget && !cluster_version_is_known(cli))
+        return cli->exit_status;
     if (cli->forget && cluster_allows(cli, PROTOCOL_SEALS)) /* also with history off */
         return run_forget(cli);
     json_t *report = snapshots_fetch(cli);

@@ -1,6 +1,7 @@
 /* toystore log: lists the administrative changes, the oldest first, and says for which times the
  * list may be incomplete. */
 #include "cli/cli.h"
+#include "cli/client/cluster_version.h"
 #include "cli/columns.h"
 #include "cli/parse/size.h"
 #include "cli/parse/when.h"
@@ -200,8 +201,9 @@ static void print_json(const struct admin_list *list, const char *gaps)
 int run_log(struct cli *cli)
 {
     char gaps[300];
-    struct store_face face = remote_face(cli->remote);
-    struct log log = {.admits_older = face.protocol(face.arg) < PROTOCOL_COMPLETE_LOG};
+    if (!cluster_version_is_known(cli))
+        return cli->exit_status;
+    struct log log = {.admits_older = !cluster_allows(cli, PROTOCOL_COMPLETE_LOG)};
     struct toystore_request get = {.type = TOYSTORE_GET,
                                    .key = cli_key(KEY_ADMIN_LOG),
                                    .strict = 1,

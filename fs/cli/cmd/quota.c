@@ -2,6 +2,7 @@
  * is changed by a conditional put. Mounts read that record and enforce the limits. */
 #include "cli/cmd/quota.h"
 
+#include "cli/client/cluster_version.h"
 #include "cli/client/directory.h"
 #include "cli/client/setting.h"
 #include "cli/columns.h"
@@ -284,8 +285,9 @@ static bool edit_list(struct cli *cli, void *arg, struct toystore_op *ret_versio
  * is needed, because older members would ignore them. */
 static bool cluster_has_quotas(struct cli *cli)
 {
-    struct store_face face = remote_face(cli->remote);
-    if (face.protocol(face.arg) >= PROTOCOL_QUOTAS)
+    if (!cluster_version_is_known(cli))
+        return false;
+    if (cluster_allows(cli, PROTOCOL_QUOTAS))
         return true;
     cli->exit_status = cli_complain(
         "quota", "a node or mount is too old to enforce quotas; upgrade the members that "

@@ -1,6 +1,7 @@
 /* toystore config stripe: shows and sets the number of data shards of erasure coding. The node that
  * is asked keeps the request only in memory, so it is repeated until a layout has the stripe. */
 #include "cli/client/change_log.h"
+#include "cli/client/cluster_version.h"
 #include "cli/client/waiting.h"
 #include "cli/cmd/class.h"
 
@@ -121,9 +122,10 @@ static int stripe_ask(struct cli *cli, const char *word)
 
 int config_stripe_change(struct cli *cli, const char *word)
 {
-    struct store_face face = remote_face(cli->remote);
     struct stripe stripe;
-    if (face.protocol(face.arg) < PROTOCOL_FRAMES)
+    if (!cluster_version_is_known(cli))
+        return cli->exit_status;
+    if (!cluster_allows(cli, PROTOCOL_FRAMES))
         return cli_complain("stripe", "a node or mount is too old for erasure coding; upgrade the "
                                       "members that toystore status -v lists under "
                                       "protocol_waits_for");

@@ -70,8 +70,10 @@ static void change_on_timeout(struct core *core, struct timer *timer)
 static struct admin_entry stamped(const struct core *core, struct admin_entry entry)
 {
     entry.time_us = core_cluster_us(core);
-    /* A founder has activated the version, but not yet stored that. */
-    if (max_u64(core->protocol.agreed, core->protocol.agreed_coming) < PROTOCOL_COMPLETE_LOG)
+    /* A founder has activated the version, but not yet stored that. A node has version 1 until it
+     * is in a cluster, which says nothing about the members. */
+    uint64_t version = max_u64(core->protocol.agreed, core->protocol.agreed_coming);
+    if (version < PROTOCOL_COMPLETE_LOG && (version > 1 || core->ready))
         entry.flags |= ADMIN_MIXED_RELEASES;
     return entry;
 }
