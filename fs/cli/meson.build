@@ -5,6 +5,7 @@ subdir('buckets')
 subdir('mirror')
 # The parsers of arguments need neither a node nor the file layer.
 cli_parse_sources = files(
+  'parse/change_numbers.c',
   'parse/key_pair.c',
   'parse/mountinfo.c',
   'parse/path.c',

@@ -3,6 +3,7 @@
 #include "cli/cli.h"
 #include "cli/client/cluster_version.h"
 #include "cli/columns.h"
+#include "cli/parse/change_numbers.h"
 #include "cli/parse/size.h"
 #include "cli/parse/when.h"
 
@@ -161,6 +162,17 @@ static void print_text(const struct admin_list *list)
     }
 }
 
+static void add_numbers(struct json *json, struct slice description)
+{
+    struct change_numbers numbers = change_numbers_parse(description);
+    if (numbers.kind == CHANGE_SETS_QUOTA || numbers.kind == CHANGE_SETS_SIZE)
+        json_u64(json, "bytes", numbers.bytes);
+    if (numbers.kind == CHANGE_SETS_QUOTA)
+        json_u64(json, "files", numbers.files);
+    if (numbers.kind == CHANGE_SETS_INTERVAL)
+        json_u64(json, "seconds", numbers.seconds);
+}
+
 static void add_entry(struct json *json, const struct admin_entry *entry)
 {
     char time[UTC_TEXT_SIZE];
@@ -179,6 +191,7 @@ static void add_entry(struct json *json, const struct admin_entry *entry)
     json_bytes(json, "topic", entry->topic);
     json_bytes(json, "change", entry->text);
     json_text(json, "outcome", entry->flags & ADMIN_OUTCOME_UNKNOWN ? "unknown" : "done");
+    add_numbers(json, entry->text);
     json_close(json, '}');
 }
 

@@ -295,6 +295,7 @@ static bool cluster_has_quotas(struct cli *cli)
     return false;
 }
 
+/* change_numbers_parse() reads the exact limits from this text. */
 static struct logged_change describe_quota(const char *path, unsigned long long bytes,
                                            unsigned long long files)
 {

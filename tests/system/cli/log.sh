@@ -24,10 +24,15 @@ echo "each kind of change"
 odd=$'odd\n\e[2Jname'
 ts 1 put docs/file old && ts 1 put "$odd/file" text
 change quota 'set the quota of docs to 1.0 MiB and 5 files' quota docs 1M 5
+change quota 'set the quota of docs to 9.3 GiB \(10000000000 bytes\)' quota docs 10GB
 change quota 'removed the quota of docs' quota docs none
 change quota 'set the quota of odd\\n\\033\[2Jname to 1.0 KiB' quota "$odd" 1K
 change class 'set the class of docs to layout copies, compress off' class docs copies --compress off
 change setting 'set history-limit to 5G' config history-limit 5G
+change setting 'set backup-interval to 2d' config backup-interval 2d
+for numbers in '"bytes": 1048576, "files": 5}' '"bytes": 10000000000, "files": 0}' '"bytes": 5368709120}' '"seconds": 172800}'; do
+    ts 2 log --json | grep -qF "$numbers" || fail "the JSON lacks $numbers"
+done
 change setting 'set retention to none' config retention none
 change snapshot 'took the snapshot first' snapshot first
 change snapshot 'released the snapshot first' snapshot --release first

@@ -1,0 +1,19 @@
+/* The exact numbers in the description of an administrative change. Pure.
+ *
+ * The log stores only the description, so this also reads the entries of earlier releases. */
+#ifndef TOYSTORE_CLI_PARSE_CHANGE_NUMBERS_H
+#define TOYSTORE_CLI_PARSE_CHANGE_NUMBERS_H
+
+#include "base/base.h"
+
+struct change_numbers {
+    enum { CHANGE_SETS_NO_NUMBER, CHANGE_SETS_QUOTA, CHANGE_SETS_SIZE, CHANGE_SETS_INTERVAL } kind;
+    uint64_t bytes;   /* of a quota or a size */
+    uint64_t files;   /* of a quota; 0: no limit */
+    uint64_t seconds; /* of an interval */
+};
+
+/* Any description that does not set a quota, a size or an interval has CHANGE_SETS_NO_NUMBER. */
+struct change_numbers change_numbers_parse(struct slice description);
+
+#endif
