@@ -194,10 +194,19 @@ static int open_once(const struct toystore_config *config, const struct options_
     return driver_new(&options, ret_driver, error, error_size);
 }
 
+static void log_warning(void *arg, const char *line)
+{
+    const struct driver_options *callbacks = arg;
+    if (callbacks->log != NULL)
+        callbacks->log(callbacks->arg, 1, line);
+}
+
 int node_open(const struct toystore_config *config, const struct options_more *more,
               const struct driver_options *callbacks, struct driver **ret_driver, char *error,
               size_t error_size)
 {
+    struct driver_options for_warnings = *callbacks;
+    options_warn(config, more, log_warning, &for_warnings);
     int status = open_once(config, more, callbacks, ret_driver, error, error_size);
     /* The index of bodies is read after the store has opened. Opening it again repairs it. */
     if (status == -EUCLEAN && config->data != NULL && rocks_is_marked(config->data))

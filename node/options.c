@@ -6,9 +6,11 @@
 #include <arpa/inet.h>
 #include <assert.h>
 #include <ctype.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <unistd.h>
 
 enum option_type { TYPE_TEXT, TYPE_NUMBER, TYPE_FLAG, TYPE_LIST, TYPE_CHOICE };
@@ -129,8 +131,10 @@ static int parse_number(const char *name, const char *value, unsigned low, unsig
 static int parse_flag(const char *name, const char *value, unsigned *ret, char *error,
                       size_t error_size)
 {
-    bool yes = strcmp(value, "yes") == 0 || strcmp(value, "true") == 0 || strcmp(value, "1") == 0;
-    bool no = strcmp(value, "no") == 0 || strcmp(value, "false") == 0 || strcmp(value, "0") == 0;
+    bool yes =
+        strcasecmp(value, "yes") == 0 || strcasecmp(value, "true") == 0 || strcmp(value, "1") == 0;
+    bool no =
+        strcasecmp(value, "no") == 0 || strcasecmp(value, "false") == 0 || strcmp(value, "0") == 0;
     if (!yes && !no)
         return refuse(error, error_size, "--%s %.60s: must be yes or no", name, value);
     *ret = yes;
@@ -366,16 +370,38 @@ int options_take(struct toystore_config *config, struct options_more *more, int 
 
 /* ---- the file ---- */
 
+/* An existing node may have an invisible character in one of these values. Without the character,
+ * it would move to another zone or start on another directory, so options_warn() only reports it. */
+static bool keeps_invisibles(const char *name)
+{
+    static const char *const names[] = {"name", "zone", "cluster", "data", "disk"};
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+        if (strcmp(name, names[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Like text_value(), but an unquoted value also loses the invisible characters at its ends. */
+static char *visible_value(char *text)
+{
+    text = text_trim_invisible(text);
+    char *value = text_value(text);
+    return value == text ? text_trim_invisible(value) : value;
+}
+
 static int take_line(struct toystore_config *config, struct options_more *more, uint32_t given,
                      struct options_more *before, char *text, char *error, size_t error_size)
 {
-    if (*text == '\0' || *text == '#')
-        return 0;
     char *equals = strchr(text, '=');
+    if (equals != NULL)
+        *equals = '\0';
+    text = text_trim_invisible(text);
+    if (*text == '#' || (*text == '\0' && equals == NULL))
+        return 0;
     if (equals == NULL)
         return refuse(error, error_size, "want `option = value`, not `%.60s`", text);
-    *equals = '\0';
-    const char *name = text_value(text), *value = text_value(equals + 1);
+    const char *name = text_value(text);
+    const char *value = keeps_invisibles(name) ? text_value(equals + 1) : visible_value(equals + 1);
     const struct option_line *line = line_find(slice_str(name));
     const struct more_line *other = more_find(slice_str(name));
     if (other && more) /* the command line wins, here and below */
@@ -480,6 +506,30 @@ int options_finish(struct toystore_config *config, struct options_more *more, ch
                       "--store memory keeps nothing on disk: it does not go with --disk");
     fit_defaults(config);
     return toystore_config_check(config, error, error_size);
+}
+
+static void warn_of_invisible(const char *option, const char *value, options_warning_fn *warn,
+                              void *arg)
+{
+    char line[PATH_MAX + 300];
+    if (value == NULL || !text_has_invisible(value))
+        return;
+    snprintf(line, sizeof line,
+             "--%s \"%s\": the value has a no-break space or another invisible character, and so "
+             "differs from a value that looks the same; if that is a mistake, type it again",
+             option, quote_escaped(slice_str(value)));
+    warn(arg, line);
+}
+
+void options_warn(const struct toystore_config *config, const struct options_more *more,
+                  options_warning_fn *warn, void *arg)
+{
+    warn_of_invisible("name", config->name, warn, arg);
+    warn_of_invisible("zone", config->zone, warn, arg);
+    warn_of_invisible("cluster", config->cluster, warn, arg);
+    warn_of_invisible("data", config->data, warn, arg);
+    for (char **disk = more->disks; disk != NULL && *disk != NULL; disk++)
+        warn_of_invisible("disk", *disk, warn, arg);
 }
 
 void options_help(void (*line)(const char *text))

@@ -43,6 +43,10 @@ int options_finish(struct toystore_config *config, struct options_more *more, ch
 /* Like toystore_new(), and also applies --expect, --witness and the --advertise options (libtoystore.c). */
 int node_new(const struct toystore_config *config, const struct options_more *more,
              struct toystore **ret_node, char *error, size_t error_size);
+/* Calls `warn` with a line for each value that is valid, but probably not what the user meant. */
+typedef void options_warning_fn(void *arg, const char *line);
+void options_warn(const struct toystore_config *config, const struct options_more *more,
+                  options_warning_fn *warn, void *arg);
 /* The table as lines of --help. */
 void options_help(void (*line)(const char *text));
 

@@ -208,3 +208,36 @@ bool text_changed(const char *path, struct text_stamp *seen)
     *seen = now;
     return changed;
 }
+
+size_t text_invisible_size(const char *at)
+{
+    static const char *const invisibles[] = {"\x1a", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x8b",
+                                             "\xef\xbb\xbf"};
+    for (size_t i = 0; i < ARRAY_COUNT(invisibles); i++)
+        if (strncmp(at, invisibles[i], strlen(invisibles[i])) == 0)
+            return strlen(invisibles[i]);
+    return 0;
+}
+
+char *text_trim_invisible(char *text)
+{
+    char *first = NULL, *end = text;
+    for (char *at = text; *at != '\0';) {
+        size_t blank_size = isspace((unsigned char)*at) ? 1 : text_invisible_size(at);
+        if (blank_size == 0) {
+            first = first != NULL ? first : at;
+            end = at + 1;
+        }
+        at += max_size(blank_size, 1);
+    }
+    *end = '\0';
+    return first != NULL ? first : end;
+}
+
+bool text_has_invisible(const char *text)
+{
+    for (; *text != '\0'; text++)
+        if (text_invisible_size(text) > 0)
+            return true;
+    return false;
+}

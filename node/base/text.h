@@ -28,5 +28,12 @@ char *text_line(char **rest);
 /* Extracts a value in place: the text between quotes, or the text before a comment. A '#' starts a
  * comment only at the beginning or after whitespace. */
 char *text_value(char *word);
+/* Returns the size of the character at `at` if it is invisible but no ASCII white space, or else 0.
+ * Such characters come from web pages and editors: no-break and zero-width spaces, byte-order marks
+ * and Ctrl-Z. */
+size_t text_invisible_size(const char *at);
+/* Removes white space and invisible characters from both ends, in place. */
+char *text_trim_invisible(char *text);
+bool text_has_invisible(const char *text);
 
 #endif

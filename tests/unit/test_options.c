@@ -166,6 +166,43 @@ static void a_file_is_taken_as_it_was_saved(void **state)
     unlink(path);
 }
 
+static void count_warning(void *arg, const char *line)
+{
+    assert_non_null(strstr(line, "no-break space"));
+    ++*(unsigned *)arg;
+}
+
+#define NBSP "\xc2\xa0"
+
+static void invisible_characters_are_dropped_or_reported(void **state)
+{
+    (void)state;
+    char path[] = "/tmp/toystore-options.XXXXXX";
+    int fd = mkstemp(path);
+    assert_true(fd >= 0);
+    const char text[] = NBSP "\n" NBSP "# a = comment\n" NBSP "rpc-port" NBSP "=" NBSP "5000" NBSP
+                             " # a comment\nseed = 10.0.0.1\xe2\x80\x8b\nwitness = Yes\n"
+                             "secret-file =" NBSP "\"/a # b \"\nzone = room1" NBSP "\n"
+                             "disk =" NBSP "/hdd\nname = a" NBSP "z\n";
+    assert_int_equal(write(fd, text, sizeof text - 1), sizeof text - 1);
+    close(fd);
+    struct toystore_config config;
+    struct options_more more = {.file = path};
+    unsigned warnings = 0;
+    toystore_config_init(&config);
+    assert_int_equal(options_finish(&config, &more, error, sizeof error), 0);
+    assert_int_equal(config.rpc_port, 5000);
+    assert_string_equal(config.seeds[0], "10.0.0.1");
+    assert_int_equal(more.witness, FLAG_YES);
+    assert_string_equal(more.secret_file, "/a # b ");
+    assert_string_equal(config.zone, "room1" NBSP);
+    options_warn(&config, &more, count_warning, &warnings);
+    assert_int_equal(warnings, 3);
+    options_more_free(&more);
+    toystore_config_free(&config);
+    unlink(path);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -175,6 +212,7 @@ int main(void)
         cmocka_unit_test(contradictions_are_refused),
         cmocka_unit_test(the_command_line_wins_over_the_file),
         cmocka_unit_test(a_file_is_taken_as_it_was_saved),
+        cmocka_unit_test(invisible_characters_are_dropped_or_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

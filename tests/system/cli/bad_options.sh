@@ -36,7 +36,9 @@ touch "$work/foreign/file"
 refused 1 "not toystore's" toystored --data "$work/foreign"
 refused 1 "Not a directory" toystored --data "$work/foreign/file"
 
-start_cluster 1
+printf 'zone = room1\xc2\xa0\n' >"$work/invisible.conf"
+start_cluster 1 --config "$work/invisible.conf"
+grep -q 'warning: --zone "room1.*no-break space' "$work/n1.log" || fail "no warning of a no-break space"
 refused 1 "--rpc-port 3001: address already in use" toystored --data "$work/y" --host "$(host 1)"
 refused 1 "--gossip-port 7946: address already in use" \
     toystored --data "$work/y" --host "$(host 1)" --rpc-port 4001
