@@ -342,7 +342,7 @@ static int add_encoded(struct cli *cli, const struct s3_grant *grant, const char
                        bool read_only)
 {
     char id[ID_SIZE + 1] = "TS", secret[SECRET_SIZE + 1];
-    struct key_pair imported;
+    struct key_pair imported = {0};
     struct s3_access_key key = {.name = cli->argv[2],
                                 .id = id,
                                 .secret = secret,
@@ -370,6 +370,11 @@ static int add_encoded(struct cli *cli, const struct s3_grant *grant, const char
     if (status != EXIT_DONE)
         return status;
     print_added(cli, &key);
+    if (imported.is_ambiguous)
+        cli_say("warning: the input is ambiguous. Its first word is now the access key, and its "
+                "whole second word, with any punctuation or label, the secret key. If that is "
+                "wrong, run toystore key rm %s, and import 'ID' 'SECRET' with these single quotes",
+                quote_shell(key.name));
     if (!output_flush() && !cli->import)
         cli_say("%s: the key was added, but its secret key could not be printed; run toystore key "
                 "rm %s, and add it again",

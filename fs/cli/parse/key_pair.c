@@ -1,9 +1,10 @@
 /* Reads a pair of S3 keys; see key_pair.h. A misread secret key would be stored without an error
  * and fail every request later, so whatever has two readings is refused.
  *
- * Two words without quotes are literal, as in the first release that imported keys. Otherwise
- * values with a label come first: if both keys have one, all other lines are taken for titles and
- * settings. Otherwise the input must consist of exactly the missing values. */
+ * The exception is two words without quotes. They are literal, as in the first release that
+ * imported keys, and a second reading only marks them as ambiguous. Otherwise values with a label
+ * come first: if both keys have one, all other lines are taken for titles and settings. Otherwise
+ * the input must consist of exactly the missing values. */
 #include "cli/parse/key_pair.h"
 
 #include "base/text.h"
@@ -305,15 +306,20 @@ static bool read_two_words(struct reader *reader, char *text)
     return true;
 }
 
-/* Replaces what is invisible, and no part of any key, by spaces: Ctrl-Z, no-break spaces,
- * zero-width spaces and byte-order marks. */
+static bool lines_read_as(char *text, const struct key_pair *literal)
+{
+    struct key_pair pair = {0};
+    struct reader reader = {.pair = &pair};
+    read_lines(&reader, text);
+    return reader.problem == NULL && strcmp(pair.id, literal->id) == 0 &&
+           strcmp(pair.secret, literal->secret) == 0;
+}
+
+/* No key has an invisible character. */
 static void blank_invisibles(char *text)
 {
-    static const char *const invisibles[] = {"\x1a", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x8b",
-                                             "\xef\xbb\xbf"};
-    for (size_t i = 0; i < ARRAY_COUNT(invisibles); i++)
-        for (char *at = text; (at = strstr(at, invisibles[i])) != NULL;)
-            memset(at, ' ', strlen(invisibles[i]));
+    for (; *text != '\0'; text++)
+        memset(text, ' ', text_invisible_size(text));
 }
 
 const char *key_pair_parse(struct slice input, struct key_pair *ret)
@@ -331,7 +337,9 @@ const char *key_pair_parse(struct slice input, struct key_pair *ret)
         read_json(&reader, json, 0);
     else if (text[strspn(text, BLANKS "\n")] == '{')
         refuse(&reader, "the input is not valid JSON; give the two keys as two words");
-    else if (!read_two_words(&reader, text))
+    else if (read_two_words(&reader, text))
+        ret->is_ambiguous = !lines_read_as(text, ret);
+    else
         read_lines(&reader, text);
     if (ret->id[0] == '\0' || ret->secret[0] == '\0')
         refuse(&reader, no_pair);

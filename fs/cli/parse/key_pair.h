@@ -11,6 +11,9 @@ enum { KEY_PAIR_INPUT_MAX = 65536, KEY_PAIR_VALUE_MAX = 255 };
 
 struct key_pair {
     char id[KEY_PAIR_VALUE_MAX + 1], secret[KEY_PAIR_VALUE_MAX + 1];
+    /* The input is two words, which were taken literally. The rules of the other forms would have
+     * refused it, or found other keys in it. */
+    bool is_ambiguous;
 };
 
 /* Returns NULL and sets *ret to two values that are not empty. For input that has no pair, several,

@@ -28,6 +28,12 @@ ends_with 1 add twice --import </dev/null # the environment has admin's key
 ends_with 0 add old --import <<<$'AWS_ACCESS_KEY_ID=minioadmin\r\nAWS_SECRET_ACCESS_KEY="old/secret+key="'
 AWS_ACCESS_KEY_ID=minioadmin AWS_SECRET_ACCESS_KEY=old/secret+key= s3 3 GET / >/dev/null ||
     fail "an imported key does not work"
+[ ! -s "$work/out" ] || fail "a clear import prints: $(cat "$work/out")"
+ends_with 0 add colon --import <<<"COLONKEY :odd-secret"
+grep -q "input is ambiguous.*key rm colon" "$work/out" && ! grep -q odd-secret "$work/out" ||
+    fail "an ambiguous import prints: $(cat "$work/out")"
+AWS_ACCESS_KEY_ID=COLONKEY AWS_SECRET_ACCESS_KEY=:odd-secret s3 3 GET / >/dev/null || fail "two words are not literal"
+ends_with 0 rm colon
 ends_with 0 add early --below later
 grep -q "later is not a directory" "$work/out" || fail "no warning: $(cat "$work/out")"
 

@@ -81,6 +81,37 @@ static void takes_two_words_literally(void **state)
     assert_reads(slice_str("admin secret=Passw0rd"), "admin", "secret=Passw0rd");
 }
 
+static void marks_two_words_with_another_reading(void **state)
+{
+    static const struct {
+        const char *text;
+        bool is_ambiguous;
+    } cases[] = {{ID " :" SECRET, true},
+                 {ID " ," SECRET, true},
+                 {ID "\t;" SECRET "\r\n", true},
+                 {ID " " SECRET ",", true},
+                 {ID "\n#comment\n", true},
+                 {ID " #comment", true},
+                 {ID " $THE_SECRET", true},
+                 {ID " <the-secret>", true},
+                 {ID " secret=Passw0rd", true},
+                 {"access_key =Passw0rd", true},
+                 {"abcdefghijabcdefghijabcdefghijabcdefghij " ID, true},
+                 {ID " " SECRET, false},
+                 {ID "\r\n" SECRET "\r\n", false},
+                 {ID " ':" SECRET "'", false},
+                 {ID ":" SECRET, false},
+                 {ID " : " SECRET, false},
+                 {"myaccesskey mysecretkey", false},
+                 {"admin p#a:s=s,w'o\"r$d", false}};
+    struct key_pair pair;
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++)
+        if (key_pair_parse(slice_str(cases[i].text), &pair) != NULL ||
+            pair.is_ambiguous != cases[i].is_ambiguous)
+            fail_msg("%s", cases[i].text);
+}
+
 static void refuses_what_is_unclear(void **state)
 {
     static const char *const forms[] = {
@@ -116,8 +147,10 @@ static void refuses_what_is_unclear(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(reads_common_forms), cmocka_unit_test(keeps_odd_characters),
-        cmocka_unit_test(takes_two_words_literally), cmocka_unit_test(refuses_what_is_unclear)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(reads_common_forms),
+                                       cmocka_unit_test(keeps_odd_characters),
+                                       cmocka_unit_test(takes_two_words_literally),
+                                       cmocka_unit_test(marks_two_words_with_another_reading),
+                                       cmocka_unit_test(refuses_what_is_unclear)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
