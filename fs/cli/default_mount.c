@@ -10,24 +10,24 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static const char remedy[] = "run the command inside a mount, or name a node with --node";
-
-static int refuse_unknown(const char *point, int error)
+static int refuse_unknown(const char *point, int error, const char *alternative)
 {
     const char *why = strerror(-error);
+    bool offers_alternative = error == -EOPNOTSUPP || error == -ETIME;
     if (error == -ENOTCONN || error == -ECONNABORTED)
         why = "its process has ended; mount it again";
     else if (error == -EOPNOTSUPP)
-        why = "it is too old; name a node with --node";
+        why = "it is too old; ";
     else if (error == -ETIME)
-        why = "it does not answer; resume or restart its process, or name a node with --node";
-    cli_say("%s: cannot ask this mount for its cluster: %s", quote_name(point), why);
+        why = "it does not answer; resume or restart its process, or ";
+    cli_say("%s: cannot ask this mount for its cluster: %s%s", quote_name(point), why,
+            offers_alternative ? alternative : "");
     return -1;
 }
 
 /* Opens the toystore mount points of /etc/fstab, which mounts those with x-systemd.automount.
  * Returns 0, or -1 after naming one that does not answer. */
-static int trigger_automounts(unsigned timeout_ms)
+static int trigger_automounts(const char *alternative, unsigned timeout_ms)
 {
     FILE *fstab = setmntent("/etc/fstab", "re");
     int result = 0;
@@ -37,13 +37,13 @@ static int trigger_automounts(unsigned timeout_ms)
         bool is_ours =
             strcmp(line->mnt_type, "toystore") == 0 || strcmp(line->mnt_type, "fuse.toystore") == 0;
         if (is_ours && local_call(local_open_directory, line->mnt_dir, timeout_ms, NULL) == -ETIME)
-            result = refuse_unknown(line->mnt_dir, -ETIME);
+            result = refuse_unknown(line->mnt_dir, -ETIME, alternative);
     }
     endmntent(fstab);
     return result;
 }
 
-static int find_only_cluster(struct local_path *path, unsigned timeout_ms,
+static int find_only_cluster(struct local_path *path, const char *alternative, unsigned timeout_ms,
                              struct mount_identity *ret)
 {
     const struct mount_entry *chosen = NULL;
@@ -63,11 +63,12 @@ static int find_only_cluster(struct local_path *path, unsigned timeout_ms,
             continue;
         }
         if (error == 0 && strcmp(other.cluster, ret->cluster) != 0) {
-            cli_say("the mounts at %s and %s belong to different clusters; %s",
-                    quote_name(chosen->point), quote_name(mount->point), remedy);
+            cli_say("the mounts at %s and %s belong to different clusters; run the command inside "
+                    "a mount, or %s",
+                    quote_name(chosen->point), quote_name(mount->point), alternative);
             result = -1;
         } else if (error < 0 && error != -EACCES) { /* EACCES: it is another user's */
-            result = refuse_unknown(mount->point, error);
+            result = refuse_unknown(mount->point, error, alternative);
         }
         mount_identity_free(&other);
     }
@@ -75,8 +76,8 @@ static int find_only_cluster(struct local_path *path, unsigned timeout_ms,
     return result;
 }
 
-int default_mount_find(bool only_here, unsigned timeout_ms, struct local_path *ret_path,
-                       struct mount_identity *ret_identity)
+int default_mount_find(bool only_here, const char *alternative, unsigned timeout_ms,
+                       struct local_path *ret_path, struct mount_identity *ret_identity)
 {
     local_path_free(ret_path);
     mount_identity_free(ret_identity);
@@ -90,13 +91,13 @@ int default_mount_find(bool only_here, unsigned timeout_ms, struct local_path *r
     if (error == 0 && here != NULL && mount_entry_is_toystore(here)) {
         ret_path->mount = here;
         error = local_path_identify(ret_path, timeout_ms, ret_identity);
-        return error < 0 ? refuse_unknown(here->point, error) : 1;
+        return error < 0 ? refuse_unknown(here->point, error, alternative) : 1;
     }
     if (only_here)
         return 0;
-    if (trigger_automounts(timeout_ms) < 0)
+    if (trigger_automounts(alternative, timeout_ms) < 0)
         return -1;
     local_path_free(ret_path);
     local_path_resolve("/", false, ret_path); /* reads the mount table again */
-    return find_only_cluster(ret_path, timeout_ms, ret_identity);
+    return find_only_cluster(ret_path, alternative, timeout_ms, ret_identity);
 }

@@ -206,12 +206,12 @@ bool path_argument_resolve(struct cli *cli, const struct command *command,
     return true;
 }
 
-bool path_argument_use_default_mount(struct cli *cli, unsigned timeout_ms,
+bool path_argument_use_default_mount(struct cli *cli, const char *alternative, unsigned timeout_ms,
                                      struct path_argument *path)
 {
     /* A script that waits for this machine's node must not get the answer of some mount. */
-    int found =
-        default_mount_find(cli_machine_has_node(), timeout_ms, &path->local, &path->identity);
+    int found = default_mount_find(cli_machine_has_node(), alternative, timeout_ms, &path->local,
+                                   &path->identity);
     if (found < 0)
         cli->exit_status = EXIT_NO_QUORUM;
     if (found > 0) {

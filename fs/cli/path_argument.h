@@ -32,8 +32,8 @@ bool path_argument_resolve(struct cli *cli, const struct command *command,
                            struct path_argument *ret);
 /* For a command whose path is in no mount: selects the node and secret file of this machine's mount
  * (default_mount.h), as if the path led into it. Changes nothing if there is no mount. Fails if a
- * mount does not answer within `timeout_ms`. */
-bool path_argument_use_default_mount(struct cli *cli, unsigned timeout_ms,
+ * mount does not answer within `timeout_ms`, and then offers `alternative`. */
+bool path_argument_use_default_mount(struct cli *cli, const char *alternative, unsigned timeout_ms,
                                      struct path_argument *path);
 /* Returns true if checking the path needs a connection to a node, even for a command that otherwise
  * needs none. */

@@ -88,7 +88,8 @@ static int connect_to_node(struct cli *cli, const struct command *command,
         if (cli->remote != NULL)
             return EXIT_DONE;
         if (!remote_refused() &&
-            !path_argument_use_default_mount(cli, mount_timeout_ms(has_deadline), path))
+            !path_argument_use_default_mount(cli, "name a node with --node",
+                                             mount_timeout_ms(has_deadline), path))
             return cli->exit_status;
         if (path->selects_node && !use_guard(cli, guard))
             return EXIT_USAGE;
@@ -131,7 +132,8 @@ static int run(struct cli *cli, const struct command *command)
     if (!path_argument_resolve(cli, command, &path))
         status = cli->exit_status;
     else if (needs_secret_of_mount(cli, command) &&
-             !path_argument_use_default_mount(cli, LOCAL_CALL_TIMEOUT_MS, &path))
+             !path_argument_use_default_mount(cli, "name the secret with --secret-file",
+                                              LOCAL_CALL_TIMEOUT_MS, &path))
         status = cli->exit_status;
     else if (command_is_offline(cli, command) && !path_argument_needs_node(&path))
         status = command->run(cli);

@@ -60,7 +60,8 @@ rmdir /var/lib/toystore/node
 
 start_mount other --host "$(host 21)" --store memory
 echo second >other/file
-refused 3 "belong to different clusters" put file wrong
+refused 3 "belong to different clusters; run the command inside a mount, or name a node with --node" put file wrong
+refused 3 "inside a mount, or name the secret with --secret-file" --node "$(host 1)" secret --http
 [ "$(cd a && toystore get file)$(cd other && toystore get file)" = firstsecond ] || fail "inside two mounts"
 skip_final_check "only a mount with a store in memory is killed"
 kill_node other
