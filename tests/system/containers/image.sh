@@ -63,7 +63,9 @@ export AWS_ACCESS_KEY_ID=admin AWS_SECRET_ACCESS_KEY="p:a'ss\$word#1"
 key=("TOYSTORE_ACCESS_KEY=$AWS_ACCESS_KEY_ID" "TOYSTORE_SECRET_KEY=$AWS_SECRET_ACCESS_KEY")
 toystore secret >"$work/secrets/cluster"
 echo short >"$work/secrets/short"
-echo "$AWS_SECRET_ACCESS_KEY" >"$work/secrets/key"
+# As editors on Windows save them.
+printf '\xef\xbb\xbf%s \r\n\r\n' "$AWS_SECRET_ACCESS_KEY" >"$work/secrets/key"
+printf '\xff\xfea\0d\0m\0i\0n\0\r\0\n\0' >"$work/secrets/access-key"
 chmod 444 "$work"/secrets/* # as engines mount them
 install -m 600 "$work/secrets/cluster" "$work/secrets/of-root"
 secret=TOYSTORE_SECRET_FILE=/run/secrets/cluster
@@ -135,7 +137,7 @@ prints '' ls -A "$work/memory/data" || fail "a node in memory writes to the volu
 # ---- three nodes, with secrets from files ----
 member() { # I [SETTING...]
     start "box$1" "$secret" "TOYSTORE_S3=$(host "$1"):9000" TOYSTORE_PROBE_INTERVAL=200 \
-        TOYSTORE_ACCESS_KEY=admin TOYSTORE_SECRET_KEY_FILE=/run/secrets/key "${@:2}"
+        TOYSTORE_ACCESS_KEY_FILE=/run/secrets/access-key TOYSTORE_SECRET_KEY_FILE=/run/secrets/key "${@:2}"
 }
 member 2 "TOYSTORE_SEED=box1 box2" TOYSTORE_EXPECT=2
 member 1 TOYSTORE_SEED=box1,box2 TOYSTORE_EXPECT=2
