@@ -38,6 +38,7 @@ other_versions += executable('toystore_old', cli_hello_source, build_by_default:
   include_directories: include, link_with: cli_libs, dependencies: cli_deps + versioned_deps,
   c_args: ['-DPROTOCOL_LOW=1', '-DPROTOCOL_HIGH=1'])
 
+subdir('accidents')
 subdir('apps')
 subdir('auth')
 subdir('backup')

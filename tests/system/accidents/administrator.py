@@ -1,0 +1,276 @@
+"""An administrator who asks each running node for its `status` in turn, and does what the remedies say.
+
+The administrator knows which machines are off, lost or broken, but changes nothing that `status` has not suggested. A
+warning that REMEDIES lacks, an unsafe command, and advice that does not lead to a healthy cluster are failures."""
+import re
+import shlex
+import signal
+import subprocess
+import time
+from collections import Counter
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+from advice import Advice, advice_of, check_exit_status, check_stop, machines_named, only_machine_meant, operands
+from cluster import Answer, Cluster
+from common import Failure, Period, log
+from machines import Machine
+from oracle import Oracle
+from writers import Writers
+
+PATIENCE_S = 120  # for the cluster to become well
+WRITING_S = 8  # the writers go on for so long after the administrator has begun
+STEADY_S = 3  # a command is run once it has been suggested for so long, and no machine has started meanwhile
+ATTEMPTS = 3  # of a suggested command that fails
+LASTING = ("disk_outdated", "bad_sectors")  # these advisory warnings end only after a day
+
+
+@dataclass(frozen=True)
+class RunningCommand:
+    text: str
+    process: subprocess.Popen[bytes]
+
+
+class Administrator:
+    def __init__(self, cluster: Cluster, writers: Writers, oracle: Oracle) -> None:
+        self.cluster, self.writers, self.oracle = cluster, writers, oracle
+        self.unavailable: set[Machine] = set()  # these do not boot at present, but will return
+        self.command: RunningCommand | None = None
+        self.command_log = cluster.directory / "command.log"
+        self.failed_commands: Counter[str] = Counter()
+        self.suggested_since: dict[str, float] = {}
+        self.logged: set[str] = set()
+        self.postponed = set(LASTING)  # advisory warnings about which nothing more can be done
+        self.turn = 0
+
+    # ---- reading the status ----
+
+    def work_until(self, goal: str, is_reached: Callable[[Answer], bool]) -> Answer:
+        deadline = time.monotonic() + PATIENCE_S
+        self.failed_commands.clear()
+        self.suggested_since.clear()
+        self.logged.clear()
+        self.postponed = set(LASTING)
+        while True:
+            self.cluster.check_processes()
+            self.collect_command()
+            if not self.cluster.running:
+                self.start_machines()
+            self.turn += 1
+            asked = self.cluster.running[self.turn % len(self.cluster.running)]
+            status = self.cluster.status(asked)
+            self.read(asked, status)
+            if is_reached(status) and self.command is None:
+                return status
+            if time.monotonic() > deadline:
+                raise Failure(f"after {PATIENCE_S} s, the advice has not led to {goal}; {asked} answers with {status}")
+            for advice in advice_of(status):
+                self.follow(asked, advice)
+            time.sleep(0.05 if status.status == 0 else 0.4)
+
+    def make_all_well(self) -> Period:
+        """Returns the time of the last `status`, once all members in a row have said that all is well."""
+        start, in_a_row = time.monotonic(), 0
+
+        def is_well_everywhere(status: Answer) -> bool:
+            nonlocal in_a_row
+            is_idle = (status.status == 0 or time.monotonic() > start + WRITING_S) and self.writers.hold()
+            is_well = status.status == 0 and all(advice.kind in self.postponed for advice in advice_of(status))
+            if is_well:
+                self.start_machines()  # one that has never joined is not missed
+            in_a_row = in_a_row + 1 if is_idle and is_well else 0
+            return in_a_row >= len(self.cluster.members)
+        return self.work_until("a cluster in which all is well", is_well_everywhere).period
+
+    def read(self, asked: Machine, status: Answer) -> None:
+        for advice in advice_of(status):
+            if (gist := re.sub(r"\b\d+\b", "", str(advice))) not in self.logged:
+                self.logged.add(gist)
+                log(f"    {asked} says {advice}")
+        check_exit_status(self.cluster, status)
+
+    def follow(self, asked: Machine, advice: Advice) -> None:
+        for kinds, words, action in REMEDIES:
+            if advice.kind in kinds.split() and re.search(words, advice.remedy):
+                return action(self, asked, advice)
+        raise Failure(f"the administrator does not understand this advice of {asked}: {advice}")
+
+    # ---- commands ----
+
+    def is_steady(self, suggestion: str) -> bool:
+        return time.monotonic() > self.suggested_since.setdefault(suggestion, time.monotonic()) + STEADY_S
+
+    def paste(self, asked: Machine, command: list[str]) -> None:
+        """Runs the command in the background, because it may wait for the remedy of another warning."""
+        text = " ".join(["toystore", *command])
+        if self.command is not None:
+            return
+        log(f"    runs at {asked}: {text}")
+        with self.command_log.open("w") as output:
+            self.command = RunningCommand(text, subprocess.Popen(
+                self.cluster.command_line(asked, *command), stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                env=self.cluster.environment))
+
+    def collect_command(self) -> None:
+        if self.command is None or self.command.process.poll() is None:
+            return
+        text, status, self.command = self.command.text, self.command.process.returncode, None
+        result = f"{text} exits with {status}: {' | '.join(self.command_log.read_text().splitlines()[-4:])}"
+        log(f"    {result}")
+        self.suggested_since.clear()
+        self.failed_commands[text] += status != 0
+        if status < 0 or self.failed_commands[text] >= ATTEMPTS:
+            raise Failure(f"a suggested command keeps failing: {result}")
+
+    def end(self) -> None:
+        if self.command is not None:
+            self.command.process.kill()
+            self.command.process.wait()
+
+    # ---- remedies ----
+
+    def wait(self, asked: Machine, advice: Advice) -> None:
+        """The warning ends by itself, or with the remedy of another one."""
+
+    def run_command(self, asked: Machine, advice: Advice) -> None:
+        command = next(iter(advice.commands()), None)
+        if not command or "--force" in command:
+            raise Failure(f"the administrator finds no harmless command in this advice of {asked}: {advice}")
+        if self.is_steady(" ".join(operands(command))):
+            self.paste(asked, command)
+
+    def start_machines(self) -> None:
+        for machine in self.cluster.members:
+            if machine.failed_drive is machine.data and not machine.is_on:
+                machine.give_up()
+            elif not machine.is_on and machine not in self.unavailable:
+                log(f"    starts {machine}")
+                machine.start()
+                self.suggested_since.clear()
+
+    def replacement_for(self, lost: Machine) -> Machine:
+        """Returns the machine in the place of the lost one, and installs it if need be."""
+        if self.cluster.places[lost.place] is lost:
+            machine = self.cluster.install(lost.place, lost.is_witness)
+            log(f"    installs {machine} for {lost}")
+            machine.start()
+        return self.cluster.places[lost.place]
+
+    def start_or_replace(self, asked: Machine, advice: Advice) -> None:
+        """The advice offers a forced removal for a member that is lost for good, so no other member is removed."""
+        self.start_machines()
+        for command in advice.commands():
+            verb, *members = operands(command)
+            if verb == "status" or self.command is not None or not self.is_steady(" ".join(command[2:])):
+                continue
+            if verb not in ("replace", "remove"):
+                self.paste(asked, command)
+            elif old := only_machine_meant(self.cluster, asked, members[0], advice):
+                self.remove_if_lost(asked, advice, command, old)
+
+    def remove_if_lost(self, asked: Machine, advice: Advice, command: list[str], old: Machine) -> None:
+        verb, *members = operands(command)
+        if not old.is_lost:
+            if old.is_on and verb == "replace" and members[1] != "NEW":
+                raise Failure(f"{old} is running, and this advice of {asked} would force it out: {advice}")
+            return
+        new = self.replacement_for(old)
+        if verb == "replace" and members[1] != "NEW":
+            if only_machine_meant(self.cluster, asked, members[1], advice) not in (new, None):
+                raise Failure(f"{new} has taken the place of {old}, but {asked} suggests: {advice}")
+        if new.node_id:
+            self.paste(asked, [new.node_id if word == "NEW" else word for word in command])
+
+    def replace_failed_drive(self, asked: Machine, advice: Advice) -> None:
+        """A node without a working data directory keeps running until `status` says to stop it."""
+        for machine in machines_named(self.cluster, advice):
+            if machine.failed_drive is machine.disk:
+                log(f"    replaces the chunk disk of {machine}")
+                machine.replace_chunk_disk()
+            elif machine.failed_drive is machine.data and "replace" in advice.remedy:
+                machine.is_lost = True
+                self.start_or_replace(asked, advice)
+
+    def restart_node(self, asked: Machine, advice: Advice) -> None:
+        for machine in machines_named(self.cluster, advice):
+            if machine.failed_drive is None and self.is_steady(f"restart {machine}"):
+                check_stop(self.cluster, machine, advice)
+                machine.end_process(signal.SIGTERM)
+                self.start_machines()
+
+    def stop_node(self, asked: Machine, advice: Advice) -> None:
+        named = machines_named(self.cluster, advice)
+        for machine in [machine for machine in named if machine.is_lost] or named:
+            if self.is_steady(f"stop {machine}"):
+                check_stop(self.cluster, machine, advice)
+                log(f"    stops {machine}")
+                machine.give_up()
+
+    def remount(self, asked: Machine, advice: Advice) -> None:
+        if self.writers.hold() and self.is_steady("remount"):
+            self.cluster.unmount()
+
+    def remove_file(self, asked: Machine, advice: Advice) -> None:
+        """Gives up the chunks of a data directory of which no newer copy exists."""
+        command = shlex.split(re.findall(r"\((rm .*)\)", advice.remedy)[0])
+        if not any(Path(command[-1]).parent == machine.data.path for machine in machines_named(self.cluster, advice)):
+            raise Failure(f"this advice of {asked} deletes a file outside the node's data directory: {advice}")
+        if self.cluster.running == self.cluster.members and Path(command[-1]).exists() and self.is_steady(command[-1]):
+            log(f"    runs {' '.join(command)}")
+            subprocess.run(command, check=True)
+
+    def acknowledge_losses(self, asked: Machine, advice: Advice) -> None:
+        listing = self.cluster.run(asked, "losses", "--json").json()
+        if not listing.get("losses"):
+            return
+        for loss in listing["losses"]:
+            if loss not in self.oracle.episode.losses:
+                log(f"    acknowledges the loss {loss['cause']} of {loss['paths']}: {loss['reason']}")
+                self.oracle.episode.losses.append(loss)
+        self.cluster.run(asked, "losses", "--acknowledge", str(listing["last"]))
+
+    def delete_lost_files(self, asked: Machine, advice: Advice) -> None:
+        """There is no backup. The oracle later finds the files missing, and judges that."""
+        if (not self.writers.hold() or self.cluster.running != self.cluster.members or advice.kind in self.postponed
+                or any(machine.failed_drive for machine in self.cluster.members) or not self.is_steady("delete")):
+            return
+        report = self.cluster.run(asked, "check", "--json").json()
+        damaged = [finding for finding in report.get("findings", []) if finding["kind"] in ("lost", "unavailable")]
+        for path in [finding["path"] for finding in damaged if finding["live"]]:
+            log(f"    deletes {path}: {self.cluster.run(asked, 'rm', path)}")
+        if damaged and not any(finding["live"] for finding in damaged):
+            self.postponed.add("check_findings")  # until the snapshots expire
+        self.suggested_since.pop("delete")
+
+    def free_leaked_space(self, asked: Machine, advice: Advice) -> None:
+        """`repair` spares the chunks of a mount that has ended within 10 minutes, and the test does not wait."""
+        if advice.kind not in self.postponed and self.command is None:
+            self.paste(asked, ["repair"])
+            self.postponed.add(advice.kind)
+
+
+# The kinds of warnings, the words that the remedy must have, and the action. The first row that matches applies.
+REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]] = [
+    ("catching_up rebalance fetching_chunks hints_pending leases_expiring still_fetching member_not_ready single_copy",
+     "ends by itself|this ends once|resolve (any other|the disk's) warning", Administrator.wait),
+    ("disk_changed disk_outdated bad_sectors copies_mending names_mending client_unknown machine_slow change_waiting",
+     "", Administrator.wait),
+    ("member_absent recovery_waits member_waited_for single_copy chunks_missing losses_unknown jobs_unknown "
+     "clock_unknown data_lost snapshots_overdue history_unconfirmed store_damaged",
+     r"\bstart\b|\breplace\b", Administrator.start_or_replace),
+    ("member_unknown member_absent recovery_waits", "check .*network|resolve th",
+     Administrator.start_or_replace),
+    ("few_members one_data_node", "add a (data )?node", Administrator.wait),  # the replacement is joining
+    ("disk_failing disk_absent disk_failed disk_unmeasured chunks_no_space", "replace|repair it|reconnect|add a disk",
+     Administrator.replace_failed_drive),
+    ("store_damaged", "restart the node", Administrator.restart_node),
+    ("member_outside", "keep it running", Administrator.wait),
+    ("member_refused member_outside abandoned_history", r"\bstop\b|switch it off", Administrator.stop_node),
+    ("abandoned_history", "unmount", Administrator.remount),
+    ("unknown_chunks", r"\(rm .*\)", Administrator.remove_file),
+    ("data_lost", "toystore losses", Administrator.acknowledge_losses),
+    ("copies_damaged check_findings", "delete|toystore check", Administrator.delete_lost_files),
+    ("space_leaked", "toystore repair", Administrator.free_leaked_space),
+    ("snapshot_gaps tolerance_reduced", "toystore ", Administrator.run_command),
+]

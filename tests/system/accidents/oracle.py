@@ -1,0 +1,199 @@
+"""Decides which writes must have survived the accidents, and which recorded losses the accidents justify.
+
+An fsync promises that some of the machines that were running have the write on disk, and exit status 0 of `status`
+promises that for all earlier writes. A promise of two copies still holds if only one of those machines has lost what it
+stored at that time. Records are in the data directories, and chunks on the chunk disks.
+
+- A write is *safe* if a promise for its record holds, and one for its chunks. It must be readable, in place or in a
+  conflict file, unless a later write to its slot is.
+- Any other write may be missing, but a loss must then be recorded, unless no surviving drive or member knows of it.
+- A recorded loss needs a cause: a write that was not safe, or accidents after which the cluster cannot exclude one."""
+import math
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from cluster import Cluster
+from common import Failure, Period, Periods, log
+from machines import Drive, Machine
+from writers import Write, Writers
+
+Loss = dict[str, Any]  # as `toystore losses --json` prints it
+Slot = tuple[str, int]  # a path and an offset
+CAUSES_WITHOUT_PATHS = ("outdated", "accepted")
+
+
+@dataclass(frozen=True)
+class Promise:
+    period: Period
+    records: int  # copies
+    chunks: int
+
+
+@dataclass
+class Episode:
+    """What has happened since the files were last verified."""
+    struck: set[Machine] = field(default_factory=set)  # by a power cut, a rollback or a failed drive, or lost
+    has_power_cut: bool = False
+    has_lost_machine: bool = False
+    rollback_time: float = math.inf  # of the first rollback of a data directory
+    may_have_forked: bool = False  # a member was away after that rollback, which may thus have gone unnoticed
+    losses: list[Loss] = field(default_factory=list)  # that the administrator has acknowledged
+
+
+def read_slot(path: Path, write: Write) -> bytes | str:
+    """Returns the bytes in the place of the write, or an error message."""
+    try:
+        with path.open("rb") as file:
+            file.seek(write.offset)
+            return file.read(write.size)
+    except OSError as error:
+        return str(error.strerror)
+
+
+class Oracle:
+    def __init__(self, cluster: Cluster, writers: Writers) -> None:
+        self.cluster, self.writers = cluster, writers
+        self.episode = Episode()
+        self.history: dict[Slot, list[Write]] = defaultdict(list)
+        self.promises: dict[Write, list[Promise]] = {}  # of the writes that still matter, in the order of the journal
+        self.redundant = Periods()  # the cluster has had several machines
+        self.three_data_nodes = Periods()
+        self.calm = Periods()  # all was well, and nothing has happened since
+
+    # ---- promises ----
+
+    def read_journal(self) -> None:
+        """With a witness, new chunks get one copy whenever a data node seems to be down."""
+        for write in self.writers.attempts()[sum(map(len, self.history.values())):]:
+            records = 2 if self.redundant.contain(write.period) else 1
+            has_two = self.three_data_nodes.contain(write.period) or self.calm.contain(write.period)
+            self.history[write.path, write.offset].append(write)
+            self.promises[write] = [Promise(write.period, records, records if has_two else 1)]
+
+    def status_promise(self, period: Period) -> Promise:
+        copies = 2 if self.redundant.contain(period) else 1
+        return Promise(period, copies, copies)
+
+    def note_exit_status_0(self, period: Period) -> None:
+        self.read_journal()
+        for write, promises in self.promises.items():
+            if write.end < period.start and self.is_safe(write):
+                promises.append(self.status_promise(period))
+
+    def drives(self, period: Period, for_chunks: bool) -> list[Drive]:
+        return [machine.disk if for_chunks else machine.data for machine in self.cluster.machines
+                if machine.uptime.overlap(period) and not (for_chunks and machine.is_witness)]
+
+    def has_copy(self, write: Write, for_chunks: bool, at_all_times: bool = False) -> bool:
+        def holds(promise: Promise) -> bool:
+            harmed = sum(drive.gaps.overlap(promise.period)
+                         or (at_all_times and drive.former_gaps.overlap(promise.period))
+                         for drive in self.drives(promise.period, for_chunks))
+            return harmed < (promise.chunks if for_chunks else promise.records)
+        return any(map(holds, reversed(self.promises[write])))
+
+    def is_safe(self, write: Write, at_all_times: bool = False) -> bool:
+        return self.has_copy(write, False, at_all_times) and (
+            not write.has_chunks or self.has_copy(write, True, at_all_times))
+
+    def is_known(self, write: Write) -> bool:
+        """Returns True if a surviving drive, or the mount that has made the write, knows of it."""
+        return (self.has_copy(write, False) or (write.has_chunks and self.has_copy(write, True))
+                or any(not drive.gaps.overlap(write.period) for drive in self.drives(write.period, False))
+                or self.cluster.mounted.contain(Period(start=write.start)))
+
+    def is_contested(self, write: Write) -> bool:
+        """Returns True if an unnoticed rollback has hidden the write, and its file was then changed without it."""
+        return (self.episode.may_have_forked
+                and any(drive.gaps.overlap(write.period) for drive in self.drives(write.period, False))
+                and any(other.path == write.path and other.end > self.episode.rollback_time > write.start
+                        for other in self.promises))
+
+    # ---- the files ----
+
+    def unsuperseded(self) -> Iterator[list[Write]]:
+        """Yields for each slot its last acknowledged write, if any, and the failed attempts after that."""
+        for writes in self.history.values():
+            last = max((index for index, write in enumerate(writes) if not write.error), default=0)
+            if remaining := [write for write in writes[last:] if write in self.promises]:
+                yield remaining
+
+    def conflict_files(self, path: str) -> list[Path]:
+        root = self.cluster.mount_point
+        return [*(root / ".toystore/conflicts" / path).glob("*"), *root.glob(f"{path}.conflict-*")]
+
+    def describe(self, found: bytes | str, write: Write) -> str:
+        if isinstance(found, str):
+            return found
+        if not any(found):
+            return "nothing"
+        for other in self.history[write.path, write.offset]:
+            if other.content() == found:
+                return f"the older {other.label}"
+        raise Failure(f"in the place of {write} are {len(found)} bytes that no write has put there: {found[:24]!r}")
+
+    def is_recorded(self, write: Write) -> bool:
+        return any(loss["cause"] in CAUSES_WITHOUT_PATHS or write.path in loss["paths"]
+                   or loss["count"] > len(loss["paths"]) > 20 for loss in self.episode.losses)  # the list is cut short
+
+    def file_problems(self, survivors: list[Write]) -> Iterator[str]:
+        """A file is stored as a whole, so one write that is not safe endangers all of its slots."""
+        slots = list(self.unsuperseded())
+        endangered = {write.path for writes in slots for write in writes if not self.is_safe(write)}
+        for writes in slots:
+            write, contents = writes[0], [attempt.content() for attempt in writes]
+            if write.error:
+                continue
+            found = read_slot(self.cluster.mount_point / write.path, write)
+            if found in contents or any(read_slot(file, write) in contents for file in self.conflict_files(write.path)):
+                survivors += writes
+                continue
+            problem = f"{write} was fsynced, but its place has: {self.describe(found, write)}"
+            if write.path not in endangered and not self.is_contested(write):
+                yield f"{problem}; the accidents have left a durable copy"
+            elif not self.is_recorded(write) and self.is_known(write):
+                yield f"{problem}; a surviving drive or member knows of it, and no loss is recorded"
+
+    # ---- the losses ----
+
+    def is_justified(self, loss: Loss, endangered: set[str]) -> bool:
+        episode = self.episode
+        is_in_doubt = bool(endangered) or len(episode.struck) > 1
+        match loss["cause"]:
+            case "unreadable":
+                return bool(endangered) and all(path in endangered or "/draft-" in path for path in loss["paths"])
+            case "snapshot":
+                return bool(endangered)
+            case "outdated":
+                return episode.rollback_time < math.inf and (is_in_doubt or episode.may_have_forked)
+            case "accepted":
+                return episode.has_lost_machine and is_in_doubt
+            case "vanished":
+                return episode.has_power_cut or bool(endangered)
+        return False
+
+    def loss_problems(self) -> Iterator[str]:
+        endangered = {write.path for write in self.promises if not self.is_safe(write, at_all_times=True)}
+        for loss in self.episode.losses:
+            if not self.is_justified(loss, endangered):
+                yield f"the accidents do not justify the recorded loss {loss}"
+
+    # ---- the verdict ----
+
+    def verify(self, well: Period) -> None:
+        """Judges the episode, and begins the next. `well` is the time of a `status` that found all well."""
+        self.read_journal()
+        survivors: list[Write] = []
+        expected = sum(not writes[0].error for writes in self.unsuperseded())
+        problems = [*self.file_problems(survivors), *self.loss_problems()]
+        log(f"    verified: {sum(not write.error for write in survivors)} of {expected} fsynced writes have survived, "
+            f"and {len(self.episode.losses)} losses were recorded")
+        if problems:
+            raise Failure("\n    ".join([f"the oracle has found {len(problems)} problems:", *problems[:12]]))
+        kept = set(survivors)
+        self.promises = {write: [*promises, self.status_promise(well)]
+                         for write, promises in self.promises.items() if write in kept}
+        self.episode = Episode()

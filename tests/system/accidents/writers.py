@@ -1,0 +1,151 @@
+"""Processes that write and fsync files through the mount, and append each attempt to a journal outside it.
+
+A file consists of slots of one size, and each write fills one slot with bytes that only this write has. The writers
+create files, overwrite them in place, append to them, and replace them by a rename. Each file has one writer."""
+import itertools
+import json
+import multiprocessing
+import os
+import random
+import time
+from collections.abc import Iterator
+from dataclasses import asdict, dataclass, replace
+from enum import IntEnum
+from pathlib import Path
+
+from common import Failure, Period, wait_for
+
+WRITERS = 2
+FOLDERS = ("created", "overwritten", "appended", "renamed")
+SMALL, LARGE, LOG_RECORD = 300, 150_000, 40_000  # bytes
+INLINE_LIMIT = 32 << 10  # a larger file has its data on the chunk disks
+SLOTS_PER_LOG = 6
+
+
+class Pace(IntEnum):
+    PAUSED = 0
+    SLOW = 1  # in the background of accidents
+    FAST = 2  # while the plan waits for writes
+
+
+@dataclass(frozen=True)
+class Write:
+    label: str  # unique, and the beginning of the content
+    path: str
+    offset: int
+    size: int
+    start: float = 0
+    end: float = 0
+    error: str = ""  # empty if the write is acknowledged: fsync has succeeded
+
+    def __str__(self) -> str:
+        return f"{self.label} ({self.path} at {self.offset}, {self.size} bytes)"
+
+    @property
+    def period(self) -> Period:
+        return Period(self.start, self.end)
+
+    @property
+    def has_chunks(self) -> bool:
+        return self.size > INLINE_LIMIT
+
+    def content(self) -> bytes:
+        return (f"{self.label}\n".encode() + random.Random(self.label).randbytes(self.size))[:self.size]
+
+
+def draw_writes(seed: int, writer: int) -> Iterator[Write]:
+    chance, appends = random.Random(f"{seed} {writer}"), itertools.count()
+    for number in itertools.count():
+        label = f"write-{writer}-{number}"
+        folder = chance.choices(FOLDERS, weights=(3, 4, 2, 1))[0]
+        if folder == "appended":
+            file, slot = divmod(next(appends), SLOTS_PER_LOG)
+            yield Write(label, f"{folder}/{writer}-{file}", slot * LOG_RECORD, LOG_RECORD)
+        else:
+            file = number if folder == "created" else chance.randrange(4 if folder == "overwritten" else 2)
+            yield Write(label, f"{folder}/{writer}-{file}", 0, LARGE if file % 2 else SMALL)
+
+
+def sync_directory(path: Path) -> None:
+    directory = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(directory)
+    finally:
+        os.close(directory)
+
+
+def create_folders(root: Path) -> None:
+    for folder in FOLDERS:
+        (root / folder).mkdir()
+    sync_directory(root)
+
+
+def perform(write: Write, root: Path) -> None:
+    path = root / write.path
+    target = path.with_name(f"draft-{write.label}") if path.parent.name == "renamed" else path
+    with open(os.open(target, os.O_WRONLY | os.O_CREAT, 0o644), "wb", buffering=0) as file:
+        if os.pwrite(file.fileno(), write.content(), write.offset) != write.size:
+            raise OSError("short write")
+        os.fsync(file.fileno())
+    if target != path:
+        target.replace(path)
+        sync_directory(path.parent)
+
+
+class Writers:
+    def __init__(self, root: Path, journal: Path, seed: int) -> None:
+        self.root, self.journal = root, journal
+        self.pace = multiprocessing.RawValue("i", Pace.PAUSED)
+        self.busy = [multiprocessing.Lock() for _ in range(WRITERS)]
+        self.processes = [multiprocessing.get_context("fork").Process(target=self.work, args=(seed, writer))
+                          for writer in range(WRITERS)]
+        journal.touch()
+        for process in self.processes:
+            process.start()
+
+    def work(self, seed: int, writer: int) -> None:
+        writes = draw_writes(seed, writer)
+        while True:
+            time.sleep(0.01 if self.pace.value == Pace.FAST else 0.25)
+            with self.busy[writer]:
+                if self.pace.value != Pace.PAUSED:
+                    self.attempt(next(writes))
+
+    def attempt(self, write: Write) -> None:
+        start, error = time.monotonic(), ""
+        try:
+            perform(write, self.root)
+        except OSError as problem:
+            error = str(problem)
+        with self.journal.open("a") as journal:
+            print(json.dumps(asdict(replace(write, start=start, end=time.monotonic(), error=error))), file=journal)
+        if error:
+            time.sleep(0.2)
+
+    def set_pace(self, pace: Pace) -> None:
+        if not all(process.is_alive() for process in self.processes):
+            raise Failure("a writer has crashed")
+        self.pace.value = pace
+
+    def hold(self) -> bool:
+        """Lets no further write begin. Returns True once none is in progress."""
+        self.set_pace(Pace.PAUSED)
+        for lock in self.busy:
+            if not lock.acquire(block=False):
+                return False
+            lock.release()
+        return True
+
+    def pause(self) -> None:
+        wait_for("the writers' calls to return", 120, self.hold)
+
+    def attempts(self) -> list[Write]:
+        return [Write(**json.loads(line)) for line in self.journal.read_text().split("\n")[:-1]]
+
+    def count_acknowledged(self, since: float) -> int:
+        return sum(write.start > since and not write.error for write in self.attempts())
+
+    def end(self) -> None:
+        for process in self.processes:
+            process.kill()
+            process.join()
