@@ -116,6 +116,7 @@ core_names = [
   'core/view/view_learn.c',
   'core/view/view_raise.c',
   'core/version/negotiate.c',
+  'core/swim/known_clients.c',
   'core/swim/swim.c',
   'core/swim/swim_clock.c',
   'core/swim/swim_gossip.c',

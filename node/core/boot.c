@@ -3,8 +3,8 @@
  *
  * Steps, each begun by the result of the one before: scan META, handing each pair to its module;
  * scan TOKENS into the hash trees; note the new start (nonce, not clean), fsynced, BEFORE anything
- * is answered; greet the storage nodes, which know whether the directory was set back; then start
- * the modules. A node that stores nothing begins with the last step. */
+ * is answered; greet the members, which know whether the directory was set back; then start the
+ * modules. A node that stores nothing begins with the last step. */
 #include "core/check/check.h"
 #include "core/history/history.h"
 #include "core/collect/collect.h"
@@ -30,6 +30,7 @@
 #include "core/report/lost_data.h"
 #include "core/retire/retire.h"
 #include "core/state/state.h"
+#include "core/swim/known_clients.h"
 #include "core/swim/swim.h"
 #include "core/view/lineage.h"
 #include "core/view/view.h"
@@ -50,6 +51,7 @@ struct boot {
     struct batch restored; /* what of that is to be stored again */
     bool found_identity, found_boot;
     bool clean;
+    struct blob *clients; /* META_CLIENTS */
     unsigned greetings; /* that are not answered yet */
     char boot_id[sizeof((struct core_config *)0)->boot_id];
 };
@@ -164,6 +166,12 @@ static void greet_members(struct core *core)
             continue;
         core->boot->greetings++;
         rpc_ping(core, member->id, GREETING_MS, on_greeted, 0);
+    }
+    struct cursor clients = cursor_of(blob_slice(core->boot->clients));
+    struct address address;
+    for (size_t i = 0; i < MEMBERS_MAX && known_clients_next(&clients, &address); i++) {
+        core->boot->greetings++;
+        rpc_ping_address(core, &address, GREETING_MS, on_greeted, 0);
     }
     if (core->boot->greetings == 0)
         start_modules(core);
@@ -320,6 +328,8 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         swim_restore(core, value);
     else if (slice_equal(key, slice_str(META_PROGRESS)) || slice_equal(key, slice_str(META_STARTS)))
         progress_restore(core, key, value);
+    else if (slice_equal(key, slice_str(META_CLIENTS)))
+        boot->clients = blob_copy(value);
     else if (slice_equal(key, slice_str(META_RESUMED)))
         lineage_restore(core, value);
     else if (slice_equal(key, slice_str(META_GONE)))
@@ -501,8 +511,10 @@ void boot_begin(struct core *core)
 
 void boot_free(struct core *core)
 {
-    if (core->boot != NULL)
+    if (core->boot != NULL) {
         batch_free(&core->boot->restored);
+        blob_unref(&core->boot->clients);
+    }
     free(core->boot);
     core->boot = NULL;
 }

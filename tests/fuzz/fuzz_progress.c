@@ -1,9 +1,12 @@
-/* Any bytes as the stored counters of a node: it starts from them, and stores them again. */
+/* Any bytes as the stored counters of a node: it starts from them, and stores them again. The
+ * same bytes as its stored clients and resumption. */
 #include "fuzz.h"
 
 #include "core/core.h"
 #include "core/members/members_priv.h"
 #include "core/members/progress.h"
+#include "core/swim/known_clients.h"
+#include "core/view/lineage.h"
 #include "wire/messages.h"
 
 enum { PEER = 7 };
@@ -16,6 +19,10 @@ void fuzz_one(struct slice bytes)
     members_add(core, &(struct member){.id = PEER, .storing = true});
     progress_restore(core, slice_str(META_PROGRESS), bytes);
     progress_restore(core, slice_str(META_STARTS), bytes);
+    lineage_restore(core, bytes);
+    struct cursor clients = cursor_of(bytes);
+    for (struct address address; known_clients_next(&clients, &address);)
+        assert(address.port != 0 && strlen(address.host) < sizeof address.host);
     core->self.nonces[0] = 1;
     progress_new_start(core, false, &batch);
     assert(progress_hear_of_self(core, PEER, progress_own(core), 0));
@@ -31,6 +38,11 @@ static void put_progress(struct prng *prng, struct buf *out)
 
 void fuzz_example(struct prng *prng, struct buf *out)
 {
+    if (prng_chance(prng, 1, 4)) {
+        wire_put_BYTES(out, slice_str("127.0.0.1"));
+        wire_put_U32(out, (uint32_t)prng_below(prng, 2ULL * UINT16_MAX));
+        return;
+    }
     bool is_starts = prng_chance(prng, 1, 2);
     if (is_starts)
         wire_put_U64(out, prng_below(prng, 99));

@@ -218,6 +218,12 @@ void rpc_ping(struct core *core, node_id to, unsigned timeout_ms, rpc_done_fn *d
     rpc_call(core, to, METHOD_HELLO, hello_params(core, to), timeout_ms, done, handle, 0);
 }
 
+void rpc_ping_address(struct core *core, const struct address *to, unsigned timeout_ms,
+                      rpc_done_fn *done, uint64_t handle)
+{
+    rpc_call_address(core, to, METHOD_HELLO, hello_params(core, 0), timeout_ms, done, handle, 0);
+}
+
 /* ---- answers from others ---- */
 
 /* The estimate moves up 19 times as far for a slow answer as down for a fast one, and so rests

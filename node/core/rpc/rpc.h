@@ -48,6 +48,9 @@ void rpc_call_address(struct core *core, const struct address *to, enum wire_met
 /* A word from the member over TCP: OK when it answers. */
 void rpc_ping(struct core *core, node_id to, unsigned timeout_ms, rpc_done_fn *done,
               uint64_t handle);
+/* The same for the member at an address. */
+void rpc_ping_address(struct core *core, const struct address *to, unsigned timeout_ms,
+                      rpc_done_fn *done, uint64_t handle);
 
 /* What a member's Hello, or the reply to one, says about its sender's history. It is borrowed. */
 struct rpc_greeting {

@@ -6,6 +6,7 @@
 #include "core/swim/swim.h"
 #include "core/members/identity.h"
 #include "core/members/progress.h"
+#include "core/swim/known_clients.h"
 #include "core/swim/swim_priv.h"
 #include "core/view/lineage.h"
 
@@ -54,12 +55,12 @@ uint64_t swim_interval_us(const struct core *core)
 
 void swim_event(struct core *core, enum toystore_event_type type, const struct member_entry *m)
 {
-    if (m->member->storing)
+    if (m->member->storing || type != TOYSTORE_UPDATE)
         swim_save_later(core);
     core->hooks->member(core, type, m->member);
 }
 
-/* ---- what is remembered over a restart: storing members ---- */
+/* ---- what is remembered over a restart: storing members, and the addresses of clients ---- */
 
 static void save_now(struct core *core, struct timer *timer)
 {
@@ -75,6 +76,7 @@ static void save_now(struct core *core, struct timer *timer)
             news_encode(&out, core->members->list[i]->member, core->id);
     struct batch batch = {0};
     batch_put_blob(&batch, TOYSTORE_META, slice_str("members"), buf_take(&out));
+    known_clients_put(core, &batch);
     disk_commit(core, &batch, false, (struct resume){0});
     swim->saving = false;
 }

@@ -51,6 +51,7 @@ static void forget_client(struct core *core, struct timer *timer)
     struct member_entry *m = container_of(timer, struct member_entry, forget);
     core->hooks->session_over(core, &m->own.session, m->own.name, SESSION_SILENT);
     members_forget(core, m);
+    swim_save_later(core);
 }
 
 static void now_gone(struct core *core, struct member_entry *m, enum toystore_member_state state,

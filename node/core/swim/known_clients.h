@@ -1,0 +1,18 @@
+/* known_clients: a storage node stores the addresses of the running clients, such as mounts, and
+ * greets them at its next start. A client may be the only member that remembers a later state of
+ * the node (PROTOCOL 7, "Restored and cloned data directories"). */
+#ifndef TOYSTORE_CORE_SWIM_KNOWN_CLIENTS_H
+#define TOYSTORE_CORE_SWIM_KNOWN_CLIENTS_H
+
+#include "core/state/state.h"
+#include "wire/cursor.h"
+
+#define META_CLIENTS "clients"
+
+/* Adds the write of META_CLIENTS to `batch`. */
+void known_clients_put(const struct core *core, struct batch *batch);
+/* Reads the next address from the value of META_CLIENTS. Returns false at its end, and where it
+ * cannot be decoded. */
+bool known_clients_next(struct cursor *cursor, struct address *ret);
+
+#endif
