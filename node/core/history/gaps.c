@@ -2,9 +2,11 @@
  * them on every node (PROTOCOL 12).
  *
  * A replica knows of a gap from its notes of retained versions, and any node from a read that has
- * failed. The mark is part of the settings, and goes with its snapshot. */
+ * failed. A loss of unknown keys concerns every snapshot. The mark is part of the settings, and
+ * goes with its snapshot. */
 #include "base/quote.h"
 #include "core/history/history_priv.h"
+#include "core/losses/losses.h"
 #include "core/replica/retained.h"
 #include "rules/warning_line.h"
 
@@ -38,10 +40,78 @@ static void mark_on_updated(struct core *core, uint64_t handle, enum toystore_st
     core->history->gaps.busy = false;
 }
 
+/* ---- losses of unknown keys ---- */
+
+/* The loss has a warning of its own, so these marks need no further acknowledgement. */
+static bool doubt_edit(struct core *core, uint64_t handle, struct history_settings *settings)
+{
+    bool changed = false;
+    (void)core, (void)handle;
+    for (size_t i = 0; i < settings->snapshot_count; i++) {
+        struct snapshot *snapshot = &settings->snapshots[i];
+        if (snapshot->state != SNAPSHOT_SEALED || snapshot->gaps != GAPS_NONE)
+            continue;
+        snapshot->gaps = GAPS_ACKNOWLEDGED;
+        changed = true;
+    }
+    return changed;
+}
+
+static void doubt_on_updated(struct core *core, uint64_t handle, enum toystore_status status)
+{
+    struct gaps *gaps = &core->history->gaps;
+    struct batch batch = {.need = BATCH_ESSENTIAL};
+    (void)handle;
+    gaps->busy = false;
+    if (gaps->doubt != DOUBT_MARKING || status != TOYSTORE_OK) {
+        gaps->doubt = DOUBT_DUE;
+        return;
+    }
+    gaps->doubt = DOUBT_NONE;
+    batch_remove(&batch, TOYSTORE_META, slice_str(META_HISTORY_DOUBT));
+    disk_commit(core, &batch, true, (struct resume){0});
+}
+
+void history_doubt_snapshots(struct core *core)
+{
+    struct batch batch = {.need = BATCH_ESSENTIAL};
+    core->history->gaps.doubt = DOUBT_DUE;
+    batch_put(&batch, TOYSTORE_META, slice_str(META_HISTORY_DOUBT), slice_str("1"));
+    disk_commit(core, &batch, true, (struct resume){0});
+    if (core->started)
+        history_wake(core);
+}
+
+/* A loss is stored with its cause, and is pending for several steps, also after a restart. */
+void gaps_watch_losses(struct core *core)
+{
+    const struct loss_list *pending = losses_pending(core);
+    struct gaps *gaps = &core->history->gaps;
+    for (size_t i = pending->count; core->config.storing && i-- > 0;) {
+        const struct loss *loss = &pending->items[i];
+        if (strcmp(loss->cause, loss_cause_word(LOSS_OUTDATED)) != 0 &&
+            strcmp(loss->cause, loss_cause_word(LOSS_ACCEPTED)) != 0)
+            continue;
+        if (loss->id != gaps->loss_id || loss->count != gaps->loss_count)
+            history_doubt_snapshots(core);
+        gaps->loss_id = loss->id;
+        gaps->loss_count = loss->count;
+        return;
+    }
+}
+
+/* ---- marking ---- */
+
 void gaps_tick(struct core *core)
 {
     const struct history_settings *settings = &core->history->cache.settings;
     bool due = false;
+    if (core->history->gaps.doubt == DOUBT_DUE && !core->history->gaps.busy &&
+        protocol_allows(core, PROTOCOL_AUDITS)) {
+        core->history->gaps.doubt = DOUBT_MARKING;
+        core->history->gaps.busy = true;
+        settings_update(core, doubt_edit, doubt_on_updated, 0);
+    }
     if (core->history->gaps.busy || settings->generation == 0 ||
         !protocol_allows(core, PROTOCOL_AUDITS) ||
         (core->history->gaps.found_us == 0 && !retained_has_gaps(core)))

@@ -62,6 +62,8 @@ void history_restore(struct core *core, struct slice key, struct slice value)
     uint64_t number;
     if (slice_equal(key, slice_str(META_HISTORY_FOUNDS)))
         history->cache.founds = true;
+    else if (slice_equal(key, slice_str(META_HISTORY_DOUBT)))
+        history->gaps.doubt = DOUBT_DUE;
     else if (slice_equal(key, slice_str(META_HISTORY_AGED)) && cursor_u64(&cursor, &number))
         history->cache.aged_us = history->cache.aged_stored_us = number;
     else if (slice_equal(key, slice_str(META_HISTORY_PURGED)) && cursor_u64(&cursor, &number))
@@ -180,6 +182,7 @@ void history_on_step(struct core *core)
     uint64_t until_us = core->history->cache.off_until_us;
     if (until_us != 0 && core->now_us >= until_us)
         settings_plan(core);
+    gaps_watch_losses(core);
 }
 
 /* ---- calls ---- */

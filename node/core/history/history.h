@@ -19,7 +19,8 @@ void history_start(struct core *core);
 void history_found(struct core *core);
 
 /* Rebuilds the retention plan if the cached setting "history is off" has expired. Must run before
- * each event, because a process that was stopped may no longer rely on that setting. */
+ * each event, because a process that was stopped may no longer rely on that setting. Also notices
+ * new losses: see history_doubt_snapshots(). */
 void history_on_step(struct core *core);
 void history_on_view_changed(struct core *core);
 /* Schedules the release of the snapshot holds of a connection that has closed. */
@@ -51,6 +52,11 @@ bool history_describe_expiry(const struct core *core, struct warning_line *ret);
 bool history_describe_gaps(const struct core *core, struct warning_line *ret);
 /* The same for an automatic snapshot that is overdue, with the probable cause and its remedy. */
 bool history_describe_overdue(const struct core *core, struct warning_line *ret);
+
+/* Any snapshot may have changed, because replicas have lost or merged versions of unknown keys. Marks
+ * all that are listed as having gaps, once the settings can be written, even after a restart. The
+ * losses `outdated` and `accepted` need no call. */
+void history_doubt_snapshots(struct core *core);
 
 /* Records the free space and the absent disks, which decide about early expiry. */
 void history_on_disk_report(struct core *core, const struct body_report *report);

@@ -235,8 +235,14 @@ void purge_tick(struct core *core);
 struct gaps {
     bool busy;
     uint64_t found_us; /* the last snapshot in which a read has found a gap */
+    /* Whether all snapshots are to be marked: see history_doubt_snapshots(). */
+    enum { DOUBT_NONE, DOUBT_DUE, DOUBT_MARKING } doubt;
+    uint64_t loss_id, loss_count; /* of the last pending loss that has caused that */
 };
+#define META_HISTORY_DOUBT "history-doubt" /* present unless DOUBT_NONE */
 void gaps_tick(struct core *core);
+/* Calls history_doubt_snapshots() for each new pending loss that names no keys. */
+void gaps_watch_losses(struct core *core);
 void gaps_on_read(struct core *core, uint64_t at_us, struct slice key);
 
 struct history {
