@@ -1,5 +1,5 @@
-/* members: the members of a judgement, and the warnings about those that give no full report: they
- * are down, do not answer, are refused, or run an older release. */
+/* members: the members of a judgement, and the warnings about clients that do not answer and
+ * about members that run an older release. */
 #include "verdict/verdict_priv.h"
 
 #include <stdio.h>
@@ -40,6 +40,16 @@ static json_t *parse_status(json_t *report, const char *id)
     return NULL;
 }
 
+static bool is_in_live_layout(const json_t *cluster, const json_t *entry)
+{
+    const json_t *layouts = json_object_get(json_object_get(cluster, "ring"), "layouts");
+    const json_t *oldest = json_object_get(json_array_get(layouts, 0), "members");
+    for (size_t i = 0; i < json_array_size(oldest); i++)
+        if (field_is(json_array_get(oldest, i), "id", field_text(entry, "id")))
+            return true;
+    return field_is_true(entry, "in_ring");
+}
+
 void members_load(struct judgement *judgement)
 {
     const json_t *cluster = judgement->evidence->cluster;
@@ -55,6 +65,7 @@ void members_load(struct judgement *judgement)
             .id = id,
             .name = field_text(entry, "name"),
             .is_storing = field_is_true(entry, "storing"),
+            .is_placed = is_in_live_layout(cluster, entry),
             .is_up = verdict_member_is_up(entry)};
         if (field_is(cluster, "id", id))
             judgement->own = judgement->members[i].status;
@@ -78,18 +89,27 @@ struct judged_member *member_with(const struct judgement *judgement, const char 
     return NULL;
 }
 
-const char *member_word(const struct judgement *judgement, const char *name)
+const char *member_word(const struct judgement *judgement, const struct judged_member *member)
 {
-    const char *id = name;
-    size_t count = 0;
+    bool is_clear = member->name[0] != '-' && member->name[0] != '\0';
     for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
-        if (strcmp(member->name, name) != 0)
-            continue;
-        if (count++ == 0 || field_is_true(member->entry, "in_ring"))
-            id = member->id;
+        const struct judged_member *other = &judgement->members[i];
+        is_clear &= other == member || (strcmp(other->name, member->name) != 0 &&
+                                        strcmp(other->id, member->name) != 0 &&
+                                        !field_is(other->entry, "host", member->name));
     }
-    return quote_shell(count > 1 || name[0] == '-' ? id : name);
+    return quote_shell(is_clear ? member->name : member->id);
+}
+
+bool member_is_placed_as(const struct judged_member *member, const char *word)
+{
+    return member->is_placed && (strcmp(member->name, word) == 0 || strcmp(member->id, word) == 0);
+}
+
+bool members_share_address(const struct judged_member *one, const struct judged_member *other)
+{
+    return field_is(one->entry, "host", field_text(other->entry, "host")) &&
+           field_number(one->entry, "rpc_port") == field_number(other->entry, "rpc_port");
 }
 
 bool member_is_too_old(const struct judged_member *member)
@@ -97,34 +117,25 @@ bool member_is_too_old(const struct judged_member *member)
     return member->status != NULL && json_object_get(member->status, "secrets") == NULL;
 }
 
-/* A process that restarts without its data directory is a new member with the old name or address.
- */
-static const struct judged_member *member_successor(const struct judgement *judgement,
-                                                    const struct judged_member *old)
+/* A client that restarts is a new member with the old name or address. */
+static bool has_restarted(const struct judgement *judgement, const struct judged_member *client)
 {
     for (size_t i = 0; i < judgement->member_count; i++) {
         const struct judged_member *member = &judgement->members[i];
-        bool same_address =
-            field_is(member->entry, "host", field_text(old->entry, "host")) &&
-            field_number(member->entry, "rpc_port") == field_number(old->entry, "rpc_port");
-        if (member != old && member->is_up && member->is_storing == old->is_storing &&
-            (member_is_witness(old) || !member_is_witness(member)) &&
-            (same_address || strcmp(member->name, old->name) == 0))
-            return member;
+        if (member != client && member->is_up && !member->is_storing &&
+            (members_share_address(member, client) || strcmp(member->name, client->name) == 0))
+            return true;
     }
-    return NULL;
+    return false;
 }
 
 bool member_is_silent_client(const struct judgement *judgement, const struct judged_member *member)
 {
     return !member->is_storing && member->status == NULL &&
-           !field_is(member->entry, "state", "left") && member_successor(judgement, member) == NULL;
+           !field_is(member->entry, "state", "left") && !has_restarted(judgement, member);
 }
 
-/* ---- storage nodes that are away ---- */
-
-/* Keeps `names` sorted and without duplicates. */
-static void insert_name(json_t *names, json_t *name)
+void names_insert(json_t *names, json_t *name)
 {
     size_t at = 0;
     while (at < json_array_size(names) &&
@@ -134,149 +145,6 @@ static void insert_name(json_t *names, json_t *name)
         json_array_insert(names, at, name);
 }
 
-/* Returns the names of the storage nodes that any storage node, or the collector, cannot reach. */
-static json_t *list_absent(const struct judgement *judgement)
-{
-    json_t *names = json_array();
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
-        const json_t *absent = json_object_get(member->status, "absent");
-        if (!member->is_storing && member->status != judgement->own)
-            continue;
-        for (size_t at = 0; at < json_array_size(absent); at++)
-            insert_name(names, json_array_get(absent, at));
-    }
-    return names;
-}
-
-/* Returns true if data may be only on absent nodes, so that a forced removal would be refused. The
- * survey counts replicas. A node that cannot fetch a chunk, or cannot recover, knows more. */
-static bool needs_absent_nodes(const struct judgement *judgement)
-{
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const json_t *status = judgement->members[i].status;
-        if (verdict_node_trouble(status, "chunks_missing") != NULL ||
-            verdict_node_trouble(status, "recovery_waits") != NULL)
-            return true;
-    }
-    return field_is_true(judgement_survey(judgement), "needs_absent_nodes");
-}
-
-/* Returns the value of --node for a change of members: the collector has just answered. */
-static const char *collector_word(const struct judgement *judgement)
-{
-    const char *address = field_text(judgement->own, "rpc_address");
-    return address[0] != '\0' ? quote_shell(address) : "HOST";
-}
-
-/* If the one absent member has a successor, only their ids tell the two apart. */
-static bool judge_successor(struct judgement *judgement, const char *name)
-{
-    bool may_lose = needs_absent_nodes(judgement);
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *old = &judgement->members[i];
-        bool is_absent =
-            !old->is_up && field_is_true(old->entry, "in_ring") && strcmp(old->name, name) == 0;
-        const struct judged_member *successor = is_absent ? member_successor(judgement, old) : NULL;
-        if (successor == NULL)
-            continue;
-        warning_add(judgement, KIND_member_absent, WARNING_CONDITION, old,
-                    "%s (%s) does not answer, and a new member (%s) has its name or address" REMEDY
-                    "%sif the old data directory is lost for good, run: toystore --node %s "
-                    "replace %s %s --force%s",
-                    quote_name(name), old->id, successor->id,
-                    may_lose ? "some data may be only on the old one; " : "",
-                    collector_word(judgement), old->id, successor->id,
-                    may_lose ? " --accept-loss" : "");
-        return true;
-    }
-    return false;
-}
-
-/* Without --force, `replace` would keep waiting for the dead node, and may be refused. */
-static void judge_absent(struct judgement *judgement, const json_t *absent)
-{
-    const char *first = text_of(json_array_get(absent, 0));
-    char names[NAMES_SIZE];
-    format_names(absent, names);
-    snprintf(judgement->verdict->down, sizeof judgement->verdict->down, "%s", first);
-    if (json_array_size(absent) > 1)
-        warning_add(judgement, KIND_member_absent, WARNING_CONDITION, NULL,
-                    "%s do not answer" REMEDY_COLON
-                    "start them again; if they will never come back, see toystore-trouble(7)",
-                    names);
-    else if (json_array_size(absent) == 0 || judge_successor(judgement, first))
-        return;
-    else if (needs_absent_nodes(judgement))
-        warning_add(judgement, KIND_member_absent, WARNING_CONDITION,
-                    member_with(judgement, "name", first),
-                    "%s does not answer" REMEDY_COLON
-                    "start it again, because some data may be only there; if it is lost for good, "
-                    "run toystore --node %s replace %s NEW --force --accept-loss",
-                    names, collector_word(judgement), member_word(judgement, first));
-    else
-        warning_add(judgement, KIND_member_absent, WARNING_CONDITION,
-                    member_with(judgement, "name", first),
-                    "%s does not answer" REMEDY_COLON
-                    "start it again, or if it is lost for good, replace it with a new node "
-                    "(toystore --node %s replace %s NEW --force)",
-                    names, collector_word(judgement), member_word(judgement, first));
-}
-
-/* Returns true if the storage node is outside the ring, and the others have heard that it is empty.
- * An older node does not report "former_members". */
-static bool is_decommissioned(const struct judgement *judgement, const struct judged_member *node)
-{
-    bool is_reported = false;
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const json_t *status = judgement->members[i].status;
-        const json_t *awaited = json_object_get(status, "former_members");
-        if (list_has_text(awaited, node->id))
-            return false;
-        is_reported = is_reported || json_is_array(awaited);
-    }
-    return is_reported && !field_is_true(node->entry, "in_ring");
-}
-
-static void judge_storage_nodes(struct judgement *judgement)
-{
-    json_t *absent = list_absent(judgement);
-    judge_absent(judgement, absent);
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
-        bool is_silent = member->is_storing && member->status == NULL;
-        bool has_departed = is_silent && is_decommissioned(judgement, member);
-        if (has_departed)
-            json_array_append_new(judgement->verdict->departed, json_string(member->id));
-        member->is_marked =
-            is_silent && member->is_up && !has_departed && !list_has_text(absent, member->name);
-    }
-    warning_add_for_marked(judgement, KIND_member_unknown, WARNING_CONDITION, "does", "do",
-                           " not answer" REMEDY "check the process, its machine and the network");
-    json_decref(absent);
-}
-
-/* A refusal is about the secret, the cluster or the version, which only a person changes. */
-static void judge_admission(struct judgement *judgement, struct judged_member *member)
-{
-    if (member->status == NULL)
-        return;
-    bool counts = member->is_storing || member->status == judgement->own;
-    if (field_is(member->status, "place", "left"))
-        return;
-    if (!field_is(member->status, "refused_by", ""))
-        warning_add(judgement, KIND_member_refused, counts ? WARNING_HOLDS : WARNING_ADVISORY,
-                    member,
-                    "%s is refused by %s" REMEDY
-                    "give it the cluster's secret, name and release and restart it, or stop it",
-                    quote_name(member->name), field_text(member->status, "refused_by"));
-    else if (counts && !field_is_true(member->status, "ready"))
-        warning_add(judgement, KIND_member_not_ready, WARNING_WORK, member,
-                    "%s is not ready" REMEDY
-                    "this ends once it has started and joined; if it lasts, its log says why",
-                    quote_name(member->name));
-}
-
 /* ---- older releases ---- */
 
 #define CANNOT_ACTIVATE                                                                            \
@@ -284,7 +152,7 @@ static void judge_admission(struct judgement *judgement, struct judged_member *m
 
 static const char *advise_upgrade(bool is_storing)
 {
-    return is_storing ? "upgrade toystore there, and restart each node"
+    return is_storing ? "upgrade toystore there, and restart each node, one at a time"
                       : "upgrade toystore there, and restart the mount or program. A mount from "
                         "before 0.3.0 cannot hand over, and needs one last unmount";
 }
@@ -300,7 +168,7 @@ static json_t *list_upgrade_blockers(const struct judgement *judgement)
         for (size_t at = 0; member->is_storing && at < json_array_size(blockers); at++) {
             const json_t *blocker = json_array_get(blockers, at);
             if (strncmp(field_text(blocker, "why"), too_old, strlen(too_old)) == 0)
-                insert_name(names, json_object_get(blocker, "name"));
+                names_insert(names, json_object_get(blocker, "name"));
         }
     }
     return names;
@@ -359,9 +227,8 @@ static void judge_releases(struct judgement *judgement)
 
 void judge_members(struct judgement *judgement)
 {
-    for (size_t i = 0; i < judgement->member_count; i++)
-        judge_admission(judgement, &judgement->members[i]);
-    judge_storage_nodes(judgement);
+    judge_admissions(judgement);
+    judge_absent_nodes(judgement);
     if ((judgement->own == NULL || judgement->layout == NULL) &&
         json_array_size(judgement->warnings) == 0)
         warning_add(judgement, KIND_member_unknown, WARNING_CONDITION, NULL,

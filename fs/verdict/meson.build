@@ -1,5 +1,6 @@
 # The health of the whole cluster, for the command line and the HTTP server.
 verdict_lib = static_library('toystore_verdict', files(
+  'absent.c',
   'clock.c',
   'job_failures.c',
   'job_intervals.c',
@@ -7,6 +8,8 @@ verdict_lib = static_library('toystore_verdict', files(
   'members.c',
   'nodes.c',
   'records.c',
+  'refusals.c',
+  'remedies.c',
   'routine.c',
   'secrets.c',
   'summary.c',

@@ -101,11 +101,13 @@ static void add_troubles(struct judgement *judgement, const struct judged_member
         bool is_own = strcmp(id, member->id) == 0;
         bool is_shared = is_about_shared_chunks(what);
         if (is_own != about_itself || is_outdated(judgement, member, trouble) ||
+            trouble_is_superseded(judgement, subject, what) ||
             ((!is_own || is_shared) && json_object_get(seen, key) != NULL))
             continue;
         json_object_set_new_nocheck(seen, key, json_true());
         if (is_shared)
             merge_reports(judgement, what, &line, seen);
+        remedy_make_safe(judgement, subject, what, &line);
         if (subject != NULL)
             subject->is_marked = true;
         warning_add_reported(judgement, what, effect_of(trouble), &line);
@@ -135,6 +137,7 @@ void judge_troubles(struct judgement *judgement)
         add_troubles(judgement, &judgement->members[i], true, seen);
     for (size_t i = 0; i < judgement->member_count; i++)
         add_troubles(judgement, &judgement->members[i], false, seen);
+    judge_former_nodes(judgement);
     json_decref(seen);
     loss_list_clear(recorded);
     free(recorded);
@@ -272,7 +275,8 @@ void judge_work(struct judgement *judgement)
     for (size_t i = 0; i < judgement->member_count; i++) {
         struct judged_member *node = &judgement->members[i];
         const json_t *status = node->status;
-        if (status == NULL || (!node->is_storing && status != judgement->own))
+        if (status == NULL || (!node->is_storing && status != judgement->own) ||
+            member_is_stranded(judgement, node))
             continue;
         verdict->moves |= moves_data(status);
         verdict->is_awaited |= list_has_text(json_object_get(status, "former_members"),

@@ -63,9 +63,10 @@ static void judge_first_secret(struct judgement *judgement)
         if (member->is_marked && member->is_storing)
             effect = WARNING_ADVISORY;
     }
-    warning_add_for_marked(judgement, KIND_secret_absent, effect, "has", "have",
-                           " no secret, and will be cut off when the line `open` is removed" REMEDY
-                           "write the secret file there, and restart each node and mount");
+    warning_add_for_marked(
+        judgement, KIND_secret_absent, effect, "has", "have",
+        " no secret, and will be cut off when the line `open` is removed" REMEDY
+        "write the secret file there, and restart each node and mount, one at a time");
 }
 
 /* Returns true if it has added a warning. */

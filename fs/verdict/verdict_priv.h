@@ -11,6 +11,9 @@ enum { NAMES_SIZE = 400, AGE_TEXT_SIZE = 40 };
 
 /* The remedy of a warning that ends without an administrator. */
 #define WAIT_ADVICE "this ends by itself (toystore status --wait 3600 waits for that)"
+/* The remedies that take the place of a forced removal of a node that runs, or may. */
+#define NETWORK_ADVICE "check the network between the nodes; after a start, this ends by itself"
+#define HISTORY_ADVICE "remove no node, and first resolve the warning about the cluster's history"
 
 enum warning_kind {
 #define WARNING(identifier) KIND_##identifier,
@@ -32,6 +35,7 @@ struct judged_member {
     json_t *status;      /* NULL: the member has not answered */
     const char *id, *name;
     bool is_storing, is_up;
+    bool is_placed; /* it is in a live layout */
     bool has_warning, has_advisory, has_work_warning;
     bool is_marked; /* for the next warning_add_for_marked() */
 };
@@ -83,9 +87,14 @@ void members_load(struct judgement *judgement);
 void members_release(struct judgement *judgement);
 struct judged_member *member_with(const struct judgement *judgement, const char *field,
                                   const char *value);
-/* Returns the word by which a suggested command names the member `name`: that name, or the id of
- * the one in the ring if the name is ambiguous. The result is one of quote.h. */
-const char *member_word(const struct judgement *judgement, const char *name);
+/* Returns the word by which a suggested command names the member: its name, or its id if the name
+ * also fits another member. The result is one of quote.h. */
+const char *member_word(const struct judgement *judgement, const struct judged_member *member);
+/* Returns true if the member is in a live layout, and `word` is its name or id. */
+bool member_is_placed_as(const struct judged_member *member, const char *word);
+bool members_share_address(const struct judged_member *one, const struct judged_member *other);
+/* Adds a name to a list, which stays sorted and without duplicates. */
+void names_insert(json_t *names, json_t *name);
 /* Returns true if the member's report is of a release that lacks some of the evidence. */
 bool member_is_too_old(const struct judged_member *member);
 /* Returns true if the member is a client that has neither answered, stopped nor restarted. */
@@ -93,6 +102,34 @@ bool member_is_silent_client(const struct judgement *judgement, const struct jud
 /* Warns about storage nodes and clients that do not answer, are refused, or are too old. */
 void judge_members(struct judgement *judgement);
 json_t *describe_members(const struct judgement *judgement);
+
+/* ---- absent.c and refusals.c, the first steps of judge_members() ---- */
+
+void judge_absent_nodes(struct judgement *judgement);
+/* Warns about members that are refused, refuse the others, or are not ready. */
+void judge_admissions(struct judgement *judgement);
+/* Returns true if the member has not answered, but a process at its address refuses Hellos. */
+bool member_refuses(const struct judgement *judgement, const struct judged_member *member);
+
+/* ---- remedies.c ---- */
+
+/* Returns true if any member reports a health warning of this kind. */
+bool any_member_reports(const struct judgement *judgement, const char *what);
+/* Returns true if members keep each other out after a restore. They then seem dead, but run. */
+bool histories_differ(const struct judgement *judgement);
+/* Returns true if the node has left the ring, but its disk keeps it from finishing that. What it
+ * reports of layouts and of its work is then outdated for good. */
+bool member_is_stranded(const struct judgement *judgement, const struct judged_member *member);
+/* Returns true if a health warning about `subject`, which may be NULL, no longer applies, or
+ * judge_former_nodes() replaces it. */
+bool trouble_is_superseded(const struct judgement *judgement, const struct judged_member *subject,
+                           const char *what);
+/* Warns about the running nodes that have left the ring, and have a full or failing disk. */
+void judge_former_nodes(struct judgement *judgement);
+/* Replaces the remedy of a health warning about `subject`, which may be NULL, if it would force out
+ * a running node, stop one that the quorum needs, or cannot work while a node is down. */
+void remedy_make_safe(const struct judgement *judgement, const struct judged_member *subject,
+                      const char *what, struct warning_line *line);
 
 /* ---- routine.c ---- */
 

@@ -478,6 +478,170 @@ static void the_survey_of_an_earlier_release_promises_no_more(void **state)
     expect_tolerance(0, 1, NULL);
 }
 
+/* ---- advice ---- */
+
+static json_t *entry_of(const char *id)
+{
+    const json_t *members = json_object_get(cluster, "members");
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (field_is(json_array_get(members, i), "id", id))
+            return json_array_get(members, i);
+    return NULL;
+}
+
+static void set_text(json_t *object, const char *name, const char *text)
+{
+    json_object_set_new(object, name, json_string(text));
+}
+
+static void take_down(const char *id)
+{
+    json_object_del(json_object_get(cluster, "reports"), id);
+    set_text(entry_of(id), "state", "dead");
+    if (field_is_true(entry_of(id), "in_ring"))
+        json_object_set_new(report_of("n1"), "absent",
+                            json_pack("[s]", field_text(entry_of(id), "name")));
+}
+
+static bool is_said(const char *words)
+{
+    find_warning("");
+    char *text = json_dumps(json_object_get(verdict.json, "warnings"), 0);
+    bool is_found = strstr(text, words) != NULL;
+    free(text);
+    return is_found;
+}
+
+static void add_trouble(const char *id, const char *what, const char *remedy)
+{
+    json_object_set_new(report_of(id), "troubles",
+                        json_pack("[{s:s, s:s, s:o, s:s}]", "what", what, "member", id, "text",
+                                  json_sprintf("problem; %s", remedy), "remedy", remedy));
+}
+
+#define TOO_OLD "this node supports protocol versions 6 to 6; first upgrade this node to a version"
+
+static void the_process_that_refuses_a_majority_is_blamed(void **state)
+{
+    static const char *const healthy[] = {"n1", "n2", "m"};
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(healthy); i++)
+        set_text(report_of(healthy[i]), "refused_by", "n3:0: " TOO_OLD);
+    expect("well"); /* it has been upgraded, and answers */
+    take_down("n3");
+    expect("warning member_refused");
+    assert_true(field_is(find_warning("member_refused"), "node", "n3") && verdict.may_recover);
+    assert_true(is_said("upgrade toystore there") && !is_said("--force"));
+
+    for (size_t i = 0; i < ARRAY_COUNT(healthy); i++)
+        set_text(report_of(healthy[i]), "refused_by", "n3:0: it has a different secret");
+    expect("warning member_refused");
+    assert_true(field_is(find_warning("member_refused"), "node", "n3"));
+    assert_true(is_said("a different secret") && !is_said("--force"));
+
+    for (size_t i = 0; i < ARRAY_COUNT(healthy); i++)
+        set_text(report_of(healthy[i]), "refused_by", "n3:0: this is a different cluster");
+    expect("warning member_absent member_refused");
+    assert_true(is_said("the process at n3:0") && is_said("replace n3 NEW --force"));
+}
+
+static void an_old_process_outside_the_ring_is_advisory(void **state)
+{
+    (void)state;
+    set_text(report_of("n1"), "refused_by", "n4:1: " TOO_OLD);
+    set_text(report_of("n2"), "refused_by", "n4:1: " TOO_OLD);
+    expect("advisory member_refused");
+}
+
+static void a_refused_minority_stops_no_node(void **state)
+{
+    (void)state;
+    take_down("n2");
+    take_down("n3");
+    set_text(report_of("n1"), "refused_by", "n3:0: it has a different secret");
+    assert_true(field_is(find_warning("member_refused"), "node", "n1"));
+    assert_false(is_said("stop it") || is_said("switch it off") || is_said("--force"));
+}
+
+static void a_running_node_is_never_forced_out(void **state)
+{
+    (void)state;
+    json_object_set_new(report_of("n2"), "absent", json_pack("[s]", "n3"));
+    add_trouble("n2", "recovery_waits", "run: toystore remove n3 --force --accept-loss");
+    expect("warning recovery_waits member_absent");
+    assert_false(is_said("--force"));
+    take_down("n3");
+    assert_true(is_said("remove n3 --force") && is_said("replace n3 NEW --force"));
+    add_trouble("n1", "abandoned_history", "decide");
+    assert_false(is_said("--force"));
+}
+
+static void a_node_that_the_quorum_needs_keeps_running(void **state)
+{
+    (void)state;
+    add_trouble("n2", "store_damaged", "restart the node");
+    assert_true(is_said("restart the node"));
+    take_down("n3");
+    assert_false(is_said("restart the node"));
+}
+
+static void a_reused_name_is_replaced_by_the_id(void **state)
+{
+    (void)state;
+    json_t *layouts = json_object_get(json_object_get(cluster, "ring"), "layouts");
+    json_array_insert_new(layouts, 0, json_pack("{s:[{s:s}]}", "members", "id", "leaver"));
+    add_member("leaver", true);
+    set_text(entry_of("leaver"), "name", "n3");
+    take_down("leaver");
+    json_object_set_new(entry_of("leaver"), "in_ring", json_false());
+    assert_true(is_said("replace leaver NEW --force"));
+    take_down("n3");
+    assert_false(is_said("--force")); /* two nodes are down */
+}
+
+static void a_successor_has_joined_after_the_loss(void **state)
+{
+    (void)state;
+    json_t *joined = json_pack("{s:i}", "n2", 1);
+    json_object_set_new(cluster, "joined_after", joined);
+    json_object_set_new(entry_of("n3"), "layout", json_integer(2));
+    take_down("n3");
+    set_text(entry_of("n2"), "host", "n3");
+    set_text(report_of("n2"), "place", "in");
+    assert_true(is_said(" NEW --force"));
+    json_object_set_new(joined, "n2", json_integer(2));
+    assert_true(is_said("replace n3 n2 --force"));
+
+    add_member("n4", true);
+    set_text(entry_of("n4"), "name", "n3");
+    set_text(report_of("n4"), "place", "joining");
+    assert_true(is_said("replace n3 n4 --force"));
+    set_text(report_of("n4"), "place", "left");
+    json_object_del(cluster, "joined_after"); /* an older collector */
+    assert_true(is_said(" NEW --force"));
+}
+
+static void a_former_node_with_a_bad_disk_is_to_be_stopped(void **state)
+{
+    (void)state;
+    json_t *layouts = json_object_get(json_object_get(cluster, "ring"), "layouts");
+    json_object_set_new(json_array_get(layouts, 0), "layout", json_integer(4));
+    add_member("n4", true);
+    json_object_set_new(entry_of("n4"), "in_ring", json_false());
+    set_text(report_of("n4"), "place", "removed");
+    add_trouble("n4", "witness_full", "replace it");
+    expect("advisory member_outside");
+    assert_true(is_said("stop that node") && !is_said("replace it"));
+
+    json_object_update_new(report_of("n4"), json_pack("{s:s, s:i, s:[{s:s}]}", "place", "in",
+                                                      "layout", 2, "movements", "name", "n2"));
+    add_trouble("n4", "disk_failing", "replace the node");
+    expect("warning member_outside");
+    assert_true(is_said("stop that node") && !verdict.moves);
+    json_object_set_new(report_of("n2"), "chunks_missing", json_integer(1));
+    assert_false(is_said("stop that node"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -505,6 +669,14 @@ int main(void)
         TEST(a_healthy_cluster_has_a_proven_second_copy),
         TEST(a_hint_is_routine_only_if_the_write_has_two_copies),
         TEST(the_survey_of_an_earlier_release_promises_no_more),
+        TEST(the_process_that_refuses_a_majority_is_blamed),
+        TEST(an_old_process_outside_the_ring_is_advisory),
+        TEST(a_refused_minority_stops_no_node),
+        TEST(a_running_node_is_never_forced_out),
+        TEST(a_node_that_the_quorum_needs_keeps_running),
+        TEST(a_reused_name_is_replaced_by_the_id),
+        TEST(a_successor_has_joined_after_the_loss),
+        TEST(a_former_node_with_a_bad_disk_is_to_be_stopped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -24,6 +24,7 @@ enum {
     POLL_MS = 250,
     WORK_POLLS = 10, /* a forced removal asks for the nodes' progress this rarely */
     JOIN_S = 60,
+    COMMAND_SIZE = 400,
     FORCE_NO_WAIT_MS = 10000
 };
 
@@ -337,11 +338,13 @@ static int confirm_leave(struct remote *remote, const char *node)
 
 int change_leave(struct remote *remote, const char *node, const struct change_options *options)
 {
+    char again[COMMAND_SIZE];
+    snprintf(again, sizeof again, "toystore --node %s leave", quote_shell(node));
     int status = confirm_leave(remote, node);
     if (status == DONE)
         status = ask(remote, node, "leave", "", options);
     if (status == DONE && !options->no_wait)
-        status = watch_until(remote, node, "toystore leave", has_left);
+        status = watch_until(remote, node, again, has_left);
     if (status != DONE)
         return status;
     if (!options->no_wait)
@@ -483,7 +486,8 @@ static const json_t *find_node(const json_t *members, const char *word, bool is_
     return found;
 }
 
-/* Refuses to replace a data node with a witness, which would take a copy from every large file. */
+/* Refuses to replace a data node with a witness, which would take a copy from every large file.
+ * Warns of the opposite change, which a forgotten `witness = yes` causes. */
 static int check_roles(struct remote *remote, const char *node, const char *member,
                        const char *newcomer)
 {
@@ -493,7 +497,12 @@ static int check_roles(struct remote *remote, const char *node, const char *memb
     const json_t *old = find_node(members, member, false);
     if (old == NULL)
         old = find_node(members, member, true);
-    bool loses_copy = is_witness(find_node(members, newcomer, true)) && !is_witness(old);
+    const json_t *fresh = find_node(members, newcomer, true);
+    bool loses_copy = is_witness(fresh) && !is_witness(old);
+    if (is_witness(old) && field_is(fresh, "role", "data"))
+        cli_say("warning: the role changes: %s is a witness, but %s is a data node, and stores "
+                "large files",
+                quote_name(member), quote_name(newcomer));
     json_decref(members);
     if (!loses_copy)
         return DONE;
@@ -525,6 +534,26 @@ static bool waits_for_removal(struct remote *remote, const char *member, const c
     return waits;
 }
 
+/* Prints why the newcomer is not in the ring. */
+static void say_not_joined(struct remote *remote, const char *newcomer, bool needs_force)
+{
+    struct health health;
+    json_t *members = ask_report(remote, "members");
+    bool runs = find_node(members, newcomer, true) != NULL;
+    json_decref(members);
+    health_ask(remote, &health);
+    const json_t *obstacle = health_obstacle(&health, OBSTACLE_ANY);
+    if (needs_force || !runs)
+        cli_say("%s has not joined the ring; %s", quote_name(newcomer),
+                needs_force ? "nothing was changed"
+                            : "start it with --seed and an empty data directory");
+    else
+        cli_say("%s is running, but has not joined the ring: %s", quote_name(newcomer),
+                obstacle != NULL ? field_text(obstacle, "line")
+                                 : "see toystore status, and the log of that node");
+    health_free(&health);
+}
+
 /* Waits until the newcomer is in the ring. With --force, removes `member` meanwhile if only that
  * lets the newcomer in. */
 static int wait_for(struct remote *remote, const char *node, const char *member,
@@ -538,9 +567,7 @@ static int wait_for(struct remote *remote, const char *node, const char *member,
         if (!alive)
             return lost(node, remote);
         if (watch_now_ms() >= end) {
-            cli_say("%s has not joined the ring; %s", quote_name(newcomer),
-                    needs_force ? "nothing was changed"
-                                : "start it with --seed and an empty data directory");
+            say_not_joined(remote, newcomer, needs_force);
             return NOT_WELL;
         }
         if (!said)

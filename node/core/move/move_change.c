@@ -13,6 +13,9 @@
 #include "core/move/move_priv.h"
 
 enum { FORWARD_TIMEOUT_MS = 20000 }; /* longer than the survey before a forced removal */
+enum { PING_TIMEOUT_MS = 3000 };
+
+#define STILL_RUNNING "that member is still running; stop it first, or remove it without --force"
 
 struct change_parked {
     bool of_call; /* EVENT_CHANGE, else CHANGE */
@@ -253,6 +256,12 @@ static bool may_join(const struct core *core, struct refusal *refusal, char mess
     return true;
 }
 
+/* For a forced removal. */
+static bool seems_down(const struct core *core, node_id id, struct refusal *refusal)
+{
+    return !rpc_reachable(core, id) || refuse(refusal, TOYSTORE_CONFLICT, STILL_RUNNING);
+}
+
 static bool may_remove(const struct core *core, const struct core_change *in, node_id id,
                        struct refusal *refusal, char message[120])
 {
@@ -260,9 +269,6 @@ static bool may_remove(const struct core *core, const struct core_change *in, no
     if (member && !member->storing)
         return refuse(refusal, TOYSTORE_INVALID,
                       "that member stores no data and needs no removal; just stop it");
-    if (in->force && rpc_reachable(core, id))
-        return refuse(refusal, TOYSTORE_CONFLICT,
-                      "that member is still running; stop it first, or remove it without --force");
     if (in->force && gone_is(core, id)) {
         snprintf(message, 120, "the member is already permanently removed");
         return true;
@@ -463,8 +469,9 @@ static void force_on_surveyed(struct core *core, uint64_t handle, const struct s
     const struct member *member = members_find(core, parked->node);
     char name[NAME_SIZE_MAX + 1];
     snprintf(name, sizeof name, "%s", member != NULL ? member->name : "a member");
-    if ((is_safe || parked->accepts_loss) && may_remove(core, &(struct core_change){.force = true},
-                                                        parked->node, &refusal, parked->message)) {
+    if ((is_safe || parked->accepts_loss) && seems_down(core, parked->node, &refusal) &&
+        may_remove(core, &(struct core_change){.force = true}, parked->node, &refusal,
+                   parked->message)) {
         if (!is_safe) { /* first, so that no crash leaves the removal without its loss */
             losses_add(core, LOSS_ACCEPTED, slice_of(NULL, 0),
                        "%s was removed with --accept-loss, and may have had the last copy of some "
@@ -480,6 +487,24 @@ static void force_on_surveyed(struct core *core, uint64_t handle, const struct s
     pool_delete(&core->move->changes, handle);
 }
 
+/* A node that has just died seems reachable until a request to it fails. */
+static void force_on_pinged(struct core *core, uint64_t handle, uint64_t index,
+                            const struct rpc_answer *answered)
+{
+    struct change_parked *parked = pool_get(&core->move->changes, handle);
+    (void)index;
+    if (answered->status == TOYSTORE_OK)
+        answer(core, parked, TOYSTORE_CONFLICT, STILL_RUNNING);
+    else if (rpc_reachable(core, parked->node))
+        answer(core, parked, TOYSTORE_BUSY,
+               "that member does not answer, but may only be slow; repeat the command");
+    else if (survey_start(core, SURVEY_THOROUGH, parked->node, force_on_surveyed, handle))
+        return;
+    else
+        answer(core, parked, TOYSTORE_BUSY, "too many membership changes are pending; try again");
+    pool_delete(&core->move->changes, handle);
+}
+
 static void change(struct core *core, struct change_parked parked, const struct core_change *in)
 {
     struct refusal refusal = {.status = TOYSTORE_BUSY,
@@ -492,6 +517,10 @@ static void change(struct core *core, struct change_parked parked, const struct 
         *slot = parked;
         if (parked.through != 0) {
             forward(core, &parked, in, handle);
+            return;
+        }
+        if (parked.forced && rpc_reachable(core, parked.node)) {
+            rpc_ping(core, parked.node, PING_TIMEOUT_MS, force_on_pinged, handle);
             return;
         }
         bool is_guarded = parked.forced && !gone_is(core, parked.node);

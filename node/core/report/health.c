@@ -100,7 +100,8 @@ const char *health_member_word(const struct core *core, const struct member *mem
     bool is_clear = member->name[0] != '-';
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *other = members_at(core, i);
-        is_clear &= other->id == member->id || strcmp(other->name, member->name) != 0;
+        is_clear &= other->id == member->id || (strcmp(other->name, member->name) != 0 &&
+                                                strcmp(other->rpc.host, member->name) != 0);
     }
     return is_clear ? quote_shell(member->name) : id_word(member->id);
 }
@@ -138,10 +139,11 @@ static void find_delegation_problems(const struct core *core, const struct healt
 static void find_damaged_store(const struct core *core, const struct health_sink *sink)
 {
     if (core->reports->troubles->damaged)
-        health_emit(sink, HEALTH_store_damaged, &core->self,
-                    "part of the database of %s cannot be read" REMEDY
-                    "restart the node to salvage the rest (systemctl restart toystored)",
-                    quote_name(core->self.name));
+        health_emit(
+            sink, HEALTH_store_damaged, &core->self,
+            "part of the database of %s cannot be read" REMEDY
+            "restart the node to salvage the rest (on its machine: systemctl restart toystored)",
+            quote_name(core->self.name));
     if (core->reports->troubles->names_missing)
         health_emit(sink, HEALTH_names_mending, &core->self,
                     "part of the directory index of %s cannot be read" REMEDY
@@ -168,13 +170,13 @@ static void find_quarantine(const struct core *core, const struct health_sink *s
     bool is_pattern = path[strlen(path) - 1] == '*';
     char *stem = base_string(slice_of(path, strlen(path) - is_pattern));
     const char *operand = path[0] == '/' ? warning_operand(stem) : NULL;
-    health_emit(sink, HEALTH_kept_aside, &core->self,
-                "%s repaired its database at startup, and the original is in %s" REMEDY
-                "once you know that no data is missing, delete it (%srm -r %s%s)",
-                quote_name(core->self.name), warning_path(path),
-                operand != NULL ? "" : "in the data directory: ",
-                operand != NULL ? operand : quote_shell(strrchr(stem, '/') + 1),
-                is_pattern ? "*" : "");
+    health_emit(
+        sink, HEALTH_kept_aside, &core->self,
+        "%s repaired its database at startup, and the original is in %s" REMEDY
+        "once you know that no data is missing, on the machine of %s, delete it (%srm -r %s%s)",
+        quote_name(core->self.name), warning_path(path), quote_name(core->self.name),
+        operand != NULL ? "" : "in the data directory: ",
+        operand != NULL ? operand : quote_shell(strrchr(stem, '/') + 1), is_pattern ? "*" : "");
     free(stem);
 }
 
@@ -218,7 +220,8 @@ static const struct member *find_former_member(const struct core *core)
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
         if (member->storing && members_alive(core, member->id) &&
-            !layout_find(view_newest(core), member->id))
+            !layout_find(view_newest(core), member->id) &&
+            !members_condition(core, member->id)->disk_full)
             return member;
     }
     return NULL;

@@ -16,7 +16,9 @@
 
 enum { FILES_NAMED = 3, LIST_SIZE = 700 };
 
-#define RESTORE "restore it from a backup (toystore restore FILE)"
+/* A locked object version can be neither restored nor deleted. */
+#define ACKNOWLEDGE "acknowledge the loss to go on without the data (toystore losses)"
+#define RESTORE     "restore it from a backup (toystore restore FILE), " ACKNOWLEDGE
 
 /* A key that the walk of the tree has not translated. */
 static bool is_nameless(const char *name)
@@ -87,10 +89,10 @@ static void find_corrupt_files(const struct core *core, const struct health_sink
         health_emit(
             sink, HEALTH_copies_damaged, &core->self,
             "no node has a readable copy of a part of %s" REMEDY "%s%s", names,
-            is_nameless(files->names[0])
-                ? nameless_remedy
-                : "reconnect any absent disk, or restore from a backup (toystore restore FILE), or "
-                  "delete the files; toystore repair lists the files",
+            is_nameless(files->names[0]) ? nameless_remedy
+                                         : "reconnect any absent disk, or restore from a backup "
+                                           "(toystore restore FILE), " ACKNOWLEDGE ", or "
+                                           "delete the files; toystore repair lists the files",
             key_is_coded(filler_lost_key(core, 0))
                 ? ". If a killed writer left that part, the file is intact and this warning ends"
                 : "");

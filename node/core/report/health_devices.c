@@ -18,6 +18,21 @@ enum {
     NEARLY_FULL_PERCENT = 100 - 100 / SPACE_SHORT_SHARE
 };
 
+/* Formats the command that replaces a running node with a bad data directory. That node may be
+ * unable to store the request or the next layout, so the command asks another one if it can. */
+static void format_replace(const struct core *core, const struct member *node, char ret[LIST_SIZE])
+{
+    const struct layout *newest = view_newest(core);
+    const struct member *asked = &core->self;
+    for (size_t i = 0; newest != NULL && asked->id == node->id && i < members_count(core); i++) {
+        const struct member *other = members_at(core, i);
+        if (layout_find(newest, other->id) != NULL && members_alive(core, other->id))
+            asked = other;
+    }
+    snprintf(ret, LIST_SIZE, "toystore --node %s replace %s NEW", health_address_word(&asked->rpc),
+             health_member_word(core, node));
+}
+
 /* ---- free space ---- */
 
 static void name_device(const struct fullest *fullest, char ret[DEVICE_SIZE])
@@ -42,13 +57,14 @@ static const char *remedy_for(const struct core *core, const struct fullest *ful
 static void emit_full_witness(const struct core *core, const struct health_sink *sink,
                               const struct member *witness, bool is_full)
 {
-    health_emit(sink, HEALTH_witness_full, witness,
-                "the witness %s is %s a data node fails" REMEDY
-                "enlarge its disk, or replace it (toystore --node %s replace %s NEW)",
-                quote_name(witness->name),
-                is_full ? "full: writes stop if"
-                        : "over 85 % full: once it is full, writes stop if",
-                health_address_word(&core->self.rpc), health_member_word(core, witness));
+    char replace[LIST_SIZE];
+    format_replace(core, witness, replace);
+    health_emit(
+        sink, HEALTH_witness_full, witness,
+        "the witness %s is %s a data node fails" REMEDY "enlarge its disk, or replace it (%s)",
+        quote_name(witness->name),
+        is_full ? "full: writes stop if" : "over 85 % full: once it is full, writes stop if",
+        replace);
 }
 
 static void find_full_disks(const struct core *core, const struct health_sink *sink)
@@ -182,8 +198,10 @@ static void format_drain(const struct core *core, bool (*matches)(const struct d
     while (!matches(disk))
         disk++;
     const char *path = disk->path[0] != '-' ? warning_operand(disk->path) : NULL;
+    char replace[LIST_SIZE];
+    format_replace(core, &core->self, replace);
     if (disk->role != ROLE_CHUNKS)
-        snprintf(ret, LIST_SIZE, "replace the node");
+        snprintf(ret, LIST_SIZE, "replace the node (%.*s)", LIST_SIZE / 2, replace);
     else if (path == NULL)
         snprintf(ret, LIST_SIZE, "drain it (toystore disks shows its path for the drain)");
     else
@@ -204,11 +222,13 @@ static void find_failing_devices(const struct core *core, const struct health_si
                     quote_name(self->name), has_metadata ? "its data directory" : "the disk", disks,
                     drain);
     }
-    if (format_disks(core, is_unmeasured, disks))
+    if (format_disks(core, is_unmeasured, disks)) {
+        format_replace(core, self, drain);
         health_emit(sink, HEALTH_disk_unmeasured, self,
                     "%s does not know the state of its data directory %s, and the copies there do "
-                    "not count" REMEDY "put the directory back, or stop the node and replace it",
-                    quote_name(self->name), disks);
+                    "not count" REMEDY "put the directory back, or replace the node (%s)",
+                    quote_name(self->name), disks, drain);
+    }
 }
 
 static void find_bad_disks(const struct core *core, const struct health_sink *sink)

@@ -132,6 +132,23 @@ static void collection_on_survey(struct core *core, uint64_t handle,
     collection_end_call(core, handle);
 }
 
+/* Gives each member of the newest layout the number of the last known layout that lacked it. */
+static void put_joined_after(const struct core *core, struct json *json)
+{
+    const struct layout *newest = view_newest(core);
+    json_open(json, "joined_after", '{');
+    for (size_t i = 0; newest != NULL && i < newest->member_count; i++) {
+        const struct layout *before = newest;
+        char id[17];
+        while (before != NULL && layout_find(before, newest->members[i].id) != NULL)
+            before = view_layout(core, before->number - 1);
+        snprintf(id, sizeof id, "%016llx", (unsigned long long)newest->members[i].id);
+        if (before != NULL)
+            json_u64(json, id, before->number);
+    }
+    json_close(json, '}');
+}
+
 static void collect(struct core *core, uint64_t handle)
 {
     struct collection *collection = pool_get(&core->reports->collections, handle);
@@ -140,6 +157,7 @@ static void collect(struct core *core, uint64_t handle)
     json_open(&json, NULL, '{');
     json_hex64(&json, "id", core->id);
     json_u64(&json, "now_s", core_cluster_us(core) / 1000000);
+    put_joined_after(core, &json);
     append_text(out, ",\"members\":");
     report_make(core, slice_str("members"), slice_str(""), out);
     append_text(out, ",\"ring\":");
