@@ -11,6 +11,7 @@
 #include "core/repair/body_status.h"
 #include "core/report/corrupt_files.h"
 #include "core/report/lost_data.h"
+#include "core/report/rift_warnings.h"
 #include "core/report/workload.h"
 #include "core/swim/swim_priv.h"
 #include "core/view/view.h"
@@ -312,6 +313,7 @@ static void find_waiting_recovery(const struct core *core, const struct health_s
 void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)
 {
     struct health_sink sink = {callback, arg};
+    rift_warnings_find(core, &sink);
     find_waiting_recovery(core, &sink);
     health_check_devices(core, &sink);
     find_snapshot_problems(core, &sink);

@@ -355,7 +355,7 @@ static void hello_refused(struct core *core, struct peer *peer, enum toystore_st
 {
     if (status == TOYSTORE_MISMATCH)
         note_refusal(core, peer, error);
-    else
+    else if (status != TOYSTORE_BUSY) /* that becomes a health warning if it lasts */
         log_refusal(core, peer, error);
     if (status == TOYSTORE_REMOVED && core->config.storing)
         core_stop(core, -EOWNERDEAD, CORE_GONE_MESSAGE);
@@ -416,7 +416,7 @@ static void on_greeted_again(struct core *core, uint64_t conn, uint64_t index,
         return;
     enum toystore_status status =
         hello_check_reply(core, peer->id, answer->result, &reply, error, sizeof error);
-    if (status == TOYSTORE_MISMATCH)
+    if (status == TOYSTORE_MISMATCH || status == TOYSTORE_BUSY)
         hello_refused(core, peer, status, error);
 }
 
