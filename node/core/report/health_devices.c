@@ -276,10 +276,34 @@ static void find_bad_disks(const struct core *core, const struct health_sink *si
     }
 }
 
+static void find_unknown_chunks(const struct core *core, const struct health_sink *sink)
+{
+    const struct body_report *report = body_status_report(core);
+    const char *operand = NULL;
+    if (!report->keeps_unknown)
+        return;
+    for (size_t i = 0; i < body_report_devices(report); i++) {
+        const char *path = report->disks[i].path;
+        if (report->disks[i].role != ROLE_CHUNKS && path[0] == '/' &&
+            strlen(path) < DISK_PATH_MAX - 1) /* or it was cut */
+            operand = warning_operand(path);
+    }
+    health_emit(
+        sink, HEALTH_unknown_chunks, &core->self,
+        "the data directory of %s is older than its disks, so recent files may be missing, and "
+        "the node frees no older chunks" REMEDY
+        "if a newer copy of the directory exists, stop the node and put that back. Otherwise "
+        "give those chunks up, on its machine (%srm %s%s" KEEP_FILE ")",
+        quote_name(core->self.name),
+        operand != NULL ? "" : "in the data directory: ", operand != NULL ? operand : "",
+        operand != NULL ? "/" : "");
+}
+
 void health_check_devices(const struct core *core, const struct health_sink *sink)
 {
     find_full_disks(core, sink);
     find_filling_device(core, sink);
     find_failing_devices(core, sink);
     find_bad_disks(core, sink);
+    find_unknown_chunks(core, sink);
 }
