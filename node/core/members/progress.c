@@ -12,6 +12,7 @@
 
 enum {
     STARTS_MAX = 128,
+    SYNC_UNIT_US = 10000,   /* `syncs` advances more slowly than a clock of this unit */
     IDLE_ADVANCE_MS = 3000, /* between two advances without a write */
     WRITE_GAP_MS = 250,     /* at least, between two advances that writes cause */
     SHORT_GAP_MS = 20,      /* the same for advances that share an fsync, and for peers' counters */
@@ -151,7 +152,10 @@ void progress_new_start(struct core *core, bool lost_unsynced, struct batch *bat
     if (end.start != 0)
         starts_add(state, end);
     state->stored.start = core->self.nonces[0];
-    state->stored.syncs++;
+    /* The clock orders starts that do not descend from each other, as before and after a restore.
+     */
+    state->stored.syncs = max_u64(state->stored.syncs + 1,
+                                  (uint64_t)(core->wall_us > 0 ? core->wall_us : 0) / SYNC_UNIT_US);
     state->announced = state->stored;
     put_starts(state, batch);
     progress_put(core, batch);
