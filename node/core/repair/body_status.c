@@ -2,6 +2,7 @@
  * have been deleted since, so each is limited by what the body store says is missing now. */
 #include "core/repair/body_status.h"
 
+#include "core/losses/losses.h"
 #include "core/repair/filler.h"
 
 #include <stdlib.h>
@@ -80,6 +81,14 @@ void body_status_on_report(struct core *core, const struct body_report *report)
     struct body_status *status = core->body_status;
     if (report->corrupt > status->report.corrupt)
         status->corrupt_found_us = core->now_us;
+    if (report->has_lost_writes && !status->report.has_lost_writes) {
+        losses_add(
+            core, LOSS_OUTDATED, slice_of(NULL, 0),
+            "%s: its data directory is older than its disks, and no other node has the writes "
+            "that it lacks; run toystore check",
+            core->config.name);
+        losses_save(core);
+    }
     status->report = *report;
     status->has_report = true;
     count_repairs(status, filler_status(core));

@@ -120,13 +120,14 @@ struct disk_report {
 /* Part of EVENT_ROOM. The driver also sends that event unasked when bodies become missing or a disk
  * changes its state. */
 struct body_report {
-    uint64_t missing;    /* bodies that cannot be read here, including those of absent disks */
-    uint64_t corrupt;    /* unreadable bodies found since the node started */
-    uint64_t unverified; /* the sum over the disks; none of these is in `missing` */
-    uint64_t scrubbed;   /* bodies that scrubs have read since the node started */
-    uint64_t adopted;    /* missing bodies that searches of the disks have found since then */
-    bool scrub_asked;    /* the scrub that body_scrub() started, or such a search, is running */
-    bool keeps_unknown;  /* the disks are newer than the index, and KEEP_FILE protects them */
+    uint64_t missing;     /* bodies that cannot be read here, including those of absent disks */
+    uint64_t corrupt;     /* unreadable bodies found since the node started */
+    uint64_t unverified;  /* the sum over the disks; none of these is in `missing` */
+    uint64_t scrubbed;    /* bodies that scrubs have read since the node started */
+    uint64_t adopted;     /* missing bodies that searches of the disks have found since then */
+    bool scrub_asked;     /* the scrub that body_scrub() started, or such a search, is running */
+    bool keeps_unknown;   /* the disks are newer than the index, and KEEP_FILE protects them */
+    bool has_lost_writes; /* that is new, so the core must record a loss; set for about a second */
     struct pool_space pools[SPACE_POOLS]; /* all zero: the store has just one space */
     bool metadata_takes_bodies;           /* SPACE_BODIES includes SPACE_METADATA */
     size_t disk_count;                    /* the disks that take or have bodies come first */

@@ -204,20 +204,29 @@ static void put_pack_rows(struct index_update *update)
     }
 }
 
-/* Adds to the update the next serial of each disk that gets a newly written body. Returns a bit for
- * the slot of each. */
+static void put_serial_row(struct index_update *update, struct disk *disk, uint64_t *slots)
+{
+    if ((*slots >> disk->slot & 1) == 0)
+        serial_row(&update->rows, disk, serial_next(disk));
+    *slots |= 1ULL << disk->slot;
+}
+
+/* Adds to the update the next serial of each disk that gets a newly written body, or on which one
+ * will be punched. Returns a bit for the slot of each. */
 static uint64_t put_serial_rows(struct index_update *update)
 {
+    struct packs *packs = update->packs;
     uint64_t slots = 0;
     for (size_t i = 0; i < update->count; i++) {
         const struct index_step *step = &update->steps[i];
-        if (!place_located(&step->after) || place_same(&step->before, &step->after))
-            continue;
-        const struct pack *pack = pack_at(update->packs, &step->after);
-        if (pack->is_own && (slots >> pack->disk->slot & 1) == 0) {
-            serial_row(&update->rows, pack->disk, serial_next(pack->disk));
-            slots |= 1ULL << pack->disk->slot;
-        }
+        struct pack *added = place_located(&step->after) && !place_same(&step->before, &step->after)
+                                 ? pack_at(packs, &step->after)
+                                 : NULL;
+        struct disk *freed = step_frees(step) ? disk_by_number(packs, step->before.disk) : NULL;
+        if (added != NULL && added->is_own)
+            put_serial_row(update, added->disk, &slots);
+        if (freed != NULL && disk_is_online(freed) && packs->rollback.state == ROLLBACK_NONE)
+            put_serial_row(update, freed, &slots);
     }
     /* The new serial replaces the disk's proof of a rollback. */
     if (slots != 0 && update->packs->rollback.unsaved)

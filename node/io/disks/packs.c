@@ -252,6 +252,7 @@ void packs_tick(struct bodies *bodies, int64_t wall_s)
         return;
     if (packs->quarantine) /* only a start creates it */
         look_for_quarantine(packs);
+    rollback_end_notice(packs);
     packs_resume_after_search(packs);
     for (size_t i = 0; i < packs->disk_count; i++)
         disk_on_tick(packs->disks[i], elapsed_ms);
@@ -339,6 +340,9 @@ void packs_close(struct bodies *bodies)
 {
     struct packs *packs = packs_of(bodies);
     bool active = packs->state == PACKS_ACTIVE;
+    rollback_end_notice(packs);
+    if (active && packs->rollback.unsaved)
+        rollback_save(packs);
     packs->state = PACKS_CLOSED;
     finish_all(&packs->listings);
     for (size_t i = 0; i < JOB_PRIORITIES; i++)

@@ -294,8 +294,10 @@ struct packs {
     enum index_standing standing;
     struct {
         enum rollback_state state;
-        bool unsaved;     /* the state, or a disk's serial */
-        bool has_found;   /* an unknown body, in a pack that `has_tail` */
+        bool unsaved;    /* the state, or a disk's serial */
+        bool has_found;  /* an unknown body, in a pack that `has_tail` */
+        bool is_certain; /* a disk or a member has shown it, before or since the start */
+        enum { NOTICE_NOT_DUE, NOTICE_DUE, NOTICE_SHOWN } loss_notice; /* for the core to record */
         bool is_reported; /* by a member, to this process */
     } rollback;
     struct mount_notes mounts;
@@ -471,7 +473,13 @@ void rollback_save(struct packs *packs);
  * other open state. */
 void rollback_suspect(struct packs *packs, enum rollback_state state);
 void rollback_advance(struct packs *packs);
-bool rollback_awaits_decision(const struct packs *packs);
+/* Fills in `keeps_unknown` and `has_lost_writes`. */
+void rollback_report(struct packs *packs, struct body_report *ret);
+/* Stops reporting `has_lost_writes` if a report has had it. The core has stored the loss by then.
+ */
+void rollback_end_notice(struct packs *packs);
+/* Whether a read has probably failed only because a newer index has freed or moved the body. */
+bool rollback_explains(const struct pack *pack, int status);
 /* Notes a body that is kept at `place`, although the index does not locate it there. */
 void unknown_add(struct index_update *update, struct slice key, const struct place *place);
 /* Returns the place of such a body and removes the note, or returns PLACE_MISSING. */

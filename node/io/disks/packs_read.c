@@ -47,7 +47,8 @@ int body_note_read(struct disk *disk, struct slice key, const struct place *plac
     bool in_tail = pack->state == PACK_UNVERIFIED && place->offset >= pack->synced;
     if (before.state == after.state || (status == 0 && in_tail))
         return 0;
-    if (status < 0 && (!in_tail || pack->doubt == DOUBT_REPLACED)) {
+    if (status < 0 && (!in_tail || pack->doubt == DOUBT_REPLACED) &&
+        !rollback_explains(pack, status)) {
         count_corrupt(disk, key, place, status);
         disk->outdated += pack->doubt == DOUBT_REPLACED;
     }

@@ -69,7 +69,7 @@ void packs_report(struct bodies *bodies, struct body_report *ret)
     ret->scrubbed = packs->scrubbed;
     ret->adopted = packs->adopted;
     ret->scrub_asked = packs_search_runs(packs);
-    ret->keeps_unknown = rollback_awaits_decision(packs);
+    rollback_report(packs, ret);
     for (size_t i = 0; i < packs->disk_count; i++) {
         struct disk *disk = packs->disks[i];
         if (!disk_is_online(disk) && disk_state(disk) != DISK_DRAINING)

@@ -14,7 +14,7 @@
  *   ROLLBACK_UNRESOLVED   no member can bring the heads    the administrator removes KEEP_FILE
  *   ROLLBACK_ENDING       one of those ends                the rows are removed
  *
- *   ROW_ROLLBACK       -> the state (1 byte)
+ *   ROW_ROLLBACK       -> the state, and whether a loss is still to be recorded (1 byte each)
  *   ROW_UNKNOWN, key   -> the body's place, as in ROW_PLACE */
 #include <fcntl.h>
 #include <unistd.h>
@@ -30,8 +30,9 @@ static const uint8_t state_key = ROW_ROLLBACK;
 
 void rollback_row(struct batch *rows, const struct packs *packs)
 {
-    const uint8_t state = (uint8_t)packs->rollback.state;
-    batch_put(rows, ROCKSDB_BODY_INDEX, slice_of(&state_key, 1), slice_of(&state, 1));
+    const uint8_t value[] = {(uint8_t)packs->rollback.state,
+                             packs->rollback.loss_notice != NOTICE_NOT_DUE};
+    batch_put(rows, ROCKSDB_BODY_INDEX, slice_of(&state_key, 1), slice_of(value, sizeof value));
 }
 
 void rollback_save(struct packs *packs)
@@ -78,7 +79,10 @@ int rollback_load(struct packs *packs)
         packs->rollback.state = value->size > 0 && value->data[0] <= ROLLBACK_ENDING
                                     ? (enum rollback_state)value->data[0]
                                     : ROLLBACK_PROVEN;
+    if (status == 0 && value->size > 1 && value->data[1] != 0)
+        packs->rollback.loss_notice = NOTICE_DUE;
     blob_unref(&value);
+    packs->rollback.is_certain = packs->rollback.state > ROLLBACK_POSSIBLE;
     if (rollback_is_open(packs))
         search_all(packs);
     return status == -ENOENT ? 0 : status;
@@ -88,8 +92,16 @@ void rollback_suspect(struct packs *packs, enum rollback_state state)
 {
     if (state != ROLLBACK_POSSIBLE || !rollback_is_open(packs))
         set_state(packs, state);
+    packs->rollback.is_certain = packs->rollback.is_certain || state != ROLLBACK_POSSIBLE;
     packs->rollback.unsaved = true; /* the caller may have raised a serial */
     search_all(packs);
+}
+
+bool rollback_explains(const struct pack *pack, int status)
+{
+    return pack->disk->packs->rollback.is_certain && !pack->is_own &&
+           (pack->doubt != DOUBT_NONE || !pack->is_compared) &&
+           (status == -EBADMSG || status == -ENOENT);
 }
 
 /* ---- unknown bodies ---- */
@@ -158,16 +170,34 @@ static bool keep_file_is_removed(const struct disk *data)
            errno == ENOENT && faccessat(data->dir->fd, "db/CURRENT", F_OK, 0) == 0;
 }
 
-bool rollback_awaits_decision(const struct packs *packs)
+void rollback_report(struct packs *packs, struct body_report *ret)
 {
-    return packs->rollback.state == ROLLBACK_UNRESOLVED && !keep_file_is_removed(packs->disks[0]);
+    ret->keeps_unknown =
+        packs->rollback.state == ROLLBACK_UNRESOLVED && !keep_file_is_removed(packs->disks[0]);
+    /* With any other standing, the core has started. */
+    ret->has_lost_writes =
+        packs->rollback.loss_notice != NOTICE_NOT_DUE && packs->standing != INDEX_UNCONFIRMED;
+    if (ret->has_lost_writes)
+        packs->rollback.loss_notice = NOTICE_SHOWN;
 }
 
-/* After a repair, removing aside-DATE is that decision. */
+void rollback_end_notice(struct packs *packs)
+{
+    if (packs->rollback.loss_notice != NOTICE_SHOWN)
+        return;
+    packs->rollback.loss_notice = NOTICE_NOT_DUE;
+    packs->rollback.unsaved = true;
+}
+
+/* A repair records its own loss, and removing aside-DATE is then the decision. */
 static void ask_administrator(struct packs *packs)
 {
-    if ((packs->was_repaired && packs->quarantine) || create_keep_file(packs->disks[0]))
-        set_state(packs, ROLLBACK_UNRESOLVED);
+    bool has_aside = packs->was_repaired && packs->quarantine;
+    if (!has_aside && !create_keep_file(packs->disks[0]))
+        return;
+    if (!has_aside)
+        packs->rollback.loss_notice = NOTICE_DUE;
+    set_state(packs, ROLLBACK_UNRESOLVED);
 }
 
 /* ---- the states ---- */

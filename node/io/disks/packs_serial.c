@@ -1,8 +1,8 @@
 /* packs_serial: lets a disk show that the index is older than the disk's contents.
  *
- * The index has a serial number for each disk, which grows in every commit that adds a body to that
- * disk. Once the commit is durable, the number is copied to the disk's file SERIAL. A crash can
- * therefore leave the file behind the index, but never ahead of it. A file that is ahead proves
+ * The index has a serial number for each disk, which grows in every commit that adds or frees a
+ * body there. Once the commit is durable, the number is copied to the disk's file SERIAL. A crash
+ * can therefore leave the file behind the index, but never ahead of it. A file that is ahead proves
  * that the data directory was rolled back; see packs_rollback.c.
  *
  * The file is written after each sync of the store, and fsynced at most every SERIAL_SYNC_MS. */
@@ -80,11 +80,10 @@ void serial_compare(struct disk *disk, uint64_t on_disk, bool has_packs)
     *serial = (struct disk_serial){
         .committed = max_u64(in_index, on_disk), .written = on_disk, .synced = on_disk};
     if (on_disk > in_index) {
-        packs_log(
-            disk->packs, 1,
-            "disk %s has newer chunks than the database knows: the data directory is an older "
-            "copy, or was repaired. The node keeps those chunks",
-            disk->path);
+        packs_log(disk->packs, 1,
+                  "disk %s is newer than the database: the data directory is an older copy, or was "
+                  "repaired. The node keeps the chunks that it does not know",
+                  disk->path);
         rollback_suspect(disk->packs, ROLLBACK_PROVEN);
     } else if (on_disk == 0 && has_packs) {
         serial_committed(disk);

@@ -46,7 +46,12 @@ stop_node 1
 rm -r "$work/d1"
 mv "$work/image" "$work/d1"
 start
+wait_for 30 lists_loss 1 "outdated.*older than its disks" || fail "no loss is recorded"
+acknowledge_losses 1 >/dev/null || fail "the loss cannot be acknowledged"
+stop_node 1
+start
 warning_raised 1 unknown_chunks
+ts 1 losses >/dev/null || fail "a restart records the loss again"
 sh -c "$(warning_field 1 unknown_chunks remedy | sed 's/.*(\(rm .*\))$/\1/')" || fail "the remedy fails"
 warning_ended 1 unknown_chunks
 wait_for 30 has_bodies $((count / 2)) || fail "the unknown chunks stay"

@@ -250,6 +250,26 @@ static void a_disk_without_a_serial_warns_only_of_bodies_that_are_found(void **s
     assert_int_equal(count_on_disk(), NEW - 1);
 }
 
+static void bodies_that_a_newer_index_has_freed_are_no_bad_sectors(void **state)
+{
+    (void)state;
+    start("a");
+    put_durably(0, OLD);
+    take_image();
+    assert_int_equal(commit(BODY_REMOVE, 0, 0), 0);
+    sync_store();
+    stop();
+    swap_in("image", "current");
+    fixture.standing = INDEX_UNCONFIRMED;
+    start("a");
+    try_to_free();
+    assert_int_equal(count_listed(), 1);
+    assert_int_equal(report()->corrupt, 0);
+    damage(1);
+    assert_int_equal(load(1), -ENODATA);
+    assert_int_equal(report()->corrupt, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -260,6 +280,7 @@ int main(void)
         TEST(a_full_disk_does_not_take_an_unknown_pack_for_its_own),
         TEST(a_drain_waits_for_the_unknown_bodies),
         TEST(bodies_are_found_after_a_drain_that_the_index_does_not_know),
+        TEST(bodies_that_a_newer_index_has_freed_are_no_bad_sectors),
         TEST(a_disk_that_returns_later_is_kept_too),
         TEST(a_disk_without_a_serial_warns_only_of_bodies_that_are_found),
     };
