@@ -25,8 +25,9 @@ struct site {
     long long read_before, damaged_before, mended_before;
     long long done_before; /* what of it was done at the last look */
     time_t moved_s;        /* when that was more than before */
-    long long swept_before;
+    long long swept_before, missing_before;
     long long passes_before; /* of the node's fetching of missing chunks */
+    long long others_found;  /* chunks that the other nodes have got back, at the last look */
     long long lost_before;   /* files that the node had found lost */
     struct stall stall;
     json_t *troubles; /* lines that say what could not be repaired; NULL: nothing */
@@ -111,6 +112,7 @@ static void site_begin(struct round *round, struct site *site)
     site->mended_before = number(site->progress, "mended");
     site->swept_before = number(site->progress, "chunks_swept");
     site->passes_before = number(site->progress, "fetch_passes");
+    site->missing_before = number(site->progress, "chunks_missing");
 }
 
 /* Returns the ids of the decommissioned nodes that are off, which need no repair. May be NULL. */
@@ -429,6 +431,27 @@ static void explain_wait(const struct round *round, const struct site *site)
     waiting_because(text(round->unwritable, "line"));
 }
 
+/* Returns true while another node may still find, on its own disks, a chunk that this node lacks.
+ * After each such find, this node must try its missing chunks again. */
+static bool awaits_others(const struct round *round, struct site *site)
+{
+    long long found = 0;
+    bool is_reading = false;
+    for (size_t i = 0; i < round->count; i++) {
+        const struct site *other = &round->sites[i];
+        if (other == site || other->remote == NULL)
+            continue;
+        found += number(other->progress, "mended") - other->mended_before + other->missing_before -
+                 number(other->progress, "chunks_missing");
+        is_reading = is_reading || (!other->done && field_is_true(other->progress, "reading"));
+    }
+    if (found > site->others_found)
+        site->passes_before = number(site->progress, "fetch_passes");
+    site->others_found = found;
+    return is_reading && number(site->progress, "chunks_missing") > 0 &&
+           !field_is_true(site->progress, "reading");
+}
+
 /* Returns true if the node has done all that it can. A replica that is recovering a partition can
  * compare it afterwards, so the command waits for it while there is progress. The same holds for a
  * replica that this node cannot reach although the command can: it may only be suspected. */
@@ -474,6 +497,11 @@ static bool look(struct round *round, bool json, bool terminal)
             follow_outage(round, site, terminal);
         if (site->done)
             continue;
+        if (awaits_others(round, site)) {
+            site->stall = (struct stall){0};
+            more = true;
+            continue;
+        }
         site->done = is_done(round, site) || is_stuck(round, site);
         if (!site->done && !more)
             explain_wait(round, site);

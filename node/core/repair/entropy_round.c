@@ -100,8 +100,8 @@ static void reply(struct core *core, const struct rpc_origin *origin, bool outda
                      body_scrub_permille(report)));
     json_u64(&json, "read", progress.read);
     json_u64(&json, "chunks_scrubbed", report->scrubbed);
-    json_u64(&json, "damaged", core->replica->damaged + bodies.corrupt);
-    json_u64(&json, "mended", core->replica->mended + bodies.repaired);
+    json_u64(&json, "damaged", core->replica->damaged + bodies.corrupt + report->adopted);
+    json_u64(&json, "mended", core->replica->mended + bodies.repaired + report->adopted);
     json_u64(&json, "damaged_now", tree_marked_count(core) + bodies.lost);
     json_u64(&json, "chunks_missing", bodies.missing);
     json_u64(&json, "chunks_to_fetch", bodies.to_fetch);

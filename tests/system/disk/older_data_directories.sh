@@ -40,10 +40,16 @@ stop_node 1
 for i in 1 2; do
     rm -r "$work/d$i"
     mv "$work/image$i" "$work/d$i"
-    start_server "$i"
 done
-for name in old both first_only; do wait_for 90 has_file 2 "$name" || fail "$name is lost"; done
+# The disk of node 1 is slow, so that a repair begins before the node has found its chunks.
+echo "delay 5000 /packs/" >"$work/fault"
+LD_PRELOAD=$BUILD/tests/system/libfaults.so FAULTS_DIRECTORY=$work/hdd1 FAULTS_FILE=$work/fault start_server 1
+start_server 2
+for i in 1 2 3; do wait_for 90 settled "$i" 3 || die "node $i does not recover"; done
 ts 1 repair >"$work/out" 2>&1 || fail "repair: $(cat "$work/out")"
+grep -q "^n1: .* [1-9][0-9]* \(mended\|repaired\)$" "$work/out" || fail "nothing is reported as repaired: $(cat "$work/out")"
+rm "$work/fault"
+for name in old both first_only; do has_file 2 "$name" || fail "$name is lost"; done
 ! lists_loss 1 unreadable || fail "a file is reported as lost: $(ts 1 losses)"
 wait_for 90 is_well_once_acknowledged 1 || fail "not all is well"
 
