@@ -17,6 +17,7 @@
 #include "core/coord/coord_priv.h"
 #include "core/coord/get/coord_get.h"
 #include "core/coord/stand_in.h"
+#include "core/members/members.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
@@ -29,6 +30,7 @@ struct sync_member {
     uint32_t question; /* its number */
     bool open, synced; /* it is still to answer; it has it */
     bool down;         /* its last answer showed that */
+    bool full;         /* its last answer showed that it has no space for the keys */
 };
 
 /* What must be at the owners of a key. */
@@ -52,7 +54,7 @@ struct coord_sync {
     size_t member_count;
     uint32_t questions;
     struct timer timer, deadline;
-    uint64_t deadline_us, stand_in_us;
+    uint64_t begun_us, deadline_us, stand_in_us;
 };
 
 enum { SYNC_NEW, SYNC_READ, SYNC_ASK, SYNC_PAUSE, SYNC_DONE };
@@ -94,7 +96,7 @@ static struct coord_sync *sync_find(struct core *core, uint64_t handle)
     return pool_get(&core->coord->syncs, handle);
 }
 
-static void members_free(struct sync_member *members, size_t count)
+static void sync_members_free(struct sync_member *members, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         buf_free(&members[i].keys);
@@ -105,7 +107,7 @@ static void members_free(struct sync_member *members, size_t count)
 
 static void sync_release(struct coord_sync *sync)
 {
-    members_free(sync->members, sync->member_count);
+    sync_members_free(sync->members, sync->member_count);
     arena_free(&sync->arena);
 }
 
@@ -254,6 +256,28 @@ static bool all_synced(struct core *core, const struct coord_sync *sync)
     return true;
 }
 
+/* A full replica that has missed a version, and has not got it from a repair soon, refuses it. */
+static bool is_refusal(const struct core *core, const struct coord_sync *sync, node_id id,
+                       uint32_t status)
+{
+    return status == TOYSTORE_NO_SPACE ||
+           (status == TOYSTORE_UNKNOWN && members_condition(core, id)->disk_full &&
+            core->now_us - sync->begun_us >= REPLICA_TIMEOUT_MS * 1000ULL);
+}
+
+/* Whether only full disks can still make the keys durable. */
+static bool lacks_space(const struct core *core, const struct coord_sync *sync)
+{
+    bool any_full = false;
+    for (size_t i = 0; i < sync->member_count; i++) {
+        const struct sync_member *member = &sync->members[i];
+        if (!member->synced && !member->full && members_alive(core, member->id))
+            return false;
+        any_full = any_full || member->full;
+    }
+    return any_full && sync->layout == view_newest(core)->number;
+}
+
 static void again(struct core *core, struct timer *timer);
 
 /* Soon where nobody is left to answer. */
@@ -275,11 +299,14 @@ static void on_synced(struct core *core, uint64_t handle, uint64_t index,
     member->open = false;
     member->synced = good && reply.status == TOYSTORE_OK;
     member->down = good ? stand_in_means_down(reply.status) : answer->status != TOYSTORE_BUSY;
+    member->full = good && is_refusal(core, sync, member->id, reply.status);
     if (member->synced)
         stand_in_on_answer(core, member->id);
     sync->missed = sync->missed || (good && reply.status == TOYSTORE_UNKNOWN);
     if (all_synced(core, sync))
         finish(core, sync, TOYSTORE_OK);
+    else if (lacks_space(core, sync))
+        finish(core, sync, TOYSTORE_NO_SPACE);
     else if (sync->op.state == SYNC_PAUSE)
         look_again(core, sync);
 }
@@ -342,7 +369,7 @@ static void sync_ask(struct core *core, struct operation *operation)
             ask_member(core, sync, member);
         }
     }
-    members_free(before, before_count);
+    sync_members_free(before, before_count);
     if (sync->request.key_count != 0 &&
         all_synced(core, sync)) /* by now: the owners have changed */
         finish(core, sync, TOYSTORE_OK);
@@ -396,6 +423,7 @@ void coord_sync(struct core *core, const struct toystore_request *request, ask_d
     request_copy(&sync->arena, request, &sync->request);
     name_keys(sync);
     unsigned deadline_ms = request->deadline_ms ? request->deadline_ms : PUT_DEADLINE_MS;
+    sync->begun_us = core->now_us;
     sync->deadline_us = core->now_us + 1000ull * deadline_ms;
     sync->stand_in_us = stand_in_due_us(core->now_us, sync->deadline_us);
     sync->deadline.handle = own;

@@ -77,14 +77,31 @@ static bool adds_data(struct slice key, enum toystore_kind kind, size_t value_si
     return kind == TOYSTORE_FILE && value_size >= REFUSED_FILE_SIZE;
 }
 
-enum witness_need stand_in_needs_full_witness(const struct core *core, struct slice key,
-                                              enum toystore_kind kind, size_t value_size,
-                                              const struct electorate *electorate)
+static uint32_t full_witnesses(const struct core *core, const struct electorate *electorate)
 {
     uint32_t full = 0;
     for (uint32_t left = electorate->witnesses; left != 0; left &= left - 1)
         if (is_full(core, electorate->members[__builtin_ctz(left)]))
             full |= left & -left;
+    return full;
+}
+
+bool stand_in_must_coordinate(const struct core *core, struct slice key,
+                              const struct electorate *electorate)
+{
+    uint32_t full = full_witnesses(core, electorate);
+    if (full == 0 || view_is_witness(core, core->id) || key_is_durable(key))
+        return false;
+    uint32_t reachable = electorate_reachable(core, view_partition_of(core, key), electorate);
+    return electorate_has(electorate, reachable, QUORUM_ACCEPT) &&
+           !electorate_has(electorate, reachable & ~full, QUORUM_ACCEPT);
+}
+
+enum witness_need stand_in_needs_full_witness(const struct core *core, struct slice key,
+                                              enum toystore_kind kind, size_t value_size,
+                                              const struct electorate *electorate)
+{
+    uint32_t full = full_witnesses(core, electorate);
     if (full == 0 || !adds_data(key, kind, value_size))
         return WITNESS_NO_OBSTACLE;
     uint32_t partition = view_partition_of(core, key);

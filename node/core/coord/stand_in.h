@@ -48,4 +48,10 @@ enum witness_need stand_in_needs_full_witness(const struct core *core, struct sl
                                               enum toystore_kind kind, size_t value_size,
                                               const struct electorate *electorate);
 
+/* Returns true if a put that the function above lets pass still needs a full witness, which may
+ * have no space left even for a deletion. That witness should coordinate the put: it commits its
+ * own copy first, so its NO-SPACE leaves the put not applied, instead of in doubt. */
+bool stand_in_must_coordinate(const struct core *core, struct slice key,
+                              const struct electorate *electorate);
+
 #endif

@@ -443,8 +443,8 @@ static enum toystore_status check_witness_space(const struct core *core,
     view_electorate_key(core, forward->key, 0, 0, &electorate);
     enum witness_need need = stand_in_needs_full_witness(
         core, forward->key, (enum toystore_kind)forward->kind, forward->value.size, &electorate);
-    if (need == WITNESS_NO_OBSTACLE)
-        return TOYSTORE_OK;
+    if (need == WITNESS_NO_OBSTACLE) /* after BUSY, the asker tries the next replica */
+        return stand_in_must_coordinate(core, forward->key, &electorate) ? TOYSTORE_BUSY : TOYSTORE_OK;
     return need == WITNESS_NEEDED ? TOYSTORE_NO_SPACE : TOYSTORE_BUSY;
 }
 
