@@ -1,14 +1,19 @@
 /* move_drop: deletes a partition that has been compared with all its replicas, page by page
  * (PROTOCOL 7 and 8). The comparison covered only heads. A body is therefore dropped only after
  * every replica has confirmed, in the current view, that it has fsynced its own or a tombstone. If
- * a key has changed or is not confirmed, the attempt ends and a later one starts again.
+ * a key has changed or is not confirmed, the attempt ends and a later one starts again. A corrupt
+ * copy cannot be handed over. It is dropped with a warning, and is a loss if no replica has the
+ * key.
  *
  * While dead replicas are waited for, the same walk only checks that the others have the bodies. */
+#include "base/quote.h"
 #include "core/members/protocol.h"
 #include "core/move/move_give.h"
 #include "core/replica/replica.h"
 #include "core/replica/tree.h"
 #include "rules/key.h"
+
+#include <stdlib.h>
 
 /* Pages start small, so that an attempt is cheap while the replicas are still fetching bodies. */
 enum { FIRST_PAGE = 8, PAGE_GROWTH = 4 };
@@ -25,6 +30,9 @@ void give_clear(struct give *give)
 {
     page_clear(give);
     blob_unref(&give->after);
+    MAP_EACH(entry, &give->corrupt)
+    free(entry->value);
+    map_free(&give->corrupt);
 }
 
 static struct give *give_of(struct core *core, uint64_t handle)
@@ -52,6 +60,20 @@ static bool is_confirmed(struct core *core, const struct give *give, const struc
            era_compare(give->era, view_era(view_of(core, give->partition))) == 0;
 }
 
+static void report_corrupt(struct core *core, const struct give *give, struct slice key)
+{
+    const size_t *lacking = map_get(&give->corrupt, key);
+    bool is_lost = lacking != NULL && *lacking >= give->owner_count;
+    char *name = base_string(key);
+    core_log(core, is_lost ? LOG_ERROR : LOG_WARNING,
+             "the corrupt copy of %s is dropped with partition %u; %s", quote_name(name),
+             give->partition,
+             is_lost ? "no replica has the key, so see toystore losses" : "a replica has the key");
+    free(name);
+    if (is_lost)
+        core->hooks->lost(core, key);
+}
+
 static void key_work(struct core *core, struct replica_work *work)
 {
     struct give *give = give_of(core, work->handle);
@@ -62,6 +84,8 @@ static void key_work(struct core *core, struct replica_work *work)
     item->is_safe = as_compared && (!may_have_body || is_confirmed(core, give, item)) &&
                     (give->keeps || give_is_allowed(core, give->partition));
     work->drop = item->is_safe && !give->keeps;
+    if (work->drop && work->damaged)
+        report_corrupt(core, give, work->key);
 }
 
 static void page_continue(struct core *core, struct give *give)

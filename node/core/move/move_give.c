@@ -156,6 +156,16 @@ static bool lacks_deletion(const struct record *ours, const struct record *their
     return is_tombstone(ours) ? !is_tombstone(theirs) : ours->chunk.deleted_us != 0;
 }
 
+static void count_lacking(struct give *give, struct slice key)
+{
+    size_t *count = map_get(&give->corrupt, key);
+    if (count == NULL) {
+        count = base_alloc(sizeof *count);
+        map_put(&give->corrupt, key, count);
+    }
+    (*count)++;
+}
+
 /* Registers stay behind: the owners have taken, each from F, what of them matters. */
 static void key_read(struct core *core, struct replica_work *work)
 {
@@ -169,6 +179,8 @@ static void key_read(struct core *core, struct replica_work *work)
         key_compared(core, item, false);
         return;
     }
+    if (work->damaged && bytes.size == 0)
+        count_lacking(give, work->key);
     if (key_is_immutable(work->key)) {
         bool lacks = bytes.size == 0 || lacks_deletion(&work->record, &theirs);
         if (lacks && !work->damaged && work->entry.record.size != 0)

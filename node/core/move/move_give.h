@@ -26,6 +26,7 @@ struct give {
     bool keeps;          /* dead owners are waited for: nothing is dropped */
     struct hash128 root; /* of what was compared, less what was dropped */
     bool changed;        /* something differs from what was compared, or could not be stored */
+    struct map corrupt;  /* a key whose copy here is corrupt -> size_t: the owners that lack it */
     /* move_drop.c */
     struct give_item page[GIVE_PAGE_MAX];
     size_t page_count, page_limit;

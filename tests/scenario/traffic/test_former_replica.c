@@ -3,6 +3,7 @@
 #include "../cluster.h"
 
 #include "core/check/check.h"
+#include "rules/loss_list.h"
 
 #define KEY "k"
 
@@ -101,11 +102,47 @@ static void a_corrupt_record_is_a_loss_only_on_a_replica(void **state)
     cluster_stop();
 }
 
+/* The node is removed while it is down, and returns to hand over a corrupt copy. */
+static bool records_loss_after_handover(bool is_only_copy)
+{
+    struct toystore_request put = put_request_of(KEY, "value");
+    unsigned owners[CLUSTER_MAX];
+    struct entry entry;
+    struct record record;
+    cluster_start(NODES);
+    cluster_owners(KEY, owners);
+    node_id id = cluster_id(owners[0]);
+    cluster_lose(METHOD_PUT, is_only_copy);
+    cluster_ask(owners[0], &put);
+    cluster_run_ms(10);
+    assert_true(has_register(owners[0], &record));
+    cluster_kill(owners[0]);
+    cluster_lose(METHOD_PUT, false);
+    cluster_run_ms(20000);
+    assert_int_equal(cluster_change(owners[1], "remove", id, false, false), TOYSTORE_OK);
+    cluster_run_ms(20000);
+    cluster_corrupt(owners[0], KEY);
+    cluster_restart(owners[0]);
+    cluster_run_ms(60000);
+    assert_false(cluster_stored(owners[0], KEY, &entry, &record));
+    bool has_loss = cluster_get(owners[1], KEY_LOSSES)->status == TOYSTORE_OK;
+    cluster_stop();
+    return has_loss;
+}
+
+static void a_corrupt_copy_that_no_replica_has_is_dropped_as_a_loss(void **state)
+{
+    (void)state;
+    assert_true(records_loss_after_handover(true));
+    assert_false(records_loss_after_handover(false));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_late_reply_to_anti_entropy_is_not_stored),
         cmocka_unit_test(a_corrupt_record_is_a_loss_only_on_a_replica),
+        cmocka_unit_test(a_corrupt_copy_that_no_replica_has_is_dropped_as_a_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
