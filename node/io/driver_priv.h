@@ -133,7 +133,10 @@ struct ledger {
     int sync_status;
     unsigned noted_protocol; /* the last version that note_protocol has recorded */
     uint64_t note_again_ms;  /* after it has failed */
-    uint64_t complained_us;
+    struct {
+        uint64_t last_ms, logged_ms, pause_ms;
+        uint64_t unlogged;
+    } errors; /* of writes and syncs; see ledger_complain() */
     uint64_t room, reserve, unmeasured; /* bytes: on the disk, kept free, written since a look */
     uint64_t measured_ms;               /* the time of that look */
 };

@@ -13,7 +13,7 @@
 
 #include <stdlib.h>
 
-enum { FAILURE_EVERY_US = 10 * 1000000 };
+enum { FAILURE_EVERY_S = 3600, FAILURE_GROWTH = 32 };
 
 /* An operation that found its queue full: its caller hears so from outside. */
 struct refusal {
@@ -242,18 +242,26 @@ static void replica_finish(struct core *core, struct replica_op *op, int status)
 
 /* ---- one operation: loaded, its token if the copy is damaged, worked, committed ---- */
 
-/* A full disk refuses thousands of writes: one line every few seconds tells of them. */
-static void log_failure(struct core *core, const struct core_event *event, bool written)
+/* Counts an error of the store, and returns true if it should be logged. A full or missing disk
+ * fails thousands of operations, so only error number 1, 32, 1024 and so on is, and one an hour. */
+static bool count_failure(struct core *core)
 {
     struct replica *replica = core->replica;
-    replica->failures++;
-    if (replica->failure_told_us && core->now_us - replica->failure_told_us < FAILURE_EVERY_US)
-        return;
-    core_log(core, LOG_ERROR, "a write was not made%s: %s (%llu since the last such line)",
-             written ? " durable" : "", strerror(-event->status),
-             (unsigned long long)replica->failures);
+    uint64_t rest = ++replica->failures;
+    while (rest % FAILURE_GROWTH == 0)
+        rest /= FAILURE_GROWTH;
+    if (rest != 1 && core->now_us - replica->failure_told_us < FAILURE_EVERY_S * 1000000ULL)
+        return false;
     replica->failure_told_us = core->now_us;
-    replica->failures = 0;
+    return true;
+}
+
+static void log_failure(struct core *core, const struct core_event *event, bool written)
+{
+    if (count_failure(core))
+        core_log(core, LOG_ERROR, "a write was not made%s: %s (error %llu since the start)",
+                 written ? " durable" : "", strerror(-event->status),
+                 (unsigned long long)core->replica->failures);
 }
 
 static void replica_synced(struct core *core, const struct core_event *event, struct resume resume)
@@ -410,9 +418,11 @@ static void replica_loaded(struct core *core, const struct core_event *event, st
     } else if (status == 0 || status == -ENOENT) {
         replica_prepare_work(core, op);
     } else {
-        core_log(core, LOG_ERROR, "the stored copy of \"%.*s\" could not be read: %s",
-                 (int)min_size(work->key.size, 200), (const char *)work->key.data,
-                 strerror(-status));
+        if (count_failure(core))
+            core_log(core, LOG_ERROR,
+                     "the stored copy of \"%.*s\" could not be read: %s (error %llu since the start)",
+                     (int)min_size(work->key.size, 200), (const char *)work->key.data,
+                     strerror(-status), (unsigned long long)core->replica->failures);
         replica_finish(core, op, -EIO);
     }
 }

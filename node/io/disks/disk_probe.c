@@ -120,7 +120,9 @@ static void describe(const struct disk_check *check, char *text, size_t size)
         [CHECKED_LOCKED] = "it is in use by another process, or under another path",
         [CHECKED_UNREADABLE] = "it cannot be read",
         [CHECKED_UNWRITABLE] = "it cannot be written"};
-    if (check->result == CHECKED_FOREIGN)
+    if (check->is_data && check->result == CHECKED_UNMOUNTED) /* which has no file DISK */
+        snprintf(text, size, "the directory is gone");
+    else if (check->result == CHECKED_FOREIGN)
         snprintf(text, size,
                  "it belongs to the node \"%s\" (id %016llx) of the cluster \"%s\"; use it with "
                  "that node's --data, or empty it",

@@ -22,7 +22,7 @@ static void count_corrupt(struct disk *disk, struct slice key, const struct plac
 {
     if (status != -EBADMSG)
         disk_suspect(disk);
-    if (++disk->corrupt <= CORRUPT_LINES_MAX || disk->corrupt % 1000 == 0)
+    if (++disk->corrupt <= CORRUPT_LINES_MAX || (disk->corrupt & (disk->corrupt - 1)) == 0)
         packs_log(disk->packs, 0,
                   "disk %s: the stored copy of \"%.*s\" is damaged (packs/%08x, offset %u: %s); "
                   "%llu found on this disk",

@@ -11,12 +11,19 @@
 #include "wire/messages.h"
 
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
 enum { VALUE_READ_THREADS = 4, NOTE_RETRY_MS = 60000 };
+enum {
+    ERROR_PAUSE_MIN_MS = 10000,
+    ERROR_PAUSE_MAX_MS = 3600000,
+    ERROR_PAUSE_GROWTH = 6,
+    ERRORS_ENDED_MS = 60000 /* an error after so long without one is logged at once */
+};
 
 void ledger_init(struct ledger *ledger, struct driver *driver, struct toystore_store *store,
                  const char *data)
@@ -258,16 +265,29 @@ void ledger_commit_action(struct ledger *ledger, struct action *action)
 
 void ledger_complain(struct ledger *ledger, const char *what, int status)
 {
-    uint64_t now = uv_hrtime() / 1000;
-    if (ledger->complained_us != 0 && now - ledger->complained_us < 1000000)
+    uint64_t now_ms = uv_hrtime() / 1000000;
+    char unlogged[64] = "";
+    if (now_ms - ledger->errors.last_ms >= ERRORS_ENDED_MS)
+        ledger->errors.pause_ms = 0;
+    ledger->errors.last_ms = now_ms;
+    if (now_ms - ledger->errors.logged_ms < ledger->errors.pause_ms) {
+        ledger->errors.unlogged++;
         return;
-    ledger->complained_us = now;
+    }
+    if (ledger->errors.unlogged > 0)
+        snprintf(unlogged, sizeof unlogged, "; %llu more errors since the last such line",
+                 (unsigned long long)ledger->errors.unlogged);
+    ledger->errors.unlogged = 0;
+    ledger->errors.logged_ms = now_ms;
+    ledger->errors.pause_ms = min_u64(
+        max_u64(ERROR_PAUSE_GROWTH * ledger->errors.pause_ms, ERROR_PAUSE_MIN_MS), ERROR_PAUSE_MAX_MS);
     bool gone = ledger->data != NULL && access(ledger->data, F_OK) < 0;
-    driver_log(ledger->driver, 0, "%s%s%s: %s%s", ledger->data != NULL ? ledger->data : "",
+    driver_log(ledger->driver, 0, "%s%s%s: %s%s%s", ledger->data != NULL ? ledger->data : "",
                ledger->data != NULL ? ": " : "", what, strerror(-status),
                gone
                    ? " (the directory is gone: stop this node, and put it back or replace the node)"
-                   : "");
+                   : "",
+               unlogged);
 }
 
 /* Decides when records are stored as deltas. Older programs cannot read those, but they refuse the

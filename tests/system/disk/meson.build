@@ -17,6 +17,7 @@ disk_tests = [
   'older_data_directories',
   'older_data_directory',
   'outdated_disk',
+  'removed_directory',
   'lost_in_snapshot',
   'power_loss',
   'refetch_pause',
