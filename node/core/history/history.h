@@ -53,9 +53,9 @@ bool history_describe_gaps(const struct core *core, struct warning_line *ret);
 /* The same for an automatic snapshot that is overdue, with the probable cause and its remedy. */
 bool history_describe_overdue(const struct core *core, struct warning_line *ret);
 
-/* Any snapshot may have changed, because replicas have lost or merged versions of unknown keys. Marks
- * all that are listed as having gaps, once the settings can be written, even after a restart. The
- * losses `outdated` and `accepted` need no call. */
+/* Any snapshot may have changed, because replicas have lost or merged versions of unknown keys.
+ * Marks all that are listed as having gaps, once the settings can be written, even after a restart.
+ * The losses `outdated` and `accepted` need no call. */
 void history_doubt_snapshots(struct core *core);
 
 /* Records the free space and the absent disks, which decide about early expiry. */
