@@ -344,6 +344,7 @@ void lineage_for_each_rift(const struct core *core, lineage_rift_fn *each, const
 {
     struct lineage_case facts = count_own_layout(core);
     bool runs = is_running(core, &facts);
+    bool is_self_abandoned = !runs && (lineage_rift_flags(core, 0) & LINEAGE_DISPUTED) != 0;
     MAP_EACH(entry, &core->lineage->peers)
     {
         const struct lineage_peer *peer = entry->value;
@@ -353,9 +354,12 @@ void lineage_for_each_rift(const struct core *core, lineage_rift_fn *each, const
         bool keeps_out = lineage_verdict_keeps_out(peer->verdict);
         struct lineage_rift rift = {.peer = identify(core, peer)};
         bool is_disputed = (peer->refusal & LINEAGE_ABANDONS) != 0;
-        if (is_disputed && !runs)
+        if (is_self_abandoned) { /* which explains every other rift too */
             rift.kind = RIFT_SELF_ABANDONED;
-        else if (is_disputed || (keeps_out && runs) || peer->verdict == LINEAGE_DISPUTES)
+            each(core, &rift, arg);
+            return;
+        }
+        if (is_disputed || (keeps_out && runs) || peer->verdict == LINEAGE_DISPUTES)
             rift.kind = RIFT_PEER_ABANDONED;
         else
             rift.kind = keeps_out ? RIFT_SELF_BEHIND : RIFT_PEER_BEHIND;

@@ -169,6 +169,7 @@ static void forgotten_machine_may_start_first(void **state)
     restart(N0, SETTLE_MS);
     warning_ended(1, "history_unconfirmed");
     assert_true(node_warns(1, "abandoned_history") && node_warns(3, "abandoned_history"));
+    warning_ended(3, "history_unconfirmed");
     unsigned client = cluster_begin_client();
     restart(N2, SETTLE_MS);
     assert_true(are_unchanged(N0 | N1 | N2 | 1U << client, layout));
