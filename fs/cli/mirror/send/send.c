@@ -239,6 +239,19 @@ static bool is_unchanged(struct sender *sender, uint64_t digest)
            top_access_narrow(&sender->old).data == NULL;
 }
 
+/* Returns true if the receiver's top is known to be narrowed already. `digest` is that of the new
+ * cut, whose top is narrowed. Releases before 0.3.0 narrowed no top. */
+static bool base_was_narrowed(struct sender *sender, uint64_t digest)
+{
+    const struct state *state = &sender->file.state;
+    if (sender->base.name.cut == 0 || state->cut != sender->base.name.cut)
+        return false;
+    if (state->digest == digest)
+        return true;
+    open_base(sender);
+    return state->digest != tree_version_digest(&sender->old.tree);
+}
+
 static void send_changes(struct sender *sender, struct scanned_tree *new, uint64_t their_digest)
 {
     struct plan listing = {0};
@@ -319,9 +332,9 @@ static void send_cut(struct sender *sender, struct cut cut)
     if (status != EXIT_DONE)
         run_exit(status);
     sender->top_xattrs = top_access_narrow(&new);
-    if (sender->top_xattrs.data != NULL && sender->base.name.cut == 0)
-        parents_announce_narrowed(sender->run.directory);
     uint64_t digest = top_access_digest(&new.tree, sender->top_xattrs);
+    if (sender->top_xattrs.data != NULL && !base_was_narrowed(sender, digest))
+        parents_announce_narrowed(sender->run.directory);
     transfer_cut(sender, &new, cut.name.cut, digest);
     scanned_tree_close(&new);
     scanned_tree_close(&sender->old);
