@@ -8,18 +8,20 @@ foreach name : ['later_versions', 'status_refused', 'upgrade']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
        env: system_env, depends: other_versions)
 endforeach
-foreach protocol : ['5', '6']
+foreach protocol : ['5', '6', '7']
   test('upgrade_release_' + protocol, bash, args: [files('release.sh'), protocol], suite: 'system', timeout: 600,
        priority: 1, env: system_env)
 endforeach
-test('features_wait', bash, args: [files('features_wait.sh')], suite: 'system', timeout: 600, env: system_env)
+foreach name : ['features_wait', 'mirror_narrowed']
+  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 600, env: system_env)
+endforeach
 
 # These mostly wait. The release of protocol version 4 needs seven minutes for its first snapshot.
-foreach protocol : ['4', '1', '3', '5', '6']
+foreach protocol : ['4', '1', '3', '5', '6', '7']
   test('old_scripts_' + protocol, bash, args: [files('old_scripts.sh'), protocol], suite: 'system', timeout: 1200,
        priority: 2, env: system_env)
 endforeach
-foreach protocol : ['5', '6']
+foreach protocol : ['5', '6', '7']
   test('old_guides_' + protocol, bash, args: [files('old_guides.sh'), protocol], suite: 'system', timeout: 1200,
        priority: 2, env: system_env)
 endforeach

@@ -3,6 +3,7 @@
 # operations guide, while mounts, S3 and the command line of both releases write (load.py). No request may fail.
 #
 # Machines 1 to 4 have a node, and machines 1 and 3 a mount. Another mount, "last", stays old to the end.
+# From protocol version 7 on, a mount is upgraded by a handover, while its writer goes on.
 # Node 9 is a second cluster, which receives a mirror. At each stage, a snapshot, an incremental backup and a
 # run of the mirror must contain every file that was acknowledged before they began.
 # shellcheck source=tests/system/s3/lib.sh
@@ -27,8 +28,18 @@ run_node() { # MACHINE
     local seed=$(($1 == 9 ? 9 : 1))
     TOYSTORED=${installed[$1]}/toystored start_s3_node "$1" --seed "$(host $seed)" --partitions 32 "${options[@]}"
 }
+# A handover starts the executable that is then at the path of the first one.
+install_mount() { mkdir -p "$work/bin-$1" && ln -sf "$2/mount.toystore" "$work/bin-$1"; } # NAME PROGRAMS
 run_mount() { # NAME PROGRAMS NODE [OPTION...]
-    MOUNT_TOYSTORE=$2/mount.toystore start_mount "$1" --name "$1" --seed "$(host "$3")" "${options[@]}" "${@:4}"
+    install_mount "$1" "$2"
+    MOUNT_TOYSTORE=$work/bin-$1/mount.toystore start_mount "$1" --name "$1" --seed "$(host "$3")" "${options[@]}" "${@:4}"
+}
+hand_over() { # NAME PROGRAMS
+    local worker
+    install_mount "$1" "$2"
+    "$2/mount.toystore" none "$work/$1" -o remount,restart || die "$1 does not hand over"
+    worker=$(pgrep --parent "${pid_of[$1]}" --exact mount.toystore)
+    [ "/proc/$worker/exe" -ef "$2/mount.toystore" ] || fail "$1 still runs the old program"
 }
 unmount() {
     umount "$work/$1" || die "$1 cannot be unmounted"
@@ -101,7 +112,9 @@ install() {
     all_write
     installed[machine]=$2
     run_node "$machine"
-    if [ -n "${pid_of[$mount]:-}" ]; then
+    if [[ ${pid_of[$mount]:-} && $2 == "$new" ]] && ((old_protocol >= 7)); then
+        hand_over "$mount" "$2"
+    elif [ -n "${pid_of[$mount]:-}" ]; then
         stop_writer "$mount"
         unmount "$mount"
         run_mount "$mount" "$2" "$machine"

@@ -70,6 +70,17 @@ if since 6; then
     json 'toystore --json top 1 & while kill -0 $! 2>/dev/null; do toystore get docs/a >/dev/null; done; wait $!'
     succeeds 'toystore top 1'
 fi
+since 6 && record any 'toystore status >&- 2>&- # closed output'
+if since 7; then
+    report rows clock
+    succeeds 'toystore clock --confirm'
+    exact 'toystore losses --check'
+    for setting in backup-interval mirror-interval; do
+        for value in 2d none default; do exact "toystore config $setting $value && toystore config $setting"; done
+    done
+    report rows 'log --last 3'
+    report rows 'log --since 2h'
+fi
 # A collection appears in the next reports as a brief movement, so it comes last, and each form has its own cluster.
 json 'toystore --node 127.0.0.11 --json collect'
 fields 'toystore collect'
@@ -132,15 +143,23 @@ fi
 if since 5; then
     exact 'toystore backup --live live.tar t && toystore restore live.tar one --only 2 && toystore ls one'
     succeeds 'sh "$service/backup" "$PWD/nightly" && sh "$service/backup" "$PWD/nightly"'
-    exact 'mkdir -m 777 open && sh "$service/backup" "$PWD/open"'
+    fails_since 7 'mkdir -m 777 open && sh "$service/backup" "$PWD/open"'
     exact 'echo x >open/kept.tar && toystore backup open/kept.tar t && stat -c %a open/kept.tar'
 fi
 if since 6; then
     exact 'toystore restore --check live.tar && toystore restore live.tar set --settings --accept-loss'
     fails 'mkdir gap && cp week/[13].tar gap && toystore restore gap gap'
-    exact 'mkdir blank && cp live.tar blank/1.tar && cp empty.tar blank/2.tar && toystore restore blank blank'
-    exact 'toystore put t/8 x && toystore backup elsewhere.tar t --index index && ssh far toystore put t/1 x &&
+    fails_since 7 'mkdir blank && cp live.tar blank/1.tar && cp empty.tar blank/2.tar && toystore restore blank blank'
+    fails_since 7 'toystore put t/8 x && toystore backup elsewhere.tar t --index index && ssh far toystore put t/1 x &&
         ssh far toystore backup other.tar t --index index # the index of another cluster'
+fi
+if since 6; then
+    record any 'mkdir -m 775 team && chgrp 50 team && toystore backup team/1.tar t --index team/index && chown 1000 team/index &&
+        toystore backup team/2.tar t --index team/index # the index of a member of the group'
+fi
+if since 7; then
+    rows 'toystore backup --check index'
+    exact 'toystore restore live.tar rules --lifecycle'
 fi
 since 4 && succeeds 'toystore config history on'
 
@@ -163,6 +182,10 @@ if since 5; then
         succeeds "$side=\$($other 2>&1 | grep -om 1 -- '--overwrite [0-9a-f]*'); [ -n \"\$$side\" ] && $other"
     done
 
+    since 7 && rows 'ssh far toystore receive m --promote --lifecycle'
+    since 6 && exact 'mkdir -p "$toy/site/www" && chmod 750 "$toy/site" && toystore mirror site/www --state www -- ssh far toystore receive www >/dev/null &&
+        ssh far toystore ls -l | grep www | cut -c -10 # below a private parent'
+
     exact 'toystore key add plain | cut -d = -f 1'
     json 'toystore --json key add limited --below docs --read-only'
     exact 'echo "imported Passw0rd123" | toystore key add imported --import'
@@ -170,8 +193,16 @@ if since 5; then
     exact 'echo "below Passw0rd123" | toystore key add below --import --below docs'
     rows 'toystore key ls | grep -v TS[A-Z2-7]'
     json 'toystore --json key ls'
+    if since 6; then
+        exact 'toystore --json key add two --below docs --below t | grep -o "\"below\": \"[a-z]*\"" && toystore key rm two'
+        record any 'printf "commented\n#a-comment\n" | toystore key add commented --import'
+    fi
+    if since 7; then
+        json 'toystore --json key add append --below docs --append-only --except docs/sub'
+        json 'toystore --json key add bypass --bypass-governance'
+    fi
     for word in '$ecret-Passw0rd' '#Passw0rd123' 'Passw0rd123;' 'my_pass=w0rd123' ':Passw0rd123' '"Passw0rd123"'; do
-        since 6 && [[ $word != \"* ]] && continue # that release refused or misread them
+        ((protocol == 6)) && [[ $word != \"* ]] && continue # that release refused or misread them
         exact "echo odd '$word' | toystore --json key add odd --import | grep -o 'secret_key.*' && toystore key rm odd"
     done
     fails 'toystore key rm odd'

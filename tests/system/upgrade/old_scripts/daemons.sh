@@ -29,6 +29,7 @@ if since 3; then
     fails 'toystore --node 127.0.0.21:3101 ls'
     since 4 && exact 'toystore --secret-file secret secret --http --below photos --read-only | cut -d : -f 1'
     since 4 && exact 'toystore --secret-file secret secret --client limited --below photos --read-only && ls limited'
+    since 7 && exact 'toystore --secret-file secret secret --http --below photos | cut -d : -f 1'
     since 6 && exact 'toystore --secret-file secret secret --http --metrics | cut -d : -f 1'
     scrape='curl -skf -u "toystore:$(toystore --secret-file secret secret --http)" https://127.0.0.21:8080/.toystore/metrics'
     has_verdict() { eval "$scrape" | grep -x 'toystore_cluster_verdict_known 1' >/dev/null; }
@@ -63,6 +64,7 @@ toystore --node 127.0.0.23 put directory/file text
 mount_options=("-o timeout=10,locks=local,conflicts=show,allow_other" "-d -o noallow_other")
 since 3 && mount_options+=("-o acl,sync,dirsync,cache=none,locks=none" "-o cache=lease,locks=cluster -N /proc/$$/ns/mnt")
 since 4 && mount_options+=("-o export,inode32,notify=off" "-o notify=on --root directory")
+since 7 && mount_options+=("-o root=directory")
 since 5 && mount_options+=("-o suid,dev,noacl,delegate,noexport" "-o nodelegate")
 for words in "${mount_options[@]}"; do
     # shellcheck disable=SC2086
@@ -71,6 +73,9 @@ for words in "${mount_options[@]}"; do
     since 4 && [[ $words == *timeout* ]] && succeeds 'mount.toystore 127.0.0.23 "$PWD/m" -o remount,ro && ! touch m/new'
     end_mount m
 done
+since 7 && exact 'mount.toystore 127.0.0.23 "$PWD/m" -o host=127.0.0.24 && mount.toystore none "$PWD/m" -o remount,restart &&
+    ls m && umount m'
+since 6 && record any '(cd m && mount.toystore . --data ../beside --host 127.0.0.25 --partitions 16) && umount m # --data through the mount point'
 since 6 && exact 'mount.toystore 127.0.0.23 "$PWD/m" -o retry,host=127.0.0.24 && until [ -e m/directory ]; do sleep 0.1; done && umount m'
 end_nodes 23
 fails 'toystored --no-such-option'

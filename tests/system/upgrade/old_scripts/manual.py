@@ -66,7 +66,7 @@ def demands(man: pathlib.Path) -> Iterator[frozenset[str]]:
             words = words_of(item)
             if program != "toystore":
                 if re.search("DESCRIPTION|OPTIONS", section):
-                    yield from (frozenset((program, word)) for word in words)
+                    yield from (frozenset((program, *word.split("="))) for word in words)
             elif depth == 1 and re.search("DESCRIPTION|COMMANDS", section):
                 command = words_of(re.match(r"(Cm [a-z -]+)*", item)[0])
                 commands.update(command[:1])

@@ -76,3 +76,20 @@ if since 6; then
     json 'toystore --json losses || true'
     succeeds "$acknowledge && toystore status --wait 100"
 fi
+
+if since 7; then
+    end_nodes 51 54 55
+    export node=127.0.0.61
+    run_node 61
+    is_up 61 1
+    run_node 62 --seed "$node"
+    run_node 63 --seed "$node" --witness
+    is_up 61 3
+    report rows members
+    report fields status
+    succeeds 'toystore status --wait 60 2>&1 | grep "2 of 2 data nodes and a witness"'
+    run_mount witness --seed "$node" --host 127.0.0.64 --data "$work/d64" --witness
+    is_up 61 4
+    exact 'echo text >witness/file && toystore get file'
+    end_mount witness
+fi

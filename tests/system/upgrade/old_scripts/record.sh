@@ -60,6 +60,8 @@ report() {
 # recipe FILE: an example from the manual, word for word but for its directories. Compares the status of each call.
 recipe() { record recipe "$(<"$1")" "$(sed -E "s#(^| )/(mnt|var|tmp)/#\1$work/\2/#g" "$1")"; }
 since() { ((protocol >= $1)); }
+# fails_since PROTOCOL COMMAND: the step "fails" from that release on, and "exact" before it.
+fails_since() { if since "$1"; then fails "$2"; else exact "$2"; fi; }
 
 # run_node I [OPTION...]: the node "nodeI" at 127.0.0.I.
 run_node() {
