@@ -221,3 +221,6 @@ for i in 1 9; do
     wait_for 120 ts $i check || fail "toystore check at node $i does not exit with 0"
     ts $i losses >/dev/null || fail "node $i records a loss: $(ts $i losses)"
 done
+stop_node 9 || fail "node 9 exits with $?"
+timeout 60 "$old/toystored" --data "$work/d9" --host "$(host 9)" 2>"$work/refusal" && fail "the release opens the new format"
+grep -q 'made by a newer toystore' "$work/refusal" || fail "its refusal of the new format: $(cat "$work/refusal")"
