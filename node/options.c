@@ -106,9 +106,12 @@ static int set_choice(struct toystore_config *config, const struct option_line *
     size_t size = strlen(value);
     for (const char *word = line->argument; word != NULL; word = strchr(word, '|')) {
         word += *word == '|';
-        if (size > 0 && strncmp(word, value, size) == 0 &&
-            (word[size] == '|' || word[size] == '\0'))
-            return set_text(config, line, value, error, error_size);
+        if (size != strcspn(word, "|") || strncasecmp(word, value, size) != 0)
+            continue;
+        char *choice = base_string(slice_of(word, size));
+        int status = set_text(config, line, choice, error, error_size);
+        free(choice);
+        return status;
     }
     return refuse(error, error_size, "--%s %.60s: must be one of %s", line->name, value,
                   line->argument);

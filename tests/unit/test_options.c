@@ -183,7 +183,7 @@ static void invisible_characters_are_dropped_or_reported(void **state)
     const char text[] = NBSP "\n" NBSP "# a = comment\n" NBSP "rpc-port" NBSP "=" NBSP "5000" NBSP
                              " # a comment\nseed = 10.0.0.1\xe2\x80\x8b\nwitness = Yes\n"
                              "secret-file =" NBSP "\"/a # b \"\nzone = room1" NBSP "\n"
-                             "disk =" NBSP "/hdd\nname = a" NBSP "z\n";
+                             "disk =" NBSP "/hdd\nname = a" NBSP "z\nlog-level = Debug\n";
     assert_int_equal(write(fd, text, sizeof text - 1), sizeof text - 1);
     close(fd);
     struct toystore_config config;
@@ -194,6 +194,7 @@ static void invisible_characters_are_dropped_or_reported(void **state)
     assert_int_equal(config.rpc_port, 5000);
     assert_string_equal(config.seeds[0], "10.0.0.1");
     assert_int_equal(more.witness, FLAG_YES);
+    assert_string_equal(config.log_level, "debug");
     assert_string_equal(more.secret_file, "/a # b ");
     assert_string_equal(config.zone, "room1" NBSP);
     options_warn(&config, &more, count_warning, &warnings);
