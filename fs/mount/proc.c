@@ -43,6 +43,12 @@ void proc_prepare(void)
     pthread_once(&opened, open_directory);
 }
 
+int proc_descriptor(void)
+{
+    proc_prepare();
+    return directory;
+}
+
 int proc_open(const char *path)
 {
     proc_prepare();

@@ -12,6 +12,8 @@
 
 /* Opens /proc. Call it before any thread changes its mount namespace. */
 void proc_prepare(void);
+/* Returns the descriptor that these functions use, or -1. */
+int proc_descriptor(void);
 
 /* Opens `path`, relative to /proc, for reading. Returns -1 or NULL and sets errno on failure. */
 int proc_open(const char *path);

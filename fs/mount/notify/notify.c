@@ -170,6 +170,7 @@ int notify_new(const struct notify_config *config, struct notify **ret_notify)
     const struct change_feed_config feed = {
         .fs = config->fs, .ready = replay_next_step, .arg = notify};
     const struct replay_config replay = {.mountpoint = config->mountpoint,
+                                         .device = config->device,
                                          .namespace = config->namespace,
                                          .is_part = config->is_part};
     struct watch_scan_config watchers = {.device = config->device,

@@ -9,7 +9,9 @@
  * killed during a call, the thread would keep the device open and wait for ever. It works in a
  * clone of the mount, which it closes promptly, so that the original is never busy. */
 #include "mount/notify/replay.h"
+#include "mount/mount_table.h"
 #include "mount/namespace.h"
+#include "mount/proc.h"
 #include "mount/syscalls.h"
 
 #include <fcntl.h>
@@ -39,6 +41,7 @@ struct replay {
     _Atomic(const struct feed_step *) step;
     _Atomic(int) error;
     int done_fd;            /* see replay_done_fd() */
+    char *moved_to;         /* the mount point, if a parent has been renamed; else NULL */
     int root;               /* -1: not open */
     unsigned steps;         /* steps since `root` was opened */
     unsigned hidden_serial; /* counter for unique names in the hidden directory */
@@ -90,7 +93,7 @@ void replay_done(struct replay *replay)
 
 static void open_root(struct replay *replay)
 {
-    const char *mountpoint = replay->config.mountpoint;
+    const char *mountpoint = replay->moved_to ? replay->moved_to : replay->config.mountpoint;
     struct mount_attr writable = {.attr_clr = MOUNT_ATTR_RDONLY};
     replay->steps = 0;
     replay->root = sys_clone_mount(AT_FDCWD, mountpoint, 0);
@@ -123,6 +126,23 @@ static int open_directory(struct replay *replay, const char *path, _Atomic(uint6
         return directory;
     close(directory);
     return -1;
+}
+
+/* Opens the root where the mount is now. Returns false if it is still at the known path, or gone.
+ */
+static bool follow_mount_point(struct replay *replay)
+{
+    const char *known = replay->moved_to ? replay->moved_to : replay->config.mountpoint;
+    char *path = mounts_locate(replay->config.device, known);
+    if (path == NULL || strcmp(path, known) == 0) {
+        free(path);
+        return false;
+    }
+    free(replay->moved_to);
+    replay->moved_to = path;
+    close_root(replay);
+    open_root(replay);
+    return replay->root >= 0;
 }
 
 /* ---- the calls ---- */
@@ -281,19 +301,24 @@ static struct feed_step *next_step(struct replay *replay)
     return step;
 }
 
-/* Gives the thread a private descriptor table that contains only `kept`. Descriptors 0 to 2 must go
- * too: redirecting them when the process goes to the background does not reach this table, so the
- * caller's pipe would stay open until the unmount. */
+/* Gives the thread a private descriptor table that contains only `kept` and /proc. Descriptors 0 to
+ * 2 must go too: redirecting them when the process goes to the background does not reach this
+ * table, so the caller's pipe would stay open until the unmount. */
 static bool close_others(int kept)
 {
-    return sys_close_range((unsigned)kept + 1, ~0u, CLOSE_RANGE_UNSHARE) == 0 &&
-           (kept == 0 || sys_close_range(0, (unsigned)kept - 1, 0) == 0);
+    int proc = proc_descriptor() >= 0 ? proc_descriptor() : kept;
+    unsigned low = (unsigned)(proc < kept ? proc : kept),
+             high = (unsigned)(proc < kept ? kept : proc);
+    return sys_close_range(high + 1, ~0u, CLOSE_RANGE_UNSHARE) == 0 &&
+           (high <= low + 1 || sys_close_range(low + 1, high - 1, 0) == 0) &&
+           (low == 0 || sys_close_range(0, low - 1, 0) == 0);
 }
 
 static void find_top(struct replay *replay)
 {
     _Atomic(uint64_t) node;
-    open_root(replay);
+    if (!follow_mount_point(replay))
+        open_root(replay);
     int top = replay->root >= 0 ? open_directory(replay, "", &node) : -1;
     if (top >= 0) {
         replay->top = node;
@@ -320,6 +345,8 @@ static void serve(void *arg)
             open_root(replay);
         }
         if (safe && replay->root >= 0)
+            run_step(replay, step);
+        if (safe && (replay->root < 0 || replay->error == ENOENT) && follow_mount_point(replay))
             run_step(replay, step);
         feed_step_free(step);
         free(step);
@@ -394,6 +421,7 @@ void replay_free(struct replay *replay)
     if (replay->next)
         feed_step_free(replay->next);
     free(replay->next);
+    free(replay->moved_to);
     close(replay->done_fd);
     pthread_cond_destroy(&replay->changed);
     pthread_mutex_destroy(&replay->mutex);

@@ -10,8 +10,9 @@ struct replay;
 
 struct replay_config {
     const char *mountpoint;
-    int namespace; /* the mount point's namespace; see mount/namespace.h */
-    bool is_part;  /* the mount shows a subdirectory (--root) */
+    unsigned device; /* the minor number, by which a moved mount point is found */
+    int namespace;   /* the mount point's namespace; see mount/namespace.h */
+    bool is_part;    /* the mount shows a subdirectory (--root) */
 };
 
 int replay_new(const struct replay_config *config, struct replay **ret_replay);

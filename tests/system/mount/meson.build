@@ -22,6 +22,7 @@ mount_tests = [
   'losses',
   'notify',
   'notify_cut',
+  'notify_moved',
   'options',
   'outlives_node',
   'point',
