@@ -139,6 +139,7 @@ mount_sources = files(
   'mount/handover/channel.c',
   'mount/handover/leave.c',
   'mount/handover/patience.c',
+  'mount/handover/secret_probe.c',
   'mount/handover/supervisor.c',
   'mount/handover/take_over.c',
   'mount/identity.c',

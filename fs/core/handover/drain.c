@@ -132,6 +132,17 @@ void fs_handover_publish(struct fs *fs, fs_handover_done_fn *done, void *arg)
 
 /* ---- waiting ---- */
 
+const char *fs_handover_describe_publishing(const struct fs *fs)
+{
+    LIST_EACH(link, &fs->contents->all)
+    {
+        const struct content *content = container_of(link, struct content, link);
+        if (content->publication != NULL)
+            return "the publication of open files";
+    }
+    return "a quorum of the storage nodes";
+}
+
 void fs_handover_hold_deletions(struct fs *fs, bool is_held)
 {
     reclaim_hold(fs, is_held);

@@ -23,6 +23,9 @@ typedef void fs_handover_done_fn(void *arg, const char *failure);
  * quorum answers. Requests may go on meanwhile. Calls `done` once, never before returning. */
 void fs_handover_publish(struct fs *fs, fs_handover_done_fn *done, void *arg);
 
+/* Returns a phrase for what fs_handover_publish() is waiting for. */
+const char *fs_handover_describe_publishing(const struct fs *fs);
+
 /* Stops or restarts the deletion of unused chunks, which could keep the file system busy for long.
  * A request may wait for that deletion. */
 void fs_handover_hold_deletions(struct fs *fs, bool is_held);

@@ -118,7 +118,7 @@ static const char *drain_advance(struct session *session)
     struct ops *ops = &session->ops;
     if (drain->stage == DRAIN_PREPARING) {
         if (drain->publishing > 0)
-            return "the publication of open files";
+            return fs_handover_describe_publishing(ops->fs);
         if (!dentry_cache_is_empty(ops->dentries))
             return "the expiry of cached directory entries";
         drain->stage = DRAIN_FINISHING;
@@ -136,7 +136,7 @@ static const char *drain_advance(struct session *session)
     if (drain->needs_publishing && drain->publishing == 0)
         drain_publish(session);
     if (drain->publishing > 0)
-        return "the publication of open files";
+        return fs_handover_describe_publishing(ops->fs);
     fs_handover_hold_deletions(ops->fs, true);
     if (drain->needs_baselines)
         notify_pause(ops->notify);

@@ -7,6 +7,7 @@
 
 #include "mount/fuse/session_handover.h"
 #include "mount/handover/patience.h"
+#include "mount/handover/secret_probe.h"
 #include "mount/losses.h"
 #include "mount/watchdog.h"
 
@@ -244,6 +245,28 @@ static bool is_signalled(const sigset_t *signals, long ms)
     return signal > 0 && kill(getpid(), signal) == 0;
 }
 
+/* The last step before the state is written, because the file may have changed since the checks. */
+static bool check_secret(struct leaving *leaving)
+{
+    struct toystore *node = leaving->parts->node;
+    if (node->secret_file == NULL && access(SECRET_FILE, R_OK) != 0)
+        return true;
+    node_call_on_thread(node, describe_member, leaving);
+    return secret_probe(node->secret_file, &leaving->state.member, leaving->reason,
+                        sizeof leaving->reason) == SECRET_ACCEPTED;
+}
+
+static bool fail_on_timeout(struct leaving *leaving)
+{
+    char reason[400];
+    snprintf(reason, sizeof reason, "timed out waiting for %.200s%s; see toystore status",
+             leaving->reason,
+             toystore_majority(leaving->parts->node)
+                 ? ""
+                 : ": there is no quorum, because too many storage nodes are down");
+    return fail(leaving, reason);
+}
+
 static bool drain_and_save(struct leaving *leaving, const sigset_t *signals)
 {
     const struct handover_parts *parts = leaving->parts;
@@ -260,12 +283,10 @@ static bool drain_and_save(struct leaving *leaving, const sigset_t *signals)
             !mount_losses_save(parts->losses, &leaving->state.member.has_lost))
             return fail(leaving, "the list of files that this mount has lost is neither delivered "
                                  "nor stored on this machine; see its log");
-        if (leaving->result == DRAIN_WAITS && toystore_now_ns() > leaving->deadline_ns) {
-            char reason[300];
-            snprintf(reason, sizeof reason, "timed out waiting for %.200s; see toystore status",
-                     leaving->reason);
-            return fail(leaving, reason);
-        }
+        if (leaving->may_save && leaving->file < 0 && !check_secret(leaving))
+            return false;
+        if (leaving->result == DRAIN_WAITS && toystore_now_ns() > leaving->deadline_ns)
+            return fail_on_timeout(leaving);
     }
     return true;
 }

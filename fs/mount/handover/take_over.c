@@ -7,6 +7,7 @@
 #include "http/admission.h"
 #include "http/listener.h"
 #include "mount/fuse/session_handover.h"
+#include "mount/handover/secret_probe.h"
 #include "mount/losses.h"
 #include "mount/namespace.h"
 #include "mount/open_files.h"
@@ -215,6 +216,9 @@ _Noreturn void handover_check(const struct handover *handover, const struct moun
     if ((access(SECRET_FILE, R_OK) == 0 &&
          secrets_read(SECRET_FILE, &secrets, error, sizeof error) != 0) ||
         (more->secret_file && secrets_read(more->secret_file, &secrets, error, sizeof error) != 0))
+        handover_reject(handover, error);
+    if (secret_probe(more->secret_file, &handover->state.member, error, sizeof error) ==
+        SECRET_REFUSED)
         handover_reject(handover, error);
     bool uses_http_cert = more->http || (more->s3 && more->s3_cert == NULL);
     if ((uses_http_cert &&

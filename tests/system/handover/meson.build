@@ -1,4 +1,4 @@
-foreach name : ['fallback', 'kills', 'settings', 'state']
+foreach name : ['fallback', 'kills', 'refusals', 'settings', 'state']
   test('handover_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 600, env: system_env)
 endforeach
 test('handover_protocol', bash, args: [files('protocol.sh')], suite: 'system', timeout: 300, env: system_env,
