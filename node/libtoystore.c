@@ -4,10 +4,12 @@
  * Enters from any program; leaves to the node's thread by driver_post. */
 #include "base/quote.h"
 #include "node_degraded.h"
+#include "node_leftovers.h"
 #include "node_thread.h"
 #include "options.h"
 
 #include "fs/core/requests/fs.h"
+#include "fs/core/requests/leftover_sweep.h"
 #include "secret/secrets.h"
 #include "fs/core/store/backend_node.h"
 #include "vfs/simple.h"
@@ -17,6 +19,8 @@
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
+
+enum { FINISH_MS = 10000 }; /* for the background work of simple calls, in toystore_free() */
 
 /* ---- what the driver tells, on the node's thread ---- */
 
@@ -79,10 +83,7 @@ static void on_ready(void *arg)
 static void on_unnamed(void *arg, const struct toystore_op *file, struct slice name)
 {
     struct toystore *node = arg;
-    struct fs_config config = {.face = backend_node(&node->self), .guest = true};
-    if (node->files == NULL)
-        node->files = fs_new(&config);
-    fs_unnamed(node->files, file, name);
+    fs_unnamed(node->sweep->fs, file, name);
 }
 
 static void on_file_request(void *arg, const struct toystore_request *request,
@@ -129,6 +130,9 @@ int node_new(const struct toystore_config *config, const struct options_more *mo
         free(node);
         return status;
     }
+    node->data = config->data ? text_path(config->data) : NULL;
+    node->sweep = base_alloc(sizeof *node->sweep);
+    leftover_sweep_init(node->sweep, backend_node(&node->self));
     if (access(SECRET_FILE, R_OK) == 0)
         status = toystore_secret_file(node, SECRET_FILE, error, error_size);
     if (status != 0) {
@@ -235,12 +239,16 @@ void toystore_free(struct toystore *node)
     if (node == NULL)
         return;
     if (node->threaded) {
+        if (!node_leftovers(node)->is_hurried)
+            node_leftovers_finish(node, NODE_STOPS, FINISH_MS);
         /* Not from here: it may have ended by itself, and its descriptors with it. */
         driver_post(node->driver, stop_here, node);
         pthread_join(node->thread, NULL);
     }
-    if (node->files != NULL)
-        fs_free(node->files);
+    node_leftovers_save(node);
+    leftover_sweep_destroy(node->sweep);
+    free(node->sweep);
+    free(node->data);
     driver_free(node->driver);
     pthread_cond_destroy(&node->changed);
     pthread_mutex_destroy(&node->mutex);

@@ -433,7 +433,7 @@ release_lib = static_library('release', vcs_tag(command: [find_program('release'
 
 # The command line links these too.
 trusted_path_source = files('trusted_path.c')
-node_client_sources = files('host.c', 'loss_spool.c', 'state_directory.c') + trusted_path_source
+node_client_sources = files('host.c', 'spool.c', 'state_directory.c') + trusted_path_source
 # The embedding API: fs/meson.build makes it, since it has the file layer in it.
 node_sources = node_client_sources + files(
   'directory.c',
@@ -441,6 +441,8 @@ node_sources = node_client_sources + files(
   'libtoystore.c',
   'requests.c',
   'node.c',
+  'node_facts.c',
+  'node_leftovers.c',
   'node_load.c',
   'node_offload.c',
   'secret_file.c',

@@ -6,15 +6,19 @@
 
 #include "base/base.h"
 #include "base/text.h"
+#include "spool.h"
 
 #include <pthread.h>
 
-struct fs;
+struct leftover_sweep;
 
 struct toystore {
     struct toystore *self; /* for the file layer's store_face */
     struct driver *driver;
-    struct fs *files; /* deletes a file whose last name a client has removed; may be NULL */
+    /* Its file system also deletes a file whose last name a client has removed. */
+    struct leftover_sweep *sweep;
+    struct spool spool;                /* see node_leftovers.h */
+    char *data;                        /* the data directory, or NULL */
     struct toystore_config log_config; /* only log and log_arg are set */
     pthread_t thread, runner;
     bool threaded;

@@ -12,36 +12,40 @@
 #include "base/output.h"
 #include "base/quote.h"
 #include "../fs/http/http.h"
+#include "../fs/s3/orderly_stop.h"
 #include "../fs/s3/server.h"
 #include "../fs/vfs/trusted_clock.h"
 #include "secret/secrets.h"
 
 #include <limits.h>
 #include <openssl/crypto.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <syslog.h>
 #include <time.h>
 #include <unistd.h>
 
-static struct toystore *running; /* for the signal handler */
-static bool service;             /* systemd has started this process, and is told how it is */
+static struct toystore *running;
+static bool service; /* systemd has started this process, and is told how it is */
 
-static volatile sig_atomic_t is_told_to_stop;
+static atomic_bool is_told_to_stop;
+static int stop_wanted; /* an eventfd, which wakes attend_node() */
 
 static void on_signal_without_node(int signal)
 {
     (void)signal;
-    is_told_to_stop = 1;
+    is_told_to_stop = true;
 }
 
 static void on_signal(int signal)
 {
     on_signal_without_node(signal);
-    toystore_stop(running);
+    eventfd_write(stop_wanted, 1);
     notify_send("STOPPING=1\nSTATUS=Answering the requests under way, then leaving");
 }
 
@@ -197,10 +201,35 @@ static int create_node(const struct toystore_config *config, const struct option
     }
 }
 
-static void on_better_address(void *node, const char *address)
+static void on_better_address(void *arg, const char *address)
 {
+    (void)arg;
     warn("restarting on this machine's new address", address);
-    toystore_stop(node);
+    eventfd_write(stop_wanted, 1);
+}
+
+/* Runs beside the node, which has the main thread, and does what would block that. */
+static void *attend_node(void *arg)
+{
+    struct orderly_stop *stop = arg;
+    struct pollfd wanted = {.fd = stop_wanted, .events = POLLIN};
+    while (!is_told_to_stop && poll(&wanted, 1, 1000) <= 0)
+        node_leftovers_update(stop->node);
+    orderly_stop_run(stop);
+    toystore_stop(stop->node);
+    return NULL;
+}
+
+static int run_attended(struct orderly_stop *stop)
+{
+    pthread_t attendant;
+    int status = -pthread_create(&attendant, NULL, attend_node, stop);
+    if (status != 0)
+        return status;
+    status = service ? run_service(stop->node) : toystore_run(stop->node);
+    eventfd_write(stop_wanted, 1); /* the node may have stopped by itself */
+    pthread_join(attendant, NULL);
+    return status;
 }
 
 /* DAMAGED: what was read or written of the store turned out to be so, and opening it again saves
@@ -229,17 +258,14 @@ static int run(const struct toystore_config *config, const struct options_more *
     }
     struct clock_keeper *clock_keeper = clock_keeper_start(running);
     handle_stop_signals(on_signal);
-    if (is_told_to_stop)
-        toystore_stop(running);
     signal(SIGPIPE, SIG_IGN);
     struct host_watch watch = {.config = config,
                                .more = more,
                                .address = driver_host(running->driver),
-                               .on_found = on_better_address,
-                               .arg = running};
+                               .on_found = on_better_address};
     status = host_watch_start(&watch);
     if (status == 0)
-        status = service ? run_service(running) : toystore_run(running);
+        status = run_attended(&(struct orderly_stop){.node = running, .http = http, .s3 = s3});
     bool is_readdressed = host_watch_stop(&watch);
     if (status != 0) {
         const char *reason = toystore_stop_reason(running);
@@ -247,6 +273,7 @@ static int run(const struct toystore_config *config, const struct options_more *
     }
     struct toystore *node = running;
     handle_stop_signals(on_signal_without_node);
+    eventfd_read(stop_wanted, &(eventfd_t){0}); /* another node may follow */
     toystore_free(node);
     clock_keeper_free(clock_keeper);
     s3_server_free(s3);
@@ -270,6 +297,9 @@ static int check_usual_secret(char *error, size_t error_size)
 /* A node that finds its store damaged begins again at once, unless that was in vain just now. */
 static int run_on(const struct toystore_config *config, const struct options_more *more)
 {
+    stop_wanted = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (stop_wanted < 0)
+        return fail(strerror(errno), 1);
     for (bool in_vain = false;;) {
         time_t began = time(NULL);
         int status = run(config, more);

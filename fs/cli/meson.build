@@ -28,6 +28,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'client/file_version.c',
   'client/health.c',
   'client/job_record.c',
+  'client/leftovers.c',
   'client/lookup.c',
   'client/loss_guard.c',
   'client/loss_match.c',

@@ -1,6 +1,7 @@
 /* toystore(1): parses the command line (command.h), connects to one node, and runs the command. */
 #include "base/output.h"
 #include "cli/command.h"
+#include "cli/client/leftovers.h"
 #include "cli/client/snapshot_time.h"
 #include "cli/client/waiting.h"
 #include "cli/path_argument.h"
@@ -112,7 +113,12 @@ static int run_connected(struct cli *cli, const struct command *command, struct 
     bool checked = path_argument_check_cluster(cli, path) &&
                    (cli->at == NULL || snapshot_switch_to(cli, cli->at)) &&
                    path_argument_check_store(cli, path);
+    struct command_leftovers *leftovers = command_leftovers_begin(cli->remote);
+    if (checked && cli->at == NULL && (command->run == run_check || command->run == run_repair))
+        command_leftovers_sweep(leftovers,
+                                cli->remote); /* or deleted files would count as damage */
     status = checked ? command->run(cli) : cli->exit_status;
+    command_leftovers_end(leftovers);
     remote_close(cli->remote);
     guard_free(guard);
     return status;

@@ -394,6 +394,14 @@ struct MHD_Response *connection_head_response(struct connection *connection, uin
     return MHD_create_response_from_callback(size, 1, library_on_pull, connection, NULL);
 }
 
+enum MHD_Result connection_respond(struct connection *connection, unsigned status,
+                                   struct MHD_Response *response)
+{
+    if (connection->config->is_closing)
+        MHD_add_response_header(response, MHD_HTTP_HEADER_CONNECTION, "close");
+    return MHD_queue_response(connection_library(connection), status, response);
+}
+
 void connection_wait(struct connection *connection)
 {
     assert(!connection->is_lent);
@@ -488,6 +496,12 @@ void connection_check_timeout(struct connection *connection)
 {
     if (!connection->is_lent && wants_to_run(&connection->transfer))
         schedule(connection);
+}
+
+void connection_break(struct connection *connection)
+{
+    if (connection_socket(connection) >= 0)
+        shutdown(connection->fd, SHUT_RDWR);
 }
 
 void connection_abandon(struct connection *connection)

@@ -61,6 +61,7 @@ struct connection_config {
     size_t memory; /* per connection, for the headers and for each read from the socket */
     const struct request_handlers *handlers;
     void *server;
+    bool is_closing; /* set by the listener: each response ends its connection */
 };
 
 /* ---- for a server, between `on_headers` and `on_ended` ---- */
@@ -73,6 +74,9 @@ struct MHD_Response *connection_response(struct connection *connection, uint64_t
 /* Returns a response that announces `size` bytes but has none, for HEAD. Another method gets
  * `on_pull`, which may break off. */
 struct MHD_Response *connection_head_response(struct connection *connection, uint64_t size);
+/* Queues the response to the request. Call it only in `on_step`. */
+enum MHD_Result connection_respond(struct connection *connection, unsigned status,
+                                   struct MHD_Response *response);
 /* Suspends the request until connection_resume(). Call it only in `on_step`. */
 void connection_wait(struct connection *connection);
 /* Continues the request from a timer, if it waits. */
@@ -100,6 +104,8 @@ int connection_socket(const struct connection *connection);
 uint64_t connection_idle_ns(const struct connection *connection, uint64_t now_ns);
 /* Closes the connection from a timer if it has been silent for too long. */
 void connection_check_timeout(struct connection *connection);
+/* Closes the socket, which breaks off a request in progress. It may take several calls. */
+void connection_break(struct connection *connection);
 /* Ends the request and frees the connection, without calling `on_closed`. Call it only after the
  * node has been freed. */
 void connection_abandon(struct connection *connection);

@@ -232,8 +232,7 @@ static enum MHD_Result queue_response(struct exchange *exchange)
     if (exchange->response == NULL || exchange->answered || exchange->waits)
         return MHD_YES;
     exchange->answered = true;
-    return MHD_queue_response(connection_library(exchange->connection), exchange->status,
-                              exchange->response);
+    return connection_respond(exchange->connection, exchange->status, exchange->response);
 }
 
 static bool begins(const char *path, const char *with)
@@ -479,6 +478,11 @@ int http_start_from_options(struct toystore *node, const struct options_more *op
                                  .secret_file = use_default ? SECRET_FILE : options->secret_file,
                                  .certificate = options->http_cert};
     return http_start(node, &config, ret, error, error_size);
+}
+
+bool http_drain(struct http *http, enum listener_step step)
+{
+    return http == NULL || (listener_drain(&http->listener, step) && list_empty(&http->exchanges));
 }
 
 void http_free(struct http *http)

@@ -3,6 +3,8 @@
 #ifndef TOYSTORE_FS_HTTP_H
 #define TOYSTORE_FS_HTTP_H
 
+#include "http/listener_step.h"
+
 #include <toystore/toystore.h>
 
 struct http;
@@ -21,6 +23,9 @@ int http_start(struct toystore *node, const struct http_config *config, struct h
 struct options_more;
 int http_start_from_options(struct toystore *node, const struct options_more *options,
                             struct http **ret, char *error, size_t error_size);
+/* Takes a step of an orderly stop, on the node's thread. Returns true if no request is left.
+ * Accepts NULL. */
+bool http_drain(struct http *http, enum listener_step step);
 /* Frees the server, and aborts requests in progress. Call it after the node has been freed. */
 void http_free(struct http *http);
 

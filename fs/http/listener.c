@@ -12,8 +12,9 @@ enum {
     DESCRIPTORS_PER_SLOT = 8, /* a connection has two, so two servers leave the store half */
     ACCEPTS_A_TURN = 16,
     CHECK_MS = 500,
-    CHECK_FULL_MS = 10,  /* at the connection limit */
-    IDLE_FULL_MS = 1000, /* idle time allowed at that limit */
+    CHECK_FULL_MS = 10,    /* at the connection limit */
+    IDLE_FULL_MS = 1000,   /* idle time allowed at that limit */
+    IDLE_CLOSING_MS = 250, /* after a longer pause, no request is likely to be on its way */
     LINGER_MS = 10000,
     LINGERING_MAX = 64
 };
@@ -80,6 +81,7 @@ static void listener_on_timer(void *arg);
 
 static void set_accepting(struct listener *listener, bool is_accepting)
 {
+    is_accepting = is_accepting && !listener->config.is_closing;
     if (listener->is_accepting != is_accepting)
         toystore_watch(listener->node, listener->fd, is_accepting ? listener_on_readable : NULL,
                        listener);
@@ -273,12 +275,43 @@ int listener_start(struct listener *listener, struct toystore *node,
     return 0;
 }
 
+/* ---- the end ---- */
+
+/* The clients in the listen queue may have sent their requests already. */
+static void close_socket(struct listener *listener)
+{
+    while (listener->client_count < listener->clients_max && accept_client(listener) == 0)
+        schedule_check(listener);
+    close(listener->fd);
+    listener->fd = -1;
+}
+
+bool listener_drain(struct listener *listener, enum listener_step step)
+{
+    if (listener->node == NULL)
+        return true;
+    listener->config.is_closing = step != LISTENER_SERVES;
+    set_accepting(listener, listener->client_count < listener->clients_max);
+    if (step == LISTENER_CLOSES && listener->fd >= 0)
+        close_socket(listener);
+    uint64_t now_ns = toystore_now_ns();
+    LIST_EACH(link, &listener->clients)
+    {
+        struct connection *connection = container_of(link, struct client, link)->connection;
+        bool is_idle = connection_idle_ns(connection, now_ns) > IDLE_CLOSING_MS * UINT64_C(1000000);
+        if (step == LISTENER_BREAKS || (step != LISTENER_SERVES && is_idle))
+            connection_break(connection);
+    }
+    return listener->client_count == 0;
+}
+
 void listener_stop(struct listener *listener)
 {
     if (listener->node == NULL)
         return;
     listener->node = NULL;
-    close(listener->fd);
+    if (listener->fd >= 0)
+        close(listener->fd);
     LIST_EACH(link, &listener->clients)
     {
         struct client *client = container_of(link, struct client, link);

@@ -4,6 +4,7 @@
 
 #include "base/list.h"
 #include "http/connection.h"
+#include "http/listener_step.h"
 
 struct listener_address {
     const char *option, *text; /* for messages: "--http", and its value */
@@ -20,7 +21,7 @@ struct listener {
     struct toystore *node; /* NULL: not listening */
     struct connection_config config;
     int fd;
-    bool is_accepting;
+    bool is_accepting; /* the socket is watched */
     uint64_t timer;
     struct list clients, lingering;
     unsigned client_count, clients_max, lingering_count;
@@ -31,6 +32,11 @@ struct listener {
 int listener_start(struct listener *listener, struct toystore *node,
                    const struct listener_address *address, const struct connection_config *config,
                    char *error, size_t error_size);
+
+/* Takes the step, and returns true if no connection is left. Call it on the node's thread, every
+ * few milliseconds until then. Accepts a zeroed listener. */
+bool listener_drain(struct listener *listener, enum listener_step step);
+
 /* Stops the server, which ends all requests and closes all connections. Call it after the node has
  * been freed. Accepts a zeroed listener. */
 void listener_stop(struct listener *listener);

@@ -20,7 +20,7 @@ enum { DELIVERY_WAIT_MS = 3000, DELIVERY_POLL_MS = 20 };
 struct mount_losses {
     struct toystore *node;
     struct session *session; /* set at the end */
-    struct loss_spool spool;
+    struct spool spool;
     struct buf spooled; /* the content of `spool` */
     int spool_error;    /* of the last write, to log each one once */
     struct loss_list adopted;
@@ -60,7 +60,7 @@ void mount_losses_free(struct mount_losses *losses)
 {
     if (losses == NULL)
         return;
-    loss_spool_release(&losses->spool);
+    spool_release(&losses->spool);
     loss_list_clear(&losses->adopted);
     buf_free(&losses->spooled);
     buf_free(&losses->pending);

@@ -2,7 +2,8 @@
  *
  * The parent forks before anything has begun and waits for one word; the child starts the node,
  * waits until it serves, mounts, and serves the kernel on the node's own thread. The main thread
- * then sleeps until a signal, an umount or the node ends it; what is open is published first.
+ * then sleeps until a signal, an umount or the node ends it; what is open is published first,
+ * and the HTTP and S3 servers end their requests (s3/orderly_stop.h).
  * In a handover (handover/handover.h), another process of this program takes the mount over. */
 #include "mount/mount_priv.h"
 
@@ -252,12 +253,13 @@ static bool may_delegate(struct mount *mount)
     return options->delegates && !excluded;
 }
 
-static struct handover_parts parts_of(const struct mount *mount)
+static struct handover_parts parts_of(struct mount *mount)
 {
     return (struct handover_parts){.options = &mount->options,
                                    .node = mount->node,
                                    .session = mount->session,
                                    .losses = mount->losses,
+                                   .servers = &mount->stop,
                                    .marker = mount->marker,
                                    .namespace = mount->namespace};
 }
@@ -390,6 +392,7 @@ static void wait_for_end(struct mount *mount, const sigset_t *signals)
             hand_over(mount, signals);
         if (signal > 0 && signal != SIGUSR2 && !ending) {
             ending = true;
+            orderly_stop_begin(&mount->stop);
             toystore_post(mount->node, end_session, mount);
         }
         if (ending && has_progressed(&progress))
@@ -397,6 +400,8 @@ static void wait_for_end(struct mount *mount, const sigset_t *signals)
         if (toystore_stop_reason(mount->node)[0] || (ending && ++waited_s > limit_s))
             return;
         mount_losses_update(mount->losses);
+        if (!ending)
+            node_leftovers_update(mount->node);
     }
 }
 
@@ -424,8 +429,10 @@ static int run(struct mount *mount)
         point_lock_release(&mount->point_lock);
         background_ready(&mount->background);
         wait_for_end(mount, &signals);
+        orderly_stop_begin(&mount->stop);
         supervision_note_failure(mount->marker, toystore_stop_reason(mount->node));
         bool has_lost = mount_losses_end(mount->losses, mount->session);
+        orderly_stop_run(&mount->stop);
         status = has_lost || toystore_stop_reason(mount->node)[0] ? EXIT_FAILED : 0;
     }
     if (mount->session)

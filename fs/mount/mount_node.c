@@ -110,6 +110,7 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
     if (result < 0)
         return result;
     mount->clock_keeper = clock_keeper_start(mount->node);
+    mount->stop = (struct orderly_stop){.node = mount->node, .http = mount->http, .s3 = mount->s3};
     node_load_set_server(mount->node, mount->mountpoint);
     toystore_ask_always(mount->node, mount->options.ask_always);
     result = toystore_start(mount->node);

@@ -6,6 +6,7 @@
 #include "mount/command_line.h"
 #include "mount/handover/handover.h"
 #include "mount/ports.h"
+#include "s3/orderly_stop.h"
 
 #include <signal.h>
 #include <stdatomic.h>
@@ -26,6 +27,7 @@ struct mount {
     struct http *http;
     struct s3_server *s3;
     struct clock_keeper *clock_keeper;
+    struct orderly_stop stop;
 };
 
 /* ---- mount.toystore.c ---- */

@@ -24,6 +24,7 @@ s3_sources = files(
   'exchange.c',
   'health.c',
   'metrics.c',
+  'orderly_stop.c',
   'parking.c',
   'reply.c',
   'server.c',

@@ -63,6 +63,14 @@ void s3_parking_put(struct s3_parking *parking, const char *upload_id, struct vf
         parked_release(container_of(parking->parked.next, struct parked, link));
 }
 
+void s3_parking_clear(struct s3_parking *parking)
+{
+    LIST_EACH(link, &parking->parked)
+    {
+        parked_release(container_of(link, struct parked, link));
+    }
+}
+
 struct vfs *s3_parking_take(struct s3_parking *parking, const char *upload_id,
                             struct vfs_file **ret_file)
 {

@@ -51,8 +51,7 @@ static enum MHD_Result respond_or_wait(struct s3_exchange *exchange)
     if (output->queued)
         return MHD_YES;
     output->queued = true;
-    return MHD_queue_response(connection_library(exchange->connection), output->status,
-                              output->response);
+    return connection_respond(exchange->connection, output->status, output->response);
 }
 
 /* Decides the step after the headers: lets libmicrohttpd read the body, queues an early response,
@@ -213,6 +212,17 @@ int s3_server_start(struct toystore *node, const struct options_more *options,
     toystore_after(node, 0, server_on_running, server);
     *ret = server;
     return 0;
+}
+
+bool s3_server_drain(struct s3_server *server, enum listener_step step)
+{
+    if (server == NULL)
+        return true;
+    s3_lifecycle_pause(server->lifecycle, step != LISTENER_SERVES);
+    if (!listener_drain(&server->listener, step) || !list_empty(&server->exchanges))
+        return false;
+    s3_parking_clear(&server->parking);
+    return true;
 }
 
 void s3_server_free(struct s3_server *server)

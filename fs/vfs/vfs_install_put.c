@@ -3,6 +3,7 @@
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/quotas/quotas.h"
+#include "fs/core/store/leftovers.h"
 #include "vfs/vfs_install_states.h"
 
 #include "rules/annex.h"
@@ -116,6 +117,10 @@ static void install_on_put(void *arg, const struct toystore_result *result)
                      result->status == TOYSTORE_RETIRED;
     /* After any other failure the entry may still appear, and must then find its record. */
     bool is_refused = lost_race || result->status == TOYSTORE_NO_SPACE;
+    if (result->status == TOYSTORE_OK)
+        leftovers_end_name(install->fs, &vfs_content(file)->file, slice_of(NULL, 0), true);
+    else if (file->claim == RECORD_OURS && is_refused)
+        leftovers_note_put(install->fs, &vfs_content(file)->file, slice_of(NULL, 0), NULL);
     if (file->claim == RECORD_OURS && !is_refused)
         file->claim = RECORD_MAY_BE_NAMED;
     else if (file->claim != RECORD_OURS && is_refused && has_other_names(install))
@@ -160,6 +165,7 @@ static void install_put_entry(void *arg, int error, const struct links_record *r
     struct blob *moves = moves_without(blob_slice(target->extra), &content->file);
     struct blob *extra = moves_with_came(blob_slice(moves), (struct came){.replaces = true});
     request.extra = bytes_of(blob_slice(extra));
+    leftovers_note_put(install->fs, &content->file, install->base.call.key, &target->op);
     fs_submit(install->fs, &request, install_on_put, install);
     blob_unref(&extra);
     blob_unref(&moves);
@@ -223,6 +229,7 @@ void install_record(struct install *install)
     if (!content->base.born) {
         content_name_record(content, install->base.call.key);
         install->file->claim = RECORD_OURS;
+        leftovers_note_name(install->fs, &content->file, slice_of(NULL, 0));
     } else if (!has_other_names(install)) {
         content_rename(content, install->base.call.key);
     }

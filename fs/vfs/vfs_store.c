@@ -134,5 +134,6 @@ struct store_face vfs_store_face(struct vfs *vfs)
                                .protocol = inner(vfs)->protocol ? face_protocol : NULL,
                                .majority = inner(vfs)->majority ? face_majority : NULL,
                                .degraded = inner(vfs)->degraded ? face_degraded : NULL,
-                               .memory = inner(vfs)->memory};
+                               .memory = inner(vfs)->memory,
+                               .leftovers = inner(vfs)->leftovers};
 }

@@ -203,7 +203,8 @@ struct store_face remote_face(struct remote *remote)
                                .cancel = face_cancel,
                                .now_ns = now_ns,
                                .wall_ns = wall_ns,
-                               .protocol = face_protocol};
+                               .protocol = face_protocol,
+                               .leftovers = remote->leftovers};
 }
 
 /* ---- bytes in and out ---- */

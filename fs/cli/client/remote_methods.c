@@ -3,6 +3,7 @@
 
 #include "cli/client/results.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 struct method_call {
@@ -139,6 +140,8 @@ static void hello_on_reply(struct pending *pending, const struct frame *frame)
         call->status = (enum toystore_status)reply.status;
         call->text = base_string(reply.message);
         call->remote->protocol = reply.version;
+        for (size_t i = 0; i < min_size(reply.cluster_id.size, CLUSTER_ID_SIZE); i++)
+            snprintf(call->remote->cluster + 2 * i, 3, "%02x", reply.cluster_id.data[i]);
     }
 }
 

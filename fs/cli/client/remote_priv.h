@@ -6,6 +6,7 @@
 #include "cli/client/remote.h"
 
 #include "base/list.h"
+#include "rules/layout.h"
 #include "wire/frame.h"
 
 /* A request in flight, and the callback for its reply. */
@@ -24,7 +25,9 @@ struct remote {
     struct session session;
     uint64_t sequence, timers;
     uint32_t ids;
-    uint32_t protocol; /* the cluster's protocol version as of Hello */
+    uint32_t protocol;                     /* the cluster's protocol version as of Hello */
+    char cluster[2 * CLUSTER_ID_SIZE + 1]; /* its id, in hexadecimal */
+    struct leftovers *leftovers;           /* see cli/client/leftovers.h; may be NULL */
     struct buf in, out;
     size_t sent; /* bytes of `out` that the socket has taken */
     bool strict;

@@ -5,13 +5,16 @@
  *
  * A mount runs one cleanup per file, and names that are removed meanwhile join it. If they are
  * many, further removals wait. Otherwise, removing all names of a file would keep changing its
- * record before a cleanup can, and every stat would read all the names in doubt. */
+ * record before a cleanup can, and every stat would read all the names in doubt.
+ *
+ * A cleanup that fails leaves its names in the notes of the process (store/leftovers.h). */
 #include "fs/core/chunks/chunk_refs.h"
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/chunks/record_load.h"
 #include "fs/core/chunks/segments.h"
+#include "fs/core/store/leftovers.h"
 
 #include <stdlib.h>
 
@@ -52,6 +55,7 @@ struct unlink {
     struct waitq held;  /* removals that wait for this cleanup */
     bool is_recheck;    /* no name was removed; see links_recheck() */
     bool quiet;         /* no mount is adding or removing a name; see links_quiet() */
+    bool is_undecided;  /* a name could not be read, or the record could not be deleted */
     size_t sure;        /* names that were not in doubt when the record was read */
     unsigned tries, waited_ms;
     struct file_record record; /* decoded only to be deleted */
@@ -167,6 +171,7 @@ static bool pass_to_buckets(struct unlink *op)
         if (i < before && link_buckets_own_name(op->fs, version, key, false) &&
             link_buckets_find(blob_slice(version->value), &version->file, key, &bucket)) {
             links_settle(op->fs, &bucket, key, NULL, NULL);
+            leftovers_end_name(op->fs, &version->file, key, true);
             slice_free(key);
             op->gone_before--;
         } else {
@@ -202,6 +207,7 @@ static void unlink_read(struct unlink *op)
 {
     op->gone_before = op->gone_count;
     op->read_ns = fs_now_ns(op->fs);
+    op->is_undecided = false;
     links_get(op->fs, &op->version.file, 1, unlink_on_record_read, op);
 }
 
@@ -214,7 +220,7 @@ static bool must_wait(const struct unlink *op)
     bool several =
         names->count > 1 || (names->count == 1 && file_name_is_bucket(names->items->key));
     return !is_bucket(&op->version.file) && file_names_count(names) == 0 && several && !op->quiet &&
-           !op->fs->chunks->finished && op->waited_ms < UNLINK_WAIT_MS;
+           !reclaim_is_hurried(op->fs) && op->waited_ms < UNLINK_WAIT_MS;
 }
 
 /* Applies what was read to the list of names. Returns true if the list has changed. */
@@ -234,6 +240,8 @@ static bool reconcile_names(struct unlink *op)
 static void unlink_on_names_read(struct name_reader *reader)
 {
     struct unlink *op = container_of(reader, struct unlink, reader);
+    for (size_t i = 0; i < op->version.names.count; i++)
+        op->is_undecided = op->is_undecided || op->version.names.items[i].found == NAME_UNKNOWN;
     report_count(op, 0, file_names_links(&op->version.names));
     if (must_wait(op))
         unlink_move(op, UNLINK_WAIT);
@@ -368,6 +376,24 @@ static void unlink_load(struct unlink *op)
         record_load(op->fs, &version->file, &op->record, NULL, &op->map, unlink_on_loaded, op);
 }
 
+/* If the record may have been deleted, the next attempt cannot find its pieces. */
+static void release_pieces(const struct unlink *op, bool is_deleted)
+{
+    static const struct extent_map nothing;
+    struct segments gone = {0};
+    struct chunk_refs named = {0};
+    chunk_refs_replace(&named, &op->map, &nothing, &gone);
+    if (is_deleted)
+        reclaim_replaced(
+            op->fs, &op->version.file,
+            &(struct replaced_record){.old = op->version.op, .gone = &gone, .map = &nothing});
+    for (size_t i = 0; !is_deleted && i < gone.count; i++)
+        leftovers_note_piece(op->fs, &op->version.file,
+                             (struct leftover_piece){gone.items[i]->chunk, gone.items[i]->page});
+    chunk_refs_free(&named);
+    segments_free(&gone);
+}
+
 static void unlink_on_deleted(void *arg, const struct toystore_result *result)
 {
     struct unlink *op = arg;
@@ -380,17 +406,10 @@ static void unlink_on_deleted(void *arg, const struct toystore_result *result)
         op->fs->deleted(op->fs, &op->version.file);
     if (deleted && is_bucket(&op->version.file)) {
         bucket_gone(op);
-    } else if (result->status == TOYSTORE_OK && !result->sloppy) {
-        static const struct extent_map nothing;
-        struct segments gone = {0};
-        struct chunk_refs named = {0};
-        chunk_refs_replace(&named, &op->map, &nothing, &gone);
-        reclaim_replaced(
-            op->fs, &op->version.file,
-            &(struct replaced_record){.old = op->version.op, .gone = &gone, .map = &nothing});
-        chunk_refs_free(&named);
-        segments_free(&gone);
+    } else if (result->status != TOYSTORE_NOT_FOUND) {
+        release_pieces(op, deleted && !result->sloppy);
     }
+    op->is_undecided = !deleted;
     unlink_finish(op, 0);
 }
 
@@ -421,6 +440,8 @@ static void unlink_end(struct unlink *op)
     struct waitq held = {0};
     waitq_move(&held, &op->held);
     report_count(op, op->error, 0);
+    for (size_t i = 0; i < op->gone_before; i++)
+        leftovers_end_name(fs, &op->version.file, op->gone[i], op->error == 0 && !op->is_undecided);
     if (op->error == 0)
         drop_gone(op, op->gone_before);
     if (op->gone_count > op->gone_before) {
@@ -468,6 +489,8 @@ void links_settle(struct fs *fs, const struct toystore_op *file, struct slice ke
                   links_count_fn *done, void *arg)
 {
     struct unlink *op = done ? NULL : find_joinable(fs, file);
+    if (done == NULL)
+        leftovers_note_name(fs, file, key);
     if (op) {
         add_gone(op, key);
         return;

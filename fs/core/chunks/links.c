@@ -26,6 +26,7 @@
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/extent_map.h"
 #include "fs/core/chunks/reclaim.h"
+#include "fs/core/store/leftovers.h"
 
 #include <stdlib.h>
 
@@ -334,6 +335,7 @@ void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice ke
     struct update *update = update_new(fs, file, LINKS_IN_DOUBT, key, done, arg);
     update->edit = edit_doubt;
     update->may_be_gone = true;
+    leftovers_note_name(fs, &file->file, key);
     if (!links_hold(fs, &file->file, doubt_on_resume, update))
         update_begin(update);
 }

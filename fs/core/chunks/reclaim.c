@@ -71,10 +71,28 @@ static void reclaim_add(struct remains *remains, const struct segment *segment)
     list_push_back(&remains->garbage, &piece->link);
 }
 
-static void remains_free(struct remains *remains)
+static void note_garbage(const struct remains *remains)
 {
     LIST_EACH(link, &remains->garbage)
-    free(container_of(link, struct piece, link));
+    {
+        const struct piece *piece = container_of(link, struct piece, link);
+        leftovers_note_piece(remains->fs, &remains->file,
+                             (struct leftover_piece){piece->op, piece->page});
+    }
+}
+
+static void forget_garbage(struct remains *remains)
+{
+    struct list *link;
+    while ((link = list_pop_front(&remains->garbage)) != NULL)
+        free(container_of(link, struct piece, link));
+}
+
+/* Pieces that remain were given up, and are left to requests/leftover_sweep.c. */
+static void remains_free(struct remains *remains)
+{
+    note_garbage(remains);
+    forget_garbage(remains);
     extent_map_free(&remains->needed);
     segments_free(&remains->asked);
     list_remove(&remains->link);
@@ -103,7 +121,7 @@ static void failed(struct remains *remains)
 {
     struct fs *fs = remains->fs;
     uint64_t now_ns = fs_clock_ns(fs);
-    if (fs->chunks->finished) {
+    if (reclaim_is_hurried(fs)) {
         LIST_EACH(link, &fs->chunks->garbage)
         {
             container_of(link, struct remains, link)->tries = RECLAIM_TRIES;
@@ -213,7 +231,7 @@ static void check_on_loaded(void *arg, int error)
     if (error < 0)
         failed(remains);
     else if (uses_garbage(remains, &check->map))
-        remains->tries = RECLAIM_TRIES;
+        forget_garbage(remains);
     else
         now_durable(remains);
     extent_map_free(&check->map);
@@ -311,7 +329,7 @@ static void reclaim_due(void *arg)
 static void go_on(struct remains *remains)
 {
     struct fs *fs = remains->fs;
-    bool at_once = fs->chunks->finished != NULL;
+    bool at_once = reclaim_is_hurried(fs);
     if (!at_once && (fs_clock_ns(fs) < remains->due_ns ||
                      (!remains->unnamed && fs->shows(fs, &remains->file, remains->since_ns))))
         return;
@@ -398,6 +416,20 @@ void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg)
     reclaim_run(fs);
 }
 
+bool reclaim_is_hurried(const struct fs *fs)
+{
+    return fs->chunks->finished != NULL || leftovers_are_hurried(fs);
+}
+
+void reclaim_note_all(struct fs *fs)
+{
+    take_unnamed(fs);
+    LIST_EACH(link, &fs->chunks->garbage)
+    {
+        note_garbage(container_of(link, struct remains, link));
+    }
+}
+
 void reclaim_free(struct fs *fs)
 {
     fs_cancel_timer(fs, &fs->chunks->timer);
@@ -455,6 +487,18 @@ void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
         reclaim_add(remains, replaced->gone->items[i]);
     extent_map_free(&remains->needed);
     extent_map_copy(&remains->needed, replaced->map);
+    reclaim_run(fs);
+}
+
+void reclaim_adopt(struct fs *fs, const struct toystore_op *file, struct toystore_op record,
+                   const struct leftover_piece *pieces, size_t count)
+{
+    struct remains *remains = remains_new(fs, file);
+    remains->own = false;
+    remains->since_ns = UINT64_MAX;
+    remains->record = remains->durable_record = record;
+    for (size_t i = 0; i < count; i++)
+        reclaim_add(remains, &(struct segment){.chunk = pieces[i].op, .page = pieces[i].is_page});
     reclaim_run(fs);
 }
 

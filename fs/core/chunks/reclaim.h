@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_CHUNKS_RECLAIM_H
 #define TOYSTORE_FS_CHUNKS_RECLAIM_H
 
-#include "fs/core/store/fs_priv.h"
+#include "fs/core/store/leftovers.h"
 
 /* A version of a file record and what is in its place. */
 struct replaced_record {
@@ -24,6 +24,14 @@ void reclaim_unnamed(struct fs *fs);
 void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg);
 /* All that can go now goes, then `done`, which may come from inside. */
 void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg);
+/* Returns true if cleanups must not pause, because the file system or its process is ending. */
+bool reclaim_is_hurried(const struct fs *fs);
+/* Deletes pieces that were given up earlier, unless the file record uses any of them. `record` is
+ * the version that was just read, or none. */
+void reclaim_adopt(struct fs *fs, const struct toystore_op *file, struct toystore_op record,
+                   const struct leftover_piece *pieces, size_t count);
+/* Adds the pieces that wait for their deletion to the notes of the process. */
+void reclaim_note_all(struct fs *fs);
 /* While reclamation is held, it starts no request. */
 void reclaim_hold(struct fs *fs, bool is_held);
 /* Passes the chunks that wait for their deletion in the state of a handover (store/state_io.h).

@@ -4,6 +4,7 @@
 #include "fs/core/content/publish.h"
 #include "fs/core/entries/look.h"
 #include "fs/core/store/delegation.h"
+#include "fs/core/store/leftovers.h"
 #include "fs/core/store/xattr_list.h"
 
 #include <stdlib.h>
@@ -55,6 +56,8 @@ static void name_on_put(void *arg, const struct toystore_result *result)
         return;
     }
     publish_stands(publication, publication->content->key, result);
+    if (publication->state == PUBLISH_REFERENCE)
+        leftovers_end_name(publication->fs, &publication->content->file, slice_of(NULL, 0), true);
     base->name_op = result->op;
     blob_unref(&base->extra);
     base->extra = publication->extra;

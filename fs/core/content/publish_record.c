@@ -14,6 +14,7 @@
 #include "fs/core/content/file_id.h"
 #include "fs/core/content/publish.h"
 #include "fs/core/entries/look.h"
+#include "fs/core/store/leftovers.h"
 
 #include "wire/file_names.h"
 
@@ -367,6 +368,8 @@ void publish_record(struct publication *publication)
         request.attributes.rdev = fs_allows(fs, PROTOCOL_SUMS) ? holes_of(&publication->target) : 0;
     publish_durably(publication, &request);
     publication->put_record_ns = fs_now_ns(fs);
+    if (!base->born)
+        leftovers_note_name(fs, &content->file, slice_of(NULL, 0));
     fs_submit(fs, &request, record_put, publication);
     buf_free(&value);
 }

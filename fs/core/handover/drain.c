@@ -2,10 +2,12 @@
  * nothing for good. */
 #include "fs/core/handover/handover.h"
 
+#include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/content/content_state.h"
 #include "fs/core/inodes/inode_state.h"
 #include "fs/core/locks/handover.h"
+#include "fs/core/requests/fs.h"
 #include "fs/core/store/delegation.h"
 
 #include <stdio.h>
@@ -194,8 +196,25 @@ bool fs_handover_is_adopting_locks(const struct fs *fs)
     return locks_are_busy(fs);
 }
 
+void fs_handover_release_leftovers(struct fs *fs)
+{
+    struct leftovers *leftovers = fs->face.leftovers;
+    if (leftovers == NULL)
+        return;
+    LIST_EACH(link, &leftovers->queue)
+    {
+        struct leftover *leftover = container_of(link, struct leftover, link);
+        struct toystore_op file = links_file(&leftover->file);
+        if (fs_has_file_open(fs, &file))
+            leftovers_remove(leftovers, leftover);
+    }
+    list_remove(&fs->sibling);
+    fs->face.leftovers = NULL;
+}
+
 void fs_handover_resume(struct fs *fs)
 {
+    leftovers_join(fs); /* a new worker has open files before its first request */
     reclaim_hold(fs, false);
     locks_set_mode(fs, LOCKS_SERVING, (struct toystore_op){0});
 }

@@ -46,6 +46,10 @@ bool fs_handover_park_locks(struct fs *fs, struct toystore_op placeholder);
  */
 void fs_handover_state(struct state_io *io, struct fs *fs);
 
+/* Call this once the state is written. It keeps the cleanups of this file system and of its open
+ * files out of the spool, where another process would delete data that the next worker reads. */
+void fs_handover_release_leftovers(struct fs *fs);
+
 /* Frees the restored inodes that only the old process held. Call it after the watches and the
  * snapshots have taken their inodes again. */
 void fs_handover_release_unused(struct fs *fs);

@@ -233,6 +233,7 @@ bool fs_forgotten(const struct fs *fs)
 
 void fs_free(struct fs *fs)
 {
+    list_remove(&fs->sibling);
     export_gc_stop(fs);
     free(fs->handles_left);
     quotas_free(fs);

@@ -1,6 +1,7 @@
 #include "fs/core/store/backend_node.h"
 
 #include "node_degraded.h"
+#include "node_leftovers.h"
 
 #include <errno.h>
 
@@ -70,5 +71,6 @@ struct store_face backend_node(struct toystore **node)
                                .wall_ns = backend_wall_ns,
                                .protocol = backend_protocol,
                                .majority = backend_majority,
-                               .degraded = backend_degraded};
+                               .degraded = backend_degraded,
+                               .leftovers = *node ? node_leftovers(*node) : NULL};
 }

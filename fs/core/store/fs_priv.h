@@ -119,6 +119,7 @@ struct fs {
     void (*deleted)(struct fs *fs, const struct toystore_op *file); /* its record was */
     void (*lost)(struct fs *fs, enum loss_cause cause, struct slice key, const char *reason);
     struct inode *root;
+    struct list sibling; /* in face.leftovers; see leftovers_join() */
 
     /* Each module has its own state. */
     struct {

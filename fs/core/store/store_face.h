@@ -10,6 +10,7 @@
 #include <toystore/toystore.h>
 
 struct fs_memory;
+struct leftovers;
 
 struct store_face {
     void *arg; /* handed to every call */
@@ -28,6 +29,8 @@ struct store_face {
     bool checks_invariants;          /* for tests: the file layer asserts content_invariant() */
     /* Shared by all file systems on this face; NULL: each has its own. */
     struct fs_memory *memory;
+    /* The unfinished cleanups of the process; NULL: a cleanup that fails is left to a repair. */
+    struct leftovers *leftovers;
 };
 
 #endif

@@ -3,6 +3,7 @@
  *
  * Enters from every request of the file layer; leaves to the store_face. */
 #include "fs/core/store/delegation.h"
+#include "fs/core/store/leftovers.h"
 #include "fs/core/store/prefetch.h"
 
 #include "base/hash.h"
@@ -173,6 +174,7 @@ void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn
     struct submission *submission = base_alloc(sizeof *submission);
     *submission = (struct submission){.fs = fs, .done = done, .arg = arg};
     submission->until_ns = fs_now_ns(fs) + (uint64_t)fs->config.timeout_ms * 1000000;
+    leftovers_join(fs);
     if (fs->store.under_way++ == 0)
         fs->store.heard_ns = fs_now_ns(fs);
     if (request->strict == 0 && is_by_name(request))

@@ -219,6 +219,7 @@ int session_write_state(struct session *session, struct handover_state *state)
     buf_free(&whole);
     if (file < 0)
         return file;
+    fs_handover_release_leftovers(ops->fs);
     /* A thread that entered the kernel now could keep this process from exiting. */
     invalidate_close(session->pages);
     invalidate_close(session->names);

@@ -8,6 +8,7 @@
 #include "mount/command_line.h"
 #include "mount/handover/channel.h"
 #include "mount/handover/state.h"
+#include "s3/orderly_stop.h"
 
 #include <signal.h>
 
@@ -31,6 +32,7 @@ struct handover_parts {
     struct toystore *node;
     struct session *session;
     struct mount_losses *losses;
+    struct orderly_stop *servers;
     int marker;    /* see supervision_begin(); -1: none */
     int namespace; /* see mount/namespace.h */
 };
@@ -65,9 +67,9 @@ void handover_take_over(struct handover *handover, struct handover_parts *parts)
 
 /* ---- leave.c ---- */
 
-/* Checks both executables, brings the mount to rest, and passes its state to the supervisor. A
- * pending one of `signals` cancels that. Returns false if this process goes on serving. Otherwise
- * the caller stops a storage node, and calls handover_exit(). */
+/* Checks both executables, brings the servers and the mount to rest, and passes its state to the
+ * supervisor. A pending one of `signals` cancels that. Returns false if this process goes on
+ * serving. Otherwise the caller stops a storage node, and calls handover_exit(). */
 bool handover_leave(struct handover *handover, const struct handover_parts *parts,
                     const sigset_t *signals);
 /* Ends the worker: a client vanishes without leaving the cluster, so that its member keeps blocking

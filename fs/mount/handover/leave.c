@@ -30,7 +30,8 @@ enum {
     EXIT_FAILED = 32,
     START_MS_MIN = 10000,   /* for a check or a new worker, however short -o timeout is */
     PATIENCE_MS_MIN = 2000, /* with less, no worker could adopt the locks in time */
-    FALLBACK_GRACE_MS = 40000
+    FALLBACK_GRACE_MS = 40000,
+    CHECKS_LAST_MS = 2000 /* after a longer wait for the servers, the checks are repeated */
 };
 
 struct leaving {
@@ -339,6 +340,21 @@ static void send_state(const struct leaving *leaving, int channel)
     _exit(EXIT_FAILED);
 }
 
+/* The mount serves meanwhile, so that its calls and locks do not wait for a transfer. Without a
+ * quorum the handover will fail, and the transfers are left alone. */
+static bool drain_servers(struct leaving *leaving)
+{
+    uint64_t began_ns = toystore_now_ns();
+    if (!toystore_majority(leaving->parts->node))
+        return true;
+    struct orderly_stop *servers = leaving->parts->servers;
+    servers->ending = NODE_HANDS_OVER;
+    orderly_stop_run(servers);
+    servers->ending = NODE_STOPS;
+    return toystore_now_ns() - began_ns < CHECKS_LAST_MS * MS ||
+           (check_default_secret(leaving) && check_executables(leaving));
+}
+
 static bool prepare(struct leaving *leaving, int ends[2])
 {
     struct handover *handover = leaving->handover;
@@ -349,7 +365,7 @@ static bool prepare(struct leaving *leaving, int ends[2])
         (handover->role == ROLE_FIRST &&
          socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0))
         return fail(leaving, strerror(errno));
-    if (!check_default_secret(leaving) || !check_executables(leaving))
+    if (!check_default_secret(leaving) || !check_executables(leaving) || !drain_servers(leaving))
         return false;
     leaving->patience =
         patience_ask(leaving->parts->node, leaving->parts->options->config.probe_interval_ms);
@@ -367,8 +383,13 @@ bool handover_leave(struct handover *handover, const struct handover_parts *part
                                         .has_namespace = parts->namespace >= 0},
                               .file = -1};
     bool leaves = prepare(&leaving, ends) && drain_and_save(&leaving, signals);
-    if (leaves && leaving.state.launch.data == NULL)
+    if (leaves && leaving.state.launch.data == NULL) {
         return_leases(&leaving);
+        node_leftovers_save(parts->node); /* a storage node does that when it is freed */
+    }
+    if (!leaves &&
+        !is_signalled(signals, 0)) /* a stop must not give the transfers their time again */
+        orderly_stop_undo(parts->servers);
     if (leaves)
         send_state(&leaving, handover->role == ROLE_FIRST ? ends[0] : handover->channel);
     else if (toystore_stop_reason(parts->node)[0] == '\0')

@@ -220,6 +220,12 @@ struct s3_lifecycle *s3_lifecycle_start(struct toystore *node, const struct vfs_
     return daily;
 }
 
+void s3_lifecycle_pause(struct s3_lifecycle *daily, bool is_paused)
+{
+    if (daily != NULL && daily->state == REAPING)
+        reaper_pause(&daily->reaper, is_paused);
+}
+
 void s3_lifecycle_free(struct s3_lifecycle *daily)
 {
     if (daily == NULL)

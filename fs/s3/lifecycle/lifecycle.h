@@ -19,6 +19,8 @@ void s3_lifecycle_reply_stored(struct s3_request *request, uint64_t size,
 /* Takes part in the cluster's daily run of the rules, for as long as the node runs. Call on the
  * node's thread. */
 struct s3_lifecycle *s3_lifecycle_start(struct toystore *node, const struct vfs_config *config);
+/* While it is paused, a run begins no further deletion. Accepts NULL. */
+void s3_lifecycle_pause(struct s3_lifecycle *daily, bool is_paused);
 void s3_lifecycle_free(struct s3_lifecycle *daily); /* after the node has stopped; accepts NULL */
 
 #endif

@@ -171,7 +171,20 @@ static void confirm_on_bucket(void *arg, const struct vfs_result *found)
 void reaper_confirm(struct reaper *reaper, reaper_step_fn *next)
 {
     reaper->confirmed = next;
-    vfs_stat(reaper->vfs, (struct vfs_path){.text = reaper->name}, confirm_on_bucket, reaper);
+    if (reaper->pause == REAPER_RUNS)
+        vfs_stat(reaper->vfs, (struct vfs_path){.text = reaper->name}, confirm_on_bucket, reaper);
+    else
+        reaper->pause = REAPER_IS_PAUSED;
+}
+
+void reaper_pause(struct reaper *reaper, bool is_paused)
+{
+    bool waits = reaper->pause == REAPER_IS_PAUSED;
+    if (is_paused && waits)
+        return;
+    reaper->pause = is_paused ? REAPER_PAUSES : REAPER_RUNS;
+    if (waits)
+        reaper_confirm(reaper, reaper->confirmed);
 }
 
 /* ---- all buckets ---- */

@@ -54,6 +54,7 @@ struct reaper {
     struct trusted_time time;
     size_t step;
     reaper_step_fn *confirmed;
+    enum { REAPER_RUNS, REAPER_PAUSES, REAPER_IS_PAUSED } pause;
 
     char *key; /* that is being judged */
     struct reaper_directory *directory;
@@ -68,6 +69,8 @@ struct reaper {
 /* Calls `done` once, later. `face` and `totals` must last until then. */
 void reaper_start(struct reaper *reaper, struct vfs *vfs, const struct store_face *face,
                   uint64_t *totals, void (*done)(void *arg), void *arg);
+/* Holds the reaper before its next deletion, or lets it go on. */
+void reaper_pause(struct reaper *reaper, bool is_paused);
 void reaper_abandon(struct reaper *reaper); /* after the node has stopped */
 
 /* ---- for the steps ---- */

@@ -25,5 +25,9 @@ void times_report(const struct core *core, struct json *json);
 
 /* CoordinateGet, CoordinatePut, CoordinateDelete, CoordinateList, Call. */
 void client_handle(struct core *core, const struct rpc_request *request);
+/* Makes the Coordinate methods fail with STOPPING, or work again. A process that is about to end
+ * must first finish the cleanups that those requests leave to its file layer. */
+void client_refuse_simple(struct core *core, bool refuses);
+bool client_has_simple(const struct core *core); /* a simple request is in progress */
 
 #endif

@@ -17,6 +17,7 @@ struct asks {
     struct pool puts, raws, clients, timed, pasts, past_looks, gates, visits;
     struct ask_times times[ASK_KINDS];
     struct map lines; /* session and key -> struct ask_line */
+    bool refuses_simple; /* see client_refuse_simple() */
 };
 
 /* Is that a request? Else it is refused, and answered so. */

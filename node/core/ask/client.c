@@ -235,6 +235,10 @@ void client_handle(struct core *core, const struct rpc_request *request)
     } else if (read_call(&arena, request->params, &raw.request)) {
         status = TOYSTORE_OK;
     }
+    if (request->method != METHOD_CALL && core->asks->refuses_simple) {
+        status = TOYSTORE_STOPPING;
+        snprintf(error, sizeof error, "this node is shutting down");
+    }
     bool snapshot = status == TOYSTORE_OK && raw.request.type == TOYSTORE_SNAPSHOT;
     if (status == TOYSTORE_OK && (!is_allowed(request, slice_public(raw.request.key)) ||
                                   (snapshot && request->right != NULL))) {
@@ -262,6 +266,16 @@ void client_handle(struct core *core, const struct rpc_request *request)
         rpc_fail(core, &request->origin, status, error);
     }
     arena_free(&arena);
+}
+
+void client_refuse_simple(struct core *core, bool refuses)
+{
+    core->asks->refuses_simple = refuses;
+}
+
+bool client_has_simple(const struct core *core)
+{
+    return core->asks->raws.count > 0;
 }
 
 struct asks *asks_new(void)

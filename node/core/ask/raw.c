@@ -124,19 +124,26 @@ static void deleted(struct core *core, struct raw *raw, const struct toystore_re
         raw_answer(core, raw, result);
 }
 
-/* Files in chunks among the versions that a put has replaced lose that name. */
+static void tell_file(struct core *core, const struct raw *raw, struct op_id file)
+{
+    struct action *action = core_act(core, ACTION_UNNAMED);
+    action->file = file;
+    action->key = blob_copy(slice_public(raw->request.key));
+}
+
+/* Files in chunks among the versions that a put has replaced lose that name. So may the file of a
+ * delete that had no quorum; the file layer reads the name again. */
 static void tell_unnamed(struct core *core, const struct raw *raw,
                          const struct toystore_result *replaced)
 {
+    if ((replaced->sloppy || replaced->status == TOYSTORE_INDETERMINATE) &&
+        raw->doomed.sequence != 0)
+        tell_file(core, raw, raw->doomed);
     if (replaced->status != TOYSTORE_OK || replaced->sloppy)
         return;
-    for (size_t i = 0; i < replaced->version_count; i++) {
-        if (replaced->versions[i].kind != TOYSTORE_REFERENCE)
-            continue;
-        struct action *action = core_act(core, ACTION_UNNAMED);
-        action->file = op_from_public(replaced->versions[i].attributes.file);
-        action->key = blob_copy(slice_public(raw->request.key));
-    }
+    for (size_t i = 0; i < replaced->version_count; i++)
+        if (replaced->versions[i].kind == TOYSTORE_REFERENCE)
+            tell_file(core, raw, op_from_public(replaced->versions[i].attributes.file));
 }
 
 static bool deletes(const struct raw *raw)
@@ -209,6 +216,8 @@ static void looked(struct core *core, uint64_t handle, const struct toystore_res
         raw_move(core, raw, RAW_FILES);
         return;
     }
+    if (result->versions[0].kind == TOYSTORE_REFERENCE)
+        raw->doomed = op_from_public(result->versions[0].attributes.file);
     if (request->condition == TOYSTORE_ALWAYS || request->match == raw->match) {
         request->condition = TOYSTORE_IF_MATCH;
         request->match = raw->match;

@@ -44,6 +44,7 @@ struct raw {
     enum parent_verdict verdict; /* of the last read of the directory, after the put */
     struct toystore_op location; /* the location record's version when the name was read; or zero */
     struct toystore_op match[VISIBLE_MAX];
+    struct op_id doomed; /* the file with a file record that a delete has looked at; or zero */
 
     /* a get of a file whose content is in chunks */
     struct toystore_version shown; /* the reference; then the file */

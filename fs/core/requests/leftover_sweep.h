@@ -1,0 +1,44 @@
+/* leftover_sweep: finishes the cleanups that have failed in this process, or that an earlier one
+ * has passed on (store/leftovers.h). It works while a majority is there, and has a file system of
+ * its own. Call these functions on the thread of the face. */
+#ifndef TOYSTORE_FS_REQUESTS_LEFTOVER_SWEEP_H
+#define TOYSTORE_FS_REQUESTS_LEFTOVER_SWEEP_H
+
+#include "fs/core/store/leftovers.h"
+
+struct leftover_sweep {
+    struct leftovers leftovers; /* for the faces of the process */
+    struct fs *fs;
+    uint64_t timer;
+    unsigned reads; /* in flight */
+    /* So long a name must go on referring to its file before its removal counts as failed. A sweep
+     * that makes only one attempt sets it to 0. */
+    unsigned still_named_ms;
+};
+
+void leftover_sweep_init(struct leftover_sweep *sweep, struct store_face face);
+/* Call it when the store answers no more requests. */
+void leftover_sweep_destroy(struct leftover_sweep *sweep);
+
+/* Tries every note now, whether it is due or not. */
+void leftover_sweep_run_all(struct leftover_sweep *sweep);
+/* Begins no further attempt, for good. Those in progress go on. */
+void leftover_sweep_halt(struct leftover_sweep *sweep);
+
+/* ---- the end of the process ---- */
+
+/* Starts or ends the hurry, in which the file systems do not pause for readers. */
+void leftover_sweep_hurry(struct leftover_sweep *sweep, bool is_hurried);
+
+enum sweep_progress {
+    SWEEP_AT_REST,
+    SWEEP_WORKS,
+    SWEEP_WAITS_IN_VAIN /* no majority is there, or the store has stopped answering */
+};
+/* Returns the progress of the background work in all file systems but a mount's own. */
+enum sweep_progress leftover_sweep_progress(struct leftover_sweep *sweep);
+
+/* Adds notes for the chunks that still wait for their deletion in any file system. */
+void leftover_sweep_collect(struct leftovers *leftovers);
+
+#endif

@@ -1,0 +1,12 @@
+/* listener_step: the steps with which the HTTP or the S3 server ends. */
+#ifndef TOYSTORE_FS_HTTP_LISTENER_STEP_H
+#define TOYSTORE_FS_HTTP_LISTENER_STEP_H
+
+enum listener_step {
+    LISTENER_SERVES, /* may follow any step but LISTENER_CLOSES */
+    LISTENER_PAUSES, /* new clients wait in the listen queue; connections end with their request */
+    LISTENER_CLOSES, /* likewise, but new clients are refused, for good */
+    LISTENER_BREAKS  /* requests in progress are broken off */
+};
+
+#endif

@@ -1,0 +1,31 @@
+/* orderly_stop: brings the HTTP and S3 servers and the file layer of a process to rest, before its
+ * node stops or its mount is handed over.
+ *
+ *   1. The servers take no further request, and those in progress get 30 s.
+ *   2. The remaining requests are broken off, and clean up after themselves.
+ *   3. The background work of all requests is finished (node_leftovers.h).
+ *
+ * All this takes up to 45 s. The node then needs up to 9 s, and its unit allows 60 s. */
+#ifndef TOYSTORE_FS_S3_ORDERLY_STOP_H
+#define TOYSTORE_FS_S3_ORDERLY_STOP_H
+
+#include "node_leftovers.h"
+
+struct orderly_stop {
+    struct toystore *node;
+    struct http *http;    /* may be NULL */
+    struct s3_server *s3; /* may be NULL */
+    enum node_ending ending;
+    uint64_t began_ns; /* 0 at first */
+};
+
+/* These functions block. Call them on a thread that is not the node's. */
+
+/* Begins step 1, so that the caller can do other work meanwhile. */
+void orderly_stop_begin(struct orderly_stop *stop);
+/* Takes all steps. It returns early if the node has stopped. */
+void orderly_stop_run(struct orderly_stop *stop);
+/* Lets the servers serve again, after a handover has failed. */
+void orderly_stop_undo(struct orderly_stop *stop);
+
+#endif

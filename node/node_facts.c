@@ -1,0 +1,23 @@
+/* node_facts: see node_facts.h. */
+#include "node_facts.h"
+
+#include "core/ask/ask.h"
+#include "core/state/state.h"
+#include "node_thread.h"
+
+#include <stdio.h>
+
+struct node_facts node_facts(struct toystore *node)
+{
+    const struct core *core = driver_core(node->driver);
+    struct node_facts facts = {.is_storing = core->config.storing,
+                               .has_simple = client_has_simple(core)};
+    for (size_t i = 0; node->ready && i < CLUSTER_ID_SIZE; i++)
+        snprintf(facts.cluster + 2 * i, 3, "%02x", core->self.cluster[i]);
+    return facts;
+}
+
+void node_refuse_simple(struct toystore *node, bool refuses)
+{
+    client_refuse_simple(driver_core(node->driver), refuses);
+}

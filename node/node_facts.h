@@ -1,0 +1,20 @@
+/* node_facts: parts of the core's state, for files that include the file layer and therefore cannot
+ * include the core. Call these functions on the node's thread. */
+#ifndef TOYSTORE_NODE_FACTS_H
+#define TOYSTORE_NODE_FACTS_H
+
+#include "rules/layout.h"
+
+struct toystore;
+
+struct node_facts {
+    char cluster[2 * CLUSTER_ID_SIZE + 1]; /* in hexadecimal; "" until the node has joined */
+    bool is_storing;
+    bool has_simple; /* a simple request, such as CoordinateDelete, is in progress */
+};
+
+struct node_facts node_facts(struct toystore *node);
+/* See client_refuse_simple(). */
+void node_refuse_simple(struct toystore *node, bool refuses);
+
+#endif

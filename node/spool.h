@@ -1,0 +1,39 @@
+/* spool: files on this machine with what a process could not deliver to its cluster. The process
+ * locks its file while it runs. Afterwards another process of the same user and cluster takes the
+ * file over.
+ *
+ * The files are in a storage node's data directory, in the state directory, or in the runtime
+ * directory: in the first that takes them. Root uses only directories that no other user controls.
+ */
+#ifndef TOYSTORE_SPOOL_H
+#define TOYSTORE_SPOOL_H
+
+#include "base/base.h"
+
+#include <limits.h>
+
+struct spool_place {
+    const char *name;    /* of the directory for this kind of file */
+    const char *cluster; /* its id in hexadecimal */
+    const char *data;    /* may be NULL */
+    size_t size_max;     /* no more of a file is read */
+};
+
+/* One process's file. Zeroed, there is none. */
+struct spool {
+    char path[PATH_MAX];
+    int directory, fd; /* open if `path` is not empty; `fd` holds the lock */
+};
+
+/* Replaces the file with one that has `bytes`, durably, or removes it if `bytes` is empty. Returns
+ * 0 or a negative errno; the old file then stays. */
+int spool_write(struct spool *spool, const struct spool_place *place, struct slice bytes);
+/* Leaves the file to other processes. */
+void spool_release(struct spool *spool);
+
+/* Calls `take` with the bytes of each file that is not locked, and removes the file if that returns
+ * true. The bytes of an unreadable file are empty. */
+typedef bool spool_take_fn(void *arg, struct slice bytes);
+void spool_take_all(const struct spool_place *place, spool_take_fn *take, void *arg);
+
+#endif
