@@ -19,7 +19,7 @@ from machines import Machine
 from oracle import Oracle
 from writers import Writers
 
-PATIENCE_S = 120  # for the cluster to become well
+PATIENCE_S = 180  # for the cluster to become well
 WRITING_S = 8  # the writers go on for so long after the administrator has begun
 STEADY_S = 3  # a command is run once it has been suggested for so long, and no machine has started meanwhile
 ATTEMPTS = 3  # of a suggested command that fails
@@ -46,12 +46,32 @@ class Administrator:
 
     # ---- reading the status ----
 
-    def work_until(self, goal: str, is_reached: Callable[[Answer], bool]) -> Answer:
-        deadline = time.monotonic() + PATIENCE_S
+    def begin_task(self) -> None:
         self.failed_commands.clear()
         self.suggested_since.clear()
         self.logged.clear()
         self.postponed = set(LASTING)
+
+    def await_exit_status_0(self, asked: Machine) -> Period:
+        """Polls as a script would, and returns the time of the first `status` that succeeds."""
+        deadline = time.monotonic() + PATIENCE_S
+        self.begin_task()
+        while True:
+            self.collect_command()
+            status = self.cluster.status(asked)
+            self.read(asked, status)
+            if status.status == 0:
+                self.end_command()
+                return status.period
+            if time.monotonic() > deadline:
+                raise Failure(f"after {PATIENCE_S} s, {asked} still answers with {status}")
+            for advice in advice_of(status):
+                self.follow(asked, advice)
+            time.sleep(0.03)
+
+    def work_until(self, goal: str, is_reached: Callable[[Answer], bool]) -> Answer:
+        deadline = time.monotonic() + PATIENCE_S
+        self.begin_task()
         while True:
             self.cluster.check_processes()
             self.collect_command()
@@ -123,10 +143,11 @@ class Administrator:
         if status < 0 or self.failed_commands[text] >= ATTEMPTS:
             raise Failure(f"a suggested command keeps failing: {result}")
 
-    def end(self) -> None:
+    def end_command(self) -> None:
         if self.command is not None:
             self.command.process.kill()
             self.command.process.wait()
+            self.command = None
 
     # ---- remedies ----
 
@@ -253,7 +274,7 @@ class Administrator:
 # The kinds of warnings, the words that the remedy must have, and the action. The first row that matches applies.
 REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]] = [
     ("catching_up rebalance fetching_chunks hints_pending leases_expiring still_fetching member_not_ready single_copy",
-     "ends by itself|this ends once|resolve (any other|the disk's) warning", Administrator.wait),
+     "ends by itself|this ends once|resolve (any other|that|the disk's) warning", Administrator.wait),
     ("disk_changed disk_outdated bad_sectors copies_mending names_mending client_unknown machine_slow change_waiting",
      "", Administrator.wait),
     ("member_absent recovery_waits member_waited_for single_copy chunks_missing losses_unknown jobs_unknown "

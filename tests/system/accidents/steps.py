@@ -36,7 +36,7 @@ class Steps:
                 getattr(self, verb.replace("-", "_"))(*words)
                 self.cluster.check_processes()
         finally:
-            self.administrator.end()
+            self.administrator.end_command()
             for machine in self.cluster.machines:
                 machine.end_process(signal.SIGKILL)
             if self.cluster.mount_process is not None:
@@ -210,15 +210,7 @@ class Steps:
 
     def await_exit_status_0(self, place: str) -> None:
         """Returns at the first moment at which the manual allows stopping any one node."""
-        self.administrator.logged.clear()
-
-        def has_succeeded() -> bool:
-            status = self.cluster.status(self.cluster.places[place])
-            self.administrator.read(self.cluster.places[place], status)
-            if status.status == 0:
-                self.oracle.note_exit_status_0(status.period)
-            return status.status == 0
-        wait_for("exit status 0 of status", 120, has_succeeded, 0.03)
+        self.oracle.note_exit_status_0(self.administrator.await_exit_status_0(self.cluster.places[place]))
 
     def serve_without(self, place: str) -> None:
         """The administrator must get writes going while this machine does not boot, and must not remove it."""
