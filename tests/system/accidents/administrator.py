@@ -19,7 +19,7 @@ from machines import Machine
 from oracle import Oracle
 from writers import Writers
 
-PATIENCE_S = 180  # for the cluster to become well
+PATIENCE_S = 120  # for the cluster to become well
 WRITING_S = 8  # the writers go on for so long after the administrator has begun
 STEADY_S = 3  # a command is run once it has been suggested for so long, and no machine has started meanwhile
 ATTEMPTS = 3  # of a suggested command that fails

@@ -37,9 +37,12 @@ class Drive:
     def mark_synced(self) -> None:
         """Tells power_loss.py that all present contents are on the disk."""
         for file in filter(Path.is_file, self.path.rglob("*")):
-            size = str(file.stat().st_size).encode()
-            if "user.synced" not in os.listxattr(file) or os.getxattr(file, "user.synced") != size:
-                os.setxattr(file, "user.synced", size)
+            status = file.stat()
+            if "/packs/" in str(file):
+                with (self.path.with_name("notes") / f"{status.st_ino}-{file.name}").open("w") as note:
+                    note.truncate(status.st_size)
+            else:
+                os.setxattr(file, "user.synced", str(status.st_size).encode())
 
     def copy_to(self, path: Path) -> "Drive":
         subprocess.run(["cp", "-a", self.path, path], check=True)
@@ -81,6 +84,10 @@ class Machine:
         self.failed_drive: Drive | None = None
         self.data.path.mkdir(parents=True)
         self.disk.path.mkdir()
+        (home / "notes").mkdir()
+        self.environment = dict(os.environ, FAULTS_POWER="1", FAULTS_NOTES=str(home / "notes"),
+                                FAULTS_DIRECTORY=f"{home}/", FAULTS_FILE=str(home / "fault"),
+                                XDG_STATE_HOME=f"{home}.state")
         self.configure(data=self.data.path, name=name, host=host, partitions=16, probe_interval=PROBE_INTERVAL_MS,
                        handoff_interval=100)
         self.configure(**{"witness": "yes"} if is_witness else {"disk": self.disk.path})
@@ -110,14 +117,12 @@ class Machine:
     def start(self) -> None:
         if self.is_on:
             return
-        environment = dict(os.environ, FAULTS_POWER="1", FAULTS_DIRECTORY=f"{self.home}/",
-                           FAULTS_FILE=str(self.home / "fault"), XDG_STATE_HOME=f"{self.home}.state")
         with self.log_file.open("a") as output:
             print("---- the machine starts ----", file=output, flush=True)
             self.process = subprocess.Popen(
                 ["unshare", "--mount", "bash", "-c", WITH_BOOT_ID, "boot", self.home / "boot_id",
                  self.programs.faults_library, self.programs.toystored, "--config", self.configuration],
-                stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=environment)
+                stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=self.environment)
         if not self.is_lost:
             self.uptime.begin()
 
@@ -160,7 +165,7 @@ class Machine:
     def cut_power(self, seed: int) -> None:
         self.end_process(signal.SIGKILL)
         subprocess.run([sys.executable, "-B", POWER_LOSS, str(seed), self.data.path, self.disk.path], check=True,
-                       stdout=subprocess.DEVNULL)
+                       stdout=subprocess.DEVNULL, env=self.environment)
         self.data.mark_synced()
         self.disk.mark_synced()
         self.change_boot_id()

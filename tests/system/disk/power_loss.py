@@ -1,15 +1,22 @@
 """power_loss.py SEED DIRECTORY...: what a power loss leaves of data directories whose nodes ran with
 faults.c and FAULTS_POWER, and were killed: of each file what was synced, and by chance some of what
-came after it, torn, with a piece of garbage at its end. A file that was never synced may be gone."""
+came after it, torn, with a piece of garbage at its end. A file that was never synced may be gone.
+FAULTS_NOTES must be set as it was for the nodes."""
 import os
 import random
 import sys
 
 
+def synced_size(path):
+    if 'FAULTS_NOTES' in os.environ and '/packs/' in path:
+        return os.path.getsize('%s/%d-%s' % (os.environ['FAULTS_NOTES'], os.stat(path).st_ino, os.path.basename(path)))
+    return int(os.getxattr(path, 'user.synced'))
+
+
 def lose(path, chance):
     size = os.path.getsize(path)
     try:
-        synced = min(int(os.getxattr(path, 'user.synced')), size)
+        synced = min(synced_size(path), size)
     except OSError:
         synced = None
     if synced is None and chance.random() < 0.5:

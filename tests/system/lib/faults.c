@@ -9,6 +9,9 @@
  *               "writeback 5" fails only a writer's syncs, as when the kernel has lost its pages.
  * FAULTS_POWER  when set, each file that was synced notes in its attribute user.synced how much
  *               of it that was: what a power loss would leave (power_loss.py)
+ * FAULTS_NOTES  a directory: the note of a pack file goes into a file there, named by its inode
+ *               number and base name. The attribute changes the pack's ctime, after which the
+ *               node distrusts the pack until it has read it back.
  * FAULTS_CLOCK  a file with a number: by so many seconds the wall clock is ahead
  *
  * TOYSTORE_CLOCK_SHIFT_US puts the wall clock further ahead, for every process of a test; see
@@ -19,6 +22,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <limits.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdbool.h>
@@ -69,16 +73,22 @@ static bool text_of(const char *variable, char *text, size_t size)
     return got > 0;
 }
 
+static bool path_of(int fd, char ret[PATH_MAX])
+{
+    char link[64];
+    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    ssize_t size = readlink(link, ret, PATH_MAX - 1);
+    ret[size > 0 ? size : 0] = '\0';
+    return size > 0;
+}
+
 /* Whether the file is below FAULTS_DIRECTORY, and its path contains `part`. */
 static bool concerned(int fd, const char *part)
 {
     const char *directory = getenv("FAULTS_DIRECTORY");
-    char link[64], target[4096];
-    snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    ssize_t size = readlink(link, target, sizeof target - 1);
-    if (size <= 0 || directory == NULL)
+    char target[PATH_MAX];
+    if (directory == NULL || !path_of(fd, target))
         return false;
-    target[size] = '\0';
     return strncmp(target, directory, strlen(directory)) == 0 && strstr(target, part) != NULL;
 }
 
@@ -203,6 +213,24 @@ ssize_t pwrite64(int fd, const void *data, size_t size, off_t offset)
 
 /* ---- syncs ---- */
 
+/* A note in FAULTS_NOTES is a sparse file of the synced size, which a kill cannot tear. */
+static bool note_synced(int fd, const struct stat *synced)
+{
+    const char *notes = getenv("FAULTS_NOTES");
+    char path[PATH_MAX], text[2 * PATH_MAX];
+    if (notes == NULL || !path_of(fd, path) || strstr(path, "/packs/") == NULL) {
+        snprintf(text, sizeof text, "%lld", (long long)synced->st_size);
+        return fsetxattr(fd, "user.synced", text, strlen(text), 0) == 0;
+    }
+    snprintf(text, sizeof text, "%s/%llu-%s", notes, (unsigned long long)synced->st_ino,
+             strrchr(path, '/') + 1);
+    int note = open(text, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    bool is_noted = note >= 0 && ftruncate(note, synced->st_size) == 0;
+    if (note >= 0)
+        close(note);
+    return is_noted;
+}
+
 /* Only what was there when the sync began is sure to be kept. */
 static int sync_noted(int fd, sync_fn *real)
 {
@@ -210,12 +238,8 @@ static int sync_noted(int fd, sync_fn *real)
     bool notes = getenv("FAULTS_POWER") != NULL && concerned(fd, "") && fstat(fd, &before) == 0 &&
                  S_ISREG(before.st_mode);
     int status = real(fd), saved = errno;
-    char text[32];
-    if (status == 0 && notes) {
-        snprintf(text, sizeof text, "%lld", (long long)before.st_size);
-        if (fsetxattr(fd, "user.synced", text, strlen(text), 0) < 0)
-            abort(); /* the test would say nothing */
-    }
+    if (status == 0 && notes && !note_synced(fd, &before))
+        abort(); /* the test would say nothing */
     errno = saved;
     return status;
 }
