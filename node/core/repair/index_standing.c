@@ -5,11 +5,22 @@
 #include "core/members/members.h"
 #include "core/members/progress.h"
 #include "core/view/view.h"
+#include "rules/recovery.h"
 
 static bool is_recovering(const struct core *core)
 {
     for (uint32_t i = 0; i < view_partition_count(core); i++)
         if (view_mute(core, i))
+            return true;
+    return false;
+}
+
+/* This outlasts a restart, after which the members confirm the counters that they have corrected.
+ */
+static bool recovers_from_rollback(struct core *core)
+{
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        if (view_mute(core, i) && era_compare(view_partition(core, i)->voted, ERA_UNKNOWN) == 0)
             return true;
     return false;
 }
@@ -33,12 +44,12 @@ static bool all_have_answered(const struct core *core, const struct layout *layo
     return true;
 }
 
-enum index_standing index_standing(const struct core *core)
+enum index_standing index_standing(struct core *core)
 {
     if (!core->started || view_newest(core) == NULL)
         return INDEX_UNCONFIRMED;
     if (is_recovering(core))
-        return progress_is_behind(core) ? INDEX_SET_BACK : INDEX_UNCONFIRMED;
+        return recovers_from_rollback(core) ? INDEX_SET_BACK : INDEX_UNCONFIRMED;
     /* A node outside the ring gets no heads back, but may have had bodies to hand over. */
     if (!core_is_replicated(core) || layout_find(view_newest(core), core->id) == NULL)
         return INDEX_ALONE;

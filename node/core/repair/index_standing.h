@@ -8,6 +8,6 @@
 struct core;
 
 /* For drivers; the core does not change. Its cost grows with the number of partitions. */
-enum index_standing index_standing(const struct core *core);
+enum index_standing index_standing(struct core *core);
 
 #endif
