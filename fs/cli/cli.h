@@ -151,6 +151,7 @@ int run_ring(struct cli *cli);
 int run_repair(struct cli *cli);
 int run_leave(struct cli *cli);
 int run_join(struct cli *cli);
+int run_resume(struct cli *cli);
 int run_remove(struct cli *cli);
 int run_replace(struct cli *cli);
 /* status.c: */

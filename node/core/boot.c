@@ -14,6 +14,7 @@
 #include "core/admin_log/admin_log.h"
 #include "core/losses/losses.h"
 #include "core/version/negotiate.h"
+#include "core/members/forks.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
 #include "core/members/progress.h"
@@ -332,6 +333,9 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         boot->clients = blob_copy(value);
     else if (slice_equal(key, slice_str(META_RESUMED)))
         lineage_restore(core, value);
+    else if (slice_equal(key, slice_str(META_ANCESTRIES)) ||
+             slice_equal(key, slice_str(META_WRITTEN)))
+        forks_restore(core, key, value);
     else if (slice_equal(key, slice_str(META_GONE)))
         gone_restore(core, value);
     else if (has_prefix(key, "layout") || has_prefix(key, "partition/"))

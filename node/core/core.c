@@ -18,6 +18,7 @@
 #include "core/losses/losses.h"
 #include "core/version/negotiate.h"
 #include "core/members/members.h"
+#include "core/members/forks.h"
 #include "core/members/progress.h"
 #include "core/members/protocol.h"
 #include "core/move/move.h"
@@ -39,6 +40,7 @@
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
 #include "core/report/report.h"
+#include "core/report/displaced.h"
 #include "core/report/health.h"
 #include "core/report/gap_log.h"
 #include "core/report/lost_data.h"
@@ -76,6 +78,8 @@ struct core *core_new(const struct core_config *config)
     core->rpc = rpc_new(core);
     core->views = views_new(core);
     core->lineage = lineage_new();
+    core->forks = forks_new();
+    core->displaced = displaced_new();
     core->levels = negotiate_new();
     core->holders = holders_new();
     core->swim = swim_new(core);
@@ -166,6 +170,8 @@ void core_free(struct core *core)
     holders_free(core->holders);
     negotiate_free(core->levels);
     lineage_free(core->lineage);
+    forks_free(core->forks);
+    displaced_free(core->displaced);
     views_free(core->views);
     rpc_free(core->rpc);
     progress_free(core->progress);
@@ -661,6 +667,8 @@ static const struct core_hooks hooks = {
     .gap = gap_log_add,
     .body_wanted = on_body_wanted,
     .outdated = move_set_back,
+    .forked = move_on_fork,
+    .displaced = displaced_add,
     .writes = progress_on_write,
     .advanced = swim_announce_progress,
     .snapshot = history_ask,

@@ -24,7 +24,8 @@ static struct recovery_plan plan_without_quorum(uint32_t replicas, bool older_is
     uint32_t synced = answering & ~answers->set_back; /* these have all that they have fsynced */
     uint32_t crashed = synced & answers->recovering;
     bool all_answer = (replicas & ~answering & ~answers->gone) == 0;
-    bool crashed_together = count((crashed | answers->gone) & replicas) >= majority;
+    uint32_t given_up = answers->gives_up_unsynced ? ~answering : answers->gone;
+    bool crashed_together = count((crashed | given_up) & replicas) >= majority;
 
     if (count(synced) <= count(replicas) - majority)
         return all_answer ? (struct recovery_plan){.kind = RECOVERY_FORKED, .sources = answering}
@@ -37,10 +38,36 @@ static struct recovery_plan plan_without_quorum(uint32_t replicas, bool older_is
     return (struct recovery_plan){.kind = RECOVERY_JOINT, .sources = synced};
 }
 
+/* Each history's writes are on a majority, and so also on a replica other than the culprit. Any
+ * other absent replica may have a higher ballot for a version that the merge would not see. */
+static struct recovery_plan plan_merge(uint32_t replicas, const struct recovery_answers *answers)
+{
+    const struct recovery_plan waits = {.kind = RECOVERY_WAITS};
+    uint32_t answering = (answers->sound | answers->recovering) & replicas;
+    uint32_t absent = replicas & ~answering & ~answers->gone;
+    uint32_t synced = answering & ~answers->set_back;
+    uint32_t served = answering & answers->set_back & answers->forked;
+    bool is_lossless = count(synced) >= count(replicas) - count(replicas) / 2;
+    if ((absent & ~(is_lossless ? answers->culprit : 0)) != 0)
+        return waits;
+    /* A replica that has served after its rollback goes first, because only it can tell its new
+     * writes from the keys of its image that have been deleted since. */
+    if (served != 0 && (answers->self & answers->set_back) == 0)
+        return waits;
+    if (!is_lossless)
+        return (struct recovery_plan){.kind = RECOVERY_FORKED, .sources = answering};
+    /* One that has not served has nothing to add. */
+    if ((answers->self & answers->set_back & ~answers->forked) != 0)
+        return waits;
+    return (struct recovery_plan){.kind = RECOVERY_MERGE, .sources = synced | served};
+}
+
 static struct recovery_plan plan_layout(const struct electorate *electorate, unsigned at,
                                         bool older_is_joint, const struct recovery_answers *answers)
 {
     uint32_t replicas = electorate->layouts[at].mask;
+    if (answers->forked != 0)
+        return plan_merge(replicas, answers);
     unsigned wanted =
         (unsigned)min_u64(electorate->layouts[at].f, count(replicas & ~answers->self));
     if (wanted == 0 || count(answers->sound & replicas) < wanted)
@@ -54,6 +81,7 @@ struct recovery_plan recovery_plan(const struct electorate *electorate,
 {
     assert((answers->self & ~answers->recovering) == 0 &&
            (answers->set_back & ~answers->recovering) == 0 &&
+           (answers->forked & ~answers->recovering) == 0 &&
            (answers->ahead & ~answers->sound) == 0);
     struct recovery_plan plan = {.kind = RECOVERY_FROM_QUORUM};
     for (unsigned at = 0; at < electorate->layout_count; at++) {
@@ -64,7 +92,8 @@ struct recovery_plan recovery_plan(const struct electorate *electorate,
         plan.sources |= part.sources & ~answers->self;
         plan.met |= part.met;
     }
-    if (plan.kind != RECOVERY_FROM_QUORUM && answers->ahead != 0)
+    bool is_left_out = answers->forked != 0 && (answers->forked & answers->self) == 0;
+    if (plan.kind != RECOVERY_FROM_QUORUM && answers->ahead != 0 && !is_left_out)
         return (struct recovery_plan){.kind = RECOVERY_FROM_ONE,
                                       .sources = answers->ahead & -answers->ahead,
                                       .met = (1U << electorate->layout_count) - 1};

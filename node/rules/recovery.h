@@ -18,6 +18,7 @@ enum recovery_kind {
     RECOVERY_FROM_QUORUM, /* F sound replicas have every chosen write */
     RECOVERY_FROM_ONE,    /* one sound replica has caught up since this one last voted */
     RECOVERY_JOINT,       /* no better data exists: the sources have every fsynced write */
+    RECOVERY_MERGE,       /* the same, but two histories of the partition exist */
     RECOVERY_FORKED,      /* so many replicas were set back that fsynced writes may be lost */
     RECOVERY_WAITS
 };
@@ -25,11 +26,14 @@ enum recovery_kind {
 /* What the replicas have answered. Each field is a mask of the electorate. */
 struct recovery_answers {
     uint32_t self;
-    uint32_t sound;      /* not recovering */
-    uint32_t recovering; /* including `self` */
-    uint32_t set_back;   /* those of `recovering` that may have lost fsynced state */
-    uint32_t ahead;      /* those of `sound` for which recovery_is_ahead() holds */
-    uint32_t gone;       /* permanently removed */
+    uint32_t sound;         /* not recovering */
+    uint32_t recovering;    /* including `self` */
+    uint32_t set_back;      /* those of `recovering` that may have lost fsynced state */
+    uint32_t ahead;         /* those of `sound` that have all that this replica has voted for */
+    uint32_t gone;          /* permanently removed */
+    uint32_t forked;        /* those of `recovering` that await a merge */
+    uint32_t culprit;       /* the replica that has served after its rollback, answering or not */
+    bool gives_up_unsynced; /* an administrator lets the absent replicas count as crashed */
 };
 
 struct recovery_plan {
@@ -37,6 +41,12 @@ struct recovery_plan {
     uint32_t sources; /* never includes the replica itself */
     unsigned met;     /* bits of the electorate's layouts in which the sources have every write */
 };
+
+/* Returns true if the sources must stop serving, and their registers are merged by rules/fork.h. */
+static inline bool recovery_merges(enum recovery_kind kind)
+{
+    return kind == RECOVERY_MERGE || kind == RECOVERY_FORKED;
+}
 
 /* Returns true if a sound replica that has caught up in `caught_up` has every write for which a
  * replica voted whose last era was `voted`. `newest` is the number of the newest layout. */

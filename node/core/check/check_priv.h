@@ -405,7 +405,8 @@ struct schedule_state {
     uint64_t settled_us; /* since when no partition has been moving */
     uint64_t not_before_us, backoff_s;
     uint64_t attempted_removed; /* members removed by force before the last automatic check */
-    uint64_t running;           /* the id of the automatic check, or 0 */
+    uint64_t attempted_merges, checked_merges; /* before it, and before the last complete one */
+    uint64_t running;                          /* the id of the automatic check, or 0 */
 };
 
 struct checker {

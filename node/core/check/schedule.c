@@ -1,11 +1,13 @@
 /* schedule: starts the automatic checks. The first live storage node checks the store a week after
- * the last complete check, and after a forced removal, once no partition is moving. It repeats a
- * check at growing intervals if that was not complete, or found copies missing that may return. */
+ * the last complete check, and after a forced removal or a merge, once no partition is moving. It
+ * repeats a check at growing intervals if that was not complete, or found copies missing that may
+ * return. */
 #include "core/check/check_priv.h"
 
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
+#include "core/move/move.h"
 #include "core/view/view.h"
 #include "wire/values.h"
 
@@ -51,6 +53,9 @@ static bool is_due(const struct core *core)
     bool may_repeat = core->now_us >= schedule->not_before_us;
     if (gone_count(core) > last->removed)
         return may_repeat || gone_count(core) > schedule->attempted_removed;
+    /* One history may have removed the directory of a file that the other has created. */
+    if (move_merges_ended(core) > schedule->checked_merges)
+        return may_repeat || move_merges_ended(core) > schedule->attempted_merges;
     uint64_t interval_s = last->summary.time_s == 0      ? DAY_S
                           : lacks_copies(&last->summary) ? BACKOFF_MIN_S
                                                          : WEEK_S;
@@ -73,6 +78,7 @@ static void begin(struct core *core, struct schedule_state *schedule)
         return;
     check_find(core, schedule->running)->is_automatic = true;
     schedule->attempted_removed = gone_count(core);
+    schedule->attempted_merges = move_merges_ended(core);
     core_log(core, LOG_INFO, "starting an automatic check of the store");
 }
 
@@ -88,6 +94,8 @@ static void follow(struct core *core, struct schedule_state *schedule)
     else if (result != NULL)
         core_log(core, LOG_INFO, "the automatic check has ended with %zu findings",
                  result->finding_count);
+    if (result != NULL && check->problem[0] == '\0')
+        schedule->checked_merges = schedule->attempted_merges;
     schedule->backoff_s =
         is_final ? BACKOFF_MIN_S : min_u64(max_u64(2 * schedule->backoff_s, BACKOFF_MIN_S), WEEK_S);
     schedule->not_before_us = core->now_us + schedule->backoff_s * SECOND_US;

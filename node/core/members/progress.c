@@ -367,6 +367,18 @@ bool progress_has_reached(const struct core *core, struct node_progress progress
     return has_reached(core->progress, progress);
 }
 
+size_t progress_last_starts(const struct core *core, struct node_progress *ret, size_t max,
+                            uint64_t *ret_forgotten_syncs)
+{
+    const struct progress_state *state = core->progress;
+    size_t count = min_size(state->start_count, max), first = state->start_count - count;
+    *ret_forgotten_syncs = state->forgotten_syncs;
+    for (size_t i = 0; i < first; i++)
+        *ret_forgotten_syncs = max_u64(*ret_forgotten_syncs, state->starts[i].syncs);
+    memcpy(ret, state->starts + first, count * sizeof *ret);
+    return count;
+}
+
 bool progress_is_confirmed(const struct core *core)
 {
     return core->progress->peers == PEERS_CONFIRM;

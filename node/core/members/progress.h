@@ -46,6 +46,10 @@ bool progress_hear_of_self(struct core *core, node_id from, struct node_progress
                            uint32_t layout);
 /* Returns true if progress_hear_of_self() would confirm these counters. Has no effect. */
 bool progress_has_reached(const struct core *core, struct node_progress progress);
+/* Copies the final counters of at most `max` of this node's last starts, and returns their number.
+ * *ret_forgotten_syncs is the highest `syncs` of the starts before them. */
+size_t progress_last_starts(const struct core *core, struct node_progress *ret, size_t max,
+                            uint64_t *ret_forgotten_syncs);
 /* Returns true if members remember this node, and none has shown this process to be behind. */
 bool progress_is_confirmed(const struct core *core);
 /* Returns true if a member has shown this process that it started from an older copy. */

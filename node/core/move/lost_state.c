@@ -32,10 +32,12 @@ bool move_forgot(struct core *core, enum state_loss loss, struct batch *batch)
         bool owns = view_owner(core, i, core->id);
         if (!partition->mute && (!owns || loss == STATE_INTACT))
             continue;
-        if (!has_other_replicas(core, i) && !(owns && move_awaits_layout(core, i)))
+        if (!has_other_replicas(core, i) && !(owns && move_awaits_layout(core, i))) {
             partition->mute = false; /* what the one replica has is all there is */
-        else if (owns)
+            partition->fork = (struct partition_fork){0};
+        } else if (owns) {
             view_note_lost_state(core, i, loss == STATE_SET_BACK);
+        }
         recovers = recovers || (owns && partition->mute);
         view_save_partition(core, i, batch);
     }

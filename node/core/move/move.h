@@ -33,6 +33,13 @@ void move_record_sole_loss(struct core *core, const char *cause, struct batch *b
 /* Does both when a member, whose newest layout is `layout`, shows that this data directory is an
  * older copy. The partitions are recovering on return; `resume` runs when that is durable. */
 void move_set_back(struct core *core, uint32_t layout, struct resume resume);
+/* `node`, which may be this one, has served from a data directory that was set back. The partitions
+ * that this node shares with it are recovering on return, and await a merge. */
+void move_on_fork(struct core *core, node_id node);
+/* Returns the number of merges in which this process has taken part. */
+uint64_t move_merges_ended(const struct core *core);
+/* Returns true if `toystore resume` would end a wait of this node's recovery. */
+bool move_can_resume(const struct core *core);
 /* Returns the id of a replica that is down, and writes the cause to `text`, if a recovery waits for
  * that replica. Otherwise returns 0. */
 node_id move_describe_recovery_wait(const struct core *core, char *text, size_t size);

@@ -24,7 +24,7 @@ struct change_parked {
     struct rpc_origin origin;
     node_id node;
     node_id through; /* whom it was given to; 0: it is this node's */
-    bool forced, joins, stripes;
+    bool forced, joins, stripes, resumes;
     bool accepts_loss;
     uint32_t copies;   /* 0: it is about a member */
     char message[120]; /* with OK */
@@ -346,7 +346,7 @@ static bool carry_out(struct core *core, const struct change_parked *parked, str
         move_copies_put(core, parked->copies, copies_kept, resume.handle);
         return true;
     }
-    if (parked->stripes) {
+    if (parked->stripes || parked->resumes) {
         disk_commit(core, &(struct batch){0}, false, resume);
         return true;
     }
@@ -423,6 +423,12 @@ static bool judge(struct core *core, const struct core_change *in, struct change
     parked->joins = slice_equal(in->what, slice_str("join"));
     if (parked->joins)
         return may_join(core, refusal, parked->message);
+    parked->resumes = slice_equal(in->what, slice_str("resume"));
+    if (parked->resumes) {
+        char reason[300];
+        return move_resume(core, reason, sizeof reason) ||
+               refuse(refusal, TOYSTORE_CONFLICT, "%s", reason);
+    }
     parked->stripes = slice_equal(in->what, slice_str("stripe"));
     if (parked->stripes && !core->config.storing)
         return may_forward(core, in, parked, refusal);

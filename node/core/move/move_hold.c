@@ -157,7 +157,7 @@ void hold_done(struct core *core, struct hold *hold)
     uint32_t partition = hold->partition;
     move->held[move->held_count++] =
         (struct view_held){partition, hold->reached, hold->mode != HOLD_TAKE};
-    if (hold->mode == HOLD_FORKED)
+    if (hold->risk == RISK_SYNCED)
         move_record_forked_loss(core);
     if (hold->mode != HOLD_TAKE)
         move->targets[partition] = 0;
@@ -250,6 +250,8 @@ static void hold_begin(struct core *core, uint32_t partition, enum hold_mode mod
     hold->sources = mode == HOLD_TAKE ? 0 : approval->sources;
     hold->met = mode == HOLD_TAKE ? 0 : approval->met;
     hold->reached = mode == HOLD_TAKE ? hold->era : approval->reached;
+    hold->current = mode == HOLD_TAKE ? 0 : approval->current;
+    hold->risk = mode == HOLD_TAKE ? RISK_USUAL : approval->risk;
     move->not_before_us[partition] = UINT64_MAX;
     if (mode == HOLD_TAKE)
         choose_electorate(core, hold);

@@ -20,6 +20,8 @@ struct hold {
     uint32_t sources; /* HOLD_RECOVER, HOLD_SALVAGE: all of these, and no other */
     unsigned met;     /* bits of layouts: F of the sources there are not mute */
     struct era reached; /* in which this replica has caught up afterwards */
+    uint32_t current;   /* the sources that were not set back */
+    enum hold_risk risk;
     struct electorate electorate;
     unsigned layouts_wanted;     /* HOLD_TAKE: bits of the electorate's layouts, F of each ... */
     bool any_layout;             /* ... or of one of them */
@@ -65,6 +67,10 @@ static inline bool hold_merges(const struct hold *hold)
 uint32_t hold_gone(const struct core *core, const struct hold *hold); /* mask of its members */
 void hold_end(struct core *core, struct hold *hold, unsigned again_ms);
 void hold_done(struct core *core, struct hold *hold);
+/* move_fork.c: returns true if it has merged `theirs` into `work`, and false if ballots decide. */
+struct replica_work;
+bool hold_merge_fork(struct core *core, const struct hold *hold, const struct take *take,
+                     struct replica_work *work, const struct record *theirs);
 /* move_take.c */
 sync_differ_fn hold_differs;
 /* Drops the damaged copies of what no source showed, then hold_done. */

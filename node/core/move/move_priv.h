@@ -32,7 +32,14 @@ enum hold_mode {
     HOLD_RECOVER, /* mute: from F others or more; its own copy is a base only */
     HOLD_FOLLOW,  /* mute: from one sound replica that is ahead, keeping its own registers */
     HOLD_SALVAGE, /* mute with maj of them: from all that answer, keeping all that survived */
-    HOLD_FORKED   /* the same after most were set back; a chunk outlives its deletion */
+    HOLD_FORKED   /* the same, merging two histories; a chunk outlives its deletion */
+};
+
+/* What a recovery may lose. */
+enum hold_risk {
+    RISK_USUAL,    /* no more than a power cut of most replicas does */
+    RISK_UNSYNCED, /* the same, but only because an administrator has agreed */
+    RISK_SYNCED    /* fsynced writes, so it records a loss */
 };
 
 /* A mute partition may hold now: its sources have noted the epoch of that view. */
@@ -42,6 +49,8 @@ struct approval {
     uint32_t sources; /* bits of the view's electorate */
     unsigned met;     /* bits of its layouts: the sources have every write that was chosen in it */
     struct era reached; /* the era in which the replica has caught up afterwards */
+    uint32_t current;   /* the sources that were not set back */
+    enum hold_risk risk;
 };
 
 struct recover;
@@ -72,6 +81,9 @@ struct move {
         uint32_t marked_layout; /* the newest one whose partitions were made to recover */
     } set_back;
     bool has_recorded_loss;
+    /* move_fork.c */
+    uint64_t merges; /* begun since the start */
+    bool is_merging; /* until no partition is recovering */
     struct expect *expect; /* expect.c; NULL until its first round */
     /* move_choose.c */
     bool proposing;
@@ -116,8 +128,12 @@ struct move {
     struct recovery_wait {
         uint32_t partitions; /* that the last round could not recover, because a replica is down */
         node_id absent;      /* one such replica */
-        bool set_back;
+        uint32_t resumable;  /* those of them that can do without it, if unsynced writes may be lost */
+        enum { WAITS_CRASHED, WAITS_FORKED, WAITS_SET_BACK } cause; /* the worst */
     } recovery_wait;
+    bool gives_up_unsynced; /* until no partition is recovering: see move_resume() */
+    /* move_fence.c */
+    struct map deaths; /* node_id -> struct death */
     struct map damaged; /* keys whose own copy was found damaged and is not replaced yet */
     struct pool raises; /* of move_raise.c */
     uint32_t stripe;    /* that this node was asked for; 0: none */
@@ -131,6 +147,20 @@ struct move {
 /* Polls the seeds, with --expect. Returns true when this node must create the cluster now. */
 bool expect_step(struct core *core);
 const char *expect_reason(const struct core *core); /* why it waits; NULL without --expect */
+/* move_fork.c */
+/* Has this replica stop serving the partition for a merge in `epoch`, and adds that to `batch`.
+ * Returns true if it has not awaited a merge until now; the caller then restarts its recoveries. */
+bool move_fork_join(struct core *core, uint32_t partition, uint32_t epoch, struct batch *batch);
+/* Records a loss for each partition that awaits a merge, and has moved to other replicas. */
+void move_fork_on_view_changed(struct core *core);
+/* move_fence.c */
+/* Raises the epoch of the partitions of a replica that has died, once for each death. */
+void move_fence(struct core *core);
+void move_fence_free(struct move *move);
+/* move_recover.c */
+/* Lets the partitions that wait for an absent replica recover without it, where that can lose only
+ * unsynced writes. Returns false, with the reason, if there are none. */
+bool move_resume(struct core *core, char *reason, size_t reason_size);
 /* move.c */
 bool move_in_cluster(const struct core *core); /* or it is creating one */
 void move_wake(struct core *core); /* looks at what is due, soon */

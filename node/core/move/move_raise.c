@@ -18,32 +18,19 @@ static void raises_noted(struct core *core, const struct core_event *event, stru
     (void)event;
     for (uint32_t i = 0; i < parked->count; i++) {
         const struct partition *partition = view_partition(core, parked->asked[i].partition);
-        raise_era_item_encode(
+        raise_fork_item_encode(
             &items,
-            &(struct raise_era_item){.partition = parked->asked[i].partition,
-                                     .epoch = partition->epoch,
-                                     .mute = partition->mute,
-                                     .era = partition->mute ? partition->voted : partition->held});
+            &(struct raise_fork_item){.partition = parked->asked[i].partition,
+                                      .epoch = partition->epoch,
+                                      .mute = partition->mute,
+                                      .era = partition->mute ? partition->voted : partition->held,
+                                      .forked = partition->fork.epoch != 0});
     }
     RPC_REPLY(core, &parked->origin, raise_reply,
               {.status = TOYSTORE_OK, .items = {parked->count, buf_slice(&items)}});
     buf_free(&items);
     free(parked->asked);
     pool_delete(&core->move->raises, resume.handle);
-}
-
-/* The sender finds that most replicas were set back. This one may have deleted chunks that their
- * version of a file needs, and gives those deletions up when it recovers from one of them. */
-static void join_forked_recovery(struct core *core, const struct raise_item *item,
-                                 struct batch *batch)
-{
-    const struct partition *partition = view_partition(core, item->partition);
-    if (!item->mute || partition->mute || item->epoch <= partition->held.epoch ||
-        !view_owner(core, item->partition, core->id))
-        return;
-    view_note_lost_state(core, item->partition, false);
-    view_save_partition(core, item->partition, batch);
-    core->move->version++;
 }
 
 void move_handle_raise(struct core *core, const struct rpc_request *request)
@@ -69,13 +56,17 @@ void move_handle_raise(struct core *core, const struct rpc_request *request)
     parked->asked = base_alloc((in.items.count + 1) * sizeof *parked->asked);
     struct cursor cursor = cursor_of(in.items.items);
     struct raise_item item;
-    struct batch batch = {0};
+    struct batch batch = {.need = BATCH_ESSENTIAL};
+    bool has_joined = false;
     for (uint32_t i = 0; i < in.items.count && raise_item_read(&cursor, &item); i++) {
         if (item.partition >= layout_partition_count(newest))
             continue;
         parked->asked[parked->count++] = (struct view_epoch){item.partition, item.epoch};
-        join_forked_recovery(core, &item, &batch);
+        if (item.mute && move_fork_join(core, item.partition, item.epoch, &batch))
+            has_joined = true;
     }
+    if (has_joined)
+        move_recover_restart(core);
     if (batch.count > 0) /* the fsync of the epochs covers it */
         disk_commit(core, &batch, false, (struct resume){0});
     view_raise_many(core, parked->asked, parked->count, resume_to(raises_noted, handle, 0));

@@ -7,6 +7,7 @@
 
 #include "base/quote.h"
 #include "core/members/members.h"
+#include "core/members/protocol.h"
 #include "core/move/move_priv.h"
 
 /* One mute partition in a round. */
@@ -19,6 +20,7 @@ struct patient {
     uint32_t least;       /* the first epoch in which no recovering replica has voted */
     struct era ahead_era; /* the earliest catch-up among `answers.ahead` */
     struct recovery_plan plan;
+    bool needs_consent; /* it would wait, unless an administrator gives up unsynced writes */
     uint32_t epoch; /* that the sources must note */
     uint32_t noted; /* mask of those that have */
 };
@@ -36,9 +38,10 @@ static void round_next(struct core *core);
 
 /* ---- asking ---- */
 
-static void note_recovering(struct patient *patient, uint32_t bit, struct era voted)
+static void note_recovering(struct patient *patient, uint32_t bit, struct era voted, bool forked)
 {
     patient->answers.recovering |= bit;
+    patient->answers.forked |= forked ? bit : 0;
     if (era_is_unknown(voted))
         patient->answers.set_back |= bit;
     else
@@ -48,9 +51,12 @@ static void note_recovering(struct patient *patient, uint32_t bit, struct era vo
 static void note_sound(struct core *core, struct patient *patient, uint32_t bit,
                        struct era caught_up)
 {
+    const struct partition *own = view_partition(core, patient->partition);
+    struct era voted = own->voted;
+    if (own->fork.epoch != 0) /* only a merge that this replica has joined has read its copy */
+        voted = (struct era){patient->view.newest, own->fork.epoch - 1};
     patient->answers.sound |= bit;
-    if (!recovery_is_ahead(caught_up, view_partition(core, patient->partition)->voted,
-                           patient->view.newest))
+    if (!recovery_is_ahead(caught_up, voted, patient->view.newest))
         return;
     if (patient->answers.ahead == 0 || era_compare(caught_up, patient->ahead_era) < 0)
         patient->ahead_era = caught_up;
@@ -58,7 +64,7 @@ static void note_sound(struct core *core, struct patient *patient, uint32_t bit,
 }
 
 static void said(struct core *core, struct patient *patient, node_id from,
-                 const struct raise_era_item *item)
+                 const struct raise_fork_item *item)
 {
     int index = electorate_index(&patient->electorate, from);
     if (index < 0)
@@ -70,23 +76,26 @@ static void said(struct core *core, struct patient *patient, node_id from,
     }
     patient->highest = (uint32_t)max_u64(patient->highest, item->epoch);
     if (item->mute)
-        note_recovering(patient, bit, item->era);
+        note_recovering(patient, bit, item->era, item->forked);
     else
         note_sound(core, patient, bit, item->era);
 }
 
 /* An older member sends no era. Its `Holding` may say that it has caught up in the current one. */
 static bool read_item(struct core *core, node_id from, struct cursor *cursor,
-                      struct raise_era_item *ret)
+                      struct raise_fork_item *ret)
 {
-    struct cursor again = *cursor;
+    struct cursor with_fork = *cursor, with_era = *cursor;
     struct raise_item item;
+    struct raise_era_item older;
     if (!raise_item_read(cursor, &item) || item.partition >= view_partition_count(core))
         return false;
-    if (raise_era_item_read(&again, ret))
+    if (raise_fork_item_read(&with_fork, ret))
         return true;
-    *ret = (struct raise_era_item){item.partition, item.epoch, item.mute, {0, 0}};
-    if (!item.mute && holder_holds(core, from, item.partition))
+    *ret = (struct raise_fork_item){item.partition, item.epoch, item.mute, {0, 0}, false};
+    if (raise_era_item_read(&with_era, &older))
+        ret->era = older.era;
+    else if (!item.mute && holder_holds(core, from, item.partition))
         ret->era = view_era(view_of(core, item.partition));
     return true;
 }
@@ -101,7 +110,7 @@ static void answered(struct core *core, uint64_t handle, uint64_t index,
     if (answer->status == TOYSTORE_OK && raise_reply_decode(answer->result, &reply) &&
         reply.status == TOYSTORE_OK) {
         struct cursor cursor = cursor_of(reply.items.items);
-        struct raise_era_item item;
+        struct raise_fork_item item;
         uint32_t at = 0; /* both lists are in the order of partitions */
         for (uint32_t i = 0; i < reply.items.count && read_item(core, answer->from, &cursor, &item);
              i++) {
@@ -133,7 +142,7 @@ static void ask_member(struct core *core, node_id id)
         raise_item_encode(&items,
                           &(struct raise_item){.partition = patient->partition,
                                                .epoch = patient->epoch,
-                                               .mute = patient->plan.kind == RECOVERY_FORKED});
+                                               .mute = recovery_merges(patient->plan.kind)});
         count++;
     }
     if (count != 0) {
@@ -168,11 +177,17 @@ static void note_own(struct core *core)
 {
     struct recover *recover = core->move->recover;
     struct view_epoch *epochs = base_alloc((recover->count + 1) * sizeof *epochs);
+    struct batch batch = {.need = BATCH_ESSENTIAL};
     size_t count = 0;
-    for (uint32_t i = 0; i < recover->count; i++)
-        if (recover->patients[i].plan.kind != RECOVERY_WAITS)
-            epochs[count++] =
-                (struct view_epoch){recover->patients[i].partition, recover->patients[i].epoch};
+    for (uint32_t i = 0; i < recover->count; i++) {
+        const struct patient *patient = &recover->patients[i];
+        if (patient->plan.kind != RECOVERY_WAITS)
+            epochs[count++] = (struct view_epoch){patient->partition, patient->epoch};
+        if (recovery_merges(patient->plan.kind))
+            move_fork_join(core, patient->partition, patient->epoch, &batch);
+    }
+    if (batch.count > 0) /* the fsync of the epochs covers it */
+        disk_commit(core, &batch, false, (struct resume){0});
     recover->open++;
     view_raise_many(core, epochs, count, resume_to(own_noted, 0, 0));
     free(epochs);
@@ -194,16 +209,44 @@ static void ask_all(struct core *core)
 
 /* ---- judging ---- */
 
+/* The absent replica may have the only sound copy of an fsynced record that is corrupt here. */
+static bool has_corrupt_record(const struct core *core, uint32_t partition)
+{
+    MAP_EACH(entry, &core->move->damaged)
+    {
+        if (view_partition_of(core, map_key(entry)) == partition)
+            return true;
+    }
+    return false;
+}
+
+static void plan_with_consent(struct core *core, struct patient *patient)
+{
+    struct recovery_answers answers = patient->answers;
+    answers.gives_up_unsynced = true;
+    struct recovery_plan plan = recovery_plan(&patient->electorate, &answers);
+    patient->needs_consent =
+        plan.kind == RECOVERY_JOINT && !has_corrupt_record(core, patient->partition);
+    if (patient->needs_consent && core->move->gives_up_unsynced)
+        patient->plan = plan;
+}
+
 static void judge(struct core *core, struct patient *patient)
 {
     uint32_t *target = &core->move->targets[patient->partition];
     uint32_t own = view_of(core, patient->partition).epoch;
     uint32_t highest = (uint32_t)max_u64(own, patient->highest);
     patient->plan = recovery_plan(&patient->electorate, &patient->answers);
+    if (patient->plan.kind == RECOVERY_WAITS)
+        plan_with_consent(core, patient);
     if (patient->plan.kind == RECOVERY_FROM_ONE) /* its catch-up has fenced what was forgotten */
         patient->epoch = highest;
     if (patient->plan.kind == RECOVERY_FROM_ONE || patient->plan.kind == RECOVERY_WAITS)
         return;
+    /* The merge that it has joined has a new epoch already. Another would interrupt it. */
+    uint32_t joined = view_partition(core, patient->partition)->fork.epoch;
+    if (joined != FORK_UNJOINED)
+        *target = (uint32_t)max_u64(*target, joined);
     /* One more than anybody has noted, the first time; later, whatever others raised meanwhile is
      * above what was forgotten, too. */
     *target = *target == 0 ? highest + 1 : (uint32_t)max_u64(*target, highest);
@@ -219,12 +262,22 @@ static void note_wait(const struct patient *patient, struct recovery_wait *wait)
     if (patient->plan.kind != RECOVERY_WAITS || absent == 0)
         return;
     wait->partitions++;
+    wait->resumable += patient->needs_consent;
+    if ((absent & ~answers->culprit) != 0)
+        absent &= ~answers->culprit;
     wait->absent = patient->electorate.members[__builtin_ctz(absent)];
-    wait->set_back = wait->set_back || (answers->set_back & answers->self) != 0;
+    if ((answers->set_back & answers->self) != 0)
+        wait->cause = WAITS_SET_BACK;
+    else if (answers->forked != 0 && wait->cause == WAITS_CRASHED)
+        wait->cause = WAITS_FORKED;
 }
 
 node_id move_describe_recovery_wait(const struct core *core, char *text, size_t size)
 {
+    static const char *const causes[] = {
+        [WAITS_CRASHED] = "has lost recent writes in a crash or to corruption",
+        [WAITS_FORKED] = "must merge the writes of a node that was set back",
+        [WAITS_SET_BACK] = "was set back to an older state of its data directory"};
     const struct recovery_wait *wait = &core->move->recovery_wait;
     const struct member *member = members_find(core, wait->absent);
     char id[17];
@@ -235,11 +288,43 @@ node_id move_describe_recovery_wait(const struct core *core, char *text, size_t 
     snprintf(text, size,
              "%s %s, and cannot recover %u partition%s while %s is down, which may have the only "
              "copy of some writes",
-             quote_name(core->self.name),
-             wait->set_back ? "was set back to an older state of its data directory"
-                            : "has lost recent writes in a crash or to corruption",
-             wait->partitions, wait->partitions == 1 ? "" : "s", quote_name(name));
+             quote_name(core->self.name), causes[wait->cause], wait->partitions,
+             wait->partitions == 1 ? "" : "s", quote_name(name));
     return wait->absent;
+}
+
+bool move_can_resume(const struct core *core)
+{
+    return core->move->recovery_wait.resumable > 0;
+}
+
+bool move_resume(struct core *core, char *reason, size_t reason_size)
+{
+    struct move *move = core->move;
+    move->gives_up_unsynced = move->gives_up_unsynced || move_can_resume(core);
+    if (move->gives_up_unsynced)
+        core_log(core, LOG_WARNING,
+                 "resuming without the nodes that are down, as requested; writes that were not "
+                 "fsynced may be lost");
+    else if (move->recovery_wait.partitions > 0)
+        snprintf(reason, reason_size,
+                 "%s cannot resume, because a node that is down may have the only copy of fsynced "
+                 "writes; see toystore status",
+                 quote_name(core->self.name));
+    else
+        snprintf(reason, reason_size,
+                 "%s waits for no other node; toystore status shows the command for one that does",
+                 quote_name(core->self.name));
+    return move->gives_up_unsynced;
+}
+
+/* An older member merges by ballots, and may do so first. */
+static enum hold_risk risk_of(const struct core *core, const struct patient *patient)
+{
+    if (patient->plan.kind == RECOVERY_FORKED ||
+        (patient->plan.kind == RECOVERY_MERGE && !protocol_allows(core, PROTOCOL_MERGES)))
+        return RISK_SYNCED;
+    return patient->needs_consent ? RISK_UNSYNCED : RISK_USUAL;
 }
 
 static struct approval approval_of(struct core *core, const struct patient *patient)
@@ -247,6 +332,7 @@ static struct approval approval_of(struct core *core, const struct patient *pati
     static const enum hold_mode modes[] = {[RECOVERY_FROM_QUORUM] = HOLD_RECOVER,
                                            [RECOVERY_FROM_ONE] = HOLD_FOLLOW,
                                            [RECOVERY_JOINT] = HOLD_SALVAGE,
+                                           [RECOVERY_MERGE] = HOLD_FORKED,
                                            [RECOVERY_FORKED] = HOLD_FORKED};
     struct view view = view_of(core, patient->partition);
     struct era reached = view_era(view), own = view_partition(core, patient->partition)->held;
@@ -254,8 +340,13 @@ static struct approval approval_of(struct core *core, const struct patient *pati
      * layout. An ordinary catch-up does the rest. */
     if (patient->plan.kind == RECOVERY_FROM_ONE)
         reached = own.layout == view.newest ? patient->ahead_era : own;
-    return (struct approval){view, modes[patient->plan.kind], patient->plan.sources,
-                             patient->plan.met, reached};
+    return (struct approval){.view = view,
+                             .mode = modes[patient->plan.kind],
+                             .sources = patient->plan.sources,
+                             .met = patient->plan.met,
+                             .reached = reached,
+                             .current = patient->plan.sources & ~patient->answers.set_back,
+                             .risk = risk_of(core, patient)};
 }
 
 static void round_end(struct core *core)
@@ -315,14 +406,16 @@ static bool is_patient(struct core *core, uint32_t partition)
 static void patient_init(struct core *core, struct patient *patient, uint32_t partition)
 {
     struct electorate *electorate = &patient->electorate;
+    const struct partition *own = view_partition(core, partition);
     patient->partition = partition;
     patient->view = view_of(core, partition);
     view_electorate(core, partition, 0, 0, electorate);
     for (unsigned i = 0; i < electorate->member_count; i++) {
         patient->answers.self |= (uint32_t)(electorate->members[i] == core->id) << i;
         patient->answers.gone |= (uint32_t)gone_is(core, electorate->members[i]) << i;
+        patient->answers.culprit |= (uint32_t)(electorate->members[i] == own->fork.node) << i;
     }
-    note_recovering(patient, patient->answers.self, view_partition(core, partition)->voted);
+    note_recovering(patient, patient->answers.self, own->voted, own->fork.epoch != 0);
 }
 
 void move_recover(struct core *core)
@@ -332,8 +425,13 @@ void move_recover(struct core *core)
     if (move->recover || core->now_us < move->recover_at_us || !core->config.storing)
         return;
     uint32_t patients = 0;
-    for (uint32_t i = 0; i < count; i++)
+    bool recovers = false;
+    for (uint32_t i = 0; i < count; i++) {
         patients += is_patient(core, i);
+        recovers = recovers || view_mute(core, i);
+    }
+    if (!recovers)
+        move->gives_up_unsynced = move->is_merging = false;
     if (patients == 0) {
         move->recovery_wait = (struct recovery_wait){0};
         return;

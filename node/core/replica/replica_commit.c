@@ -3,6 +3,7 @@
  * commit is asked for, as scans do that come after it: a newer era or a leadership that is noted
  * while an accept is on its way to the disk must see it, since its acknowledgement still counts.
  * What the disk then refuses is taken out again. */
+#include "core/members/forks.h"
 #include "core/replica/retained_priv.h"
 #include "core/replica/tree.h"
 #include "core/replica/unsettled.h"
@@ -10,6 +11,7 @@
 #include "core/view/view.h"
 #include "rules/admin_list.h"
 #include "rules/annex.h"
+#include "rules/fork.h"
 #include "rules/loss_list.h"
 #include "rules/key.h"
 #include "rules/listing.h"
@@ -221,9 +223,22 @@ static void collect_whole(struct core *core, struct replica_op *op)
     collect_token(op);
 }
 
+/* Should this node turn out to have been set back, a new version may exist in its history alone. */
+static void note_user_write(struct core *core, const struct replica_op *op)
+{
+    const struct record *record = &op->work.record;
+    bool is_new = record->has_register && !op_id_equal(&record->reg.version.op, &op->version_before);
+    if (op->depth == REPLICA_DECODED && (is_new || record->sloppy_count > 0) &&
+        !fork_is_bookkeeping(op->work.key) &&
+        !view_mute(core, view_partition_of(core, op->work.key)))
+        forks_on_write(core, is_new ? record->reg.version.time_us : UINT64_MAX);
+}
+
 void replica_collect(struct core *core, struct replica_op *op)
 {
     struct replica_work *work = &op->work;
+    if (work->write)
+        note_user_write(core, op);
     if (work->write)
         retire_with_record(&work->batch, work->key, &work->record);
     if (work->write || work->drop)

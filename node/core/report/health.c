@@ -303,11 +303,17 @@ static void find_waiting_recovery(const struct core *core, const struct health_s
     if (absent == 0)
         return;
     const struct member *member = members_find(core, absent);
-    health_emit(sink, HEALTH_recovery_waits, &core->self,
-                "%s" REMEDY "start %s, or if it will never return, run: toystore --node %s "
-                "remove %s --force --accept-loss",
-                problem, member != NULL ? quote_name(member->name) : id_word(absent),
-                health_address_word(&core->self.rpc), id_word(absent));
+    const char *name = member != NULL ? quote_name(member->name) : id_word(absent);
+    if (move_can_resume(core))
+        health_emit(sink, HEALTH_recovery_waits, &core->self,
+                    "%s" REMEDY "start %s, or to go on without it at the risk of writes that were "
+                    "not fsynced, run: toystore --node %s resume",
+                    problem, name, health_address_word(&core->self.rpc));
+    else
+        health_emit(sink, HEALTH_recovery_waits, &core->self,
+                    "%s" REMEDY "start %s, or if it will never return, run: toystore --node %s "
+                    "remove %s --force --accept-loss",
+                    problem, name, health_address_word(&core->self.rpc), id_word(absent));
 }
 
 void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)

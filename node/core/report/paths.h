@@ -4,7 +4,7 @@
 
 #include "core/report/report.h"
 
-enum paths_user { PATHS_OF_CORRUPT, PATHS_OF_LOST, PATHS_OF_GAPS, PATHS_USERS };
+enum paths_user { PATHS_OF_CORRUPT, PATHS_OF_LOST, PATHS_OF_GAPS, PATHS_OF_DISPLACED, PATHS_USERS };
 
 struct paths *paths_new(void);
 void paths_free(struct paths *paths);

@@ -1,5 +1,6 @@
 /* rpc_hello: both sides of the first words on a connection: which protocol, which cluster, who.
  * Nodes of different clusters never talk, whatever addresses they were given. */
+#include "core/members/forks.h"
 #include "core/members/identity.h"
 #include "core/members/members.h"
 #include "core/members/progress.h"
@@ -25,9 +26,9 @@ static bool same_cluster(const struct core *core, struct slice theirs)
 
 struct blob *hello_params(const struct core *core, node_id callee)
 {
-    struct buf lineage = {0};
+    struct buf lineage = {0}, ancestries = {0};
     core->hooks->describe_lineage(core, callee, &lineage);
-    struct blob *params = RPC_PARAMS(hello_lineage_request,
+    struct blob *params = RPC_PARAMS(hello_ancestry_request,
                                      {.version_low = core->protocol.lets_in,
                                       .version_high = core->protocol.speaks,
                                       .cluster_name = slice_str(core->config.cluster_name),
@@ -38,8 +39,10 @@ struct blob *hello_params(const struct core *core, node_id callee)
                                       .callee = callee,
                                       .remembered = progress_of(core, callee),
                                       .layout = core->self.layout_newest,
-                                      .lineage = buf_slice(&lineage)});
+                                      .lineage = buf_slice(&lineage),
+                                      .ancestries = forks_describe(core, callee, &ancestries)});
     buf_free(&lineage);
+    buf_free(&ancestries);
     return params;
 }
 
@@ -90,8 +93,17 @@ static bool admits_callee(struct core *core, const char *host, struct slice resu
 static struct node_progress confirm_progress(struct core *core, struct slice params)
 {
     struct hello_progress_request hello;
-    if (!hello_progress_request_decode(params, &hello) || hello.member == 0 ||
-        hello.callee != core->id ||
+    struct hello_ancestry_request full;
+    if (!hello_progress_request_decode(params, &hello) || hello.member == 0)
+        return (struct node_progress){0};
+    struct fork_greeting greeting = {.from = hello.node};
+    if (hello.callee == core->id)
+        greeting.remembered = hello.remembered;
+    if (hello_ancestry_request_decode(params, &full))
+        greeting.ancestries = full.ancestries;
+    forks_hear(core, &greeting);
+    forks_remember(core, &greeting);
+    if (hello.callee != core->id ||
         !progress_hear_of_self(core, hello.node, hello.remembered, hello.layout))
         return (struct node_progress){0};
     return hello.remembered;
@@ -118,8 +130,14 @@ void hello_hear_reply(struct core *core, const char *host, struct slice result)
         !same_cluster(core, reply.cluster_id) || stops_as_duplicate(core, &reply) ||
         !admits_callee(core, host, result, &reply) || reply.status == TOYSTORE_REMOVED)
         return;
+    struct fork_greeting greeting = {.from = reply.node, .remembered = reply.remembered};
+    struct hello_ancestry_reply full;
+    if (hello_ancestry_reply_decode(result, &full))
+        greeting.ancestries = full.ancestries;
+    forks_hear(core, &greeting);
     if (reply.status == TOYSTORE_OK) /* else this member's memory may be evidence of a restore */
         progress_hear(core, reply.node, reply.own, reply.confirmed);
+    forks_remember(core, &greeting);
     progress_hear_of_self(core, reply.node, reply.remembered, reply.layout);
 }
 
@@ -204,10 +222,13 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
     const struct member *caller = hello.node != core->id ? members_find(core, hello.node) : NULL;
     struct address runs_at =
         caller != NULL && caller->state == TOYSTORE_ALIVE ? caller->rpc : (struct address){0};
-    struct buf lineage = {0};
-    if (hello.member != 0 && status != TOYSTORE_MISMATCH)
+    struct buf lineage = {0}, items = {0};
+    struct wire_list ancestries = {0};
+    if (hello.member != 0 && status != TOYSTORE_MISMATCH) {
         core->hooks->describe_lineage(core, hello.node, &lineage);
-    RPC_REPLY(core, origin, hello_lineage_reply,
+        ancestries = forks_describe(core, hello.node, &items);
+    }
+    RPC_REPLY(core, origin, hello_ancestry_reply,
               {.status = (uint32_t)status,
                .message = slice_str(error),
                .version = core->protocol.agreed,
@@ -224,8 +245,10 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
                .layout = core->self.layout_newest,
                .host = slice_str(runs_at.host),
                .port = runs_at.port,
-               .lineage = buf_slice(&lineage)});
+               .lineage = buf_slice(&lineage),
+               .ancestries = ancestries});
     buf_free(&lineage);
+    buf_free(&items);
 }
 
 /* Has the cluster left this process behind, or something that it lets in? An asleep member that is

@@ -55,6 +55,10 @@ struct core_hooks {
     void (*body_wanted)(struct core *core, struct slice key);
     /* The data directory was set back: see move_set_back(). */
     void (*outdated)(struct core *core, uint32_t layout, struct resume resume);
+    /* This storage node, or another, has served from such a directory: see move_on_fork(). */
+    void (*forked)(struct core *core, node_id node);
+    /* A merge of two histories cannot keep both versions of the key: see displaced_add(). */
+    void (*displaced)(struct core *core, struct slice key);
     /* Data is about to be committed or fsynced: see progress_on_write(). */
     struct resume (*writes)(struct core *core, bool durable, struct resume resume);
     /* This node's counter of writes has advanced (core/members/progress.h). */
@@ -135,6 +139,8 @@ struct core {
     struct swim *swim;
     struct views *views;
     struct lineage *lineage;
+    struct forks *forks;
+    struct displaced *displaced;
     struct negotiation *levels;
     struct holders *holders;
     struct grants *grants;

@@ -175,6 +175,8 @@ static void restore_partition(struct core *core, struct slice name, struct slice
     read.voted = (struct era){core->views->newest, read.epoch};
     if (ok && cursor.at != cursor.end) /* only while mute, and not by an older toystore */
         ok = wire_get_ERA(&cursor, &read.voted);
+    if (ok && cursor.at != cursor.end)
+        ok = wire_get_U32(&cursor, &read.fork.epoch) && wire_get_NODE(&cursor, &read.fork.node);
     if (number >= core->views->partition_count || !ok) {
         core_log(core, LOG_ERROR, "cannot decode the state of partition %u in the data directory",
                  number);
@@ -209,6 +211,10 @@ void view_save_partition(struct core *core, uint32_t number, struct batch *batch
     wire_put_ERA(&value, partition->collected);
     if (partition->mute)
         wire_put_ERA(&value, partition->voted);
+    if (partition->mute && !slot->speaks_coming && partition->fork.epoch != 0) {
+        wire_put_U32(&value, partition->fork.epoch);
+        wire_put_NODE(&value, partition->fork.node);
+    }
     batch_put_blob(batch, TOYSTORE_META, slice_str(name), buf_take(&value));
 }
 

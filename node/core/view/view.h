@@ -6,12 +6,22 @@
 #include "core/rpc/rpc.h"
 #include "rules/electorate.h"
 
+#define FORK_UNJOINED UINT32_MAX
+
+/* A recovering replica's copy of a partition must be merged with the others' (PROTOCOL 7, "Forks").
+ * All zero: it need not. */
+struct partition_fork {
+    uint32_t epoch; /* of the first merge that this replica has joined, or FORK_UNJOINED */
+    node_id node;   /* the replica that has served after its rollback, if that is known */
+};
+
 /* What this node keeps for each partition of the newest layout, whether it owns it or not. */
 struct partition {
     uint32_t epoch;         /* noted, fsynced */
     struct ballot promised; /* for all keys of it at once; committed */
     bool mute;              /* forgot something here, until it has recovered: see view_mute */
     struct era voted;       /* while mute: the last era in which it may have voted, or ERA_UNKNOWN */
+    struct partition_fork fork; /* only while mute */
     struct era held;        /* the newest era in which it has taken it (PROTOCOL 7); fsynced */
     struct era collected;   /* tombstones of older eras were collected (PROTOCOL 8) */
     bool forgets;           /* just heard of it, with covered sloppy puts here; not written */

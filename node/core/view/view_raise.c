@@ -99,8 +99,10 @@ static void held(struct core *core, const struct core_event *event, struct resum
         struct slot *slot = &views->slots[noting.held[i].partition];
         if (era_compare(slot->now.held, noting.held[i].era) < 0)
             slot->now.held = noting.held[i].era;
-        if (slot->speaks_coming)
+        if (slot->speaks_coming) {
             slot->now.mute = slot->speaks_coming = false;
+            slot->now.fork = (struct partition_fork){0};
+        }
     }
     free(noting.held);
     if (noting.resume.fn)

@@ -9,7 +9,7 @@
 
 #include "sim/sim.h"
 
-enum { DOCUMENTS = 6 };
+enum { DOCUMENTS = 6, SIBLINGS_READ = 8 };
 
 /* A node's disks at one instant. */
 struct disk_image {
@@ -20,6 +20,7 @@ struct disk_image {
 
 struct accidents {
     uint64_t acknowledged[DOCUMENTS]; /* the version of each document */
+    uint64_t rival[DOCUMENTS];        /* one that its writer has not seen, or 0 */
     uint64_t versions;                /* that were begun, of all documents */
     struct disk_image images[NODES_MAX];
     struct sim_node *set_back; /* must be recovering when it becomes ready; or NULL */
@@ -27,7 +28,7 @@ struct accidents {
         uint64_t number;
         bool is_answered;
         enum toystore_status status;
-        uint64_t value; /* the first bytes of the result */
+        uint64_t values[SIBLINGS_READ]; /* the first bytes of each version of the result */
     } call;
 };
 
@@ -53,6 +54,9 @@ void documents_on_reply(struct sim *sim, uint64_t call, const struct toystore_re
 /* Gives every document a new version and deletes its old chunk. Fails the seed if that cannot be
  * done within a minute. */
 void documents_rewrite(struct sim *sim, bool durable);
+/* Writes some documents without knowing their acknowledged versions, which become their rivals.
+ * Each gets a new version, or is put again with the chunk that it has, as an append does. */
+void documents_diverge(struct sim *sim);
 /* Puts each record that can be read again, with the chunk that it has, as an append does. */
 void documents_touch(struct sim *sim);
 /* Begins some puts of other keys, and does not wait for them. */
@@ -63,6 +67,10 @@ void documents_check_not_outdated(struct sim *sim);
 const char *documents_unreadable(struct sim *sim, bool whole);
 /* Fails the seed unless all documents can be read within a minute, as they were acknowledged. */
 void documents_check(struct sim *sim, const char *when);
+
+/* The rule after every rollback: fails the seed unless the acknowledged version of each document
+ * and its rival can be read within a minute, as siblings if need be, or a loss is reported. */
+void documents_check_kept(struct sim *sim, const char *when);
 
 /* ---- machines.c: a set of nodes is a mask of their indexes ---- */
 

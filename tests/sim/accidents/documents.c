@@ -14,9 +14,10 @@ void documents_on_reply(struct sim *sim, uint64_t call, const struct toystore_re
         return;
     accidents->call.is_answered = true;
     accidents->call.status = result->status;
-    accidents->call.value = 0;
-    if (result->version_count > 0 && result->versions[0].value.size >= sizeof(uint64_t))
-        memcpy(&accidents->call.value, result->versions[0].value.data, sizeof(uint64_t));
+    memset(accidents->call.values, 0, sizeof accidents->call.values);
+    for (size_t i = 0; i < min_size(result->version_count, SIBLINGS_READ); i++)
+        if (result->versions[i].value.size >= sizeof(uint64_t))
+            memcpy(&accidents->call.values[i], result->versions[i].value.data, sizeof(uint64_t));
 }
 
 static struct sim_node *pick_node(struct sim *sim)
@@ -79,25 +80,31 @@ static struct toystore_request put_record(struct toystore_bytes key, const uint6
                                      .durable = durable};
 }
 
+/* Replaces the version `old`, which may be 0. */
+static void rewrite(struct sim *sim, unsigned document, uint64_t old, bool durable)
+{
+    char name[NAME_SIZE], text[PART_KEY_SIZE_MAX];
+    uint64_t version = ++sim->accidents->versions;
+    uint8_t bytes[CHUNK_SIZE] = {0};
+    memcpy(bytes, &version, sizeof version);
+    must_call(sim, (struct toystore_request){.type = TOYSTORE_STORE,
+                                             .key = chunk_key(text, version),
+                                             .value = {bytes, sizeof bytes},
+                                             .durable = durable});
+    must_call(sim, put_record(record_key(name, document), &version, durable));
+    sim->accidents->acknowledged[document] = version;
+    if (old != 0)
+        must_call(sim, (struct toystore_request){.type = TOYSTORE_STORE,
+                                                 .change = TOYSTORE_DELETE,
+                                                 .key = chunk_key(text, old)});
+}
+
 void documents_rewrite(struct sim *sim, bool durable)
 {
-    struct accidents *accidents = sim->accidents;
-    char name[NAME_SIZE], text[PART_KEY_SIZE_MAX];
     trace_say(sim, NULL, "accidents: the documents are rewritten");
     for (unsigned i = 0; i < DOCUMENTS; i++) {
-        uint64_t old = accidents->acknowledged[i], version = ++accidents->versions;
-        uint8_t bytes[CHUNK_SIZE] = {0};
-        memcpy(bytes, &version, sizeof version);
-        must_call(sim, (struct toystore_request){.type = TOYSTORE_STORE,
-                                                 .key = chunk_key(text, version),
-                                                 .value = {bytes, sizeof bytes},
-                                                 .durable = durable});
-        must_call(sim, put_record(record_key(name, i), &version, durable));
-        accidents->acknowledged[i] = version;
-        if (old != 0)
-            must_call(sim, (struct toystore_request){.type = TOYSTORE_STORE,
-                                                     .change = TOYSTORE_DELETE,
-                                                     .key = chunk_key(text, old)});
+        rewrite(sim, i, sim->accidents->acknowledged[i], durable);
+        sim->accidents->rival[i] = 0;
     }
 }
 
@@ -111,7 +118,34 @@ static uint64_t read_record(struct sim *sim, struct sim_node *node, unsigned doc
                  .type = TOYSTORE_GET, .key = record_key(name, document), .deadline_ms = 1000});
     if (status == TOYSTORE_NOT_FOUND)
         return 0;
-    return status == TOYSTORE_OK ? sim->accidents->call.value : UINT64_MAX;
+    return status == TOYSTORE_OK ? sim->accidents->call.values[0] : UINT64_MAX;
+}
+
+static bool has_chunk(struct sim *sim, uint64_t version)
+{
+    char text[PART_KEY_SIZE_MAX];
+    struct toystore_request fetch = {.type = TOYSTORE_FETCH, .key = chunk_key(text, version)};
+    return call(sim, pick_node(sim), fetch) == TOYSTORE_OK &&
+           sim->accidents->call.values[0] == version;
+}
+
+void documents_diverge(struct sim *sim)
+{
+    struct accidents *accidents = sim->accidents;
+    char name[NAME_SIZE];
+    trace_say(sim, NULL, "accidents: the documents diverge");
+    for (unsigned i = 0; i < DOCUMENTS; i++) {
+        uint64_t seen = read_record(sim, pick_node(sim), i);
+        if (seen == UINT64_MAX || accidents_chance(sim, 200))
+            continue;
+        accidents->rival[i] = seen != accidents->acknowledged[i] ? accidents->acknowledged[i] : 0;
+        if (accidents_chance(sim, 600) || !has_chunk(sim, seen)) {
+            rewrite(sim, i, seen, true);
+            continue;
+        }
+        must_call(sim, put_record(record_key(name, i), &seen, true));
+        accidents->acknowledged[i] = seen;
+    }
 }
 
 void documents_touch(struct sim *sim)
@@ -151,17 +185,53 @@ void documents_check_not_outdated(struct sim *sim)
 
 const char *documents_unreadable(struct sim *sim, bool whole)
 {
-    char text[PART_KEY_SIZE_MAX];
     for (unsigned i = 0; i < DOCUMENTS; i++) {
         uint64_t version = read_record(sim, pick_node(sim), i);
         if (version == UINT64_MAX || version == 0)
             return "the record of a document cannot be read";
-        struct toystore_request fetch = {.type = TOYSTORE_FETCH, .key = chunk_key(text, version)};
-        if (whole && (call(sim, pick_node(sim), fetch) != TOYSTORE_OK ||
-                      sim->accidents->call.value != version))
+        if (whole && !has_chunk(sim, version))
             return "the chunk of a document cannot be read";
     }
     return NULL;
+}
+
+/* Where a witness has stood in, a rollback can take a chunk's only body. A node reports that for a
+ * file, which a document is not, and so its head must do. */
+static bool has_chunk_or_lost_body(struct sim *sim, uint64_t version)
+{
+    return has_chunk(sim, version) ||
+           (sim->plan.witnesses != 0 && sim->accidents->call.status == TOYSTORE_IO);
+}
+
+static bool is_kept(struct sim *sim, unsigned document, uint64_t version)
+{
+    if (read_record(sim, pick_node(sim), document) == UINT64_MAX)
+        return false;
+    for (size_t i = 0; i < SIBLINGS_READ; i++)
+        if (sim->accidents->call.values[i] == version)
+            return has_chunk_or_lost_body(sim, version);
+    return false;
+}
+
+static const char *any_lost_silently(struct sim *sim)
+{
+    const struct accidents *accidents = sim->accidents;
+    static char text[100];
+    for (unsigned i = 0; i < 2 * DOCUMENTS && !machines_report_loss(sim); i++) {
+        uint64_t version = (i % 2 == 0 ? accidents->acknowledged : accidents->rival)[i / 2];
+        if (version == 0 || is_kept(sim, i / 2, version))
+            continue;
+        snprintf(text, sizeof text,
+                 "the fsynced version %llu of doc%u is lost, and no loss is reported",
+                 (unsigned long long)version, i / 2);
+        return text;
+    }
+    return NULL;
+}
+
+void documents_check_kept(struct sim *sim, const char *when)
+{
+    sim_wait_for(sim, any_lost_silently, 60 * SECOND, when);
 }
 
 static const char *any_unreadable(struct sim *sim)

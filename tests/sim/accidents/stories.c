@@ -111,6 +111,49 @@ static void roll_back_one(struct sim *sim)
     if (sim->plan.witnesses != 0) /* it has stood in, so the only chunks may be rolled back */
         documents_rewrite(sim, true);
     documents_check(sim, when);
+    documents_check_kept(sim, when);
+    check_no_loss(sim, when);
+}
+
+/* ---- a rollback that is noticed late ---- */
+
+static uint32_t mounts_of(const struct sim *sim)
+{
+    return ((1U << sim->node_count) - 1) & ~machines_storing(sim);
+}
+
+static enum machine_end any_end(struct sim *sim)
+{
+    return (enum machine_end)accidents_between(sim, END_STOP, END_POWER);
+}
+
+/* The members that know of the rollback are down while the node serves with those that do not. When
+ * they return, it may be down itself, or have restarted. The nodes must all be replicas. */
+static void roll_back_unnoticed(struct sim *sim)
+{
+    static const char when[] = "after a rollback that was noticed late";
+    uint32_t victim = machines_pick(sim, 1, 0), all = machines_storing(sim);
+    uint32_t ignorant = machines_pick(sim, minority(sim), victim);
+    uint32_t knowing = (all & ~victim & ~ignorant) | mounts_of(sim);
+    machines_end(sim, ignorant | victim, END_STOP);
+    disk_image_take(&sim->accidents->images[0], only_node(sim, victim));
+    machines_start(sim, victim, 0);
+    documents_rewrite(sim, true);
+    accidents_wait(sim, 8 * SECOND, 12 * SECOND);
+    machines_end(sim, knowing | victim, any_end(sim));
+    disk_image_restore(sim, &sim->accidents->images[0], only_node(sim, victim), false);
+    machines_start(sim, victim | ignorant, SECOND);
+    accidents_wait(sim, 3 * SECOND, 6 * SECOND);
+    documents_diverge(sim);
+    documents_disturb(sim);
+    if (accidents_chance(sim, 500))
+        machines_end(sim, accidents_chance(sim, 600) ? victim : ignorant, any_end(sim));
+    machines_start(sim, knowing, SECOND);
+    accidents_wait(sim, 0, accidents_chance(sim, 500) ? 20 * SECOND : SECOND);
+    if (accidents_chance(sim, 300))
+        machines_end(sim, machines_pick(sim, 1, 0), any_end(sim));
+    start_all_and_settle(sim, when);
+    documents_check_kept(sim, when);
     check_no_loss(sim, when);
 }
 
@@ -146,7 +189,7 @@ static void restore_all(struct sim *sim)
             disk_image_restore(sim, &images[i], &sim->nodes[i], false);
     }
     if (!durable || accidents_chance(sim, 600)) {
-        uint32_t mounts = ((1U << sim->node_count) - 1) & ~all; /* they would know better */
+        uint32_t mounts = mounts_of(sim); /* they would know better */
         machines_end(sim, mounts, END_KILL);
         machines_start(sim, mounts | (all & ~newer), SECOND);
         sim_wait_for(sim, machines_recovering, PATIENCE_US, when);
@@ -160,6 +203,8 @@ static void restore_all(struct sim *sim)
     const char *unreadable = documents_unreadable(sim, true);
     if (unreadable != NULL && !(may_lose && machines_report_loss(sim)))
         sim_fail(sim, "%s: %s", when, unreadable);
+    if (durable)
+        documents_check_kept(sim, when);
 }
 
 /* ---- clones ---- */
@@ -227,6 +272,7 @@ static void clone_nodes(struct sim *sim)
     accidents_wait(sim, SECOND, 3 * SECOND);
     start_all_and_settle(sim, when);
     documents_check(sim, when);
+    documents_check_kept(sim, when);
 }
 
 /* A node and its clone start at once from the same state. Neither is behind, yet only one may run.
@@ -258,7 +304,10 @@ void accidents_run(struct sim *sim)
         lose_minority(sim);
         roll_back_one(sim);
     }
-    if (sim->plan.replicas > 1 && accidents_chance(sim, 600))
+    bool all_are_replicas = __builtin_popcount(machines_storing(sim)) == (int)sim->plan.replicas;
+    if (sim->plan.replicas > 1 && all_are_replicas && accidents_chance(sim, 500))
+        roll_back_unnoticed(sim);
+    else if (sim->plan.replicas > 1 && accidents_chance(sim, 600))
         restore_all(sim);
     else if (accidents_chance(sim, 700))
         clone_nodes(sim);

@@ -1,0 +1,76 @@
+/* toystore resume: lets a node that has crashed recover without the nodes that are down, and waits
+ * until it has. The node refuses if that could lose an fsynced write (PROTOCOL 7). */
+#include "cli/cli.h"
+#include "cli/client/change_log.h"
+#include "cli/client/health.h"
+#include "cli/client/waiting.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { POLL_MS = 200 };
+
+/* Returns an exit status. */
+static int request_resume(struct cli *cli)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *message = NULL;
+    if (!remote_change(cli->remote, "resume", "", false, false, &status, &message))
+        return cli_finish_put(cli, false);
+    cli_explain(cli, status,
+                status == TOYSTORE_INVALID ? "this node runs an older release, which cannot resume"
+                                           : message);
+    free(message);
+    return cli_exit_of(status);
+}
+
+/* Returns the number of partitions that are recovering, or -1 after an error message. */
+static long long count_recovering(struct cli *cli)
+{
+    json_t *report = cli_report(cli, "status", "");
+    const json_t *count = json_object_get(report, "partitions_recovering");
+    long long recovering = json_is_integer(count) ? json_integer_value(count) : -1;
+    json_decref(report);
+    return recovering;
+}
+
+static bool waits_for_a_node(struct cli *cli)
+{
+    struct health health;
+    health_ask(cli->remote, &health);
+    bool waits = health_find(&health, "recovery_waits") != NULL;
+    health_free(&health);
+    return waits;
+}
+
+/* Returns an exit status. */
+static int await_recovery(struct cli *cli)
+{
+    struct stall stall = {0};
+    long long recovering;
+    while ((recovering = count_recovering(cli)) > 0) {
+        uint64_t stalled_ms = stall_ms(&stall, (uint64_t)recovering);
+        if (stalled_ms > WAITING_STALLED_MS ||
+            (stalled_ms > WAITING_BLOCKED_MS && waits_for_a_node(cli))) {
+            cli_say("%lld partitions have not recovered; see toystore status", recovering);
+            return EXIT_NO;
+        }
+        waiting_for("the recovery of %lld partitions", recovering);
+        waiting_sleep(POLL_MS);
+    }
+    waiting_end();
+    return recovering == 0 ? EXIT_DONE : EXIT_INDETERMINATE;
+}
+
+int run_resume(struct cli *cli)
+{
+    struct logged_change logged = change_describe(
+        "membership", "asked %s to resume without the nodes that are down", cli->node);
+    change_log_begin(cli->remote, &logged);
+    int requested = request_resume(cli);
+    int recovered = requested == EXIT_DONE ? await_recovery(cli) : requested;
+    change_log_end(cli->remote, &logged, requested); /* the log needs a quorum */
+    if (recovered == EXIT_DONE)
+        puts(cli->json ? "{\"resumed\": true}" : "The node has recovered, and serves again.");
+    return recovered;
+}

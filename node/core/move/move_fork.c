@@ -1,0 +1,134 @@
+/* move_fork: merges the two histories of a partition, after a replica has served from a data
+ * directory that was set back (PROTOCOL 7, "Forks").
+ *
+ * A replica that learns of the fork stops serving the partition before it exchanges any record. Its
+ * recovery has the other replicas stop too, and merges their copies by rules/fork.h. The others
+ * then follow the first replica that has finished. */
+#include "base/quote.h"
+#include "core/history/history.h"
+#include "core/members/forks.h"
+#include "core/members/members.h"
+#include "core/members/protocol.h"
+#include "core/move/move_hold.h"
+#include "core/replica/replica.h"
+#include "rules/fork.h"
+
+static bool is_forked(struct core *core, uint32_t partition)
+{
+    return view_partition(core, partition)->fork.epoch != 0;
+}
+
+/* One loss stands for all partitions of a merge, but a later merge needs its own. */
+static void begin_fork(struct core *core, uint32_t partition)
+{
+    if (!core->move->is_merging) {
+        core->move->has_recorded_loss = false;
+        core->move->merges++;
+    }
+    core->move->is_merging = true;
+    view_note_lost_state(core, partition, false);
+    core->move->version++;
+}
+
+static bool is_shared(const struct core *core, uint32_t partition, node_id node)
+{
+    return view_owner(core, partition, core->id) && view_owner(core, partition, node);
+}
+
+void move_on_fork(struct core *core, node_id node)
+{
+    const struct member *member = members_find(core, node);
+    struct batch batch = {.need = BATCH_ESSENTIAL};
+    for (uint32_t i = 0; i < view_partition_count(core); i++) {
+        struct partition_fork *fork = &view_partition(core, i)->fork;
+        if (!is_shared(core, i, node))
+            continue;
+        /* With two culprits, a write may be on these alone. */
+        bool has_another = fork->node != 0 && fork->node != node;
+        *fork = (struct partition_fork){FORK_UNJOINED, has_another ? 0 : node};
+        begin_fork(core, i);
+        view_save_partition(core, i, &batch);
+    }
+    if (batch.count == 0)
+        return;
+    core_log(core, LOG_WARNING,
+             "%s has served before it learned that its data directory was set back; the replicas "
+             "now merge the writes of both histories",
+             member != NULL ? quote_name(member->name) : "a node");
+    move_recover_restart(core);
+    disk_commit(core, &batch, true, (struct resume){0});
+    history_doubt_snapshots(core); /* each history's snapshots get the other's writes */
+    move_wake(core);
+}
+
+bool move_fork_join(struct core *core, uint32_t partition, uint32_t epoch, struct batch *batch)
+{
+    struct partition *state = view_partition(core, partition);
+    bool is_new = !is_forked(core, partition);
+    if (!view_owner(core, partition, core->id) || epoch <= state->held.epoch ||
+        (!is_new && state->fork.epoch != FORK_UNJOINED))
+        return false;
+    state->fork.epoch = epoch;
+    begin_fork(core, partition);
+    view_save_partition(core, partition, batch);
+    return is_new;
+}
+
+void move_fork_on_view_changed(struct core *core)
+{
+    struct batch batch = {.need = BATCH_ESSENTIAL};
+    for (uint32_t i = 0; i < view_partition_count(core); i++) {
+        if (!is_forked(core, i) || view_owner(core, i, core->id))
+            continue;
+        move_record_forked_loss(core);
+        view_partition(core, i)->fork = (struct partition_fork){0};
+        view_save_partition(core, i, &batch);
+    }
+    if (batch.count > 0)
+        disk_commit(core, &batch, false, (struct resume){0});
+}
+
+uint64_t move_merges_ended(const struct core *core)
+{
+    return core->move->merges - core->move->is_merging;
+}
+
+/* ---- one key ---- */
+
+static void drop_register(struct replica_work *work)
+{
+    work->record.has_register = false;
+    work->record.reg = (struct reg){0};
+    work->entry.settled = false;
+    work->write = true;
+    work->drop = work->record.sloppy_count == 0;
+}
+
+bool hold_merge_fork(struct core *core, const struct hold *hold, const struct take *take,
+                     struct replica_work *work, const struct record *theirs)
+{
+    const struct partition *partition = view_partition(core, hold->partition);
+    const struct fork_facts facts = {
+        .era = hold->era,
+        .collected = partition->collected,
+        .served_since_us = partition->fork.node == core->id ? forks_served_since_us(core) : 0,
+        .unstamped = protocol_allows(core, PROTOCOL_AUDITS)};
+    struct record merged;
+    if (take->theirs.size == 0 && (take->source & hold->current) != 0 &&
+        work->record.has_register && fork_is_obsolete(&facts, &work->record.reg)) {
+        drop_register(work);
+        return true;
+    }
+    enum fork_outcome outcome =
+        fork_merge(&work->arena, work->key, &facts, &work->record, theirs, &merged);
+    if (outcome == FORK_BY_BALLOT)
+        return false;
+    if (outcome == FORK_DISPLACED) /* first, so that no crash leaves the merge without its loss */
+        core->hooks->displaced(core, work->key);
+    work->record = merged;
+    work->entry.settled = false;
+    if (ballot_compare(&merged.reg.ballot, &work->entry.promised) > 0)
+        work->entry.promised = merged.reg.ballot;
+    work->write = true;
+    return true;
+}

@@ -1,0 +1,38 @@
+/* fork: merges two records of one key whose histories may have diverged (PROTOCOL 7, "Forks").
+ *
+ * A replica that was set back, and served before it knew, has forgotten its votes. Ballots then no
+ * longer say which register is newer, so the chains of puts decide, and both versions are kept if
+ * neither writer has seen the other's. */
+#ifndef TOYSTORE_RULES_FORK_H
+#define TOYSTORE_RULES_FORK_H
+
+#include "wire/record.h"
+
+struct fork_facts {
+    struct era era;       /* of the merge; every source has recorded it */
+    struct era collected; /* a chain may have forgotten the puts of earlier eras */
+    /* The earliest time of a put that this replica has accepted since it was set back; 0 if it is
+     * not known to have accepted any. */
+    uint64_t served_since_us;
+    bool unstamped; /* a new sloppy put has no stamp (PROTOCOL 12) */
+};
+
+enum fork_outcome {
+    FORK_BY_BALLOT, /* the higher ballot is right, as in any merge */
+    FORK_MERGED,    /* the result has every acknowledged version */
+    FORK_DISPLACED  /* the result lacks a version that cannot be a sibling, which is a loss */
+};
+
+/* Sets *ret unless the outcome is FORK_BY_BALLOT. It borrows from the inputs and the arena. */
+enum fork_outcome fork_merge(struct arena *arena, struct slice key, const struct fork_facts *facts,
+                             const struct record *own, const struct record *theirs,
+                             struct record *ret);
+
+/* Returns true if the register of a replica that was set back is from its old image, and from
+ * before a collection. A current replica that lacks the key has then deleted it. */
+bool fork_is_obsolete(const struct fork_facts *facts, const struct reg *own);
+
+/* Returns true for the cluster's own bookkeeping, which either history's version continues. */
+bool fork_is_bookkeeping(struct slice key);
+
+#endif
