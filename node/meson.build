@@ -277,7 +277,6 @@ core_names = [
   'core/sweep/sweep_file.c',
   'core/sweep/sweep_repair.c',
   'core/repair/body_status.c',
-  'core/repair/index_standing.c',
   'core/repair/chunk_use.c',
   'core/repair/convert.c',
   'core/repair/filler.c',
@@ -353,6 +352,7 @@ core_names = [
   'core/report/workload.c',
   'core/boot.c',
   'core/core.c',
+  'core/index_standing.c',
   ]
 core_sources = files(core_names)
 core_lib = static_library('core', core_sources, include_directories: include,

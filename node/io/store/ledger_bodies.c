@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 #include "core/members/identity.h"
-#include "core/repair/index_standing.h"
+#include "core/index_standing.h"
 #include "io/disks/bodies.h"
 #include "io/store/ledger.h"
 #include "io/store/stores.h"

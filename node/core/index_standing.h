@@ -1,7 +1,7 @@
 /* index_standing: what the other members know about the age of this node's data directory. The body
  * store needs that before it frees anything that its index does not know (PROTOCOL 8). */
-#ifndef TOYSTORE_CORE_REPAIR_INDEX_STANDING_H
-#define TOYSTORE_CORE_REPAIR_INDEX_STANDING_H
+#ifndef TOYSTORE_CORE_INDEX_STANDING_H
+#define TOYSTORE_CORE_INDEX_STANDING_H
 
 #include "core/state/body_types.h"
 

@@ -1,5 +1,5 @@
 /* index_standing: see index_standing.h. */
-#include "core/repair/index_standing.h"
+#include "core/index_standing.h"
 
 #include "core/core.h"
 #include "core/members/members.h"
