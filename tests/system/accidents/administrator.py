@@ -33,8 +33,9 @@ class RunningCommand:
 
 
 class Administrator:
-    def __init__(self, cluster: Cluster, writers: Writers, oracle: Oracle) -> None:
+    def __init__(self, cluster: Cluster, writers: Writers, oracle: Oracle, keeps_lost_files: bool) -> None:
         self.cluster, self.writers, self.oracle = cluster, writers, oracle
+        self.keeps_lost_files = keeps_lost_files  # where a remedy offers both, acknowledges rather than deletes
         self.unavailable: set[Machine] = set()  # these do not boot at present, but will return
         self.command: RunningCommand | None = None
         self.command_log = cluster.directory / "command.log"
@@ -119,7 +120,9 @@ class Administrator:
     # ---- commands ----
 
     def is_steady(self, suggestion: str) -> bool:
-        return time.monotonic() > self.suggested_since.setdefault(suggestion, time.monotonic()) + STEADY_S
+        """Waits longer before accepting a loss, so that a milder remedy comes first."""
+        since = self.suggested_since.setdefault(suggestion, time.monotonic())
+        return time.monotonic() > since + STEADY_S * (2 if "--accept-loss" in suggestion else 1)
 
     def paste(self, asked: Machine, command: list[str]) -> None:
         """Runs the command in the background, because it may wait for the remedy of another warning."""
@@ -253,6 +256,10 @@ class Administrator:
 
     def delete_lost_files(self, asked: Machine, advice: Advice) -> None:
         """There is no backup. The oracle later finds the files missing, and judges that."""
+        if self.keeps_lost_files and advice.kind == "check_findings":
+            self.postponed.add(advice.kind)
+        if self.keeps_lost_files and "acknowledge" in advice.remedy:
+            return self.acknowledge_losses(asked, advice)
         if (not self.writers.hold() or self.cluster.running != self.cluster.members or advice.kind in self.postponed
                 or any(machine.failed_drive for machine in self.cluster.members) or not self.is_steady("delete")):
             return

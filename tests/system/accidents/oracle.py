@@ -22,7 +22,7 @@ from writers import Write, Writers
 
 Loss = dict[str, Any]  # as `toystore losses --json` prints it
 Slot = tuple[str, int]  # a path and an offset
-CAUSES_WITHOUT_PATHS = ("outdated", "accepted")
+UNSYNCED_S = 30  # a node syncs chunks within this time, even if no program asks for it
 
 
 @dataclass(frozen=True)
@@ -36,7 +36,7 @@ class Promise:
 class Episode:
     """What has happened since the files were last verified."""
     struck: set[Machine] = field(default_factory=set)  # by a power cut, a rollback or a failed drive, or lost
-    has_power_cut: bool = False
+    power_cuts: list[float] = field(default_factory=list)  # their times
     has_lost_machine: bool = False
     rollback_time: float = math.inf  # of the first rollback of a data directory
     may_have_forked: bool = False  # a member was away after that rollback, which may thus have gone unnoticed
@@ -136,8 +136,10 @@ class Oracle:
         raise Failure(f"in the place of {write} are {len(found)} bytes that no write has put there: {found[:24]!r}")
 
     def is_recorded(self, write: Write) -> bool:
-        return any(loss["cause"] in CAUSES_WITHOUT_PATHS or write.path in loss["paths"]
-                   or loss["count"] > len(loss["paths"]) > 20 for loss in self.episode.losses)  # the list is cut short
+        """A report of a rollback or removal that has no path may be about any file."""
+        return any(write.path in loss["paths"]
+                   or (loss["cause"] in ("outdated", "accepted") and loss["count"] > len(loss["paths"]))
+                   for loss in self.episode.losses)
 
     def file_problems(self, survivors: list[Write]) -> Iterator[str]:
         """A file is stored as a whole, so one write that is not safe endangers all of its slots."""
@@ -159,26 +161,32 @@ class Oracle:
 
     # ---- the losses ----
 
-    def is_justified(self, loss: Loss, endangered: set[str]) -> bool:
-        episode = self.episode
+    def may_be_torn(self, write: Write) -> bool:
+        """A power cut before the end of its fsync can leave a new file with its record, but without its chunks."""
+        return bool(write.error) and any(write.start < cut < write.end + UNSYNCED_S for cut in self.episode.power_cuts)
+
+    def is_justified(self, loss: Loss, endangered: set[str], torn: set[str]) -> bool:
+        """The sets have the paths of the writes that were not safe, and of those that a power cut may have torn."""
+        episode, damaged = self.episode, endangered | torn
         is_in_doubt = bool(endangered) or len(episode.struck) > 1
         match loss["cause"]:
             case "unreadable":
-                return bool(endangered) and all(path in endangered or "/draft-" in path for path in loss["paths"])
+                return bool(damaged) and all(path in damaged or "/draft-" in path for path in loss["paths"])
             case "snapshot":
-                return bool(endangered)
+                return bool(damaged)
             case "outdated":
                 return episode.rollback_time < math.inf and (is_in_doubt or episode.may_have_forked)
             case "accepted":
                 return episode.has_lost_machine and is_in_doubt
             case "vanished":
-                return episode.has_power_cut or bool(endangered)
+                return bool(episode.power_cuts or endangered)
         return False
 
     def loss_problems(self) -> Iterator[str]:
         endangered = {write.path for write in self.promises if not self.is_safe(write, at_all_times=True)}
+        torn = {write.path for write in self.promises if self.may_be_torn(write)}
         for loss in self.episode.losses:
-            if not self.is_justified(loss, endangered):
+            if not self.is_justified(loss, endangered, torn):
                 yield f"the accidents do not justify the recorded loss {loss}"
 
     # ---- the verdict ----

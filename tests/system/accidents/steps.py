@@ -21,7 +21,7 @@ class Steps:
         self.cluster = Cluster(programs, directory)
         self.writers = Writers(self.cluster.mount_point, directory / "writes.journal", seed)
         self.oracle = Oracle(self.cluster, self.writers)
-        self.administrator = Administrator(self.cluster, self.writers, self.oracle)
+        self.administrator = Administrator(self.cluster, self.writers, self.oracle, keeps_lost_files=seed % 2 == 1)
         self.images: dict[tuple[str, str], Image] = {}  # by label and place
 
     def carry_out(self, plan: Plan) -> None:
@@ -133,7 +133,7 @@ class Steps:
         for machine in self.at(places):
             machine.cut_power(self.chance.getrandbits(32))
         self.oracle.episode.struck.update(self.at(places))
-        self.oracle.episode.has_power_cut = True
+        self.oracle.episode.power_cuts.append(time.monotonic())
         self.note_absence()
 
     # ---- drives and images ----
