@@ -14,6 +14,7 @@ disk system disk
 leaves system,leaks mount
 mirror system mirror
 release system upgrade
+restores system accidents
 keys system s3
 later system added_later
 soak soak snapshots
@@ -22,7 +23,7 @@ END
 
 run 2 'the stages are: lint plain address ' tests/run --stage nothing
 run 2 'the stages are: lint plain address ' tests/run --stage
-run 2 'the folders are: system/added_later system/containers system/disk ' tests/run system/nothing
+run 2 'the folders are: system/accidents system/added_later system/containers system/disk ' tests/run system/nothing
 run 2 'unit scenario sim fuzz docs system' tests/run nothing
 run 2 'does not go with a folder' tests/run --stage plain system/s3
 run 2 '--containers does not go with' tests/run --containers --stage plain
@@ -43,6 +44,7 @@ declare -A tests_of=(
     [system-mount]='plain/leaves'
     [system-snapshots]='plain/mirror'
     [system-release]='plain/release'
+    [system-accidents]='plain/restores'
     [system-other]='plain/keys plain/later'
 )
 mapfile -t stages < <(sed -n 's/^\([^# ]\+\) .*/\1/p' tests/stages.txt)
@@ -55,16 +57,16 @@ for stage in "${stages[@]}"; do
 done
 
 # A stage that fails does not stop the others, and repeats nothing.
-PLAN_disk=1 run 1 '16 passed, 1 failed' tests/run --all --strict
+PLAN_disk=1 run 1 '17 passed, 1 failed' tests/run --all --strict
 ran "${tests_of[*]}"
 [ "$(sed -n 's/^== stage \(.*\): tests$/\1/p' out | xargs)" = "${stages[*]}" ] || fail "--all has another order"
-[ "$(tail -n 1 out)" = '16 passed, 1 failed' ] || fail "the totals are not the last line"
+[ "$(tail -n 1 out)" = '17 passed, 1 failed' ] || fail "the totals are not the last line"
 
 # A suite selects its tests in every stage, or in the given ones.
 run 0 '3 passed, 0 failed' tests/run fuzz
 ran 'plain/decoder sanitized/decoder libfuzzer/decoder'
 run 0 '1 passed, 0 failed' tests/run --stage address fuzz
 ran 'sanitized/decoder'
-run 0 '7 passed, 0 failed' tests/run --long system
-started 'disk leaves mirror release keys later soak'
+run 0 '8 passed, 0 failed' tests/run --long system
+started 'disk leaves mirror release restores keys later soak'
 finish
