@@ -34,6 +34,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'client/loss_match.c',
   'client/loss_pending.c',
   'client/loss_record.c',
+  'client/lost_files.c',
   'client/remote.c',
   'client/results.c',
   'client/setting.c',

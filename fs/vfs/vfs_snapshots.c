@@ -5,6 +5,7 @@
 #include "fs/core/inodes/transient.h"
 #include "vfs/vfs_priv.h"
 
+#include "rules/key.h"
 #include "rules/retention.h"
 
 #include <sys/xattr.h>
@@ -12,6 +13,11 @@
 struct vfs *vfs_of(const struct vfs_node *node)
 {
     return node->vfs;
+}
+
+void vfs_entry_key(const struct vfs_node *directory, const char *name, struct buf *out)
+{
+    key_join(out, inode_prefix(vfs_inode(directory)), slice_str(name));
 }
 
 bool vfs_is_staging(const struct vfs_node *directory)

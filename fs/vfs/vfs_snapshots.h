@@ -3,10 +3,13 @@
 #ifndef TOYSTORE_FS_TRANSFER_VFS_SNAPSHOTS_H
 #define TOYSTORE_FS_TRANSFER_VFS_SNAPSHOTS_H
 
+#include "base/buf.h"
 #include "vfs/vfs.h"
 
 /* Returns the vfs that a node belongs to, for a caller that reads several snapshots. */
 struct vfs *vfs_of(const struct vfs_node *node);
+/* Appends the key that the entry `name` of a directory has in the store. */
+void vfs_entry_key(const struct vfs_node *directory, const char *name, struct buf *out);
 
 /* These use the version of the directory that was last read, by vfs_stat() or vfs_list() of it. */
 bool vfs_snapshots_are_off(const struct vfs_node *directory);

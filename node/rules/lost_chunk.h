@@ -4,5 +4,8 @@
 #define TOYSTORE_RULES_LOST_CHUNK_H
 
 #define LOST_CHUNK_MESSAGE "no node can read a chunk of this file; see toystore status"
+/* The same status, if the only node that may have a copy is down. */
+#define DOWN_CHUNK_MESSAGE                                                                         \
+    "a chunk of this file is only on a node that is down; see toystore status"
 
 #endif

@@ -158,13 +158,16 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
     struct store_io io;
     struct reply top = {0};
     struct settings settings = {0};
+    struct lost_files lost;
     struct copier copier = {.settings = &settings,
+                            .lost = &lost,
                             .io = &io,
                             .output = output,
                             .index = request->index,
                             .cli = cli,
                             .directory = request->directory,
                             .progress.verb = "written"};
+    lost_files_read(cli, &lost);
     store_io_open(&io, cli->remote);
     int status = open_top(cli, &io, request->directory, &top);
     if (status == EXIT_DONE) {
@@ -181,6 +184,8 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
         status = store_io_explain(&io, request->command);
     else if (status == EXIT_DONE)
         status = publish(&copier, request, ret_written);
+    map_free(&copier.lacking);
+    lost_files_free(&lost);
     reply_clear(&top);
     store_io_close(&io);
     return status;
@@ -237,6 +242,7 @@ struct command {
     struct index_cluster cluster;
     struct index index;
     struct index_file index_file;
+    uint64_t last_loss; /* for the next index; see struct index */
     bool is_increment, is_piped;
 };
 
@@ -260,6 +266,7 @@ static int prepare_index(void *arg, const struct tar_output *output)
     chain_link_allow(link, link->id);
     link->number++;
     link->id = 0;
+    command->index.last_loss = command->last_loss;
     return index_file_prepare(&command->index_file, &command->index) ? EXIT_DONE : EXIT_NO;
 }
 
@@ -353,6 +360,8 @@ static int back_up(struct command *command, const char *directory)
     time_t began = time(NULL);
     bool written;
     int status = check_losses(command);
+    if (status == EXIT_DONE && cli->index)
+        status = loss_guard_last_acknowledged(cli, "backup", &command->last_loss);
     if (status == EXIT_DONE)
         status = backup_write(cli, &request, &written);
     if (status == EXIT_DONE && cli->index && !advance_index(command))

@@ -99,6 +99,18 @@ static void write_settings(struct bucket_export *export, const char *path, struc
     write_member(export, BUCKET_MEMBER_SETTINGS, hash64(slice_str(path)), &contents);
 }
 
+static void note_lost_version(struct copier *copier, struct slice bucket, struct slice key,
+                              const struct version_id *id, const char *why)
+{
+    char *name = NULL, text[VERSION_ID_TEXT_SIZE];
+    version_id_format(id, text);
+    if (asprintf(&name, "%.*s%s%.*s?versionId=%s", (int)bucket.size, (const char *)bucket.data,
+                 bucket.size > 0 ? "/" : "", (int)key.size, (const char *)key.data, text) < 0)
+        abort();
+    copy_note_lost(copier, name, why);
+    free(name);
+}
+
 /* Lists the versions that still have an old stamp as removed, except in the buckets `spared`. */
 static void write_removed(struct bucket_export *export, const struct map *spared)
 {
@@ -118,6 +130,12 @@ static void write_removed(struct bucket_export *export, const struct map *spared
         listed = bucket;
         if (id_text == NULL || !version_id_parse(id_text + 2, &id))
             continue;
+        if (export->may_be_lost) {
+            note_lost_version(export->copier, bucket,
+                              slice_of(key + 2, (size_t)(id_text - key - 2)), &id,
+                              "is missing and may be lost, so it is not recorded as deleted");
+            continue;
+        }
         if (list.size == 0)
             pack_bytes(&list, bucket);
         pack_bytes(&list, slice_of(key + 2, (size_t)(id_text - key - 2)));
@@ -245,6 +263,36 @@ static void write_data(struct exporter *exporter, const char *key, uint64_t numb
                             : strerror(-error));
 }
 
+/* Returns true if the version cannot be read because of an acknowledged loss. */
+static bool is_lost(struct exporter *exporter, const char *key, const struct saved_version *version)
+{
+    struct bucket *bucket = &exporter->bucket;
+    const struct lost_files *lost = exporter->copier->lost;
+    if (lost_files_are_none(lost) || version->version.is_marker)
+        return false;
+    if (version->data == SAVED_UNREADABLE)
+        return lost_files_have_all(lost);
+    if (bucket_open_version(bucket, key, version) < 0)
+        return bucket_call_found_loss(bucket) && lost_files_have_all(lost);
+    bool lacks_data = lost_files_have_data(lost, bucket->io, bucket->call.file);
+    if (*remote_error(bucket->io->remote) == '\0')
+        vfs_close(bucket->call.file);
+    return lacks_data;
+}
+
+/* Unless the chain has the data, the stamp says that it lacks it, in case a restored disk brings it
+ * back. */
+static void leave_out(struct exporter *exporter, struct saved_key *saved, size_t at,
+                      struct stamp old)
+{
+    const char *path = exporter->bucket.path;
+    const struct version_id *id = &saved->versions[at].version.id;
+    saved->versions[at].data = SAVED_UNREADABLE;
+    old.mode = S_IFREG;
+    renew_stamp(exporter->export, stamp_name(path, saved->key, id), old);
+    note_lost_version(exporter->copier, slice_str(path), slice_str(saved->key), id, NULL);
+}
+
 /* Decides where the data of each version is, and returns true if the key must be written. */
 static bool plan_key(struct exporter *exporter, struct saved_key *saved, bool has_file)
 {
@@ -256,7 +304,11 @@ static bool plan_key(struct exporter *exporter, struct saved_key *saved, bool ha
             renew_stamp(exporter->export,
                         stamp_name(exporter->bucket.path, saved->key, &version->version.id), stamp);
         has_changed |= !stamp_equal(&old, &stamp);
-        if (version->data == SAVED_UNREADABLE)
+        bool is_at_hand =
+            version->data != SAVED_UNREADABLE && ((i == 0 && has_file) || old.inode == stamp.inode);
+        if (!is_at_hand && is_lost(exporter, saved->key, version))
+            leave_out(exporter, saved, i, old);
+        else if (version->data == SAVED_UNREADABLE)
             fail(exporter, saved->key, &version->version.id,
                  "its data is lost; see toystore check");
         else if (i == 0 && has_file)

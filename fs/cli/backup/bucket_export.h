@@ -16,6 +16,7 @@ struct bucket_export {
     struct index copied;        /* the files of buckets that this archive has */
     uint64_t lists;             /* of removed versions, so far */
     uint64_t members;           /* so far, without those of data */
+    bool may_be_lost; /* the versions that are missing now; they are not listed as removed */
 };
 
 /* Takes the stamps of buckets out of the index. */

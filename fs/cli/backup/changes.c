@@ -54,7 +54,8 @@ void changes_select_deleted(struct scan *scan, struct index *index, enum changes
         bool exists = strlen(closest->path) == known->key_size;
         if (exists && (known->key_size == 0 || stamp_same_kind(known->value, &closest->stamp)))
             continue;
-        if (scope == CHANGES_IN_THE_WAY && !exists && closest->directory)
+        bool may_stay = scope == CHANGES_IN_THE_WAY || ((struct stamp *)known->value)->is_kept;
+        if (closest->mark == SCAN_LOST || (may_stay && !exists && closest->directory))
             continue;
         map_put(&deleted, map_key(known), known);
         closest->mark = SCAN_CHANGED;
@@ -79,7 +80,8 @@ void changes_mark(struct scan *scan, const struct index *index)
     struct map changed_files = {0};
     for (size_t i = 0; i < scan->count; i++) {
         struct scan_entry *entry = &scan->entries[i];
-        if (entry->mark == SCAN_VANISHED || !differs(scan, entry, index_get(index, entry->path)))
+        if (entry->mark == SCAN_VANISHED || entry->mark == SCAN_LOST ||
+            !differs(scan, entry, index_get(index, entry->path)))
             continue;
         entry->mark = SCAN_CHANGED;
         if (entry->directory == NULL && index->stamps.count > 0)
@@ -112,7 +114,8 @@ void changes_select_renamed(const struct scan *scan, struct index *index, struct
     struct map occupied = {0}; /* directories in which a path stays */
     for (size_t i = missing.count; i-- > 0;) {
         struct slice path = slice_str(sorted[i]);
-        if (map_get(&present, inode_key(index_get(index, sorted[i]))) && !map_get(&occupied, path))
+        const struct stamp *stamp = index_get(index, sorted[i]);
+        if (map_get(&present, inode_key(stamp)) && !stamp->is_kept && !map_get(&occupied, path))
             continue;
         map_put(&occupied, path_parent(sorted[i]), sorted[i]);
         map_remove(&missing, path);

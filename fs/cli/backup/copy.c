@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 enum { READ_SIZE = 1 << 20, ATTEMPTS_MAX = 3, PREFETCH = 32 };
+enum { ERROR_LOST = -ENOTRECOVERABLE }; /* a chunk is, and that is acknowledged */
 
 /* The file that the hard links in this pass refer to. */
 struct first_link {
@@ -31,6 +32,7 @@ struct pass {
     struct reply prefetched[PREFETCH];
     size_t started, taken, next_to_start;
     struct reply call; /* the last call, which has the cause of an error */
+    bool was_open;     /* the file of the current attempt */
 };
 
 static int wait_for_call(struct pass *pass)
@@ -81,6 +83,25 @@ void copy_list(struct copier *copier, const char *name, struct buf *list)
     }
     buf_free(list);
     *list = (struct buf){0};
+}
+
+void copy_note_lost(struct copier *copier, const char *path, const char *why)
+{
+    if (map_get(&copier->lacking, slice_str(path)) != NULL)
+        return;
+    map_put(&copier->lacking, slice_str(path), copier);
+    report_path(path,
+                why != NULL ? why : "left out, because it is lost (the loss is acknowledged)");
+}
+
+void copy_lost_list(struct copier *copier)
+{
+    struct buf list = {0};
+    char **paths = paths_sorted(&copier->lacking);
+    for (char **path = paths; *path != NULL; path++)
+        buf_append(&list, *path, strlen(*path) + 1);
+    paths_free(paths);
+    copy_list(copier, BACKUP_LOST, &list);
 }
 
 /* ---- the contents of a regular file ---- */
@@ -216,9 +237,13 @@ static int copy_member(struct pass *pass, const char *path, struct vfs_node *nod
         vfs_open(vfs, self, reply_store, next_call(pass));
         if ((error = wait_for_call(pass)) == 0) {
             struct vfs_file *file = pass->call.file;
+            pass->was_open = true;
             member.attr = pass->call.attr;
             origin_record(vfs_origin(file), &member.records);
-            error = copy_contents(pass, file, &member);
+            /* First, because a pipe cannot take a partial copy back. */
+            error = lost_files_have_data(pass->copier->lost, pass->io, file)
+                        ? ERROR_LOST
+                        : copy_contents(pass, file, &member);
             if (pass->io->state != STORE_IO_DISCONNECTED)
                 vfs_close(file);
         }
@@ -279,15 +304,27 @@ static void copy_failed(struct pass *pass, const char *path, const char *why)
         report_path(path, why);
 }
 
+/* Once the file was open, its record and pages were readable. */
+static bool is_lost(struct pass *pass, const struct scan_entry *entry, int error,
+                    const struct reply *cause)
+{
+    return error == ERROR_LOST ||
+           (!pass->was_open &&
+            lost_files_have_name(pass->copier->lost, pass->io,
+                                 pass->scan->entries[entry->parent].directory->node,
+                                 scan_entry_name(entry), cause));
+}
+
 /* Copies a file that is not a directory into the archive, with up to ATTEMPTS_MAX attempts if it
  * changes meanwhile. `found` is the entry's lookup, which the caller has started. Returns true if
- * the file was copied; otherwise marks it as vanished or reports the failure. */
+ * the file was copied; otherwise marks it as vanished or lost, or reports the failure. */
 static bool copy_file(struct pass *pass, struct scan_entry *entry, struct reply *found)
 {
     struct tar_output *output = pass->copier->output;
     uint64_t start = tar_output_position(output);
     for (unsigned attempt = 1;; attempt++) {
         bool partial_copy_stays = tar_output_position(output) != start;
+        pass->was_open = false;
         int error = store_io_wait(pass->io, found);
         if (error == -ENOENT ||
             (error == 0 && (S_ISDIR(found->attr.st_mode) || S_ISSOCK(found->attr.st_mode)))) {
@@ -307,6 +344,11 @@ static bool copy_file(struct pass *pass, struct scan_entry *entry, struct reply 
         }
         if (tar_output_can_truncate(output))
             tar_output_truncate(output, start);
+        if (tar_output_position(output) == start && is_lost(pass, entry, error, cause)) {
+            entry->mark = SCAN_LOST;
+            copy_note_lost(pass->copier, entry->path, NULL);
+            return false;
+        }
         bool changed = error == -ESTALE || error == -ENOENT;
         if (!changed || attempt == ATTEMPTS_MAX || store_io_failed(pass->io)) {
             bool live = !remote_is_past(pass->io->remote);

@@ -20,14 +20,21 @@ struct copier {
     struct cli *cli; /* these two are for increment_guard.h */
     const char *directory;
     int refusal; /* its exit status; nothing is written after a refusal */
+    const struct lost_files *lost;
+    struct map lacking; /* a set: the entries of BACKUP_LOST (format.h) */
     struct progress progress;
     unsigned failures; /* entries that could not be copied; each was printed */
     uint64_t vanished; /* entries that were listed, but gone when they were to be read */
 };
 
 /* Copies the entries marked SCAN_CHANGED into the archive, and marks those that no longer exist
- * SCAN_VANISHED. Stops early if the store or the output fails. */
+ * SCAN_VANISHED, and lost ones SCAN_LOST. Stops early if the store or the output fails. */
 void copy_changed(struct copier *copier, struct scan *scan);
+/* Notes that the archive lacks `path` because of an acknowledged loss, and prints that once. `why`
+ * is NULL for a file that cannot be read. */
+void copy_note_lost(struct copier *copier, const char *path, const char *why);
+/* Writes the member BACKUP_LOST, unless it is empty. */
+void copy_lost_list(struct copier *copier);
 /* Writes the member BACKUP_NOTICE (format.h). */
 void copy_notice(struct copier *copier);
 /* Writes a list, such as one of deletions (format.h), into the archive as the member `name`, unless

@@ -183,6 +183,10 @@ void extract_member(struct extraction *extraction, struct tar_reader *reader,
         tar_reader_deletions(reader, note_deletion, extraction);
         return;
     }
+    if (member->kind == MEMBER_LOST_LIST) {
+        tar_reader_report_lost(reader, "");
+        return;
+    }
     if (member->kind == MEMBER_BUCKET) {
         bucket_restore_member(extraction->versions, reader, member);
         return;

@@ -15,6 +15,9 @@
  * Two members are regular files that hold a deletion list: NUL-terminated paths, the entries of a
  * directory before the directory.
  *
+ * BACKUP_LOST is a list of the same form. It names what the archive lacks because of an
+ * acknowledged loss, and changes nothing in a restore.
+ *
  * The members below BACKUP_BUCKETS hold the settings and versions of S3 buckets (bucket_member.h).
  * Releases before 0.3.0 would restore them as files, and report success. BACKUP_NOTICE therefore
  * comes before them. Its comment is a directory's settings that cannot be decoded, so those
@@ -28,7 +31,9 @@
 /* Only as the first member: the paths that were deleted since the previous backup. */
 #define BACKUP_GONE BACKUP_RESERVED "/gone"
 /* Anywhere: paths earlier in the archive or the chain that were renamed during this backup. */
-#define BACKUP_MOVED   BACKUP_RESERVED "/moved"
+#define BACKUP_MOVED BACKUP_RESERVED "/moved"
+/* As the last member: lost paths, and lost versions as "BUCKET/KEY?versionId=ID". */
+#define BACKUP_LOST    BACKUP_RESERVED "/lost"
 #define BACKUP_BUCKETS BACKUP_RESERVED "/buckets/"
 #define BACKUP_NOTICE  BACKUP_BUCKETS "restore-with-toystore-0.3.0-or-later"
 

@@ -8,15 +8,16 @@
 /* `now` is NULL if the path is missing. A stamp without a kind says nothing about the old entry. */
 static bool is_removed(const struct stamp *before, const struct scan_entry *now)
 {
-    if (now == NULL || before->mode == 0)
-        return now == NULL;
+    if (now == NULL || before->mode == 0 || now->mark == SCAN_LOST)
+        return now == NULL && !before->is_kept;
     return !stamp_same_kind(before, &now->stamp) ||
            (S_ISDIR(before->mode) && before->inode != 0 && before->inode != now->stamp.inode);
 }
 
 int increment_guard_check(struct cli *cli, const char *directory, const struct scan *scan,
-                          const struct index *index, bool has_buckets)
+                          const struct index *index, bool has_buckets, bool *ret_has_new_loss)
 {
+    *ret_has_new_loss = false;
     if (index->stamps.count == 0 || scan->errors > 0) /* no deletions are listed */
         return EXIT_DONE;
     struct removals removals = {.directory = directory, .has_buckets = has_buckets};
@@ -34,6 +35,9 @@ int increment_guard_check(struct cli *cli, const char *directory, const struct s
         free(path);
     }
     int status = loss_guard_check_removals(cli, "backup", &removals);
+    if (status == EXIT_DONE && !removals_are_empty(&removals))
+        status = loss_guard_check_acknowledged(cli, "backup", index->last_loss, &removals,
+                                               ret_has_new_loss);
     removals_free(&removals);
     map_free(&present);
     return status;

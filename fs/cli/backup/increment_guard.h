@@ -7,8 +7,9 @@
 
 /* Returns an exit status as loss_guard_check_removals() does. Call it before the scan of
  * `directory` changes the index, and before anything is written: a pipe cannot take a deletion list
- * back. `has_buckets`: the chain has settings or versions of S3 buckets. */
+ * back. `has_buckets`: the chain has settings or versions of S3 buckets. Sets *ret_has_new_loss if
+ * a loss that was acknowledged since the last backup may have taken some of these names. */
 int increment_guard_check(struct cli *cli, const char *directory, const struct scan *scan,
-                          const struct index *index, bool has_buckets);
+                          const struct index *index, bool has_buckets, bool *ret_has_new_loss);
 
 #endif

@@ -5,7 +5,8 @@
  *
  * Every release ignores text behind the numbers of a stamp. What an older format has no place for
  * therefore follows the stamp of the top directory: CLUSTER_TAG and the cluster's id, and with
- * MAGIC_UNCHAINED also LINK_TAG and the link. An older release drops both when it writes. */
+ * MAGIC_UNCHAINED also LINK_TAG and the link. An older release drops both when it writes. So it
+ * does LOSS_TAG there, and KEPT_TAG behind any stamp. */
 #include "cli/backup/index.h"
 
 #include "cli/backup/owned.h"
@@ -17,6 +18,8 @@
 #define MAGIC           "toystore backup index 2"
 #define CLUSTER_TAG     " cluster="
 #define LINK_TAG        " link="
+#define LOSS_TAG        " loss="
+#define KEPT_TAG        " kept"
 
 static int64_t ns_of(struct timespec time)
 {
@@ -38,7 +41,7 @@ bool stamp_equal(const struct stamp *a, const struct stamp *b)
 {
     return a->inode == b->inode && a->size == b->size && a->links == b->links &&
            a->ctime_ns == b->ctime_ns && a->mtime_ns == b->mtime_ns && a->mode == b->mode &&
-           a->content_version == b->content_version;
+           a->content_version == b->content_version && a->is_kept == b->is_kept;
 }
 
 bool stamp_same_kind(const struct stamp *before, const struct stamp *now)
@@ -83,11 +86,13 @@ void index_merge(struct index *index, const struct index *other)
         const struct stamp *theirs = map_get(&other->stamps, map_key(entry));
         if (theirs == NULL || !stamp_equal(mine, theirs))
             *mine =
-                (struct stamp){.mode = !theirs || stamp_same_kind(mine, theirs) ? mine->mode : 0};
+                (struct stamp){.mode = !theirs || stamp_same_kind(mine, theirs) ? mine->mode : 0,
+                               .is_kept = theirs != NULL && theirs->is_kept};
     }
     MAP_EACH(entry, &other->stamps)
     {
-        struct stamp unknown = {.mode = ((const struct stamp *)entry->value)->mode};
+        const struct stamp *theirs = entry->value;
+        struct stamp unknown = {.mode = theirs->mode, .is_kept = theirs->is_kept};
         if (map_get(&index->stamps, map_key(entry)) == NULL)
             map_put(&index->stamps, map_key(entry), base_copy(&unknown, sizeof unknown));
     }
@@ -112,6 +117,7 @@ static int read_field(FILE *in, struct field *field)
 static bool parse_stamp(const char *text, struct stamp *ret)
 {
     ret->content_version = 0;
+    ret->is_kept = strstr(text, KEPT_TAG) != NULL;
     return sscanf(text,
                   "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNd64 " %" SCNd64 " %" SCNo32
                   " %" SCNu32,
@@ -122,6 +128,9 @@ static bool parse_stamp(const char *text, struct stamp *ret)
 static bool parse_tags(const char *text, struct index *index)
 {
     const char *cluster = strstr(text, CLUSTER_TAG), *link = strstr(text, LINK_TAG);
+    const char *loss = strstr(text, LOSS_TAG);
+    if (loss)
+        index->last_loss = strtoull(loss + strlen(LOSS_TAG), NULL, 16);
     if (cluster) {
         cluster += strlen(CLUSTER_TAG);
         size_t size = strcspn(cluster, " ");
@@ -184,6 +193,10 @@ void index_encode(FILE *out, enum index_format format, const char *directory,
                 " %" PRIu32,
                 0, stamp->inode, stamp->size, stamp->links, stamp->ctime_ns, stamp->mtime_ns,
                 stamp->mode, stamp->content_version);
+        if (stamp->is_kept)
+            fputs(KEPT_TAG, out);
+        if (entry->key_size == 0 && index->last_loss != 0)
+            fprintf(out, LOSS_TAG "%" PRIx64, index->last_loss);
         if (entry->key_size == 0 && index->cluster[0] != '\0')
             fprintf(out, CLUSTER_TAG "%s", index->cluster);
         if (entry->key_size == 0 && !chained)

@@ -18,6 +18,7 @@ struct stamp {
     int64_t ctime_ns, mtime_ns;
     uint32_t mode;
     uint32_t content_version; /* differs after a write, even if the writer's clock stood still */
+    bool is_kept;             /* the store lacks the path, but may have lost it; see kept_paths.h */
 };
 
 enum { INDEX_CLUSTER_SIZE = 65 };
@@ -32,6 +33,7 @@ struct index {
     struct map stamps;      /* clean path -> struct stamp */
     struct chain_link next; /* of the next archive, without its id; chain 0: not chosen yet */
     char cluster[INDEX_CLUSTER_SIZE]; /* its id; "" in the index of a release before 0.3.0 */
+    uint64_t last_loss; /* the id of the last one that was acknowledged before the backup, or 0 */
 };
 
 struct stamp stamp_of(const struct stat *attr, uint32_t content_version);

@@ -25,6 +25,7 @@ backup_sources = backup_decoder_sources + backup_output_sources + files(
   'implied.c',
   'index_cluster.c',
   'index_file.c',
+  'kept_paths.c',
   'omissions.c',
   'passes.c',
   'paths.c',

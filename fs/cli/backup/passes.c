@@ -6,6 +6,7 @@
 #include "cli/backup/changes.h"
 #include "cli/backup/format.h"
 #include "cli/backup/increment_guard.h"
+#include "cli/backup/kept_paths.h"
 #include "cli/backup/omissions.h"
 
 #include "fs/core/store/fs_priv.h"
@@ -56,7 +57,7 @@ static void finish_pass(struct passes *passes, struct scan *scan)
 {
     const char *changed = NULL;
     for (size_t i = 0; i < scan->count; i++) {
-        if (scan->entries[i].mark != SCAN_UNCHANGED)
+        if (scan->entries[i].mark != SCAN_UNCHANGED && scan->entries[i].mark != SCAN_LOST)
             changed = scan->entries[i].path;
         if (scan->entries[i].mark == SCAN_VANISHED)
             note_sighting(passes, &scan->entries[i]);
@@ -78,23 +79,41 @@ static void report_omissions(const struct copier *copier, struct scan *scan)
     scan->errors += omissions_report(remote, remote_at_us(remote), scan, "");
 }
 
+/* Lists the tree. A file that an earlier pass has found lost is not tried again. */
+static void scan_pass(struct passes *passes, struct scan *scan, enum vfs_list_detail detail,
+                      bool is_first)
+{
+    struct copier *copier = passes->copier;
+    scan_tree_with_losses(scan, copier->io, passes->top, copier->lost, detail, is_first);
+    passes->scanned_ms = store_io_now_ms(copier->io);
+    for (size_t i = 0; i < scan->count && !lost_files_are_none(copier->lost); i++) {
+        struct scan_entry *entry = &scan->entries[i];
+        if (entry->mark == SCAN_LOST)
+            copy_note_lost(copier, entry->path, NULL);
+        else if (S_ISREG(entry->stamp.mode) && map_get(&copier->lacking, slice_str(entry->path)))
+            entry->mark = SCAN_LOST;
+    }
+}
+
 static void first_pass(struct passes *passes, struct index *index)
 {
     struct copier *copier = passes->copier;
     struct scan scan;
     struct buf deleted = {0};
     bool needs_attributes = index->stamps.count > 0 || progress_is_shown();
-    scan_tree(&scan, copier->io, passes->top, "",
-              needs_attributes ? VFS_LIST_BRIEF : VFS_LIST_NAMES, true);
-    passes->scanned_ms = store_io_now_ms(copier->io);
+    bool has_new_loss;
+    scan_pass(passes, &scan, needs_attributes ? VFS_LIST_BRIEF : VFS_LIST_NAMES, true);
     report_omissions(copier, &scan);
     copier->refusal = increment_guard_check(copier->cli, copier->directory, &scan, index,
-                                            passes->buckets.before.stamps.count > 0);
+                                            passes->buckets.before.stamps.count > 0, &has_new_loss);
     if (copier->refusal != EXIT_DONE) {
         copier->failures++; /* so that no version is listed as removed */
         scan_free(&scan);
         return;
     }
+    if (index->stamps.count > 0 && scan.errors == 0)
+        kept_paths_mark(copier, &scan, index, has_new_loss);
+    passes->buckets.may_be_lost = has_new_loss;
     settings_stamp(copier->settings, &scan, true);
     changes_select_deleted(&scan, index, CHANGES_MISSING, &deleted);
     changes_mark(&scan, index);
@@ -113,8 +132,7 @@ static void catch_up_pass(struct passes *passes, struct index *index)
     uint64_t since_ms = store_io_now_ms(copier->io) - passes->scanned_ms;
     if (since_ms < directory_time_lag_ms)
         store_io_sleep(copier->io, directory_time_lag_ms - (unsigned)since_ms);
-    scan_tree(&scan, copier->io, passes->top, "", VFS_LIST_NAMES, false);
-    passes->scanned_ms = store_io_now_ms(copier->io);
+    scan_pass(passes, &scan, VFS_LIST_NAMES, false);
     settings_stamp(copier->settings, &scan, false);
     changes_select_deleted(&scan, index, CHANGES_IN_THE_WAY, &deleted);
     changes_mark(&scan, index);
@@ -179,6 +197,8 @@ void passes_run(struct copier *copier, struct vfs_node *top)
     if (live)
         catch_up(&passes, index);
     bucket_export_finish(&passes.buckets, given);
+    if (can_continue(copier))
+        copy_lost_list(copier);
     progress_end(&copier->progress);
     copier->index = given;
     index_free(&empty);

@@ -388,8 +388,11 @@ static int check_chain(struct chain *chain)
         struct tar_reader *reader = tar_reader_open(chain->files[i], NULL, VERIFY_REQUIRE);
         if (reader == NULL)
             return EXIT_NO;
-        for (struct member *member; (member = tar_reader_next(reader)) != NULL;)
+        for (struct member *member; (member = tar_reader_next(reader)) != NULL;) {
+            if (member->kind == MEMBER_LOST_LIST)
+                tar_reader_report_lost(reader, "");
             member_free(member);
+        }
         intact &= !tar_reader_is_broken(reader) &&
                   chain_admits(&chain->position, tar_reader_label(reader), chain->files[i]);
         chain_advance(&chain->position, tar_reader_label(reader), chain->files[i]);

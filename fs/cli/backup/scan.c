@@ -12,6 +12,7 @@ struct walk {
     struct store_io *io;
     const char *only;
     bool report_sockets;
+    const struct lost_files *lost; /* may be NULL */
 };
 
 static void walk_failed(struct walk *walk, const char *path, const char *why)
@@ -42,6 +43,19 @@ static size_t append(struct scan *scan, char *path, size_t parent, const struct 
 
 static void walk_directory(struct walk *walk, size_t position);
 
+/* `reread` is the second attempt to read the entry, if there was one. */
+static bool is_lost(const struct walk *walk, size_t parent, const char *name,
+                    const struct vfs_identity *identity, const struct reply *reread)
+{
+    struct vfs_node *directory = walk->scan->entries[parent].directory->node;
+    if (walk->lost == NULL)
+        return false;
+    if (reread->error < 0)
+        return lost_files_have_name(walk->lost, walk->io, directory, name, reread);
+    return lost_files_list_record(walk->lost, &identity->file) &&
+           lost_files_have(walk->lost, walk->io, directory, name);
+}
+
 static void walk_entry(struct walk *walk, size_t parent, const struct vfs_entry *listed)
 {
     struct scan *scan = walk->scan;
@@ -60,7 +74,10 @@ static void walk_entry(struct walk *walk, size_t parent, const struct vfs_entry 
         node = reply.node;
         identity = error == 0 ? vfs_node_identity(node) : identity;
     }
-    if (error < 0 && error != -ENOENT) {
+    if (is_lost(walk, parent, listed->name, &identity, &reply)) {
+        size_t position = append(scan, path, parent, attr, 0, NULL);
+        scan->entries[position].mark = SCAN_LOST;
+    } else if (error < 0 && error != -ENOENT) {
         walk_failed(walk, path, reply.why);
         free(path);
     } else if (S_ISSOCK(attr->st_mode)) {
@@ -119,10 +136,10 @@ static void walk_directory(struct walk *walk, size_t position)
     } while (after != 0 && !store_io_failed(io));
 }
 
-void scan_tree(struct scan *scan, struct store_io *io, struct vfs_node *top, const char *only,
-               enum vfs_list_detail detail, bool report_sockets)
+static void walk_tree(struct walk walk, struct vfs_node *top, enum vfs_list_detail detail)
 {
-    struct walk walk = {scan, io, only, report_sockets};
+    struct scan *scan = walk.scan;
+    struct store_io *io = walk.io;
     struct reply reply = {0};
     *scan = (struct scan){.detail = detail};
     vfs_stat(top ? vfs_of(top) : io->vfs, (struct vfs_path){.at = top}, reply_store, &reply);
@@ -135,6 +152,19 @@ void scan_tree(struct scan *scan, struct store_io *io, struct vfs_node *top, con
     }
     scan->errors += scan->errors == 0 && store_io_failed(io);
     reply_clear(&reply);
+}
+
+void scan_tree(struct scan *scan, struct store_io *io, struct vfs_node *top, const char *only,
+               enum vfs_list_detail detail, bool report_sockets)
+{
+    walk_tree((struct walk){scan, io, only, report_sockets, NULL}, top, detail);
+}
+
+void scan_tree_with_losses(struct scan *scan, struct store_io *io, struct vfs_node *top,
+                           const struct lost_files *lost, enum vfs_list_detail detail,
+                           bool report_sockets)
+{
+    walk_tree((struct walk){scan, io, "", report_sockets, lost}, top, detail);
 }
 
 const char *scan_entry_name(const struct scan_entry *entry)

@@ -6,7 +6,7 @@
 #define TOYSTORE_CLI_BACKUP_SCAN_H
 
 #include "cli/backup/index.h"
-#include "cli/client/store_io.h"
+#include "cli/client/lost_files.h"
 
 struct scan_directory {
     struct vfs_node *node;
@@ -18,6 +18,7 @@ enum scan_mark {
     SCAN_UNCHANGED,
     SCAN_CHANGED,  /* to be copied */
     SCAN_VANISHED, /* listed, but gone or replaced by another kind when it was to be read */
+    SCAN_LOST,     /* unreadable because of an acknowledged loss */
 };
 
 struct scan_entry {
@@ -25,7 +26,7 @@ struct scan_entry {
     size_t parent;      /* position of the enclosing directory */
     struct stamp stamp; /* with VFS_LIST_NAMES only inode and kind, except for directories */
     enum scan_mark mark;
-    struct scan_directory *directory; /* NULL: another kind, or vanished */
+    struct scan_directory *directory; /* NULL: another kind, vanished or lost */
 };
 
 struct scan {
@@ -42,6 +43,11 @@ struct scan {
  * nodes of the scan may belong to several vfs; see vfs_of(). */
 void scan_tree(struct scan *scan, struct store_io *io, struct vfs_node *top, const char *only,
                enum vfs_list_detail detail, bool report_sockets);
+/* Like scan_tree() of the whole tree, but marks the entries of `lost` instead of failing on them.
+ */
+void scan_tree_with_losses(struct scan *scan, struct store_io *io, struct vfs_node *top,
+                           const struct lost_files *lost, enum vfs_list_detail detail,
+                           bool report_sockets);
 const char *scan_entry_name(const struct scan_entry *entry);
 void scan_free(struct scan *scan);
 

@@ -141,6 +141,8 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
             }
             if (member->kind == MEMBER_BUCKET)
                 bucket_selection_note(selection, i, reader, member);
+            else if (member->kind == MEMBER_LOST_LIST)
+                tar_reader_report_lost(reader, path);
             else
                 read_deletions(&reading, reader);
             member_free(member);

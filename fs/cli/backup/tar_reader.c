@@ -294,6 +294,8 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     if ((member->number == 0 && strcmp(name, BACKUP_GONE) == 0) ||
         (records.by_toystore && strcmp(name, BACKUP_MOVED) == 0))
         member->kind = MEMBER_DELETION_LIST;
+    if (records.by_toystore && strcmp(name, BACKUP_LOST) == 0)
+        member->kind = MEMBER_LOST_LIST;
     if (records.by_toystore && strncmp(name, BACKUP_BUCKETS, strlen(BACKUP_BUCKETS)) == 0)
         member->kind = MEMBER_BUCKET;
     add_xattrs(reader, entry, member);
@@ -491,6 +493,27 @@ void tar_reader_deletions(struct tar_reader *reader, void (*each)(void *arg, con
         at += strlen(name) + 1;
     }
     buf_free(&list);
+}
+
+struct lost_report {
+    const char *file, *only;
+};
+
+static void report_lost(void *arg, const char *path)
+{
+    const struct lost_report *lost = arg;
+    char *name = base_string(slice_str(path)), *version = strstr(name, "?versionId=");
+    if (version != NULL)
+        *version = '\0';
+    if (path_is_within(name, lost->only))
+        fprintf(stderr, "toystore: %s: lacks %s, which the store had lost\n",
+                quote_name(lost->file), quote_name(path));
+    free(name);
+}
+
+void tar_reader_report_lost(struct tar_reader *reader, const char *only)
+{
+    tar_reader_deletions(reader, report_lost, &(struct lost_report){reader->file, only});
 }
 
 void member_free(struct member *member)

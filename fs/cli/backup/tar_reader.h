@@ -12,6 +12,7 @@ enum member_kind {
     MEMBER_FILE, /* of any kind: see attr.st_mode */
     MEMBER_HARD_LINK,
     MEMBER_DELETION_LIST, /* see format.h */
+    MEMBER_LOST_LIST,     /* likewise */
     MEMBER_BUCKET         /* see bucket_member.h */
 };
 
@@ -58,6 +59,8 @@ bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct sli
 /* Reads the current member as a deletion list: calls `each` with every clean path. */
 void tar_reader_deletions(struct tar_reader *reader, void (*each)(void *arg, const char *path),
                           void *arg);
+/* Reads the current member as a list of lost files, and prints those that are within `only`. */
+void tar_reader_report_lost(struct tar_reader *reader, const char *only);
 /* Reads the remaining members, if the checksum needs them. */
 void tar_reader_verify_rest(struct tar_reader *reader);
 bool tar_reader_is_broken(const struct tar_reader *reader);

@@ -143,6 +143,38 @@ int loss_guard_check_removals(struct cli *cli, const char *copy, const struct re
     return status;
 }
 
+static int read_acknowledged(struct guard_check *check, const char *copy)
+{
+    enum toystore_status status =
+        loss_record_read_acknowledged(check->cli->remote, DEADLINE_MS, &check->losses);
+    return status == TOYSTORE_OK ? EXIT_DONE
+                                 : refuse_unchecked(copy, "cannot read the record of losses",
+                                                    toystore_status_meaning(status));
+}
+
+int loss_guard_last_acknowledged(struct cli *cli, const char *copy, uint64_t *ret_id)
+{
+    struct guard_check *check = check_begin(cli);
+    int status = read_acknowledged(check, copy);
+    *ret_id = check->losses.count > 0 ? check->losses.items[check->losses.count - 1].id : 0;
+    check_end(check);
+    return status;
+}
+
+/* If the list no longer has the loss `id`, all of its losses count. */
+int loss_guard_check_acknowledged(struct cli *cli, const char *copy, uint64_t id,
+                                  const struct removals *removals, bool *ret_may_explain)
+{
+    struct guard_check *check = check_begin(cli);
+    int status = read_acknowledged(check, copy);
+    *ret_may_explain = false;
+    for (size_t i = check->losses.count; i-- > 0 && check->losses.items[i].id != id;)
+        *ret_may_explain |= loss_may_explain(&check->losses.items[i], removals, probe_path,
+                                             &check->io, &check->path);
+    check_end(check);
+    return status;
+}
+
 enum toystore_status loss_guard_find(struct cli *cli, const struct removals *removals,
                                      unsigned long long *ret_number)
 {

@@ -77,3 +77,21 @@ enum pending_state loss_pending_ask(struct remote *remote, char ret_cause[PENDIN
     json_decref(report);
     return state;
 }
+
+bool loss_pending_is_unsettled(struct remote *remote)
+{
+    enum toystore_status fetched;
+    bool is_unsettled = false;
+    json_t *cluster = fetch_report(remote, "cluster", PATIENCE_MS_TEXT, &fetched);
+    const json_t *members = json_object_get(cluster, "members");
+    const json_t *reports = json_object_get(cluster, "reports");
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const char *text = field_text(reports, field_text(json_array_get(members, i), "id"));
+        json_t *status = json_loads(text, JSON_ALLOW_NUL, NULL);
+        is_unsettled |= field_is_true(status, "lost_files_checking") ||
+                        field_is_true(status, "lost_files_unsettled");
+        json_decref(status);
+    }
+    json_decref(cluster);
+    return is_unsettled;
+}

@@ -17,4 +17,8 @@ enum { PENDING_TEXT_SIZE = 160 };
 /* Unless the result is PENDING_NONE, `ret_cause` is a sentence that names the member. */
 enum pending_state loss_pending_ask(struct remote *remote, char ret_cause[PENDING_TEXT_SIZE]);
 
+/* Returns true if a storage node is still examining findings, or has yet to learn that their loss
+ * is acknowledged. */
+bool loss_pending_is_unsettled(struct remote *remote);
+
 #endif

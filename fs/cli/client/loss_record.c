@@ -7,10 +7,13 @@
 
 #include <stdlib.h>
 
+#define KEY_ACKNOWLEDGED ".toystore/config/losses-acknowledged"
+
 enum { TRIES_MAX = 50 };
 
 struct record_call {
     struct remote *remote;
+    const char *key;
     unsigned deadline_ms;
     struct loss_list *list;
     struct toystore_op version; /* zero: there is no record */
@@ -36,7 +39,7 @@ static void call_on_read(void *arg, const struct toystore_result *result)
 static void call_run(struct record_call *call, struct toystore_request request,
                      toystore_done_fn *done)
 {
-    request.key = slice_to_public(slice_str(KEY_LOSSES));
+    request.key = slice_to_public(slice_str(call->key));
     request.deadline_ms = call->deadline_ms;
     if (!remote_call(call->remote, &request, done, call))
         call->status = TOYSTORE_STOPPING;
@@ -59,38 +62,26 @@ static void call_write(struct record_call *call)
     struct toystore_version version = {.kind = TOYSTORE_INTERNAL,
                                        .value = slice_to_public(buf_slice(&value))};
     struct toystore_request put = put_of_version(
-        slice_str(KEY_LOSSES), &version, call->version.sequence != 0 ? &call->version : NULL);
+        slice_str(call->key), &version, call->version.sequence != 0 ? &call->version : NULL);
     put.durable = true;
     call_run(call, put, call_on_result);
     buf_free(&value);
 }
 
-enum toystore_status loss_record_read(struct remote *remote, unsigned deadline_ms,
+static enum toystore_status read_list(struct remote *remote, const char *key, unsigned deadline_ms,
                                       struct loss_list *list)
 {
-    struct record_call call = {.remote = remote, .deadline_ms = deadline_ms, .list = list};
+    struct record_call call = {
+        .remote = remote, .key = key, .deadline_ms = deadline_ms, .list = list};
     call_read(&call);
     return call.status;
 }
 
-enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t number,
-                                             struct loss_list *list)
-{
-    struct record_call call = {.remote = remote, .list = list, .status = TOYSTORE_CONFLICT};
-    for (unsigned i = 0; i < TRIES_MAX && call.status == TOYSTORE_CONFLICT && call_read(&call);
-         i++) {
-        if (number > list->last_number)
-            return TOYSTORE_NOT_FOUND;
-        if (loss_list_acknowledge(list, number) > 0)
-            call_write(&call);
-    }
-    return call.status == TOYSTORE_CONFLICT ? TOYSTORE_BUSY : call.status;
-}
-
-enum toystore_status loss_record_add(struct remote *remote, unsigned deadline_ms,
-                                     const struct loss_list *losses)
+static enum toystore_status add_to_list(struct remote *remote, const char *key,
+                                        unsigned deadline_ms, const struct loss_list *losses)
 {
     struct record_call call = {.remote = remote,
+                               .key = key,
                                .deadline_ms = deadline_ms,
                                .list = base_alloc(sizeof *call.list),
                                .status = TOYSTORE_CONFLICT};
@@ -102,6 +93,53 @@ enum toystore_status loss_record_add(struct remote *remote, unsigned deadline_ms
     loss_list_clear(call.list);
     free(call.list);
     return call.status == TOYSTORE_CONFLICT ? TOYSTORE_BUSY : call.status;
+}
+
+enum toystore_status loss_record_read(struct remote *remote, unsigned deadline_ms,
+                                      struct loss_list *list)
+{
+    return read_list(remote, KEY_LOSSES, deadline_ms, list);
+}
+
+enum toystore_status loss_record_read_acknowledged(struct remote *remote, unsigned deadline_ms,
+                                                   struct loss_list *list)
+{
+    return read_list(remote, KEY_ACKNOWLEDGED, deadline_ms, list);
+}
+
+/* Mirrors and incremental backups must find a loss in one of the two lists at any time. */
+static enum toystore_status copy_to_acknowledged(struct remote *remote, uint64_t number,
+                                                 const struct loss_list *record)
+{
+    struct loss_list *first = base_copy(record, sizeof *record); /* it borrows the paths */
+    while (first->count > 0 && first->items[first->count - 1].number > number)
+        first->count--;
+    enum toystore_status status =
+        first->count > 0 ? add_to_list(remote, KEY_ACKNOWLEDGED, 0, first) : TOYSTORE_OK;
+    free(first);
+    return status;
+}
+
+enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t number,
+                                             struct loss_list *list)
+{
+    struct record_call call = {
+        .remote = remote, .key = KEY_LOSSES, .list = list, .status = TOYSTORE_CONFLICT};
+    for (unsigned i = 0; i < TRIES_MAX && call.status == TOYSTORE_CONFLICT && call_read(&call);
+         i++) {
+        if (number > list->last_number)
+            return TOYSTORE_NOT_FOUND;
+        call.status = copy_to_acknowledged(remote, number, list);
+        if (call.status == TOYSTORE_OK && loss_list_acknowledge(list, number) > 0)
+            call_write(&call);
+    }
+    return call.status == TOYSTORE_CONFLICT ? TOYSTORE_BUSY : call.status;
+}
+
+enum toystore_status loss_record_add(struct remote *remote, unsigned deadline_ms,
+                                     const struct loss_list *losses)
+{
+    return add_to_list(remote, KEY_LOSSES, deadline_ms, losses);
 }
 
 struct delivery {

@@ -12,8 +12,11 @@
 /* Replaces *list with the record. Returns OK also if there is none. */
 enum toystore_status loss_record_read(struct remote *remote, unsigned deadline_ms,
                                       struct loss_list *list);
-/* Removes the losses up to `number`, durably, and replaces *list with those that remain. Returns
- * NOT_FOUND if no loss has had that number yet. */
+/* Like loss_record_read(), for the losses that have been acknowledged, in that order. */
+enum toystore_status loss_record_read_acknowledged(struct remote *remote, unsigned deadline_ms,
+                                                   struct loss_list *list);
+/* Moves the losses up to `number` to the acknowledged ones, durably, and replaces *list with those
+ * that remain. Returns NOT_FOUND if no loss has had that number yet. */
 enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t number,
                                              struct loss_list *list);
 /* Adds the losses of `losses` to the record, durably. */

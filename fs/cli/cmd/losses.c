@@ -3,6 +3,7 @@
 #include "cli/cli.h"
 #include "cli/client/change_log.h"
 #include "cli/client/loss_guard.h"
+#include "cli/client/loss_pending.h"
 #include "cli/client/loss_record.h"
 
 #include "base/json.h"
@@ -11,9 +12,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
-enum { CLUSTER_TEXT_SIZE = 65, DEADLINE_MS = 10000 };
+enum { CLUSTER_TEXT_SIZE = 65, DEADLINE_MS = 10000, SETTLE_POLL_MS = 200, SETTLE_POLLS_MAX = 100 };
 
 static bool parse_number(const char *text, uint64_t *ret)
 {
@@ -163,6 +165,23 @@ static int list_losses(struct cli *cli, struct loss_list *record, struct loss_li
     return record->count + undelivered->count > 0 ? EXIT_NO : EXIT_DONE;
 }
 
+/* Waits until the nodes no longer count the lost data, so that the next command sees the loss
+ * ended. A new loss ends the wait, since the nodes then wait for its acknowledgement too. */
+static void wait_for_nodes(struct remote *remote, struct loss_list *record)
+{
+    const struct timespec pause = {.tv_nsec = SETTLE_POLL_MS * 1000000L};
+    for (unsigned polls = 0; record->count == 0 && loss_pending_is_unsettled(remote); polls++) {
+        if (polls == SETTLE_POLLS_MAX) {
+            cli_say("the nodes are still going through the lost data; toystore status may warn of "
+                    "it until they are done");
+            return;
+        }
+        nanosleep(&pause, NULL);
+        if (loss_record_read(remote, DEADLINE_MS, record) != TOYSTORE_OK)
+            return;
+    }
+}
+
 static int acknowledge_losses(struct cli *cli, struct loss_list *record,
                               const struct loss_list *undelivered)
 {
@@ -180,6 +199,7 @@ static int acknowledge_losses(struct cli *cli, struct loss_list *record,
     }
     if (status != TOYSTORE_OK)
         return fail(cli, "change", status);
+    wait_for_nodes(cli->remote, record);
     if (cli->json)
         print_json(record, undelivered);
     else if (record->count > 0)

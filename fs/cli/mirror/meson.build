@@ -45,6 +45,7 @@ mirror_sources = mirror_decoder_sources + files(
   'send/send_buckets.c',
   'send/send_files.c',
   'send/send_guard.c',
+  'send/send_kept.c',
   'send/state_file.c',
   'send/top_access.c',
 )

@@ -2,6 +2,7 @@
 #include "cli/mirror/scanned_tree.h"
 
 #include "cli/mirror/cuts.h"
+#include "rules/lost_chunk.h"
 
 #include <stdlib.h>
 
@@ -77,6 +78,16 @@ int scanned_tree_try(struct scanned_tree *scanned, struct reply *reply)
     return wait_for(scanned, reply, &scanned->tree, TREE_TOP);
 }
 
+static const char *advise_on_unreadable(const struct reply *reply)
+{
+    if (reply->error == -EBUSY)
+        return "";
+    if (strstr(reply->why, DOWN_CHUNK_MESSAGE) != NULL)
+        return "; start that node, and run the mirror again";
+    return "; the mirror cannot advance until you reconnect any absent disk, restore or delete "
+           "this, or acknowledge its loss (toystore losses)";
+}
+
 void scanned_tree_wait(struct scanned_tree *scanned, struct reply *reply, const struct tree *tree,
                        uint32_t entry)
 {
@@ -92,9 +103,7 @@ void scanned_tree_wait(struct scanned_tree *scanned, struct reply *reply, const 
                  strerror(-reply->xattr_error));
     if (scanned->damage == DAMAGE_RELEASES) {
         cuts_release(scanned->run, CUT_SENDING);
-        run_stop(EXIT_NO, path, "%s%s", reply->why,
-                 error == -EBUSY ? ""
-                                 : "; the mirror cannot advance until you restore or delete this");
+        run_stop(EXIT_NO, path, "%s%s", reply->why, advise_on_unreadable(reply));
     }
     bool full = error == -ENOSPC || error == -EDQUOT;
     run_stop(EXIT_NO, path, "%s%s", reply->why,

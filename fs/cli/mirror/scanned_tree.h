@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_CLI_MIRROR_SCANNED_TREE_H
 #define TOYSTORE_CLI_MIRROR_SCANNED_TREE_H
 
-#include "cli/client/store_io.h"
+#include "cli/client/lost_files.h"
 #include "cli/mirror/format/tree.h"
 #include "cli/mirror/overlay.h"
 #include "cli/mirror/run.h"
@@ -25,6 +25,7 @@ struct scanned_tree {
     struct tree tree; /* only the top until scanned_tree_scan() */
     /* Runs before a failed call stops the run while the cluster still answers. May be NULL. */
     void (*on_failure)(struct scanned_tree *scanned);
+    const struct lost_files *lost; /* or NULL; the scan hides these files like corrupt ones */
     struct map
         corrupt; /* a set: the paths below the top of corrupt files that the scan has hidden */
 };

@@ -58,15 +58,17 @@ static void add_unread_entry(struct scanned_tree *scanned, uint32_t directory,
     struct reply reply = {0};
     vfs_stat(scanned_tree_vfs(scanned, directory),
              scanned_tree_child(scanned, directory, listed.name), reply_store, &reply);
-    int error = scanned_tree_try(scanned, &reply);
-    if (error == 0) {
+    bool is_lost = store_io_wait(&scanned->io, &reply) < 0 && scanned->lost != NULL &&
+                   lost_files_have_name(scanned->lost, &scanned->io,
+                                        scanned->tree.entries[directory].node, listed.name, &reply);
+    if (!is_lost && scanned_tree_try(scanned, &reply) == 0) {
         listed.attr = reply.attr;
         listed.node = reply.node;
         listed.identity = vfs_node_identity(reply.node);
         add_entry(scanned, directory, &listed);
-    } else if (scanned->damage != DAMAGE_HIDES) {
+    } else if (!is_lost && scanned->damage != DAMAGE_HIDES) {
         scanned_tree_wait(scanned, &reply, &scanned->tree, add_entry(scanned, directory, &listed));
-    } else if (reply.status == TOYSTORE_IO && !S_ISDIR(listed.attr.st_mode)) {
+    } else if (is_lost || (reply.status == TOYSTORE_IO && !S_ISDIR(listed.attr.st_mode))) {
         char *parent = tree_path(&scanned->tree, directory, ""),
              *path = path_join(parent, listed.name);
         map_put(&scanned->corrupt, slice_str(path), scanned);

@@ -15,7 +15,6 @@
 #include "wire/file_names.h"
 
 #define KEY_LAST_CHECK ".toystore/config/check"
-#define KEY_CHECK_LOST ".toystore/config/check-lost"
 
 enum { CHECK_PASSES = 3, CHECK_RETRY_MS = 1000, CHECK_TRIES = 5, CHECK_TIMEOUT_MS = 10000 };
 

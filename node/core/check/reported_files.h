@@ -7,17 +7,7 @@
 #define TOYSTORE_CORE_CHECK_REPORTED_FILES_H
 
 #include "core/ask/ask.h"
-
-enum { REPORTED_ID_SIZE = 8, REPORTED_IDS_MAX = TOYSTORE_VALUE_SIZE_MAX / REPORTED_ID_SIZE };
-
-struct reported_id {
-    uint8_t bytes[REPORTED_ID_SIZE]; /* the lowest bit: it is lost in the live tree too */
-};
-
-/* `key` is that of what is lost: a record, a chunk or an extent page. */
-struct reported_id reported_id_of(struct slice key, bool is_live);
-/* Returns true if the list has the id, or for a loss in snapshots, the id of the live file. */
-bool reported_files_cover(struct slice list, struct reported_id id);
+#include "rules/reported_ids.h"
 
 /* Each calls `done` exactly once, never before it returns. */
 void reported_files_get(struct core *core, ask_done_fn *done);

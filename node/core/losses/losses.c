@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "core/ask/ask_priv.h"
+#include "core/losses/acknowledged.h"
 #include "core/members/members.h"
 #include "core/outbox/outbox.h"
 #include "core/view/view.h"
@@ -39,6 +40,8 @@ struct losses {
     uint64_t refreshed_us;
     struct timer refresh;
     struct pool reads;
+
+    struct acknowledged *acknowledged;
 };
 
 void losses_free(struct losses *losses)
@@ -47,6 +50,7 @@ void losses_free(struct losses *losses)
     loss_list_clear(&losses->sent);
     loss_list_clear(&losses->recorded);
     pool_free(&losses->reads);
+    acknowledged_free(losses->acknowledged);
     free(losses);
 }
 
@@ -58,6 +62,11 @@ const struct loss_list *losses_pending(const struct core *core)
 const struct loss_list *losses_recorded(const struct core *core)
 {
     return core->losses->recorded_serial != 0 ? &core->losses->recorded : NULL;
+}
+
+struct acknowledged *losses_acknowledged(const struct core *core)
+{
+    return core->losses->acknowledged;
 }
 
 uint64_t losses_of_mount(const struct core *core)
@@ -212,6 +221,7 @@ struct losses *losses_new(struct core *core)
 {
     struct losses *losses = base_alloc(sizeof *losses);
     pool_init(&losses->reads, sizeof(struct record_read), READS_MAX);
+    losses->acknowledged = acknowledged_new();
     outbox_init(core, &losses->outbox, &losses_kind);
     return losses;
 }

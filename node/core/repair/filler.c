@@ -8,6 +8,7 @@
  * Whatever has asked for a body, only fill_on_spare_copies() lets it make snapshots expire. */
 #include "core/repair/filler.h"
 
+#include "core/losses/acknowledged.h"
 #include "core/members/members.h"
 #include "core/repair/orphans.h"
 #include "core/repair/spare_copies.h"
@@ -37,6 +38,7 @@ struct fill {
     struct shard_set *shards;        /* NULL until the first shard arrives */
     node_id *sources;
     size_t source_count, next_source;
+    uint64_t id; /* of the body, as a lost part */
     enum { FILL_QUEUED, FILL_RUNNING } state;
     bool unanswered;     /* a node that may have the body did not say */
     bool on_absent_disk; /* a node has a shard that it cannot read now */
@@ -49,6 +51,7 @@ struct lost_keys {
     size_t count;
     struct blob **unreadable; /* see filler_unreadable_key(); NULL while there are none */
     size_t unreadable_count;
+    struct buf unreadable_ids, acknowledged_ids;
     struct blob *waiting; /* see filler_waiting_key() */
 };
 
@@ -61,14 +64,18 @@ struct filler {
     struct blob *after; /* the position in the list */
     struct timer timer;
     uint64_t began_us, not_before_us;
-    unsigned retry_ms; /* 0: the last pass left nothing that it should have filled */
-    uint64_t missing;  /* in the last report */
+    unsigned retry_ms;         /* 0: the last pass left nothing that it should have filled */
+    uint64_t missing, corrupt; /* in the last report */
+    uint32_t layout;           /* the newest one at the last report */
+    uint64_t changes;          /* see filler_status.is_outdated */
+    uint64_t pass_changes, judged_changes;          /* when this pass began, and the last one */
     enum { AGAIN_NO, AGAIN_SOON, AGAIN_NOW } again; /* was asked for during this pass */
     struct filler_status status, pass;              /* of the last pass, and of this one */
     struct lost_keys lost, pass_lost;
 };
 
 static void pump(struct core *core);
+static void wake(struct core *core);
 
 struct filler *filler_new(void)
 {
@@ -86,17 +93,44 @@ static void lost_clear(struct lost_keys *lost)
         blob_unref(&lost->unreadable[--lost->unreadable_count]);
     free(lost->unreadable);
     lost->unreadable = NULL;
+    buf_free(&lost->unreadable_ids);
+    buf_free(&lost->acknowledged_ids);
     blob_unref(&lost->waiting);
 }
 
-static void note_unreadable(struct filler *filler, struct blob *key)
+static void note_unreadable(struct filler *filler, const struct fill *fill)
 {
     struct lost_keys *lost = &filler->pass_lost;
     if (filler->state == PASS_IDLE || lost->unreadable_count == FILLER_UNREADABLE_MAX)
         return;
     if (lost->unreadable == NULL)
         lost->unreadable = base_alloc(FILLER_UNREADABLE_MAX * sizeof(struct blob *));
-    lost->unreadable[lost->unreadable_count++] = blob_ref(key);
+    lost->unreadable[lost->unreadable_count++] = blob_ref(fill->key);
+    lost_parts_append(&lost->unreadable_ids, fill->id);
+}
+
+static uint64_t id_of_body(struct slice key, struct slice head)
+{
+    struct arena arena = {0};
+    struct slice origin = chunk_decode(&arena, head)->chunk.origin;
+    uint64_t id = lost_part_id(origin.size > 0 ? origin : key);
+    arena_free(&arena);
+    return id;
+}
+
+/* Returns true if the loss of the body is acknowledged, and then counts it. Every node was asked
+ * for it before that, so a node that is down now has no copy either. */
+static bool note_if_acknowledged(struct core *core, const struct fill *fill)
+{
+    struct filler *filler = core->filler;
+    if (!acknowledged_has(core, fill->id))
+        return false;
+    if (fill->is_listed && filler->state != PASS_IDLE) {
+        filler->pass.skipped++;
+        filler->pass.acknowledged++;
+        lost_parts_append(&filler->pass_lost.acknowledged_ids, fill->id);
+    }
+    return true;
 }
 
 static void fill_clear(struct fill *fill)
@@ -189,10 +223,14 @@ static void fill_fail(struct core *core, struct fill *fill)
      * It must not hold up a decommission. */
     if (chunk.cause == UNFETCHED_NOWHERE && chunk.is_deleted && key_is_coded(blob_slice(fill->key)))
         replica_note_undecodable(core, blob_slice(fill->key));
+    if (note_if_acknowledged(core, fill)) {
+        fill_end(core, fill);
+        return;
+    }
     if (chunk.cause == UNFETCHED_NOWHERE)
-        note_unreadable(filler, fill->key);
+        note_unreadable(filler, fill);
     if (filler->state == PASS_IDLE || filler->state == PASS_EXAMINING)
-        filler_wake(core);
+        wake(core);
     else if (chunk.is_deleted && !fill->unanswered)
         filler->pass.skipped++;
     else if (!orphans_add(core, &chunk))
@@ -371,13 +409,16 @@ static void fill_on_head(struct core *core, struct replica_work *work)
     view_electorate_key(core, work->key, 0, 0, &replicas);
     core->filler->pass.unavailable += work->status != 0 || work->damaged;
     bool lacks = work->status == 0 && !work->has_body && chunk_body_size(work->entry.record) > 0;
+    if (lacks)
+        fill->id = id_of_body(work->key, work->entry.record);
     if (!lacks || electorate_index(&replicas, core->id) < 0 ||
         replica_is_undecodable(core, work->key)) {
         bool is_given_up = lacks && replica_is_undecodable(core, work->key);
         core->filler->pass.skipped += lacks && !is_given_up;
-        core->filler->pass.abandoned += is_given_up;
-        if (is_given_up)
-            note_unreadable(core->filler, fill->key);
+        if (is_given_up && !note_if_acknowledged(core, fill)) {
+            core->filler->pass.abandoned++;
+            note_unreadable(core->filler, fill);
+        }
         fill_end(core, fill);
         return;
     }
@@ -432,6 +473,7 @@ static void pass_on_timer(struct core *core, struct timer *timer)
     filler->state = PASS_FILLING;
     filler->again = AGAIN_NO;
     filler->began_us = core->now_us;
+    filler->pass_changes = filler->changes;
     filler->pass = (struct filler_status){0};
     blob_unref(&filler->after);
     pump(core);
@@ -458,6 +500,8 @@ static void pass_end(struct core *core)
     filler->status.unavailable = pass->unavailable;
     filler->status.paused = pass->paused;
     filler->status.skipped = pass->skipped;
+    filler->status.acknowledged = pass->acknowledged;
+    filler->judged_changes = filler->pass_changes;
     filler->status.unpublished = pass->unpublished;
     filler->status.abandoned = pass->abandoned;
     filler->status.no_space = pass->no_space;
@@ -475,10 +519,13 @@ static void pass_end(struct core *core)
     filler->not_before_us = failed ? core->now_us + pause_us : 0;
     if (failed)
         schedule(core, max_u64(filler->not_before_us, core->now_us + filler->retry_ms * 1000ull));
+    else if (pass->acknowledged > 0) /* a restored disk may still bring them back */
+        schedule(core, core->now_us + max_u64(RETRY_MAX_MS * 1000ull,
+                                              RETRY_PASSES * (core->now_us - filler->began_us)));
     if (filler->again == AGAIN_NOW)
         filler_retry(core);
     else if (filler->again == AGAIN_SOON)
-        filler_wake(core);
+        wake(core);
 }
 
 static void pass_on_examined(struct core *core, const struct unfetched *chunks, size_t count)
@@ -525,7 +572,7 @@ static bool can_fill(const struct core *core)
            view_partition_count(core) > 0;
 }
 
-void filler_wake(struct core *core)
+static void wake(struct core *core)
 {
     struct filler *filler = core->filler;
     if (!can_fill(core))
@@ -534,6 +581,18 @@ void filler_wake(struct core *core)
         schedule(core, max_u64(filler->not_before_us, core->now_us + GATHER_MS * 1000ull));
     else if (filler->again == AGAIN_NO)
         filler->again = AGAIN_SOON;
+}
+
+void filler_wake(struct core *core)
+{
+    core->filler->changes++;
+    wake(core);
+}
+
+void filler_on_acknowledged(struct core *core)
+{
+    core->filler->changes++;
+    filler_retry(core);
 }
 
 void filler_retry(struct core *core)
@@ -559,18 +618,27 @@ void filler_hurry(struct core *core, struct slice key)
 }
 
 /* Schedules a pass if the body store reports missing bodies. After a failed pass it does so only if
- * their number has changed; otherwise the pause before the retry holds. */
+ * something has changed; otherwise the pause before the retry holds. So it does if the loss of all
+ * of them is acknowledged. */
 void filler_on_report(struct core *core, const struct body_report *report)
 {
     struct filler *filler = core->filler;
-    if (report->missing > 0 && (report->missing != filler->missing || filler->retry_ms == 0))
-        filler_wake(core);
+    uint32_t layout = view_newest(core) != NULL ? view_newest(core)->number : 0;
+    filler->changes += report->missing > filler->missing || report->corrupt > filler->corrupt ||
+                       layout != filler->layout;
+    bool has_changed = report->missing != filler->missing ||
+                       (filler->state == PASS_IDLE && filler->changes != filler->judged_changes);
+    bool is_paused = filler->retry_ms != 0 || report->missing == filler->status.acknowledged;
+    if (report->missing > 0 && (has_changed || !is_paused))
+        wake(core);
     filler->missing = report->missing;
+    filler->corrupt = report->corrupt;
+    filler->layout = layout;
 }
 
 void filler_on_member(struct core *core, const struct member *member)
 {
-    if (member->storing && core->filler->retry_ms != 0)
+    if (member->storing && (core->filler->retry_ms != 0 || core->filler->status.acknowledged > 0))
         filler_retry(core);
     /* While this node was cut off, a witness may have confirmed the fsync of a body in its place.
      */
@@ -582,6 +650,7 @@ struct filler_status filler_status(const struct core *core)
 {
     struct filler_status status = core->filler->status;
     status.running = core->filler->state != PASS_IDLE;
+    status.is_outdated = core->filler->changes != core->filler->judged_changes;
     return status;
 }
 
@@ -605,4 +674,14 @@ size_t filler_unreadable_count(const struct core *core)
 struct slice filler_unreadable_key(const struct core *core, size_t index)
 {
     return blob_slice(core->filler->lost.unreadable[index]);
+}
+
+uint64_t filler_unreadable_id(const struct core *core, size_t index)
+{
+    return lost_parts_at(buf_slice(&core->filler->lost.unreadable_ids), index);
+}
+
+struct slice filler_acknowledged_ids(const struct core *core)
+{
+    return buf_slice(&core->filler->lost.acknowledged_ids);
 }

@@ -79,8 +79,9 @@ static void describe_partitions(struct core *core, struct buf *out)
     }
 }
 
-/* A chunk that seemed lost may be on an absent disk of the leaver, so it counts as blocked. While
- * the filler runs, the bodies that its last pass has skipped may have given way to others. A chunk
+/* A chunk that seemed lost may be on an absent disk of the leaver, so it counts as blocked until
+ * its loss is acknowledged. If the filler's last pass is outdated, the bodies that it has skipped
+ * may have given way to others. A chunk
  * that no file needs does not lower the tolerance, but a removal waits for a writer that may still
  * publish it. A node with a failing device or a stalled drain claims no complete copy, and is not
  * waited for. */
@@ -90,7 +91,7 @@ static void count_missing(const struct core *core, bool removes, struct survey_h
     struct filler_status filler = filler_status(core);
     uint64_t listed = body_status_report(core)->missing;
     uint64_t unneeded = removes ? 0 : counts.unneeded;
-    uint64_t missing = filler.running ? listed - unneeded : 0;
+    uint64_t missing = filler.is_outdated ? listed - unneeded : 0;
     uint64_t wanted = counts.missing + (removes ? min_u64(filler.unpublished, listed) : 0);
     reply->blocked = counts.blocked + counts.lost + counts.on_absent_disks;
     reply->untried =

@@ -8,6 +8,7 @@
 #include "base/arena.h"
 #include "base/hash.h"
 #include "core/ask/ask.h"
+#include "core/losses/acknowledged.h"
 #include "core/repair/body_status.h"
 #include "core/repair/filler.h"
 #include "core/replica/tree.h"
@@ -233,11 +234,26 @@ static uint64_t digest_bodies(const struct core *core)
     return digest;
 }
 
+/* Like tree_marks(), without the records whose loss is acknowledged. */
+static size_t list_marks(const struct core *core, struct hash128 ret[TOKENS_MAX])
+{
+    size_t count =
+        min_size(tree_marked_count(core), TOKENS_MAX + lost_parts_count(acknowledged_list(core)));
+    struct hash128 *marks = base_alloc((count + 1) * sizeof *marks);
+    size_t kept = 0;
+    count = tree_marks(core, marks, count);
+    for (size_t i = 0; i < count && kept < TOKENS_MAX; i++)
+        if (!acknowledged_has(core, lost_part_of_token(&marks[i])))
+            ret[kept++] = marks[i];
+    free(marks);
+    return kept;
+}
+
 static bool has_changed(const struct core *core)
 {
     const struct corrupt_files *damage = core->reports->damage;
     struct hash128 tokens[TOKENS_MAX];
-    size_t count = tree_marks(core, tokens, TOKENS_MAX);
+    size_t count = list_marks(core, tokens);
     return count != damage->count || memcmp(tokens, damage->tokens, count * sizeof *tokens) != 0 ||
            digest_bodies(core) != damage->bodies_digest;
 }
@@ -255,7 +271,7 @@ void corrupt_files_update(struct core *core)
         return;
     damage->began_us = core->now_us;
     uint64_t lost = body_status_counts(core).lost;
-    damage->count = tree_marks(core, damage->tokens, TOKENS_MAX);
+    damage->count = list_marks(core, damage->tokens);
     damage->bodies_digest = digest_bodies(core);
     damage->busy = true;
     damage->found.has_lost = lost > 0;

@@ -5,17 +5,22 @@
  * adjacent. A chunk counts only if the file or a snapshot of it uses the chunk (chunk_use.h): a
  * writer that was killed leaves chunks that nobody needs. The round ends by translating the files'
  * keys to paths. It leaves out a loss in snapshots if the cluster has reported the file before, as
- * when the administrator has deleted it since (reported_files.h). */
+ * when the administrator has deleted it since (reported_files.h).
+ *
+ * No node reports a finding whose loss is acknowledged (lost_upkeep.h). A round therefore begins
+ * only after a read of that list. */
 #include "core/report/lost_data.h"
 
 #include "base/json.h"
 #include "base/quote.h"
 #include "core/check/reported_files.h"
+#include "core/losses/acknowledged.h"
 #include "core/losses/losses.h"
 #include "core/repair/body_status.h"
 #include "core/repair/chunk_use.h"
 #include "core/repair/filler.h"
 #include "core/replica/tree.h"
+#include "core/report/lost_upkeep.h"
 #include "core/report/paths.h"
 #include "core/report/report.h"
 #include "core/view/view.h"
@@ -43,6 +48,8 @@ struct lost_data {
     uint64_t retry_us;   /* no round begins earlier */
     struct buf unshared; /* ids of reported files that the cluster's list may lack */
     size_t sharing_size; /* of those that are being added to it */
+    struct lost_upkeep upkeep;
+    bool has_unexamined; /* findings wait for a read of the acknowledged parts */
 
     /* The running round. */
     bool is_running;
@@ -92,6 +99,7 @@ void lost_data_free(struct lost_data *lost)
     map_free(&lost->unused);
     map_free(&lost->dropped);
     buf_free(&lost->unshared);
+    lost_upkeep_clear(&lost->upkeep);
     free(lost);
 }
 
@@ -99,7 +107,12 @@ void lost_data_report(const struct core *core, struct json *json)
 {
     const struct lost_data *lost = core->reports->lost;
     json_u64(json, "lost_files_found", lost->files);
-    json_bool(json, "lost_files_checking", lost->is_running || lost->dropped.count > 0);
+    json_bool(json, "lost_files_checking",
+              lost->is_running || lost->has_unexamined || lost->dropped.count > 0);
+    if (lost_upkeep_is_waiting(core, &lost->upkeep) || lost->unshared.size > 0 ||
+        (acknowledged_list(core).size > 0 && body_status_report(core)->missing > 0 &&
+         filler_status(core).is_outdated))
+        json_bool(json, "lost_files_unsettled", true);
 }
 
 /* ---- what has been reported ---- */
@@ -337,7 +350,8 @@ static bool holds_data(struct slice key)
 {
     return !key_has_prefix(key, KEY_LOCKS) && !key_has_prefix(key, KEY_DELEGATORS) &&
            !key_has_prefix(key, KEY_LAYOUTS) && !slice_equal(key, slice_str(KEY_LOSSES)) &&
-           !slice_equal(key, slice_str(KEY_ADMIN_LOG));
+           !slice_equal(key, slice_str(KEY_ADMIN_LOG)) &&
+           !slice_equal(key, slice_str(KEY_LOST_PARTS));
 }
 
 static void examine_next(struct core *core)
@@ -396,44 +410,90 @@ static void load_marks(struct core *core)
     examine_next(core);
 }
 
-/* Returns true if the finding has yet to be examined. Adds it to `current` if it was reported. */
-static bool is_new(const struct lost_data *lost, const struct hash128 *token, struct map *current)
+/* The findings that need no examination. */
+struct known_findings {
+    struct map current;                /* the subset of lost_data.reported that has not ended */
+    struct buf reported, acknowledged; /* as lost parts */
+};
+
+/* Returns true if the finding has yet to be examined, and otherwise notes it in `known`. */
+static bool is_new(const struct core *core, const struct hash128 *token, uint64_t part,
+                   struct known_findings *known)
 {
+    const struct lost_data *lost = core->reports->lost;
+    if (acknowledged_has(core, part)) {
+        lost_parts_append(&known->acknowledged, part);
+        return false;
+    }
     if (map_get(&lost->reported, id_of(token)) == NULL)
         return map_get(&lost->unused, id_of(token)) == NULL;
-    set_add(current, id_of(token));
+    set_add(&known->current, id_of(token));
+    lost_parts_append(&known->reported, part);
     return false;
 }
 
+static void upkeep_on_exchanged(struct core *core, bool has_changed)
+{
+    if (has_changed)
+        filler_on_acknowledged(core);
+    lost_data_update(core);
+}
+
+/* Returns false if the new findings must wait for the exchange that is running. */
+static bool keep_up(struct core *core, struct known_findings *known, bool is_complete)
+{
+    struct lost_data *lost = core->reports->lost;
+    const struct body_report *report = body_status_report(core);
+    lost_parts_sort(&known->reported);
+    lost_parts_sort(&known->acknowledged);
+    const struct lost_findings findings = {
+        .reported = buf_slice(&known->reported),
+        .acknowledged = buf_slice(&known->acknowledged),
+        .is_complete = is_complete && report->unverified == 0 &&
+                       (report->missing == 0 || !filler_status(core).is_outdated),
+        .has_new = lost->mark_count + lost->count > 0};
+    lost_upkeep_update(core, &lost->upkeep, &findings, upkeep_on_exchanged);
+    lost->has_unexamined = findings.has_new && acknowledged_is_busy(core);
+    return !lost->has_unexamined;
+}
+
 /* Collects the new findings. If `is_complete`, forgets those that have ended, so that a chunk which
- * has returned with its disk is reported when it is lost again. */
-static void collect(struct core *core, size_t marks, bool is_complete)
+ * has returned with its disk is reported when it is lost again. Returns false if the round cannot
+ * begin yet. */
+static bool collect(struct core *core, size_t marks, bool is_complete)
 {
     struct lost_data *lost = core->reports->lost;
     size_t bodies = filler_unreadable_count(core);
-    struct map current = {0};
+    struct known_findings known = {0};
+    struct slice acknowledged = filler_acknowledged_ids(core);
+    if (body_status_report(core)->missing > 0)
+        buf_append(&known.acknowledged, acknowledged.data, acknowledged.size);
     lost->marks = base_alloc((marks + 1) * sizeof *lost->marks);
     lost->keys = base_alloc((marks + bodies + lost->dropped.count + 1) * sizeof(struct blob *));
     marks = tree_marks(core, lost->marks, marks);
     for (size_t i = 0; i < marks; i++)
-        if (is_new(lost, &lost->marks[i], &current))
+        if (is_new(core, &lost->marks[i], lost_part_of_token(&lost->marks[i]), &known))
             lost->marks[lost->mark_count++] = lost->marks[i];
     for (size_t i = 0; i < bodies && body_status_report(core)->missing > 0; i++) {
         struct hash128 token = key_token(filler_unreadable_key(core, i));
-        if (is_new(lost, &token, &current))
+        if (is_new(core, &token, filler_unreadable_id(core, i), &known))
             lost->keys[lost->count++] = blob_copy(filler_unreadable_key(core, i));
     }
+    bool may_begin = keep_up(core, &known, is_complete);
     MAP_EACH(entry, &lost->dropped)
     {
         lost->keys[lost->count++] = blob_copy(map_key(entry));
     }
-    if (is_complete && current.count < lost->reported.count) {
+    if (is_complete && known.current.count < lost->reported.count) {
         map_free(&lost->reported);
-        lost->reported = current;
+        lost->reported = known.current;
         save_reported(core);
     } else {
-        map_free(&current);
+        map_free(&known.current);
     }
+    buf_free(&known.reported);
+    buf_free(&known.acknowledged);
+    return may_begin;
 }
 
 void lost_data_update(struct core *core)
@@ -447,15 +507,17 @@ void lost_data_update(struct core *core)
     size_t marks = layout_owner_count(view_newest(core)) == 1 ? tree_marked_count(core) : 0;
     size_t bodies = filler_unreadable_count(core);
     uint64_t missing = body_status_report(core)->missing;
-    if (marks + bodies + lost->dropped.count + lost->reported.count == 0)
-        return;
     if (core->now_us >= lost->unused_until_us) {
         set_clear(&lost->unused);
         lost->unused_until_us = core->now_us + UNUSED_TERM_MS * 1000ULL;
     }
-    collect(core, min_size(marks, MARKS_MAX), marks <= MARKS_MAX && missing <= bodies);
-    lost->is_running = true;
-    load_marks(core);
+    bool is_complete = marks <= MARKS_MAX && missing <= bodies + filler_status(core).acknowledged;
+    lost->is_running = collect(core, min_size(marks, MARKS_MAX), is_complete) &&
+                       lost->mark_count + lost->count > 0;
+    if (lost->is_running)
+        load_marks(core);
+    else
+        round_clear(lost);
 }
 
 void lost_data_add(struct core *core, struct slice key)

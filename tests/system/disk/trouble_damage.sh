@@ -36,13 +36,18 @@ repairs_none
 for name in "dir/in parts" one; do
     wait_for 20 lists_loss 1 "^    $name\$" || fail "the loss of $name is not recorded"
 done
-acknowledge_losses 1
 curl -sf $url/health | grep -q "n1 has the only copy of .*corrupt" || fail "health does not say it"
 wait_for 10 grep -q "warning: n1 has the only copy of" "$work/n1.log" || fail "the log has no warning"
 stop_node 1
 start_node 1 --http 8001
 wait_for 20 says one status || fail "after a restart nobody knows it: $(cat "$work/err")"
 repairs_none
+acknowledge_losses 1
+wait_for 20 ts 1 status || fail "the acknowledged loss does not end: $(ts 1 status 2>&1)"
+stop_node 1
+start_node 1 --http 8001
+wait_for 20 ts 1 status || fail "after a restart, status says: $(ts 1 status 2>&1)"
+ts 1 repair >/dev/null 2>&1 && fail "repair finds nothing lost"
 ts 1 losses || fail "the restart reports an acknowledged loss again"
 
 wait_for 20 rm "$work/m/dir/in parts" || fail "a damaged file cannot be removed"

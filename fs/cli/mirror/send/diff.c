@@ -20,6 +20,7 @@ struct differ {
     struct old_tree old;
     struct plan_tree new;
     struct base_tree theirs;
+    const uint32_t *kept; /* see send_kept_apply() */
     struct diff *diff;
     struct of_old *of_old;
     struct old_id *earlier; /* for each new entry: the inverse of `later` */
@@ -46,6 +47,12 @@ static struct plan_item *item_of(const struct differ *differ, struct plan_id obj
 static struct base_id copy_of(const struct differ *differ, struct old_id entry)
 {
     return old_exists(entry) ? of_old(differ, entry)->copy : base_none();
+}
+
+/* A kept entry has no file in the new snapshot. */
+static bool is_kept(const struct differ *differ, struct plan_id entry)
+{
+    return differ->kept != NULL && differ->kept[entry.at] != TREE_NONE;
 }
 
 /* ---- pairing ---- */
@@ -98,7 +105,7 @@ static void pair_all(struct differ *differ)
         *earlier_of(differ, id) = old_none();
     pair(differ, plan_top(), old_top());
     for (struct plan_id id = {1}; id.at < plan_count(new); id.at++) {
-        if (!plan_is_primary(new, id))
+        if (!plan_is_primary(new, id) || is_kept(differ, id))
             continue;
         struct old_id directory = *earlier_of(differ, plan_parent(new, id));
         struct old_id same_file = {
@@ -108,7 +115,8 @@ static void pair_all(struct differ *differ)
     map_free(&index);
     /* A directory that was removed and made again continues, so that its files find a basis. */
     for (struct plan_id id = {1}; id.at < plan_count(new); id.at++)
-        if (plan_is_directory(new, id) && !old_exists(*earlier_of(differ, id)))
+        if (plan_is_directory(new, id) && !is_kept(differ, id) &&
+            !old_exists(*earlier_of(differ, id)))
             pair(differ, id, replaced_by(differ, id));
 }
 
@@ -185,6 +193,18 @@ static void create(struct differ *differ, struct plan_id new)
     differ->diff->bases[new.at] = old.at;
 }
 
+/* This comes first, so that no other item takes the origin of a kept one. */
+static void decide_kept(struct differ *differ)
+{
+    for (struct plan_id id = plan_top(); id.at < plan_count(differ->new); id.at++) {
+        if (!is_kept(differ, id) || !plan_is_primary(differ->new, id))
+            continue;
+        differ->used[differ->kept[id.at]] = true;
+        *item_of(differ, id) =
+            (struct plan_item){.origin = differ->kept[id.at], .basis = TREE_NONE};
+    }
+}
+
 /* Decides what the listings can decide, and lists the pairs that must be read. */
 static void decide_by_versions(struct differ *differ, struct entry_list *olds,
                                struct entry_list *news)
@@ -194,7 +214,7 @@ static void decide_by_versions(struct differ *differ, struct entry_list *olds,
         struct old_id earlier = *earlier_of(differ, id);
         struct base_id origin = copy_of(differ, earlier);
         bool is_top = plan_same(id, plan_top());
-        if (!plan_is_primary(differ->new, id))
+        if (!plan_is_primary(differ->new, id) || is_kept(differ, id))
             continue;
         if (!base_exists(origin) || differ->used[base_row(differ->theirs, origin)] ||
             new->attr.size != base_entry(differ->theirs, origin)->attr.size) {
@@ -234,7 +254,7 @@ static void decide_by_reading(struct differ *differ, const struct entry_list *ol
 }
 
 void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const struct tree *theirs,
-                  struct diff *ret)
+                  const uint32_t *kept, struct diff *ret)
 {
     struct entry_list olds = {0}, news = {0};
     *ret = (struct diff){.items = plan_items_unchanged(&new->tree),
@@ -244,12 +264,14 @@ void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const stru
                             .old = {&old->tree},
                             .new = {&new->tree},
                             .theirs = {theirs},
+                            .kept = kept,
                             .diff = ret,
                             .of_old = base_alloc(old->tree.count * sizeof(struct of_old)),
                             .earlier = base_alloc(new->tree.count * sizeof(struct old_id)),
                             .used = base_alloc(theirs->count * sizeof(bool))};
     find_copies(&differ);
     pair_all(&differ);
+    decide_kept(&differ);
     decide_by_versions(&differ, &olds, &news);
     decide_by_reading(&differ, &olds, &news);
     describe_items(ret->items, new, &ret->arena);

@@ -16,9 +16,10 @@ struct diff {
 };
 
 /* Compares `new` with `old`. `theirs` is the receiver's copy of old->tree, to which the items
- * refer. Where that copy differs, files are sent whole. The caller frees *ret. */
+ * refer. Where that copy differs, files are sent whole. `kept` is from send_kept_apply(). The
+ * caller frees *ret. */
 void diff_compute(struct scanned_tree *old, struct scanned_tree *new, const struct tree *theirs,
-                  struct diff *ret);
+                  const uint32_t *kept, struct diff *ret);
 void diff_free(struct diff *diff);
 
 /* ---- the steps of diff_compute() that need no receiver ---- */

@@ -11,11 +11,13 @@
 #include "cli/mirror/send/send_buckets.h"
 #include "cli/mirror/send/send_files.h"
 #include "cli/mirror/send/send_guard.h"
+#include "cli/mirror/send/send_kept.h"
 #include "cli/mirror/send/state_file.h"
 #include "cli/mirror/send/top_access.h"
 #include "cli/parse/size.h"
 #include "fs/core/store/keys.h"
 
+#include <stdlib.h>
 #include <unistd.h>
 
 enum { RATE_MIN = 1024 };
@@ -29,6 +31,7 @@ struct sender {
     struct scanned_tree old; /* of `base`; opened when it is needed */
     struct slice top_xattrs; /* of the cut that is being sent; see top_access_narrow() */
     bool receiver_knows_buckets;
+    bool has_lost_files;   /* in the cut that is being sent */
     const char *shortfall; /* what a confirmed cut lacks, or NULL */
 };
 
@@ -266,7 +269,10 @@ static void send_changes(struct sender *sender, struct scanned_tree *new, uint64
         theirs = &listing.tree;
     }
     send_guard_require(theirs, &sender->old.tree, new);
-    diff_compute(&sender->old, new, theirs, &diff);
+    uint32_t *kept = send_kept_apply(theirs, &sender->old, sender->base.name.cut != 0, new);
+    sender->has_lost_files = kept != NULL;
+    diff_compute(&sender->old, new, theirs, kept, &diff);
+    free(kept);
     if (sender->top_xattrs.data != NULL)
         diff.items[TREE_TOP].xattrs = sender->top_xattrs;
     plan_encode(theirs, &new->tree, diff.items, &bytes);
@@ -287,7 +293,7 @@ static void transfer_cut(struct sender *sender, struct scanned_tree *new, uint32
     unsigned unreadable = 0;
     send_buckets_list(new, &buckets);
     bool sends_buckets = buckets.size > 0 && sender->receiver_knows_buckets;
-    bool unchanged = !sends_buckets && is_unchanged(sender, digest);
+    bool unchanged = !sends_buckets && new->corrupt.count == 0 && is_unchanged(sender, digest);
     link_send(link, (struct message){MESSAGE_BEGIN, cut, unchanged, {0}});
     if (sender->receiver_knows_buckets)
         link_send(link, (struct message){.type = MESSAGE_BUCKETS, .bytes = buf_slice(&buckets)});
@@ -311,14 +317,19 @@ static void transfer_cut(struct sender *sender, struct scanned_tree *new, uint32
             "the receiver has refused to delete or weaken locked versions; find out who "
             "has changed them here";
     else if (unreadable > 0)
-        sender->shortfall = "some versions cannot be read; restore or delete them";
+        sender->shortfall = "some versions cannot be read; restore or delete them, or acknowledge "
+                            "their loss (toystore losses)";
     buf_free(&buckets);
 }
 
 static void send_cut(struct sender *sender, struct cut cut)
 {
     struct scanned_tree new;
+    struct lost_files lost;
+    lost_files_read(sender->run.cli, &lost);
     open_cut(&new, &sender->run, &cut, DAMAGE_RELEASES);
+    new.lost = &lost;
+    sender->has_lost_files = false;
     if (find_directory(&new) != sender->source.directory) {
         cuts_release(&sender->run, CUT_SENDING);
         run_stop(
@@ -337,11 +348,13 @@ static void send_cut(struct sender *sender, struct cut cut)
         parents_announce_narrowed(sender->run.directory);
     transfer_cut(sender, &new, cut.name.cut, digest);
     scanned_tree_close(&new);
+    lost_files_free(&lost);
     scanned_tree_close(&sender->old);
     cut_confirm(&sender->run, &cut, CUT_SENT);
     sender->base = cut;
     sender->file.state.cut = cut.name.cut;
-    sender->file.state.digest = digest;
+    /* The next run tries lost files again, and names them, even if nothing has changed. */
+    sender->file.state.digest = sender->has_lost_files ? ~digest : digest;
     state_file_save(&sender->file);
 }
 

@@ -4,6 +4,7 @@
 
 #include "cli/mirror/bucket_io.h"
 #include "cli/mirror/format/buckets.h"
+#include "rules/lost_chunk.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@ enum { BATCH_BYTES = 1 << 20 };
 
 struct bucket_sender {
     struct link *link;
+    const struct lost_files *lost;
     struct bucket bucket;
     struct map digests;
     struct key_batch batch;
@@ -59,21 +61,38 @@ static int send_data(struct bucket_sender *sender, struct vfs_file *file, uint64
     return 0;
 }
 
+/* A version whose loss is acknowledged does not fail the run. */
+static void report_unreadable(struct bucket_sender *sender, const char *key,
+                              const struct saved_version *version, bool is_acknowledged,
+                              const char *why)
+{
+    bucket_report(&sender->bucket, key, &version->version.id,
+                  is_acknowledged ? "lost on the source; the mirror keeps any copy that it has"
+                                  : why);
+    sender->failures += !is_acknowledged;
+}
+
 static void send_version(struct bucket_sender *sender, const char *key,
                          const struct saved_version *version)
 {
     struct bucket *bucket = &sender->bucket;
     int error = bucket_open_version(bucket, key, version);
     struct vfs_file *file = bucket->call.file;
+    bool is_lost = error == 0 && lost_files_have_data(sender->lost, bucket->io, file);
     if (error == 0)
-        error = send_data(sender, file, version->version.size);
+        error = is_lost ? -EIO : send_data(sender, file, version->version.size);
     if (error == -EPIPE ||
         (error < 0 && reply_is_outage(&bucket->call) && !bucket_call_found_loss(bucket)))
         bucket_require(bucket, key);
+    if (error < 0 && !is_lost && bucket->call.why != NULL &&
+        strstr(bucket->call.why, DOWN_CHUNK_MESSAGE) != NULL)
+        run_stop(EXIT_NO, path_join(bucket->path, key),
+                 "%s; start that node, and run the mirror again", bucket->call.why);
     if (error < 0)
-        bucket_report(bucket, key, &version->version.id,
-                      bucket->call.why ? bucket->call.why : strerror(-error));
-    sender->failures += error < 0;
+        report_unreadable(sender, key, version,
+                          is_lost || (file == NULL && bucket_call_found_loss(bucket) &&
+                                      lost_files_have_all(sender->lost)),
+                          bucket->call.why ? bucket->call.why : strerror(-error));
     vfs_close(file);
     link_send(sender->link, (struct message){.type = MESSAGE_FILE_END, .b = error < 0});
 }
@@ -116,9 +135,9 @@ static void survey_key(void *arg, const struct saved_key *saved)
     for (size_t i = 0; i < saved->count; i++) {
         if (saved->versions[i].data != SAVED_UNREADABLE)
             continue;
-        bucket_report(&sender->bucket, saved->key, &saved->versions[i].version.id,
-                      "its data is lost; see toystore check");
-        sender->failures++;
+        report_unreadable(sender, saved->key, &saved->versions[i],
+                          lost_files_have_all(sender->lost),
+                          "its data is lost; see toystore check");
     }
 }
 
@@ -133,6 +152,7 @@ unsigned send_bucket(struct link *link, struct scanned_tree *cut, struct message
     uint8_t *differs = base_alloc(slot_count / 8 + 1);
     struct buf ours = {0};
     sender->link = link;
+    sender->lost = cut->lost;
     sender->bucket = bucket_of_entry(cut, (uint32_t)holdings.a);
     bucket_each_key(&sender->bucket, survey_key, sender);
     bucket_slots_encode(&sender->digests, slot_count, &ours);

@@ -8,8 +8,7 @@
 
 #include <stdlib.h>
 
-/* Returns, for each entry of `from`, the entry of `to` with the same path, or TREE_NONE. */
-static uint32_t *pair_by_path(const struct tree *from, const struct tree *to)
+uint32_t *pair_by_path(const struct tree *from, const struct tree *to)
 {
     uint32_t *found = tree_new_table(from);
     found[TREE_TOP] = TREE_TOP;

@@ -10,4 +10,8 @@
 void send_guard_require(const struct tree *theirs, const struct tree *old,
                         const struct scanned_tree *new);
 
+/* Returns, for each entry of `from`, the entry of `to` with the same path, or TREE_NONE. The caller
+ * frees the array. */
+uint32_t *pair_by_path(const struct tree *from, const struct tree *to);
+
 #endif

@@ -321,12 +321,9 @@ static void conclude(struct core *core, struct coord_fetch *fetch)
     else if ((findings == FOUND_UNREADABLE || is_on_dead_node) &&
              ++fetch->unreadable_passes == UNREADABLE_PASSES)
         answer(core, call,
-               &(struct toystore_result){
-                   .status = TOYSTORE_IO,
-                   .message = is_on_dead_node
-                                  ? "a chunk of this file is only on a node that is down; see "
-                                    "toystore status"
-                                  : LOST_CHUNK_MESSAGE});
+               &(struct toystore_result){.status = TOYSTORE_IO,
+                                         .message = is_on_dead_node ? DOWN_CHUNK_MESSAGE
+                                                                    : LOST_CHUNK_MESSAGE});
     else
         operation_move(core, &call->op, FETCH_PAUSE);
 }

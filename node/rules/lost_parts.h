@@ -1,0 +1,33 @@
+/* lost_parts: the cluster's list of the chunks, pages and records whose loss an administrator has
+ * acknowledged (PROTOCOL 18). Pure.
+ *
+ * The list is a sorted sequence of 8-byte ids, big-endian. A part that it lacks, because it is full
+ * or malformed, counts as a loss that is not acknowledged. */
+#ifndef TOYSTORE_RULES_LOST_PARTS_H
+#define TOYSTORE_RULES_LOST_PARTS_H
+
+#include "base/buf.h"
+#include "base/hash.h"
+#include "toystore/toystore.h"
+
+#define KEY_LOST_PARTS ".toystore/config/lost-parts"
+
+enum { LOST_PART_SIZE = 8, LOST_PARTS_MAX = TOYSTORE_VALUE_SIZE_MAX / LOST_PART_SIZE };
+
+/* For a body that clones share, `key` is its origin. */
+uint64_t lost_part_id(struct slice key);
+uint64_t lost_part_of_token(const struct hash128 *token);
+uint32_t lost_part_partition(uint64_t id, uint32_t ring_size);
+
+static inline size_t lost_parts_count(struct slice list)
+{
+    return list.size / LOST_PART_SIZE;
+}
+uint64_t lost_parts_at(struct slice list, size_t index);
+/* Appends an id, in any order. */
+void lost_parts_append(struct buf *list, uint64_t id);
+/* Sorts the list, and removes duplicates. */
+void lost_parts_sort(struct buf *list);
+bool lost_parts_have(struct slice list, uint64_t id);
+
+#endif

@@ -1,0 +1,22 @@
+/* reported_ids: the cluster's list of the files whose loss has been reported (PROTOCOL 19), as a
+ * sequence of hashes of FILEIDs. Pure. */
+#ifndef TOYSTORE_RULES_REPORTED_IDS_H
+#define TOYSTORE_RULES_REPORTED_IDS_H
+
+#include "base/base.h"
+#include "toystore/toystore.h"
+
+#define KEY_CHECK_LOST ".toystore/config/check-lost"
+
+enum { REPORTED_ID_SIZE = 8, REPORTED_IDS_MAX = TOYSTORE_VALUE_SIZE_MAX / REPORTED_ID_SIZE };
+
+struct reported_id {
+    uint8_t bytes[REPORTED_ID_SIZE]; /* the lowest bit: it is lost in the live tree too */
+};
+
+/* `key` is that of what is lost: a record, a chunk or an extent page. */
+struct reported_id reported_id_of(struct slice key, bool is_live);
+/* Returns true if the list has the id, or for a loss in snapshots, the id of the live file. */
+bool reported_files_cover(struct slice list, struct reported_id id);
+
+#endif
