@@ -171,13 +171,36 @@ static bool is_needed(const struct chain_link *next, const struct chain_link *li
            (link->id == next->follows[0] || !chain_link_follows(next, link->id));
 }
 
-bool chain_may_replace(const struct chain_link *next, const char *file)
+static bool is_regular_file(const char *file)
 {
     struct stat st;
+    return strcmp(file, "-") != 0 && stat(file, &st) == 0 && S_ISREG(st.st_mode);
+}
+
+bool chain_may_replace_without_index(const char *file)
+{
     struct label label = {0};
     const char *why = NULL;
-    if (next->follows[0] == FOLLOWS_NOTHING || strcmp(file, "-") == 0 || stat(file, &st) != 0 ||
-        !S_ISREG(st.st_mode))
+    if (!is_regular_file(file))
+        return true;
+    tar_reader_peek(file, &label);
+    if (label.state == LABEL_VALID && label.link.chain != 0)
+        why = "it belongs to a chain of incremental backups, which may need it";
+    else if (label.state == LABEL_MALFORMED || access(file, R_OK) != 0)
+        why = "its label cannot be read, and a chain of incremental backups may need it";
+    if (why)
+        fprintf(stderr,
+                "toystore: %s: not replaced: %s; give the new archive another name, or delete this "
+                "one first\n",
+                quote_name(file), why);
+    return why == NULL;
+}
+
+bool chain_may_replace(const struct chain_link *next, const char *file)
+{
+    struct label label = {0};
+    const char *why = NULL;
+    if (next->follows[0] == FOLLOWS_NOTHING || !is_regular_file(file))
         return true;
     bool is_archive = tar_reader_peek(file, &label);
     if (label.state == LABEL_VALID && is_needed(next, &label.link))

@@ -49,6 +49,8 @@ done
 # ---- an archive that the chain needs is not replaced
 cp -r a a.before
 for n in 1 2 3; do exits 1 "needs this archive" backup "a/$n.tar" t --index a/index; done
+for n in 1 2 4; do exits 1 "belongs to a chain" backup "a/$n.tar" t; done
+exits 0 "" backup single.tar t
 diff -r a a.before || fail "a refused backup has changed the chain"
 mkdir again && cp b/1.tar again/1.tar && cp b/2.tar again/2.tar
 exits 0 "" backup again/1.tar t --index again/index
@@ -63,6 +65,7 @@ exits 1 "needs this archive" backup again/4.tar t --index again/index
 exits 0 "" restore again replaced && same replaced
 sed -i 's/"whole_store"/"whole_st0re"/' again/4.tar
 exits 1 "label cannot be read" backup again/4.tar t --index again/index
+exits 1 "label cannot be read" backup again/4.tar t
 
 # ---- a directory of archives
 refused "archive 2 is missing" a/{1,3}.tar
