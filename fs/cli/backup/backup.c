@@ -243,6 +243,8 @@ struct command {
     struct index index;
     struct index_file index_file;
     uint64_t last_loss; /* for the next index; see struct index */
+    time_t began;
+    bool is_recorded; /* its outcome counts for status */
     bool is_increment, is_piped;
 };
 
@@ -267,6 +269,7 @@ static int prepare_index(void *arg, const struct tar_output *output)
     link->number++;
     link->id = 0;
     command->index.last_loss = command->last_loss;
+    command->index.began_s = command->is_recorded && command->is_piped ? command->began : 0;
     return index_file_prepare(&command->index_file, &command->index) ? EXIT_DONE : EXIT_NO;
 }
 
@@ -357,7 +360,7 @@ static int back_up(struct command *command, const char *directory)
                                      .incomplete_suffix = ".incomplete",
                                      .before_publish = prepare_index,
                                      .arg = command};
-    time_t began = time(NULL);
+    command->began = time(NULL);
     bool written;
     int status = check_losses(command);
     if (status == EXIT_DONE && cli->index)
@@ -366,15 +369,56 @@ static int back_up(struct command *command, const char *directory)
         status = backup_write(cli, &request, &written);
     if (status == EXIT_DONE && cli->index && !advance_index(command))
         status = EXIT_NO;
-    if (status == EXIT_DONE && *directory == '\0' && cli->at == NULL)
-        record_time(cli->remote, began);
     return status;
+}
+
+static void on_time_read(void *arg, const struct toystore_result *result)
+{
+    if (result->status != TOYSTORE_OK || result->version_count == 0)
+        return;
+    char *text = base_string(slice_public(result->versions[0].value));
+    *(long long *)arg = strtoll(text, NULL, 10);
+    free(text);
+}
+
+/* Records the success of a piped backup, unless another one has begun later and succeeded. The
+ * index has advanced by now, so a failure only prints a warning. */
+static void record_confirmed(struct cli *cli, const struct index *index)
+{
+    const struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_BACKUP)};
+    char error[400] = "see toystore status", cluster[INDEX_CLUSTER_SIZE];
+    long long last_s = 0;
+    cli->remote = cli_connect_once(cli, error, sizeof error);
+    bool is_known = cli->remote != NULL && cli_cluster_id(cli, cluster, sizeof cluster);
+    if (!is_known || strcmp(cluster, index->cluster) != 0) {
+        fprintf(stderr,
+                "toystore: the backup is confirmed, but toystore status does not count it: %s\n",
+                is_known ? "this node is in another cluster; give --node" : quote_text(error));
+    } else if (!remote_call(cli->remote, &get, on_time_read, &last_s) || last_s <= index->began_s ||
+               last_s > time(NULL)) {
+        record_time(cli->remote, (time_t)index->began_s);
+        job_record_end(cli, JOB_BACKUP, "", EXIT_DONE);
+    }
+    if (cli->remote != NULL)
+        remote_close(cli->remote);
+    cli->remote = NULL;
+}
+
+static int confirm(struct cli *cli)
+{
+    struct index index;
+    bool is_confirmed = index_file_confirm(cli->argv[1], &index);
+    if (is_confirmed && index.began_s != 0)
+        record_confirmed(cli, &index);
+    index_free(&index);
+    return is_confirmed ? EXIT_DONE : EXIT_NO;
 }
 
 int backup_command(struct cli *cli)
 {
     struct command command = {.cli = cli};
     const char *directory = cli->argc > 2 ? cli->argv[2] : "";
+    command.is_recorded = *directory == '\0' && cli->at == NULL;
     if (cli->live && cli->at) {
         fprintf(stderr, "toystore: backup takes either --at or --live, not both\n");
         return EXIT_USAGE;
@@ -386,7 +430,7 @@ int backup_command(struct cli *cli)
         return EXIT_USAGE;
     }
     if (cli->confirm)
-        return index_file_confirm(cli->argv[1]) ? EXIT_DONE : EXIT_NO;
+        return confirm(cli);
     if (!cli_is_ready(cli))
         return EXIT_NO_QUORUM;
     /* A fallback node that has never seen a file would report it as deleted. */
@@ -400,7 +444,10 @@ int backup_command(struct cli *cli)
         status = back_up(&command, directory);
     index_file_close(&command.index_file);
     index_free(&command.index);
-    if (*directory == '\0' && cli->at == NULL)
+    bool awaits_confirmation = status == EXIT_DONE && command.is_piped;
+    if (command.is_recorded && status == EXIT_DONE && !awaits_confirmation)
+        record_time(cli->remote, command.began);
+    if (command.is_recorded && !awaits_confirmation)
         job_record_end(cli, JOB_BACKUP, "", status);
     return status;
 }

@@ -6,7 +6,7 @@
  * Every release ignores text behind the numbers of a stamp. What an older format has no place for
  * therefore follows the stamp of the top directory: CLUSTER_TAG and the cluster's id, and with
  * MAGIC_UNCHAINED also LINK_TAG and the link. An older release drops both when it writes. So it
- * does LOSS_TAG there, and KEPT_TAG behind any stamp. */
+ * does LOSS_TAG and BEGAN_TAG there, and KEPT_TAG behind any stamp. */
 #include "cli/backup/index.h"
 
 #include "cli/backup/owned.h"
@@ -19,6 +19,7 @@
 #define CLUSTER_TAG     " cluster="
 #define LINK_TAG        " link="
 #define LOSS_TAG        " loss="
+#define BEGAN_TAG       " began="
 #define KEPT_TAG        " kept"
 
 static int64_t ns_of(struct timespec time)
@@ -131,6 +132,9 @@ static bool parse_tags(const char *text, struct index *index)
     const char *loss = strstr(text, LOSS_TAG);
     if (loss)
         index->last_loss = strtoull(loss + strlen(LOSS_TAG), NULL, 16);
+    const char *began = strstr(text, BEGAN_TAG);
+    if (began)
+        index->began_s = strtoll(began + strlen(BEGAN_TAG), NULL, 10);
     if (cluster) {
         cluster += strlen(CLUSTER_TAG);
         size_t size = strcspn(cluster, " ");
@@ -197,6 +201,8 @@ void index_encode(FILE *out, enum index_format format, const char *directory,
             fputs(KEPT_TAG, out);
         if (entry->key_size == 0 && index->last_loss != 0)
             fprintf(out, LOSS_TAG "%" PRIx64, index->last_loss);
+        if (entry->key_size == 0 && index->began_s != 0)
+            fprintf(out, BEGAN_TAG "%" PRId64, index->began_s);
         if (entry->key_size == 0 && index->cluster[0] != '\0')
             fprintf(out, CLUSTER_TAG "%s", index->cluster);
         if (entry->key_size == 0 && !chained)

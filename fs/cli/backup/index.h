@@ -34,6 +34,7 @@ struct index {
     struct chain_link next; /* of the next archive, without its id; chain 0: not chosen yet */
     char cluster[INDEX_CLUSTER_SIZE]; /* its id; "" in the index of a release before 0.3.0 */
     uint64_t last_loss; /* the id of the last one that was acknowledged before the backup, or 0 */
+    int64_t began_s;    /* when the backup began, if its confirmation is to record that; or 0 */
 };
 
 struct stamp stamp_of(const struct stat *attr, uint32_t content_version);

@@ -248,16 +248,15 @@ bool index_file_commit(struct index_file *file)
     return error == 0 || fail(file, "advance", -error);
 }
 
-bool index_file_confirm(const char *name)
+bool index_file_confirm(const char *name, struct index *ret)
 {
     struct index_file file = {.name = name};
-    struct index pending = {0};
+    *ret = (struct index){0};
     bool exists = false;
-    bool usable = begin(&file) && read_index(&file, PENDING, &pending, &exists) == EXIT_DONE;
+    bool usable = begin(&file) && read_index(&file, PENDING, ret, &exists) == EXIT_DONE;
     if (usable && !exists)
         report_path(name, "no complete backup with this index waits for a confirmation");
     bool confirmed = usable && exists && index_file_commit(&file);
-    index_free(&pending);
     index_file_close(&file);
     return confirmed;
 }
