@@ -91,7 +91,7 @@ static int check_record(struct guard_check *check, const char *copy,
             "missing files from the %s first, and then run: toystore losses --acknowledge %llu",
             number,
             check->path != NULL             ? "names "
-            : loss_is_unnamed(check->found) ? "names no files"
+            : check->found->paths.size == 0 ? "names no files"
                                             : "names only some of its files",
             check->path != NULL ? quote_name(check->path) : "", copy, copy, number);
     return EXIT_NO;

@@ -39,9 +39,11 @@ static bool concerns_current_files(const struct loss *loss)
     return strcmp(loss->cause, loss_cause_word(LOSS_SNAPSHOT)) != 0;
 }
 
+/* A node that was set back lists only the files whose versions it has seen conflict. */
 bool loss_is_unnamed(const struct loss *loss)
 {
-    return concerns_current_files(loss) && loss_next_path(loss, NULL) == NULL;
+    return strcmp(loss->cause, loss_cause_word(LOSS_OUTDATED)) == 0 ||
+           (concerns_current_files(loss) && loss_next_path(loss, NULL) == NULL);
 }
 
 /* Returns true for the key of a name or file whose path the finder could not determine. */
@@ -108,5 +110,5 @@ bool loss_may_explain(const struct loss *loss, const struct removals *removals,
     for (; (*ret_path = loss_next_path(loss, *ret_path)) != NULL; listed++)
         if (path_may_explain(*ret_path, removals, probe, arg))
             return true;
-    return listed == 0 || listed < loss->count;
+    return loss_is_unnamed(loss) || listed < loss->count;
 }

@@ -31,7 +31,7 @@ enum path_state { PATH_IS_FILE, PATH_IS_DIRECTORY, PATH_IS_MISSING_OR_UNREADABLE
 /* Returns what has this path in the store now. A file is anything but a directory. */
 typedef enum path_state path_probe_fn(void *arg, const char *path);
 
-/* Returns true if the loss names no files, so that it may have changed any of them. */
+/* Returns true if the loss may have changed any file: it names none, or its cause is outdated. */
 bool loss_is_unnamed(const struct loss *loss);
 /* Returns true if the loss may be the cause of one of the removals. *ret_path is then the listed
  * path that may be, or NULL if the loss does not list all of its paths. */

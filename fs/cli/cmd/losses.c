@@ -51,7 +51,7 @@ static void advise_on_losses(const struct loss_list *list)
 {
     bool names_all = true;
     for (size_t i = 0; i < list->count; i++)
-        names_all = names_all && list->items[i].paths.size > 0;
+        names_all = names_all && list->items[i].paths.size > 0 && !loss_is_unnamed(&list->items[i]);
     cli_say("%s, then run: toystore losses --acknowledge %llu",
             names_all ? "restore or write these files again"
                       : "not all lost files are known by name; compare the store with a backup, "

@@ -42,6 +42,7 @@ static void check_round_trip(enum index_format format, const char *directory,
     if (has_top || format == INDEX_FORMAT_CHAINED)
         assert(memcmp(&again.next, &index->next, sizeof again.next) == 0);
     assert(strcmp(again.cluster, index->cluster) == 0);
+    assert(again.last_loss == index->last_loss && again.began_s == index->began_s);
     assert(again.stamps.count == index->stamps.count);
     MAP_EACH(entry, &index->stamps)
     {

@@ -1,6 +1,7 @@
 # The pure rules that mirrors, backups and restores share.
 foreach name, sources : {
   'barrier': files('../../../fs/cli/access/barrier.c'),
+  'lost_parts': [],
   'loss_match': files('../../../fs/cli/client/loss_match.c', '../../../fs/cli/backup/paths.c')}
   test(name, executable('test_' + name, 'test_' + name + '.c', sources,
                         include_directories: [include, include_directories('../../../fs')],

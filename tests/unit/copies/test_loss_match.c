@@ -86,9 +86,24 @@ static void a_loss_explains_only_removals_that_it_may_have_caused(void **state)
     }
 }
 
+static void an_outdated_loss_concerns_all_files_even_with_paths(void **state)
+{
+    struct loss loss = {.count = 1, .cause = "outdated"};
+    struct removals removals = {.directory = "docs"};
+    const char *path;
+    (void)state;
+    buf_append(&loss.paths, "other/f", sizeof "other/f");
+    removals_add(&removals, "f", false);
+    assert_true(loss_is_unnamed(&loss));
+    assert_true(loss_may_explain(&loss, &removals, probe, NULL, &path));
+    buf_free(&loss.paths);
+    removals_free(&removals);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_loss_explains_only_removals_that_it_may_have_caused)};
+        cmocka_unit_test(a_loss_explains_only_removals_that_it_may_have_caused),
+        cmocka_unit_test(an_outdated_loss_concerns_all_files_even_with_paths)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
