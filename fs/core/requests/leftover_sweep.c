@@ -18,6 +18,8 @@
 #include "fs/core/inodes/inode_state.h"
 #include "fs/core/requests/fs.h"
 
+#include "rules/annex.h"
+
 #include <stdlib.h>
 
 #define MS 1000000ull
@@ -135,8 +137,8 @@ static void name_on_read(struct leftover_sweep *sweep, struct leftover *leftover
 
 /* ---- a late put ---- */
 
-static void late_on_fenced_read(struct leftover_sweep *sweep, struct leftover *leftover,
-                                const struct toystore_result *result)
+static void late_on_fenced(struct leftover_sweep *sweep, struct leftover *leftover,
+                           const struct toystore_result *result)
 {
     (void)result; /* the cleanup reads the name itself */
     settle(sweep, leftover);
@@ -146,17 +148,34 @@ static void late_on_session(struct leftover_sweep *sweep, struct leftover *lefto
                             const struct toystore_result *result)
 {
     if (result->status == TOYSTORE_OK)
-        ask(sweep, leftover, get_of(leftover->late.key, true), late_on_fenced_read);
+        ask(sweep, leftover, get_of(leftover->late.key, true), late_on_fenced);
 }
 
-/* The put can replace nothing once the entry has another version, or its session is retired. */
+/* Gives the entry a new version with the same content. */
+static struct toystore_request renewal_of(struct slice key, const struct toystore_version *entry)
+{
+    return (struct toystore_request){.type = TOYSTORE_PUT,
+                                     .key = bytes_of(key),
+                                     .condition = TOYSTORE_IF_MATCH,
+                                     .match = &entry->op,
+                                     .match_count = 1,
+                                     .exclusive = true,
+                                     .change = TOYSTORE_TOUCH,
+                                     .attributes = entry->attributes};
+}
+
+/* The put can replace nothing once the entry has another version, or its session is retired. Only a
+ * plain reference is renewed: the version of any other entry is also that of its file. */
 static void late_on_read(struct leftover_sweep *sweep, struct leftover *leftover,
                          const struct toystore_result *result)
 {
     bool may_replace = false;
     for (size_t i = 0; result->status == TOYSTORE_OK && i < result->version_count; i++)
         may_replace = may_replace || op_equal(&result->versions[i].op, &leftover->late.over);
-    if (may_replace)
+    if (may_replace && result->version_count == 1 && result->versions->kind == TOYSTORE_REFERENCE &&
+        !(result->versions->attributes.flags & FLAG_VERSIONED))
+        ask(sweep, leftover, renewal_of(leftover->late.key, result->versions), late_on_fenced);
+    else if (may_replace)
         ask(sweep, leftover, question_about(leftover->late.session), late_on_session);
     else
         settle(sweep, leftover);
