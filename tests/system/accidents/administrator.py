@@ -182,11 +182,13 @@ class Administrator:
         return self.cluster.places[lost.place]
 
     def start_or_replace(self, asked: Machine, advice: Advice) -> None:
-        """The advice offers a forced removal for a member that is lost for good, so no other member is removed."""
+        """The advice offers a forced removal for a member that is lost for good, so no other member is removed.
+
+        `status` and `disks` only show more."""
         self.start_machines()
         for command in advice.commands():
             verb, *members = operands(command)
-            if verb == "status" or self.command is not None or not self.is_steady(" ".join(command[2:])):
+            if verb in ("status", "disks") or self.command is not None or not self.is_steady(" ".join(command[2:])):
                 continue
             if verb not in ("replace", "remove"):
                 self.paste(asked, command)
@@ -300,5 +302,5 @@ REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]
     ("data_lost", "toystore losses", Administrator.acknowledge_losses),
     ("copies_damaged check_findings", "delete|toystore check", Administrator.delete_lost_files),
     ("space_leaked", "toystore repair", Administrator.free_leaked_space),
-    ("snapshot_gaps tolerance_reduced", "toystore ", Administrator.run_command),
+    ("snapshot_gaps tolerance_reduced check_findings", "toystore ", Administrator.run_command),
 ]

@@ -1,6 +1,6 @@
 # tests/README.md says which fault each of the named stories finds. A story has its own seeds, which other stories do not shift.
 accident_runs = {
-  'hidden_rollback': ['--story', 'hidden_rollback', '1', '2'],
+  'hidden_rollback': ['--story', 'hidden_rollback', '1', '5'],
   'old_index': ['--story', 'old_index', '1', '2'],
   'trusted_status': ['--story', 'trusted_status', '1', '2'],
   'mixed': ['1', '2', '3'],
