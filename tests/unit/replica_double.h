@@ -3,6 +3,7 @@
 #ifndef TOYSTORE_TEST_REPLICA_DOUBLE_H
 #define TOYSTORE_TEST_REPLICA_DOUBLE_H
 
+#include "core/members/forks.h"
 #include "core/lease/name_log.h"
 #include "core/lease/subscriptions.h"
 #include "core/lease/grant.h"
@@ -187,6 +188,11 @@ static void world_collected(struct core *core, uint32_t partition, struct era er
 
 static const struct core_hooks world_hooks = {.damaged = world_damaged,
                                               .collected = world_collected};
+
+void forks_on_write(struct core *core, uint64_t time_us)
+{
+    (void)core, (void)time_us;
+}
 
 /* retire.c is the real one; who tells it to whom is not looked at here. */
 void retire_tell_init(struct retire *retire)

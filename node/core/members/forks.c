@@ -8,17 +8,13 @@
 
 enum { ANCESTRY_STARTS_MAX = 16, WRITTEN_MAX = 16 };
 
-/* An ancestry with this `forgotten` leads through every state: the node has recovered from them, or
- * the fork has been reported. */
-#define FORGOTTEN_ALL UINT64_MAX
-
 /* The starts of a node that came before `start`. */
 struct ancestry {
     uint64_t start;
     uint64_t forgotten; /* the highest `syncs` of the starts that are not listed */
     struct node_progress earlier[ANCESTRY_STARTS_MAX];
     uint32_t count;
-    uint64_t reported; /* the start in which the node last said that it has forked; not stored */
+    struct node_progress reported; /* the latest state in which it was found to have forked */
 };
 
 /* A start in which this node has stored user data. */
@@ -64,14 +60,15 @@ static struct ancestry *ancestry_add(struct forks *forks, node_id id)
 static struct ancestry *ancestry_find(const struct core *core, node_id id)
 {
     struct ancestry *ancestry = map_get(&core->forks->ancestries, slice_of(&id, sizeof id));
-    return ancestry != NULL && ancestry->start == progress_of(core, id).start ? ancestry : NULL;
+    uint64_t start = progress_of(core, id).start;
+    return ancestry != NULL && start != 0 && ancestry->start == start ? ancestry : NULL;
 }
 
 static bool ancestry_decode(const struct ancestry_item *item, struct ancestry *ret)
 {
     struct cursor cursor = cursor_of(item->earlier.items);
     *ret = (struct ancestry){.start = item->latest.start, .forgotten = item->forgotten};
-    if (item->latest.start == 0 || item->earlier.count > ANCESTRY_STARTS_MAX)
+    if (item->earlier.count > ANCESTRY_STARTS_MAX)
         return false;
     for (; ret->count < item->earlier.count; ret->count++)
         if (!wire_get_PROGRESS(&cursor, &ret->earlier[ret->count]))
@@ -95,7 +92,7 @@ static void ancestry_encode(struct buf *out, struct ancestry_item item,
 /* Returns true if the node has passed through `state`, as far as the ancestry can tell. */
 static bool leads_through(const struct ancestry *ancestry, struct node_progress state)
 {
-    if (state.start == ancestry->start || ancestry->forgotten == FORGOTTEN_ALL)
+    if (state.start == ancestry->start)
         return true;
     for (uint32_t i = 0; i < ancestry->count; i++)
         if (ancestry->earlier[i].start == state.start)
@@ -108,8 +105,9 @@ static struct ancestry own_ancestry(const struct core *core)
     struct ancestry own = {.start = progress_own(core).start};
     own.count =
         (uint32_t)progress_last_starts(core, own.earlier, ANCESTRY_STARTS_MAX, &own.forgotten);
+    /* It has not served since the rollback, so its recovery covers every earlier state. */
     if (progress_is_behind(core) && !core->forks->has_forked)
-        own.forgotten = FORGOTTEN_ALL;
+        own.forgotten = max_u64(own.forgotten, progress_own(core).syncs);
     return own;
 }
 
@@ -189,7 +187,7 @@ void forks_restore(struct core *core, struct slice key, struct slice value)
         return;
     }
     while (cursor.at < cursor.end && ancestry_item_read(&cursor, &item) &&
-           ancestry_decode(&item, &ancestry))
+           ancestry_decode(&item, &ancestry) && wire_get_PROGRESS(&cursor, &ancestry.reported))
         *ancestry_add(core->forks, item.node) = ancestry;
 }
 
@@ -201,7 +199,7 @@ void forks_on_write(struct core *core, uint64_t time_us)
     struct forks *forks = core->forks;
     struct written *last = &forks->written[forks->written_count > 0 ? forks->written_count - 1 : 0];
     bool is_noted = last->progress.start == progress_own(core).start;
-    if (progress_is_behind(core) || (is_noted && last->since_us <= time_us))
+    if (is_noted && last->since_us <= time_us)
         return;
     if (!is_noted && forks->written_count == WRITTEN_MAX)
         memmove(forks->written, forks->written + 1, --forks->written_count * sizeof *last);
@@ -218,8 +216,17 @@ uint64_t forks_served_since_us(const struct core *core)
     return core->forks->served_since_us;
 }
 
-/* Returns true if this node has written in a start that is not among the member's `known` ones. The
- * current start always counts, since the machine's memory may have been restored with its disk. */
+/* The current start always counts, since the machine's memory may have been restored with its disk.
+ * The exception is a process that has learned of the rollback before, and has recovered since. */
+static bool is_unseen(const struct core *core, const struct ancestry *known,
+                      const struct written *written)
+{
+    if (written->progress.start != progress_own(core).start)
+        return !leads_through(known, written->progress);
+    return !progress_is_behind(core) || known->start == written->progress.start;
+}
+
+/* Returns true if this node has written in a start that is not among a member's `known` ones. */
 static bool has_written_unseen(const struct core *core, const struct ancestry *known,
                                uint64_t *ret_since_us)
 {
@@ -228,8 +235,7 @@ static bool has_written_unseen(const struct core *core, const struct ancestry *k
     *ret_since_us = UINT64_MAX;
     for (size_t i = 0; i < forks->written_count; i++) {
         const struct written *written = &forks->written[i];
-        if (written->progress.start != progress_own(core).start &&
-            (known == NULL || leads_through(known, written->progress)))
+        if (!is_unseen(core, known, written))
             continue;
         unseen++;
         *ret_since_us = min_u64(*ret_since_us, max_u64(written->since_us, 1));
@@ -259,8 +265,11 @@ static bool has_self_forked(struct core *core, const struct fork_greeting *greet
     if (core->forks->has_forked || greeting->remembered.start == 0 ||
         progress_has_reached(core, greeting->remembered))
         return false;
-    bool is_known = find_item(greeting, core->id, &item, &known);
-    if (!has_written_unseen(core, is_known ? &known : NULL, &since_us))
+    /* Without an ancestry, the clock decides: each start raises `syncs` to it. */
+    if (!find_item(greeting, core->id, &item, &known))
+        known = (struct ancestry){.start = greeting->remembered.start,
+                                  .forgotten = greeting->remembered.syncs};
+    if (!has_written_unseen(core, &known, &since_us))
         return false;
     core->forks->has_forked = true;
     core->forks->served_since_us = since_us;
@@ -268,24 +277,28 @@ static bool has_self_forked(struct core *core, const struct fork_greeting *greet
     return true;
 }
 
-/* The sender's word concerns the members that remember another start than its current one. The
- * others have been in its history. */
-static bool has_sender_forked(struct core *core, const struct ancestry_item *item)
-{
-    uint64_t remembered = progress_of(core, item->node).start;
-    if (!item->has_forked || remembered == 0 || remembered == item->latest.start)
-        return false;
-    struct ancestry *ancestry = ancestry_add(core->forks, item->node);
-    bool is_new = ancestry->reported != item->latest.start;
-    ancestry->reported = item->latest.start;
-    return is_new;
-}
-
 static void save_ancestries(struct core *core)
 {
     struct buf value = {0};
-    encode_ancestries(core, 0, &value);
+    for (size_t i = 0; i < members_count(core); i++) {
+        node_id id = members_at(core, i)->id;
+        const struct ancestry *ancestry =
+            map_get(&core->forks->ancestries, slice_of(&id, sizeof id));
+        if (ancestry == NULL)
+            continue;
+        ancestry_encode(&value, (struct ancestry_item){.node = id, .latest.start = ancestry->start},
+                        ancestry);
+        wire_put_PROGRESS(&value, ancestry->reported);
+    }
     save(core, META_ANCESTRIES, &value);
+}
+
+/* The sender's word concerns the members that remember another start than its current one. The
+ * others have been in its history, and its `Raise` tells them. */
+static bool has_sender_forked(const struct core *core, const struct ancestry_item *item)
+{
+    uint64_t remembered = progress_of(core, item->node).start;
+    return item->has_forked && remembered != 0 && remembered != item->latest.start;
 }
 
 static bool has_third_forked(const struct core *core, const struct ancestry_item *item,
@@ -294,6 +307,18 @@ static bool has_third_forked(const struct core *core, const struct ancestry_item
     const struct ancestry *own = ancestry_find(core, item->node);
     return own != NULL && !leads_through(own, item->latest) &&
            !leads_through(theirs, progress_of(core, item->node));
+}
+
+/* Each Hello repeats the evidence until the node has recovered, which it may never do. */
+static void report_once(struct core *core, const struct ancestry_item *item)
+{
+    struct ancestry *ancestry = ancestry_add(core->forks, item->node);
+    if (item->latest.start == ancestry->reported.start ||
+        item->latest.syncs <= ancestry->reported.syncs)
+        return;
+    core->hooks->forked(core, item->node);
+    ancestry->reported = item->latest;
+    save_ancestries(core); /* after the hook's commit */
 }
 
 void forks_hear(struct core *core, const struct fork_greeting *greeting)
@@ -305,18 +330,14 @@ void forks_hear(struct core *core, const struct fork_greeting *greeting)
         return;
     if (has_self_forked(core, greeting))
         core->hooks->forked(core, core->id);
-    for (uint32_t i = 0; i < greeting->ancestries.count && ancestry_item_read(&cursor, &item);
-         i++) {
-        if (item.node == core->id || members_find(core, item.node) == NULL ||
-            !ancestry_decode(&item, &theirs))
+    for (uint32_t i = 0; i < greeting->ancestries.count; i++) {
+        if (!ancestry_item_read(&cursor, &item) || !ancestry_decode(&item, &theirs))
+            return;
+        if (item.node == core->id || members_find(core, item.node) == NULL)
             continue;
-        if (item.node == greeting->from && has_sender_forked(core, &item))
-            core->hooks->forked(core, item.node);
-        if (item.node != greeting->from && has_third_forked(core, &item, &theirs)) {
-            core->hooks->forked(core, item.node);
-            ancestry_find(core, item.node)->forgotten = FORGOTTEN_ALL; /* after the hook's commit */
-            save_ancestries(core);
-        }
+        if (item.node == greeting->from ? has_sender_forked(core, &item)
+                                        : has_third_forked(core, &item, &theirs))
+            report_once(core, &item);
     }
 }
 

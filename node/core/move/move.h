@@ -36,6 +36,8 @@ void move_set_back(struct core *core, uint32_t layout, struct resume resume);
 /* `node`, which may be this one, has served from a data directory that was set back. The partitions
  * that this node shares with it are recovering on return, and await a merge. */
 void move_on_fork(struct core *core, node_id node);
+/* Returns the id of a running replica for whose merge this node has waited for long, or 0. */
+node_id move_stalled_merger(const struct core *core);
 /* Returns the number of merges in which this process has taken part. */
 uint64_t move_merges_ended(const struct core *core);
 /* Returns true if `toystore resume` would end a wait of this node's recovery. */

@@ -13,6 +13,8 @@
 #include "core/replica/replica.h"
 #include "rules/fork.h"
 
+enum { MERGE_STALLED_MS = 30000 };
+
 static bool is_forked(struct core *core, uint32_t partition)
 {
     return view_partition(core, partition)->fork.epoch != 0;
@@ -61,17 +63,42 @@ void move_on_fork(struct core *core, node_id node)
     move_wake(core);
 }
 
-bool move_fork_join(struct core *core, uint32_t partition, uint32_t epoch, struct batch *batch)
+bool move_fork_join(struct core *core, uint32_t partition, struct partition_fork fork,
+                    struct batch *batch)
 {
     struct partition *state = view_partition(core, partition);
     bool is_new = !is_forked(core, partition);
-    if (!view_owner(core, partition, core->id) || epoch <= state->held.epoch ||
-        (!is_new && state->fork.epoch != FORK_UNJOINED))
+    if (!view_owner(core, partition, core->id) || fork.epoch <= state->held.epoch)
         return false;
-    state->fork.epoch = epoch;
+    /* A replica that was set back, and has not served, has nothing to add to a merge. */
+    bool stays_out = !is_new || (state->mute && era_is_unknown(state->voted));
+    if (fork.epoch == FORK_UNJOINED ? stays_out : !is_new && state->fork.epoch != FORK_UNJOINED)
+        return false;
+    state->fork.epoch = fork.epoch;
+    if (is_new && fork.node != core->id)
+        state->fork.node = fork.node;
     begin_fork(core, partition);
     view_save_partition(core, partition, batch);
     return is_new;
+}
+
+/* The others need not wait for the culprit, but one that has served alone has writes that no other
+ * replica has. A restart before its next commit only repeats this. */
+bool move_fork_needs_own_merge(struct core *core, uint32_t partition)
+{
+    struct partition_fork *fork = &view_partition(core, partition)->fork;
+    if (fork->node != core->id)
+        return false;
+    fork->epoch = FORK_UNJOINED;
+    return true;
+}
+
+node_id move_stalled_merger(const struct core *core)
+{
+    const struct move *move = core->move;
+    bool is_stalled = move->recovery_wait.merging > 0 &&
+                      core->now_us >= move->merge_advanced_us + MERGE_STALLED_MS * 1000ULL;
+    return is_stalled ? move->recovery_wait.merger : 0;
 }
 
 void move_fork_on_view_changed(struct core *core)
@@ -80,8 +107,11 @@ void move_fork_on_view_changed(struct core *core)
     for (uint32_t i = 0; i < view_partition_count(core); i++) {
         if (!is_forked(core, i) || view_owner(core, i, core->id))
             continue;
-        move_record_forked_loss(core);
-        view_partition(core, i)->fork = (struct partition_fork){0};
+        /* No layout finishes before a merge has read the replicas that have joined it. */
+        struct partition_fork *fork = &view_partition(core, i)->fork;
+        if (fork->epoch == FORK_UNJOINED || fork->node == core->id)
+            move_record_forked_loss(core);
+        *fork = (struct partition_fork){0};
         view_save_partition(core, i, &batch);
     }
     if (batch.count > 0)

@@ -130,7 +130,10 @@ struct move {
         node_id absent;      /* one such replica */
         uint32_t resumable;  /* those of them that can do without it, if unsynced writes may be lost */
         enum { WAITS_CRASHED, WAITS_FORKED, WAITS_SET_BACK } cause; /* the worst */
+        uint32_t merging; /* other partitions, which wait for the merge of a replica that runs */
+        node_id merger;
     } recovery_wait;
+    uint64_t merge_advanced_us; /* when `merging` last changed */
     bool gives_up_unsynced; /* until no partition is recovering: see move_resume() */
     /* move_fence.c */
     struct map deaths; /* node_id -> struct death */
@@ -148,9 +151,13 @@ struct move {
 bool expect_step(struct core *core);
 const char *expect_reason(const struct core *core); /* why it waits; NULL without --expect */
 /* move_fork.c */
-/* Has this replica stop serving the partition for a merge in `epoch`, and adds that to `batch`.
+/* Has this replica stop serving the partition for the merge `fork`, and adds that to `batch`.
  * Returns true if it has not awaited a merge until now; the caller then restarts its recoveries. */
-bool move_fork_join(struct core *core, uint32_t partition, uint32_t epoch, struct batch *batch);
+bool move_fork_join(struct core *core, uint32_t partition, struct partition_fork fork,
+                    struct batch *batch);
+/* The other replicas have merged. Returns true if they may have done so without this one, which
+ * then awaits a new merge. */
+bool move_fork_needs_own_merge(struct core *core, uint32_t partition);
 /* Records a loss for each partition that awaits a merge, and has moved to other replicas. */
 void move_fork_on_view_changed(struct core *core);
 /* move_fence.c */

@@ -33,6 +33,18 @@ static void raises_noted(struct core *core, const struct core_event *event, stru
     pool_delete(&core->move->raises, resume.handle);
 }
 
+/* An older member names no culprit. */
+static bool read_item(struct cursor *cursor, struct raise_culprit_item *ret)
+{
+    struct cursor with_culprit = *cursor;
+    struct raise_item item;
+    if (!raise_item_read(cursor, &item))
+        return false;
+    if (!raise_culprit_item_read(&with_culprit, ret))
+        *ret = (struct raise_culprit_item){item.partition, item.epoch, item.mute, 0};
+    return true;
+}
+
 void move_handle_raise(struct core *core, const struct rpc_request *request)
 {
     struct raise_request in;
@@ -55,14 +67,15 @@ void move_handle_raise(struct core *core, const struct rpc_request *request)
     parked->origin = request->origin;
     parked->asked = base_alloc((in.items.count + 1) * sizeof *parked->asked);
     struct cursor cursor = cursor_of(in.items.items);
-    struct raise_item item;
+    struct raise_culprit_item item;
     struct batch batch = {.need = BATCH_ESSENTIAL};
     bool has_joined = false;
-    for (uint32_t i = 0; i < in.items.count && raise_item_read(&cursor, &item); i++) {
+    for (uint32_t i = 0; i < in.items.count && read_item(&cursor, &item); i++) {
         if (item.partition >= layout_partition_count(newest))
             continue;
         parked->asked[parked->count++] = (struct view_epoch){item.partition, item.epoch};
-        if (item.mute && move_fork_join(core, item.partition, item.epoch, &batch))
+        struct partition_fork fork = {item.epoch != 0 ? item.epoch : FORK_UNJOINED, item.culprit};
+        if (item.mute && move_fork_join(core, item.partition, fork, &batch))
             has_joined = true;
     }
     if (has_joined)

@@ -139,10 +139,13 @@ static void ask_member(struct core *core, node_id id)
         const struct patient *patient = &recover->patients[i];
         if (!asked(recover, patient, id))
             continue;
-        raise_item_encode(&items,
-                          &(struct raise_item){.partition = patient->partition,
-                                               .epoch = patient->epoch,
-                                               .mute = recovery_merges(patient->plan.kind)});
+        const struct partition_fork *fork = &view_partition(core, patient->partition)->fork;
+        bool stops_receiver =
+            recover->raising ? recovery_merges(patient->plan.kind) : fork->epoch == FORK_UNJOINED;
+        raise_culprit_item_encode(&items, &(struct raise_culprit_item){.partition = patient->partition,
+                                                                       .epoch = patient->epoch,
+                                                                       .mute = stops_receiver,
+                                                                       .culprit = fork->node});
         count++;
     }
     if (count != 0) {
@@ -184,7 +187,8 @@ static void note_own(struct core *core)
         if (patient->plan.kind != RECOVERY_WAITS)
             epochs[count++] = (struct view_epoch){patient->partition, patient->epoch};
         if (recovery_merges(patient->plan.kind))
-            move_fork_join(core, patient->partition, patient->epoch, &batch);
+            move_fork_join(core, patient->partition, (struct partition_fork){patient->epoch, 0},
+                           &batch);
     }
     if (batch.count > 0) /* the fsync of the epochs covers it */
         disk_commit(core, &batch, false, (struct resume){0});
@@ -236,6 +240,8 @@ static void judge(struct core *core, struct patient *patient)
     uint32_t *target = &core->move->targets[patient->partition];
     uint32_t own = view_of(core, patient->partition).epoch;
     uint32_t highest = (uint32_t)max_u64(own, patient->highest);
+    if (patient->answers.ahead != 0 && move_fork_needs_own_merge(core, patient->partition))
+        patient->answers.ahead = *target = 0;
     patient->plan = recovery_plan(&patient->electorate, &patient->answers);
     if (patient->plan.kind == RECOVERY_WAITS)
         plan_with_consent(core, patient);
@@ -259,6 +265,11 @@ static void note_wait(const struct patient *patient, struct recovery_wait *wait)
     const struct recovery_answers *answers = &patient->answers;
     uint32_t absent = electorate_all(&patient->electorate) &
                       ~(answers->sound | answers->recovering | answers->gone);
+    uint32_t merging = answers->culprit & answers->forked & ~answers->self;
+    if (patient->plan.kind == RECOVERY_WAITS && absent == 0 && merging != 0) {
+        wait->merging++;
+        wait->merger = patient->electorate.members[__builtin_ctz(merging)];
+    }
     if (patient->plan.kind != RECOVERY_WAITS || absent == 0)
         return;
     wait->partitions++;
@@ -367,11 +378,14 @@ static void round_next(struct core *core)
         return;
     }
     if (!recover->raising) {
+        uint32_t merging = move->recovery_wait.merging;
         move->recovery_wait = (struct recovery_wait){0};
         for (uint32_t i = 0; i < recover->count; i++) {
             judge(core, &recover->patients[i]);
             note_wait(&recover->patients[i], &move->recovery_wait);
         }
+        if (move->recovery_wait.merging != merging)
+            move->merge_advanced_us = core->now_us;
         recover->raising = true;
         ask_all(core);
         return;

@@ -296,6 +296,17 @@ static void find_waiting_change(const struct core *core, const struct health_sin
                     reason);
 }
 
+static void find_stalled_merge(const struct core *core, const struct health_sink *sink)
+{
+    const struct member *merger = members_find(core, move_stalled_merger(core));
+    if (merger != NULL)
+        health_emit(sink, HEALTH_recovery_waits, &core->self,
+                    "%s cannot recover until %s has merged the writes that it took after its "
+                    "rollback" REMEDY "resolve the warnings of that node, or stop it, so that the "
+                    "others go on, and start it again later",
+                    quote_name(core->self.name), quote_name(merger->name));
+}
+
 static void find_waiting_recovery(const struct core *core, const struct health_sink *sink)
 {
     char problem[WARNING_LINE_SIZE];
@@ -321,6 +332,7 @@ void health_for_each_warning(struct core *core, health_warning_fn *callback, voi
     struct health_sink sink = {callback, arg};
     rift_warnings_find(core, &sink);
     find_waiting_recovery(core, &sink);
+    find_stalled_merge(core, &sink);
     health_check_devices(core, &sink);
     find_snapshot_problems(core, &sink);
     health_check_data(core, &sink);

@@ -4,9 +4,11 @@
  * ROLLED and KNOWING make the first history while IGNORANT is down. ROLLED is then restored, and
  * makes the second with IGNORANT while KNOWING is down. */
 #include "../rule.h"
+#include "../warning.h"
 
 #include "core/losses/losses.h"
 #include "core/move/move.h"
+#include "core/view/view.h"
 #include "rules/key.h"
 
 #include <stdio.h>
@@ -87,7 +89,7 @@ static void restart(unsigned node, unsigned run_ms)
     cluster_run_ms(run_ms);
 }
 
-static void begin_first_history(unsigned version)
+static void write_common_history(unsigned version)
 {
     static const char *const common[] = {"both", "early", "late", "gone", "revived"};
     protocol = version;
@@ -95,17 +97,26 @@ static void begin_first_history(unsigned version)
     cluster_start(3);
     for (size_t i = 0; i < ARRAY_COUNT(common); i++)
         write_names(ROLLED, common[i], "common");
-    submit(ROLLED, put_request_of(FILE_RECORD, "common"));
     cluster_run_ms(4000);
-    cluster_end(IGNORANT);
-    cluster_end(ROLLED);
-    cluster_take_image(ROLLED);
-    restart(ROLLED, 3000);
+}
+
+static void write_first_history(void)
+{
     for (unsigned i = 0; i < 3; i++) /* so that some of its ballots are the higher ones */
         write_names(KNOWING, "both", "first");
     write_names(KNOWING, "early", "first");
     write_names(KNOWING, "gone", NULL);
     write_names(KNOWING, "revived", "first");
+}
+
+static void begin_first_history(unsigned version)
+{
+    write_common_history(version);
+    cluster_end(IGNORANT);
+    cluster_end(ROLLED);
+    cluster_take_image(ROLLED);
+    restart(ROLLED, 3000);
+    write_first_history();
 }
 
 static void begin_second_history(void)
@@ -227,6 +238,98 @@ static void a_rollback_that_is_noticed_at_once_stops_no_other_node(void **state)
     cluster_stop();
 }
 
+static void an_earlier_rollback_hides_no_fork(void **state)
+{
+    (void)state;
+    write_common_history(0);
+    cluster_take_image(ROLLED);
+    cluster_run_ms(8000);
+    cluster_kill(ROLLED);
+    cluster_restore_image(ROLLED);
+    restart(ROLLED, SETTLE_MS);
+    cluster_end(IGNORANT);
+    cluster_run_ms(4000);
+    cluster_take_image(ROLLED);
+    cluster_run_ms(4000);
+    write_first_history();
+    begin_second_history();
+    cluster_kill(ROLLED);
+    restart(KNOWING, SETTLE_MS);
+    assert_true(is_merged_without_loss(KNOWING));
+    cluster_stop();
+}
+
+/* After its restart, the ancestry of ROLLED has the lost state, and shows no fork any more. */
+static void a_fork_that_a_mount_reveals_outlasts_the_culprit(void **state)
+{
+    (void)state;
+    write_common_history(0);
+    unsigned mount = cluster_join_client();
+    cluster_end(IGNORANT);
+    cluster_run_ms(4000);
+    cluster_take_image(ROLLED);
+    write_first_history();
+    cluster_run_ms(8000);
+    cluster_cut(mount, ROLLED);
+    cluster_cut(mount, IGNORANT);
+    begin_second_history();
+    cluster_heal();
+    cluster_run_ms(SETTLE_MS);
+    cluster_end(ROLLED);
+    restart(ROLLED, 5000);
+    cluster_kill(ROLLED);
+    restart(KNOWING, SETTLE_MS);
+    assert_true(is_merged_without_loss(KNOWING));
+    cluster_stop();
+}
+
+/* KNOWING is no longer a replica of some partitions, and only IGNORANT can show it the fork. */
+static void a_fork_before_a_join_is_merged_or_a_loss(void **state)
+{
+    (void)state;
+    begin_first_history(0);
+    begin_second_history();
+    unsigned joined = cluster_begin();
+    cluster_run_ms(3 * SETTLE_MS);
+    cluster_kill(ROLLED);
+    cluster_cut(KNOWING, joined);
+    restart(KNOWING, SETTLE_MS);
+    cluster_heal();
+    cluster_run_ms(2 * SETTLE_MS);
+    assert_true(has_both_histories(KNOWING) || reports_loss(KNOWING));
+    cluster_stop();
+}
+
+static void a_merge_during_a_rebalance_records_no_loss(void **state)
+{
+    (void)state;
+    begin_first_history(0);
+    begin_second_history();
+    cluster_lose_comparing(true);
+    cluster_begin();
+    cluster_run_ms(10000);
+    restart(KNOWING, 3000);
+    cluster_lose_comparing(false);
+    cluster_run_ms(3 * SETTLE_MS);
+    assert_true(is_merged_without_loss(KNOWING));
+    cluster_stop();
+}
+
+static void a_culprit_that_cannot_merge_is_named(void **state)
+{
+    (void)state;
+    begin_first_history(0);
+    begin_second_history();
+    cluster_fill_disk(ROLLED, true);
+    restart(KNOWING, 3 * SETTLE_MS);
+    warning_raised(KNOWING, "recovery_waits");
+    cluster_kill(ROLLED);
+    cluster_run_ms(SETTLE_MS);
+    warning_ended(KNOWING, "recovery_waits");
+    assert_true(is_merged_without_loss(KNOWING));
+    cluster_stop();
+}
+
 static void collect_tombstones(void)
 {
     struct entry entry;
@@ -241,7 +344,7 @@ static void collect_tombstones(void)
 }
 
 /* The image is from the time when the node was alone, so it needs no other node to serve. */
-static bool sole_image_brings_only_its_new_writes(void)
+static void serve_from_sole_image(void)
 {
     protocol = 0;
     cluster_configure(configure);
@@ -261,9 +364,40 @@ static bool sole_image_brings_only_its_new_writes(void)
     write_names(0, "both", "second");
     write_names(0, "new", "second");
     cluster_restart(1);
-    restart(2, 2 * SETTLE_MS);
+    cluster_restart(2);
+}
+
+static bool has_merged_sole_image(void)
+{
+    cluster_run_ms(2 * SETTLE_MS);
     return names_show(1, "both", "second", "first") && names_show(1, "new", "second", NULL) &&
            names_are_absent(1, "gone") && !reports_loss(1);
+}
+
+static bool sole_image_brings_only_its_new_writes(void)
+{
+    serve_from_sole_image();
+    return has_merged_sole_image();
+}
+
+static void a_sole_image_merges_again_after_the_others_have(void **state)
+{
+    (void)state;
+    serve_from_sole_image();
+    const struct partition *partition = view_partition(cluster_core(0), 0);
+    for (unsigned ms = 0; partition->fork.epoch == 0 || partition->fork.epoch == FORK_UNJOINED;
+         ms++) {
+        assert_true(ms < 2 * SETTLE_MS);
+        cluster_run_ms(1);
+    }
+    cluster_lose_comparing(true);
+    cluster_run_ms(5000);
+    cluster_kill(0);
+    cluster_lose_comparing(false);
+    cluster_run_ms(SETTLE_MS);
+    cluster_restart(0);
+    assert_true(has_merged_sole_image());
+    cluster_stop();
 }
 
 int main(void)
@@ -274,6 +408,12 @@ int main(void)
         RULE_TEST(fork_is_found_without_the_culprit, fork_third_unnoticed),
         RULE_TEST(displaced_file_record_is_a_loss, fork_unreported),
         RULE_TEST(sole_image_brings_only_its_new_writes, fork_revives),
+        cmocka_unit_test(an_earlier_rollback_hides_no_fork),
+        cmocka_unit_test(a_fork_that_a_mount_reveals_outlasts_the_culprit),
+        cmocka_unit_test(a_fork_before_a_join_is_merged_or_a_loss),
+        cmocka_unit_test(a_merge_during_a_rebalance_records_no_loss),
+        cmocka_unit_test(a_culprit_that_cannot_merge_is_named),
+        cmocka_unit_test(a_sole_image_merges_again_after_the_others_have),
         cmocka_unit_test(a_merge_goes_on_after_power_cuts),
         cmocka_unit_test(a_merge_before_protocol_8_records_a_loss),
         cmocka_unit_test(a_rollback_that_is_noticed_at_once_stops_no_other_node)};
