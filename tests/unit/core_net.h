@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "base/heap.h"
+#include "core/members/forks.h"
 #include "core/members/identity.h"
 #include "core/members/progress.h"
 #include "core/members/protocol.h"
@@ -154,7 +155,27 @@ static void net_on_greeted(struct core *core, node_id id, uint64_t wall_us, uint
     (void)core, (void)id, (void)wall_us, (void)cluster_us;
 }
 
-static const struct core_hooks net_hooks = {.request = net_on_request,
+static void net_describe_lineage(const struct core *core, node_id receiver, struct buf *out)
+{
+    (void)core, (void)receiver, (void)out;
+}
+
+static bool net_hear_lineage(struct core *core, const struct rpc_greeting *greeting)
+{
+    (void)core, (void)greeting;
+    return true;
+}
+
+static bool net_keeps_out(const struct core *core, node_id id)
+{
+    (void)core, (void)id;
+    return false;
+}
+
+static const struct core_hooks net_hooks = {.describe_lineage = net_describe_lineage,
+                                            .hear_lineage = net_hear_lineage,
+                                            .keeps_out = net_keeps_out,
+                                            .request = net_on_request,
                                             .greeted = net_on_greeted,
                                             .member = net_on_member,
                                             .session_over = net_session_over,
@@ -426,6 +447,7 @@ static struct core *net_boot(int i, struct core *before)
     protocol_init(core);
     core->members = members_new();
     core->progress = progress_new();
+    core->forks = forks_new();
     core->rpc = rpc_new(core);
     core->swim = swim_new(core);
     return core;
@@ -435,6 +457,7 @@ static void net_core_free(struct core *core)
 {
     swim_free(core->swim);
     rpc_free(core->rpc);
+    forks_free(core->forks);
     progress_free(core->progress);
     members_free(core->members);
     disk_free(core);

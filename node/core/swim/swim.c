@@ -8,7 +8,6 @@
 #include "core/members/progress.h"
 #include "core/swim/known_clients.h"
 #include "core/swim/swim_priv.h"
-#include "core/view/lineage.h"
 
 #include <stdlib.h>
 
@@ -206,7 +205,7 @@ void swim_on_datagram(struct core *core, const struct address *from, struct slic
     }
     if (swim->left || datagram.speaks < core->protocol.agreed)
         return; /* who was left behind is told so by its Hello */
-    if (lineage_keeps_out(core, datagram.from))
+    if (core->hooks->keeps_out(core, datagram.from))
         return;
     /* A sender that no exchange has introduced may be from an abandoned history (PROTOCOL 7). */
     struct member_entry *m = members_get(core, datagram.from);
