@@ -153,6 +153,11 @@ static bool has_failed(const struct disk_report *disk)
     return disk->state == DISK_FAILED;
 }
 
+static bool has_failed_in_use(const struct disk_report *disk)
+{
+    return has_failed(disk) && !disk->is_unconfigured;
+}
+
 static bool has_bad_sectors(const struct disk_report *disk)
 {
     return disk->corrupt > disk->outdated && disk->state == DISK_OK;
@@ -242,7 +247,8 @@ static void find_bad_disks(const struct core *core, const struct health_sink *si
                     "mount or reconnect it, or after 10 minutes the node fetches its chunks from "
                     "the other replicas",
                     quote_name(self->name), disks);
-    if (format_disks(core, has_failed, disks))
+    /* A disk that was taken out stays listed while it locates bodies whose loss is acknowledged. */
+    if (format_disks(core, counts.missing > 0 ? has_failed : has_failed_in_use, disks))
         health_emit(
             sink, HEALTH_disk_failed, self,
             "%s has given up the disk %s, and fetches its chunks from the other replicas" REMEDY

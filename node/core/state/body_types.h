@@ -113,6 +113,7 @@ struct disk_report {
     uint64_t outdated;           /* of `corrupt`, those that an older copy of the disk lacked */
     uint64_t unverified;         /* of `bodies`, those that may be gone, and have yet to be read */
     bool has_changed;            /* some of those are in files that changed while it was away */
+    bool is_unconfigured;        /* no --disk option names it, or another disk has its path */
     int64_t scrubbed_s;          /* Unix time at which its last full scrub ended; 0: never */
     unsigned scrub_permille;     /* progress of the current scrub */
 };

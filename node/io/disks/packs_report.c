@@ -40,6 +40,8 @@ static void report_disk(struct disk *disk, struct disk_report *ret)
                                 .bodies = disk->bodies,
                                 .body_bytes = disk->bytes,
                                 .corrupt = disk->corrupt,
+                                .is_unconfigured =
+                                    disk->option == OPTION_NONE || disk->option == OPTION_REPLACED,
                                 .scrubbed_s = scrub->ended_s};
     snprintf(ret->path, sizeof ret->path, "%s", disk->path[0] != '\0' ? disk->path : "(unknown)");
     if (ret->state == DISK_DRAINING)

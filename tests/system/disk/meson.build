@@ -37,3 +37,4 @@ foreach name : disk_tests
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
        priority: name in ['damaged_database', 'disk_fails'] ? 1 : 0, env: system_env)
 endforeach
+test('lost_disk', bash, args: [files('lost_disk.sh')], suite: 'system', timeout: 300, env: system_env)
