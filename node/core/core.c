@@ -275,13 +275,17 @@ static void leave_when_idle(struct core *core)
         leave_now(core, NULL);
 }
 
-static void on_leave(struct core *core)
+static void begin_stopping(struct core *core)
 {
-    if (core->stopping)
-        return;
     core->stopping = true;
     timer_set_after_ms(core, &core->leave_timer, PUT_DEADLINE_MS, leave_now);
     leave_when_idle(core);
+}
+
+static void on_leave(struct core *core)
+{
+    if (!core->stopping && !move_fence(core, begin_stopping))
+        begin_stopping(core);
 }
 
 /* ---- events ---- */

@@ -10,8 +10,8 @@
  * - Progress: from every state, two replicas that lose power together serve again without the
  *   third, in whichever order they recover.
  *
- * The argument is the number of faults in one history. Layout changes, snapshots and chunks are
- * left to the simulator. */
+ * The argument is the number of faults in one history. Layout changes, forks, snapshots and chunks
+ * are left to the simulator. */
 #include "base/map.h"
 #include "rules/recovery.h"
 
@@ -324,7 +324,7 @@ static void test_the_rules_are_safe_and_make_progress(void **unused)
     (void)unused;
     struct search search = explore(OMIT_NOTHING);
     assert_null(search.violation);
-    assert_int_equal(search.plans_used, (2U << RECOVERY_WAITS) - 1);
+    assert_int_equal(search.plans_used, ((2U << RECOVERY_WAITS) - 1) & ~(1U << RECOVERY_MERGE));
 }
 
 static void test_each_omission_has_a_counterexample(void **unused)

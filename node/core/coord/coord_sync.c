@@ -269,11 +269,12 @@ static bool is_refusal(const struct core *core, const struct coord_sync *sync, n
 static bool lacks_space(const struct core *core, const struct coord_sync *sync)
 {
     bool any_full = false;
-    for (size_t i = 0; i < sync->member_count; i++) {
+    for (size_t i = 0; i < sync->member_count; i++)
+        any_full = any_full || sync->members[i].full;
+    for (size_t i = 0; any_full && i < sync->member_count; i++) {
         const struct sync_member *member = &sync->members[i];
         if (!member->synced && !member->full && members_alive(core, member->id))
             return false;
-        any_full = any_full || member->full;
     }
     return any_full && sync->layout == view_newest(core)->number;
 }

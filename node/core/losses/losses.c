@@ -29,6 +29,7 @@ struct record_read {
 };
 
 struct losses {
+    bool is_held; /* see losses_hold() */
     struct loss_list pending;
     struct loss_list sent; /* `pending` when the running put was made */
     uint64_t made;         /* losses of this process, for their ids */
@@ -168,12 +169,18 @@ void losses_save(struct core *core)
 
 static bool has_pending(const struct core *core)
 {
-    return core->losses->pending.count > 0;
+    return core->losses->pending.count > 0 && !core->losses->is_held;
+}
+
+void losses_hold(struct core *core, bool is_held)
+{
+    core->losses->is_held = is_held;
+    outbox_changed(core, &core->losses->outbox);
 }
 
 static void encode_pending(struct core *core, struct buf *out)
 {
-    if (has_pending(core))
+    if (core->losses->pending.count > 0)
         loss_list_encode(&core->losses->pending, out);
 }
 

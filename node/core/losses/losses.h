@@ -24,6 +24,10 @@ __attribute__((format(printf, 4, 5))) void losses_add(struct core *core, enum lo
 /* Commits the pending losses to a storage node's store now, instead of at the end of this step. */
 void losses_save(struct core *core);
 
+/* While held, losses stay pending, so that none can be acknowledged before it has its paths. A
+ * restart ends the hold. */
+void losses_hold(struct core *core, bool is_held);
+
 /* Adds the pending losses to `batch`, so that they are stored together with their cause. */
 void losses_put(struct core *core, struct batch *batch);
 

@@ -33,7 +33,6 @@ void move_free(struct move *move)
     pool_free(&move->changes);
     free(move->removals);
     move_recover_free(move);
-    move_fence_free(move);
     move_give_free(move);
     surveys_free(move->surveys);
     free(move);
@@ -158,7 +157,6 @@ static void step(struct core *core, struct timer *timer)
     if (!core->config.storing || !sized(core))
         return;
     move_recover(core);
-    move_fence(core);
     move_hold(core);
     move_tell(core);
     move_check_finish(core); /* of what was held before a start, too */

@@ -36,6 +36,9 @@ void move_set_back(struct core *core, uint32_t layout, struct resume resume);
 /* `node`, which may be this one, has served from a data directory that was set back. The partitions
  * that this node shares with it are recovering on return, and await a merge. */
 void move_on_fork(struct core *core, node_id node);
+/* Prepares an orderly stop while another replica is dead. Returns false if there is nothing to do,
+ * and otherwise calls `done` once, within 5 s. A repeated call changes nothing. */
+bool move_fence(struct core *core, void (*done)(struct core *core));
 /* Returns the id of a running replica for whose merge this node has waited for long, or 0. */
 node_id move_stalled_merger(const struct core *core);
 /* Returns the number of merges in which this process has taken part. */

@@ -136,7 +136,12 @@ struct move {
     uint64_t merge_advanced_us; /* when `merging` last changed */
     bool gives_up_unsynced; /* until no partition is recovering: see move_resume() */
     /* move_fence.c */
-    struct map deaths; /* node_id -> struct death */
+    struct fence {
+        void (*done)(struct core *core); /* NULL: it has not begun */
+        bool is_raised;
+        uint64_t until_us;
+        struct timer timer;
+    } fence;
     struct map damaged; /* keys whose own copy was found damaged and is not replaced yet */
     struct pool raises; /* of move_raise.c */
     uint32_t stripe;    /* that this node was asked for; 0: none */
@@ -160,10 +165,6 @@ bool move_fork_join(struct core *core, uint32_t partition, struct partition_fork
 bool move_fork_needs_own_merge(struct core *core, uint32_t partition);
 /* Records a loss for each partition that awaits a merge, and has moved to other replicas. */
 void move_fork_on_view_changed(struct core *core);
-/* move_fence.c */
-/* Raises the epoch of the partitions of a replica that has died, once for each death. */
-void move_fence(struct core *core);
-void move_fence_free(struct move *move);
 /* move_recover.c */
 /* Lets the partitions that wait for an absent replica recover without it, where that can lose only
  * unsynced writes. Returns false, with the reason, if there are none. */

@@ -46,6 +46,7 @@ static void search_on_paths(struct core *core)
     memmove(displaced->keys, displaced->keys + displaced->searching,
             displaced->count * sizeof *displaced->keys);
     displaced->searching = 0;
+    losses_hold(core, displaced->count > 0);
     if (displaced->count > 0)
         timer_set_after_ms(core, &displaced->search, QUIET_MS, search_on_timer);
 }
@@ -70,6 +71,7 @@ void displaced_add(struct core *core, struct slice key)
         return;
     }
     if (displaced->count == 0) {
+        losses_hold(core, true);
         losses_add(core, LOSS_OUTDATED, slice_of(NULL, 0), REASON);
         losses_save(core);
         timer_set_after_ms(core, &displaced->search, QUIET_MS, search_on_timer);

@@ -192,7 +192,15 @@ static bool displaced_file_record_is_a_loss(void)
     const struct toystore_result *record = cluster_get(KNOWING, FILE_RECORD);
     assert_true(shows(record, "second"));
     assert_int_equal(record->version_count, 1);
-    return reports_loss(KNOWING);
+    const struct toystore_result *result = cluster_get(KNOWING, KEY_LOSSES);
+    static struct loss_list losses;
+    if (result->status != TOYSTORE_OK)
+        return false;
+    assert_true(loss_list_decode(slice_public(result->versions[0].value), &losses));
+    assert_string_equal(losses.items[0].cause, "outdated");
+    assert_non_null(loss_next_path(&losses.items[0], NULL)); /* it comes with its path */
+    loss_list_clear(&losses);
+    return true;
 }
 
 static void a_merge_goes_on_after_power_cuts(void **state)

@@ -22,7 +22,7 @@ static bool crashed_node_follows_one_survivor(void)
 {
     start();
     cluster_power_cut(CRASHED);
-    cluster_run_ms(15000);
+    cluster_run_ms(8000);
     assert_int_equal(cluster_put(SOUND, "later", "text"), TOYSTORE_OK);
     cluster_end(ABSENT);
     cluster_end(SOUND);
