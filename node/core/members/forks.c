@@ -28,6 +28,7 @@ struct forks {
     struct written written[WRITTEN_MAX]; /* oldest first */
     size_t written_count;
     uint64_t served_since_us;
+    bool has_unsaved_ancestries;
     bool has_forked; /* this process has found that of its own node */
 };
 
@@ -148,23 +149,37 @@ struct wire_list forks_describe(const struct core *core, node_id receiver, struc
 
 /* ---- in the store ---- */
 
-static void save(struct core *core, const char *key, struct buf *value)
+void forks_put(const struct core *core, struct batch *batch)
 {
-    struct batch batch = {.need = BATCH_ESSENTIAL};
-    batch_put_blob(&batch, TOYSTORE_META, slice_str(key), buf_take(value));
-    disk_commit(core, &batch, false, (struct resume){0});
+    struct buf value = {0};
+    if (!core->forks->has_unsaved_ancestries)
+        return;
+    core->forks->has_unsaved_ancestries = false;
+    for (size_t i = 0; i < members_count(core); i++) {
+        node_id id = members_at(core, i)->id;
+        const struct ancestry *ancestry =
+            map_get(&core->forks->ancestries, slice_of(&id, sizeof id));
+        if (ancestry == NULL)
+            continue;
+        ancestry_encode(&value, (struct ancestry_item){.node = id, .latest.start = ancestry->start},
+                        ancestry);
+        wire_put_PROGRESS(&value, ancestry->reported);
+    }
+    batch_put_blob(batch, TOYSTORE_META, slice_str(META_ANCESTRIES), buf_take(&value));
 }
 
 static void save_written(struct core *core)
 {
     const struct forks *forks = core->forks;
+    struct batch batch = {.need = BATCH_ESSENTIAL};
     struct buf value = {0};
     wire_put_U64(&value, forks->served_since_us);
     for (size_t i = 0; i < forks->written_count; i++) {
         wire_put_PROGRESS(&value, forks->written[i].progress);
         wire_put_U64(&value, forks->written[i].since_us);
     }
-    save(core, META_WRITTEN, &value);
+    batch_put_blob(&batch, TOYSTORE_META, slice_str(META_WRITTEN), buf_take(&value));
+    disk_commit(core, &batch, false, (struct resume){0});
 }
 
 static void restore_written(struct forks *forks, struct cursor *cursor)
@@ -277,22 +292,6 @@ static bool has_self_forked(struct core *core, const struct fork_greeting *greet
     return true;
 }
 
-static void save_ancestries(struct core *core)
-{
-    struct buf value = {0};
-    for (size_t i = 0; i < members_count(core); i++) {
-        node_id id = members_at(core, i)->id;
-        const struct ancestry *ancestry =
-            map_get(&core->forks->ancestries, slice_of(&id, sizeof id));
-        if (ancestry == NULL)
-            continue;
-        ancestry_encode(&value, (struct ancestry_item){.node = id, .latest.start = ancestry->start},
-                        ancestry);
-        wire_put_PROGRESS(&value, ancestry->reported);
-    }
-    save(core, META_ANCESTRIES, &value);
-}
-
 /* The sender's word concerns the members that remember another start than its current one. The
  * others have been in its history, and its `Raise` tells them. */
 static bool has_sender_forked(const struct core *core, const struct ancestry_item *item)
@@ -318,7 +317,7 @@ static void report_once(struct core *core, const struct ancestry_item *item)
         return;
     core->hooks->forked(core, item->node);
     ancestry->reported = item->latest;
-    save_ancestries(core); /* after the hook's commit */
+    core->forks->has_unsaved_ancestries = true;
 }
 
 void forks_hear(struct core *core, const struct fork_greeting *greeting)
@@ -354,6 +353,5 @@ void forks_remember(struct core *core, const struct fork_greeting *greeting)
         return;
     theirs.reported = kept->reported;
     *kept = theirs;
-    if (core->config.storing)
-        save_ancestries(core);
+    core->forks->has_unsaved_ancestries = true;
 }

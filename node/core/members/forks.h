@@ -23,6 +23,10 @@ void forks_free(struct forks *forks);
 /* Restores META_ANCESTRIES or META_WRITTEN. What cannot be decoded is left out. */
 void forks_restore(struct core *core, struct slice key, struct slice value);
 
+/* Adds the ancestries to `batch`, which stores the counters that they lead to, if they have
+ * changed. */
+void forks_put(const struct core *core, struct batch *batch);
+
 /* This node, which is not recovering, is about to store user data. `time_us` is the time of a new
  * version of a register, or UINT64_MAX. */
 void forks_on_write(struct core *core, uint64_t time_us);

@@ -5,6 +5,7 @@
  * a rollback therefore survives until the node has durably recorded that it must recover. */
 #include "core/members/progress.h"
 
+#include "core/members/forks.h"
 #include "core/members/members_priv.h"
 #include "wire/messages.h"
 
@@ -119,6 +120,7 @@ void progress_put(const struct core *core, struct batch *batch)
         wire_put_PROGRESS(&value, entry->progress);
     }
     batch_put_blob(batch, TOYSTORE_META, slice_str(META_PROGRESS), buf_take(&value));
+    forks_put(core, batch);
 }
 
 void progress_restore(struct core *core, struct slice key, struct slice value)
