@@ -238,7 +238,7 @@ class Administrator:
             self.cluster.unmount()
 
     def remove_file(self, asked: Machine, advice: Advice) -> None:
-        """Gives up the chunks of a data directory of which no newer copy exists."""
+        """Deletes what a node has kept for an administrator, who has no newer data directory to put back."""
         command = shlex.split(re.findall(r"\((rm .*)\)", advice.remedy)[0])
         if not any(Path(command[-1]).parent == machine.data.path for machine in machines_named(self.cluster, advice)):
             raise Failure(f"this advice of {asked} deletes a file outside the node's data directory: {advice}")
@@ -262,8 +262,8 @@ class Administrator:
             self.postponed.add(advice.kind)
         if self.keeps_lost_files and "acknowledge" in advice.remedy:
             return self.acknowledge_losses(asked, advice)
-        if (not self.writers.hold() or self.cluster.running != self.cluster.members or advice.kind in self.postponed
-                or any(machine.failed_drive for machine in self.cluster.members) or not self.is_steady("delete")):
+        is_complete = all(machine.is_on and not machine.failed_drive for machine in self.cluster.members)
+        if advice.kind in self.postponed or not (is_complete and self.writers.hold() and self.is_steady("delete")):
             return
         report = self.cluster.run(asked, "check", "--json").json()
         damaged = [finding for finding in report.get("findings", []) if finding["kind"] in ("lost", "unavailable")]
@@ -273,8 +273,8 @@ class Administrator:
             self.postponed.add("check_findings")  # until the snapshots expire
         self.suggested_since.pop("delete")
 
-    def free_leaked_space(self, asked: Machine, advice: Advice) -> None:
-        """`repair` spares the chunks of a mount that has ended within 10 minutes, and the test does not wait."""
+    def repair_once(self, asked: Machine, advice: Advice) -> None:
+        """Runs once, because `repair` spares the chunks and nameless files of a mount for 10 minutes."""
         if advice.kind not in self.postponed and self.command is None:
             self.paste(asked, ["repair"])
             self.postponed.add(advice.kind)
@@ -289,7 +289,7 @@ REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]
     ("member_absent recovery_waits member_waited_for single_copy chunks_missing losses_unknown jobs_unknown "
      "clock_unknown data_lost snapshots_overdue history_unconfirmed store_damaged",
      r"\bstart\b|\breplace\b", Administrator.start_or_replace),
-    ("member_unknown member_absent recovery_waits", "check .*network|resolve th",
+    ("member_unknown member_absent member_waited_for recovery_waits", "check .*network|resolve th",
      Administrator.start_or_replace),
     ("few_members one_data_node", "add a (data )?node", Administrator.wait),  # the replacement is joining
     ("disk_failing disk_absent disk_failed disk_unmeasured chunks_no_space", "replace|repair it|reconnect|add a disk",
@@ -298,9 +298,9 @@ REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]
     ("member_outside", "keep it running", Administrator.wait),
     ("member_refused member_outside abandoned_history", r"\bstop\b|switch it off", Administrator.stop_node),
     ("abandoned_history", "unmount", Administrator.remount),
-    ("unknown_chunks", r"\(rm .*\)", Administrator.remove_file),
+    ("unknown_chunks kept_aside", r"\(rm .*\)", Administrator.remove_file),
     ("data_lost", "toystore losses", Administrator.acknowledge_losses),
     ("copies_damaged check_findings", "delete|toystore check", Administrator.delete_lost_files),
-    ("space_leaked", "toystore repair", Administrator.free_leaked_space),
+    ("space_leaked check_findings", "^toystore repair", Administrator.repair_once),
     ("snapshot_gaps tolerance_reduced check_findings", "toystore ", Administrator.run_command),
 ]
