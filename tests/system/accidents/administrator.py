@@ -282,7 +282,8 @@ class Administrator:
 
 # The kinds of warnings, the words that the remedy must have, and the action. The first row that matches applies.
 REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]] = [
-    ("catching_up rebalance fetching_chunks hints_pending leases_expiring still_fetching member_not_ready single_copy",
+    ("catching_up rebalance fetching_chunks hints_pending leases_expiring still_fetching member_not_ready single_copy "
+     "conversion_running",
      "ends by itself|this ends once|resolve (any other|that|the disk's) warning", Administrator.wait),
     ("disk_changed disk_outdated bad_sectors copies_mending names_mending client_unknown machine_slow change_waiting",
      "", Administrator.wait),
