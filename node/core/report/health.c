@@ -316,10 +316,11 @@ static void find_waiting_recovery(const struct core *core, const struct health_s
     const struct member *member = members_find(core, absent);
     const char *name = member != NULL ? quote_name(member->name) : id_word(absent);
     if (move_can_resume(core))
-        health_emit(sink, HEALTH_recovery_waits, &core->self,
-                    "%s" REMEDY "start %s, or to go on without it at the risk of writes that were "
-                    "not fsynced, run: toystore --node %s resume",
-                    problem, name, health_address_word(&core->self.rpc));
+        health_emit(
+            sink, HEALTH_recovery_waits, &core->self,
+            "%s" REMEDY "start %s, or unless %s was restored from an image, go on at the risk "
+            "of writes that were not fsynced, and run: toystore --node %s resume",
+            problem, name, quote_name(core->self.name), health_address_word(&core->self.rpc));
     else
         health_emit(sink, HEALTH_recovery_waits, &core->self,
                     "%s" REMEDY "start %s, or if it will never return, run: toystore --node %s "
