@@ -2,7 +2,7 @@
 accident_runs = {
   'hidden_rollback': ['--story', 'hidden_rollback', '1', '5'],
   'old_index': ['--story', 'old_index', '1', '2'],
-  'trusted_status': ['--story', 'trusted_status', '1', '2'],
+  'trusted_status': ['--story', 'trusted_status', '1', '2', '6'],
   'mixed': ['1', '2', '3'],
 }
 foreach name, arguments : accident_runs

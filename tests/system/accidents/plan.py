@@ -104,12 +104,14 @@ class Author:
         """A data node has missed writes. Another one is lost as soon as `status` exits with 0."""
         behind, lost = self.shuffled(self.data_places)[:2]
         away, back = ("stall", "resume") if self.maybe(0.7) else (self.pick("stop", "kill"), "start")
-        self.add(away, behind)
-        self.write()
-        self.add("pause")
-        self.add("slow-disk", behind, self.chance.randint(300, 1500))
-        self.add(back, behind)
-        self.add("await-exit-status-0", lost)
+        delay_ms = self.chance.randint(300, 1500)
+        for _ in range(3):  # in about half of the rounds, the other work of a returning node outlasts its fetches
+            self.add(away, behind)
+            self.write()
+            self.add("pause")
+            self.add("slow-disk", behind, delay_ms)
+            self.add(back, behind)
+            self.add("await-exit-status-0", lost)
         if self.maybe(0.7):
             self.add("cut-power", *self.places)
         self.lose(lost)
