@@ -270,6 +270,7 @@ class Administrator:
         damaged = [finding for finding in report.get("findings", []) if finding["kind"] in ("lost", "unavailable")]
         for path in [finding["path"] for finding in damaged if finding["live"]]:
             log(f"    deletes {path}: {self.cluster.run(asked, 'rm', path)}")
+            self.oracle.note_deletion(path)
         if damaged and not any(finding["live"] for finding in damaged):
             self.postponed.add("check_findings")  # until the snapshots expire
         self.suggested_since.pop("delete")
@@ -304,5 +305,5 @@ REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]
     ("data_lost", "toystore losses", Administrator.acknowledge_losses),
     ("copies_damaged check_findings", "delete|toystore check", Administrator.delete_lost_files),
     ("space_leaked check_findings", "^toystore repair", Administrator.repair_once),
-    ("snapshot_gaps tolerance_reduced check_findings", "toystore ", Administrator.run_command),
+    ("snapshot_gaps tolerance_reduced check_findings backup_failing", "toystore ", Administrator.run_command),
 ]

@@ -122,7 +122,8 @@ class Machine:
             self.process = subprocess.Popen(
                 ["unshare", "--mount", "bash", "-c", WITH_BOOT_ID, "boot", self.home / "boot_id",
                  self.programs.faults_library, self.programs.toystored, "--config", self.configuration],
-                stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=self.environment)
+                stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=self.environment,
+                start_new_session=True)  # a stalled node gets SIGHUP if its process group is orphaned
         if not self.is_lost:
             self.uptime.begin()
 

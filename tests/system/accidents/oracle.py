@@ -60,6 +60,7 @@ class Oracle:
         self.episode = Episode()
         self.history: dict[Slot, list[Write]] = defaultdict(list)
         self.promises: dict[Write, list[Promise]] = {}  # of the writes that still matter, in the order of the journal
+        self.written_off: set[str] = set()  # the paths of the unreadable files of earlier episodes
         self.redundant = Periods()  # the cluster has had several machines
         self.three_data_nodes = Periods()
         self.calm = Periods()  # all was well, and nothing has happened since
@@ -84,6 +85,12 @@ class Oracle:
             if write.end < period.start and self.is_safe(write):
                 promises.append(self.status_promise(period))
 
+    def note_deletion(self, path: str) -> None:
+        """The administrator may delete what is left of a file whose loss an earlier episode has justified."""
+        if path in self.written_off:
+            self.read_journal()
+            self.promises = {write: promises for write, promises in self.promises.items() if write.path != path}
+
     def drives(self, period: Period, for_chunks: bool) -> list[Drive]:
         return [machine.disk if for_chunks else machine.data for machine in self.cluster.machines
                 if machine.uptime.overlap(period) and not (for_chunks and machine.is_witness)]
@@ -106,12 +113,16 @@ class Oracle:
                 or any(not drive.gaps.overlap(write.period) for drive in self.drives(write.period, False))
                 or self.cluster.mounted.contain(Period(start=write.start)))
 
+    def was_hidden(self, write: Write) -> bool:
+        """Returns True if an unnoticed rollback may have shown an older version, whose chunks this write has freed."""
+        return self.episode.may_have_forked and any(
+            drive.gaps.overlap(write.period) for drive in self.drives(write.period, False))
+
     def is_contested(self, write: Write) -> bool:
         """Returns True if an unnoticed rollback has hidden the write, and its file was then changed without it."""
-        return (self.episode.may_have_forked
-                and any(drive.gaps.overlap(write.period) for drive in self.drives(write.period, False))
-                and any(other.path == write.path and other.end > self.episode.rollback_time > write.start
-                        for other in self.promises))
+        return self.was_hidden(write) and any(
+            other.path == write.path and other.end > self.episode.rollback_time > write.start
+            for other in self.promises)
 
     # ---- the files ----
 
@@ -167,7 +178,7 @@ class Oracle:
         return bool(write.error) and any(write.start < cut < write.end + UNSYNCED_S for cut in self.episode.power_cuts)
 
     def is_justified(self, loss: Loss, endangered: set[str], torn: set[str]) -> bool:
-        """The sets have the paths of the writes that were not safe, and of those that a power cut may have torn."""
+        """The sets have the paths of the writes that were not safe, and of those that may have been torn or hidden."""
         episode, damaged = self.episode, endangered | torn
         is_in_doubt = bool(endangered) or len(episode.struck) > 1
         match loss["cause"]:
@@ -187,7 +198,7 @@ class Oracle:
 
     def loss_problems(self) -> Iterator[str]:
         endangered = {write.path for write in self.promises if not self.is_safe(write, at_all_times=True)}
-        torn = {write.path for write in self.promises if self.may_be_torn(write)}
+        torn = {write.path for write in self.promises if self.may_be_torn(write) or self.was_hidden(write)}
         for loss in self.episode.losses:
             if not self.is_justified(loss, endangered, torn):
                 yield f"the accidents do not justify the recorded loss {loss}"
@@ -205,6 +216,7 @@ class Oracle:
         if problems:
             raise Failure("\n    ".join([f"the oracle has found {len(problems)} problems:", *problems[:12]]))
         kept = set(survivors)
+        self.written_off.update(*(loss["paths"] for loss in self.episode.losses if loss["cause"] == "unreadable"))
         self.promises = {write: [*promises, self.status_promise(well)]
                          for write, promises in self.promises.items() if write in kept}
         self.episode = Episode()

@@ -5,7 +5,7 @@ import time
 from pathlib import Path
 
 from administrator import Administrator
-from cluster import Cluster
+from cluster import Answer, Cluster
 from common import Failure, comes_true, log, wait_for
 from machines import Image, Machine, Programs
 from oracle import Oracle
@@ -221,19 +221,25 @@ class Steps:
         self.administrator.work_until("writes", lambda _: self.writers.count_acknowledged(since) >= 5)
         self.administrator.unavailable = set()
 
+    def failed_backup(self) -> Answer | None:
+        backup = self.cluster.run(self.cluster.running[0], "backup", str(self.cluster.directory / "backup.tar"))
+        return backup if backup.status != 0 else None
+
     def repair(self) -> None:
         """The administrator follows `status` until all is well, and the oracle then judges the files and the losses."""
         for machine in self.cluster.members:
             if machine.failed_drive is None and (machine.home / "fault").read_text().startswith("delay"):
                 machine.inject("")
         well = self.administrator.make_all_well()
-        has_losses = bool(self.oracle.episode.losses)
+        failure = self.failed_backup() if self.oracle.episode.losses else None
+        if failure and any("run toystore check" in loss["reason"] for loss in self.oracle.episode.losses):
+            log(f"    runs toystore check, as a loss has advised: {self.cluster.run(self.cluster.running[0], 'check')}")
+            well = self.administrator.make_all_well()
+            failure = self.failed_backup()
         self.cluster.mount()
         self.oracle.verify(well)
-        if has_losses:
-            backup = self.cluster.run(self.cluster.running[0], "backup", str(self.cluster.directory / "backup.tar"))
-            if backup.status != 0:
-                raise Failure(f"all losses are acknowledged, and a backup fails with {backup}")
+        if failure:
+            raise Failure(f"all losses are acknowledged, and a backup fails with {failure}")
         self.oracle.calm.begin()
         if len(self.cluster.members) > 1:
             self.oracle.redundant.begin()
