@@ -230,7 +230,7 @@ static bool may_end(const struct packs *packs)
     case ROLLBACK_POSSIBLE:
         return is_current || !packs->rollback.has_found;
     case ROLLBACK_RECOVERING:
-        return is_current;
+        return is_current || (packs->standing == INDEX_ALONE && !packs->rollback.has_found);
     case ROLLBACK_UNRESOLVED:
         return !packs->quarantine && keep_file_is_removed(packs->disks[0]);
     default:
@@ -243,11 +243,10 @@ static bool needs_administrator(const struct packs *packs)
 {
     switch (packs->rollback.state) {
     case ROLLBACK_POSSIBLE:
+    case ROLLBACK_RECOVERING: /* the disks may have been restored too */
         return packs->standing == INDEX_ALONE && packs->rollback.has_found;
     case ROLLBACK_PROVEN:
         return packs->standing == INDEX_ALONE || packs->standing == INDEX_CONFIRMED;
-    case ROLLBACK_RECOVERING:
-        return packs->standing == INDEX_ALONE;
     default:
         return false;
     }

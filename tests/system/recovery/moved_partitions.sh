@@ -23,5 +23,6 @@ stop_node 1
 start_node 1 "${options[@]}" --seed "$(host 2)"
 wait_for 60 settled 1 3 || die "node 1 does not restart"
 before=$(recorded_losses)
+[ ! -e "$work/d1/KEEP-CHUNKS" ] || fail "the node keeps unknown chunks, although its disk was restored too"
 ts 3 leave >"$work/said" 2>&1 || fail "leave: $(cat "$work/said")"
 [ "$(recorded_losses)" = "$before" ] || fail "the move has recorded a loss: $(ts 1 losses)"
