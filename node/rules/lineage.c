@@ -57,6 +57,10 @@ enum lineage_verdict lineage_judge(const struct lineage_case *facts)
                        is_majority(facts->peer.running, facts->peer.size);
     if (facts->memory == MEMORY_LATER && facts->own.has_resumed && !is_outvoted)
         return LINEAGE_DISPUTES;
+    /* It has nothing to give up yet, and would otherwise serve its old image as a whole cluster. */
+    if (facts->own.is_sole && facts->memory == MEMORY_LATER && facts->peer.lists_self &&
+        facts->peer.vouches)
+        return LINEAGE_FOLLOWS;
     return is_confirmed_by_its_own(facts) ? LINEAGE_FOLLOWS : LINEAGE_WAITS;
 }
 
