@@ -16,9 +16,11 @@ keep_no_snapshots "$(host 1)"
 put_keys 1 before 5
 head -c 100000 /dev/urandom >"$work/value"
 waits() { [ "$(grep -c "tried again until it is written" "$work/n1.log")" -gt "$1" ]; }
-collected() { ts 1 status --json | grep -q '"tombstones": 0'; }
+# The cleanup after the failed puts may leave other tombstones later.
+collected() { ts 1 stat gone --json | grep '"found"' | grep -qv '"tombstone"'; }
 for fault in "write 5" "sync 5" "write 28"; do
     ts 1 put gone v && ts 1 rm gone || fail "a delete"
+    collected && fail "the delete leaves no tombstone"
     waited=$(grep -c "tried again until it is written" "$work/n1.log")
     echo "$fault" >"$FAULTS_FILE"
     for value in small large; do
