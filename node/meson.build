@@ -117,6 +117,7 @@ core_names = [
   'core/view/view_gone.c',
   'core/view/lineage.c',
   'core/view/lineage_compare.c',
+  'core/view/lineage_loss.c',
   'core/view/view_learn.c',
   'core/view/view_raise.c',
   'core/version/negotiate.c',

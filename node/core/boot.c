@@ -333,6 +333,8 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         boot->clients = blob_copy(value);
     else if (slice_equal(key, slice_str(META_RESUMED)))
         lineage_restore(core, value);
+    else if (slice_equal(key, slice_str(META_UNMERGED)))
+        lineage_restore_unmerged(core, value);
     else if (slice_equal(key, slice_str(META_ANCESTRIES)) ||
              slice_equal(key, slice_str(META_WRITTEN)))
         forks_restore(core, key, value);

@@ -166,6 +166,11 @@ static bool net_hear_lineage(struct core *core, const struct rpc_greeting *greet
     return true;
 }
 
+static void net_hear_removed(struct core *core, const struct rpc_greeting *greeting)
+{
+    (void)core, (void)greeting;
+}
+
 static bool net_keeps_out(const struct core *core, node_id id)
 {
     (void)core, (void)id;
@@ -175,6 +180,7 @@ static bool net_keeps_out(const struct core *core, node_id id)
 static const struct core_hooks net_hooks = {.describe_lineage = net_describe_lineage,
                                             .hear_lineage = net_hear_lineage,
                                             .keeps_out = net_keeps_out,
+                                            .hear_removed = net_hear_removed,
                                             .request = net_on_request,
                                             .greeted = net_on_greeted,
                                             .member = net_on_member,

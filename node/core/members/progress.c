@@ -369,6 +369,12 @@ bool progress_has_reached(const struct core *core, struct node_progress progress
     return has_reached(core->progress, progress);
 }
 
+bool progress_is_unrecovered(const struct core *core, struct node_progress progress)
+{
+    return progress.start != 0 && !has_reached(core->progress, progress) &&
+           progress.syncs > core->progress->lost.syncs;
+}
+
 size_t progress_last_starts(const struct core *core, struct node_progress *ret, size_t max,
                             uint64_t *ret_forgotten_syncs)
 {

@@ -46,6 +46,8 @@ bool progress_hear_of_self(struct core *core, node_id from, struct node_progress
                            uint32_t layout);
 /* Returns true if progress_hear_of_self() would confirm these counters. Has no effect. */
 bool progress_has_reached(const struct core *core, struct node_progress progress);
+/* Returns true if this directory lacks that state, and no member has shown it a later lost one. */
+bool progress_is_unrecovered(const struct core *core, struct node_progress progress);
 /* Copies the final counters of at most `max` of this node's last starts, and returns their number.
  * *ret_forgotten_syncs is the highest `syncs` of the starts before them. */
 size_t progress_last_starts(const struct core *core, struct node_progress *ret, size_t max,

@@ -76,6 +76,15 @@ void move_record_forked_loss(struct core *core)
         disk_commit(core, &batch, false, (struct resume){0});
 }
 
+void move_record_unmerged_loss(struct core *core, const char *peer, struct batch *batch)
+{
+    losses_add(core, LOSS_OUTDATED, slice_of(NULL, 0),
+               "%s was restored to an earlier state, and the cluster has gone on without %s, which "
+               "may have the only copy of later writes",
+               core->config.name, peer);
+    losses_put(core, batch);
+}
+
 /* ---- an older copy of the data directory ---- */
 
 void move_set_back(struct core *core, uint32_t layout, struct resume resume)

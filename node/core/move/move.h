@@ -33,6 +33,8 @@ void move_record_sole_loss(struct core *core, const char *cause, struct batch *b
 /* Does both when a member, whose newest layout is `layout`, shows that this data directory is an
  * older copy. The partitions are recovering on return; `resume` runs when that is durable. */
 void move_set_back(struct core *core, uint32_t layout, struct resume resume);
+/* Adds to `batch` the loss of the writes that only `peer` knows, which is kept out or removed. */
+void move_record_unmerged_loss(struct core *core, const char *peer, struct batch *batch);
 /* `node`, which may be this one, has served from a data directory that was set back. The partitions
  * that this node shares with it are recovering on return, and await a merge. */
 void move_on_fork(struct core *core, node_id node);

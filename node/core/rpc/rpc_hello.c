@@ -46,28 +46,29 @@ struct blob *hello_params(const struct core *core, node_id callee)
     return params;
 }
 
-/* Returns false if the caller is a member that is kept out (core/view/lineage.h). */
-static bool admits_caller(struct core *core, const struct inbound *inbound, struct slice params)
+/* Returns false if the caller is no other member, or too old to describe its history. */
+static bool read_greeting(const struct core *core, const struct inbound *inbound,
+                          struct slice params, struct rpc_greeting *ret)
 {
     struct hello_progress_request hello;
     struct hello_lineage_request full;
     if (!hello_progress_request_decode(params, &hello) || hello.member == 0 || hello.node == 0 ||
         hello.node == core->id)
-        return true;
-    struct rpc_greeting greeting = {.node = hello.node,
-                                    .session = hello.session,
-                                    .stores = hello.member == 2,
-                                    .has_memory = hello.callee == core->id,
-                                    .layout = hello.layout,
-                                    .host = inbound->from.host};
-    if (greeting.has_memory)
-        greeting.remembered = hello.remembered;
+        return false;
+    *ret = (struct rpc_greeting){.node = hello.node,
+                                 .session = hello.session,
+                                 .stores = hello.member == 2,
+                                 .has_memory = hello.callee == core->id,
+                                 .layout = hello.layout,
+                                 .host = inbound->from.host};
+    if (ret->has_memory)
+        ret->remembered = hello.remembered;
     if (hello_lineage_request_decode(params, &full))
-        greeting.lineage = full.lineage;
-    return core->hooks->hear_lineage(core, &greeting);
+        ret->lineage = full.lineage;
+    return true;
 }
 
-/* The same for the sender of a reply. */
+/* Returns false if the sender of a reply is a member that is kept out (core/view/lineage.h). */
 static bool admits_callee(struct core *core, const char *host, struct slice result,
                           const struct hello_progress_reply *reply)
 {
@@ -198,7 +199,11 @@ void hello_serve(struct core *core, struct inbound *inbound, const struct rpc_or
         return;
     }
     enum toystore_status status = judge_request(core, &hello, error, sizeof error);
-    if (status == TOYSTORE_OK && !admits_caller(core, inbound, params)) {
+    struct rpc_greeting greeting;
+    bool has_greeting = read_greeting(core, inbound, params, &greeting);
+    if (status == TOYSTORE_REMOVED && has_greeting && greeting.has_memory)
+        core->hooks->hear_removed(core, &greeting);
+    if (status == TOYSTORE_OK && has_greeting && !core->hooks->hear_lineage(core, &greeting)) {
         status = TOYSTORE_BUSY;
         snprintf(error, sizeof error,
                  "the caller knows changes of the cluster that a restore may have abandoned; see "

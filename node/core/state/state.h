@@ -26,10 +26,13 @@ struct core_hooks {
     void (*member)(struct core *core, enum toystore_event_type type, const struct member *member);
     /* A member has answered this storage node's Hello with its clocks: see swim_clock_greeted(). */
     void (*greeted)(struct core *core, node_id id, uint64_t wall_us, uint64_t cluster_us);
-    /* The history in a Hello: see lineage_describe(), lineage_hear() and lineage_keeps_out(). */
+    /* The history in a Hello: see core/view/lineage.h. */
     void (*describe_lineage)(const struct core *core, node_id receiver, struct buf *out);
     bool (*hear_lineage)(struct core *core, const struct rpc_greeting *greeting);
     bool (*keeps_out)(const struct core *core, node_id id);
+    void (*hear_removed)(struct core *core, const struct rpc_greeting *greeting);
+    /* A peer that stays out knows of later writes: see move_record_unmerged_loss(). */
+    void (*unmerged)(struct core *core, const char *peer, struct batch *batch);
     /* A process has ended: nobody goes on under its session. `name`: of its member. */
     void (*session_over)(struct core *core, const struct session *session, const char *name,
                          enum session_end end);

@@ -193,6 +193,8 @@ static void greet_own_layout(struct core *core)
     }
 }
 
+static void note_abandoned_writes(struct core *core, const struct lineage_peer *peer);
+
 static void tick_on_timer(struct core *core, struct timer *timer)
 {
     struct map *peers = &core->lineage->peers;
@@ -208,6 +210,7 @@ static void tick_on_timer(struct core *core, struct timer *timer)
         }
         if (peer->relation != LINEAGE_WITHIN)
             judge(core, peer);
+        note_abandoned_writes(core, peer);
         if (peer->differs_since_us != 0 && members_find(core, peer->id) != NULL)
             rpc_ping(core, peer->id, POLL_MS, NULL, 0);
         has_rift = has_rift || peer->differs_since_us != 0;
@@ -339,6 +342,21 @@ static struct member identify(const struct core *core, const struct lineage_peer
     return member;
 }
 
+static bool has_lasting_rift(const struct lineage_peer *peer)
+{
+    return peer->differs_since_us != 0 &&
+           peer->heard_us >= peer->differs_since_us + WARN_MS * 1000ULL;
+}
+
+/* The loss precedes the administrator's decision, which may be to switch the peer off for good. */
+static void note_abandoned_writes(struct core *core, const struct lineage_peer *peer)
+{
+    if (!has_lasting_rift(peer) || !abandons(core, peer))
+        return;
+    struct member member = identify(core, peer);
+    lineage_record_unmerged(core, member.name, peer->remembered);
+}
+
 /* If both histories have gone on, a member advises against its own only if that has no majority. */
 void lineage_for_each_rift(const struct core *core, lineage_rift_fn *each, const void *arg)
 {
@@ -348,8 +366,7 @@ void lineage_for_each_rift(const struct core *core, lineage_rift_fn *each, const
     MAP_EACH(entry, &core->lineage->peers)
     {
         const struct lineage_peer *peer = entry->value;
-        if (peer->differs_since_us == 0 ||
-            peer->heard_us < peer->differs_since_us + WARN_MS * 1000ULL)
+        if (!has_lasting_rift(peer))
             continue;
         bool keeps_out = lineage_verdict_keeps_out(peer->verdict);
         struct lineage_rift rift = {.peer = identify(core, peer)};

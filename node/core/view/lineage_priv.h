@@ -1,4 +1,4 @@
-/* lineage_priv: what lineage.c and lineage_compare.c share. */
+/* lineage_priv: what the files of this module share. */
 #ifndef TOYSTORE_CORE_VIEW_LINEAGE_PRIV_H
 #define TOYSTORE_CORE_VIEW_LINEAGE_PRIV_H
 
@@ -35,8 +35,9 @@ struct lineage_peer {
 struct lineage {
     struct map peers; /* by id */
     struct timer tick;
-    uint64_t resumed_syncs; /* META_RESUMED */
-    bool has_resumed;       /* in this process */
+    uint64_t resumed_syncs;  /* META_RESUMED */
+    uint64_t unmerged_syncs; /* META_UNMERGED */
+    bool has_resumed;        /* in this process */
 };
 
 static inline bool lineage_verdict_keeps_out(enum lineage_verdict verdict)
@@ -48,6 +49,12 @@ static inline bool lineage_verdict_keeps_out(enum lineage_verdict verdict)
 
 /* Returns the flags that say how this member treats `receiver`, and how others treat it. */
 uint32_t lineage_rift_flags(const struct core *core, node_id receiver);
+
+/* ---- lineage_loss.c ---- */
+
+/* The peer `name`, whose data will not be merged, remembers this state of this node. Records a loss
+ * if the node has lost that state, unless a recovery or an earlier loss covers it. */
+void lineage_record_unmerged(struct core *core, const char *name, struct node_progress remembered);
 
 /* ---- lineage_compare.c ---- */
 

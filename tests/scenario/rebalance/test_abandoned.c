@@ -4,6 +4,7 @@
 #include "../rule.h"
 #include "../warning.h"
 
+#include "core/losses/losses.h"
 #include "core/members/members.h"
 
 /* Runs the next statement with `node` set to each member of the mask. */
@@ -150,6 +151,28 @@ static bool replacement_changes_nothing(unsigned old)
 static bool forgotten_replacement_changes_nothing(void)
 {
     return replacement_changes_nothing(0);
+}
+
+static uint64_t count_losses(unsigned node)
+{
+    cluster_get(node, KEY_LOSSES);
+    const struct loss_list *record = losses_recorded(cluster_core(node));
+    assert_non_null(record);
+    return record->last_number;
+}
+
+/* The loss is recorded once, however often the forgotten machine and the others restart. */
+static bool abandoned_writes_are_a_loss(void)
+{
+    abandon_replacement(0);
+    restart(N0 | N1 | N2, SETTLE_MS);
+    assert_int_equal(count_losses(0), 0);
+    restart(N3, SETTLE_MS);
+    uint64_t recorded = count_losses(0);
+    kill_all(N0 | N1 | N2 | N3);
+    restart(N0 | N1 | N2 | N3, SETTLE_MS);
+    assert_int_equal(count_losses(0), recorded);
+    return recorded > 0;
 }
 
 static void older_release_changes_nothing(void **state)
@@ -303,6 +326,9 @@ static void rolled_back_node_follows(void **state)
         restore(N1);
         restart(N1, SETTLE_MS);
         assert_true(cluster_core(1)->forgot && are_one_cluster(N1 | N2 | N3));
+        uint64_t accepted = count_losses(1);
+        restart(N0, SETTLE_MS); /* it remembers a state of n1 that the recovery has covered */
+        assert_int_equal(count_losses(1), accepted);
         cluster_stop();
     }
 }
@@ -394,6 +420,7 @@ int main(void)
         RULE_TEST(forgotten_replacement_changes_nothing, abandoned_followed),
         RULE_TEST(resumed_history_survives_restart, abandoned_resumed),
         RULE_TEST(layouts_of_one_number_are_told_apart, abandoned_fork),
+        RULE_TEST(abandoned_writes_are_a_loss, abandoned_unreported),
         cmocka_unit_test_teardown(older_release_changes_nothing, stop),
         cmocka_unit_test_teardown(forgotten_machine_may_start_first, stop),
         cmocka_unit_test_teardown(member_without_image_expels_nobody, stop),

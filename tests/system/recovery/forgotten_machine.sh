@@ -36,4 +36,5 @@ for i in 1 2 3; do start_node "$i"; done
 wait_for 30 reads 2 since restored || fail "the restored cluster does not return"
 stop_node 4
 warning_ended 1 abandoned_history
-wait_for 60 ts 1 status || fail "the restored cluster does not become healthy again"
+ts 1 losses 2>&1 | grep -q "gone on without n4" || fail "the abandoned writes are not recorded as a loss"
+wait_for 60 is_well_once_acknowledged 1 || fail "the restored cluster does not become healthy again"
