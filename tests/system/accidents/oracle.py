@@ -8,7 +8,9 @@ stored at that time. Records are in the data directories, and chunks on the chun
   conflict file, unless a later write to its slot is.
 - Any other write may be missing, but a loss must then be recorded, unless no surviving drive or member knows of it.
 - A recorded loss needs a cause: a write that was not safe, or accidents after which the cluster cannot exclude one."""
+import errno
 import math
+import os
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -18,7 +20,7 @@ from typing import Any
 from cluster import Cluster
 from common import Failure, Period, Periods, log
 from machines import Drive, Machine
-from writers import Write, Writers
+from writers import LOG_RECORD, Write, Writers
 
 Loss = dict[str, Any]  # as `toystore losses --json` prints it
 Slot = tuple[str, int]  # a path and an offset
@@ -44,13 +46,19 @@ class Episode:
     losses: list[Loss] = field(default_factory=list)  # that the administrator has acknowledged
 
 
-def read_slot(path: Path, write: Write) -> bytes | str:
-    """Returns the bytes in the place of the write, or an error message."""
+def read_slot(path: Path, write: Write, flags: int = 0) -> bytes | str:
+    """Returns the bytes in the place of the write, or an error message.
+
+    The kernel reads whole pages, so only O_DIRECT reaches the bytes that share a page with a lost slot."""
     try:
-        with path.open("rb") as file:
-            file.seek(write.offset)
-            return file.read(write.size)
+        with open(os.open(path, os.O_RDONLY | flags), "rb", buffering=0) as file:
+            found = b""
+            while part := os.pread(file.fileno(), write.size - len(found), write.offset + len(found)):
+                found += part
+            return found
     except OSError as error:
+        if error.errno == errno.EIO and write.size == LOG_RECORD and not flags:
+            return read_slot(path, write, os.O_DIRECT)
         return str(error.strerror)
 
 
