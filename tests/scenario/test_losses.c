@@ -2,6 +2,7 @@
  * them whatever fails meanwhile. */
 #include "mounted.h"
 
+#include "../file_bytes.h"
 #include "../sim/body_model.h"
 #include "core/losses/losses.h"
 #include "rules/key.h"
@@ -148,7 +149,7 @@ static void small_bodies(unsigned node, struct core_config *config)
     config->body_min = 1;
 }
 
-static void a_chunk_that_no_file_uses_is_no_loss(void **state)
+static void a_chunk_is_no_loss_until_a_file_uses_it(void **state)
 {
     char key[PART_KEY_SIZE_MAX];
     (void)state;
@@ -170,6 +171,22 @@ static void a_chunk_that_no_file_uses_is_no_loss(void **state)
     cluster_run_ms(SETTLE_MS);
     assert_true(cluster_says(0, "disks", "\"chunks_lost\": 0"));
     assert_int_equal(count_recorded(0), 0);
+
+    struct buf bytes = {0};
+    file_put_head(&bytes, 1, 0);
+    file_put_extent(&bytes, 0, &chunk, slice_str("bytes"));
+    request = (struct toystore_request){.type = TOYSTORE_PUT,
+                                        .key = key_part(key, KEY_FILES, &file, NULL),
+                                        .change = TOYSTORE_SET,
+                                        .exclusive = true,
+                                        .kind = TOYSTORE_INTERNAL,
+                                        .value = slice_to_public(buf_slice(&bytes))};
+    assert_int_equal(cluster_call(0, &request)->status, TOYSTORE_OK);
+    buf_free(&bytes);
+    cluster_run_ms(3 * SETTLE_MS);
+    assert_true(cluster_says(0, "disks", "\"chunks_lost\": 1"));
+    assert_true(count_recorded(0) > 0);
+    assert_string_equal(record.items[0].cause, "unreadable");
 }
 
 static void a_late_deletion_that_is_dropped_is_recorded(void **state)
@@ -232,7 +249,7 @@ int main(void)
         cmocka_unit_test_teardown(a_record_is_lost_only_if_every_copy_is_corrupt, stop),
         cmocka_unit_test_teardown(a_dropped_name_is_recorded_after_a_crash_of_every_node, stop),
         cmocka_unit_test_teardown(a_record_of_losses_that_is_dropped_is_a_loss, stop),
-        cmocka_unit_test_teardown(a_chunk_that_no_file_uses_is_no_loss, stop),
+        cmocka_unit_test_teardown(a_chunk_is_no_loss_until_a_file_uses_it, stop),
         cmocka_unit_test_teardown(a_safe_removal_is_no_loss, stop),
         cmocka_unit_test_teardown(the_removal_of_a_majority_is_recorded, stop),
         cmocka_unit_test_teardown(a_late_deletion_that_is_dropped_is_recorded, stop)};

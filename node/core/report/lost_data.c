@@ -43,6 +43,7 @@ enum {
 struct lost_data {
     struct map reported, unused; /* sets of ids */
     uint64_t unused_until_us;
+    uint64_t filler_passes; /* whose verdicts `unused` has taken into account */
     struct map dropped;  /* keys from lost_data_add() that are not yet reported */
     uint64_t files;      /* reported since the start */
     uint64_t retry_us;   /* no round begins earlier */
@@ -496,6 +497,24 @@ static bool collect(struct core *core, size_t marks, bool is_complete)
     return may_begin;
 }
 
+/* A writer may publish a chunk after it was found unused. The filler notices that first, and its
+ * warning then tells the administrator to acknowledge a loss, which must be in the record. */
+static void expire_unused(struct core *core)
+{
+    struct lost_data *lost = core->reports->lost;
+    if (core->now_us >= lost->unused_until_us) {
+        set_clear(&lost->unused);
+        lost->unused_until_us = core->now_us + UNUSED_TERM_MS * 1000ULL;
+    }
+    if (lost->filler_passes == filler_status(core).passes)
+        return;
+    lost->filler_passes = filler_status(core).passes;
+    for (size_t i = 0; filler_lost_key(core, i).size > 0; i++) {
+        struct hash128 token = key_token(filler_lost_key(core, i));
+        map_remove(&lost->unused, id_of(&token));
+    }
+}
+
 void lost_data_update(struct core *core)
 {
     struct lost_data *lost = core->reports->lost;
@@ -507,10 +526,7 @@ void lost_data_update(struct core *core)
     size_t marks = layout_owner_count(view_newest(core)) == 1 ? tree_marked_count(core) : 0;
     size_t bodies = filler_unreadable_count(core);
     uint64_t missing = body_status_report(core)->missing;
-    if (core->now_us >= lost->unused_until_us) {
-        set_clear(&lost->unused);
-        lost->unused_until_us = core->now_us + UNUSED_TERM_MS * 1000ULL;
-    }
+    expire_unused(core);
     bool is_complete = marks <= MARKS_MAX && missing <= bodies + filler_status(core).acknowledged;
     lost->is_running = collect(core, min_size(marks, MARKS_MAX), is_complete) &&
                        lost->mark_count + lost->count > 0;
