@@ -88,10 +88,12 @@ class Administrator:
                 raise Failure(f"after {PATIENCE_S} s, the advice has not led to {goal}; {asked} answers with {status}")
             for advice in advice_of(status):
                 self.follow(asked, advice)
-            time.sleep(0.05 if status.status == 0 else 0.4)
+            time.sleep(0.1 if status.status == 0 else 0.4)
 
     def make_all_well(self) -> Period:
-        """Returns the time of the last `status`, once all members in a row have said that all is well."""
+        """Returns the time of the last `status`, once all members in a row have said that all is well.
+
+        A forgotten machine that has returned must end by itself, or `status` must say to stop it."""
         start, in_a_row = time.monotonic(), 0
 
         def is_well_everywhere(status: Answer) -> bool:
@@ -100,7 +102,8 @@ class Administrator:
             is_well = status.status == 0 and all(advice.kind in self.postponed for advice in advice_of(status))
             if is_well:
                 self.start_machines()  # one that has never joined is not missed
-            in_a_row = in_a_row + 1 if is_idle and is_well else 0
+            has_intruder = any(machine.is_on for machine in self.oracle.episode.returned)
+            in_a_row = in_a_row + 1 if is_idle and is_well and not has_intruder else 0
             return in_a_row >= len(self.cluster.members)
         return self.work_until("a cluster in which all is well", is_well_everywhere).period
 
@@ -294,6 +297,7 @@ REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]
      r"\bstart\b|\breplace\b", Administrator.start_or_replace),
     ("member_unknown member_absent member_waited_for recovery_waits", "check .*network|resolve th",
      Administrator.start_or_replace),
+    ("member_unknown", "^try again", Administrator.wait),
     ("few_members one_data_node", "add a (data )?node", Administrator.wait),  # the replacement is joining
     ("disk_failing disk_absent disk_failed disk_unmeasured chunks_no_space", "replace|repair it|reconnect|add a disk",
      Administrator.replace_failed_drive),

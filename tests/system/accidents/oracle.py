@@ -7,6 +7,7 @@ stored at that time. Records are in the data directories, and chunks on the chun
 - A write is *safe* if a promise for its record holds, and one for its chunks. It must be readable, in place or in a
   conflict file, unless a later write to its slot is.
 - Any other write may be missing, but a loss must then be recorded, unless no surviving drive or member knows of it.
+  If a forgotten machine that knows of it returns later, the loss must be recorded then.
 - A recorded loss needs a cause: a write that was not safe, or accidents after which the cluster cannot exclude one."""
 import errno
 import math
@@ -43,6 +44,7 @@ class Episode:
     has_lost_machine: bool = False
     rollback_time: float = math.inf  # of the first rollback of a data directory
     may_have_forked: bool = False  # a member was away after that rollback, which may thus have gone unnoticed
+    returned: list[Machine] = field(default_factory=list)  # forgotten machines that were switched on
     losses: list[Loss] = field(default_factory=list)  # that the administrator has acknowledged
 
 
@@ -68,6 +70,7 @@ class Oracle:
         self.episode = Episode()
         self.history: dict[Slot, list[Write]] = defaultdict(list)
         self.promises: dict[Write, list[Promise]] = {}  # of the writes that still matter, in the order of the journal
+        self.unreported: dict[Write, list[Promise]] = {}  # missing, and unknown to all members at that time
         self.written_off: set[str] = set()  # the paths of the unreadable files of earlier episodes
         self.redundant = Periods()  # the cluster has had several machines
         self.three_data_nodes = Periods()
@@ -178,12 +181,29 @@ class Oracle:
                 yield f"{problem}; the accidents have left a durable copy"
             elif not self.is_recorded(write) and self.is_known(write):
                 yield f"{problem}; a surviving drive or member knows of it, and no loss is recorded"
+            elif not self.is_recorded(write):
+                self.unreported[write] = self.promises[write]
+
+    def return_problems(self) -> Iterator[str]:
+        """A machine that was given up still has its drives, so a gap without bounds does not count."""
+        for machine in self.episode.returned:
+            gaps = Periods(gap for gap in machine.data.gaps if gap != Period())
+            for write, promises in list(self.unreported.items()):
+                if any(machine.uptime.overlap(each.period) and not gaps.overlap(each.period) for each in promises):
+                    del self.unreported[write]
+                    if not self.is_recorded(write):
+                        yield f"{write} is missing; {machine} has returned and knows of it, and no loss is recorded"
 
     # ---- the losses ----
 
     def may_be_torn(self, write: Write) -> bool:
         """A power cut before the end of its fsync can leave a new file with its record, but without its chunks."""
         return bool(write.error) and any(write.start < cut < write.end + UNSYNCED_S for cut in self.episode.power_cuts)
+
+    def has_abandoned_machine_returned(self) -> bool:
+        """Returns True if a member was rolled back to before the time when a returned machine last ran."""
+        return any(Period(machine.uptime[-1].end, machine.uptime[-1].end).overlaps(gap)
+                   for machine in self.episode.returned for member in self.cluster.members for gap in member.data.gaps)
 
     def is_justified(self, loss: Loss, endangered: set[str], torn: set[str]) -> bool:
         """The sets have the paths of the writes that were not safe, and of those that may have been torn or hidden."""
@@ -194,6 +214,8 @@ class Oracle:
                 return bool(damaged) and all(path in damaged or "/draft-" in path for path in loss["paths"])
             case "snapshot":
                 return bool(damaged)
+            case "outdated" if not loss["paths"] and self.has_abandoned_machine_returned():
+                return True
             case "outdated" if episode.has_salvage and episode.power_cuts:  # which can leave garbage in its log
                 return is_in_doubt
             case "outdated":
@@ -218,7 +240,7 @@ class Oracle:
         self.read_journal()
         survivors: list[Write] = []
         expected = sum(not writes[0].error for writes in self.unsuperseded())
-        problems = [*self.file_problems(survivors), *self.loss_problems()]
+        problems = [*self.file_problems(survivors), *self.return_problems(), *self.loss_problems()]
         log(f"    verified: {sum(not write.error for write in survivors)} of {expected} fsynced writes have survived, "
             f"and {len(self.episode.losses)} losses were recorded")
         if problems:

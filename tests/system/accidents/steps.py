@@ -202,6 +202,7 @@ class Steps:
         """Starts the machine that has last lost this place, and waits until the node has answered or given up."""
         machine = next(each for each in reversed(self.cluster.machines) if each.is_lost and each.place == place)
         machine.start()
+        self.oracle.episode.returned.append(machine)
         process = machine.process
         wait_for(f"an answer of {machine}", 60,
                  lambda: process is None or process.poll() is not None or self.cluster.status(machine).json(), 0.2)
