@@ -43,7 +43,7 @@ enum {
 struct lost_data {
     struct map reported, unused; /* sets of ids */
     uint64_t unused_until_us;
-    uint64_t filler_passes; /* whose verdicts `unused` has taken into account */
+    uint64_t filler_passes;
     struct map dropped;  /* keys from lost_data_add() that are not yet reported */
     uint64_t files;      /* reported since the start */
     uint64_t retry_us;   /* no round begins earlier */
