@@ -680,6 +680,7 @@ static const struct core_hooks hooks = {
     .snapshot = history_ask,
     .read_losses = losses_read,
     .end_delegation = delegate_end,
+    .has_backlog = delegate_has_backlog,
     .uncompared = entropy_round_uncompared,
 };
 

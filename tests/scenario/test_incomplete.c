@@ -36,14 +36,19 @@ static void start(void)
     in_use_set_open_files(cluster_core(mount), file_is_open, NULL);
 }
 
-static void store(struct session writer)
+static void store_as(struct session writer, uint64_t flags)
 {
-    chunk = (struct op_id){writer, 2 | CHUNK_CODED | CHUNK_UNCOMPRESSED};
+    chunk = (struct op_id){writer, 2 | flags | CHUNK_UNCOMPRESSED};
     struct toystore_request request = {.type = TOYSTORE_STORE,
                                        .key = key_part(chunk_key, KEY_CHUNKS, &file, &chunk),
                                        .value = {content, sizeof content}};
     assert_int_equal(cluster_call(0, &request)->status, TOYSTORE_OK);
     cluster_run_ms(1000);
+}
+
+static void store(struct session writer)
+{
+    store_as(writer, CHUNK_CODED);
 }
 
 static void lose_shards(void)
@@ -190,6 +195,7 @@ static void an_unpublished_chunk_is_no_loss(void **state)
 {
     (void)state;
     start();
+    in_use_set_open_files(cluster_core(mount), NULL, NULL); /* so it may publish at any time */
     store(cluster_core(mount)->session);
     lose_shards();
     assert_true(cluster_says(NODES - 1, "status", "\"chunks_lost\": 0"));
@@ -230,6 +236,75 @@ static void nor_the_removal_of_the_node_that_died_with_the_writer(void **state)
     cluster_stop();
 }
 
+/* A replicated chunk of the mount's session has only heads, as after the merge of a fork has taken
+ * back its deletion. */
+static void store_heads(void)
+{
+    store_as(cluster_core(mount)->session, 0);
+    for (unsigned node = 0; node < NODES; node++) {
+        if (cluster_body(node, chunk_key) != NULL)
+            cluster_body(node, chunk_key)->state = MODEL_BAD;
+    }
+    for (unsigned node = 0; node < NODES; node++)
+        cluster_report_bodies(node);
+}
+
+static node_id dead_node;
+
+static enum toystore_status remove_dead_node(unsigned after_ms)
+{
+    cluster_run_ms(after_ms);
+    return cluster_change(1, "remove", dead_node, true, false);
+}
+
+static void kill_node(void)
+{
+    dead_node = cluster_id(0);
+    cluster_kill(0);
+}
+
+static void a_forced_removal_waits_for_a_mount_only_while_it_has_the_file_open(void **state)
+{
+    (void)state;
+    start();
+    put_record(TOYSTORE_SET, false);
+    is_open = true;
+    store_heads();
+    kill_node();
+    assert_int_equal(remove_dead_node(40000), TOYSTORE_BUSY);
+    is_open = false;
+    assert_int_equal(remove_dead_node(35000), TOYSTORE_OK);
+    cluster_stop();
+}
+
+/* Its process cannot tell which files it is writing, like a node that serves S3. */
+static void store_by_gateway(void)
+{
+    in_use_set_open_files(cluster_core(mount), NULL, NULL);
+    store_heads();
+}
+
+static void a_dead_node_may_have_the_chunk_of_a_running_gateway(void **state)
+{
+    (void)state;
+    start();
+    store_by_gateway();
+    kill_node();
+    assert_int_equal(remove_dead_node(200000), TOYSTORE_BUSY);
+    cluster_stop();
+}
+
+static void a_chunk_stays_given_up_when_a_node_dies(void **state)
+{
+    (void)state;
+    start();
+    store_by_gateway();
+    cluster_run_ms(200000);
+    kill_node();
+    assert_int_equal(remove_dead_node(70000), TOYSTORE_OK);
+    cluster_stop();
+}
+
 int main(void)
 {
     cluster_keeps_past(false);
@@ -240,6 +315,9 @@ int main(void)
         RULE_TEST(writer_is_running, orphan_writer_runs),
         cmocka_unit_test(an_unpublished_chunk_is_no_loss),
         cmocka_unit_test(the_chunk_of_a_killed_writer_does_not_block_a_decommission),
+        cmocka_unit_test(a_forced_removal_waits_for_a_mount_only_while_it_has_the_file_open),
+        cmocka_unit_test(a_dead_node_may_have_the_chunk_of_a_running_gateway),
+        cmocka_unit_test(a_chunk_stays_given_up_when_a_node_dies),
         cmocka_unit_test(nor_the_removal_of_the_node_that_died_with_the_writer)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -184,6 +184,12 @@ void delegate_handle_recall(struct core *core, const struct rpc_request *request
     call_begin(core, &call, LEASE_TERM_MS);
 }
 
+bool delegate_has_backlog(const struct core *core)
+{
+    const struct backlog *backlog = &core->delegations->backlog;
+    return backlog->names + backlog->publications.count > 0;
+}
+
 void delegate_report(const struct core *core, struct json *json)
 {
     const struct delegations *all = core->delegations;

@@ -29,6 +29,9 @@ void delegate_flush_all(struct core *core, ask_done_fn *done, uint64_t handle);
 typedef void delegate_path_fn(void *arg, struct slice path, const char *reason);
 void delegate_each_unpublished(const struct core *core, delegate_path_fn *each, void *arg);
 
+/* Returns true if some change of a delegation is not published yet. */
+bool delegate_has_backlog(const struct core *core);
+
 /* While an unmount waits for the backlog, returns when the backlog last made progress; else 0. No
  * delegation begins during that wait, so the progress ends. */
 uint64_t delegate_unmount_progress_us(const struct core *core);

@@ -22,6 +22,7 @@ enum {
 /* What an examination has found out about an unused chunk, for the next one. */
 struct unused_chunk {
     uint64_t idle_since_us; /* since when no node has had it, and its file was closed */
+    bool is_given_up;       /* by a running writer; this holds until the file is opened */
     bool writer_has_ended;
 };
 
@@ -122,9 +123,11 @@ static void judge_unused(struct core *core, struct unfetched *chunk, const struc
     struct session writer = writer_of(chunk->key);
     bool is_idle = earlier != NULL && chunk->cause == UNFETCHED_NOWHERE && !use->open;
     now->idle_since_us = is_idle ? earlier->idle_since_us : core->now_us;
+    now->is_given_up = use->finished != 0 ||
+                       (earlier != NULL && earlier->is_given_up && !use->open) ||
+                       core->now_us - now->idle_since_us >= GIVEN_UP_MS * UINT64_C(1000);
     now->writer_has_ended = chunk->is_deleted || retire_noted(core, &writer) ||
-                            (use->alive == 0 && use->knows_mounts) ||
-                            core->now_us - now->idle_since_us >= GIVEN_UP_MS * UINT64_C(1000);
+                            (use->alive == 0 && use->knows_mounts) || now->is_given_up;
     map_put(&orphans->unused, blob_slice(chunk->key), now);
     if (!now->writer_has_ended)
         chunk->need = CHUNK_UNPUBLISHED;

@@ -24,7 +24,7 @@ void in_use_handle(struct core *core, const struct rpc_request *request)
     const struct retire *retire = core->retire;
     struct in_use_request in;
     struct session_item item;
-    uint64_t alive = 0;
+    uint64_t alive = 0, own = 0;
     bool valid =
         in_use_request_decode(request->params, &in) && in.sessions.count <= IN_USE_SESSIONS_MAX;
     struct cursor cursor = cursor_of(valid ? in.sessions.items : slice_of(NULL, 0));
@@ -32,6 +32,8 @@ void in_use_handle(struct core *core, const struct rpc_request *request)
         valid = session_item_read(&cursor, &item);
         if (valid && is_alive_here(core, &item.session))
             alive |= (uint64_t)1 << i;
+        if (valid && session_is_own(core, &item.session))
+            own |= (uint64_t)1 << i;
     }
     if (!valid) {
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed InUse");
@@ -39,12 +41,16 @@ void in_use_handle(struct core *core, const struct rpc_request *request)
     }
     struct toystore_op file = op_to_public(in.file);
     bool has_run_long = core->now_us - retire->started_us >= retire_probes_us(core, SWEEP_PROBES);
-    RPC_REPLY(core, &request->origin, in_use_reply,
+    bool is_open = retire->is_open != NULL && retire->is_open(retire->is_open_arg, &file);
+    /* A mount publishes chunks only from an open file, or from the backlog of a delegation. */
+    bool has_finished = retire->is_open != NULL && !is_open && !core->hooks->has_backlog(core);
+    RPC_REPLY(core, &request->origin, in_use_finished_reply,
               {.status = TOYSTORE_OK,
-               .open = retire->is_open != NULL && retire->is_open(retire->is_open_arg, &file),
+               .open = is_open,
                .alive = alive,
                .restarted = core->config.storing && core->nonce_count > 1,
-               .has_run_long = core->config.storing && has_run_long});
+               .has_run_long = core->config.storing && has_run_long,
+               .finished = has_finished ? own : 0});
 }
 
 void in_use_ask(struct core *core, const struct op_id *file, const struct session *sessions,
@@ -82,6 +88,9 @@ struct in_use in_use_evaluate(const struct rpc_answer *answers, size_t count)
             found.answered = false;
             continue;
         }
+        struct in_use_finished_reply longer;
+        if (in_use_finished_reply_decode(answers[i].result, &longer))
+            found.finished |= longer.finished;
         found.open = found.open || reply.open;
         found.alive |= reply.alive;
         restarted = restarted || reply.restarted;

@@ -15,6 +15,7 @@ struct in_use {
     bool knows_mounts;
     bool open;
     uint64_t alive; /* bit i: the i-th session belongs to a running member or a connected command */
+    uint64_t finished; /* bit i: it belongs to a mount that has nothing to publish in the file */
 };
 
 /* Calls `done` exactly once, never before it returns; pass its answers to in_use_evaluate(). */

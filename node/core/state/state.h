@@ -78,6 +78,8 @@ struct core_hooks {
                         uint64_t handle);
     /* Ends this node's own delegation of the directory at `key`. Returns true if it has one. */
     bool (*end_delegation)(struct core *core, struct slice key);
+    /* See delegate_has_backlog(). */
+    bool (*has_backlog)(const struct core *core);
     /* Counts the partitions that a requested repair has yet to compare with replicas that answer. */
     uint32_t (*uncompared)(struct core *core);
 };
