@@ -231,12 +231,12 @@ uint64_t forks_served_since_us(const struct core *core)
     return core->forks->served_since_us;
 }
 
-/* The current start always counts, since the machine's memory may have been restored with its disk.
- * The exception is a process that has learned of the rollback before, and has recovered since. */
+/* This process always counts, since the machine's memory may have been restored with its disk. The
+ * exception is a process that has learned of the rollback before, and has recovered since. */
 static bool is_unseen(const struct core *core, const struct ancestry *known,
                       const struct written *written)
 {
-    if (written->progress.start != progress_own(core).start)
+    if (!progress_is_one_process(written->progress.start, progress_own(core).start))
         return !leads_through(known, written->progress);
     return !progress_is_behind(core) || known->start == written->progress.start;
 }

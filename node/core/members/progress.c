@@ -5,6 +5,7 @@
  * a rollback therefore survives until the node has durably recorded that it must recover. */
 #include "core/members/progress.h"
 
+#include "base/hash.h"
 #include "core/members/forks.h"
 #include "core/members/members_priv.h"
 #include "wire/messages.h"
@@ -18,7 +19,9 @@ enum {
     WRITE_GAP_MS = 250,     /* at least, between two advances that writes cause */
     SHORT_GAP_MS = 20,      /* the same for advances that share an fsync, and for peers' counters */
     SYNC_SHARE = 10,        /* a slow disk spends at most this fraction of its time on the others */
-    ASK_GAP_MS = 1000       /* at least, between two Hellos about one member's counters */
+    ASK_GAP_MS = 1000,      /* at least, between two Hellos about one member's counters */
+    CLOCK_GAP_MS = 30000,   /* after which the machine's memory may have been restored */
+    PROCESS_SHIFT = 32      /* the starts of one process share the bits from here up */
 };
 
 /* What the next advance must cover. */
@@ -40,6 +43,10 @@ struct progress_state {
     uint64_t forgotten_syncs;  /* the highest of the starts that no longer fit */
     struct node_progress lost; /* the highest that a peer has shown this directory to lack */
     enum { PEERS_SILENT, PEERS_CONFIRM, PEERS_KNOW_MORE } peers; /* in this process */
+
+    /* A start that begins in a running process is announced once `first_syncs` is durable. */
+    uint64_t first_syncs;
+    int64_t checked_wall_us;
 
     enum due due;
     struct timer commit, save, idle;
@@ -67,6 +74,11 @@ static void raise_counters(struct node_progress *progress, struct node_progress 
 {
     progress->syncs = max_u64(progress->syncs, to.syncs);
     progress->writes = max_u64(progress->writes, to.writes);
+}
+
+bool progress_is_one_process(uint64_t start, uint64_t other)
+{
+    return start >> PROCESS_SHIFT == other >> PROCESS_SHIFT;
 }
 
 /* ---- the list of starts ---- */
@@ -111,6 +123,8 @@ static void put_starts(const struct progress_state *state, struct batch *batch)
 void progress_put(const struct core *core, struct batch *batch)
 {
     struct buf value = {0};
+    if (core->progress->stored.start != core->progress->announced.start)
+        put_starts(core->progress, batch);
     wire_put_PROGRESS(&value, core->progress->stored);
     for (size_t i = 1; i < core->members->count; i++) {
         const struct member_entry *entry = core->members->list[i];
@@ -144,20 +158,25 @@ void progress_restore(struct core *core, struct slice key, struct slice value)
             members_get(core, id)->progress = progress;
 }
 
+/* The clock orders starts that do not descend from each other, as before and after a restore. */
+static void begin_start(struct core *core, uint64_t start)
+{
+    struct node_progress *stored = &core->progress->stored;
+    stored->start = start;
+    stored->syncs = max_u64(stored->syncs + 1,
+                            (uint64_t)(core->wall_us > 0 ? core->wall_us : 0) / SYNC_UNIT_US);
+}
+
 void progress_new_start(struct core *core, bool lost_unsynced, struct batch *batch)
 {
     struct progress_state *state = core->progress;
     struct node_progress end = state->stored;
     /* If a release without counters has run since, only that one knew how the start ended. */
-    if (lost_unsynced || end.start != core->self.nonces[1])
+    if (lost_unsynced || !progress_is_one_process(end.start, core->self.nonces[1]))
         end.writes = UINT64_MAX;
     if (end.start != 0)
         starts_add(state, end);
-    state->stored.start = core->self.nonces[0];
-    /* The clock orders starts that do not descend from each other, as before and after a restore.
-     */
-    state->stored.syncs = max_u64(state->stored.syncs + 1,
-                                  (uint64_t)(core->wall_us > 0 ? core->wall_us : 0) / SYNC_UNIT_US);
+    begin_start(core, core->self.nonces[0]);
     state->announced = state->stored;
     put_starts(state, batch);
     progress_put(core, batch);
@@ -174,8 +193,12 @@ static void save(struct core *core, bool durable, struct resume resume)
 
 static void announce(struct core *core, struct node_progress counters)
 {
-    bool has_new_writes = counters.writes > core->progress->announced.writes;
-    raise_counters(&core->progress->announced, counters);
+    struct progress_state *state = core->progress;
+    if (state->announced.start != state->stored.start && counters.syncs < state->first_syncs)
+        return;
+    bool has_new_writes = counters.writes > state->announced.writes;
+    state->announced.start = state->stored.start;
+    raise_counters(&state->announced, counters);
     if (has_new_writes)
         core->hooks->advanced(core);
 }
@@ -209,9 +232,27 @@ static void advance(struct core *core, bool durable)
          resume_to(advance_on_committed, durable ? state->stored.syncs : 0, state->stored.writes));
 }
 
+/* A process that was restored with the machine's memory would repeat the counters that its peers
+ * remember. It sees only a gap in its clock, and its random numbers repeat too, so the clock also
+ * names the new start. */
+static void begin_start_after_gap(struct core *core)
+{
+    struct progress_state *state = core->progress;
+    int64_t last_us = state->checked_wall_us;
+    state->checked_wall_us = core->wall_us;
+    if (last_us == 0 || core->wall_us - last_us < CLOCK_GAP_MS * 1000LL)
+        return;
+    const uint64_t seed[] = {state->stored.start, (uint64_t)core->wall_us};
+    starts_add(state, state->stored);
+    begin_start(core, state->stored.start ^ hash64(slice_of(seed, sizeof seed)) >> PROCESS_SHIFT);
+    state->first_syncs = state->stored.syncs;
+    advance(core, true);
+}
+
 static void idle_on_timer(struct core *core, struct timer *timer)
 {
     timer_set_after_ms(core, timer, IDLE_ADVANCE_MS, idle_on_timer);
+    begin_start_after_gap(core);
     if (core->members->count > 1 && may_sync(core))
         advance(core, true);
 }
@@ -253,6 +294,7 @@ struct resume progress_on_write(struct core *core, bool durable, struct resume r
     struct progress_state *state = core->progress;
     if (!core->started || core->members->count < 2)
         return resume;
+    begin_start_after_gap(core);
     if (durable && state->shared.state == SHARED_IDLE && core->now_us >= state->shared.allowed_us) {
         state->stored.syncs++;
         state->stored.writes++;
@@ -405,5 +447,5 @@ bool progress_is_compared(const struct core *core, node_id id)
 
 bool progress_was_behind(const struct core *core, uint64_t start)
 {
-    return start != 0 && core->progress->lost.start == start;
+    return start != 0 && progress_is_one_process(core->progress->lost.start, start);
 }

@@ -30,6 +30,9 @@ void progress_put(const struct core *core, struct batch *batch);
  * place of `resume`, which then runs in turn. */
 struct resume progress_on_write(struct core *core, bool durable, struct resume resume);
 
+/* Returns true if both starts are of one process, which begins another after a gap in its clock. */
+bool progress_is_one_process(uint64_t start, uint64_t other);
+
 /* Returns this node's counters as far as they are stored; all zero for a client. */
 struct node_progress progress_own(const struct core *core);
 /* Returns what this node remembers of a member; all zero if nothing. */
