@@ -68,6 +68,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'cmd/intervals.c',
   'cmd/quota.c',
   'cmd/repair.c',
+  'cmd/replace.c',
   'cmd/resume.c',
   'cmd/rewrite.c',
   'cmd/secret.c',

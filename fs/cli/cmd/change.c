@@ -1,5 +1,6 @@
-/* change: enters from toystore.c, leaves to a node by remote.h and to the terminal by watch.h. */
-#include "change.h"
+/* change: leave, join, remove and config copies. Each asks a node for a change of the layout, logs
+ * that, and follows the rebalance to its end. */
+#include "cli/cmd/change_priv.h"
 
 #include "base/hash.h"
 #include "base/output.h"
@@ -16,22 +17,16 @@
 #include <unistd.h>
 
 enum {
-    DONE = 0,
-    NOT_WELL = 1,
-    WRONG = 2,
-    NO_NODE = 3,
-    UNKNOWN = 4,
     POLL_MS = 250,
     WORK_POLLS = 10, /* a forced removal asks for the nodes' progress this rarely */
-    JOIN_S = 60,
     COMMAND_SIZE = 400,
     FORCE_NO_WAIT_MS = 10000
 };
 
-static int lost(const char *node, const struct remote *remote)
+int change_lost_node(const char *node, const struct remote *remote)
 {
     cli_say("%s: %s", node, remote_error(remote));
-    return NO_NODE;
+    return EXIT_NO_QUORUM;
 }
 
 /* What is left to do behind a change. */
@@ -46,19 +41,19 @@ static void say_troubles(struct remote *remote)
 
 /* ---- leave and remove ---- */
 
-static int refused(enum toystore_status status)
+int change_exit_of(enum toystore_status status)
 {
     switch (status) {
     case TOYSTORE_NOT_FOUND:
     case TOYSTORE_CONFLICT:
-        return NOT_WELL;
+        return EXIT_NO;
     case TOYSTORE_INVALID:
-        return WRONG;
+        return EXIT_USAGE;
     case TOYSTORE_INDETERMINATE:
     case TOYSTORE_TIMEOUT: /* of a change that was passed on to a storage node */
-        return UNKNOWN;
+        return EXIT_INDETERMINATE;
     default:
-        return NO_NODE;
+        return EXIT_NO_QUORUM;
     }
 }
 
@@ -105,27 +100,27 @@ static int ask_unlogged(struct remote *remote, const char *node, const char *wha
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *message = NULL;
-    int result = DONE;
+    int result = EXIT_DONE;
     bool is_alive = send_change(remote, what, member, options, &status, &message);
     waiting_end();
     if (!is_alive) {
         cli_say("%s: %s; the node may have accepted the change, and it is safe to repeat "
                 "the command",
                 node, remote_error(remote));
-        return UNKNOWN;
+        return EXIT_INDETERMINATE;
     }
     if (status != TOYSTORE_OK)
-        result = refused(status);
+        result = change_exit_of(status);
     bool of_member = member[0] && strcmp(what, "copies") != 0;
     if (message && message[0])
         cli_say("%s: %s", quote_name(of_member ? member : node), message);
-    else if (result != DONE)
+    else if (result != EXIT_DONE)
         cli_say("%s: %s", node, toystore_status_meaning(status));
     free(message);
     return result;
 }
 
-static json_t *ask_report(struct remote *remote, const char *what)
+json_t *change_ask_report(struct remote *remote, const char *what)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *text = NULL;
@@ -144,7 +139,7 @@ static struct logged_change describe(struct remote *remote, const char *node, co
         return change_describe("membership", "asked to remove %s%s%s", member,
                                options->force ? " with --force" : "",
                                options->accept_loss ? ", accepting loss" : "");
-    json_t *members = ask_report(remote, "members"); /* the node itself comes first */
+    json_t *members = change_ask_report(remote, "members"); /* the node itself comes first */
     const char *name = field_text(json_array_get(members, 0), "name");
     struct logged_change logged =
         change_describe("membership", "asked %s to %s the ring", name[0] ? name : node, what);
@@ -152,8 +147,8 @@ static struct logged_change describe(struct remote *remote, const char *node, co
     return logged;
 }
 
-static int ask(struct remote *remote, const char *node, const char *what, const char *member,
-               const struct change_options *options)
+int change_request(struct remote *remote, const char *node, const char *what, const char *member,
+                   const struct change_options *options)
 {
     struct logged_change logged = describe(remote, node, what, member, options);
     change_log_begin(remote, &logged);
@@ -201,7 +196,7 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
 {
     struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
     struct health health;
-    int status = DONE;
+    int status = EXIT_DONE;
     struct stall stall = {0};
     waiting_for("the rebalance to finish");
     for (bool first = true;; first = false) {
@@ -210,20 +205,20 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
         health_ask(remote, &health);
         watch_show(&watch, &health);
         if (health.status == NULL)
-            status = lost(node, remote);
+            status = change_lost_node(node, remote);
         else if (!done(&health) && has_stalled(&stall, &health))
-            status = NOT_WELL;
-        bool over = status != DONE || done(&health);
-        if (status != DONE)
+            status = EXIT_NO;
+        bool over = status != EXIT_DONE || done(&health);
+        if (status != EXIT_DONE)
             cli_say("the change was accepted and continues in the cluster; to follow it, "
                     "run %s",
                     again);
-        if (over && status == DONE && health.verdict.lacks_chunks && done != has_left) {
+        if (over && status == EXIT_DONE && health.verdict.lacks_chunks && done != has_left) {
             health_print_warnings(&health, WITHOUT_CONDITIONS);
             fputs("toystore: the change is made, but some chunks could not be copied yet; see "
                   "toystore disks\n",
                   stderr);
-            status = NOT_WELL;
+            status = EXIT_NO;
         }
         health_free(&health);
         if (over)
@@ -243,25 +238,25 @@ static void say_who_is_away(const json_t *status)
                 json_string_value(json_array_get(absent, i)));
 }
 
-/* Returns DONE to go ahead. Without a terminal, the warning that was printed has to do. */
+/* Returns EXIT_DONE to go ahead. Without a terminal, the warning that was printed has to do. */
 static int confirm(const char *question)
 {
     char answer[16] = "";
     if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
-        return DONE;
+        return EXIT_DONE;
     fprintf(stderr, "%s [y/N] ", quote_text(question));
     if (fgets(answer, sizeof answer, stdin) && (answer[0] == 'y' || answer[0] == 'Y'))
-        return DONE;
+        return EXIT_DONE;
     fputs("toystore: nothing was changed\n", stderr);
-    return NOT_WELL;
+    return EXIT_NO;
 }
 
-static int cannot_check(const struct remote *remote, const char *node, const char *fact)
+int change_cannot_check(const struct remote *remote, const char *node, const char *fact)
 {
     const char *why = remote_error(remote);
     cli_say("%s: cannot find out %s: %s; nothing was changed", node, fact,
             why[0] ? why : "the node is not in a cluster yet");
-    return NO_NODE;
+    return EXIT_NO_QUORUM;
 }
 
 static const json_t *newest_layout(const json_t *ring)
@@ -270,7 +265,7 @@ static const json_t *newest_layout(const json_t *ring)
     return json_array_get(layouts, json_array_size(layouts) - 1);
 }
 
-static bool is_witness(const json_t *member)
+bool change_is_witness(const json_t *member)
 {
     return field_is(member, "role", "witness") || field_is(member, "role", "standby");
 }
@@ -289,7 +284,7 @@ static struct remaining count_remaining(const json_t *layout, const char *leaver
         const json_t *member = json_array_get(members, i);
         if (field_is(member, "id", leaver_id))
             remaining.leaver = member;
-        else if (is_witness(member))
+        else if (change_is_witness(member))
             remaining.witnesses++;
         else
             remaining.data_nodes++;
@@ -321,10 +316,10 @@ static bool warn_of_leave(const json_t *layout, const char *id)
 }
 
 /* Asks before a decommission that leaves too few nodes, because people mistake `leave` for a step
- * of maintenance. Returns DONE to go ahead. */
+ * of maintenance. Returns EXIT_DONE to go ahead. */
 static int confirm_leave(struct remote *remote, const char *node)
 {
-    json_t *status = ask_report(remote, "status"), *ring = ask_report(remote, "ring");
+    json_t *status = change_ask_report(remote, "status"), *ring = change_ask_report(remote, "ring");
     bool known = status != NULL && ring != NULL;
     say_who_is_away(status);
     bool few = known && field_is(status, "place", "in") &&
@@ -332,8 +327,8 @@ static int confirm_leave(struct remote *remote, const char *node)
     json_decref(status);
     json_decref(ring);
     if (!known)
-        return cannot_check(remote, node, "how many storage nodes would remain");
-    return few ? confirm("Decommission the node anyway?") : DONE;
+        return change_cannot_check(remote, node, "how many storage nodes would remain");
+    return few ? confirm("Decommission the node anyway?") : EXIT_DONE;
 }
 
 int change_leave(struct remote *remote, const char *node, const struct change_options *options)
@@ -341,11 +336,11 @@ int change_leave(struct remote *remote, const char *node, const struct change_op
     char again[COMMAND_SIZE];
     snprintf(again, sizeof again, "toystore --node %s leave", quote_shell(node));
     int status = confirm_leave(remote, node);
-    if (status == DONE)
-        status = ask(remote, node, "leave", "", options);
-    if (status == DONE && !options->no_wait)
+    if (status == EXIT_DONE)
+        status = change_request(remote, node, "leave", "", options);
+    if (status == EXIT_DONE && !options->no_wait)
         status = watch_until(remote, node, again, has_left);
-    if (status != DONE)
+    if (status != EXIT_DONE)
         return status;
     if (!options->no_wait)
         puts(WORDING("The node is decommissioned: its data is on other nodes, and you can stop it.",
@@ -353,279 +348,35 @@ int change_leave(struct remote *remote, const char *node, const struct change_op
     printf(WORDING("To make it a storage node again: toystore --node %s join\n",
                    "To make it a storing member again: toystore --node %s join\n"),
            quote_shell(node));
-    return DONE;
+    return EXIT_DONE;
 }
 
 int change_join(struct remote *remote, const char *node, const struct change_options *options)
 {
-    int status = ask(remote, node, "join", "", options);
-    if (status != DONE || options->no_wait)
+    int status = change_request(remote, node, "join", "", options);
+    if (status != EXIT_DONE || options->no_wait)
         return status;
     status = watch_until(remote, node, "toystore status --wait SECONDS", has_joined);
-    if (status == DONE)
+    if (status == EXIT_DONE)
         puts(WORDING("The node is a storage node again, and the rebalance is complete.",
                      "It is a storing member, and has taken its share."));
     return status;
 }
 
-static bool is_called(const json_t *member, const char *word)
-{
-    const char *name = json_string_value(json_object_get(member, "name"));
-    const char *id = json_string_value(json_object_get(member, "id"));
-    return (name && strcmp(name, word) == 0) || (id && strcmp(id, word) == 0);
-}
-
-static bool listens_at(const json_t *member, const char *word)
-{
-    const char *host = json_string_value(json_object_get(member, "host"));
-    char address[300];
-    if (host == NULL || !json_is_true(json_object_get(member, "storing")))
-        return false;
-    snprintf(address, sizeof address, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
-             json_integer_value(json_object_get(member, "rpc_port")));
-    return strcmp(word, host) == 0 || strcmp(word, address) == 0;
-}
-
-/* A name or an id as it is; of an address, the id of the only member that is alive there. */
-static void name_newcomer(struct remote *remote, const char *word, char *ret, size_t size)
-{
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *body = NULL;
-    size_t index, found = 0;
-    json_t *member;
-    bool known = remote_report(remote, "members", slice_str(""), &status, &body);
-    json_t *root = known && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
-    snprintf(ret, size, "%s", word);
-    json_array_foreach(root, index, member)
-    {
-        const char *state = json_string_value(json_object_get(member, "state"));
-        const char *id = json_string_value(json_object_get(member, "id"));
-        if (listens_at(member, word) && state && strcmp(state, "alive") == 0 && id)
-            snprintf(ret, size, "%s", found++ == 0 ? id : word);
-    }
-    json_decref(root);
-    free(body);
-}
-
-/* Is it in the newest layout that the node knows? */
-static bool in_ring(struct remote *remote, const char *word, bool *ret_alive)
-{
-    char newcomer[300];
-    name_newcomer(remote, word, newcomer, sizeof newcomer);
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *body = NULL;
-    bool found = false;
-    size_t index;
-    *ret_alive = remote_report(remote, "ring", slice_str(""), &status, &body);
-    json_t *root = *ret_alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
-    json_t *layouts = json_object_get(root, "layouts"), *member;
-    json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
-    json_array_foreach(json_object_get(newest, "members"), index, member) found =
-        found || is_called(member, newcomer);
-    json_decref(root);
-    free(body);
-    return found;
-}
-
-/* Refuses if NODE and NEW are the same member, which the node's plan of the removal shows. Before
- * NEW has joined there may be no plan, as for the only member of a cluster. */
-static int may_replace(struct remote *remote, const char *member, const char *word, bool joined)
-{
-    char newcomer[300];
-    name_newcomer(remote, word, newcomer, sizeof newcomer);
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char change[300], *text = NULL;
-    json_t *root = NULL, *one;
-    int result = DONE;
-    size_t index;
-    snprintf(change, sizeof change, "remove %s", member);
-    if (remote_report(remote, "plan", slice_str(change), &status, &text) && status == TOYSTORE_OK)
-        root = json_loads(text, 0, NULL);
-    if (status == TOYSTORE_NOT_FOUND) {
-        cli_say("%s", text && text[0] ? text : "no such member");
-        result = NOT_WELL;
-    } else if (root == NULL && joined) {
-        cli_say("cannot check that %s and %s are different members: %s", member, word,
-                text && text[0]           ? text
-                : remote_error(remote)[0] ? remote_error(remote)
-                                          : toystore_status_meaning(status));
-        result = refused(status);
-    }
-    json_array_foreach(json_object_get(root, "members"), index, one)
-    {
-        /* A witness also loses its partitions, or has none, when it is on standby. */
-        bool goes = json_object_get(one, "stays") != NULL
-                        ? !field_is_true(one, "stays")
-                        : field_number(one, "will_own") == 0 && field_number(one, "owns") != 0;
-        if (!goes || !is_called(one, newcomer))
-            continue;
-        cli_say("replace %s %s: both name the same member; use the ids from toystore "
-                "members",
-                member, word);
-        result = WRONG;
-    }
-    json_decref(root);
-    free(text);
-    return result;
-}
-
-/* Returns the one storage node in `members` that `word` names, among the running ones or the
- * others, or NULL. */
-static const json_t *find_node(const json_t *members, const char *word, bool is_up)
-{
-    const json_t *found = NULL;
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        if (!field_is_true(member, "storing") || verdict_member_is_up(member) != is_up ||
-            !(is_called(member, word) || listens_at(member, word)))
-            continue;
-        if (found != NULL)
-            return NULL;
-        found = member;
-    }
-    return found;
-}
-
-/* Refuses to replace a data node with a witness, which would take a copy from every large file.
- * Warns of the opposite change, which a forgotten `witness = yes` causes. */
-static int check_roles(struct remote *remote, const char *node, const char *member,
-                       const char *newcomer)
-{
-    json_t *members = ask_report(remote, "members");
-    if (members == NULL)
-        return cannot_check(remote, node, "the roles of the members");
-    const json_t *old = find_node(members, member, false);
-    if (old == NULL)
-        old = find_node(members, member, true);
-    const json_t *fresh = find_node(members, newcomer, true);
-    bool loses_copy = is_witness(fresh) && !is_witness(old);
-    if (is_witness(old) && field_is(fresh, "role", "data"))
-        cli_say("warning: the role changes: %s is a witness, but %s is a data node, and stores "
-                "large files",
-                quote_name(member), quote_name(newcomer));
-    json_decref(members);
-    if (!loses_copy)
-        return DONE;
-    cli_say("%s is a witness, and cannot replace the data node %s; start a node without "
-            "--witness, or use toystore remove",
-            newcomer, member);
-    return NOT_WELL;
-}
-
-static bool recovery_waits(struct remote *remote)
-{
-    struct health health;
-    health_ask(remote, &health);
-    bool waits = health_find(&health, "recovery_waits") != NULL;
-    health_free(&health);
-    return waits;
-}
-
-/* Returns true if the newcomer runs, but too few members of the ring can vote to admit it, as when
- * one of two is dead, or one of three is dead and another cannot recover without it. */
-static bool waits_for_removal(struct remote *remote, const char *member, const char *newcomer)
-{
-    json_t *members = ask_report(remote, "members");
-    const json_t *waiting = find_node(members, newcomer, true);
-    bool waits = waiting != NULL && !field_is_true(waiting, "in_ring") &&
-                 find_node(members, member, false) != NULL &&
-                 (verdict_ring_lacks_majority(members) || recovery_waits(remote));
-    json_decref(members);
-    return waits;
-}
-
-/* Prints why the newcomer is not in the ring. */
-static void say_not_joined(struct remote *remote, const char *newcomer, bool needs_force)
-{
-    struct health health;
-    json_t *members = ask_report(remote, "members");
-    bool runs = find_node(members, newcomer, true) != NULL;
-    json_decref(members);
-    health_ask(remote, &health);
-    const json_t *obstacle = health_obstacle(&health, OBSTACLE_ANY);
-    if (needs_force || !runs)
-        cli_say("%s has not joined the ring; %s", quote_name(newcomer),
-                needs_force ? "nothing was changed"
-                            : "start it with --seed and an empty data directory");
-    else
-        cli_say("%s is running, but has not joined the ring: %s", quote_name(newcomer),
-                obstacle != NULL ? field_text(obstacle, "line")
-                                 : "see toystore status, and the log of that node");
-    health_free(&health);
-}
-
-/* Waits until the newcomer is in the ring. With --force, removes `member` meanwhile if only that
- * lets the newcomer in. */
-static int wait_for(struct remote *remote, const char *node, const char *member,
-                    const char *newcomer, const struct change_options *options, bool *ret_removed)
-{
-    uint64_t end = watch_now_ms() + (options->wait ? (uint64_t)options->wait_s : JOIN_S) * 1000;
-    bool alive = true, said = false, needs_force = false;
-    int status = DONE;
-    *ret_removed = false;
-    while (status == DONE && !in_ring(remote, newcomer, &alive)) {
-        if (!alive)
-            return lost(node, remote);
-        if (watch_now_ms() >= end) {
-            say_not_joined(remote, newcomer, needs_force);
-            return NOT_WELL;
-        }
-        if (!said)
-            printf("waiting for %s to join\n", quote_name(newcomer));
-        output_flush();
-        said = true;
-        waiting_for("%s to join the ring", newcomer);
-        bool is_blocked =
-            !*ret_removed && !needs_force && waits_for_removal(remote, member, newcomer);
-        if (is_blocked && !options->force) {
-            cli_say("too few nodes of the ring are running to admit %s; start %s, or if "
-                    "it is lost for good, repeat the command with --force",
-                    newcomer, member);
-            needs_force = true;
-        } else if (is_blocked) {
-            status = check_roles(remote, node, member, newcomer);
-            if (status == DONE)
-                status = ask(remote, node, "remove", member, options);
-            *ret_removed = true;
-        }
-        waiting_sleep(POLL_MS);
-    }
-    return status;
-}
-
-static int finish_removal(struct remote *remote, const char *node, const char *member,
-                          const struct change_options *options);
-
-int change_replace(struct remote *remote, const char *node, const char *member,
-                   const char *newcomer, const struct change_options *options)
-{
-    bool is_removed = false;
-    int status = may_replace(remote, member, newcomer, false);
-    if (status == DONE)
-        status = wait_for(remote, node, member, newcomer, options, &is_removed);
-    if (status == DONE && is_removed)
-        return finish_removal(remote, node, member, options);
-    if (status == DONE)
-        status = may_replace(remote, member, newcomer, true); /* it may have the same name */
-    if (status == DONE)
-        status = check_roles(remote, node, member, newcomer);
-    return status == DONE ? change_remove(remote, node, member, options) : status;
-}
-
 int change_remove(struct remote *remote, const char *node, const char *member,
                   const struct change_options *options)
 {
-    int status = ask(remote, node, "remove", member, options);
-    return status == DONE ? finish_removal(remote, node, member, options) : status;
+    int status = change_request(remote, node, "remove", member, options);
+    return status == EXIT_DONE ? change_finish_removal(remote, node, member, options) : status;
 }
 
-static int finish_removal(struct remote *remote, const char *node, const char *member,
+int change_finish_removal(struct remote *remote, const char *node, const char *member,
                           const struct change_options *options)
 {
     if (options->no_wait)
-        return DONE;
+        return EXIT_DONE;
     int status = watch_until(remote, node, "toystore status --wait SECONDS", is_settled);
-    if (status != DONE)
+    if (status != EXIT_DONE)
         return status;
     printf(WORDING("%s is removed, and the rebalance is complete.\n",
                    "%s is removed, and nothing moves any more.\n"),
@@ -644,7 +395,7 @@ static bool has_copies(const struct health *health)
 }
 
 /* Asks before going below three replicas. A current node refuses a change that would lose the
- * quorum by itself, but an older one does not. Returns DONE to go ahead. */
+ * quorum by itself, but an older one does not. Returns EXIT_DONE to go ahead. */
 static int confirm_copies(struct remote *remote, const char *node, size_t copies)
 {
     struct health health;
@@ -656,16 +407,16 @@ static int confirm_copies(struct remote *remote, const char *node, size_t copies
     memcpy(down, health.verdict.down, sizeof down);
     health_free(&health);
     if (copies == 0 || copies > 2)
-        return DONE;
+        return EXIT_DONE;
     if (now == 0)
-        return cannot_check(remote, node, "the present number of copies");
+        return change_cannot_check(remote, node, "the present number of copies");
     if (copies >= now)
-        return DONE;
+        return EXIT_DONE;
     if (down[0] != 0) {
         cli_say("cannot change copies to %zu while %s is down: some keys would lose their "
                 "quorum, and the change could not be undone; start or remove that member first",
                 copies, down);
-        return NOT_WELL;
+        return EXIT_NO;
     }
     cli_say("%s%s",
             copies == 1 ? "with one copy, a failed disk loses its files for good"
@@ -679,12 +430,12 @@ int change_copies(struct remote *remote, const char *node, const char *copies,
 {
     copies_wanted = strtoul(copies, NULL, 10);
     int status = confirm_copies(remote, node, copies_wanted);
-    if (status == DONE)
-        status = ask(remote, node, "copies", copies, options);
-    if (status != DONE || options->no_wait)
+    if (status == EXIT_DONE)
+        status = change_request(remote, node, "copies", copies, options);
+    if (status != EXIT_DONE || options->no_wait)
         return status;
     status = watch_until(remote, node, "toystore status --wait SECONDS", has_copies);
-    if (status == DONE)
+    if (status == EXIT_DONE)
         printf(
             WORDING("The cluster now keeps %zu cop%s of each key, at most one per storage node.\n",
                     "The cluster keeps %zu cop%s of everything, as far as it has members.\n"),

@@ -1,0 +1,256 @@
+/* toystore replace: waits until the new node is in the ring, checks that it is another member with
+ * a fitting role, and removes the old one. With --force, the removal comes first if the ring cannot
+ * admit the new node otherwise. */
+#include "base/output.h"
+#include "cli/cli.h"
+#include "cli/client/health.h"
+#include "cli/client/waiting.h"
+#include "cli/cmd/change_priv.h"
+#include "cli/watch.h"
+#include "verdict/fields.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { POLL_MS = 250, JOIN_S = 60 };
+
+static bool is_called(const json_t *member, const char *word)
+{
+    const char *name = json_string_value(json_object_get(member, "name"));
+    const char *id = json_string_value(json_object_get(member, "id"));
+    return (name && strcmp(name, word) == 0) || (id && strcmp(id, word) == 0);
+}
+
+static bool listens_at(const json_t *member, const char *word)
+{
+    const char *host = json_string_value(json_object_get(member, "host"));
+    char address[300];
+    if (host == NULL || !json_is_true(json_object_get(member, "storing")))
+        return false;
+    snprintf(address, sizeof address, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
+             json_integer_value(json_object_get(member, "rpc_port")));
+    return strcmp(word, host) == 0 || strcmp(word, address) == 0;
+}
+
+/* A name or an id as it is; of an address, the id of the only member that is alive there. */
+static void name_newcomer(struct remote *remote, const char *word, char *ret, size_t size)
+{
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *body = NULL;
+    size_t index, found = 0;
+    json_t *member;
+    bool known = remote_report(remote, "members", slice_str(""), &status, &body);
+    json_t *root = known && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
+    snprintf(ret, size, "%s", word);
+    json_array_foreach(root, index, member)
+    {
+        const char *state = json_string_value(json_object_get(member, "state"));
+        const char *id = json_string_value(json_object_get(member, "id"));
+        if (listens_at(member, word) && state && strcmp(state, "alive") == 0 && id)
+            snprintf(ret, size, "%s", found++ == 0 ? id : word);
+    }
+    json_decref(root);
+    free(body);
+}
+
+/* Is it in the newest layout that the node knows? */
+static bool in_ring(struct remote *remote, const char *word, bool *ret_alive)
+{
+    char newcomer[300];
+    name_newcomer(remote, word, newcomer, sizeof newcomer);
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char *body = NULL;
+    bool found = false;
+    size_t index;
+    *ret_alive = remote_report(remote, "ring", slice_str(""), &status, &body);
+    json_t *root = *ret_alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
+    json_t *layouts = json_object_get(root, "layouts"), *member;
+    json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
+    json_array_foreach(json_object_get(newest, "members"), index, member) found =
+        found || is_called(member, newcomer);
+    json_decref(root);
+    free(body);
+    return found;
+}
+
+/* Refuses if NODE and NEW are the same member, which the node's plan of the removal shows. Before
+ * NEW has joined there may be no plan, as for the only member of a cluster. */
+static int may_replace(struct remote *remote, const char *member, const char *word, bool joined)
+{
+    char newcomer[300];
+    name_newcomer(remote, word, newcomer, sizeof newcomer);
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    char change[300], *text = NULL;
+    json_t *root = NULL, *one;
+    int result = EXIT_DONE;
+    size_t index;
+    snprintf(change, sizeof change, "remove %s", member);
+    if (remote_report(remote, "plan", slice_str(change), &status, &text) && status == TOYSTORE_OK)
+        root = json_loads(text, 0, NULL);
+    if (status == TOYSTORE_NOT_FOUND) {
+        cli_say("%s", text && text[0] ? text : "no such member");
+        result = EXIT_NO;
+    } else if (root == NULL && joined) {
+        cli_say("cannot check that %s and %s are different members: %s", member, word,
+                text && text[0]           ? text
+                : remote_error(remote)[0] ? remote_error(remote)
+                                          : toystore_status_meaning(status));
+        result = change_exit_of(status);
+    }
+    json_array_foreach(json_object_get(root, "members"), index, one)
+    {
+        /* A witness also loses its partitions, or has none, when it is on standby. */
+        bool goes = json_object_get(one, "stays") != NULL
+                        ? !field_is_true(one, "stays")
+                        : field_number(one, "will_own") == 0 && field_number(one, "owns") != 0;
+        if (!goes || !is_called(one, newcomer))
+            continue;
+        cli_say("replace %s %s: both name the same member; use the ids from toystore "
+                "members",
+                member, word);
+        result = EXIT_USAGE;
+    }
+    json_decref(root);
+    free(text);
+    return result;
+}
+
+/* Returns the one storage node in `members` that `word` names, among the running ones or the
+ * others, or NULL. */
+static const json_t *find_node(const json_t *members, const char *word, bool is_up)
+{
+    const json_t *found = NULL;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        if (!field_is_true(member, "storing") || verdict_member_is_up(member) != is_up ||
+            !(is_called(member, word) || listens_at(member, word)))
+            continue;
+        if (found != NULL)
+            return NULL;
+        found = member;
+    }
+    return found;
+}
+
+/* Refuses to replace a data node with a witness, which would take a copy from every large file.
+ * Warns of the opposite change, which a forgotten `witness = yes` causes. */
+static int check_roles(struct remote *remote, const char *node, const char *member,
+                       const char *newcomer)
+{
+    json_t *members = change_ask_report(remote, "members");
+    if (members == NULL)
+        return change_cannot_check(remote, node, "the roles of the members");
+    const json_t *old = find_node(members, member, false);
+    if (old == NULL)
+        old = find_node(members, member, true);
+    const json_t *fresh = find_node(members, newcomer, true);
+    bool loses_copy = change_is_witness(fresh) && !change_is_witness(old);
+    if (change_is_witness(old) && field_is(fresh, "role", "data"))
+        cli_say("warning: the role changes: %s is a witness, but %s is a data node, and stores "
+                "large files",
+                quote_name(member), quote_name(newcomer));
+    json_decref(members);
+    if (!loses_copy)
+        return EXIT_DONE;
+    cli_say("%s is a witness, and cannot replace the data node %s; start a node without "
+            "--witness, or use toystore remove",
+            newcomer, member);
+    return EXIT_NO;
+}
+
+static bool recovery_waits(struct remote *remote)
+{
+    struct health health;
+    health_ask(remote, &health);
+    bool waits = health_find(&health, "recovery_waits") != NULL;
+    health_free(&health);
+    return waits;
+}
+
+/* Returns true if the newcomer runs, but too few members of the ring can vote to admit it, as when
+ * one of two is dead, or one of three is dead and another cannot recover without it. */
+static bool waits_for_removal(struct remote *remote, const char *member, const char *newcomer)
+{
+    json_t *members = change_ask_report(remote, "members");
+    const json_t *waiting = find_node(members, newcomer, true);
+    bool waits = waiting != NULL && !field_is_true(waiting, "in_ring") &&
+                 find_node(members, member, false) != NULL &&
+                 (verdict_ring_lacks_majority(members) || recovery_waits(remote));
+    json_decref(members);
+    return waits;
+}
+
+/* Prints why the newcomer is not in the ring. */
+static void say_not_joined(struct remote *remote, const char *newcomer, bool needs_force)
+{
+    struct health health;
+    json_t *members = change_ask_report(remote, "members");
+    bool runs = find_node(members, newcomer, true) != NULL;
+    json_decref(members);
+    health_ask(remote, &health);
+    const json_t *obstacle = health_obstacle(&health, OBSTACLE_ANY);
+    if (needs_force || !runs)
+        cli_say("%s has not joined the ring; %s", quote_name(newcomer),
+                needs_force ? "nothing was changed"
+                            : "start it with --seed and an empty data directory");
+    else
+        cli_say("%s is running, but has not joined the ring: %s", quote_name(newcomer),
+                obstacle != NULL ? field_text(obstacle, "line")
+                                 : "see toystore status, and the log of that node");
+    health_free(&health);
+}
+
+/* Waits until the newcomer is in the ring. With --force, removes `member` meanwhile if only that
+ * lets the newcomer in. */
+static int wait_for(struct remote *remote, const char *node, const char *member,
+                    const char *newcomer, const struct change_options *options, bool *ret_removed)
+{
+    uint64_t end = watch_now_ms() + (options->wait ? (uint64_t)options->wait_s : JOIN_S) * 1000;
+    bool alive = true, said = false, needs_force = false;
+    int status = EXIT_DONE;
+    *ret_removed = false;
+    while (status == EXIT_DONE && !in_ring(remote, newcomer, &alive)) {
+        if (!alive)
+            return change_lost_node(node, remote);
+        if (watch_now_ms() >= end) {
+            say_not_joined(remote, newcomer, needs_force);
+            return EXIT_NO;
+        }
+        if (!said)
+            printf("waiting for %s to join\n", quote_name(newcomer));
+        output_flush();
+        said = true;
+        waiting_for("%s to join the ring", newcomer);
+        bool is_blocked =
+            !*ret_removed && !needs_force && waits_for_removal(remote, member, newcomer);
+        if (is_blocked && !options->force) {
+            cli_say("too few nodes of the ring are running to admit %s; start %s, or if "
+                    "it is lost for good, repeat the command with --force",
+                    newcomer, member);
+            needs_force = true;
+        } else if (is_blocked) {
+            status = check_roles(remote, node, member, newcomer);
+            if (status == EXIT_DONE)
+                status = change_request(remote, node, "remove", member, options);
+            *ret_removed = true;
+        }
+        waiting_sleep(POLL_MS);
+    }
+    return status;
+}
+
+int change_replace(struct remote *remote, const char *node, const char *member,
+                   const char *newcomer, const struct change_options *options)
+{
+    bool is_removed = false;
+    int status = may_replace(remote, member, newcomer, false);
+    if (status == EXIT_DONE)
+        status = wait_for(remote, node, member, newcomer, options, &is_removed);
+    if (status == EXIT_DONE && is_removed)
+        return change_finish_removal(remote, node, member, options);
+    if (status == EXIT_DONE)
+        status = may_replace(remote, member, newcomer, true); /* it may have the same name */
+    if (status == EXIT_DONE)
+        status = check_roles(remote, node, member, newcomer);
+    return status == EXIT_DONE ? change_remove(remote, node, member, options) : status;
+}
