@@ -68,6 +68,7 @@ struct packs_options {
     uint64_t random_seed;
     uint32_t probe_interval_ms;
     bool repaired; /* the database may have lost parts of the index */
+    bool is_witness;
     struct mount_notes mounts;
 };
 

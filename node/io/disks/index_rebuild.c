@@ -12,6 +12,18 @@
 
 enum { UPDATE_ROWS = 4096 };
 
+struct rebuild {
+    struct index_update update;
+    bool is_witness;
+};
+
+/* A witness has only the head of a file chunk, and nothing would ever remove its rows. */
+static bool belongs_in_index(struct index_update *update, struct slice key)
+{
+    const struct rebuild *rebuild = container_of(update, struct rebuild, update);
+    return !rebuild->is_witness || !key_is_file_chunk(key);
+}
+
 static int commit_if_large(struct index_update *update)
 {
     return update->rows.count < UPDATE_ROWS ? 0 : update_commit(update, 0, NULL, 0);
@@ -63,7 +75,8 @@ static int restore_sharing(void *arg, struct slice token, struct slice value)
     struct hash128 digest;
     struct slice key;
     (void)token;
-    if (token_decode(value, &digest, &key) && key_is_immutable(key))
+    if (token_decode(value, &digest, &key) && key_is_immutable(key) &&
+        belongs_in_index(update, key))
         record_kind(sharing.store, key, &origin);
     if (origin != NULL)
         sharing_add(&sharing, &update->rows, key, blob_slice(origin),
@@ -80,7 +93,8 @@ static int restore_place(void *arg, struct slice row, struct slice value)
     struct slice key = slice_of(row.data + 1, row.size - 1);
     struct place place;
     struct sharing sharing = sharing_of(update);
-    if (record_kind(sharing.store, key, NULL) == RECORD_OTHER && !sharing_is_origin(&sharing, key))
+    if (!belongs_in_index(update, key) || (record_kind(sharing.store, key, NULL) == RECORD_OTHER &&
+                                           !sharing_is_origin(&sharing, key)))
         return remove_row(update, row, value);
     if (!place_decode(value, &place) ||
         (place_located(&place) && disk_ensure(update->packs, place.disk) == NULL))
@@ -98,7 +112,8 @@ static int want_body(void *arg, struct slice token, struct slice value)
     struct slice key;
     struct place place;
     (void)token;
-    if (!token_decode(value, &digest, &key) || !key_is_immutable(key))
+    if (!token_decode(value, &digest, &key) || !key_is_immutable(key) ||
+        !belongs_in_index(update, key))
         return 0;
     struct blob *origin = NULL;
     if (record_kind(update->packs->host.store, key, &origin) != RECORD_HEAD)
@@ -118,10 +133,11 @@ static int walk_rows(struct index_update *update, enum toystore_space space, str
     return update_commit(update, status, NULL, 0);
 }
 
-int index_rebuild(struct packs *packs)
+int index_rebuild(struct packs *packs, bool is_witness)
 {
     static const uint8_t kinds[] = {ROW_MISSING, ROW_LOCATION, ROW_PLACE};
-    struct index_update update = {.packs = packs};
+    struct rebuild rebuild = {.update.packs = packs, .is_witness = is_witness};
+    struct index_update *update = &rebuild.update;
     packs->missing = 0;
     for (size_t i = 0; i < packs->disk_count; i++)
         for (size_t j = 0; j < packs->disks[i]->pack_count; j++) {
@@ -129,17 +145,17 @@ int index_rebuild(struct packs *packs)
             pack_count(pack, 0, 0, 0);
             pack->must_search = true;
             pack_want_sweep(pack);
-            pack_row(&update.rows, pack, false);
+            pack_row(&update->rows, pack, false);
         }
-    int status = walk_rows(&update, ROCKSDB_BODY_INDEX, slice_of(kinds, 1), remove_row);
+    int status = walk_rows(update, ROCKSDB_BODY_INDEX, slice_of(kinds, 1), remove_row);
     if (status == 0)
-        status = walk_rows(&update, ROCKSDB_BODY_INDEX, slice_of(kinds + 1, 1), remove_row);
+        status = walk_rows(update, ROCKSDB_BODY_INDEX, slice_of(kinds + 1, 1), remove_row);
     if (status == 0)
-        status = walk_rows(&update, TOYSTORE_TOKENS, slice_of(NULL, 0), restore_sharing);
+        status = walk_rows(update, TOYSTORE_TOKENS, slice_of(NULL, 0), restore_sharing);
     if (status == 0)
-        status = walk_rows(&update, ROCKSDB_BODY_INDEX, slice_of(kinds + 2, 1), restore_place);
+        status = walk_rows(update, ROCKSDB_BODY_INDEX, slice_of(kinds + 2, 1), restore_place);
     if (status == 0)
-        status = walk_rows(&update, TOYSTORE_TOKENS, slice_of(NULL, 0), want_body);
+        status = walk_rows(update, TOYSTORE_TOKENS, slice_of(NULL, 0), want_body);
     for (size_t i = 0; i < packs->disk_count && status == 0; i++) {
         struct disk *disk = packs->disks[i];
         disk->must_list = disk->pack_count > 0 || packs->missing > 0;

@@ -500,7 +500,7 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
     look_for_quarantine(packs);
     int status = tables_load(packs);
     if (status == 0 && options->repaired)
-        status = index_rebuild(packs);
+        status = index_rebuild(packs, options->is_witness);
     if (status == 0)
         status = rollback_load(packs);
     if (status < 0) {

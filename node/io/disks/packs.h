@@ -450,7 +450,7 @@ void disk_forget(struct disk *disk);
 
 /* ---- index_rebuild.c ---- */
 
-int index_rebuild(struct packs *packs);
+int index_rebuild(struct packs *packs, bool is_witness);
 
 /* ---- packs_serial.c ---- */
 

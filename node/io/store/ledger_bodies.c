@@ -156,6 +156,7 @@ int ledger_bodies_open(struct ledger *ledger, char *error, size_t error_size)
         .random_seed = ~options->core.random_seed,
         .probe_interval_ms = options->core.probe_interval_ms,
         .repaired = options->core.store_repaired,
+        .is_witness = options->core.witness,
         .mounts = {options->disk_is_unmounted, options->disk_note_mount}};
     int status = packs_open(&host, &packs, &bodies->packs, error, error_size);
     free(data);

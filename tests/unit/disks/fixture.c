@@ -140,6 +140,7 @@ int open_packs(const char *disks)
                                     .random_seed = ++starts,
                                     .probe_interval_ms = fixture.probe_interval_ms,
                                     .repaired = fixture.repaired,
+                                    .is_witness = fixture.is_witness,
                                     .mounts = {is_unmounted, NULL}};
     int status = packs_open(&host, &options, &fixture.bodies, fixture.error, sizeof fixture.error);
     if (status < 0)

@@ -20,7 +20,7 @@ struct fixture {
     uint32_t probe_interval_ms;
     uint64_t node_id, reserve;
     int64_t wall_s;
-    bool repaired;
+    bool repaired, is_witness;
     enum index_standing standing; /* for start() */
     char error[800];
 };

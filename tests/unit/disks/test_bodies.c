@@ -374,6 +374,20 @@ static void the_index_is_rebuilt_whichever_rows_are_lost(void **state)
     }
 }
 
+static void a_witness_wants_no_body_after_a_repair(void **state)
+{
+    (void)state;
+    start("");
+    assert_true(key_is_file_chunk(key_of(1)));
+    store_head(1);
+    store_head(2);
+    assert_int_equal(commit(BODY_WANT, 2, 0), 0); /* as a repair by an earlier release has done */
+    fixture.repaired = fixture.is_witness = true;
+    crash();
+    assert_int_equal(open_packs(""), 0);
+    assert_int_equal(report()->missing, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -392,6 +406,7 @@ int main(void)
         TEST(the_scrub_is_paced_and_goes_on_after_a_restart),
         TEST(the_scrub_removes_what_the_index_does_not_know),
         TEST(the_index_is_rebuilt_whichever_rows_are_lost),
+        TEST(a_witness_wants_no_body_after_a_repair),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
