@@ -261,7 +261,9 @@ class Administrator:
         self.cluster.run(asked, "losses", "--acknowledge", str(listing["last"]))
 
     def delete_lost_files(self, asked: Machine, advice: Advice) -> None:
-        """There is no backup. The oracle later finds the files missing, and judges that."""
+        """There is no backup. The oracle later finds the files missing, and judges that.
+
+        A file without a name cannot be deleted until `repair` puts it into lost+found, which takes 10 minutes."""
         if self.keeps_lost_files and advice.kind == "check_findings":
             self.postponed.add(advice.kind)
         if self.keeps_lost_files and "acknowledge" in advice.remedy:
@@ -271,12 +273,21 @@ class Administrator:
             return
         report = self.cluster.run(asked, "check", "--json").json()
         damaged = [finding for finding in report.get("findings", []) if finding["kind"] in ("lost", "unavailable")]
-        for path in [finding["path"] for finding in damaged if finding["live"]]:
+        paths = [each["path"] for each in damaged if each["live"] and not each["path"].startswith(".toystore/")]
+        for path in paths:
             log(f"    deletes {path}: {self.cluster.run(asked, 'rm', path)}")
             self.oracle.note_deletion(path)
-        if damaged and not any(finding["live"] for finding in damaged):
+        if damaged and not paths:
             self.postponed.add("check_findings")  # until the snapshots expire
         self.suggested_since.pop("delete")
+
+    def follow_losses(self) -> bool:
+        """Runs the commands that the acknowledged losses advise. Returns False if there are none."""
+        reasons = " ".join(loss["reason"] for loss in self.oracle.episode.losses)
+        verbs = sorted(set(re.findall(r"run toystore (check|repair)", reasons)))
+        for verb in verbs:
+            log(f"    runs toystore {verb}, as a loss has advised: {self.cluster.run(self.cluster.running[0], verb)}")
+        return bool(verbs)
 
     def repair_once(self, asked: Machine, advice: Advice) -> None:
         """Runs once, because `repair` spares the chunks and nameless files of a mount for 10 minutes."""

@@ -12,6 +12,7 @@ stored at that time. Records are in the data directories, and chunks on the chun
 import errno
 import math
 import os
+import re
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -26,6 +27,7 @@ from writers import LOG_RECORD, Write, Writers
 Loss = dict[str, Any]  # as `toystore losses --json` prints it
 Slot = tuple[str, int]  # a path and an offset
 UNSYNCED_S = 30  # a node syncs chunks within this time, even if no program asks for it
+UNNAMED = re.compile(r"/draft-|^\.toystore/files/|^lost\+found/")  # these paths do not show which write is meant
 
 
 @dataclass(frozen=True)
@@ -211,7 +213,8 @@ class Oracle:
         is_in_doubt = bool(endangered) or len(episode.struck) > 1
         match loss["cause"]:
             case "unreadable":
-                return bool(damaged) and all(path in damaged or "/draft-" in path for path in loss["paths"])
+                paths = [path.partition(".conflict-")[0] for path in loss["paths"] if not UNNAMED.search(path)]
+                return bool(damaged) and damaged.issuperset(paths)
             case "snapshot":
                 return bool(damaged)
             case "outdated" if not loss["paths"] and self.has_abandoned_machine_returned():

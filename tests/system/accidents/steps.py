@@ -232,11 +232,9 @@ class Steps:
             if machine.failed_drive is None and (machine.home / "fault").read_text().startswith("delay"):
                 machine.inject("")
         well = self.administrator.make_all_well()
-        failure = self.failed_backup() if self.oracle.episode.losses else None
-        if failure and any("run toystore check" in loss["reason"] for loss in self.oracle.episode.losses):
-            log(f"    runs toystore check, as a loss has advised: {self.cluster.run(self.cluster.running[0], 'check')}")
+        if self.administrator.follow_losses():
             well = self.administrator.make_all_well()
-            failure = self.failed_backup()
+        failure = self.failed_backup() if self.oracle.episode.losses else None
         self.cluster.mount()
         self.oracle.verify(well)
         if failure:
