@@ -49,6 +49,8 @@ struct ledger_waiter {
     int status;
     bool durable;
     bool written; /* it is in the store, whatever the status says */
+    bool confirms_bodies; /* it attaches a body, or is empty, like the last step of an fsync */
+    uint64_t generation;  /* of the sync that has made it durable; see packs_serials_lag() */
 };
 
 struct ledger_waiters {
@@ -118,6 +120,7 @@ struct ledger {
     struct blob *start_bytes;                /* of it, for the sync that runs */
     struct ledger_waiters done;              /* to be told */
     struct ledger_waiters unsynced, syncing; /* durable: for the next sync, and the one that runs */
+    struct ledger_waiters held;              /* synced, but a disk's serial is not yet */
     uv_work_t work;
     uv_timer_t sync_timer;
     struct ledger_names names;

@@ -93,6 +93,10 @@ uint64_t packs_tick_ms(const struct bodies *bodies);
  * and pass its result to packs_synced() if the sync succeeds. */
 uint64_t packs_sync_begins(struct bodies *bodies);
 void packs_synced(struct bodies *bodies, uint64_t generation);
+/* Returns true while the sync `generation` must not be acknowledged to the writer of a body, since
+ * its disk could not yet prove that an earlier image of the index is old. This ends when the disk
+ * has fsynced its serial, fails or stalls. */
+bool packs_serials_lag(struct bodies *bodies, uint64_t generation);
 /* Checks whether the bodies freed before the sync `generation` (from packs_sync_begins()) are
  * erased from the disks. Returns 0 if so, -EAGAIN if not yet, -EINPROGRESS while the index may be
  * older than the disks, or -EIO if an absent disk still has some. */

@@ -151,6 +151,8 @@ struct disk_serial {
     uint64_t committed, syncing, durable; /* in the index */
     uint64_t written, synced;             /* in the file; 0: it is missing */
     uint64_t next_sync_ms, retry_ms;
+    /* The oldest and the newest sync of the store whose commits wait for the file; 0: none. */
+    uint64_t first_awaited, last_awaited;
     bool has_grown; /* since the disk came online */
 };
 
@@ -460,6 +462,9 @@ void serial_row(struct batch *rows, const struct disk *disk, uint64_t serial);
 /* A commit that adds bodies to the disk stores serial_next(), and on success calls the second. */
 uint64_t serial_next(const struct disk *disk);
 void serial_committed(struct disk *disk);
+/* Notes that a writer waits for a body on the disk to be durable; see packs_serials_lag(). Call
+ * it once the body is committed. */
+void serial_await(struct disk *disk);
 /* Copies the last durable serial to the disk, if that is due. */
 void serial_advance(struct disk *disk);
 

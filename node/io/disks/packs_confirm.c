@@ -112,6 +112,8 @@ void confirm_begin(struct request *request, struct disk *disk)
         return;
     }
     struct pack *pack = pack_ensure(disk, request->place.pack);
+    if ((request->flags & (BODY_DURABLE | BODY_BACKGROUND)) == BODY_DURABLE)
+        serial_await(disk);
     if (!pack_has_synced(pack, request->place.offset) &&
         (pack->state == PACK_UNVERIFIED || (request->flags & BODY_DURABLE) != 0))
         pack_wait(pack, request);

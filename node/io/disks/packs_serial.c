@@ -5,7 +5,9 @@
  * can therefore leave the file behind the index, but never ahead of it. A file that is ahead proves
  * that the data directory was rolled back; see packs_rollback.c.
  *
- * The file is written after each sync of the store, and fsynced at most every SERIAL_SYNC_MS. */
+ * The file is written after each sync of the store, and fsynced at most every SERIAL_SYNC_MS. Where
+ * no other member vouches for the index, the file is the only evidence. It is then fsynced before
+ * a body is acknowledged as durable; see serial_await(). */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -16,6 +18,7 @@
 
 enum {
     SERIAL_SYNC_MS = 1000,
+    SERIAL_STUCK_MS = 5000, /* no commit waits for a disk that takes longer to write the file */
     SERIAL_KEY_SIZE = 5,
     EMPTY_SERIAL = 1, /* of a disk that has had no body; every index has reached it */
     /* The first step of each process. Another copy of the data directory may have counted a little
@@ -28,6 +31,7 @@ struct serial_job {
     struct disk *disk;
     struct shared_fd *dir;
     uint64_t serial;
+    uint64_t generation; /* of the sync that has made `serial` durable */
     uint8_t bytes[DISK_SERIAL_SIZE];
     bool syncs, is_new;
     int status;
@@ -93,6 +97,47 @@ void serial_compare(struct disk *disk, uint64_t on_disk, bool has_packs)
     }
 }
 
+/* ---- commits that wait for the file ---- */
+
+/* The file in the data directory goes back in time with the index, so it is worth no wait. */
+void serial_await(struct disk *disk)
+{
+    struct disk_serial *serial = &disk->serial;
+    const struct packs *packs = disk->packs;
+    bool has_peers = packs->standing != INDEX_ALONE && packs->standing != INDEX_UNCONFIRMED;
+    if (has_peers || disk->number == DATA_DISK || serial->committed <= serial->synced)
+        return;
+    if (serial->first_awaited == 0)
+        serial->first_awaited = packs->generation;
+    serial->last_awaited = packs->generation;
+}
+
+/* Ends the wait of the syncs up to `generation`. */
+static void serial_release(struct disk_serial *serial, uint64_t generation)
+{
+    if (serial->last_awaited <= generation)
+        serial->first_awaited = serial->last_awaited = 0;
+    else
+        serial->first_awaited = max_u64(serial->first_awaited, generation + 1);
+}
+
+static bool is_awaited(const struct disk_serial *serial, uint64_t generation)
+{
+    return serial->first_awaited != 0 && serial->first_awaited <= generation;
+}
+
+bool packs_serials_lag(struct bodies *bodies, uint64_t generation)
+{
+    const struct packs *packs = container_of(bodies, struct packs, bodies);
+    for (size_t i = 0; i < packs->disk_count; i++) {
+        const struct disk *disk = packs->disks[i];
+        if (is_awaited(&disk->serial, generation) && disk_runs(disk, WORK_SERIAL) &&
+            disk_is_online(disk) && lane_stuck_ms(disk->lanes[LANE_SERIAL]) < SERIAL_STUCK_MS)
+            return true;
+    }
+    return false;
+}
+
 /* ---- on the disk ---- */
 
 static void serial_run(struct job *job)
@@ -122,6 +167,8 @@ static void serial_on_done(struct job *job)
     } else if (counts) {
         disk->serial.written = write->serial;
         disk->serial.synced = write->syncs ? write->serial : disk->serial.synced;
+        if (write->syncs)
+            serial_release(&disk->serial, write->generation);
     }
     shared_fd_unref(disk, &write->dir);
     free(write);
@@ -137,7 +184,10 @@ void serial_advance(struct disk *disk)
         return;
     if (!disk_is_configured(disk) && disk->pack_count == 0) /* a data directory without bodies */
         return;
-    bool syncs = now_ms >= serial->next_sync_ms || serial->synced == 0;
+    if (serial->durable <= serial->synced)
+        serial_release(serial, disk->packs->durable);
+    bool syncs = now_ms >= serial->next_sync_ms || serial->synced == 0 ||
+                 is_awaited(serial, disk->packs->durable);
     if (serial->durable <= (syncs ? serial->synced : serial->written))
         return;
     struct serial_job *write = base_alloc(sizeof *write);
@@ -145,6 +195,7 @@ void serial_advance(struct disk *disk)
                                  .disk = disk,
                                  .dir = shared_fd_ref(disk->dir),
                                  .serial = serial->durable,
+                                 .generation = disk->packs->durable,
                                  .syncs = syncs,
                                  .is_new = serial->synced == 0};
     disk_serial_encode(write->bytes, write->serial, disk->packs->label.owner, disk->number);

@@ -70,8 +70,8 @@ bool pack_is_kept(const struct pack *pack)
     const struct packs *packs = pack->disk->packs;
     if (pack->is_own)
         return false;
-    /* A disk's serial may lag by a second, so only the members can tell a very recent image from
-     * a power cut. */
+    /* On a node with peers, a disk's serial may lag by a second, so only they can tell a very
+     * recent image from a power cut. */
     return packs->quarantine || packs->rollback.state != ROLLBACK_NONE ||
            (pack->has_tail && packs->standing == INDEX_UNCONFIRMED);
 }

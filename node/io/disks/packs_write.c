@@ -19,6 +19,7 @@ struct staged {
     struct pack *pack;
     struct place place;
     uint32_t span;
+    bool is_awaited; /* its writer waits until it is durable */
 };
 
 struct write_job {
@@ -251,7 +252,8 @@ static void write_begin(struct request *request, struct disk *disk)
         .staged = {pack,
                    {PLACE_GOOD, disk->number, pack->number, pack->end,
                     (uint32_t)request->bytes.size},
-                   span},
+                   span,
+                   (request->flags & (BODY_DURABLE | BODY_BACKGROUND)) == BODY_DURABLE},
         .dir = shared_fd_ref(disk->dir),
         .file = shared_fd_ref(pack->file),
         .name = pack_name_of(disk, disk->dir, pack->number),
@@ -468,12 +470,30 @@ static int apply_change(struct index_update *update, const struct body_change *c
     return 0;
 }
 
+/* Returns the bit for the slot of a body's disk, if the body's writer waits for durability. */
+static uint64_t awaited_slot(const struct packs *packs, const struct body_change *change)
+{
+    if (change->kind != BODY_ATTACH)
+        return 0;
+    const struct staged *staged =
+        map_get(&packs->tickets, slice_of(&change->ticket, sizeof change->ticket));
+    return staged->is_awaited ? 1ULL << staged->pack->disk->slot : 0;
+}
+
 int packs_write(struct bodies *bodies, const struct toystore_write *writes, size_t count,
                 const struct body_change *changes, size_t change_count)
 {
-    struct index_update update = {.packs = container_of(bodies, struct packs, bodies)};
+    struct packs *packs = container_of(bodies, struct packs, bodies);
+    struct index_update update = {.packs = packs};
+    uint64_t awaited_slots = 0;
     int status = 0;
-    for (size_t i = 0; i < change_count; i++)
+    for (size_t i = 0; i < change_count; i++) {
+        awaited_slots |= awaited_slot(packs, &changes[i]);
         status = apply_change(&update, &changes[i], status);
-    return update_commit(&update, status, writes, count);
+    }
+    status = update_commit(&update, status, writes, count);
+    for (size_t i = 0; i < packs->disk_count && status == 0; i++)
+        if ((awaited_slots >> i & 1) != 0)
+            serial_await(packs->disks[i]);
+    return status;
 }

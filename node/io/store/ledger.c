@@ -227,7 +227,10 @@ static void add_and_stage(struct ledger *ledger, struct ledger_group *group,
 
 void ledger_commit_action(struct ledger *ledger, struct action *action)
 {
-    struct ledger_waiter waiter = {.resume = action->resume, .durable = action->durable};
+    struct ledger_waiter waiter = {.resume = action->resume,
+                                   .durable = action->durable,
+                                   .confirms_bodies = action->batch.count == 0 ||
+                                                      action->batch.body.kind == BODY_ATTACH};
     if (ledger->store == NULL || (action->batch.count == 0 && !action->durable)) {
         ledger_waiters_add(&ledger->done, waiter);
         return;
@@ -387,6 +390,7 @@ static void note_protocol(struct ledger *ledger)
 bool ledger_deliver(struct ledger *ledger)
 {
     bool any = false;
+    ledger_sync_release(ledger);
     while (ledger->done.first < ledger->done.count) {
         struct ledger_waiter waiter = ledger->done.items[ledger->done.first++];
         any = true;
@@ -539,6 +543,7 @@ void ledger_free(struct ledger *ledger)
     free(ledger->done.items);
     free(ledger->unsynced.items);
     free(ledger->syncing.items);
+    free(ledger->held.items);
     pthread_cond_destroy(&ledger->job_ended);
     pthread_mutex_destroy(&ledger->mutex);
     if (ledger->store != NULL)

@@ -66,6 +66,8 @@ void ledger_purge_free(struct ledger *ledger);   /* after the loop has ended */
 
 void ledger_sync_init(struct ledger *ledger);
 void ledger_soil(struct ledger *ledger);        /* something was written */
+/* Moves the held commits whose disks have fsynced their serials to `done`. */
+void ledger_sync_release(struct ledger *ledger);
 void ledger_sync_wanted(struct ledger *ledger); /* somebody may wait for a sync */
 
 #endif

@@ -46,6 +46,19 @@ void ledger_sync_wanted(struct ledger *ledger)
         begin_sync(ledger);
 }
 
+void ledger_sync_release(struct ledger *ledger)
+{
+    struct ledger_waiters *held = &ledger->held;
+    while (held->first < held->count &&
+           !packs_serials_lag(ledger->bodies.packs, held->items[held->first].generation))
+        ledger_waiters_add(&ledger->done, held->items[held->first++]);
+    if (held->first > held->count / 2) { /* under constant load, it is never empty */
+        held->count -= held->first;
+        memmove(held->items, held->items + held->first, held->count * sizeof *held->items);
+        held->first = 0;
+    }
+}
+
 static void on_work(uv_work_t *work)
 {
     struct ledger *ledger = container_of(work, struct ledger, work);
@@ -75,7 +88,9 @@ static void on_synced(uv_work_t *work, int status)
         struct ledger_waiter waiter = ledger->syncing.items[ledger->syncing.first];
         waiter.status =
             ledger->sync_status == 0 || ledger->sync_status == -ENOSPC ? ledger->sync_status : -EIO;
-        ledger_waiters_add(&ledger->done, waiter);
+        waiter.generation = ledger->bodies.syncing;
+        bool may_wait = waiter.confirms_bodies && waiter.status == 0 && ledger->bodies.packs != NULL;
+        ledger_waiters_add(may_wait ? &ledger->held : &ledger->done, waiter);
     }
     if (ledger->driver->closing)
         return;
@@ -123,7 +138,8 @@ static void begin_sync(struct ledger *ledger)
 bool ledger_busy(const struct ledger *ledger)
 {
     return ledger->sync_running || ledger->unsynced.first < ledger->unsynced.count ||
-           ledger->done.first < ledger->done.count || !list_empty(&ledger->groups);
+           ledger->held.first < ledger->held.count || ledger->done.first < ledger->done.count ||
+           !list_empty(&ledger->groups);
 }
 
 void ledger_close(struct ledger *ledger)

@@ -14,6 +14,7 @@ disk_tests = [
   'disk_lost_file',
   'disk_rot',
   'leave_absent_disk',
+  'older_by_one_write',
   'older_data_directories',
   'older_data_directory',
   'outdated_disk',
