@@ -67,19 +67,53 @@ void log_mark_remove(const char *database)
     unlink(path);
 }
 
+static bool read_stored(const char *path, struct stored *ret)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool complete = fd >= 0 && read(fd, ret, sizeof *ret) == sizeof *ret;
+    if (fd >= 0)
+        close(fd);
+    return complete && ret->checksum == checksum(ret);
+}
+
 static bool read_mark(const char *database, struct log_mark *ret)
 {
     char path[PATH_MAX + 16];
     struct stored stored;
     snprintf(path, sizeof path, "%s" LOG_MARK, database);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    bool complete = fd >= 0 && read(fd, &stored, sizeof stored) == sizeof stored;
-    if (fd >= 0)
-        close(fd);
-    if (!complete || stored.checksum != checksum(&stored) ||
-        stored.database != identity_of(database))
+    if (!read_stored(path, &stored) || stored.database != identity_of(database))
         return false;
     *ret = stored.mark;
+    return true;
+}
+
+bool log_mark_copy(const char *database, const char *copy)
+{
+    char path[PATH_MAX + 16];
+    struct stored stored;
+    snprintf(path, sizeof path, "%s" LOG_MARK, database);
+    int fd = read_stored(path, &stored) ? open(copy, O_WRONLY | O_CREAT | O_CLOEXEC, 0600) : -1;
+    if (fd < 0)
+        return false;
+    bool is_durable = pwrite(fd, &stored, sizeof stored, 0) == sizeof stored && fdatasync(fd) == 0;
+    close(fd);
+    return is_durable;
+}
+
+bool log_mark_restore(const char *database, const char *copy)
+{
+    struct stored stored;
+    struct log_mark mark;
+    if (!read_stored(copy, &stored))
+        return true;
+    if (stored.database != identity_of(database))
+        return false;
+    if (!read_mark(database, &mark) || mark.number < stored.mark.number ||
+        (mark.number == stored.mark.number && mark.size < stored.mark.size)) {
+        struct log_mark_file file = {.fd = -1};
+        log_mark_put(&file, database, &stored.mark);
+        log_mark_close(&file);
+    }
     return true;
 }
 

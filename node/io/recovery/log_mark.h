@@ -29,4 +29,13 @@ int log_mark_check(const char *database, char *error, size_t error_size);
 /* Returns true if there is a mark, and the log passes that check. */
 bool log_mark_proves(const char *database);
 
+/* A copy of the mark at `copy` is fsynced, and does not go back in time with the database and its
+ * mark. It thus shows that a restored database is older than the files beside it. */
+
+/* Stores the current mark there. Returns false if that fails. */
+bool log_mark_copy(const char *database, const char *copy);
+/* Replaces the mark with the copy if that is later, for log_mark_check(). Returns false if the copy
+ * belongs to another database, such as the result of a repair. */
+bool log_mark_restore(const char *database, const char *copy);
+
 #endif

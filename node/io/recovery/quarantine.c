@@ -52,6 +52,9 @@ void quarantine_discard(const char *path)
     snprintf(name, sizeof name, "%s/db", path);
     if (lstat(name, &st) == 0)
         return;
+    snprintf(name, sizeof name, "%s/values", path);
+    if (lstat(name, &st) == 0)
+        return;
     snprintf(name, sizeof name, "%s/WHY", path);
     unlink(name);
     rmdir(path);
@@ -69,4 +72,32 @@ bool quarantine_find(const char *directory, char *ret_path, size_t size)
     if (count > 1)
         snprintf(ret_path, size, "%s/" ASIDE_PREFIX "*", directory);
     return count > 0;
+}
+
+void quarantine_each(const char *directory, void (*each)(void *arg, const char *path), void *arg)
+{
+    char path[PATH_MAX];
+    struct stat st;
+    DIR *all = opendir(directory);
+    for (struct dirent *item; all != NULL && (item = readdir(all)) != NULL;) {
+        snprintf(path, sizeof path, "%s/%s", directory, item->d_name);
+        if (strncmp(item->d_name, ASIDE_PREFIX, strlen(ASIDE_PREFIX)) == 0 &&
+            stat(path, &st) == 0 && S_ISDIR(st.st_mode))
+            each(arg, path);
+    }
+    if (all != NULL)
+        closedir(all);
+}
+
+static void keep_newer(void *arg, const char *path)
+{
+    if (strcmp(path, arg) > 0)
+        snprintf(arg, PATH_MAX, "%s", path);
+}
+
+bool quarantine_newest(const char *directory, char *ret_path)
+{
+    ret_path[0] = '\0';
+    quarantine_each(directory, keep_newer, ret_path);
+    return ret_path[0] != '\0';
 }

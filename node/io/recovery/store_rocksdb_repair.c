@@ -127,8 +127,11 @@ static int repair_locked(const char *directory, char *error, size_t error_size)
         if (status < 0)
             quarantine_discard(aside);
     }
-    if (status == 0)
-        log_mark_remove(path); /* it describes the old log */
+    if (status == 0) { /* both marks describe the old log */
+        log_mark_remove(path);
+        snprintf(path, sizeof path, "%s/values" VALUES_MARK, directory);
+        unlink(path);
+    }
     if (status == 0)
         status = rocksdb_open_parts(&self, directory, error, error_size);
     if (status == 0) {

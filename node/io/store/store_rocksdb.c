@@ -8,6 +8,8 @@
 #include "io/store/store_rocksdb.h"
 #include "io/store/rocks_purge.h"
 
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -271,15 +273,26 @@ static int sync_database(struct rocksdb_store *self)
     return status;
 }
 
+/* A failure must not fail the sync, or a full disk would refuse deletions. */
+static bool mark_value_files(const struct rocksdb_store *self)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s" VALUES_MARK, self->files.directory);
+    return log_mark_copy(self->rocks.path, path);
+}
+
 int rocksdb_store_sync(struct toystore_store *store)
 {
     struct rocksdb_store *self = rocksdb_of(store);
     struct value_sync sync;
+    bool is_mark_due = atomic_exchange(&self->is_mark_due, false);
     int status = value_files_sync_begin(&self->files, &sync);
     if (status == 0)
         status = sync_database(self);
     if (status == 0)
         status = value_files_sync_urgent(&self->files);
+    if (is_mark_due && (status < 0 || !mark_value_files(self)))
+        self->is_mark_due = true;
     value_files_sync_end(&self->files, &sync, status);
     return status;
 }

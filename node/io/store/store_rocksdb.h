@@ -2,6 +2,8 @@
 #ifndef TOYSTORE_IO_STORE_ROCKSDB_H
 #define TOYSTORE_IO_STORE_ROCKSDB_H
 
+#include <stdatomic.h>
+
 #include "base/buf.h"
 #include "io/store/delta_bases.h"
 #include "io/store/garbage.h"
@@ -10,6 +12,9 @@
 #include "io/store/stores.h"
 #include "io/store/value_files.h"
 
+/* Appended to value_files.directory: the log's mark as of the last commit of a value file. */
+#define VALUES_MARK ".synced"
+
 enum { STORE_FORMAT = 1 };
 enum { TAG_INLINE = 0, TAG_FILE = 1 };
 
@@ -17,6 +22,7 @@ struct rocksdb_store {
     struct toystore_store store; /* first: what the caller holds */
     struct rocks rocks;
     struct value_files files;
+    atomic_bool is_mark_due; /* VALUES_MARK may not cover every committed value file */
     int lock_fd;
     bool has_files[ROCKS_FAMILIES];  /* a space may have value files: writes look for them */
     bool names_lost;                 /* the listing lacks names: to read it is -EUCLEAN */

@@ -11,6 +11,7 @@
 #include "io/recovery/database_files.h"
 #include "io/store/lock_file.h"
 #include "io/recovery/log_mark.h"
+#include "io/recovery/quarantine.h"
 #include "io/recovery/wal_repair.h"
 #include "io/store/store_rocksdb.h"
 #include "io/recovery/sst_repair.h"
@@ -135,6 +136,7 @@ int rocksdb_sweep_files(struct rocksdb_store *self, const char *aside)
         qsort(live.items, live.count, sizeof *live.items, compare_numbers);
     if (status == 0)
         status = value_files_sweep(&self->files, &live, aside);
+    self->is_mark_due = live.count > 0;
     numbers_free(&live);
     return status;
 }
@@ -217,25 +219,51 @@ int rocksdb_take_lock(const char *directory, int *ret_fd, char *error, size_t er
     return status;
 }
 
+/* Only a database that is known to be current has its unreferenced value files deleted, as the
+ * leftovers of a crash. While a quarantine exists, the databases may be exchanged. */
+static int sweep_at_start(struct rocksdb_store *self, const char *directory, bool is_foreign)
+{
+    char aside[PATH_MAX];
+    if (quarantine_newest(directory, aside))
+        return rocksdb_sweep_files(self, aside);
+    if (!is_foreign)
+        return rocksdb_sweep_files(self, NULL);
+    int status = quarantine_create(directory,
+                                   "Value files of a database that another one has replaced. Remove "
+                                   "this directory once you have checked that no data is missing.",
+                                   aside);
+    if (status == 0) {
+        status = rocksdb_sweep_files(self, aside);
+        quarantine_discard(aside);
+    }
+    return status;
+}
+
 int rocksdb_store_open(const char *directory, char *error, size_t error_size,
                        struct toystore_store **ret_store)
 {
+    char database[PATH_MAX], values_mark[PATH_MAX];
     struct rocksdb_store *self = base_alloc(sizeof *self);
     self->store.ops = &store_rocksdb;
     record_cache_init(&self->cache);
     int status = rocksdb_take_lock(directory, &self->lock_fd, error, error_size);
     if (status < 0)
         goto free_self;
+    snprintf(database, sizeof database, "%s/db", directory);
+    snprintf(values_mark, sizeof values_mark, "%s/values" VALUES_MARK, directory);
+    bool is_foreign = !log_mark_restore(database, values_mark);
     status = check_mark(directory, error, error_size);
     if (status == 0)
         status = rocksdb_open_parts(self, directory, error, error_size);
     if (status < 0)
         goto release_lock;
-    status = rocksdb_sweep_files(self, NULL);
+    status = sweep_at_start(self, directory, is_foreign);
     if (status < 0) {
         snprintf(error, error_size, "%s/values: %s", directory, strerror(-status));
         goto close_parts;
     }
+    if (is_foreign)
+        unlink(values_mark);
     *ret_store = &self->store;
     return 0;
 

@@ -347,5 +347,8 @@ int rocksdb_store_write(struct toystore_store *store, const struct toystore_writ
     /* Whole values override whatever a failed attempt with deltas has left. */
     if (status < 0 && had_deltas)
         status = write_batch(self, writes, count, DELTAS_NEVER, &had_deltas);
+    for (size_t i = 0; i < count; i++)
+        if (is_large(&writes[i]))
+            self->is_mark_due = true;
     return status;
 }

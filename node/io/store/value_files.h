@@ -70,7 +70,7 @@ int value_files_sync_urgent(struct value_files *files);
 void value_files_sync_end(struct value_files *files, struct value_sync *sync, int error);
 
 /* At open, before any write: removes the files that `live` (sorted) does not name, or moves them to
- * the folder `aside`, unless that is NULL. */
+ * the folder `aside`, unless that is NULL. Live files that an earlier sweep has moved come back. */
 int value_files_sweep(struct value_files *files, const struct numbers *live, const char *aside);
 
 void numbers_add(struct numbers *numbers, uint64_t number);

@@ -5,11 +5,14 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "io/recovery/quarantine.h"
 
 /* From so many files on one syncfs takes their place: on a slow disk each fsync is a wait of its
  * own, and whoever wants to know what is durable waits for all of them. */
@@ -155,6 +158,46 @@ static bool is_live(const struct numbers *live, uint64_t number)
            bsearch(&number, live->items, live->count, sizeof number, compare_numbers) != NULL;
 }
 
+static bool parse_name(const char *name, uint64_t *ret_number)
+{
+    char *end;
+    *ret_number = strtoull(name, &end, 16);
+    return strlen(name) == 16 && *end == '\0';
+}
+
+struct recall {
+    struct value_files *files;
+    const struct numbers *live;
+};
+
+/* Links the live files of a quarantine back, for a newer database that was put back. The numbers of
+ * the others stay reserved. A file that cannot be linked is found corrupt when it is read. */
+static void recall_from(void *arg, const char *aside)
+{
+    const struct recall *recall = arg;
+    struct value_files *files = recall->files;
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/values", aside);
+    DIR *folder = opendir(path);
+    for (struct dirent *item; folder != NULL && (item = readdir(folder)) != NULL;) {
+        uint64_t number;
+        if (!parse_name(item->d_name, &number))
+            continue;
+        files->next = max_u64(files->next, number + 1);
+        if (!is_live(recall->live, number))
+            continue;
+        unsigned long long folder_number = number >> 12;
+        snprintf(path, sizeof path, "%s/%08llx", files->directory, folder_number);
+        mkdir(path, 0700);
+        snprintf(path, sizeof path, "%s/%08llx/%.16s", files->directory, folder_number,
+                 item->d_name);
+        if (linkat(dirfd(folder), item->d_name, AT_FDCWD, path, 0) == 0)
+            numbers_add(&files->fresh, number);
+    }
+    if (folder != NULL)
+        closedir(folder);
+}
+
 static int move_aside(int folder, const char *name, const char *aside)
 {
     char path[PATH_MAX];
@@ -162,7 +205,10 @@ static int move_aside(int folder, const char *name, const char *aside)
     if (mkdir(path, 0700) < 0 && errno != EEXIST)
         return -errno;
     snprintf(path, sizeof path, "%s/values/%s", aside, name);
-    return renameat(folder, name, AT_FDCWD, path) < 0 ? -errno : 0;
+    if (renameat(folder, name, AT_FDCWD, path) < 0)
+        return -errno;
+    unlinkat(folder, name, 0); /* a rename does nothing if both are links to one file */
+    return 0;
 }
 
 static int sweep_folder(struct value_files *files, const char *path, const struct numbers *live,
@@ -173,9 +219,8 @@ static int sweep_folder(struct value_files *files, const char *path, const struc
     if (folder == NULL)
         return errno == ENOTDIR ? 0 : -errno;
     for (struct dirent *item; status == 0 && (item = readdir(folder)) != NULL;) {
-        char *end;
-        uint64_t number = strtoull(item->d_name, &end, 16);
-        if (strlen(item->d_name) != 16 || *end != '\0')
+        uint64_t number;
+        if (!parse_name(item->d_name, &number))
             continue;
         if (!is_live(live, number) && aside != NULL)
             status = move_aside(dirfd(folder), item->d_name, aside);
@@ -202,6 +247,9 @@ int value_files_sweep(struct value_files *files, const struct numbers *live, con
         status = sweep_folder(files, path, live, aside);
     }
     closedir(top);
+    char parent[PATH_MAX];
+    snprintf(parent, sizeof parent, "%s", files->directory);
+    quarantine_each(dirname(parent), recall_from, &(struct recall){files, live});
     /* A number is never used again, whether its file was found or not. */
     if (live->count > 0)
         files->next = max_u64(files->next, live->items[live->count - 1] + 1);

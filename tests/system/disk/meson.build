@@ -17,6 +17,7 @@ disk_tests = [
   'older_by_one_write',
   'older_data_directories',
   'older_data_directory',
+  'older_database',
   'outdated_disk',
   'removed_directory',
   'lost_in_snapshot',
