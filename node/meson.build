@@ -197,6 +197,7 @@ core_names = [
   'core/coord/put/sent_values.c',
   'core/coord/put/store_encode.c',
   'core/coord/put/store_payload.c',
+  'core/coord/put/witness_space.c',
   'core/coord/quorum_call.c',
   'core/coord/stand_in.c',
   'core/coord/usage/coord_quota.c',

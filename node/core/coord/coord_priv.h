@@ -39,6 +39,10 @@ struct coord {
     size_t own_bytes;
     struct timer own_timer;
     struct sent_value *sent_values; /* put/sent_values.c */
+    struct {
+        struct buf parked; /* struct rpc_request; not empty while a measurement runs */
+        uint64_t valid_until_us;
+    } witness_space; /* put/witness_space.c */
     struct list refused; /* requests that could not begin, to be answered from outside */
     struct timer refused_timer;
     uint64_t uncoded_log_us; /* until then, the log does not repeat that shards cannot be stored */

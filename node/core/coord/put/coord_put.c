@@ -4,6 +4,7 @@
  * Leaves to: coord_leader.c and coord_round.c, which run it; then rpc_reply or the caller's done.
  */
 #include "core/coord/put/coord_put.h"
+#include "core/coord/put/witness_space.h"
 #include "core/coord/stand_in.h"
 #include "core/coord/coord_own.h"
 #include "core/coord/lead.h"
@@ -432,13 +433,28 @@ static bool is_ignorant(const struct core *core, const struct forward_request *f
            !(forward->attributes.flags & TOYSTORE_FLAG_KNOWS);
 }
 
-/* Returns OK unless the put needs a full witness. A repeated put may be in a register already, and
- * has to be finished. */
+/* A repeated put may be in a register already, and has to be finished. */
+static bool witness_may_refuse(const struct core *core, const struct forward_request *forward)
+{
+    return !forward->again && (view_oldest(core)->witnessed || view_newest(core)->witnessed);
+}
+
+static bool awaits_witness_space(struct core *core, const struct rpc_request *request,
+                                 const struct forward_request *forward, uint32_t partition)
+{
+    struct electorate electorate;
+    if (!witness_may_refuse(core, forward) || key_is_durable(forward->key))
+        return false;
+    view_electorate_key(core, forward->key, 0, 0, &electorate);
+    return witness_space_park(core, request, partition, &electorate);
+}
+
+/* Returns OK unless the put needs a full witness. */
 static enum toystore_status check_witness_space(const struct core *core,
                                                 const struct forward_request *forward)
 {
     struct electorate electorate;
-    if (forward->again || (!view_oldest(core)->witnessed && !view_newest(core)->witnessed))
+    if (!witness_may_refuse(core, forward))
         return TOYSTORE_OK;
     view_electorate_key(core, forward->key, 0, 0, &electorate);
     enum witness_need need = stand_in_needs_full_witness(
@@ -469,6 +485,8 @@ void coord_put_handle(struct core *core, const struct rpc_request *request)
         status = TOYSTORE_BUSY;
     if (status == TOYSTORE_OK)
         status = check_witness_space(core, &forward);
+    if (status == TOYSTORE_OK && awaits_witness_space(core, request, &forward, partition))
+        return;
     if (status != TOYSTORE_OK)
         forward_fail(core, request, partition, status);
     else
@@ -547,6 +565,7 @@ void coord_put_free_all(struct coord *coord)
     free(entry->value);
     map_free(&coord->keys);
     quorum_free_all(&coord->puts);
+    witness_space_free(coord);
 }
 
 void coord_put_init(struct coord *coord)
