@@ -92,6 +92,7 @@ struct ledger_bodies {
     struct sharing sharing;
     uv_timer_t tick_timer, report_timer;
     uint64_t syncing, synced; /* see packs_sync_begins() */
+    uint64_t lossy_until_ms;  /* see update_standing() */
     unsigned old_protocol_ticks;
 };
 

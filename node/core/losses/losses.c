@@ -150,14 +150,36 @@ static void refresh_on_timer(struct core *core, struct timer *timer)
     read_record(core, NULL, 0);
 }
 
-void losses_report(struct core *core, struct json *json)
+static void refresh_soon(struct core *core)
 {
     struct losses *losses = core->losses;
-    json_u64(json, "losses", losses->recorded.count + losses->pending.count);
-    json_bool(json, "losses_known", losses->recorded_serial != 0);
     if (losses->reads.count == 0 &&
         (losses->reads_begun == 0 || core->now_us - losses->refreshed_us >= FRESH_MS * 1000ULL))
         timer_set(core, &losses->refresh, core->now_us, refresh_on_timer);
+}
+
+void losses_report(struct core *core, struct json *json)
+{
+    const struct losses *losses = core->losses;
+    json_u64(json, "losses", losses->recorded.count + losses->pending.count);
+    json_bool(json, "losses_known", losses->recorded_serial != 0);
+    refresh_soon(core);
+}
+
+static bool list_includes(const struct loss_list *list, enum loss_cause cause)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->items[i].cause, loss_cause_word(cause)) == 0)
+            return true;
+    return false;
+}
+
+bool losses_may_include(struct core *core, enum loss_cause cause)
+{
+    const struct losses *losses = core->losses;
+    refresh_soon(core);
+    return losses->recorded_serial == 0 || list_includes(&losses->pending, cause) ||
+           list_includes(&losses->recorded, cause);
 }
 
 /* ---- delivery ---- */

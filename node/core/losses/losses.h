@@ -47,6 +47,10 @@ void losses_adopt(struct core *core, const struct loss_list *list);
 struct json;
 void losses_report(struct core *core, struct json *json);
 
+/* Returns true if a loss of this cause is pending or on record, or if the record is unknown. Has
+ * the record read again, like losses_report(). */
+bool losses_may_include(struct core *core, enum loss_cause cause);
+
 const struct loss_list *losses_pending(const struct core *core);
 /* Returns the record as it was last read, or NULL if no read has succeeded yet. */
 const struct loss_list *losses_recorded(const struct core *core);

@@ -84,6 +84,11 @@ void packs_allow(struct bodies *bodies, node_id id, uint64_t reserve);
 /* Passes on what the other members know about the age of the index; call it before each tick. Until
  * then, the gaps that a crash has left are not freed. */
 void packs_set_standing(struct bodies *bodies, enum index_standing standing);
+/* Returns true if unknown bodies are kept for a recovery from other members. */
+bool packs_await_recovery(struct bodies *bodies);
+/* Keeps those bodies beyond the recovery while `is_lossy`: it may have missed their heads, and a
+ * newer data directory may be put back. Call it before packs_set_standing(). */
+void packs_set_recovery_lossy(struct bodies *bodies, bool is_lossy);
 /* Probes the disks and starts the background work; call it every packs_tick_ms(). */
 void packs_tick(struct bodies *bodies, int64_t wall_s);
 uint64_t packs_tick_ms(const struct bodies *bodies);

@@ -301,6 +301,7 @@ struct packs {
         bool is_certain; /* a disk or a member has shown it, before or since the start */
         enum { NOTICE_NOT_DUE, NOTICE_DUE, NOTICE_SHOWN } loss_notice; /* for the core to record */
         bool is_reported; /* by a member, to this process */
+        bool is_lossy;    /* see packs_set_recovery_lossy() */
     } rollback;
     struct mount_notes mounts;
     struct prng prng;

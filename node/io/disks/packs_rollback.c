@@ -10,7 +10,8 @@
  *   ROLLBACK_NONE
  *   ROLLBACK_POSSIBLE     a disk has packs, but no serial  no body is unknown, or all peers confirm
  *   ROLLBACK_PROVEN       a disk's serial is ahead         never; one of the next two follows
- *   ROLLBACK_RECOVERING   a member knows a later state     the node has recovered
+ *   ROLLBACK_RECOVERING   a member knows a later state     the node has recovered, and any loss
+ *                                                          of that recovery is acknowledged
  *   ROLLBACK_UNRESOLVED   no member can bring the heads    the administrator removes KEEP_FILE
  *   ROLLBACK_ENDING       one of those ends                the rows are removed
  *
@@ -223,6 +224,16 @@ static void follow_members(struct packs *packs)
         rollback_suspect(packs, ROLLBACK_RECOVERING);
 }
 
+bool packs_await_recovery(struct bodies *bodies)
+{
+    return container_of(bodies, struct packs, bodies)->rollback.state == ROLLBACK_RECOVERING;
+}
+
+void packs_set_recovery_lossy(struct bodies *bodies, bool is_lossy)
+{
+    container_of(bodies, struct packs, bodies)->rollback.is_lossy = is_lossy;
+}
+
 static bool may_end(const struct packs *packs)
 {
     bool is_current = packs->standing == INDEX_CONFIRMED || packs->standing == INDEX_RECOVERED;
@@ -230,7 +241,8 @@ static bool may_end(const struct packs *packs)
     case ROLLBACK_POSSIBLE:
         return is_current || !packs->rollback.has_found;
     case ROLLBACK_RECOVERING:
-        return is_current || (packs->standing == INDEX_ALONE && !packs->rollback.has_found);
+        return packs->rollback.has_found ? is_current && !packs->rollback.is_lossy
+                                         : is_current || packs->standing == INDEX_ALONE;
     case ROLLBACK_UNRESOLVED:
         return !packs->quarantine && keep_file_is_removed(packs->disks[0]);
     default:

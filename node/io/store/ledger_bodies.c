@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "core/members/identity.h"
 #include "core/index_standing.h"
+#include "core/losses/losses.h"
 #include "io/disks/bodies.h"
 #include "io/store/ledger.h"
 #include "io/store/stores.h"
@@ -15,6 +16,7 @@ enum {
     BODIES_PROTOCOL = 5,
     REPORT_DELAY_MS = 50, /* many changes make one report */
     UPGRADE_TICKS = 10,   /* a new cluster agrees on its version within this time */
+    LOSS_SPREAD_MS = 3000 /* until this node has read a loss that another one has found */
 };
 
 /* The core must get, for each missing body, a key that has a head. */
@@ -94,6 +96,22 @@ static bool allow_packs(struct ledger *ledger, bool is_asked)
     return true;
 }
 
+/* Replicas that were all set back recover from each other, and record a loss. The bodies that they
+ * do not know are then the only copies. */
+static void update_standing(struct ledger *ledger)
+{
+    struct ledger_bodies *bodies = &ledger->bodies;
+    struct core *core = ledger->driver->core;
+    enum index_standing standing = index_standing(core);
+    uint64_t now_ms = uv_now(&ledger->driver->loop);
+    bool has_recovered = packs_await_recovery(bodies->packs) &&
+                         (standing == INDEX_RECOVERED || standing == INDEX_CONFIRMED);
+    if (!has_recovered || losses_may_include(core, LOSS_OUTDATED))
+        bodies->lossy_until_ms = now_ms + LOSS_SPREAD_MS;
+    packs_set_recovery_lossy(bodies->packs, now_ms < bodies->lossy_until_ms);
+    packs_set_standing(bodies->packs, standing);
+}
+
 static void tick_on_timer(uv_timer_t *timer)
 {
     struct ledger *ledger = timer->data;
@@ -106,7 +124,7 @@ static void tick_on_timer(uv_timer_t *timer)
                    "--disk is not used yet: chunks stay in %s until all members have been "
                    "upgraded to protocol version %d",
                    ledger->data, BODIES_PROTOCOL);
-    packs_set_standing(ledger->bodies.packs, index_standing(driver->core));
+    update_standing(ledger);
     packs_tick(ledger->bodies.packs, time(NULL));
 }
 
@@ -305,7 +323,7 @@ void ledger_bodies_report(struct ledger *ledger, struct core_event *event,
     if (bodies->store == NULL)
         return;
     if (allow_packs(ledger, false))
-        packs_set_standing(bodies->packs, index_standing(ledger->driver->core));
+        update_standing(ledger);
     bodies->store->ops->report(bodies->store, report);
     ledger_device_report(ledger, event, report);
     event->bodies = report;

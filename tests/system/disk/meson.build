@@ -18,6 +18,7 @@ disk_tests = [
   'older_data_directories',
   'older_data_directory',
   'older_database',
+  'older_under_mount',
   'outdated_disk',
   'removed_directory',
   'lost_in_snapshot',
