@@ -41,6 +41,7 @@
 #include "core/replica/tree.h"
 #include "core/report/report.h"
 #include "core/report/displaced.h"
+#include "core/report/merge_tasks.h"
 #include "core/report/health.h"
 #include "core/report/gap_log.h"
 #include "core/report/lost_data.h"
@@ -80,6 +81,7 @@ struct core *core_new(const struct core_config *config)
     core->lineage = lineage_new();
     core->forks = forks_new();
     core->displaced = displaced_new();
+    core->merge_tasks = merge_tasks_new();
     core->levels = negotiate_new();
     core->holders = holders_new();
     core->swim = swim_new(core);
@@ -172,6 +174,7 @@ void core_free(struct core *core)
     lineage_free(core->lineage);
     forks_free(core->forks);
     displaced_free(core->displaced);
+    merge_tasks_free(core->merge_tasks);
     views_free(core->views);
     rpc_free(core->rpc);
     progress_free(core->progress);
@@ -674,7 +677,8 @@ static const struct core_hooks hooks = {
     .body_wanted = on_body_wanted,
     .outdated = move_set_back,
     .forked = move_on_fork,
-    .displaced = displaced_add,
+    .displaced = merge_tasks_on_displaced,
+    .relocated = merge_tasks_on_relocated,
     .writes = progress_on_write,
     .advanced = swim_announce_progress,
     .snapshot = history_ask,

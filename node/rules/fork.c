@@ -4,6 +4,7 @@
 #include "rules/admin_list.h"
 #include "rules/annex.h"
 #include "rules/delegation.h"
+#include "rules/fork_file.h"
 #include "rules/key.h"
 #include "rules/version.h"
 
@@ -32,7 +33,8 @@ static bool descends_from(const struct reg *reg, const struct reg *ancestor)
 /* ---- two versions of which neither writer has seen the other ---- */
 
 /* A write beats a deletion. A directory does not, because its removal may be half of a rename, and
- * it would then have two names. A directory beats a file, so that its entries stay reachable. */
+ * it would then have two names. A directory beats a file, so that its entries stay reachable. A
+ * write beats a later change of the same file's attributes. */
 static bool beats(const struct version *one, const struct version *other)
 {
     bool deletes = one->kind == TOYSTORE_TOMBSTONE, is_directory = one->kind == TOYSTORE_DIRECTORY;
@@ -40,6 +42,8 @@ static bool beats(const struct version *one, const struct version *other)
         return deletes ? other->kind == TOYSTORE_DIRECTORY : !is_directory;
     if (is_directory != (other->kind == TOYSTORE_DIRECTORY))
         return is_directory;
+    if (fork_file_has_last_write(one, other) || fork_file_has_last_write(other, one))
+        return fork_file_has_last_write(one, other);
     if (one->time_us != other->time_us)
         return one->time_us > other->time_us;
     return op_id_compare(&one->op, &other->op) > 0;
@@ -93,6 +97,11 @@ bool fork_is_bookkeeping(struct slice key)
         if (key_has_prefix(key, prefixes[i]))
             return true;
     return false;
+}
+
+bool fork_is_location(struct slice key)
+{
+    return key_has_prefix(key, KEY_DIRS) && key.size == strlen(KEY_DIRS) + OP_TEXT_SIZE;
 }
 
 static bool is_plain_name(const struct version *version)

@@ -20,7 +20,7 @@ struct fork_facts {
 enum fork_outcome {
     FORK_BY_BALLOT, /* the higher ballot is right, as in any merge */
     FORK_MERGED,    /* the result has every acknowledged version */
-    FORK_DISPLACED  /* the result lacks a version that cannot be a sibling, which is a loss */
+    FORK_DISPLACED  /* the result lacks a version that cannot be a sibling as it is */
 };
 
 /* Sets *ret unless the outcome is FORK_BY_BALLOT. It borrows from the inputs and the arena. */
@@ -34,5 +34,7 @@ bool fork_is_obsolete(const struct fork_facts *facts, const struct reg *own);
 
 /* Returns true for the cluster's own bookkeeping, which either history's version continues. */
 bool fork_is_bookkeeping(struct slice key);
+/* Returns true for the key of a directory's location record (PROTOCOL 11). */
+bool fork_is_location(struct slice key);
 
 #endif

@@ -1,7 +1,7 @@
 /* file_pieces: reading a file record, bounded by what is there. Numbers are little-endian. */
 #include "wire/file_pieces.h"
 
-enum { HEAD_SIZE = 36, OFFSET_BITS = 62 };
+enum { HEAD_SIZE = 36, OFFSET_BITS = 62, COUNTS_AT = 4 /* of extents and pages */ };
 
 static uint64_t take(struct slice *in, size_t size)
 {
@@ -134,4 +134,65 @@ void file_page_at(const struct file_pieces *pieces, uint32_t index, struct file_
     ret->page = take_op(&row);
     ret->extents = (uint32_t)take(&row, 4);
     ret->checksum = take(&row, 8);
+}
+
+bool file_extent_is_hidden(const struct file_pieces *pieces, struct slice *rows,
+                           const struct file_extent *extent)
+{
+    uint64_t covered = extent->offset;
+    struct file_extent top;
+    for (struct slice rest = *rows; file_extent_take(&rest, pieces->patches.size, &top) == 0;) {
+        if (top.offset + top.size <= extent->offset)
+            *rows = rest;
+        if (top.offset > covered)
+            break;
+        covered = max_u64(covered, top.offset + top.size);
+    }
+    return covered >= extent->offset + extent->size;
+}
+
+static void put(struct buf *out, uint64_t value, size_t size)
+{
+    for (size_t i = 0; i < size; i++)
+        buf_append(out, &(uint8_t){(uint8_t)(value >> (8 * i))}, 1);
+}
+
+static void put_op(struct buf *out, const struct op_id *op)
+{
+    buf_append(out, op->session.bytes, SESSION_SIZE);
+    put(out, op->sequence, 8);
+}
+
+void file_extent_put(struct buf *out, const struct file_extent *extent)
+{
+    put(out, extent->offset, 8);
+    put(out, extent->size, 4);
+    put(out, extent->start, 4);
+    put_op(out, &extent->chunk);
+    put(out, extent->chunk_size, 4);
+    put(out, extent->checksum, 8);
+}
+
+void file_page_put(struct buf *out, const struct file_page *page)
+{
+    put_op(out, &page->page);
+    put(out, page->extents, 4);
+    put(out, page->checksum, 8);
+}
+
+void file_pieces_replace(struct buf *out, struct slice record, struct slice extents,
+                         struct slice pages)
+{
+    struct file_pieces old;
+    int error = file_pieces_open(record, &old);
+    assert(error == 0);
+    const uint8_t *counts_end = record.data + COUNTS_AT + 8,
+                  *rest = old.pages.data + old.pages.size;
+    buf_append(out, record.data, COUNTS_AT);
+    put(out, extents.size / FILE_EXTENT_SIZE, 4);
+    put(out, pages.size / FILE_PAGE_SIZE, 4);
+    buf_append(out, counts_end, (size_t)(old.extents.data - counts_end));
+    buf_append(out, extents.data, extents.size);
+    buf_append(out, pages.data, pages.size);
+    buf_append(out, rest, (size_t)(record.data + record.size - rest));
 }

@@ -64,5 +64,16 @@ int file_name_take(struct slice *names, struct slice *ret);
  * piece of `patch_size` bytes. 0 or -EBADMSG. */
 int file_extent_take(struct slice *extents, size_t patch_size, struct file_extent *ret);
 void file_page_at(const struct file_pieces *pieces, uint32_t index, struct file_page *ret);
+/* Returns true if the record's own extents cover all of `extent`, which is from a page. `rows` has
+ * those that may, and is advanced for the later extents of the page. */
+bool file_extent_is_hidden(const struct file_pieces *pieces, struct slice *rows,
+                           const struct file_extent *extent);
+
+/* These append one row. */
+void file_extent_put(struct buf *out, const struct file_extent *extent);
+void file_page_put(struct buf *out, const struct file_page *page);
+/* Appends the valid `record` with other rows of extents and pages. */
+void file_pieces_replace(struct buf *out, struct slice record, struct slice extents,
+                         struct slice pages);
 
 #endif

@@ -36,6 +36,11 @@ static enum pending_state judge_member(const json_t *status, const char *name,
             return PENDING_CERTAIN;
         }
     }
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        if (field_is(json_array_get(warnings, i), "what", "merge_unfinished")) {
+            snprintf(ret_cause, PENDING_TEXT_SIZE, "%.64s has not finished a merge yet", name);
+            return PENDING_CERTAIN;
+        }
     if (status != NULL && !field_is_true(status, "lost_files_checking"))
         return PENDING_NONE;
     snprintf(ret_cause, PENDING_TEXT_SIZE, "%.64s %s", name,

@@ -57,6 +57,9 @@ static void print_finding(FILE *out, const char *lead, const struct check_findin
     else if (finding->kind == CHECK_DEGRADED)
         fprintf(out, "only %" PRIu64 " of %" PRIu64 " copies or shards", finding->have,
                 finding->want);
+    else if (finding_is_extra_name(finding))
+        fputs("a second name of a directory: deleting a file in it deletes it under both names",
+              out);
     else if (finding->kind == CHECK_WRONG_LINKS)
         fprintf(out, "wrong link count: its record lists %" PRIu64 " names, %" PRIu64 " were found",
                 finding->want, finding->have);

@@ -35,6 +35,8 @@ static void repair_on_result(void *arg, const struct toystore_result *result)
     repair->version = result->versions[0];
     repair->version.value =
         slice_to_public(arena_copy(&repair->arena, slice_public(repair->version.value)));
+    repair->version.extra =
+        slice_to_public(arena_copy(&repair->arena, slice_public(repair->version.extra)));
 }
 
 static bool call(struct repair *repair, struct toystore_request request)
@@ -55,18 +57,20 @@ static bool get(struct repair *repair, struct slice key)
 static bool put(struct repair *repair, struct slice key, const struct toystore_version *version,
                 struct toystore_op over)
 {
-    return call(repair, (struct toystore_request){.type = TOYSTORE_PUT,
-                                                  .key = slice_to_public(key),
-                                                  .condition = op_none(&over) ? TOYSTORE_IF_ABSENT
-                                                                              : TOYSTORE_IF_MATCH,
-                                                  .match = &over,
-                                                  .match_count = !op_none(&over),
-                                                  .kind = version->kind,
-                                                  .attributes = version->attributes,
-                                                  .value = version->value,
-                                                  .extra = version->extra,
-                                                  .exclusive = true,
-                                                  .durable = true});
+    return call(repair,
+                (struct toystore_request){
+                    .type = TOYSTORE_PUT,
+                    .key = slice_to_public(key),
+                    .condition = op_none(&over) ? TOYSTORE_IF_ABSENT : TOYSTORE_IF_MATCH,
+                    .match = &over,
+                    .match_count = !op_none(&over),
+                    .change = version->kind == TOYSTORE_TOMBSTONE ? TOYSTORE_DELETE : TOYSTORE_SET,
+                    .kind = version->kind,
+                    .attributes = version->attributes,
+                    .value = version->value,
+                    .extra = version->extra,
+                    .exclusive = true,
+                    .durable = true});
 }
 
 static struct toystore_version private_directory(struct repair *repair, struct toystore_op file)
@@ -160,9 +164,10 @@ static bool adopt_file(struct repair *repair, const struct check_finding *findin
     return is_put && relist(repair, finding->key, &record, *ret_key);
 }
 
-/* A mount that recreates or renames a directory changes its location record too (PROTOCOL 11). */
+/* A mount that recreates or renames a directory changes its location record too (PROTOCOL 11).
+ * `old` is the directory's entry in a cycle, or NULL. */
 static bool adopt_directory(struct repair *repair, const struct check_finding *finding,
-                            struct slice *ret_key)
+                            const struct toystore_version *old, struct slice *ret_key)
 {
     struct toystore_op id = {0};
     bool has_id = dirs_file(finding->key, &id);
@@ -179,6 +184,8 @@ static bool adopt_directory(struct repair *repair, const struct check_finding *f
         file.sequence = 1;
         entry.attributes.file = op_to_public(file);
     }
+    if (old != NULL && (old->attributes.flags & (TOYSTORE_FLAG_APART | TOYSTORE_FLAG_PREFIX)))
+        entry = *old;
     struct file_key location_key;
     dirs_key(&location_key, &entry.attributes.file);
     *ret_key = key_in_home(repair, &file);
@@ -192,6 +199,67 @@ static bool adopt_directory(struct repair *repair, const struct check_finding *f
            put(repair, *ret_key, &entry, (struct toystore_op){0});
 }
 
+/* Reads the directory at `key` into repair->version, and returns the prefix of its entries. Returns
+ * an empty prefix if the name has no directory now, or is being renamed. */
+static struct slice get_directory(struct repair *repair, struct slice key)
+{
+    const struct toystore_version *entry = &repair->version;
+    if (!get(repair, key))
+        return slice_of(NULL, 0);
+    repair->status = TOYSTORE_CONFLICT; /* unless the caller goes on */
+    if (entry->kind != TOYSTORE_DIRECTORY || (entry->attributes.flags & TOYSTORE_FLAG_MOVING))
+        return slice_of(NULL, 0);
+    struct buf prefix = {0};
+    struct op_id file = op_from_public(entry->attributes.file);
+    key_entries(&prefix, key, entry->attributes.flags, &file, slice_public(entry->value));
+    struct slice copy = arena_copy(&repair->arena, buf_slice(&prefix));
+    buf_free(&prefix);
+    return copy;
+}
+
+static bool delete_name(struct repair *repair, struct slice key, struct toystore_op version)
+{
+    return put(repair, key, &(struct toystore_version){.kind = TOYSTORE_TOMBSTONE}, version);
+}
+
+/* The new name comes first. If the repair is interrupted, the next one finds two names. */
+static bool break_cycle(struct repair *repair, const struct check_finding *finding,
+                        struct slice *ret_key)
+{
+    if (!slice_equal(get_directory(repair, finding->entry), finding->key))
+        return false;
+    struct toystore_version old = repair->version;
+    return adopt_directory(repair, finding, &old, ret_key) &&
+           delete_name(repair, finding->entry, old.op);
+}
+
+bool finding_is_extra_name(const struct check_finding *finding)
+{
+    return finding->kind == CHECK_WRONG_LINKS && !key_has_prefix(finding->key, KEY_FILES) &&
+           !key_has_prefix(finding->key, VERSION_SLOT_KEY);
+}
+
+/* The extra name is read first, and a rename changes its old name first. So the deletion fails
+ * unless the directory has had both names at once. */
+static bool delete_extra_name(struct repair *repair, const struct check_finding *finding)
+{
+    struct slice prefix = get_directory(repair, finding->entry);
+    struct toystore_op extra = repair->version.op, location_op = {0};
+    struct file_key location_key;
+    if (prefix.size == 0)
+        return false;
+    dirs_key(&location_key, &repair->version.attributes.file);
+    if (get(repair, file_key_slice(&location_key)))
+        location_op = repair->version.op;
+    else if (repair->status != TOYSTORE_NOT_FOUND)
+        return false;
+    struct toystore_version location = {.kind = TOYSTORE_INTERNAL,
+                                        .value = slice_to_public(finding->key)};
+    return slice_equal(get_directory(repair, finding->key), prefix) &&
+           put(repair, file_key_slice(&location_key), &location, location_op) &&
+           delete_name(repair, finding->entry, extra);
+}
+
 static bool correct_links(struct repair *repair, const struct check_finding *finding)
 {
     if (!get(repair, finding->key))
@@ -202,7 +270,9 @@ static bool correct_links(struct repair *repair, const struct check_finding *fin
 
 static void print_adoption(const struct check_finding *finding, struct slice key)
 {
-    fprintf(stderr, "had no name, and is now " LOST_FOUND "/%.*s", (int)key_name(key).size,
+    bool is_in_cycle = finding->kind == CHECK_UNREACHABLE_DIRECTORY && finding->have != 0;
+    fprintf(stderr, "%s, and is now " LOST_FOUND "/%.*s",
+            is_in_cycle ? "was below itself" : "had no name", (int)key_name(key).size,
             (const char *)key_name(key).data);
     if (finding->kind == CHECK_UNREACHABLE_FILE && finding->entry.size > 0)
         fprintf(stderr, "; the mount %s wrote it, and then stopped answering",
@@ -217,19 +287,27 @@ static bool repair_finding(struct repair *repair, const struct check_finding *fi
     bool is_done;
     if (key_has_prefix(finding->key, VERSION_SLOT_KEY))
         return false;
-    if (finding->kind == CHECK_WRONG_LINKS && finding->entry.size > 0)
+    if (finding_is_extra_name(finding))
+        is_done = delete_extra_name(repair, finding);
+    else if (finding->kind == CHECK_WRONG_LINKS && finding->entry.size > 0)
         is_done = correct_links(repair, finding);
     else if (finding->kind == CHECK_UNREACHABLE_FILE && finding->key.size > 0 && find_home(repair))
         is_done = adopt_file(repair, finding, &key);
     else if (finding->kind == CHECK_UNREACHABLE_DIRECTORY && finding->have == 0 &&
              find_home(repair))
-        is_done = adopt_directory(repair, finding, &key);
+        is_done = adopt_directory(repair, finding, NULL, &key);
+    else if (finding->kind == CHECK_UNREACHABLE_DIRECTORY && finding->entry.size > 0 &&
+             find_home(repair))
+        is_done = break_cycle(repair, finding, &key);
     else
         return false;
     repair->has_adopted_file |= is_done && finding->kind == CHECK_UNREACHABLE_FILE;
     fprintf(stderr, "toystore: %s: ", quote_name_bytes(finding->path));
     if (is_done && key.size > 0)
         print_adoption(finding, key);
+    else if (is_done && finding_is_extra_name(finding))
+        fprintf(stderr, "deleted this second name of the directory %s, which keeps its files\n",
+                quote_name_bytes(key_name(finding->key)));
     else if (is_done)
         fputs("corrected its link count\n", stderr);
     else if (repair->status == TOYSTORE_CONFLICT || repair->status == TOYSTORE_NOT_FOUND)

@@ -12,4 +12,7 @@
  * Prints each repair and each failure to standard error. */
 size_t lost_found_repair(struct cli *cli, const struct check_report *report);
 
+/* Returns true if the finding's path is a name of a directory that has another. */
+bool finding_is_extra_name(const struct check_finding *finding);
+
 #endif

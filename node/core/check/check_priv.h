@@ -137,6 +137,11 @@ struct edge {
     view_set views;
     view_set leads; /* the views in which the child's path goes through this name */
     unsigned pass;
+    enum edge_role {
+        EDGE_NAME,
+        EDGE_CHANGING, /* in a rename's intent record */
+        EDGE_SPARE     /* the directory has another live name, which it keeps by preference */
+    } role;
     char name[];
 };
 
@@ -146,6 +151,7 @@ struct directory_node {
     view_set reached, in_scope;
     uint64_t live_entries, live_files;
     struct op_id location;      /* the version of its location record */
+    uint64_t location_hash;     /* of the key in that record */
     struct buf version_entries; /* see versions_note_entry() */
     struct directory_node *next_queued;
     bool queued;
@@ -161,11 +167,12 @@ struct directories {
 /* Returns the directory whose entries are below `prefix`, which is added if it is new. */
 struct directory_node *directories_get(struct directories *directories, struct slice prefix);
 void directories_add_name(struct check *check, struct directory_node *parent, struct slice name,
-                          struct slice prefix, view_set views);
+                          struct slice prefix, view_set views, enum edge_role role);
 void directories_note_location(struct directories *directories, struct slice key,
-                               const struct op_id *version);
+                               const struct version *location);
 void directories_begin_pass(struct directories *directories);
-/* Computes `reached` and `in_scope`, counts the files, and notes the unreachable directories. */
+/* Computes `reached` and `in_scope`, counts the files, and notes the directories that are
+ * unreachable or have several names. */
 void directories_resolve(struct check *check);
 /* Writes the path that `directory` has in one of `views`, by preference the live tree, and returns
  * those of `views` in which it has that path. All of `views` must reach it. */

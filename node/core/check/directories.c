@@ -3,6 +3,7 @@
 #include "core/check/check_priv.h"
 
 #include "rules/annex.h"
+#include "rules/fork.h"
 
 #include <stdlib.h>
 
@@ -40,7 +41,7 @@ static void drop_names(struct directory_node *node, unsigned pass, view_set kept
 }
 
 void directories_add_name(struct check *check, struct directory_node *parent, struct slice name,
-                          struct slice prefix, view_set views)
+                          struct slice prefix, view_set views, enum edge_role role)
 {
     struct directory_node *child = directories_get(&check->directories, prefix);
     if (views & VIEW_LIVE)
@@ -50,15 +51,19 @@ void directories_add_name(struct check *check, struct directory_node *parent, st
                           .child = child,
                           .next_of_child = child->names,
                           .views = views,
-                          .pass = check->pass};
+                          .pass = check->pass,
+                          .role = role};
     memcpy(edge->name, name.data, name.size);
     child->names = edge;
 }
 
 void directories_note_location(struct directories *directories, struct slice key,
-                               const struct op_id *version)
+                               const struct version *location)
 {
-    directories_get(directories, key)->location = *version;
+    const struct op_id *version = &location->op;
+    struct directory_node *node = directories_get(directories, key);
+    node->location = *version;
+    node->location_hash = hash64(location->value);
     directories->locations.sequence +=
         hash64_seeded(slice_of(version->session.bytes, SESSION_SIZE), version->sequence);
 }
@@ -111,43 +116,142 @@ static void mark_below(struct directory_node *top, view_set views, enum marking 
     }
 }
 
-static bool has_live_name(const struct directory_node *node)
+/* Returns the live name of `node` that has the least key, so that all passes choose the same. */
+static struct edge *first_live_name(const struct directory_node *node)
 {
-    for (const struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child)
-        if (edge->views & VIEW_LIVE)
-            return true;
-    return false;
+    struct edge *first = NULL;
+    for (struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
+        if ((edge->views & VIEW_LIVE) == 0)
+            continue;
+        int order = first != NULL ? slice_compare(edge->parent->prefix, first->parent->prefix) : -1;
+        if (order < 0 || (order == 0 && strcmp(edge->name, first->name) < 0))
+            first = edge;
+    }
+    return first;
 }
 
-/* Returns the directory above `node` that has no name, or else one of a cycle above it. */
+static void edge_key(const struct edge *edge, struct buf *out)
+{
+    out->size = 0;
+    key_join(out, edge->parent->prefix, slice_str(edge->name));
+}
+
+/* Returns the directory above `node` that has no name, or else the one with the least prefix in the
+ * cycle above it. */
 static struct directory_node *find_top(struct directory_node *node, size_t directory_count)
 {
-    for (size_t steps = 0; steps < directory_count && has_live_name(node); steps++) {
-        const struct edge *edge = node->names;
-        while ((edge->views & VIEW_LIVE) == 0)
-            edge = edge->next_of_child;
+    for (size_t steps = 0; steps < directory_count; steps++) {
+        const struct edge *edge = first_live_name(node);
+        if (edge == NULL)
+            return node;
         node = edge->parent;
     }
-    return node;
+    struct directory_node *top = node;
+    for (struct directory_node *at = node; (at = first_live_name(at)->parent) != node;)
+        if (slice_compare(at->prefix, top->prefix) < 0)
+            top = at;
+    return top;
 }
 
-/* Each rename of a directory changes its location record (PROTOCOL 11), and so ends the suspicion.
+/* Each rename of a directory changes its location record (PROTOCOL 11), and so ends a suspicion.
  * The prefix of a directory from before protocol version 3 does not lead to that record. */
+static struct op_id location_version(const struct check *check, const struct directory_node *node)
+{
+    return fork_is_location(node->prefix) ? node->location : check->directories.locations;
+}
+
+/* In a cycle, the finding's `entry` is the name of `top`. */
 static void note_unreachable(struct check *check, struct directory_node *top)
 {
-    bool has_id = key_has_prefix(top->prefix, KEY_DIRS) &&
-                  top->prefix.size == strlen(KEY_DIRS) + OP_TEXT_SIZE;
+    const struct edge *name = first_live_name(top);
+    struct buf key = {0};
     mark_below(top, VIEW_LIVE, MARK_REACHED);
     if (!check_is_whole(check))
         return;
     mark_below(top, VIEW_LIVE, MARK_IN_SCOPE);
-    suspect_note(check,
-                 &(struct suspect){.kind = CHECK_UNREACHABLE_DIRECTORY,
-                                   .key = top->prefix,
-                                   .version = has_id ? top->location : check->directories.locations,
-                                   .views = VIEW_LIVE,
-                                   .have = has_live_name(top)});
+    if (name != NULL)
+        edge_key(name, &key);
+    suspect_note(check, &(struct suspect){.kind = CHECK_UNREACHABLE_DIRECTORY,
+                                          .key = top->prefix,
+                                          .version = location_version(check, top),
+                                          .entry = buf_slice(&key),
+                                          .views = VIEW_LIVE,
+                                          .have = name != NULL});
+    buf_free(&key);
 }
+
+/* ---- directories with several live names, as a merge of two histories can leave them ---- */
+
+/* Hides all live names of `node` but one, by preference that in its location record. Siblings of
+ * one name are one name. */
+static void hide_spare_names(const struct check *check, struct directory_node *node)
+{
+    if (node->names == NULL || node->names->next_of_child == NULL)
+        return;
+    const struct edge *kept = first_live_name(node);
+    struct buf key = {0};
+    bool is_certain = true;
+    for (const struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
+        if ((edge->views & VIEW_LIVE) == 0)
+            continue;
+        is_certain = is_certain && edge->role != EDGE_CHANGING && edge->pass == check->pass;
+        edge_key(edge, &key);
+        if (hash64(buf_slice(&key)) == node->location_hash)
+            kept = edge;
+    }
+    buf_free(&key);
+    for (struct edge *edge = node->names; is_certain && edge != NULL; edge = edge->next_of_child)
+        if ((edge->views & VIEW_LIVE) &&
+            (edge->parent != kept->parent || strcmp(edge->name, kept->name) != 0)) {
+            edge->role = EDGE_SPARE;
+            edge->views &= ~VIEW_LIVE;
+        }
+}
+
+/* Shows the hidden names again. One of them leads to `node` if the preferred name does not. */
+static void show_spare_names(struct directory_node *node)
+{
+    for (struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
+        if (edge->role != EDGE_SPARE)
+            continue;
+        edge->views |= VIEW_LIVE;
+        if (edge->parent->reached & ~node->reached & VIEW_LIVE) {
+            edge->leads |= VIEW_LIVE;
+            mark_below(node, VIEW_LIVE, MARK_REACHED);
+        }
+    }
+}
+
+/* Notes each live name but the one that leads to `node`, so deleting them loses no path. The
+ * finding's `key` is the name that stays. */
+static void note_extra_names(struct check *check, const struct directory_node *node)
+{
+    const struct edge *kept = NULL;
+    uint64_t spares = 0;
+    for (const struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
+        spares += edge->role == EDGE_SPARE;
+        kept = edge->leads & VIEW_LIVE ? edge : kept;
+    }
+    if (spares == 0 || kept == NULL)
+        return;
+    struct buf kept_key = {0}, key = {0};
+    edge_key(kept, &kept_key);
+    for (const struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
+        edge_key(edge, &key);
+        if ((edge->views & VIEW_LIVE) && !slice_equal(buf_slice(&key), buf_slice(&kept_key)))
+            suspect_note(check, &(struct suspect){.kind = CHECK_WRONG_LINKS,
+                                                  .key = buf_slice(&kept_key),
+                                                  .version = location_version(check, node),
+                                                  .entry = buf_slice(&key),
+                                                  .views = VIEW_LIVE,
+                                                  .have = spares + 1,
+                                                  .want = 1});
+    }
+    buf_free(&kept_key);
+    buf_free(&key);
+}
+
+/* ---- all directories ---- */
 
 /* Marks the annexes of `owner` (rules/annex.h). Snapshots are read for versions, not for uploads.
  */
@@ -191,23 +295,33 @@ static void mark_scope_by_path(struct check *check)
     }
 }
 
+static void mark_reached(struct check *check, struct directory_node *root,
+                         struct directory_node *hidden)
+{
+    MAP_EACH(entry, &check->directories.by_prefix)
+    {
+        struct directory_node *node = entry->value;
+        for (struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
+            edge->leads = 0;
+            edge->role = edge->role == EDGE_SPARE ? EDGE_NAME : edge->role;
+            edge->next_of_parent = edge->parent->children;
+            edge->parent->children = edge;
+        }
+        hide_spare_names(check, node);
+    }
+    mark_below(root, check->views.all, MARK_REACHED);
+    mark_below(hidden, VIEW_LIVE, MARK_REACHED);
+    MAP_EACH(entry, &check->directories.by_prefix)
+    show_spare_names(entry->value);
+}
+
 void directories_resolve(struct check *check)
 {
     struct directories *directories = &check->directories;
     struct directory_node *root = directories_get(directories, slice_of(NULL, 0));
     struct directory_node *hidden = directories_get(directories, slice_str(HIDDEN_ROOT));
     struct directory_node *scope = directories_get(directories, check->prefix);
-    MAP_EACH(entry, &directories->by_prefix)
-    {
-        const struct directory_node *node = entry->value;
-        for (struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
-            edge->leads = 0;
-            edge->next_of_parent = edge->parent->children;
-            edge->parent->children = edge;
-        }
-    }
-    mark_below(root, check->views.all, MARK_REACHED);
-    mark_below(hidden, VIEW_LIVE, MARK_REACHED);
+    mark_reached(check, root, hidden);
     mark_below(scope, scope->reached | VIEW_LIVE, MARK_IN_SCOPE);
     if (check_is_whole(check))
         mark_below(hidden, VIEW_LIVE, MARK_IN_SCOPE);
@@ -235,6 +349,7 @@ void directories_resolve(struct check *check)
     MAP_EACH(entry, &directories->by_prefix)
     {
         const struct directory_node *node = entry->value;
+        note_extra_names(check, node);
         if ((node->in_scope & VIEW_LIVE) == 0)
             continue;
         if (hidden->children != NULL)

@@ -102,23 +102,6 @@ static bool add_record(struct file_parts *parts, struct file_version *version)
 
 /* ---- pages ---- */
 
-/* Returns true if the record's own extents cover all of `extent`. `rows` has those that may, and is
- * advanced for the later extents of the page. */
-static bool is_hidden(const struct file_pieces *pieces, struct slice *rows,
-                      const struct file_extent *extent)
-{
-    uint64_t covered = extent->offset;
-    struct file_extent top;
-    for (struct slice rest = *rows; file_extent_take(&rest, pieces->patches.size, &top) == 0;) {
-        if (top.offset + top.size <= extent->offset)
-            *rows = rest;
-        if (top.offset > covered)
-            break;
-        covered = max_u64(covered, top.offset + top.size);
-    }
-    return covered >= extent->offset + extent->size;
-}
-
 static bool add_page(struct file_parts *parts, const struct part *page, struct slice value)
 {
     struct slice *tops = base_alloc(parts->version_count * sizeof *tops);
@@ -129,7 +112,8 @@ static bool add_page(struct file_parts *parts, const struct part *page, struct s
         view_set views = 0;
         for (size_t i = 0; i < parts->version_count; i++) {
             const struct file_version *version = &parts->versions[i];
-            if ((version->views & page->views) && !is_hidden(&version->pieces, &tops[i], &extent))
+            if ((version->views & page->views) &&
+                !file_extent_is_hidden(&version->pieces, &tops[i], &extent))
                 views |= version->views & page->views;
         }
         parts_add(&parts->chunks, &extent.chunk, views);

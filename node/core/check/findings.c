@@ -76,9 +76,9 @@ static void add_suspect(struct collector *collector, const struct suspect *suspe
         check->result.summary.unreferenced_bytes += suspect->have;
         return;
     }
-    if (suspect->entry.size == 0 &&
-        (suspect->kind == CHECK_UNREACHABLE_FILE || suspect->kind == CHECK_UNREACHABLE_DIRECTORY)) {
-        add(collector, suspect, suspect->key, slice_of(NULL, 0), VIEW_LIVE);
+    if (suspect->kind == CHECK_UNREACHABLE_DIRECTORY ||
+        (suspect->kind == CHECK_UNREACHABLE_FILE && suspect->entry.size == 0)) {
+        add(collector, suspect, suspect->key, suspect->entry, VIEW_LIVE);
         return;
     }
     if (suspect->entry.size > 0) {

@@ -112,7 +112,8 @@ static void follow(struct check *check, struct slice key, const struct standing 
     } else if (entry->kind == TOYSTORE_DIRECTORY) {
         struct buf prefix = {0};
         key_entries(&prefix, key, entry->attributes.flags, &like.file, entry->value);
-        directories_add_name(check, like.parent, key_name(key), buf_slice(&prefix), like.views);
+        directories_add_name(check, like.parent, key_name(key), buf_slice(&prefix), like.views,
+                             like.role == NAME_IS_CHANGING ? EDGE_CHANGING : EDGE_NAME);
         buf_free(&prefix);
     }
 }
@@ -226,7 +227,7 @@ static void take_key(struct core *core, struct check *check, struct slice key)
     if (!key_has_prefix(key, KEY_DIRS) || key_parent(key).size >= strlen(KEY_DIRS))
         check_entry(core, check, &arena, &scanned);
     else if (scanned.record.has_register && scanned.record.reg.version.kind != TOYSTORE_TOMBSTONE)
-        directories_note_location(&check->directories, key, &scanned.record.reg.version.op);
+        directories_note_location(&check->directories, key, &scanned.record.reg.version);
     arena_free(&arena);
 }
 

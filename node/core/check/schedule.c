@@ -8,6 +8,7 @@
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/move/move.h"
+#include "core/report/merge_tasks.h"
 #include "core/view/view.h"
 #include "wire/values.h"
 
@@ -143,12 +144,15 @@ static void schedule_on_tick(struct core *core, struct timer *timer)
     if (schedule->running != 0)
         follow(core, schedule);
     else if (checker->last.known && keeper_is_first(core) && is_due(core) &&
+             !merge_tasks_are_pending(core) &&
              core->now_us - schedule->settled_us >= SETTLED_S * SECOND_US)
         begin(core, schedule);
 }
 
 void checker_start(struct core *core)
 {
-    if (core->config.storing)
-        timer_set_after_ms(core, &core->checker->schedule.tick, START_TICK_MS, schedule_on_tick);
+    if (!core->config.storing)
+        return;
+    merge_tasks_start(core);
+    timer_set_after_ms(core, &core->checker->schedule.tick, START_TICK_MS, schedule_on_tick);
 }

@@ -82,6 +82,10 @@ void suspect_note(struct check *check, const struct suspect *seen)
     struct hash128 identity = hash128(seen->key);
     struct hash128 version = hash128(op_bytes(bytes, &seen->version));
     hash128_xor(&identity, &version);
+    if (seen->kind == CHECK_WRONG_LINKS && seen->entry.size > 0) { /* one of a directory's names */
+        struct hash128 entry = hash128(seen->entry);
+        hash128_xor(&identity, &entry);
+    }
     identity.bytes[0] ^= (uint8_t)family_of(seen->kind);
     struct slice id = slice_of(identity.bytes, sizeof identity.bytes);
     struct suspect *suspect = map_get(&suspects->all, id);

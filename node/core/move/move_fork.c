@@ -54,8 +54,8 @@ void move_on_fork(struct core *core, node_id node)
     if (batch.count == 0)
         return;
     core_log(core, LOG_WARNING,
-             "%s has served before it learned that its data directory was set back; the replicas "
-             "now merge the writes of both histories",
+             "%s has served before it learned that its data directory was set back; its "
+             "partitions wait for a merge of both histories",
              member != NULL ? quote_name(member->name) : "a node");
     move_recover_restart(core);
     disk_commit(core, &batch, true, (struct resume){0});
@@ -134,6 +134,14 @@ static void drop_register(struct replica_work *work)
     work->drop = work->record.sloppy_count == 0;
 }
 
+static void report_displaced(struct core *core, const struct replica_work *work,
+                             const struct record *theirs, const struct record *merged)
+{
+    const struct version *winner = &merged->reg.version, *own = &work->record.reg.version;
+    core->hooks->displaced(core, work->key, winner,
+                           op_id_equal(&winner->op, &own->op) ? &theirs->reg.version : own);
+}
+
 bool hold_merge_fork(struct core *core, const struct hold *hold, const struct take *take,
                      struct replica_work *work, const struct record *theirs)
 {
@@ -149,12 +157,14 @@ bool hold_merge_fork(struct core *core, const struct hold *hold, const struct ta
         drop_register(work);
         return true;
     }
+    if (fork_is_location(work->key))
+        core->hooks->relocated(core, work->key);
     enum fork_outcome outcome =
         fork_merge(&work->arena, work->key, &facts, &work->record, theirs, &merged);
     if (outcome == FORK_BY_BALLOT)
         return false;
     if (outcome == FORK_DISPLACED) /* first, so that no crash leaves the merge without its loss */
-        core->hooks->displaced(core, work->key);
+        report_displaced(core, work, theirs, &merged);
     work->record = merged;
     work->entry.settled = false;
     if (ballot_compare(&merged.reg.ballot, &work->entry.promised) > 0)

@@ -2,17 +2,20 @@
  * their paths, but not the loss. */
 #include "core/report/displaced.h"
 
+#include "base/quote.h"
 #include "core/losses/losses.h"
 #include "core/report/paths.h"
 #include "core/view/view.h"
+#include "rules/key.h"
+#include "wire/file_names.h"
 
 #include <stdlib.h>
 
 enum { KEYS_MAX = 256, QUIET_MS = 1000 };
 
 #define REASON                                                                                     \
-    "written twice, before and after the rollback of a node, and only one version is kept; run "   \
-    "toystore repair"
+    "changed both before and after the rollback of a node, and one version is not kept here; run " \
+    "toystore repair, and see lost+found and .toystore/conflicts"
 
 struct displaced {
     char *keys[KEYS_MAX];
@@ -33,13 +36,30 @@ void displaced_free(struct displaced *displaced)
     free(displaced);
 }
 
+bool displaced_is_searching(const struct core *core)
+{
+    return core->displaced->count > 0;
+}
+
+/* Only the log gets the key of a file or name that has no known path. */
+static void record_loss(struct core *core, struct slice path)
+{
+    if (key_has_prefix(path, KEY_DIRS) || key_has_prefix(path, KEY_FILES) ||
+        file_name_is_bucket(path)) {
+        core_log(core, LOG_WARNING, "the merge has lost a version of %s, whose path is not known",
+                 quote_name_bytes(path));
+        path = slice_of(NULL, 0);
+    }
+    losses_add(core, LOSS_OUTDATED, path, REASON);
+}
+
 static void search_on_timer(struct core *core, struct timer *timer);
 
 static void search_on_paths(struct core *core)
 {
     struct displaced *displaced = core->displaced;
     for (size_t i = 0; i < displaced->searching; i++) {
-        losses_add(core, LOSS_OUTDATED, slice_str(displaced->keys[i]), REASON);
+        record_loss(core, slice_str(displaced->keys[i]));
         free(displaced->keys[i]);
     }
     displaced->count -= displaced->searching;
@@ -67,7 +87,7 @@ void displaced_add(struct core *core, struct slice key)
 {
     struct displaced *displaced = core->displaced;
     if (displaced->count == KEYS_MAX) {
-        losses_add(core, LOSS_OUTDATED, key, REASON);
+        record_loss(core, key);
         return;
     }
     if (displaced->count == 0) {

@@ -7,6 +7,8 @@
 #include "core/repair/convert.h"
 #include "core/repair/filler.h"
 #include "core/replica/tree.h"
+#include "core/report/displaced.h"
+#include "core/report/merge_tasks.h"
 #include "core/report/corrupt_files.h"
 #include "core/report/health_priv.h"
 #include "core/view/view.h"
@@ -147,7 +149,17 @@ static void find_losses(const struct core *core, const struct health_sink *sink)
         loss_list_warn(recorded, NULL, &line);
         health_emit_line(sink, HEALTH_data_lost, &(struct member){.id = 0}, &line);
     }
-    if (pending->count > 0) {
+    if (merge_tasks_are_pending(core))
+        health_emit(sink, HEALTH_merge_unfinished, &core->self,
+                    "%s is restoring names and conflict files after a merge of two histories" REMEDY
+                    "this ends by itself; until then, do not stop the node or change those files",
+                    quote_name(core->self.name));
+    if (displaced_is_searching(core)) {
+        health_emit(sink, HEALTH_data_lost, &core->self,
+                    "acknowledged data was lost in a merge of two histories, and %s is searching "
+                    "for the paths" REMEDY "this ends by itself once the node serves again",
+                    quote_name(core->self.name));
+    } else if (pending->count > 0) {
         loss_list_warn(pending, core->self.name, &line);
         health_emit_line(sink, HEALTH_data_lost, &core->self, &line);
     }

@@ -60,8 +60,11 @@ struct core_hooks {
     void (*outdated)(struct core *core, uint32_t layout, struct resume resume);
     /* This storage node, or another, has served from such a directory: see move_on_fork(). */
     void (*forked)(struct core *core, node_id node);
-    /* A merge of two histories cannot keep both versions of the key: see displaced_add(). */
-    void (*displaced)(struct core *core, struct slice key);
+    /* A merge of two histories cannot keep both versions of the key, or the key is a location
+     * record that differs between them: see core/report/merge_tasks.h. */
+    void (*displaced)(struct core *core, struct slice key, const struct version *winner,
+                      const struct version *loser);
+    void (*relocated)(struct core *core, struct slice key);
     /* Data is about to be committed or fsynced: see progress_on_write(). */
     struct resume (*writes)(struct core *core, bool durable, struct resume resume);
     /* This node's counter of writes has advanced (core/members/progress.h). */
@@ -146,6 +149,7 @@ struct core {
     struct lineage *lineage;
     struct forks *forks;
     struct displaced *displaced;
+    struct merge_tasks *merge_tasks;
     struct negotiation *levels;
     struct holders *holders;
     struct grants *grants;

@@ -198,7 +198,7 @@ static bool displaced_file_record_is_a_loss(void)
         return false;
     assert_true(loss_list_decode(slice_public(result->versions[0].value), &losses));
     assert_string_equal(losses.items[0].cause, "outdated");
-    assert_non_null(loss_next_path(&losses.items[0], NULL)); /* it comes with its path */
+    assert_null(loss_next_path(&losses.items[0], NULL)); /* it has no path, and a key is none */
     loss_list_clear(&losses);
     return true;
 }

@@ -1,6 +1,7 @@
 """forge.py HOST ACTION PATH: damages a test's store behind the back of the file layer.
 
 name      deletes the directory entry, and leaves what it refers to
+alias     gives the directory a further name, which is a fourth argument
 chunk     deletes a chunk of the file, also from the snapshots
 page      likewise an extent page
 paged     likewise a chunk that only an extent page names
@@ -19,13 +20,13 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), '..'
 from register_load import pack, unpack
 
 GET, PUT, LIST, STORE, FETCH = 0, 1, 2, 3, 4
-DELETE, INTERNAL = 2, 6
+DELETE, DIRECTORY, INTERNAL = 2, 3, 6
 NO_OP = [bytes(12), 0]
 EXTENT_SIZE = 48
 SMALL_MAX = 32 << 10
 SIZE = 4  # its place among the attributes
 
-host, action, path = sys.argv[1:]
+host, action, path, *alias = sys.argv[1:]
 connection = socket.create_connection((host, 3001), 30)
 stream = connection.makefile('rb')
 
@@ -38,9 +39,11 @@ def request(method, parameters):
     return result
 
 
-def submit(kind, key, change=0, value=b'', time_us=0):
-    return request('Call', [kind, os.fsencode(key), 0, time_us, 0, NO_OP, 0, [], change, INTERNAL,
-                            [0] * 9 + [NO_OP], value, b'', 0, True, False, [], 1, 0, False, []])
+def submit(kind, key, change=0, value=b'', time_us=0, directory=None):
+    """`directory` has the attributes of a directory to put."""
+    return request('Call', [kind, os.fsencode(key), 0, time_us, 0, NO_OP, 0, [], change,
+                            DIRECTORY if directory else INTERNAL, directory or [0] * 9 + [NO_OP],
+                            value, b'', 0, True, False, [], 1, 0, False, []])
 
 
 def names(prefix):
@@ -56,6 +59,18 @@ def call(kind, key, change=0, value=b'', time_us=0):
 def file_id(key):
     session, sequence = call(GET, key)[0][9]
     return f'{session.hex()}{sequence:016x}'
+
+
+def without_times(attributes):
+    """pack() has only numbers of 32 bits."""
+    return attributes[:6] + [0] * 3 + attributes[9:]
+
+
+def key_of(whole):
+    key, *below = whole.split('/')
+    for name in below:
+        key = f'.toystore/dirs/{file_id(key)}/{name}'
+    return key
 
 
 def part_name(row):
@@ -93,9 +108,10 @@ def main():
         for name in names(prefix):
             damage_annex_entry(f'{prefix}/{name}')
         return
-    key, *below = path.split('/')
-    for name in below:
-        key = f'.toystore/dirs/{file_id(key)}/{name}'
+    key = key_of(path)
+    if action == 'alias':
+        submit(PUT, key_of(*alias), directory=without_times(call(GET, key)[0]))
+        return
     if action == 'name':
         call(PUT, key, DELETE)
         return

@@ -1,0 +1,25 @@
+/* merge_tasks: finishes a merge of two histories where one key is not enough (PROTOCOL 7, "Forks").
+ *
+ * A merge sees one key at a time, and runs while nobody serves. It therefore stores a *task* before
+ * it replaces a version, and the node carries the tasks out by ordinary requests once it serves
+ * again. A task can be repeated, and is deleted when it is done. One that cannot be done is a loss.
+ */
+#ifndef TOYSTORE_CORE_REPORT_MERGE_TASKS_H
+#define TOYSTORE_CORE_REPORT_MERGE_TASKS_H
+
+#include "core/state/state.h"
+
+struct merge_tasks *merge_tasks_new(void);
+void merge_tasks_free(struct merge_tasks *tasks);
+/* Resumes the tasks of an earlier process. */
+void merge_tasks_start(struct core *core);
+bool merge_tasks_are_pending(const struct core *core);
+
+/* Commits the tasks that keep what `loser` has, or else a loss. Call this before `winner` replaces
+ * it at `key`. */
+void merge_tasks_on_displaced(struct core *core, struct slice key, const struct version *winner,
+                              const struct version *loser);
+/* Commits the search for a cycle above the directory whose location record has this key. */
+void merge_tasks_on_relocated(struct core *core, struct slice key);
+
+#endif

@@ -1,0 +1,87 @@
+/* fork_file: see fork_file.h. */
+#include "rules/fork_file.h"
+
+#include "rules/content_version.h"
+#include "wire/file_pieces.h"
+
+static bool begins_with(struct slice whole, struct slice start)
+{
+    return whole.size >= start.size && slice_equal(slice_of(whole.data, start.size), start);
+}
+
+/* The part of a record's own extents that is still to be compared. */
+struct extent_reader {
+    struct file_pieces pieces;
+    struct file_extent extent; /* size 0: there is no further one */
+};
+
+static void reader_skip(struct extent_reader *reader, uint32_t size)
+{
+    reader->extent.offset += size;
+    reader->extent.start += size;
+    reader->extent.size -= size;
+    if (reader->extent.size == 0)
+        file_extent_take(&reader->pieces.extents, reader->pieces.patches.size, &reader->extent);
+}
+
+static bool readers_agree(const struct extent_reader *a, const struct extent_reader *b,
+                          uint32_t size)
+{
+    const struct file_extent *x = &a->extent, *y = &b->extent;
+    if (size == 0 || x->offset != y->offset || (x->chunk.sequence == 0) != (y->chunk.sequence == 0))
+        return false;
+    if (x->chunk.sequence != 0)
+        return x->checksum == y->checksum && x->chunk_size == y->chunk_size && x->start == y->start;
+    return memcmp(a->pieces.patches.data + x->start, b->pieces.patches.data + y->start, size) == 0;
+}
+
+static bool record_begins_with(const struct version *whole, const struct version *start)
+{
+    struct extent_reader a = {0}, b = {0};
+    if (file_pieces_open(whole->value, &a.pieces) != 0 ||
+        file_pieces_open(start->value, &b.pieces) != 0 ||
+        !begins_with(a.pieces.pages, b.pieces.pages))
+        return false;
+    for (uint32_t size = 0;;) {
+        reader_skip(&a, size);
+        reader_skip(&b, size);
+        if (b.extent.size == 0)
+            break;
+        size = a.extent.size < b.extent.size ? a.extent.size : b.extent.size;
+        if (!readers_agree(&a, &b, size))
+            return false;
+    }
+    return b.pieces.extents.size == 0 && whole->attributes.size >= start->attributes.size &&
+           (a.extent.size == 0 || a.extent.offset >= start->attributes.size);
+}
+
+static bool has_more_writes(const struct version *one, const struct version *other)
+{
+    uint32_t lead = (content_version_of(&one->attributes) + CONTENT_VERSION_MASK -
+                     content_version_of(&other->attributes)) %
+                    CONTENT_VERSION_MASK;
+    return lead > 0 && lead <= CONTENT_VERSION_MASK / 2;
+}
+
+bool fork_file_includes(const struct version *one, const struct version *other)
+{
+    if (one->kind != other->kind)
+        return false;
+    if (one->kind == TOYSTORE_FILE)
+        return begins_with(one->value, other->value) &&
+               (one->value.size == other->value.size || has_more_writes(one, other));
+    return one->kind == TOYSTORE_INTERNAL && record_begins_with(one, other) &&
+           (one->attributes.size == other->attributes.size || has_more_writes(one, other));
+}
+
+/* A chmod, link or rename leaves the mtime behind. A touch does not, so only an append beats it. */
+bool fork_file_has_last_write(const struct version *one, const struct version *other)
+{
+    struct op_id file = op_from_public(one->attributes.file);
+    struct op_id other_file = op_from_public(other->attributes.file);
+    bool is_file = one->kind == TOYSTORE_FILE || one->kind == TOYSTORE_INTERNAL;
+    return is_file && one->kind == other->kind && op_id_equal(&file, &other_file) &&
+           has_more_writes(one, other) && !fork_file_includes(other, one) &&
+           (one->attributes.mtime_ns > other->attributes.mtime_ns ||
+            fork_file_includes(one, other));
+}

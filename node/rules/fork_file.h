@@ -1,0 +1,17 @@
+/* fork_file: compares two versions of one file from the two histories of a fork (PROTOCOL 7,
+ * "Forks"). Both are inline files, or both are file records. Their common ancestor is not known, so
+ * the rules use only the contents, the content versions and the mtimes. */
+#ifndef TOYSTORE_RULES_FORK_FILE_H
+#define TOYSTORE_RULES_FORK_FILE_H
+
+#include "wire/types.h"
+
+/* Returns true if `one` has every write of `other`: the same contents, or those and an append.
+ * Equal bytes that are stored in different ways count as different. */
+bool fork_file_includes(const struct version *one, const struct version *other);
+
+/* Returns true if `one` was written, and `other` seems to have had only a later change of its
+ * attributes or names. This is never true in both directions. */
+bool fork_file_has_last_write(const struct version *one, const struct version *other);
+
+#endif

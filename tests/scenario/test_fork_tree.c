@@ -1,0 +1,472 @@
+/* What a merge of two histories does to directories, renamed files and large files (PROTOCOL 7,
+ * "Forks"). The nodes have the roles that rebalance/test_fork.c describes. */
+#include "mounted.h"
+#include "warning.h"
+
+#include "core/check/check.h"
+#include "core/losses/losses.h"
+#include "core/report/displaced.h"
+#include "core/report/merge_tasks.h"
+#include "rules/key.h"
+
+#include <stdio.h>
+
+enum { ROLLED, KNOWING, IGNORANT, SETTLE_MS = 20000, BLOCK = 4096, LARGE = 100000 };
+
+/* From fs/core/store/siblings.h, which cannot be included beside the core's headers. */
+enum { SIBLING_TAG_SIZE = 48 };
+void sibling_tag(char ret[SIBLING_TAG_SIZE], const struct toystore_version *version);
+
+typedef void history_fn(void);
+
+static struct mounted *mount;
+
+static void must(int error)
+{
+    assert_int_equal(error, 0);
+}
+
+static void write_history(unsigned node, history_fn *history)
+{
+    mount = mounted_new(node);
+    history();
+    cluster_run_ms(15000); /* replaced chunks are deleted meanwhile */
+    mounted_free(mount);
+}
+
+/* Ends with the start of the node that reveals the fork. */
+static void fork_histories(history_fn *common, history_fn *first, history_fn *second)
+{
+    cluster_start(3);
+    cluster_run_ms(10000);
+    write_history(ROLLED, common);
+    cluster_end(IGNORANT);
+    cluster_end(ROLLED);
+    cluster_take_image(ROLLED);
+    cluster_restart(ROLLED);
+    cluster_run_ms(3000);
+    write_history(KNOWING, first);
+    cluster_end(KNOWING);
+    cluster_kill(ROLLED);
+    cluster_restore_image(ROLLED);
+    cluster_restart(ROLLED);
+    cluster_restart(IGNORANT);
+    cluster_run_ms(5000);
+    write_history(IGNORANT, second);
+    cluster_restart(KNOWING);
+}
+
+static void settle(void)
+{
+    cluster_run_ms(SETTLE_MS);
+    mount = mounted_new(KNOWING);
+}
+
+static void merge(history_fn *common, history_fn *first, history_fn *second)
+{
+    fork_histories(common, first, second);
+    settle();
+}
+
+/* Runs until `holds` is true of a node, and returns that node. */
+static unsigned await_node(bool (*holds)(const struct core *core))
+{
+    for (unsigned ms = 0;; ms++) {
+        assert_in_range(ms, 0, SETTLE_MS);
+        for (unsigned node = 0; node < 3; node++)
+            if (holds(cluster_core(node)))
+                return node;
+        cluster_run_ms(1);
+    }
+}
+
+static size_t count_findings(void)
+{
+    const struct check_result *result;
+    uint64_t id = check_begin(cluster_core(KNOWING), slice_of(NULL, 0), slice_of(NULL, 0));
+    while ((result = check_result(cluster_core(KNOWING), id)) == NULL)
+        cluster_run_ms(100);
+    assert_int_equal(result->summary.problem.size, 0);
+    return result->finding_count;
+}
+
+static void finish(void)
+{
+    cluster_run_ms(20000);
+    mounted_free(mount);
+    cluster_stop();
+}
+
+static void finish_without_damage(void)
+{
+    cluster_run_ms(20000);
+    assert_int_equal(cluster_get(KNOWING, KEY_LOSSES)->status, TOYSTORE_NOT_FOUND);
+    assert_int_equal(count_findings(), 0);
+    finish();
+}
+
+/* Asserts that the only loss has these words in its reason, and this path or none. */
+static void assert_loss(const char *words, const char *path)
+{
+    static struct loss_list losses;
+    const struct toystore_result *result = cluster_get(KNOWING, KEY_LOSSES);
+    assert_int_equal(result->status, TOYSTORE_OK);
+    assert_true(loss_list_decode(slice_public(result->versions[0].value), &losses));
+    assert_true(losses.count > 0);
+    for (size_t i = 0; i < losses.count; i++) { /* each replica that has merged has its own */
+        const char *listed = loss_next_path(&losses.items[i], NULL);
+        assert_non_null(strstr(losses.items[i].reason, words));
+        assert_string_equal(listed != NULL ? listed : "", path);
+        assert_true(listed == NULL || loss_next_path(&losses.items[i], listed) == NULL);
+    }
+    loss_list_clear(&losses);
+}
+
+/* ---- directories ---- */
+
+static void make_directories(void)
+{
+    must(mounted_mkdir(mount, "/a"));
+    must(mounted_mkdir(mount, "/b"));
+    must(mounted_mkdir(mount, "/b/c"));
+    mounted_create(mount, "/a/file", "common");
+}
+
+static void rename_a_first(void)
+{
+    must(mounted_rename(mount, "/a", "/first"));
+}
+
+static void rename_a_second(void)
+{
+    must(mounted_rename(mount, "/a", "/second"));
+}
+
+static void assert_only_second_name(void)
+{
+    assert_int_equal(mounted_stat(mount, "/first"), -ENOENT);
+    assert_true(mounted_file_has(mount, "/second/file", "common"));
+}
+
+static void a_directory_keeps_the_later_name(void **state)
+{
+    (void)state;
+    merge(make_directories, rename_a_first, rename_a_second);
+    assert_only_second_name();
+    finish_without_damage();
+}
+
+static void tasks_outlast_a_power_cut(void **state)
+{
+    (void)state;
+    for (unsigned delay_ms = 0; delay_ms < 400; delay_ms += 57) {
+        fork_histories(make_directories, rename_a_first, rename_a_second);
+        warning_raised(await_node(merge_tasks_are_pending), "merge_unfinished");
+        cluster_run_ms(delay_ms);
+        for (unsigned node = 0; node < 3; node++)
+            cluster_power_cut(node);
+        for (unsigned node = 0; node < 3; node++)
+            cluster_restart(node);
+        settle();
+        for (unsigned node = 0; node < 3; node++)
+            warning_ended(node, "merge_unfinished");
+        assert_only_second_name();
+        finish();
+    }
+}
+
+static void write_in_a(void)
+{
+    mounted_create(mount, "/a/new", "second");
+}
+
+static void a_rename_and_a_new_entry_are_no_loss(void **state)
+{
+    (void)state;
+    merge(make_directories, rename_a_first, write_in_a);
+    assert_true(mounted_file_has(mount, "/first/new", "second"));
+    finish_without_damage();
+}
+
+static void rotate_a(void)
+{
+    rename_a_first();
+    must(mounted_mkdir(mount, "/a"));
+    mounted_create(mount, "/a/fresh", "first");
+}
+
+static void a_new_directory_at_the_old_name_stays(void **state)
+{
+    (void)state;
+    merge(make_directories, rotate_a, write_in_a);
+    assert_true(mounted_file_has(mount, "/first/new", "second"));
+    assert_true(mounted_file_has(mount, "/a/fresh", "first"));
+    assert_int_equal(mounted_stat(mount, "/a/file"), -ENOENT);
+    finish_without_damage();
+}
+
+static void make_output(void)
+{
+    must(mounted_mkdir(mount, "/output"));
+    mounted_create(mount, "/output/file", "text");
+}
+
+static void two_new_directories_of_one_name_both_stay(void **state)
+{
+    (void)state;
+    merge(make_directories, make_output, make_output);
+    struct toystore_request list = {.type = TOYSTORE_LIST, .strict = 1};
+    const struct toystore_result *result = cluster_call(KNOWING, &list);
+    char path[100] = "";
+    for (size_t i = 0; i < result->entry_count; i++) {
+        struct slice name = slice_public(result->entries[i].name);
+        if (key_has_prefix(name, "output.restored-"))
+            snprintf(path, sizeof path, "/%.*s/file", (int)name.size, (const char *)name.data);
+    }
+    assert_true(path[0] != '\0' && mounted_file_has(mount, path, "text"));
+    assert_true(mounted_file_has(mount, "/output/file", "text"));
+    finish_without_damage();
+}
+
+static void move_a_into_b(void)
+{
+    must(mounted_rename(mount, "/a", "/b/c/a"));
+}
+
+static void move_b_into_a(void)
+{
+    must(mounted_rename(mount, "/b", "/a/b"));
+}
+
+static void a_cycle_is_a_loss_that_names_its_cure(void **state)
+{
+    (void)state;
+    fork_histories(make_directories, move_a_into_b, move_b_into_a);
+    settle();
+    assert_loss("moved into each other", "");
+    assert_int_equal(count_findings(), 1);
+    finish();
+}
+
+static void remove_c(void)
+{
+    must(mounted_rmdir(mount, "/b/c"));
+}
+
+static void write_in_c(void)
+{
+    mounted_create(mount, "/b/c/new", "second");
+}
+
+static void a_removed_directory_with_a_new_entry_is_a_loss_with_its_path(void **state)
+{
+    (void)state;
+    fork_histories(make_directories, remove_c, write_in_c);
+    unsigned node = await_node(displaced_is_searching);
+    assert_true(cluster_says(node, "status", "is searching for the paths"));
+    assert_false(cluster_says(node, "status", "start the nodes"));
+    settle();
+    assert_loss("toystore repair", "b/c");
+    finish();
+}
+
+/* ---- large files ---- */
+
+static struct slice filled(char letter, size_t size)
+{
+    static uint8_t bytes[LARGE];
+    memset(bytes, letter, size);
+    return slice_of(bytes, size);
+}
+
+static void write_at(const char *path, uint64_t offset, struct slice data)
+{
+    uint64_t handle;
+    must(mounted_open(mount, path, O_RDWR | O_CREAT, &handle));
+    must(mounted_pwrite(mount, handle, offset, data));
+    must(mounted_fsync(mount, handle));
+    must(mounted_close(mount, handle));
+}
+
+static bool has_at(const char *path, uint64_t offset, struct slice data)
+{
+    uint64_t handle;
+    if (mounted_open(mount, path, O_RDONLY, &handle) != 0)
+        return false;
+    bool has = mounted_has(mount, handle, offset, data);
+    must(mounted_close(mount, handle));
+    return has;
+}
+
+/* Returns the path of the only conflict file of a name in the root, or NULL. */
+static const char *conflict_of(const char *name)
+{
+    static char path[200];
+    char tag[SIBLING_TAG_SIZE];
+    const struct toystore_result *result = cluster_get(KNOWING, name);
+    assert_in_range(result->version_count, 1, 2);
+    if (result->version_count == 1)
+        return NULL;
+    sibling_tag(tag, &result->versions[1]);
+    snprintf(path, sizeof path, "/%s.conflict-%s", name, tag);
+    return path;
+}
+
+static void make_large(void)
+{
+    write_at("/a", 0, filled('c', LARGE));
+}
+
+static void a_renamed_file_outlives_either_name(void **state)
+{
+    (void)state;
+    merge(make_large, rename_a_first, rename_a_second);
+    must(mounted_unlink(mount, "/second"));
+    cluster_run_ms(30000);
+    assert_true(has_at("/first", 0, filled('c', LARGE)));
+    assert_null(conflict_of("first"));
+    finish_without_damage();
+}
+
+static void append_first(void)
+{
+    write_at("/a", LARGE, filled('1', LARGE));
+}
+
+static void append_second(void)
+{
+    write_at("/a", LARGE, filled('2', LARGE));
+}
+
+/* The two versions share a chunk, which the removal of the winner deletes. */
+static void assert_both_appends(void)
+{
+    assert_true(has_at("/a", LARGE, filled('2', LARGE)));
+    assert_non_null(conflict_of("a"));
+    must(mounted_rename(mount, conflict_of("a"), "/a"));
+    cluster_run_ms(30000);
+    assert_null(conflict_of("a"));
+    assert_true(has_at("/a", 0, filled('c', LARGE)));
+    assert_true(has_at("/a", LARGE, filled('1', LARGE)));
+}
+
+static void the_earlier_version_is_a_conflict_file(void **state)
+{
+    (void)state;
+    merge(make_large, append_first, append_second);
+    assert_both_appends();
+    finish_without_damage();
+}
+
+static void a_chunk_that_cannot_be_cloned_is_copied(void **state)
+{
+    (void)state;
+    fork_histories(make_large, append_first, append_second);
+    cluster_lose(METHOD_LINK, true);
+    cluster_run_ms(SETTLE_MS);
+    settle();
+    cluster_lose(METHOD_LINK, false);
+    assert_both_appends();
+    finish_without_damage();
+}
+
+static void a_copy_that_keeps_failing_is_a_loss(void **state)
+{
+    (void)state;
+    fork_histories(make_large, append_first, append_second);
+    cluster_lose(METHOD_HINT_PUT, true);
+    cluster_run_ms(30 * SETTLE_MS);
+    cluster_lose(METHOD_HINT_PUT, false);
+    settle();
+    assert_loss(".toystore/conflicts", "a");
+    finish();
+}
+
+enum { SCATTERED = 1000 };
+
+/* So many extents need pages. The last write hides extents of a page. */
+static void scatter(void)
+{
+    uint64_t handle;
+    must(mounted_open(mount, "/a", O_RDWR, &handle));
+    for (uint64_t i = 0; i < SCATTERED; i++)
+        must(mounted_pwrite(mount, handle, LARGE + 2 * i * BLOCK, filled((char)i, BLOCK)));
+    must(mounted_close(mount, handle));
+    write_at("/a", 0, filled('1', LARGE));
+}
+
+static void a_conflict_file_has_pages_of_its_own(void **state)
+{
+    (void)state;
+    merge(make_large, scatter, append_second);
+    assert_non_null(conflict_of("a"));
+    must(mounted_rename(mount, conflict_of("a"), "/a"));
+    cluster_run_ms(30000);
+    assert_true(has_at("/a", 0, filled('1', LARGE)));
+    for (uint64_t i = 0; i < SCATTERED; i += 37)
+        assert_true(has_at("/a", LARGE + 2 * i * BLOCK, filled((char)i, BLOCK)));
+    finish_without_damage();
+}
+
+static void chmod_a(void)
+{
+    must(mounted_chmod(mount, "/a", 0600));
+}
+
+static void a_later_chmod_keeps_an_append(void **state)
+{
+    (void)state;
+    merge(make_large, append_first, chmod_a);
+    assert_true(has_at("/a", LARGE, filled('1', LARGE)));
+    assert_int_equal(mounted_mode(mount, "/a") & 0777, 0600);
+    assert_null(conflict_of("a"));
+    finish_without_damage();
+}
+
+static void a_later_rename_keeps_an_append(void **state)
+{
+    (void)state;
+    merge(make_large, append_first, rename_a_second);
+    assert_true(has_at("/second", LARGE, filled('1', LARGE)));
+    assert_null(conflict_of("second"));
+    finish_without_damage();
+}
+
+static void make_small(void)
+{
+    mounted_create(mount, "/a", "common");
+}
+
+static void append_small(void)
+{
+    write_at("/a", strlen("common"), slice_str(" first"));
+}
+
+static void a_later_chmod_does_not_hide_the_append_to_a_small_file(void **state)
+{
+    (void)state;
+    merge(make_small, append_small, chmod_a);
+    assert_true(mounted_file_has(mount, "/a", "common first"));
+    finish_without_damage();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_directory_keeps_the_later_name),
+        cmocka_unit_test(tasks_outlast_a_power_cut),
+        cmocka_unit_test(a_rename_and_a_new_entry_are_no_loss),
+        cmocka_unit_test(a_new_directory_at_the_old_name_stays),
+        cmocka_unit_test(two_new_directories_of_one_name_both_stay),
+        cmocka_unit_test(a_cycle_is_a_loss_that_names_its_cure),
+        cmocka_unit_test(a_removed_directory_with_a_new_entry_is_a_loss_with_its_path),
+        cmocka_unit_test(a_renamed_file_outlives_either_name),
+        cmocka_unit_test(the_earlier_version_is_a_conflict_file),
+        cmocka_unit_test(a_chunk_that_cannot_be_cloned_is_copied),
+        cmocka_unit_test(a_copy_that_keeps_failing_is_a_loss),
+        cmocka_unit_test(a_conflict_file_has_pages_of_its_own),
+        cmocka_unit_test(a_later_chmod_keeps_an_append),
+        cmocka_unit_test(a_later_rename_keeps_an_append),
+        cmocka_unit_test(a_later_chmod_does_not_hide_the_append_to_a_small_file)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
