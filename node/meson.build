@@ -344,6 +344,8 @@ core_names = [
   'core/report/merge_cycle.c',
   'core/report/merge_directory.c',
   'core/report/merge_record.c',
+  'core/report/merge_revive.c',
+  'core/report/merge_sibling.c',
   'core/report/merge_tasks.c',
   'core/report/lost_data.c',
   'core/report/lost_upkeep.c',

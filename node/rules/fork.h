@@ -8,6 +8,9 @@
 
 #include "wire/record.h"
 
+/* In TOYSTORE_META: this node has taken part in a merge, and has not checked the store since. */
+#define META_MERGE_UNCHECKED "merge_unchecked"
+
 struct fork_facts {
     struct era era;       /* of the merge; every source has recorded it */
     struct era collected; /* a chain may have forgotten the puts of earlier eras */

@@ -270,6 +270,36 @@ static void a_removed_directory_with_a_new_entry_is_a_loss_with_its_path(void **
     finish();
 }
 
+static void write_in_a_in_place(void)
+{
+    uint64_t handle;
+    must(mounted_open(mount, "/a/file", O_RDWR, &handle));
+    must(mounted_write(mount, handle, "second"));
+    must(mounted_close(mount, handle));
+}
+
+static void remove_a(void)
+{
+    must(mounted_unlink(mount, "/a/file"));
+    must(mounted_rmdir(mount, "/a"));
+}
+
+/* No key shows that the file's directory is gone, so only the check after the merge finds it. */
+static void the_check_after_a_merge_outlasts_a_restart(void **state)
+{
+    (void)state;
+    fork_histories(make_directories, remove_a, write_in_a_in_place);
+    cluster_run_ms(8000);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_end(node);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_restart(node);
+    cluster_run_ms(6 * SETTLE_MS);
+    settle();
+    assert_true(cluster_says(ROLLED, "status", "toystore repair puts them into lost+found"));
+    finish();
+}
+
 /* ---- large files ---- */
 
 static struct slice filled(char letter, size_t size)
@@ -408,6 +438,39 @@ static void a_conflict_file_has_pages_of_its_own(void **state)
     finish_without_damage();
 }
 
+static void unlink_a(void)
+{
+    must(mounted_unlink(mount, "/a"));
+}
+
+static void an_append_beats_the_removal_of_its_file(void **state)
+{
+    (void)state;
+    merge(make_large, append_first, unlink_a);
+    assert_true(has_at("/a", 0, filled('c', LARGE)));
+    assert_true(has_at("/a", LARGE, filled('1', LARGE)));
+    append_second();
+    assert_true(has_at("/a", LARGE, filled('2', LARGE)));
+    assert_null(conflict_of("a"));
+    finish_without_damage();
+}
+
+static void replace_a(void)
+{
+    write_at("/new", 0, filled('n', LARGE));
+    must(mounted_rename(mount, "/new", "/a"));
+}
+
+static void a_replaced_file_with_an_append_is_a_conflict_file(void **state)
+{
+    (void)state;
+    merge(make_large, append_first, replace_a);
+    assert_true(has_at("/a", 0, filled('n', LARGE)));
+    assert_non_null(conflict_of("a"));
+    assert_true(has_at(conflict_of("a"), LARGE, filled('1', LARGE)));
+    finish_without_damage();
+}
+
 static void chmod_a(void)
 {
     must(mounted_chmod(mount, "/a", 0600));
@@ -460,11 +523,14 @@ int main(void)
         cmocka_unit_test(two_new_directories_of_one_name_both_stay),
         cmocka_unit_test(a_cycle_is_a_loss_that_names_its_cure),
         cmocka_unit_test(a_removed_directory_with_a_new_entry_is_a_loss_with_its_path),
+        cmocka_unit_test(the_check_after_a_merge_outlasts_a_restart),
         cmocka_unit_test(a_renamed_file_outlives_either_name),
         cmocka_unit_test(the_earlier_version_is_a_conflict_file),
         cmocka_unit_test(a_chunk_that_cannot_be_cloned_is_copied),
         cmocka_unit_test(a_copy_that_keeps_failing_is_a_loss),
         cmocka_unit_test(a_conflict_file_has_pages_of_its_own),
+        cmocka_unit_test(an_append_beats_the_removal_of_its_file),
+        cmocka_unit_test(a_replaced_file_with_an_append_is_a_conflict_file),
         cmocka_unit_test(a_later_chmod_keeps_an_append),
         cmocka_unit_test(a_later_rename_keeps_an_append),
         cmocka_unit_test(a_later_chmod_does_not_hide_the_append_to_a_small_file)};

@@ -412,6 +412,7 @@ struct schedule_state {
     uint64_t not_before_us, backoff_s;
     uint64_t attempted_removed; /* members removed by force before the last automatic check */
     uint64_t attempted_merges, checked_merges; /* before it, and before the last complete one */
+    bool has_earlier_merge;                    /* an earlier process has left a merge unchecked */
     uint64_t running;                          /* the id of the automatic check, or 0 */
 };
 

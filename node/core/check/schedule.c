@@ -10,6 +10,7 @@
 #include "core/move/move.h"
 #include "core/report/merge_tasks.h"
 #include "core/view/view.h"
+#include "rules/fork.h"
 #include "wire/values.h"
 
 #define META_CHECK_SINCE "check_since"
@@ -47,6 +48,28 @@ static bool lacks_copies(const struct check_summary *summary)
     return summary->degraded + summary->unavailable > 0;
 }
 
+static uint64_t merges_ended(const struct core *core)
+{
+    return move_merges_ended(core) + core->checker->schedule.has_earlier_merge;
+}
+
+static void note_merges_checked(struct core *core, struct schedule_state *schedule)
+{
+    bool is_new = schedule->attempted_merges > schedule->checked_merges;
+    schedule->checked_merges = schedule->attempted_merges;
+    if (!is_new || schedule->checked_merges != merges_ended(core))
+        return;
+    struct batch batch = {.need = BATCH_ESSENTIAL};
+    batch_remove(&batch, TOYSTORE_META, slice_str(META_MERGE_UNCHECKED));
+    disk_commit(core, &batch, false, resume_to(NULL, 0, 0));
+}
+
+static void merge_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)resume;
+    core->checker->schedule.has_earlier_merge = event->status != -ENOENT;
+}
+
 static bool is_due(const struct core *core)
 {
     const struct last_check *last = last_check(core);
@@ -55,8 +78,8 @@ static bool is_due(const struct core *core)
     if (gone_count(core) > last->removed)
         return may_repeat || gone_count(core) > schedule->attempted_removed;
     /* One history may have removed the directory of a file that the other has created. */
-    if (move_merges_ended(core) > schedule->checked_merges)
-        return may_repeat || move_merges_ended(core) > schedule->attempted_merges;
+    if (merges_ended(core) > schedule->checked_merges)
+        return may_repeat || merges_ended(core) > schedule->attempted_merges;
     uint64_t interval_s = last->summary.time_s == 0      ? DAY_S
                           : lacks_copies(&last->summary) ? BACKOFF_MIN_S
                                                          : WEEK_S;
@@ -79,7 +102,7 @@ static void begin(struct core *core, struct schedule_state *schedule)
         return;
     check_find(core, schedule->running)->is_automatic = true;
     schedule->attempted_removed = gone_count(core);
-    schedule->attempted_merges = move_merges_ended(core);
+    schedule->attempted_merges = merges_ended(core);
     core_log(core, LOG_INFO, "starting an automatic check of the store");
 }
 
@@ -96,7 +119,7 @@ static void follow(struct core *core, struct schedule_state *schedule)
         core_log(core, LOG_INFO, "the automatic check has ended with %zu findings",
                  result->finding_count);
     if (result != NULL && check->problem[0] == '\0')
-        schedule->checked_merges = schedule->attempted_merges;
+        note_merges_checked(core, schedule);
     schedule->backoff_s =
         is_final ? BACKOFF_MIN_S : min_u64(max_u64(2 * schedule->backoff_s, BACKOFF_MIN_S), WEEK_S);
     schedule->not_before_us = core->now_us + schedule->backoff_s * SECOND_US;
@@ -154,5 +177,7 @@ void checker_start(struct core *core)
     if (!core->config.storing)
         return;
     merge_tasks_start(core);
+    disk_load(core, TOYSTORE_META, slice_str(META_MERGE_UNCHECKED),
+              resume_to(merge_on_loaded, 0, 0));
     timer_set_after_ms(core, &core->checker->schedule.tick, START_TICK_MS, schedule_on_tick);
 }

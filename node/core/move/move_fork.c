@@ -21,11 +21,12 @@ static bool is_forked(struct core *core, uint32_t partition)
 }
 
 /* One loss stands for all partitions of a merge, but a later merge needs its own. */
-static void begin_fork(struct core *core, uint32_t partition)
+static void begin_fork(struct core *core, uint32_t partition, struct batch *batch)
 {
     if (!core->move->is_merging) {
         core->move->has_recorded_loss = false;
         core->move->merges++;
+        batch_put(batch, TOYSTORE_META, slice_str(META_MERGE_UNCHECKED), slice_str("1"));
     }
     core->move->is_merging = true;
     view_note_lost_state(core, partition, false);
@@ -48,7 +49,7 @@ void move_on_fork(struct core *core, node_id node)
         /* With two culprits, a write may be on these alone. */
         bool has_another = fork->node != 0 && fork->node != node;
         *fork = (struct partition_fork){FORK_UNJOINED, has_another ? 0 : node};
-        begin_fork(core, i);
+        begin_fork(core, i, &batch);
         view_save_partition(core, i, &batch);
     }
     if (batch.count == 0)
@@ -77,7 +78,7 @@ bool move_fork_join(struct core *core, uint32_t partition, struct partition_fork
     state->fork.epoch = fork.epoch;
     if (is_new && fork.node != core->id)
         state->fork.node = fork.node;
-    begin_fork(core, partition);
+    begin_fork(core, partition, batch);
     view_save_partition(core, partition, batch);
     return is_new;
 }

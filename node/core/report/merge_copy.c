@@ -9,16 +9,7 @@
  * a task that did not finish. */
 #include "core/report/merge_task.h"
 
-#include "base/quote.h"
-#include "core/members/protocol.h"
-#include "core/rpc/rpc.h"
-#include "core/view/view.h"
-#include "rules/annex.h"
 #include "wire/file_names.h"
-#include "wire/record.h"
-
-/* The extended attribute of an unfinished S3 upload, whose name no user sees. */
-#define UPLOAD_XATTR "user.s3.key"
 
 #define STATE(name) COPY_##name
 #define TO(name)    (1u << COPY_##name)
@@ -370,58 +361,11 @@ static void put_record(struct core *core, struct operation *operation)
     buf_free(&value);
 }
 
-static void sibling_on_stored(struct core *core, uint64_t handle, const struct rpc_answer *answers,
-                              size_t count)
-{
-    (void)handle;
-    struct electorate replicas;
-    uint32_t stored = 0;
-    view_electorate_key(core, current(core)->name, 0, 0, &replicas);
-    for (size_t i = 0; i < count; i++) {
-        struct replica_reply reply;
-        int index = electorate_index(&replicas, answers[i].from);
-        if (index >= 0 && answers[i].status == TOYSTORE_OK &&
-            replica_reply_decode(answers[i].result, &reply) && reply.status == TOYSTORE_OK)
-            stored |= 1U << index;
-    }
-    if (!electorate_has(&replicas, stored, QUORUM_ACCEPT)) {
-        merge_task_retry(core);
-        return;
-    }
-    core_log(core, LOG_WARNING,
-             "both histories have written the file %s; one version is in .toystore/conflicts",
-             quote_name_bytes(key_name(current(core)->name)));
-    merge_task_end(core, TASK_DONE);
-}
-
-/* The sloppy put has seen nothing, and its session has no other put, so it hides no version. */
 static void put_sibling(struct core *core, struct operation *operation)
 {
     (void)operation;
-    const struct copy_task *copy = current(core);
-    const struct version *loser = &merge_task_current(core)->loser;
-    uint64_t stamp_us = protocol_allows(core, PROTOCOL_AUDITS) ? SLOPPY_UNSTAMPED : 0;
-    struct sloppy sibling = {.version = {.op = copy->file,
-                                         .kind = TOYSTORE_REFERENCE,
-                                         .attributes = new_attributes(core),
-                                         .time_us = loser->time_us,
-                                         .node = loser->node},
-                             .since_us = stamp_us,
-                             .first_us = stamp_us};
-    struct view view = view_of(core, view_partition_of(core, copy->name));
-    struct electorate replicas;
-    struct buf record = {0};
-    sibling.version.checksum = version_checksum(&sibling.version);
-    record_encode(&record, &(struct record){.sloppy = &sibling, .sloppy_count = 1});
-    view_electorate_key(core, copy->name, 0, 0, &replicas);
-    members_call(core, replicas.members, replicas.member_count, METHOD_HINT_PUT,
-                 RPC_PARAMS(hint_put_request, {.view = view,
-                                               .key = copy->name,
-                                               .record = buf_slice(&record),
-                                               .op = {copy->file, loser->time_us, view_era(view)},
-                                               .durable = true}),
-                 REPLICA_TIMEOUT_MS, sibling_on_stored, 0);
-    buf_free(&record);
+    struct toystore_attributes attributes = new_attributes(core);
+    merge_sibling_put(core, current(core)->name, &attributes);
 }
 
 static void copy_free(void *state)
@@ -434,27 +378,16 @@ static void copy_free(void *state)
     map_free(&copy->clones);
 }
 
-/* A version list or an upload decides about its files, and knows no siblings. */
-static bool can_have_siblings(const struct version *record, const struct file_pieces *pieces)
-{
-    return (record->attributes.flags & FLAG_VERSIONED) == 0 &&
-           (pieces->xattrs.size == 0 || memmem(pieces->xattrs.data, pieces->xattrs.size,
-                                               UPLOAD_XATTR, strlen(UPLOAD_XATTR)) == NULL);
-}
-
 void merge_copy_begin(struct core *core, struct merge_task *task)
 {
     struct copy_task *copy = task->state = arena_alloc(&task->arena, sizeof *copy);
-    char loser[OP_TEXT_SIZE + 1];
-    op_text(loser, &task->loser.op);
-    memcpy(copy->file.session.bytes, hash128(slice_str(loser)).bytes, SESSION_SIZE);
-    copy->file.sequence = 1;
+    copy->file = merge_sibling_op(task);
     copy->source = key_file(task->key);
     copy->session = core->session;
     task->free_state = copy_free;
     task->operation.table = &copy_table;
     if (file_pieces_open(task->loser.value, &copy->pieces) != 0 ||
-        !can_have_siblings(&task->loser, &copy->pieces)) {
+        !merge_sibling_is_possible(&task->loser.attributes, task->loser.value)) {
         merge_task_end(core, TASK_LOST);
         return;
     }

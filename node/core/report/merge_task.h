@@ -17,7 +17,8 @@ enum merge_task_kind {
     TASK_REMOVED_DIRECTORY = 'd',  /* record a loss in the same case */
     TASK_CYCLE = 'e',              /* record a loss if the directory is below itself */
     TASK_FILE_MODE = 'f',          /* give the file the loser's mode and owner */
-    TASK_FILE_COPY = 'g'           /* copy the loser to a conflict file */
+    TASK_FILE_REVIVE = 'g', /* give the file a name if the loser, a deletion, has left none */
+    TASK_FILE_COPY = 'h'    /* copy the loser to a conflict file */
 };
 
 struct merge_task {
@@ -26,6 +27,7 @@ struct merge_task {
     enum merge_task_kind kind;
     struct slice key;
     struct version loser;
+    struct slice sibling_key;        /* of merge_sibling_put() */
     void *state;                     /* of the file that carries it out; in the arena */
     void (*free_state)(void *state); /* may be NULL */
 };
@@ -51,10 +53,20 @@ void merge_task_put(struct core *core, struct slice key, const struct version *v
 void merge_task_on_last_put(struct core *core, uint64_t handle,
                             const struct toystore_result *result);
 
+/* Returns false for the record of an object version or an upload, whose names have no siblings. */
+bool merge_sibling_is_possible(const struct toystore_attributes *attributes, struct slice record);
+/* Returns an op id that follows from the loser's, and is the only one of its session. */
+struct op_id merge_sibling_op(const struct merge_task *task);
+/* Adds a reference with these attributes to the name `key`, which must be in the task's arena, and
+ * then ends the task. */
+void merge_sibling_put(struct core *core, struct slice key,
+                       const struct toystore_attributes *attributes);
+
 /* Each begins the current task, which has one of its kinds. */
 void merge_directory_begin(struct core *core, struct merge_task *task);
 void merge_cycle_begin(struct core *core, struct merge_task *task);
 void merge_record_begin(struct core *core, struct merge_task *task);
+void merge_revive_begin(struct core *core, struct merge_task *task);
 void merge_copy_begin(struct core *core, struct merge_task *task);
 
 #endif

@@ -107,6 +107,9 @@ static void task_begin(struct core *core, const struct scan_pair *pair)
     case TASK_FILE_MODE:
         merge_record_begin(core, task);
         break;
+    case TASK_FILE_REVIVE:
+        merge_revive_begin(core, task);
+        break;
     case TASK_FILE_COPY:
         merge_copy_begin(core, task);
         break;
@@ -305,6 +308,8 @@ void merge_tasks_on_displaced(struct core *core, struct slice key, const struct 
                               const struct version *loser)
 {
     bool is_of_file = key_has_prefix(key, KEY_FILES) || file_name_is_bucket(key);
+    if (loser->kind == TOYSTORE_TOMBSTONE && key_has_prefix(key, KEY_FILES))
+        add(core, TASK_FILE_REVIVE, key, loser);
     if (loser->kind == TOYSTORE_TOMBSTONE && (is_of_file || fork_is_location(key)))
         return;
     if (is_of_file && add_for_file(core, key, winner, loser))

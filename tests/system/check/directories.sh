@@ -11,7 +11,7 @@ chmod 750 "$m/ring" "$m/ring/inner"
 for directory in old loop ring/inner moved; do echo "$directory" >"$m/$directory/file"; done
 mv "$m/old" "$m/new"
 mv "$m/moved" "$m/gone/"
-umount "$m" && wait "${pid_of[m]}"
+umount "$m"
 
 forge alias new first # the location record names "new"
 forge alias new second

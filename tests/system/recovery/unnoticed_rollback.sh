@@ -46,7 +46,7 @@ large first | cmp - "$work/m/.toystore/conflicts/large"/* || fail "the earlier l
 rm "$work/m/f2" || fail "cannot remove one name of the file"
 ts 2 repair >/dev/null || fail "the repair leaves damage"
 large f | cmp - "$work/m/f1" || fail "the file has gone with one of its names"
-[ "$(find "$work/m/lost+found" -name file -exec cat {} + | xargs)" = "kept kept" ] || fail "the cycle is not in lost+found"
+[ "$(find "$work/m/lost+found" -name file -exec cat {} +)" = $'kept\nkept' ] || fail "the cycle is not in lost+found"
 for version in common first second; do
     large $version | cmp - "$work/m/only-$version" || fail "the file of the history \"$version\" is lost"
 done
