@@ -8,6 +8,7 @@
 #include "core/report/displaced.h"
 #include "core/report/merge_tasks.h"
 #include "rules/key.h"
+#include "wire/file_pieces.h"
 
 #include <stdio.h>
 
@@ -412,6 +413,33 @@ static void a_copy_that_keeps_failing_is_a_loss(void **state)
     finish();
 }
 
+static void append_and_lose_a_chunk(void)
+{
+    append_first();
+    char key[PART_KEY_SIZE_MAX];
+    struct op_id file = op_from_public(cluster_get(KNOWING, "a")->versions[0].attributes.file);
+    struct file_pieces pieces;
+    struct file_extent last = {0};
+    key_part(key, KEY_FILES, &file, NULL);
+    must(file_pieces_open(slice_public(cluster_get(KNOWING, key)->versions[0].value), &pieces));
+    while (pieces.extents.size > 0)
+        must(file_extent_take(&pieces.extents, pieces.patches.size, &last));
+    struct toystore_request delete = {.type = TOYSTORE_STORE,
+                                      .key = key_part(key, KEY_CHUNKS, &file, &last.chunk),
+                                      .change = TOYSTORE_DELETE,
+                                      .kind = TOYSTORE_INTERNAL};
+    assert_int_equal(cluster_call(KNOWING, &delete)->status, TOYSTORE_OK);
+}
+
+static void a_version_without_its_chunk_is_a_loss_within_seconds(void **state)
+{
+    (void)state;
+    merge(make_large, append_and_lose_a_chunk, append_second);
+    assert_loss("toystore repair", "a");
+    assert_null(conflict_of("a"));
+    finish();
+}
+
 enum { SCATTERED = 1000 };
 
 /* So many extents need pages. The last write hides extents of a page. */
@@ -528,6 +556,7 @@ int main(void)
         cmocka_unit_test(the_earlier_version_is_a_conflict_file),
         cmocka_unit_test(a_chunk_that_cannot_be_cloned_is_copied),
         cmocka_unit_test(a_copy_that_keeps_failing_is_a_loss),
+        cmocka_unit_test(a_version_without_its_chunk_is_a_loss_within_seconds),
         cmocka_unit_test(a_conflict_file_has_pages_of_its_own),
         cmocka_unit_test(an_append_beats_the_removal_of_its_file),
         cmocka_unit_test(a_replaced_file_with_an_append_is_a_conflict_file),

@@ -8,7 +8,6 @@
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/move/move.h"
-#include "core/report/merge_tasks.h"
 #include "core/view/view.h"
 #include "rules/fork.h"
 #include "wire/values.h"
@@ -167,7 +166,6 @@ static void schedule_on_tick(struct core *core, struct timer *timer)
     if (schedule->running != 0)
         follow(core, schedule);
     else if (checker->last.known && keeper_is_first(core) && is_due(core) &&
-             !merge_tasks_are_pending(core) &&
              core->now_us - schedule->settled_us >= SETTLED_S * SECOND_US)
         begin(core, schedule);
 }
@@ -176,7 +174,6 @@ void checker_start(struct core *core)
 {
     if (!core->config.storing)
         return;
-    merge_tasks_start(core);
     disk_load(core, TOYSTORE_META, slice_str(META_MERGE_UNCHECKED),
               resume_to(merge_on_loaded, 0, 0));
     timer_set_after_ms(core, &core->checker->schedule.tick, START_TICK_MS, schedule_on_tick);

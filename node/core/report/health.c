@@ -1,6 +1,7 @@
 /* health: health checks, each with a message that names the remedy; see health.h. The periodic
  * check also measures this node's disk. */
 #include "core/report/health_priv.h"
+#include "core/report/merge_tasks.h"
 
 #include "base/json.h"
 #include "base/quote.h"
@@ -464,6 +465,7 @@ void health_check_soon(struct core *core)
 
 void health_start(struct core *core)
 {
+    merge_tasks_start(core); /* which finds out whether to warn of merge_unfinished */
     if (core->config.storing)
         check(core, &core->reports->troubles->check);
 }

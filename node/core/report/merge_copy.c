@@ -128,13 +128,15 @@ static void fetch(struct core *core, struct toystore_bytes key, ask_done_fn *don
         done, 0);
 }
 
-/* Even NOT_FOUND is retried, because the piece's partition may not have been merged yet. */
 static bool has_fetched(struct core *core, const struct toystore_result *result, uint64_t checksum)
 {
     if (result->status == TOYSTORE_OK && result->version_count > 0 &&
         hash64(slice_public(result->versions[0].value)) == checksum)
         return true;
-    merge_task_retry(core);
+    if (result->status == TOYSTORE_NOT_FOUND || result->status == TOYSTORE_IO)
+        merge_task_on_missing(core);
+    else
+        merge_task_retry(core);
     return false;
 }
 

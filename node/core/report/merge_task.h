@@ -40,6 +40,9 @@ void merge_task_end(struct core *core, enum merge_task_result result);
 /* Enters the task's state again after a pause. Gives the task up as a loss if it keeps failing
  * although all storage nodes run. */
 void merge_task_retry(struct core *core);
+/* Like merge_task_retry(), for data that the replicas lack. The other partitions get some seconds
+ * to finish their merges, but all tasks share those. */
+void merge_task_on_missing(struct core *core);
 /* Forgets the failures so far, in a task whose number of requests has no bound. */
 void merge_task_note_progress(struct core *core);
 /* Calls merge_task_retry() and returns true, unless the status is OK, NOT_FOUND or CONFLICT. */

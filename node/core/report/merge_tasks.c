@@ -22,6 +22,7 @@ enum {
     KEY_AT = KIND_AT + 1 + OP_TEXT_SIZE,
     POLL_MS = 100,
     RETRY_MS = 1000,
+    MISSES_MAX = 10,  /* of all tasks since the last new one, while all storage nodes run */
     FAILURES_MAX = 60 /* without progress, while all storage nodes run */
 };
 
@@ -31,7 +32,7 @@ struct merge_tasks {
     struct timer timer;
     struct merge_task task;
     struct slice stored_key; /* of `task`, in its arena */
-    unsigned failures;
+    unsigned failures, misses;
 };
 
 struct merge_tasks *merge_tasks_new(void)
@@ -151,7 +152,7 @@ static void queue_on_timer(struct core *core, struct timer *timer)
 
 void merge_tasks_start(struct core *core)
 {
-    if (core->merge_tasks->state != QUEUE_IDLE)
+    if (!core->config.storing || core->merge_tasks->state != QUEUE_IDLE)
         return;
     core->merge_tasks->state = QUEUE_STARTING;
     queue_scan(core);
@@ -166,14 +167,19 @@ static void queue_on_deleted(struct core *core, const struct core_event *event,
     queue_continue(core, event->status == 0 ? 0 : RETRY_MS);
 }
 
-/* Returns true if it has given the task up. */
-static bool count_failure(struct core *core)
+static bool all_nodes_run(struct core *core)
 {
     const struct layout *layout = view_newest(core);
     bool all_run = !core->stopping && is_serving(core);
     for (size_t i = 0; i < layout->member_count; i++)
         all_run = all_run && members_alive(core, layout->members[i].id);
-    core->merge_tasks->failures += all_run;
+    return all_run;
+}
+
+/* Returns true if the task must be given up. */
+static bool count_failure(struct core *core)
+{
+    core->merge_tasks->failures += all_nodes_run(core);
     return core->merge_tasks->failures > FAILURES_MAX;
 }
 
@@ -207,6 +213,14 @@ void merge_task_retry(struct core *core)
         merge_task_end(core, TASK_LOST);
     else if (!core->stopping)
         timer_set_after_ms(core, &core->merge_tasks->timer, RETRY_MS, task_on_timer);
+}
+
+void merge_task_on_missing(struct core *core)
+{
+    if (all_nodes_run(core) && ++core->merge_tasks->misses > MISSES_MAX)
+        merge_task_end(core, TASK_LOST);
+    else
+        merge_task_retry(core);
 }
 
 void merge_task_note_progress(struct core *core)
@@ -284,6 +298,7 @@ static void add(struct core *core, enum merge_task_kind kind, struct slice key,
         queue_continue(core, POLL_MS);
     tasks->state = QUEUE_BUSY;
     tasks->added++;
+    tasks->misses = 0;
 }
 
 /* Returns false if the loser is no file record or link bucket. */
