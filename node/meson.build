@@ -74,6 +74,7 @@ rules_names = [
   'rules/schedule.c',
   'rules/shards.c',
   'rules/shown_sibling.c',
+  'rules/sibling_name.c',
   'rules/stripe.c',
   'rules/tally.c',
   'rules/tolerance.c',

@@ -9,14 +9,11 @@
 #include "core/report/merge_tasks.h"
 #include "rules/key.h"
 #include "wire/file_pieces.h"
+#include "rules/sibling_name.h"
 
 #include <stdio.h>
 
 enum { ROLLED, KNOWING, IGNORANT, SETTLE_MS = 20000, BLOCK = 4096, LARGE = 100000 };
-
-/* From fs/core/store/siblings.h, which cannot be included beside the core's headers. */
-enum { SIBLING_TAG_SIZE = 48 };
-void sibling_tag(char ret[SIBLING_TAG_SIZE], const struct toystore_version *version);
 
 typedef void history_fn(void);
 
@@ -81,14 +78,14 @@ static unsigned await_node(bool (*holds)(const struct core *core))
     }
 }
 
-static size_t count_findings(void)
+static const struct check_result *run_check(void)
 {
     const struct check_result *result;
     uint64_t id = check_begin(cluster_core(KNOWING), slice_of(NULL, 0), slice_of(NULL, 0));
     while ((result = check_result(cluster_core(KNOWING), id)) == NULL)
         cluster_run_ms(100);
     assert_int_equal(result->summary.problem.size, 0);
-    return result->finding_count;
+    return result;
 }
 
 static void finish(void)
@@ -102,7 +99,7 @@ static void finish_without_damage(void)
 {
     cluster_run_ms(20000);
     assert_int_equal(cluster_get(KNOWING, KEY_LOSSES)->status, TOYSTORE_NOT_FOUND);
-    assert_int_equal(count_findings(), 0);
+    assert_int_equal(run_check()->finding_count, 0);
     finish();
 }
 
@@ -245,7 +242,7 @@ static void a_cycle_is_a_loss_that_names_its_cure(void **state)
     fork_histories(make_directories, move_a_into_b, move_b_into_a);
     settle();
     assert_loss("moved into each other", "");
-    assert_int_equal(count_findings(), 1);
+    assert_int_equal(run_check()->finding_count, 1);
     finish();
 }
 
@@ -338,7 +335,7 @@ static const char *conflict_of(const char *name)
     assert_in_range(result->version_count, 1, 2);
     if (result->version_count == 1)
         return NULL;
-    sibling_tag(tag, &result->versions[1]);
+    sibling_name_tag(tag, result->versions[1].time_us, result->versions[1].node);
     snprintf(path, sizeof path, "/%s.conflict-%s", name, tag);
     return path;
 }
@@ -499,6 +496,29 @@ static void a_replaced_file_with_an_append_is_a_conflict_file(void **state)
     finish_without_damage();
 }
 
+static void a_lost_conflict_file_is_not_reported_as_the_file(void **state)
+{
+    char key[PART_KEY_SIZE_MAX];
+    (void)state;
+    merge(make_large, append_first, replace_a);
+    const char *conflict = conflict_of("a");
+    struct op_id file = op_from_public(cluster_get(KNOWING, "a")->versions[1].attributes.file);
+    key_part(key, KEY_FILES, &file, NULL);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_corrupt(node, key);
+    const struct check_result *result = run_check();
+    size_t live = 0;
+    for (size_t i = 0; i < result->finding_count; i++) {
+        const struct check_finding *finding = &result->findings[i];
+        live += finding->live;
+        assert_true(!finding->live || slice_equal(finding->path, slice_str(conflict + 1)));
+    }
+    assert_true(live > 0);
+    must(mounted_unlink(mount, conflict));
+    assert_true(has_at("/a", 0, filled('n', LARGE)));
+    finish();
+}
+
 static void chmod_a(void)
 {
     must(mounted_chmod(mount, "/a", 0600));
@@ -560,6 +580,7 @@ int main(void)
         cmocka_unit_test(a_conflict_file_has_pages_of_its_own),
         cmocka_unit_test(an_append_beats_the_removal_of_its_file),
         cmocka_unit_test(a_replaced_file_with_an_append_is_a_conflict_file),
+        cmocka_unit_test(a_lost_conflict_file_is_not_reported_as_the_file),
         cmocka_unit_test(a_later_chmod_keeps_an_append),
         cmocka_unit_test(a_later_rename_keeps_an_append),
         cmocka_unit_test(a_later_chmod_does_not_hide_the_append_to_a_small_file)};

@@ -1,19 +1,9 @@
 /* siblings: which versions of a name differ, and what they are called. */
 #include "fs/core/store/siblings.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <time.h>
-
 void sibling_tag(char ret[SIBLING_TAG_SIZE], const struct toystore_version *version)
 {
-    time_t seconds = (time_t)(version->time_us / 1000000);
-    struct tm utc = {0};
-    char time[24] = "";
-    gmtime_r(&seconds, &utc);
-    strftime(time, sizeof time, "%Y%m%dT%H%M%S", &utc);
-    snprintf(ret, SIBLING_TAG_SIZE, "%.15s.%06uZ-%016" PRIx64, time,
-             (unsigned)(version->time_us % 1000000), version->node);
+    sibling_name_tag(ret, version->time_us, version->node);
 }
 
 bool sibling_key(struct slice key, struct slice *ret_base, struct slice *ret_tag)

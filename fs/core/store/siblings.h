@@ -12,11 +12,11 @@
 #include "fs/core/store/keys.h"
 
 #include "base/blob.h"
+#include "rules/sibling_name.h"
 
-#define SIBLING_MARK  ".conflict-"
 #define CONFLICTS_DIR NAMES_RESERVED "/conflicts"
 
-enum { SIBLING_TAG_SIZE = 48, SIBLINGS_MAX = 65 };
+enum { SIBLINGS_MAX = 65 };
 
 static inline bool conflicts_key(struct slice key) /* below .toystore/conflicts */
 {

@@ -201,7 +201,7 @@ struct reference {
         NAME_IS_SIBLING, /* needs the record, which need not list it */
         NAME_IS_CHANGING /* in a rename or a promotion: may refer to the file, or not */
     } role;
-    char name[];
+    char name[]; /* then a second string: the suffix of a conflict file, or nothing */
 };
 
 /* A binary heap, ordered by file. */

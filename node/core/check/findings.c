@@ -91,8 +91,12 @@ static void add_suspect(struct collector *collector, const struct suspect *suspe
     const struct suspect_file *file = suspects_find_file(&check->suspects, &suspect->file);
     assert(file != NULL);
     for (const struct reference *name = file->names; name != NULL; name = name->next) {
-        add_name(collector, suspect, name->parent, slice_str(name->name),
-                 name->views & suspect->views);
+        struct buf shown = {0};
+        const char *suffix = name->name + strlen(name->name) + 1;
+        buf_append(&shown, name->name, strlen(name->name));
+        buf_append(&shown, suffix, strlen(suffix));
+        add_name(collector, suspect, name->parent, buf_slice(&shown), name->views & suspect->views);
+        buf_free(&shown);
         named |= name->views;
     }
     char text[PART_KEY_SIZE_MAX];

@@ -4,6 +4,7 @@
 #include "core/check/check_priv.h"
 
 #include "rules/rename_intent.h"
+#include "rules/sibling_name.h"
 
 #include <stdlib.h>
 
@@ -85,15 +86,34 @@ static void references_free(struct references *references)
 
 /* ---- one entry ---- */
 
-static void add_reference(struct check *check, struct slice key, struct reference like)
+static void add_suffixed_reference(struct check *check, struct slice key, const char *suffix,
+                                   struct reference like)
 {
     if (check->pass > 1 && suspects_find_file(&check->suspects, &like.file) == NULL)
         return;
     struct slice name = key_name(key);
-    struct reference *reference = base_alloc(sizeof *reference + name.size + 1);
+    struct reference *reference = base_alloc(sizeof *reference + name.size + strlen(suffix) + 2);
     *reference = like;
     memcpy(reference->name, name.data, name.size);
+    memcpy(reference->name + name.size + 1, suffix, strlen(suffix));
     references_push(&check->references, reference);
+}
+
+static void add_reference(struct check *check, struct slice key, struct reference like)
+{
+    add_suffixed_reference(check, key, "", like);
+}
+
+/* A finding must name the conflict file, or the administrator deletes the intact file instead. */
+static void follow_conflict_file(struct check *check, struct slice key,
+                                 const struct version *version, struct reference like)
+{
+    char suffix[SIBLING_SUFFIX_SIZE];
+    sibling_name_suffix(suffix, version->time_us, version->node);
+    like.file = op_from_public(version->attributes.file);
+    if (like.file.sequence == 0)
+        like.file = version->op;
+    add_suffixed_reference(check, key, suffix, like);
 }
 
 /* Follows an entry to its directory or its file record. `like` has the parent and the views. */
@@ -200,6 +220,8 @@ static void check_entry(struct core *core, struct check *check, struct arena *ar
             note_lost(check, key, item->views);
         else if (item->how == OLD_VERSION_COPIED)
             follow_copy(check, key, item->version, like);
+        else if (i > 0 && (item->views & VIEW_LIVE) && item->version->kind == TOYSTORE_REFERENCE)
+            follow_conflict_file(check, key, item->version, like);
         else
             follow_version(check, key, item->version, like);
         if ((item->views & VIEW_LIVE) && item->version != NULL)

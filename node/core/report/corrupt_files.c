@@ -16,6 +16,7 @@
 #include "core/state/state.h"
 #include "core/view/view.h"
 #include "rules/key.h"
+#include "rules/sibling_name.h"
 #include "wire/file_names.h"
 
 #include <stdio.h>
@@ -110,19 +111,28 @@ static void get_from_any(struct core *core, struct slice key, ask_done_fn *done)
 }
 
 /* A record may list a name that is gone, or that another file has taken, which a warning must not
- * advise deleting. The walk of the tree then searches for the record's key. */
+ * advise deleting. The walk of the tree then searches for the record's key. If the file is
+ * a sibling that the name does not show, the warning names the conflict file. */
 static void name_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct corrupt_files *damage = core->reports->damage;
     bool is_outdated = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
+    char suffix[SIBLING_SUFFIX_SIZE] = "";
+    struct buf name = {0};
     (void)handle;
-    for (size_t i = 0; result->status == TOYSTORE_OK && i < result->version_count; i++) {
+    for (size_t i = 0; result->status == TOYSTORE_OK && is_outdated && i < result->version_count;
+         i++) {
         char key[PART_KEY_SIZE_MAX];
         struct op_id file = op_from_public(result->versions[i].attributes.file);
         key_part(key, KEY_FILES, &file, NULL);
-        is_outdated &= strcmp(key, damage->record) != 0;
+        is_outdated = strcmp(key, damage->record) != 0;
+        if (!is_outdated && i > 0)
+            sibling_name_suffix(suffix, result->versions[i].time_us, result->versions[i].node);
     }
-    add_name(core, is_outdated ? slice_str(damage->record) : blob_slice(damage->name));
+    buf_append(&name, damage->name->data, damage->name->size);
+    buf_append(&name, suffix, strlen(suffix));
+    add_name(core, is_outdated ? slice_str(damage->record) : buf_slice(&name));
+    buf_free(&name);
     blob_unref(&damage->name);
     resolve_next(core);
 }
