@@ -519,6 +519,25 @@ static void a_lost_conflict_file_is_not_reported_as_the_file(void **state)
     finish();
 }
 
+static void a_name_without_its_record_can_be_removed(void **state)
+{
+    char key[PART_KEY_SIZE_MAX];
+    (void)state;
+    cluster_start(3);
+    cluster_run_ms(10000);
+    write_history(ROLLED, make_large);
+    struct op_id file = op_from_public(cluster_get(KNOWING, "a")->versions[0].attributes.file);
+    key_part(key, KEY_FILES, &file, NULL);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_corrupt(node, key);
+    cluster_get(KNOWING, key);
+    settle();
+    assert_int_equal(cluster_get(KNOWING, key)->status, TOYSTORE_NOT_FOUND);
+    must(mounted_unlink(mount, "/a"));
+    assert_int_equal(cluster_get(KNOWING, "a")->status, TOYSTORE_NOT_FOUND);
+    finish();
+}
+
 static void chmod_a(void)
 {
     must(mounted_chmod(mount, "/a", 0600));
@@ -581,6 +600,7 @@ int main(void)
         cmocka_unit_test(an_append_beats_the_removal_of_its_file),
         cmocka_unit_test(a_replaced_file_with_an_append_is_a_conflict_file),
         cmocka_unit_test(a_lost_conflict_file_is_not_reported_as_the_file),
+        cmocka_unit_test(a_name_without_its_record_can_be_removed),
         cmocka_unit_test(a_later_chmod_keeps_an_append),
         cmocka_unit_test(a_later_rename_keeps_an_append),
         cmocka_unit_test(a_later_chmod_does_not_hide_the_append_to_a_small_file)};

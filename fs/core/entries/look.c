@@ -24,6 +24,7 @@ struct looking {
     unsigned tries;
     bool sibling;         /* the key is that of one: nothing stands at it itself */
     bool recorded;        /* the file record was found */
+    bool lacks_record;    /* a quorum has no file record */
     bool glance;          /* who asks wants attributes only */
     bool whole;           /* the value must be asked for */
     bool replaces;        /* who asks can do without one that is damaged */
@@ -97,18 +98,30 @@ static void look_links_counted(void *arg, int error, unsigned count)
     look_end(looking, 0);
 }
 
+/* A name whose file record is lost can still be listed, removed and replaced. It shows what it knew
+ * of the file when it was put. */
+static void look_end_unreadable(struct looking *looking)
+{
+    looking->seen.brief = looking->glance || looking->replaces;
+    look_end(looking, looking->seen.brief ? 0 : -EIO);
+}
+
 /* The name stands, and its file record does not: it was deleted with the file's other names, before
  * anybody was told of this one; or it is lost. */
 static void orphan_known(void *arg, int error)
 {
-    look_end(arg, error == -EAGAIN ? -EIO : error);
+    struct looking *looking = arg;
+    if (error == -EIO && looking->lacks_record)
+        look_end_unreadable(looking);
+    else
+        look_end(looking, error == -EAGAIN ? -EIO : error);
 }
 
 static void no_record(struct looking *looking)
 {
     const struct seen *seen = &looking->seen;
     if (seen->sibling)
-        look_end(looking, -EIO);
+        orphan_known(looking, -EIO);
     else
         links_orphan(looking->fs, &seen->file, blob_slice(looking->key), &seen->op, orphan_known,
                      looking);
@@ -132,8 +145,7 @@ static void look_got_record(void *arg, const struct toystore_result *result)
     struct seen *seen = &looking->seen;
     bool none = result->status == TOYSTORE_NOT_FOUND;
     if (result->status == TOYSTORE_IO && (looking->glance || looking->replaces)) {
-        seen->brief = true; /* with what the name knew of the file when it was put */
-        look_end(looking, 0);
+        look_end_unreadable(looking);
         return;
     }
     if (!none && (result->status != TOYSTORE_OK || result->version_count == 0)) {
@@ -141,6 +153,7 @@ static void look_got_record(void *arg, const struct toystore_result *result)
         return;
     }
     looking->recorded = !none;
+    looking->lacks_record = none && !result->sloppy;
     if (!none)
         seen_take_record(seen, &result->versions[0]);
     if (none || seen->sibling)
