@@ -8,8 +8,8 @@
 #include "core/report/displaced.h"
 #include "core/report/merge_tasks.h"
 #include "rules/key.h"
-#include "wire/file_pieces.h"
 #include "rules/sibling_name.h"
+#include "wire/file_pieces.h"
 
 #include <stdio.h>
 
