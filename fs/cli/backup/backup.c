@@ -437,9 +437,9 @@ int backup_command(struct cli *cli)
     remote_be_strict(cli->remote);
     if (cli->check)
         return check_index(cli, cli->argv[1]);
-    int status = cli->index                                      ? open_index(&command, directory)
-                 : chain_may_replace_without_index(cli->argv[1]) ? EXIT_DONE
-                                                                 : EXIT_NO;
+    int status = cli->index                              ? open_index(&command, directory)
+                 : chain_may_replace(NULL, cli->argv[1]) ? EXIT_DONE
+                                                         : EXIT_NO;
     if (status == EXIT_DONE)
         status = back_up(&command, directory);
     index_file_close(&command.index_file);

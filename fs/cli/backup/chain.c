@@ -177,42 +177,35 @@ static bool is_regular_file(const char *file)
     return strcmp(file, "-") != 0 && stat(file, &st) == 0 && S_ISREG(st.st_mode);
 }
 
-bool chain_may_replace_without_index(const char *file)
+/* Returns why the file must stay, or NULL. */
+static const char *reason_to_keep(const struct chain_link *next, const char *file)
 {
     struct label label = {0};
-    const char *why = NULL;
-    if (!is_regular_file(file))
-        return true;
-    tar_reader_peek(file, &label);
-    if (label.state == LABEL_VALID && label.link.chain != 0)
-        why = "it belongs to a chain of incremental backups, which may need it";
-    else if (label.state == LABEL_MALFORMED || access(file, R_OK) != 0)
-        why = "its label cannot be read, and a chain of incremental backups may need it";
-    if (why)
-        fprintf(stderr,
-                "toystore: %s: not replaced: %s; give the new archive another name, or delete this "
-                "one first\n",
-                quote_name(file), why);
-    return why == NULL;
+    bool is_archive = tar_reader_peek(file, &label);
+    if (label.state == LABEL_VALID && next == NULL && label.link.chain != 0)
+        return "it belongs to a chain of incremental backups, which may need it";
+    if (label.state == LABEL_VALID && next != NULL && is_needed(next, &label.link))
+        return "the chain of this index needs this archive";
+    if (label.state == LABEL_MALFORMED || access(file, R_OK) != 0)
+        return next != NULL
+                   ? "its label cannot be read, and the chain of this index may need it"
+                   : "its label cannot be read, and a chain of incremental backups may need it";
+    if (is_archive && label.state == LABEL_NONE && next != NULL &&
+        next->follows[0] == FOLLOWS_UNLABELLED)
+        return "it is from an earlier version, and the chain of this index may need it";
+    return NULL;
 }
 
 bool chain_may_replace(const struct chain_link *next, const char *file)
 {
-    struct label label = {0};
-    const char *why = NULL;
-    if (next->follows[0] == FOLLOWS_NOTHING || !is_regular_file(file))
+    if ((next != NULL && next->follows[0] == FOLLOWS_NOTHING) || !is_regular_file(file))
         return true;
-    bool is_archive = tar_reader_peek(file, &label);
-    if (label.state == LABEL_VALID && is_needed(next, &label.link))
-        why = "the chain of this index needs this archive";
-    else if (label.state == LABEL_MALFORMED || access(file, R_OK) != 0)
-        why = "its label cannot be read, and the chain of this index may need it";
-    else if (is_archive && label.state == LABEL_NONE && next->follows[0] == FOLLOWS_UNLABELLED)
-        why = "it is from an earlier version, and the chain of this index may need it";
-    if (why)
-        fprintf(stderr,
-                "toystore: %s: not replaced: %s; give the new archive a name that sorts after the "
-                "last one, or remove the index to start over with a full backup\n",
-                quote_name(file), why);
+    const char *why = reason_to_keep(next, file);
+    if (why != NULL)
+        fprintf(stderr, "toystore: %s: not replaced: %s; give the new archive %s\n",
+                quote_name(file), why,
+                next != NULL ? "a name that sorts after the last one, or remove the index to start "
+                               "over with a full backup"
+                             : "another name, or delete this one first");
     return why == NULL;
 }

@@ -42,9 +42,8 @@ void chain_advance(struct chain_position *position, const struct label *label, c
 bool chain_admits_all(struct chain_position *position, char *const *files);
 
 /* Returns false, after printing the reason, if the chain needs the existing `file`, or may need it,
- * so that its archive `next` must not take that name. */
+ * so that its archive `next` must not take that name. `next` is NULL for a backup without an index,
+ * which must replace no archive of any chain. */
 bool chain_may_replace(const struct chain_link *next, const char *file);
-/* The same for a backup without an index, which must replace no archive of any chain. */
-bool chain_may_replace_without_index(const char *file);
 
 #endif
