@@ -25,12 +25,13 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 enum { FIRST_FORMAT = 1, DIRECTORY_FORMAT = 4 };
-enum { HOLDER_WAIT_MS = 10000, HOLDER_PAUSE_MS = 50 };
+enum { HOLDER_WAIT_MS = 10000, STOPPING_HOLDER_WAIT_MS = 300000, HOLDER_PAUSE_MS = 50 };
 
 /* Like mkdir -p; the last directory is the node's alone. */
 static int make_directory(const char *path, char *error, size_t error_size)
@@ -279,15 +280,50 @@ __attribute__((format(printf, 2, 3))) static void say(const struct driver_option
     callbacks->log(callbacks->arg, 1, line);
 }
 
-/* Who unmounts and mounts again at once meets the old process: it publishes, then ends. */
+/* Returns a descriptor that holds the flock() `operation` on the file CLUSTER, or a negative errno. */
+static int lock_label(const char *data, int operation)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/CLUSTER", data);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd >= 0 && flock(fd, operation) == 0)
+        return fd;
+    int error = -errno;
+    if (fd >= 0)
+        close(fd);
+    return error;
+}
+
+/* The descriptor stays open, so the lock ends with the process. The second attempt is for a waiting
+ * process that is testing the lock just now. */
+void directory_note_stopping(const char *data)
+{
+    if (data != NULL && lock_label(data, LOCK_SH | LOCK_NB) == -EWOULDBLOCK) {
+        nanosleep(&(struct timespec){.tv_nsec = HOLDER_PAUSE_MS * 1000000l / 2}, NULL);
+        lock_label(data, LOCK_SH | LOCK_NB);
+    }
+}
+
+static bool holder_is_stopping(const char *data)
+{
+    int fd = data != NULL ? lock_label(data, LOCK_EX | LOCK_NB) : -ENOENT;
+    if (fd >= 0)
+        close(fd);
+    return fd == -EWOULDBLOCK;
+}
+
+/* After an unmount or a stop, the old process may still wait for transfers or for a quorum. */
 static int open_when_free(const struct toystore_store_ops *ops, const char *data,
                           const struct driver_options *callbacks, char *reason, size_t reason_size,
                           struct toystore_store **ret_store)
 {
     const struct timespec pause = {.tv_nsec = HOLDER_PAUSE_MS * 1000000l};
+    unsigned limit_ms = HOLDER_WAIT_MS;
     for (unsigned waited_ms = 0;; waited_ms += HOLDER_PAUSE_MS) {
         int status = ops->open(data, reason, reason_size, ret_store);
-        if (status != -EBUSY || waited_ms >= HOLDER_WAIT_MS)
+        if (status == -EBUSY && waited_ms >= limit_ms && holder_is_stopping(data))
+            limit_ms = STOPPING_HOLDER_WAIT_MS;
+        if (status != -EBUSY || waited_ms >= limit_ms)
             return status;
         if (waited_ms == 0)
             say(callbacks, "%s: waiting for it to end", reason);

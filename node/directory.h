@@ -19,6 +19,9 @@ struct opened_store {
  * it has foreign files; -ESTALE if it is a duplicate of a running node's. */
 int directory_open(const struct toystore_config *config, const struct driver_options *callbacks,
                    struct opened_store *ret, char *error, size_t error_size);
+/* Marks this process as stopping until it ends, so that directory_open() in another one waits for
+ * it longer. `data` may be NULL. Call it on any thread. */
+void directory_note_stopping(const char *data);
 /* Raises the format of a labelled directory to the one that the active protocol `version` calls
  * for, so that older releases refuse the directory. Returns 0 or a negative errno. */
 int directory_note_protocol(const char *data, unsigned version);

@@ -5,6 +5,7 @@
  * then sleeps until a signal, an umount or the node ends it; what is open is published first,
  * and the HTTP and S3 servers end their requests (s3/orderly_stop.h).
  * In a handover (handover/handover.h), another process of this program takes the mount over. */
+#include "directory.h"
 #include "mount/mount_priv.h"
 
 #include "base/output.h"
@@ -213,6 +214,13 @@ static int check_mounted(void *arg)
 
 /* ---- the session ---- */
 
+/* On the node's thread. Publishing what is open can take as long as a request's timeout. */
+static void began_to_end(void *arg)
+{
+    const struct mount *mount = arg;
+    directory_note_stopping(mount->options.config.data);
+}
+
 /* On the node's thread. The main thread is in sigwait. */
 static void ended(void *arg)
 {
@@ -306,6 +314,7 @@ static int begin_session(struct mount *mount, char *error, size_t error_size)
                                     .is_part = mount->options.root != NULL,
                                     .log = log_line,
                                     .lost = lost,
+                                    .ending = began_to_end,
                                     .ended = ended,
                                     .asked = asked,
                                     .arg = mount};

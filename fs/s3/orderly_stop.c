@@ -1,6 +1,7 @@
 /* orderly_stop: see orderly_stop.h. */
 #include "s3/orderly_stop.h"
 
+#include "directory.h"
 #include "http/http.h"
 #include "node_thread.h"
 #include "s3/server.h"
@@ -51,6 +52,8 @@ void orderly_stop_begin(struct orderly_stop *stop)
     if (stop->began_ns != 0)
         return;
     stop->began_ns = toystore_now_ns();
+    if (stop->ending == NODE_STOPS)
+        directory_note_stopping(stop->node->data);
     if (!wait_for_requests(stop, first_step(stop), 0))
         node_log(stop->node, LOG_INFO, "waiting up to 30 s for HTTP and S3 requests to end");
 }

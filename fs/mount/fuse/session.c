@@ -469,6 +469,7 @@ static void tell_ended(void *arg)
 static void begin_to_end(struct session *session)
 {
     session->ending = session->ops.is_ending = true;
+    session->config.ending(session->config.arg);
     snapshot_fs_end(session->ops.pasts);
     if (session->ops.notify)
         notify_end(session->ops.notify);

@@ -28,6 +28,8 @@ struct session_config {
     bool is_part;           /* one directory of the store will be shown: session_moved */
     void (*log)(void *arg, int level, const char *line);
     fs_lost_fn *lost;
+    /* On the node's thread: the session has begun to end. */
+    void (*ending)(void *arg);
     /* On the node's thread: the device has ended, and all that was open is published. */
     void (*ended)(void *arg);
     /* On the node's thread: a program has asked for a handover, and waits for its result. */

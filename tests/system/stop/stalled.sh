@@ -15,9 +15,11 @@ kill -TERM "${pid_of[1]}"
 refuses() { ! curl --silent --max-time 5 "http://$(host 1):8080/" >/dev/null; }
 wait_for 10 refuses || fail "a node that stops takes new clients"
 ts 1 get bucket/large >/dev/null || fail "the node does not serve while it waits"
-wait "${pid_of[1]}" || fail "the node ends with status $?"
+stopping=${pid_of[1]}
+start_node 1 # waits for the data directory
+wait "$stopping" || fail "the node ends with status $?"
 ((SECONDS - began >= 29 && SECONDS - began < limit_s)) || fail "the stop took $((SECONDS - began)) s"
 
-start_cluster 1
+wait_for 30 settled 1 1 || die "a node that was started during the stop does not come up"
 [ "$(ts 1 ls bucket)" = large ] || fail "an unfinished upload is stored: $(ts 1 ls bucket)"
 is_tidy 1 || fail "the check has findings"
