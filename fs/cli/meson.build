@@ -21,6 +21,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'cli.c',
   'client/change_log.c',
   'client/check_call.c',
+  'client/deleted_files.c',
   'client/cluster_version.c',
   'client/connect.c',
   'client/dial.c',

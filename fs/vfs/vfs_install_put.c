@@ -162,13 +162,11 @@ static void install_put_entry(void *arg, int error, const struct links_record *r
         request.value = (struct toystore_bytes){bytes, request.attributes.size};
     }
     /* As after a rename, a mount that is creating this name must not write into our file. */
-    struct blob *moves = moves_without(blob_slice(target->extra), &content->file);
-    struct blob *extra = moves_with_came(blob_slice(moves), (struct came){.replaces = true});
+    struct blob *extra = moves_replacing(target, &content->file, (struct came){.replaces = true});
     request.extra = bytes_of(blob_slice(extra));
     leftovers_note_put(install->fs, &content->file, install->base.call.key, &target->op);
     fs_submit(install->fs, &request, install_on_put, install);
     blob_unref(&extra);
-    blob_unref(&moves);
 }
 
 void install_put(struct install *install)

@@ -31,10 +31,7 @@ struct blob *renamed_extra(const struct seen *source, const struct seen *target,
     struct came came = {.replaces = replaces};
     if (kind_is_file(source->kind))
         came.copy_of = source->op;
-    struct blob *moves = moves_without(blob_slice(target->extra), &source->file);
-    struct blob *extra = moves_with_came(blob_slice(moves), came);
-    blob_unref(&moves);
-    return extra;
+    return moves_replacing(target, &source->file, came);
 }
 
 struct blob *changed_extra(struct blob *extra)

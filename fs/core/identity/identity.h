@@ -101,5 +101,12 @@ struct came {
 };
 bool moves_came(struct slice extra, struct came *ret);
 struct blob *moves_with_came(struct slice extra, struct came came);
+/* Returns the `extra` for the tombstone of `entry`. If that refers to a file record, it notes the
+ * removal, so that a check can tell the record from one that has lost its name. */
+struct blob *moves_with_removal(const struct seen *entry);
+bool moves_have_removal(struct slice extra, const struct toystore_op *file);
+/* Returns the `extra` for an entry of `file` that takes the place of `target`. */
+struct blob *moves_replacing(const struct seen *target, const struct toystore_op *file,
+                             struct came came);
 
 #endif

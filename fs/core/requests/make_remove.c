@@ -341,7 +341,8 @@ void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen)
         export_record_delete(inode);
 }
 
-/* Deletes the version of the name that was read. The tombstone keeps its `extra`. */
+/* Deletes the version of the name that was read. The tombstone keeps its `extra`, and notes
+ * the removal there. */
 static void put_tombstone(struct burying *burying, toystore_done_fn *done)
 {
     struct match match;
@@ -349,8 +350,10 @@ static void put_tombstone(struct burying *burying, toystore_done_fn *done)
     struct toystore_request request = put_over(burying->key, TOYSTORE_TOMBSTONE, &match);
     request.exclusive = burying->seen.kind == TOYSTORE_DIRECTORY ||
                         (burying->seals && burying->seen.kind == TOYSTORE_REFERENCE);
-    request.extra = bytes_of(blob_slice(burying->seen.extra));
+    struct blob *extra = moves_with_removal(&burying->seen);
+    request.extra = bytes_of(blob_slice(extra));
     fs_submit(burying->fs, &request, done, burying);
+    blob_unref(&extra);
 }
 
 static void bury_look(struct burying *burying);

@@ -4,11 +4,15 @@ They create the file FLAGS.ready once they are at work, and end when FLAGS.end a
 
     churn WAY...  Overwrites and deletes files with chunks, and ignores failures. A way is s3, http,
                   rpc, or a directory in a mount.
+    remove DIR PID...
+                  Writes files with chunks, and then deletes them or replaces them with small ones, by S3
+                  and in the mount's directory DIR. Pauses the processes in the middle of that.
     transfer      Begins an upload and a download at each server, and completes them at the end.
 """
 
 import http.client
 import os
+import signal
 import socket
 import sys
 import threading
@@ -92,6 +96,40 @@ def churn(ways):
         thread.join()
 
 
+def remove(directory, *pids):
+    def replace_in_mount(name):
+        with open(f"{directory}/{name}.new", "wb") as file:
+            file.write(b"small")
+        os.rename(f"{directory}/{name}.new", f"{directory}/{name}")
+
+    ways = 4 * [lambda name: s3("DELETE", "/bucket/" + name), lambda name: s3("PUT", "/bucket/" + name, b"small"),
+                lambda name: os.unlink(f"{directory}/{name}"), replace_in_mount]
+    names = [[f"{index}-{number}" for number in range(40)] for index in range(len(ways))]
+    for name in sum(names, []):
+        s3("PUT", "/bucket/" + name, CONTENT[:40000])
+    rounds = [0] * len(ways)
+
+    def work(index):
+        try:
+            for name in names[index]:
+                if not has_ended():
+                    ways[index](name)
+                    rounds[index] += 1
+        except (Refused, OSError, http.client.HTTPException):
+            pass
+
+    threads = [threading.Thread(target=work, args=(index,)) for index in range(len(ways))]
+    for thread in threads:
+        thread.start()
+    while sum(rounds) < 100 and not has_ended():
+        time.sleep(0.001)
+    for pid in pids:
+        os.kill(int(pid), signal.SIGSTOP)
+    mark_ready()
+    for thread in threads:
+        thread.join()
+
+
 def transfer():
     s3("PUT", "/bucket/large", LARGE)
     uploads, downloads = [], []
@@ -114,5 +152,7 @@ def transfer():
 
 if command == "churn":
     churn(sys.argv[4:])
+elif command == "remove":
+    remove(*sys.argv[4:])
 else:
     transfer()

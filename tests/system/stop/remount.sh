@@ -5,8 +5,8 @@
 . "$(dirname "$0")/common.sh"
 
 start_cluster 2 --partitions 16
-storing=(--data "$work/d3" --host "$(host 3)" --name n3 --seed "$(host 1)" --partitions 16 -o timeout=20
-    --probe-interval 3000)
+storing=(--data "$work/d3" --host "$(host 3)" --name n3 --seed "$(host 1)" --partitions 16 -o timeout=30
+    --probe-interval 5000)
 start_mount old "${storing[@]}"
 wait_for 60 settled 1 3 || die "the mount does not join"
 mkdir "$work/old/bucket"
