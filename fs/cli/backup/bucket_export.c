@@ -5,6 +5,7 @@
 #include "cli/backup/bucket_member.h"
 #include "cli/backup/format.h"
 #include "cli/buckets/bucket.h"
+#include "cli/client/loss_guard.h"
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_snapshots.h"
 #include "wire/pack.h"
@@ -130,7 +131,8 @@ static void write_removed(struct bucket_export *export, const struct map *spared
         listed = bucket;
         if (id_text == NULL || !version_id_parse(id_text + 2, &id))
             continue;
-        if (export->may_be_lost) {
+        if (export->may_be_lost ||
+            map_get(&export->lost_lists, slice_of(*name, (size_t)(id_text + 2 - *name))) != NULL) {
             note_lost_version(export->copier, bucket,
                               slice_of(key + 2, (size_t)(id_text - key - 2)), &id,
                               "is missing and may be lost, so it is not recorded as deleted");
@@ -319,13 +321,42 @@ static bool plan_key(struct exporter *exporter, struct saved_key *saved, bool ha
     return has_changed;
 }
 
+static bool loss_is_acknowledged(const struct exporter *exporter)
+{
+    return bucket_call_found_loss(&exporter->bucket) && lost_files_have_all(exporter->copier->lost);
+}
+
+/* `key` is NULL for the settings. */
+static void note_lost_record(struct exporter *exporter, const char *key)
+{
+    char *name = NULL;
+    const char *path = exporter->bucket.path;
+    if (asprintf(&name, "%s%s%s%s", path, *path ? "/" : "", key ? key : "",
+                 key ? "?versions" : "?settings") < 0)
+        abort();
+    copy_note_lost(exporter->copier, name, NULL);
+    free(name);
+}
+
+static void leave_out_list(struct exporter *exporter, const char *key)
+{
+    char *name = stamp_name(exporter->bucket.path, key, &(struct version_id){0});
+    map_put(&exporter->export->lost_lists, slice_of(name, strlen(name) - strlen("null")),
+            exporter->export);
+    free(name);
+    note_lost_record(exporter, key);
+}
+
 static void export_key(struct exporter *exporter, const char *key, bool trusts_files)
 {
     struct bucket *bucket = &exporter->bucket;
     struct saved_key saved;
     struct toystore_op file_version;
     if (bucket_read_key(bucket, key, &saved, &file_version) < 0) {
-        fail(exporter, key, NULL, bucket->call.why);
+        if (loss_is_acknowledged(exporter))
+            leave_out_list(exporter, key);
+        else
+            fail(exporter, key, NULL, bucket->call.why);
     } else if (plan_key(exporter, &saved,
                         trusts_files && has_shown_file(exporter, &saved, file_version))) {
         uint64_t number = hash64_seeded(slice_str(key), hash64(slice_str(bucket->path)));
@@ -341,6 +372,41 @@ static void export_key(struct exporter *exporter, const char *key, bool trusts_f
     saved_key_free(&saved);
 }
 
+static bool may_have_loss(const struct copier *copier)
+{
+    uint64_t id;
+    return loss_guard_last_acknowledged(copier->cli, "backup", &id) != EXIT_DONE || id != 0;
+}
+
+/* Returns 0 or an error. Lost settings keep their stamp. The versions of their bucket are written
+ * with plain versioning, without which a restore could not import them. */
+static int export_settings(struct exporter *exporter)
+{
+    struct bucket *bucket = &exporter->bucket;
+    struct bucket_settings settings;
+    char *name = stamp_name(bucket->path, NULL, NULL);
+    const struct stamp *known = index_get(&exporter->export->before, name);
+    int error = bucket_read_settings(bucket, &settings);
+    struct stamp stamp = {.size = hash64(buf_slice(&bucket->settings)), .mode = S_IFREG};
+    bool is_lost = error < 0 ? loss_is_acknowledged(exporter)
+                             : settings.versioning == BUCKET_UNVERSIONED &&
+                                   bucket_lacks_settings(bucket) && may_have_loss(exporter->copier);
+    if (is_lost) {
+        note_lost_record(exporter, NULL);
+        bucket->settings.size = 0;
+        bucket_settings_encode(&(struct bucket_settings){.versioning = BUCKET_VERSIONING_ENABLED},
+                               &bucket->settings);
+        stamp = known != NULL ? *known : stamp;
+    } else if (error < 0) {
+        free(name);
+        return error;
+    }
+    struct stamp old = renew_stamp(exporter->export, name, stamp);
+    if (!stamp_equal(&old, &stamp))
+        need_settings_member(exporter);
+    return 0;
+}
+
 static void export_bucket(struct bucket_export *export, const char *path, bool trusts_files)
 {
     struct copier *copier = export->copier;
@@ -350,15 +416,8 @@ static void export_bucket(struct bucket_export *export, const char *path, bool t
         {.io = copier->io, .node = map_get(&export->buckets, slice_str(path)), .path = path},
         false};
     struct bucket *bucket = &exporter.bucket;
-    struct bucket_settings settings;
     char *key = NULL;
-    int error = bucket_read_settings(bucket, &settings);
-    if (error == 0) {
-        struct stamp stamp = {.size = hash64(buf_slice(&bucket->settings)), .mode = S_IFREG};
-        struct stamp old = renew_stamp(export, stamp_name(path, NULL, NULL), stamp);
-        if (!stamp_equal(&old, &stamp))
-            need_settings_member(&exporter);
-    }
+    int error = export_settings(&exporter);
     while (error == 0 && can_continue(copier) && (error = bucket_next_key(bucket, &key)) == 0 &&
            key) {
         export_key(&exporter, key, trusts_files);
@@ -388,4 +447,5 @@ void bucket_export_finish(struct bucket_export *export, struct index *index)
     index_free(&export->before);
     index_free(&export->after);
     index_free(&export->copied);
+    map_free(&export->lost_lists);
 }

@@ -14,6 +14,7 @@ struct bucket_export {
     struct index before, after; /* a stamp moves from one to the other when it has been seen */
     struct map buckets;         /* path -> struct vfs_node, a reference; those of the last scan */
     struct index copied;        /* the files of buckets that this archive has */
+    struct map lost_lists;      /* a set: for each, the common beginning of its stamps' keys */
     uint64_t lists;             /* of removed versions, so far */
     uint64_t members;           /* so far, without those of data */
     bool may_be_lost; /* the versions that are missing now; they are not listed as removed */

@@ -32,7 +32,8 @@
 #define BACKUP_GONE BACKUP_RESERVED "/gone"
 /* Anywhere: paths earlier in the archive or the chain that were renamed during this backup. */
 #define BACKUP_MOVED BACKUP_RESERVED "/moved"
-/* As the last member: lost paths, and lost versions as "BUCKET/KEY?versionId=ID". */
+/* As the last member: lost paths, lost versions as "BUCKET/KEY?versionId=ID", lost lists of
+ * versions as "BUCKET/KEY?versions", and lost settings as "BUCKET/?settings". */
 #define BACKUP_LOST    BACKUP_RESERVED "/lost"
 #define BACKUP_BUCKETS BACKUP_RESERVED "/buckets/"
 #define BACKUP_NOTICE  BACKUP_BUCKETS "restore-with-toystore-0.3.0-or-later"

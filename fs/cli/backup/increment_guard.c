@@ -15,9 +15,9 @@ static bool is_removed(const struct stamp *before, const struct scan_entry *now)
 }
 
 int increment_guard_check(struct cli *cli, const char *directory, const struct scan *scan,
-                          const struct index *index, bool has_buckets, bool *ret_has_new_loss)
+                          const struct index *index, bool has_buckets, struct new_losses *ret)
 {
-    *ret_has_new_loss = false;
+    *ret = (struct new_losses){0};
     if (index->stamps.count == 0 || scan->errors > 0) /* no deletions are listed */
         return EXIT_DONE;
     struct removals removals = {.directory = directory, .has_buckets = has_buckets};
@@ -37,7 +37,13 @@ int increment_guard_check(struct cli *cli, const char *directory, const struct s
     int status = loss_guard_check_removals(cli, "backup", &removals);
     if (status == EXIT_DONE && !removals_are_empty(&removals))
         status = loss_guard_check_acknowledged(cli, "backup", index->last_loss, &removals,
-                                               ret_has_new_loss);
+                                               &ret->may_take_names);
+    if (status == EXIT_DONE && has_buckets) /* no path tells which lists a loss has taken */
+        status = loss_guard_check_acknowledged(
+            cli, "backup", index->last_loss,
+            &(struct removals){.directory = "", .is_whole_copy = true}, &ret->may_take_versions);
+    if (status == EXIT_DONE)
+        status = loss_guard_check_outdated(cli, "backup", index->last_loss, &ret->may_set_back);
     removals_free(&removals);
     map_free(&present);
     return status;

@@ -5,11 +5,17 @@
 #include "cli/backup/scan.h"
 #include "cli/cli.h"
 
+/* What the losses that were acknowledged since the last backup may have done. */
+struct new_losses {
+    bool may_take_names;    /* that the scan lacks */
+    bool may_take_versions; /* of S3 objects */
+    bool may_set_back;      /* any file */
+};
+
 /* Returns an exit status as loss_guard_check_removals() does. Call it before the scan of
  * `directory` changes the index, and before anything is written: a pipe cannot take a deletion list
- * back. `has_buckets`: the chain has settings or versions of S3 buckets. Sets *ret_has_new_loss if
- * a loss that was acknowledged since the last backup may have taken some of these names. */
+ * back. `has_buckets`: the chain has settings or versions of S3 buckets. */
 int increment_guard_check(struct cli *cli, const char *directory, const struct scan *scan,
-                          const struct index *index, bool has_buckets, bool *ret_has_new_loss);
+                          const struct index *index, bool has_buckets, struct new_losses *ret);
 
 #endif

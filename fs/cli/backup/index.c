@@ -6,7 +6,7 @@
  * Every release ignores text behind the numbers of a stamp. What an older format has no place for
  * therefore follows the stamp of the top directory: CLUSTER_TAG and the cluster's id, and with
  * MAGIC_UNCHAINED also LINK_TAG and the link. An older release drops both when it writes. So it
- * does LOSS_TAG and BEGAN_TAG there, and KEPT_TAG behind any stamp. */
+ * does LOSS_TAG and BEGAN_TAG there, and KEPT_TAG and SET_BACK_TAG behind any stamp. */
 #include "cli/backup/index.h"
 
 #include "cli/backup/owned.h"
@@ -21,6 +21,7 @@
 #define LOSS_TAG        " loss="
 #define BEGAN_TAG       " began="
 #define KEPT_TAG        " kept"
+#define SET_BACK_TAG    " setback"
 
 static int64_t ns_of(struct timespec time)
 {
@@ -85,7 +86,9 @@ void index_merge(struct index *index, const struct index *other)
     {
         struct stamp *mine = entry->value;
         const struct stamp *theirs = map_get(&other->stamps, map_key(entry));
-        if (theirs == NULL || !stamp_equal(mine, theirs))
+        if (theirs != NULL && theirs->is_set_back)
+            *mine = *theirs;
+        else if (theirs == NULL || !stamp_equal(mine, theirs))
             *mine =
                 (struct stamp){.mode = !theirs || stamp_same_kind(mine, theirs) ? mine->mode : 0,
                                .is_kept = theirs != NULL && theirs->is_kept};
@@ -119,6 +122,7 @@ static bool parse_stamp(const char *text, struct stamp *ret)
 {
     ret->content_version = 0;
     ret->is_kept = strstr(text, KEPT_TAG) != NULL;
+    ret->is_set_back = strstr(text, SET_BACK_TAG) != NULL;
     return sscanf(text,
                   "%" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNd64 " %" SCNd64 " %" SCNo32
                   " %" SCNu32,
@@ -199,6 +203,8 @@ void index_encode(FILE *out, enum index_format format, const char *directory,
                 stamp->mode, stamp->content_version);
         if (stamp->is_kept)
             fputs(KEPT_TAG, out);
+        if (stamp->is_set_back)
+            fputs(SET_BACK_TAG, out);
         if (entry->key_size == 0 && index->last_loss != 0)
             fprintf(out, LOSS_TAG "%" PRIx64, index->last_loss);
         if (entry->key_size == 0 && index->began_s != 0)

@@ -19,6 +19,7 @@ struct stamp {
     uint32_t mode;
     uint32_t content_version; /* differs after a write, even if the writer's clock stood still */
     bool is_kept;             /* the store lacks the path, but may have lost it; see kept_paths.h */
+    bool is_set_back;         /* the chain has a later version than this one; see kept_paths.h */
 };
 
 enum { INDEX_CLUSTER_SIZE = 65 };

@@ -10,6 +10,13 @@ static struct slice inode_key(const struct stamp *stamp)
     return slice_of(&stamp->inode, sizeof stamp->inode);
 }
 
+static bool is_older(const struct stamp *now, const struct stamp *known)
+{
+    return !S_ISDIR(now->mode) && (now->ctime_ns < known->ctime_ns ||
+                                   (now->inode == known->inode && now->mtime_ns < known->mtime_ns));
+}
+
+/* A loss sets a file back in the snapshots too. */
 static bool snapshot_has(struct store_io *past, const char *directory, struct slice path,
                          const struct stamp *stamp)
 {
@@ -17,6 +24,8 @@ static bool snapshot_has(struct store_io *past, const char *directory, struct sl
     char *below = base_string(path), *whole = path_join(directory, below);
     vfs_stat(past->vfs, (struct vfs_path){.text = whole}, reply_store, &reply);
     bool has = store_io_wait(past, &reply) == 0 && reply.attr.st_ino == stamp->inode;
+    struct stamp found = stamp_of(&reply.attr, 0);
+    has = has && !is_older(&found, stamp);
     reply_clear(&reply);
     free(whole);
     free(below);
@@ -41,8 +50,8 @@ static void drop_paths_of_snapshot(struct copier *copier, uint64_t time_us, stru
 
 /* Every path of the index existed at its latest ctime, so the snapshots around that time are the
  * most likely to have them. A wrong clock only makes the chain keep more. */
-static void drop_deleted_paths(struct copier *copier, const struct index *index,
-                               struct map *doubtful)
+static void drop_paths_of_snapshots(struct copier *copier, const struct index *index,
+                                    struct map *doubtful)
 {
     struct remote *remote = copier->io->remote;
     uint64_t at_us = remote_at_us(remote);
@@ -67,20 +76,23 @@ static void drop_deleted_paths(struct copier *copier, const struct index *index,
     remote_be_at(remote, at_us);
 }
 
-/* A file that was renamed before its data was lost is in the chain only under its former name. */
+/* If a file was renamed after it was set back, or before its data was lost, the chain has its good
+ * copy only under the former name. */
 static void add_former_names(struct copier *copier, const struct scan *scan,
                              const struct map *missing, struct map *kept)
 {
     struct map former = {0}, lost = {0};
     MAP_EACH(entry, missing)
     {
-        map_put(&former, inode_key(entry->value), entry);
+        map_put(&former, inode_key(entry->value), entry->value);
     }
     for (size_t i = 1; i < scan->count && !store_io_failed(copier->io); i++) {
         struct scan_entry *entry = &scan->entries[i];
-        if (S_ISREG(entry->stamp.mode) && map_get(&former, inode_key(&entry->stamp)) != NULL &&
-            lost_files_have(copier->lost, copier->io, scan->entries[entry->parent].directory->node,
-                            scan_entry_name(entry)))
+        const struct stamp *known = map_get(&former, inode_key(&entry->stamp));
+        if (S_ISREG(entry->stamp.mode) && known != NULL &&
+            (known->is_set_back ||
+             lost_files_have(copier->lost, copier->io, scan->entries[entry->parent].directory->node,
+                             scan_entry_name(entry))))
             map_put(&lost, inode_key(&entry->stamp), entry);
     }
     MAP_EACH(entry, missing)
@@ -118,8 +130,8 @@ void kept_paths_mark(struct copier *copier, const struct scan *scan, struct inde
     }
     map_free(&present);
     if (kept.count > 0)
-        drop_deleted_paths(copier, index, &kept);
-    if (missing.count > 0 && !lost_files_are_none(copier->lost))
+        drop_paths_of_snapshots(copier, index, &kept);
+    if (missing.count > 0)
         add_former_names(copier, scan, &missing, &kept);
     MAP_EACH(entry, &kept)
     {
@@ -135,4 +147,60 @@ void kept_paths_mark(struct copier *copier, const struct scan *scan, struct inde
     }
     map_free(&missing);
     map_free(&kept);
+}
+
+/* ---- files that were set back ---- */
+
+static bool has_same_content(const struct stamp *a, const struct stamp *b)
+{
+    return a->inode == b->inode && a->size == b->size && a->mtime_ns == b->mtime_ns;
+}
+
+/* A directory that is renamed brings its files to other paths with their old times. */
+static void find_older_files(const struct scan *scan, const struct index *index, struct map *ret)
+{
+    struct map inodes = {0};
+    MAP_EACH(entry, &index->stamps)
+    {
+        map_put(&inodes, inode_key(entry->value), entry->value);
+    }
+    for (size_t i = 1; i < scan->count; i++) {
+        const struct scan_entry *entry = &scan->entries[i];
+        struct stamp *known = map_get(&index->stamps, slice_str(entry->path));
+        if (entry->mark != SCAN_UNCHANGED || known == NULL || S_ISDIR(known->mode) ||
+            !is_older(&entry->stamp, known))
+            continue;
+        const struct stamp *moved = map_get(&inodes, inode_key(&entry->stamp));
+        if (moved == NULL || moved->inode == known->inode ||
+            !has_same_content(moved, &entry->stamp))
+            map_put(ret, slice_str(entry->path), known);
+    }
+    map_free(&inodes);
+}
+
+void kept_paths_mark_set_back(struct copier *copier, struct scan *scan, struct index *index,
+                              bool has_new_loss)
+{
+    struct map older = {0};
+    if (has_new_loss)
+        find_older_files(scan, index, &older);
+    if (older.count > 0)
+        drop_paths_of_snapshots(copier, index, &older);
+    for (size_t i = 1; i < scan->count; i++) {
+        struct scan_entry *entry = &scan->entries[i];
+        const struct stamp *known = index_get(index, entry->path);
+        struct stamp stamp = entry->stamp;
+        stamp.is_set_back = entry->mark == SCAN_UNCHANGED && known != NULL &&
+                            (map_get(&older, slice_str(entry->path)) != NULL ||
+                             (known->is_set_back && has_same_content(known, &stamp) &&
+                              known->content_version == stamp.content_version));
+        if (!stamp.is_set_back)
+            continue;
+        index_put(index, entry->path, stamp);
+        entry->mark = SCAN_LOST;
+        copy_note_lost(copier, entry->path,
+                       "was set back by a loss, so the chain keeps its later version; restore "
+                       "that, or touch the file to back it up as it is");
+    }
+    map_free(&older);
 }

@@ -101,20 +101,21 @@ static void first_pass(struct passes *passes, struct index *index)
     struct scan scan;
     struct buf deleted = {0};
     bool needs_attributes = index->stamps.count > 0 || progress_is_shown();
-    bool has_new_loss;
+    struct new_losses losses;
     scan_pass(passes, &scan, needs_attributes ? VFS_LIST_BRIEF : VFS_LIST_NAMES, true);
     report_omissions(copier, &scan);
     copier->refusal = increment_guard_check(copier->cli, copier->directory, &scan, index,
-                                            passes->buckets.before.stamps.count > 0, &has_new_loss);
+                                            passes->buckets.before.stamps.count > 0, &losses);
     if (copier->refusal != EXIT_DONE) {
         copier->failures++; /* so that no version is listed as removed */
         scan_free(&scan);
         return;
     }
     if (index->stamps.count > 0 && scan.errors == 0)
-        kept_paths_mark(copier, &scan, index, has_new_loss);
-    passes->buckets.may_be_lost = has_new_loss;
+        kept_paths_mark(copier, &scan, index, losses.may_take_names);
+    passes->buckets.may_be_lost = losses.may_take_versions;
     settings_stamp(copier->settings, &scan, true);
+    kept_paths_mark_set_back(copier, &scan, index, losses.may_set_back);
     changes_select_deleted(&scan, index, CHANGES_MISSING, &deleted);
     changes_mark(&scan, index);
     copy_list(copier, BACKUP_GONE, &deleted);

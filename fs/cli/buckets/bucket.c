@@ -3,6 +3,8 @@
 
 #include "cli/cli.h"
 #include "fs/core/store/keys.h"
+#include "rules/annex.h"
+#include "rules/key.h"
 #include "vfs/vfs_snapshots.h"
 #include "vfs/vfs_sync.h"
 
@@ -71,6 +73,25 @@ int bucket_read_settings(struct bucket *bucket, struct bucket_settings *ret)
     int error = bucket_wait(bucket);
     bucket_settings_decode(error == 0 ? buf_slice(&bucket->settings) : slice_str(""), ret);
     return error;
+}
+
+static void bucket_on_record(void *arg, const struct toystore_result *result)
+{
+    reply_store(arg, &(struct vfs_result){
+                         .error = result->status == TOYSTORE_NOT_FOUND ? -ENOENT : 0, .why = ""});
+}
+
+bool bucket_lacks_settings(struct bucket *bucket)
+{
+    char text[PART_KEY_SIZE_MAX];
+    struct op_id id = op_from_public(bucket_id(bucket->node));
+    const struct store_face *face = vfs_face(vfs_of(bucket->node));
+    const struct toystore_request get = {
+        .type = TOYSTORE_GET, .key = key_part(text, KEY_BUCKETS, &id, NULL), .strict = 1};
+    bool lacks = face->submit(face->arg, &get, bucket_on_record, bucket_next_call(bucket)) == 0 &&
+                 bucket_wait(bucket) == -ENOENT;
+    bucket_next_call(bucket);
+    return lacks;
 }
 
 /* ---- versions ---- */

@@ -29,6 +29,9 @@ void bucket_report(const struct bucket *bucket, const char *key, const struct ve
 
 /* Reads the settings into bucket->settings, from which *ret borrows. */
 int bucket_read_settings(struct bucket *bucket, struct bucket_settings *ret);
+/* Returns true if the bucket is known to have no record of settings. That record is never deleted,
+ * so it is lost, or about to be put for the first time. */
+bool bucket_lacks_settings(struct bucket *bucket);
 /* A bucket_settings_done_fn whose `arg` is the bucket; it completes bucket->call. */
 bucket_settings_done_fn bucket_on_settings;
 

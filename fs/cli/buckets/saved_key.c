@@ -187,3 +187,10 @@ bool saved_key_decode(struct cursor *cursor, struct saved_key *ret)
     map_free(&ids);
     return valid;
 }
+
+void saved_key_index(const struct saved_key *saved, struct map *ret)
+{
+    for (size_t i = 0; i < saved->count; i++)
+        map_put(ret, slice_of(saved->versions[i].version.id.bytes, VERSION_ID_SIZE),
+                &saved->versions[i]);
+}

@@ -4,6 +4,7 @@
 #define TOYSTORE_CLI_BUCKETS_SAVED_KEY_H
 
 #include "base/arena.h"
+#include "base/map.h"
 #include "vfs/versions/versions.h"
 #include "wire/cursor.h"
 
@@ -41,6 +42,8 @@ void saved_key_encode(const struct saved_key *saved, struct buf *out);
 /* Reads one key. Returns false if it is malformed. The caller frees *ret whatever the result. */
 bool saved_key_decode(struct cursor *cursor, struct saved_key *ret);
 void saved_key_free(struct saved_key *saved);
+/* Adds the versions to `ret`, which maps the bytes of an ID to its struct saved_version. */
+void saved_key_index(const struct saved_key *saved, struct map *ret);
 
 /* Returns true if `path` can be a key, or with `may_be_empty`, the path of a directory. */
 bool saved_path_is_valid(struct slice path, bool may_be_empty);

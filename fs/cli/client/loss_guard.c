@@ -175,6 +175,17 @@ int loss_guard_check_acknowledged(struct cli *cli, const char *copy, uint64_t id
     return status;
 }
 
+int loss_guard_check_outdated(struct cli *cli, const char *copy, uint64_t id, bool *ret_is_outdated)
+{
+    struct guard_check *check = check_begin(cli);
+    int status = read_acknowledged(check, copy);
+    *ret_is_outdated = false;
+    for (size_t i = check->losses.count; i-- > 0 && check->losses.items[i].id != id;)
+        *ret_is_outdated |= loss_is_unnamed(&check->losses.items[i]);
+    check_end(check);
+    return status;
+}
+
 enum toystore_status loss_guard_find(struct cli *cli, const struct removals *removals,
                                      unsigned long long *ret_number)
 {

@@ -26,6 +26,10 @@ int loss_guard_last_acknowledged(struct cli *cli, const char *copy, uint64_t *re
  * of the removals. Call it after loss_guard_check_removals(). */
 int loss_guard_check_acknowledged(struct cli *cli, const char *copy, uint64_t id,
                                   const struct removals *removals, bool *ret_may_explain);
+/* Sets *ret_is_outdated if a loss that was acknowledged after the loss `id` may have set any file
+ * back. */
+int loss_guard_check_outdated(struct cli *cli, const char *copy, uint64_t id,
+                              bool *ret_is_outdated);
 
 /* Reads the current record of losses, and prints nothing. With TOYSTORE_OK, *ret_number is the last
  * loss that has no paths or may explain one of the removals, or 0 if there is none. */

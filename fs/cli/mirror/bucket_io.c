@@ -33,6 +33,12 @@ void bucket_require(const struct bucket *bucket, const char *key)
              call->why);
 }
 
+bool bucket_loss_is_acknowledged(const struct bucket *bucket)
+{
+    const struct lost_files *lost = container_of(bucket->io, struct scanned_tree, io)->lost;
+    return lost != NULL && bucket_call_found_loss(bucket) && lost_files_have_all(lost);
+}
+
 void bucket_each_key(struct bucket *bucket, void (*visit)(void *arg, const struct saved_key *saved),
                      void *arg)
 {
@@ -43,9 +49,12 @@ void bucket_each_key(struct bucket *bucket, void (*visit)(void *arg, const struc
             bucket_require(bucket, NULL);
         if (key == NULL)
             return;
-        if (bucket_read_key(bucket, key, &saved, NULL) < 0)
+        int error = bucket_read_key(bucket, key, &saved, NULL);
+        if (error < 0 && bucket_loss_is_acknowledged(bucket))
+            bucket_report(bucket, key, NULL, "its list of versions is lost on the source");
+        else if (error < 0)
             bucket_require(bucket, key);
-        if (saved.count > 0)
+        else if (saved.count > 0)
             visit(arg, &saved);
         saved_key_free(&saved);
         free(key);

@@ -17,7 +17,11 @@ void bucket_of_entry_close(struct bucket *bucket);
 /* Stops the run if the bucket's last call has failed. `key` may be NULL. The bucket's `io` must be
  * that of a scanned tree, whose `damage` applies. */
 void bucket_require(const struct bucket *bucket, const char *key);
-/* Reads each key that has stored versions, and passes it to `visit`. */
+/* Returns true if the bucket's last call has failed because of a loss that is acknowledged, and its
+ * scanned tree has `lost`. */
+bool bucket_loss_is_acknowledged(const struct bucket *bucket);
+/* Reads each key that has stored versions, and passes it to `visit`. Names and skips a key for
+ * which bucket_loss_is_acknowledged(). */
 void bucket_each_key(struct bucket *bucket, void (*visit)(void *arg, const struct saved_key *saved),
                      void *arg);
 /* Adds the digest of a key to the map `digests` (format/buckets.h). */

@@ -46,6 +46,7 @@ mirror_sources = mirror_decoder_sources + files(
   'send/send_files.c',
   'send/send_guard.c',
   'send/send_kept.c',
+  'send/send_surplus.c',
   'send/state_file.c',
   'send/top_access.c',
 )

@@ -40,7 +40,9 @@ void fuzz_one(struct slice bytes)
             assert(wanted.version < batch.keys[wanted.key].count);
     }
     key_batch_clear(&batch);
-    bucket_list_decode(bytes, &list);
+    if (bucket_list_decode(bytes, &list) && bucket_list_take_paths(&list, bytes))
+        for (size_t i = 0; i < list.count; i++)
+            assert(strlen(list.items[i].path) < bytes.size);
     bucket_list_free(&list);
 }
 

@@ -35,8 +35,23 @@ bool bucket_list_decode(struct slice bytes, struct bucket_list *ret)
     return !cursor.bad;
 }
 
+bool bucket_list_take_paths(struct bucket_list *list, struct slice bytes)
+{
+    size_t at = 0;
+    assert(list->paths == NULL);
+    list->paths = blob_copy(bytes);
+    for (size_t i = 0; i < list->count; i++) {
+        if (at == bytes.size || memchr(bytes.data + at, '\0', bytes.size - at) == NULL)
+            return false;
+        list->items[i].path = (const char *)list->paths->data + at;
+        at += strlen(list->items[i].path) + 1;
+    }
+    return at == bytes.size;
+}
+
 void bucket_list_free(struct bucket_list *list)
 {
+    blob_unref(&list->paths);
     free(list->items);
     blob_unref(&list->encoded);
     *list = (struct bucket_list){0};

@@ -14,19 +14,22 @@ enum { BUCKET_SLOTS_MAX = 1 << 22, BUCKET_BATCH_KEYS_MAX = 256 };
 /* ---- BUCKETS ---- */
 
 struct listed_bucket {
-    uint32_t entry; /* of the cut's tree */
+    uint32_t entry;   /* of the cut's tree */
+    const char *path; /* below the top of that tree, from PATHS; or NULL */
     struct bucket_settings settings;
 };
 
 struct bucket_list {
     struct listed_bucket *items;
     size_t count;
-    struct blob *encoded; /* the settings borrow from it */
+    struct blob *encoded, *paths; /* the items borrow from these */
 };
 
 void bucket_list_append(struct buf *out, uint32_t entry, struct slice settings);
 /* Returns false if it is malformed. The caller frees *ret whatever the result. */
 bool bucket_list_decode(struct slice bytes, struct bucket_list *ret);
+/* Gives each item its path from the bytes of PATHS. Returns false if they are malformed. */
+bool bucket_list_take_paths(struct bucket_list *list, struct slice bytes);
 void bucket_list_free(struct bucket_list *list);
 
 /* ---- HOLDINGS and SLOTS ---- */

@@ -49,7 +49,7 @@ static uint64_t bytes_max_of(enum message_type type)
 {
     if (type == MESSAGE_PLAN || type == MESSAGE_LISTING || type == MESSAGE_NEEDS)
         return TREE_BYTES_MAX;
-    if (type >= MESSAGE_BUCKETS && type <= MESSAGE_SLOTS)
+    if (type >= MESSAGE_BUCKETS && type <= MESSAGE_DELETED)
         return BUCKET_BYTES_MAX;
     return type == MESSAGE_DATA    ? STREAM_FRAME_BYTES_MAX
            : type == MESSAGE_HELLO ? HELLO_SIZE_MAX

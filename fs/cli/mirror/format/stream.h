@@ -6,12 +6,16 @@
  *   HELLO    struct hello; a: source.directory; b: overwrite. Older senders leave both 0.
  *            Bit 33 of `b` is `narrows_top`.
  *                                 CAPABLE  only if bit 32 of HELLO's `b` is set, and if the
- *                                          receiver's cluster can store buckets
+ *                                          receiver's cluster can store buckets; a: 1 if it
+ *                                          knows PATHS and SURPLUS
  *                                 WAIVE    only if HELLO had an `a`: no common cut is needed
  *                                 ACCEPT   a: the epoch << 32 | the mirror; b: its cut, or 0
  *   for each cut:
  *   BEGIN    a: the cut; b: 1 if nothing has changed since the receiver's cut
- *   BUCKETS  after a CAPABLE; bytes: the buckets of the cut and their settings (buckets.h)
+ *   BUCKETS  after a CAPABLE; bytes: the buckets of the cut and their settings (buckets.h);
+ *            a: 1 if PATHS follows, and the receiver is to send SURPLUS
+ *   PATHS    bytes: the path of each bucket, with a NUL after each. They are needed because the
+ *            entries have other numbers in a plan that keeps lost files.
  *                                 CONFIRM  if nothing has changed there either; the cut is done
  *                                 BASE     a: the shape digest of its cut
  *   LIST     only if its own copy of that cut differs
@@ -26,8 +30,12 @@
  *                                 HOLDINGS a: the bucket's entry; bytes: the digests of its slots
  *   KEYS     bytes: some keys of the slots that differ. Repeated, each time followed by:
  *                                 WANTED   bytes: the versions whose data is needed
- *   DATA, FILE_END for each of them; b of FILE_END: 1 if the version cannot be read
+ *                                          Before WANTED, if it has versions that KEYS lacks:
+ *                                 SURPLUS  bytes: like KEYS, with only those versions
+ *   DELETED  bytes: for each of them 1 if it is deleted, and 0 if it is lost and must stay
+ *   DATA, FILE_END for each wanted version; b of FILE_END: 1 if the version cannot be read
  *   SLOTS    bytes: a bit for each slot that differs
+ *                                 SURPLUS  for keys that were not described; any number of times
  *                                 CONFIRM  a: the cut; b: the changes that locks have refused
  *   BYE
  *
@@ -72,6 +80,9 @@ enum message_type {
     MESSAGE_KEYS,
     MESSAGE_WANTED,
     MESSAGE_SLOTS,
+    MESSAGE_PATHS,
+    MESSAGE_SURPLUS,
+    MESSAGE_DELETED,
     MESSAGE_TYPES
 };
 

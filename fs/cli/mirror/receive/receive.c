@@ -158,10 +158,10 @@ static void serve_cuts(struct receiver *receiver, struct link *link, bool takes_
     struct cut_buckets *buckets = &receiver->buckets;
     for (struct message begin; (begin = link_receive(link)).type != MESSAGE_BYE; postponed = 0) {
         *buckets = (struct cut_buckets){.link = link, .cut = (uint32_t)begin.a};
-        if (begin.type != MESSAGE_BEGIN || begin.a == 0 || begin.a > UINT32_MAX ||
-            (takes_buckets &&
-             !bucket_list_decode(link_expect(link, MESSAGE_BUCKETS).bytes, &buckets->list)))
+        if (begin.type != MESSAGE_BEGIN || begin.a == 0 || begin.a > UINT32_MAX)
             link_stop_malformed(link);
+        if (takes_buckets)
+            receive_buckets_list(buckets);
         if (postponed != 0)
             receiver_recover(receiver, postponed == begin.a);
         if (postponed == 0 || receiver->cut.name.cut != postponed)
@@ -197,7 +197,7 @@ static void serve_sender(struct receiver *receiver)
     if (interrupted != 0 && !postpones)
         receiver_recover(receiver, is_wanted);
     if (takes_buckets)
-        link_send(link, (struct message){.type = MESSAGE_CAPABLE});
+        link_send(link, (struct message){.type = MESSAGE_CAPABLE, .a = 1});
     bool is_common = hello_offers(&hello, run->name.mirror, receiver->cut.name.cut);
     if (hello.source.directory != 0 && !is_common)
         link_send(link, (struct message){.type = MESSAGE_WAIVE});

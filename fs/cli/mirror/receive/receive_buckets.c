@@ -16,9 +16,11 @@ struct bucket_receiver {
     struct import import;
     struct bucket base; /* the same bucket in the last cut; its node is NULL if there is none */
     struct map digests; /* of the own keys that the sender has not described */
+    bool asks_before_deleting;
     bool suspects_loss, has_found_loss;
     struct key_batch batch;
     struct key_import keys[BUCKET_BATCH_KEYS_MAX];
+    struct map lost; /* a set of pointers: the versions in `keys` that only the source has lost */
 };
 
 /* ---- progress ---- */
@@ -42,11 +44,27 @@ enum bucket_progress receive_buckets_progress(const struct run *run, uint32_t cu
     return (enum bucket_progress)progress;
 }
 
+void receive_buckets_list(struct cut_buckets *buckets)
+{
+    struct link *link = buckets->link;
+    struct message message = link_expect(link, MESSAGE_BUCKETS);
+    buckets->asks_before_deleting = message.a == 1;
+    if (!bucket_list_decode(message.bytes, &buckets->list) ||
+        (buckets->asks_before_deleting &&
+         !bucket_list_take_paths(&buckets->list, link_expect(link, MESSAGE_PATHS).bytes)))
+        link_stop_malformed(link);
+}
+
+static uint32_t entry_in_plan(const struct goal *goal, const struct listed_bucket *listed)
+{
+    return listed->path != NULL ? tree_lookup(&goal->plan.tree, listed->path) : listed->entry;
+}
+
 static void check_list(const struct cut_buckets *buckets, const struct goal *goal)
 {
     const struct tree *tree = &goal->plan.tree;
     for (size_t i = 0; i < buckets->list.count; i++) {
-        uint32_t entry = buckets->list.items[i].entry;
+        uint32_t entry = entry_in_plan(goal, &buckets->list.items[i]);
         if (entry >= tree->count || !tree_is_directory(tree, entry))
             link_stop_malformed(buckets->link);
         if (entry == TREE_TOP && *goal->base->run->directory == '\0')
@@ -83,28 +101,73 @@ static void check(const struct bucket_receiver *receiver)
     receiver_lock_require(receiver->run->lock);
 }
 
-static void index_versions(const struct saved_key *saved, struct map *ret)
+static bool is_lost_on_source(const struct bucket_receiver *receiver,
+                              const struct saved_version *own)
 {
-    for (size_t i = 0; i < saved->count; i++)
-        map_put(ret, slice_of(saved->versions[i].version.id.bytes, VERSION_ID_SIZE),
-                &saved->versions[i]);
+    return map_get(&receiver->lost, slice_of((const void *)&own, sizeof(void *))) != NULL;
 }
 
-/* Deletes the versions that the source does not have. One that the last cut lacks too was written
+/* Appends the own versions that the wanted key lacks to `question`, and their addresses to `asked`.
+ * The question needs only what saved_version_is() compares. */
+static void list_surplus(const struct key_import *key, struct buf *question, struct buf *asked)
+{
+    struct map wanted = {0};
+    struct saved_key surplus = {.key = key->own.key};
+    surplus.versions = arena_alloc(&surplus.arena, (key->own.count + 1) * sizeof *surplus.versions);
+    saved_key_index(key->wanted, &wanted);
+    for (size_t i = 0; i < key->own.count; i++) {
+        const struct saved_version *own = &key->own.versions[i];
+        if (map_get(&wanted, slice_of(own->version.id.bytes, VERSION_ID_SIZE)) != NULL)
+            continue;
+        surplus.versions[surplus.count++] = (struct saved_version){.version = own->version};
+        buf_append(asked, (const void *)&own, sizeof(void *));
+    }
+    if (surplus.count > 0)
+        saved_key_encode(&surplus, question);
+    map_free(&wanted);
+    saved_key_free(&surplus);
+}
+
+/* Fills receiver->lost for the keys of the batch, which have been begun. */
+static void ask_about_surplus(struct bucket_receiver *receiver)
+{
+    struct buf question = {0}, asked = {0};
+    map_free(&receiver->lost);
+    receiver->lost = (struct map){0};
+    for (size_t i = 0; receiver->asks_before_deleting && i < receiver->batch.count; i++)
+        list_surplus(&receiver->keys[i], &question, &asked);
+    if (asked.size == 0)
+        return;
+    link_send(receiver->link,
+              (struct message){.type = MESSAGE_SURPLUS, .bytes = buf_slice(&question)});
+    struct slice deleted = link_expect(receiver->link, MESSAGE_DELETED).bytes;
+    if (deleted.size != asked.size / sizeof(void *))
+        link_stop_malformed(receiver->link);
+    for (size_t i = 0; i < deleted.size; i++)
+        if (deleted.data[i] != 1)
+            map_put(&receiver->lost,
+                    slice_of(buf_slice(&asked).data + i * sizeof(void *), sizeof(void *)),
+                    receiver);
+    buf_free(&question);
+    buf_free(&asked);
+}
+
+/* Deletes the versions that the source has deleted. One that the last cut lacks too was written
  * on the receiver, and is a local change. */
 static void remove_surplus(struct bucket_receiver *receiver, struct key_import *key)
 {
     struct map wanted = {0}, confirmed = {0};
     struct saved_key in_base = {0};
-    index_versions(key->wanted, &wanted);
+    saved_key_index(key->wanted, &wanted);
     for (size_t i = key->own.count; i-- > 0;) {
         const struct version_id *id = &key->own.versions[i].version.id;
-        if (map_get(&wanted, slice_of(id->bytes, sizeof id->bytes)))
+        if (map_get(&wanted, slice_of(id->bytes, sizeof id->bytes)) ||
+            is_lost_on_source(receiver, &key->own.versions[i]))
             continue;
         if (in_base.key == NULL && receiver->base.node) {
             if (bucket_read_key(&receiver->base, key->own.key, &in_base, NULL) < 0)
                 bucket_require(&receiver->base, key->own.key);
-            index_versions(&in_base, &confirmed);
+            saved_key_index(&in_base, &confirmed);
         }
         if (!map_get(&confirmed, slice_of(id->bytes, sizeof id->bytes)) &&
             !receiver->run->cli->mirror.discard_changes) {
@@ -137,6 +200,13 @@ static void finish_key(struct bucket_receiver *receiver, struct key_import *key)
     key_import_end(key);
 }
 
+static void finish_batch(struct bucket_receiver *receiver)
+{
+    for (size_t i = 0; i < receiver->batch.count; i++)
+        finish_key(receiver, &receiver->keys[i]);
+    key_batch_clear(&receiver->batch);
+}
+
 static void receive_version(struct bucket_receiver *receiver, struct key_import *key, size_t at)
 {
     struct message message;
@@ -161,10 +231,13 @@ static void receive_batch(struct bucket_receiver *receiver, struct slice bytes)
     if (!key_batch_decode(bytes, batch))
         link_stop_malformed(receiver->link);
     for (size_t i = 0; i < batch->count; i++) {
+        free(map_remove(&receiver->digests, slice_str(batch->keys[i].key)));
+        begin_key(receiver, &receiver->keys[i], &batch->keys[i]);
+    }
+    ask_about_surplus(receiver);
+    for (size_t i = 0; i < batch->count; i++) {
         const struct saved_key *saved = &batch->keys[i];
         struct key_import *key = &receiver->keys[i];
-        free(map_remove(&receiver->digests, slice_str(saved->key)));
-        begin_key(receiver, key, saved);
         bool has_newest = saved->is_shown && key_import_needs(key, 0) && key_import_from_file(key);
         for (size_t at = saved->count; at-- > (has_newest ? 1 : 0);)
             if (key_import_needs(key, at))
@@ -176,9 +249,7 @@ static void receive_batch(struct bucket_receiver *receiver, struct slice bytes)
     for (struct wanted_version next;
          cursor_has_more(&cursor) && wanted_version_take(&cursor, batch, &next);)
         receive_version(receiver, &receiver->keys[next.key], next.version);
-    for (size_t i = 0; i < batch->count; i++)
-        finish_key(receiver, &receiver->keys[i]);
-    key_batch_clear(batch);
+    finish_batch(receiver);
     buf_free(&wanted);
 }
 
@@ -194,12 +265,19 @@ static void remove_undescribed(struct bucket_receiver *receiver, struct slice sl
         size_t slot = bucket_slot_of(map_key(entry), slot_count);
         if ((differs[slot / 8] >> slot % 8 & 1) == 0)
             continue;
-        char *name = base_string(map_key(entry));
-        struct saved_key none = {.key = name};
-        begin_key(receiver, receiver->keys, &none);
-        finish_key(receiver, receiver->keys);
-        free(name);
+        struct key_batch *batch = &receiver->batch;
+        struct saved_key *none = &batch->keys[batch->count];
+        *none = (struct saved_key){0};
+        none->key =
+            memcpy(arena_alloc(&none->arena, entry->key_size + 1), entry->key, entry->key_size);
+        begin_key(receiver, &receiver->keys[batch->count++], none);
+        if (batch->count == BUCKET_BATCH_KEYS_MAX) {
+            ask_about_surplus(receiver);
+            finish_batch(receiver);
+        }
     }
+    ask_about_surplus(receiver);
+    finish_batch(receiver);
     free(differs);
 }
 
@@ -250,11 +328,12 @@ static void receive_settings(struct bucket_receiver *receiver, const struct buck
 static void receive_bucket(struct bucket_receiver *receiver, struct scanned_tree *live,
                            const struct goal *goal, const struct listed_bucket *listed)
 {
-    char *path = tree_path(&goal->plan.tree, listed->entry, receiver->run->directory);
-    uint32_t origin = goal->plan.items[listed->entry].origin;
+    uint32_t entry = entry_in_plan(goal, listed);
+    char *path = tree_path(&goal->plan.tree, entry, receiver->run->directory);
+    uint32_t origin = goal->plan.items[entry].origin;
     struct reply found = {0};
     vfs_stat(live->io.vfs, (struct vfs_path){.text = path}, reply_store, &found);
-    scanned_tree_wait(live, &found, &goal->plan.tree, listed->entry);
+    scanned_tree_wait(live, &found, &goal->plan.tree, entry);
     if (!S_ISDIR(found.attr.st_mode))
         run_stop(EXIT_NO, path, "was changed on the receiver during the run; stop the writer");
     receiver->import.bucket = (struct bucket){
@@ -307,6 +386,7 @@ void receive_buckets(struct cut_buckets *buckets, const struct goal *goal)
     struct scanned_tree live;
     receiver->run = goal->base->run;
     receiver->link = buckets->link;
+    receiver->asks_before_deleting = buckets->asks_before_deleting;
     receiver->import.outcome = &outcome;
     struct blob *verify = note_read(receiver->run, NOTE_VERIFY);
     receiver->suspects_loss = verify != NULL;
@@ -322,5 +402,6 @@ void receive_buckets(struct cut_buckets *buckets, const struct goal *goal)
     log_refusals(receiver->run, &outcome);
     buckets->refusals = import_refusal_count(&outcome);
     buf_free(&outcome.refusals);
+    map_free(&receiver->lost);
     free(receiver);
 }

@@ -16,7 +16,8 @@ struct cut_buckets {
     struct link *link;
     uint32_t cut;
     struct bucket_list list;
-    uint64_t refusals; /* changes that locks have refused */
+    bool asks_before_deleting; /* with SURPLUS (format/stream.h) */
+    uint64_t refusals;         /* changes that locks have refused */
 };
 
 enum bucket_progress {
@@ -26,6 +27,8 @@ enum bucket_progress {
 };
 enum bucket_progress receive_buckets_progress(const struct run *run, uint32_t cut);
 
+/* Receives BUCKETS and PATHS. The caller frees buckets->list. */
+void receive_buckets_list(struct cut_buckets *buckets);
 /* Checks the list against the plan, and notes that the cut has buckets. Call before the journal is
  * written. */
 void receive_buckets_expect(const struct cut_buckets *buckets, const struct goal *goal);

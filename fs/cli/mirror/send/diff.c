@@ -49,7 +49,8 @@ static struct base_id copy_of(const struct differ *differ, struct old_id entry)
     return old_exists(entry) ? of_old(differ, entry)->copy : base_none();
 }
 
-/* A kept entry has no file in the new snapshot. */
+/* A kept entry has no file in the new snapshot, unless it is a directory that replaces a lost one.
+ */
 static bool is_kept(const struct differ *differ, struct plan_id entry)
 {
     return differ->kept != NULL && differ->kept[entry.at] != TREE_NONE;
@@ -201,7 +202,9 @@ static void decide_kept(struct differ *differ)
             continue;
         differ->used[differ->kept[id.at]] = true;
         *item_of(differ, id) =
-            (struct plan_item){.origin = differ->kept[id.at], .basis = TREE_NONE};
+            (struct plan_item){.origin = differ->kept[id.at],
+                               .basis = TREE_NONE,
+                               .described = plan_entry(differ->new, id)->node != NULL};
     }
 }
 

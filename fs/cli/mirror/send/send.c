@@ -30,9 +30,9 @@ struct sender {
     struct cut base;         /* the receiver's cut; name.cut is 0 if the source does not have it */
     struct scanned_tree old; /* of `base`; opened when it is needed */
     struct slice top_xattrs; /* of the cut that is being sent; see top_access_narrow() */
-    bool receiver_knows_buckets;
-    bool has_lost_files;   /* in the cut that is being sent */
-    const char *shortfall; /* what a confirmed cut lacks, or NULL */
+    bool receiver_knows_buckets, receiver_asks; /* see struct sent_buckets */
+    bool has_lost_files;                        /* in the cut that is being sent */
+    const char *shortfall;                      /* what a confirmed cut lacks, or NULL */
 };
 
 /* Sets *ret to the limit in bytes per second, or to 0. Returns the message for a wrong value. */
@@ -188,6 +188,7 @@ static struct cut connect_to_receiver(struct sender *sender)
     buf_free(&bytes);
     struct message accept = link_receive(sender->link);
     sender->receiver_knows_buckets = accept.type == MESSAGE_CAPABLE;
+    sender->receiver_asks = sender->receiver_knows_buckets && accept.a == 1;
     if (sender->receiver_knows_buckets)
         accept = link_receive(sender->link);
     bool waived = accept.type == MESSAGE_WAIVE;
@@ -255,8 +256,10 @@ static bool base_was_narrowed(struct sender *sender, uint64_t digest)
     return state->digest != tree_version_digest(&sender->old.tree);
 }
 
-static void send_changes(struct sender *sender, struct scanned_tree *new, uint64_t their_digest)
+static void send_changes(struct sender *sender, const struct sent_buckets *buckets,
+                         uint64_t their_digest)
 {
+    struct scanned_tree *new = buckets->cut;
     struct plan listing = {0};
     struct diff diff;
     struct buf bytes = {0};
@@ -271,6 +274,8 @@ static void send_changes(struct sender *sender, struct scanned_tree *new, uint64
     send_guard_require(theirs, &sender->old.tree, new);
     uint32_t *kept = send_kept_apply(theirs, &sender->old, sender->base.name.cut != 0, new);
     sender->has_lost_files = kept != NULL;
+    if (sender->receiver_knows_buckets)
+        sent_buckets_require_numbers(buckets);
     diff_compute(&sender->old, new, theirs, kept, &diff);
     free(kept);
     if (sender->top_xattrs.data != NULL)
@@ -289,37 +294,43 @@ static void transfer_cut(struct sender *sender, struct scanned_tree *new, uint32
                          uint64_t digest)
 {
     struct link *link = sender->link;
-    struct buf buckets = {0};
-    unsigned unreadable = 0;
-    send_buckets_list(new, &buckets);
-    bool sends_buckets = buckets.size > 0 && sender->receiver_knows_buckets;
+    struct sent_buckets buckets = {
+        .link = link, .cut = new, .receiver_asks = sender->receiver_asks};
+    sent_buckets_list(&buckets);
+    bool sends_buckets = buckets.list.size > 0 && sender->receiver_knows_buckets;
     bool unchanged = !sends_buckets && new->corrupt.count == 0 && is_unchanged(sender, digest);
     link_send(link, (struct message){MESSAGE_BEGIN, cut, unchanged, {0}});
     if (sender->receiver_knows_buckets)
-        link_send(link, (struct message){.type = MESSAGE_BUCKETS, .bytes = buf_slice(&buckets)});
+        sent_buckets_announce(&buckets);
     struct message answer = link_receive(link);
     if (answer.type == MESSAGE_BASE) {
-        send_changes(sender, new, answer.a);
+        send_changes(sender, &buckets, answer.a);
         answer = link_receive(link);
     } else if (!unchanged && !sends_buckets) {
         link_stop_malformed(link);
     }
-    for (; answer.type == MESSAGE_HOLDINGS; answer = link_receive(link))
-        unreadable += send_bucket(link, new, answer);
+    while (answer.type == MESSAGE_HOLDINGS) {
+        open_base(sender);
+        answer =
+            sent_buckets_serve(&buckets, sender->base.name.cut != 0 ? &sender->old : NULL, answer);
+    }
     if (answer.type != MESSAGE_CONFIRM || answer.a != cut)
         link_stop_malformed(link);
-    if (buckets.size > 0 && !sends_buckets)
+    if (buckets.list.size > 0 && !sends_buckets)
         sender->shortfall =
             "the receiver or a member of its cluster runs an older version, which takes no "
             "settings or versions of S3 buckets; upgrade it";
+    else if (buckets.has_withheld)
+        sender->shortfall = "not all object versions: the receiver runs an older version, which "
+                            "would delete those that this cluster has lost; upgrade it";
     else if (answer.b > 0)
         sender->shortfall =
             "the receiver has refused to delete or weaken locked versions; find out who "
             "has changed them here";
-    else if (unreadable > 0)
+    else if (buckets.unreadable > 0)
         sender->shortfall = "some versions cannot be read; restore or delete them, or acknowledge "
                             "their loss (toystore losses)";
-    buf_free(&buckets);
+    sent_buckets_free(&buckets);
 }
 
 static void send_cut(struct sender *sender, struct cut cut)

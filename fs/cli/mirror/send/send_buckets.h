@@ -5,9 +5,28 @@
 #include "cli/mirror/link.h"
 #include "cli/mirror/scanned_tree.h"
 
-/* Appends the bytes of BUCKETS, which are none if the cut has no bucket with settings. */
-void send_buckets_list(struct scanned_tree *cut, struct buf *out);
-/* Answers a HOLDINGS. Returns the number of versions that could not be read; each was printed. */
-unsigned send_bucket(struct link *link, struct scanned_tree *cut, struct message holdings);
+/* The buckets of the cut that is being sent. The caller sets the first three members. */
+struct sent_buckets {
+    struct link *link;
+    struct scanned_tree *cut;
+    bool receiver_asks; /* it knows PATHS and SURPLUS */
+
+    struct buf list, paths; /* the bytes of BUCKETS and PATHS; none if the cut has no bucket */
+    struct map by_entry;    /* a number in `list` -> the bucket's path below the top */
+    unsigned unreadable;    /* versions that could not be read; each was printed */
+    bool has_withheld; /* changes, because an older receiver might have deleted lost versions */
+};
+
+/* Lists the buckets, except those whose settings are lost. */
+void sent_buckets_list(struct sent_buckets *buckets);
+/* Sends BUCKETS, and PATHS if the receiver knows it. */
+void sent_buckets_announce(const struct sent_buckets *buckets);
+/* Stops the run if the cut's tree has been renumbered, and the receiver needs the old numbers. */
+void sent_buckets_require_numbers(const struct sent_buckets *buckets);
+/* Answers a HOLDINGS, and returns the first message that does not concern that bucket. `base` is as
+ * for surplus_judge_open(). */
+struct message sent_buckets_serve(struct sent_buckets *buckets, struct scanned_tree *base,
+                                  struct message holdings);
+void sent_buckets_free(struct sent_buckets *buckets);
 
 #endif

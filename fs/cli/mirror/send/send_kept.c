@@ -26,9 +26,11 @@ struct keeper {
     const struct tree *theirs;
     struct scanned_tree *old, *new;
     bool may_lack_names; /* and may have set files back */
+    bool is_outdated;    /* a loss may have set any file back */
     bool has_forgotten_files;
-    uint32_t *earlier; /* see diff_pair() */
-    uint32_t *copies;  /* for each entry of the old tree: that of `theirs` with its path */
+    uint32_t *earlier;   /* see diff_pair() */
+    uint32_t *copies;    /* for each entry of the old tree: that of `theirs` with its path */
+    uint32_t *originals; /* the inverse of `copies` */
     struct tree tree;
     struct children built; /* one for each entry of `tree` */
     size_t lost_count;
@@ -81,23 +83,46 @@ static struct child child_of(const struct keeper *keeper, const struct child *pa
     return child;
 }
 
+/* Returns true if only the name or other attributes of the file have changed since the base. */
+static bool has_content_of(const struct tree_entry *new, const struct tree_entry *old)
+{
+    return op_equal(&new->identity.version, &old->identity.version) ||
+           (op_equal(&new->identity.file, &old->identity.file) &&
+            new->identity.content_version == old->identity.content_version &&new->attr.mtime_ns ==
+                old->attr.mtime_ns &&new->attr.size == old->attr.size);
+}
+
+/* `copy` differs from a file that has not changed since the base. The receiver inverts the mtime of
+ * a copy that it has lost itself. An older copy is either one that was kept while the file was
+ * unreadable, or was written with an explicit mtime and then set back on the source. */
+static bool is_set_back(const struct keeper *keeper, const struct tree_attributes *file,
+                        const struct tree_attributes *copy)
+{
+    bool is_lost_on_receiver = (uint64_t)(copy->mtime_ns ^ file->mtime_ns) >> 62 == 1;
+    return keeper->may_lack_names && !is_lost_on_receiver &&
+           (keeper->is_outdated || copy->mtime_ns > file->mtime_ns);
+}
+
 /* A file that the receiver has as it is needs no reading. */
 static bool is_lost_file(const struct keeper *keeper, const struct child *child)
 {
     const struct tree_entry *new = &keeper->new->tree.entries[child->new];
-    if (!S_ISREG(new->attr.mode))
+    if (S_ISDIR(new->attr.mode))
         return false;
     if (child->old != TREE_NONE && child->copy != TREE_NONE &&
-        op_equal(&new->identity.version, &keeper->old->tree.entries[child->old].identity.version)) {
+        has_content_of(new, &keeper->old->tree.entries[child->old])) {
         const struct tree_attributes *copy = &keeper->theirs->entries[child->copy].attr;
-        if (copy->mtime_ns == new->attr.mtime_ns && copy->size == new->attr.size)
-            return false;
-        if (copy->mtime_ns > new->attr.mtime_ns && keeper->may_lack_names)
+        if (copy->mtime_ns == new->attr.mtime_ns && copy->size == new->attr.size) {
+            if (op_equal(&new->identity.version,
+                         &keeper->old->tree.entries[child->old].identity.version))
+                return false;
+        } else if (is_set_back(keeper, &new->attr, copy)) {
             return true;
+        }
     }
-    return new->identity.has_record &&lost_files_have(keeper->new->lost, &keeper->new->io,
-                                                      keeper->new->tree.entries[new->parent].node,
-                                                      new->name);
+    return S_ISREG(new->attr.mode) && new->identity.has_record &&lost_files_have(
+                                          keeper->new->lost, &keeper->new->io,
+                                          keeper->new->tree.entries[new->parent].node, new->name);
 }
 
 /* ---- the entries that it lacks ---- */
@@ -127,6 +152,8 @@ static bool is_forgotten(const struct keeper *keeper, uint32_t directory, const 
 static bool old_tree_lacks(const struct keeper *keeper, uint32_t directory, const char *name)
 {
     struct reply reply = {0};
+    if (directory == TREE_NONE || !tree_is_directory(&keeper->old->tree, directory))
+        return true;
     if (tree_child(&keeper->old->tree, directory, name) != TREE_NONE)
         return false;
     vfs_stat(scanned_tree_vfs(keeper->old, directory),
@@ -151,14 +178,12 @@ static void add_lost_names(struct keeper *keeper, const struct child *parent,
                            struct children *children)
 {
     const struct tree_entry *copy = &keeper->theirs->entries[parent->copy];
-    bool is_comparable = keeper->may_lack_names && parent->old != TREE_NONE &&
-                         tree_is_directory(&keeper->old->tree, parent->old) &&
-                         keeper->copies[parent->old] == parent->copy;
+    uint32_t original = keeper->originals[parent->copy];
     for (uint32_t i = copy->first_child; i < copy->first_child + copy->child_count; i++) {
         const char *name = keeper->theirs->entries[i].name;
         if (tree_child(&keeper->new->tree, parent->new, name) == TREE_NONE &&
             (scan_has_hidden(keeper, parent->new, name) ||
-             (is_comparable && old_tree_lacks(keeper, parent->old, name) &&
+             (keeper->may_lack_names && old_tree_lacks(keeper, original, name) &&
               !is_forgotten(keeper, parent->new, name))))
             keep(keeper, children, parent->new, name, i);
     }
@@ -216,11 +241,26 @@ static void build_directory(struct keeper *keeper, uint32_t directory)
     free(children.items);
 }
 
-/* Kept names of one object of the receiver stay hard links. */
+/* Returns true for a new directory that has the name of a lost one. It continues the receiver's
+ * copy of that one, which may be a bucket with versions. */
+static bool replaces_lost_directory(const struct keeper *keeper, uint32_t entry)
+{
+    const struct child *child = &keeper->built.items[entry];
+    return keeper->may_lack_names && child->copy != TREE_NONE && child->old == TREE_NONE &&
+           tree_is_directory(&keeper->tree, entry) && keeper->originals[child->copy] == TREE_NONE;
+}
+
+/* Returns the result of send_kept_apply(). Kept names of one object of the receiver stay hard
+ * links. */
 static uint32_t *join_kept(struct keeper *keeper)
 {
     uint32_t *kept = tree_new_table(&keeper->tree), *first = tree_new_table(keeper->theirs);
+    bool has_loss = keeper->lost_count > 0;
     for (uint32_t i = 0; i < keeper->tree.count; i++) {
+        if (replaces_lost_directory(keeper, i)) {
+            kept[i] = keeper->built.items[i].copy;
+            has_loss = true;
+        }
         if (keeper->built.items[i].kept == TREE_NONE)
             continue;
         kept[i] = keeper->theirs->entries[keeper->built.items[i].kept].primary;
@@ -229,7 +269,10 @@ static uint32_t *join_kept(struct keeper *keeper)
         keeper->tree.entries[i].primary = first[kept[i]];
     }
     free(first);
-    return kept;
+    if (has_loss)
+        return kept;
+    free(kept);
+    return NULL;
 }
 
 static void report_uncopied(struct keeper *keeper)
@@ -249,6 +292,8 @@ static void read_history(struct keeper *keeper, struct cli *cli)
 {
     uint64_t last_loss;
     int status = loss_guard_last_acknowledged(cli, "mirror", &last_loss);
+    if (status == EXIT_DONE)
+        status = loss_guard_check_outdated(cli, "mirror", 0, &keeper->is_outdated);
     if (status != EXIT_DONE)
         run_exit(status);
     if (last_loss == 0)
@@ -271,6 +316,7 @@ uint32_t *send_kept_apply(const struct tree *theirs, struct scanned_tree *old, b
         return NULL;
     keeper.earlier = diff_pair(&old->tree, &new->tree);
     keeper.copies = pair_by_path(&old->tree, theirs);
+    keeper.originals = pair_by_path(theirs, &old->tree);
     tree_init(&keeper.tree);
     copy_identity(&keeper.tree.entries[TREE_TOP], &new->tree.entries[TREE_TOP]);
     children_add(&keeper.built, (struct child){"", TREE_TOP, TREE_NONE, TREE_TOP, TREE_TOP});
@@ -279,11 +325,12 @@ uint32_t *send_kept_apply(const struct tree *theirs, struct scanned_tree *old, b
             build_directory(&keeper, i);
     report_uncopied(&keeper);
     tree_join_links(&keeper.tree);
-    uint32_t *kept = keeper.lost_count > 0 ? join_kept(&keeper) : NULL;
+    uint32_t *kept = join_kept(&keeper);
     tree_free(&new->tree); /* all directories, and so all nodes, are in the new tree */
     new->tree = keeper.tree;
     free(keeper.built.items);
     free(keeper.earlier);
     free(keeper.copies);
+    free(keeper.originals);
     return kept;
 }

@@ -6,7 +6,8 @@
  *   - it cannot be read because of an acknowledged loss (cli/client/lost_files.h);
  *   - only the receiver has it, and not even the source's own snapshot of the receiver's cut, which
  *     would still have a deleted file; or
- *   - the receiver's copy is newer than the file in that snapshot, which has not changed since. */
+ *   - the receiver's copy differs from the file in that snapshot, which has not been written since.
+ */
 #ifndef TOYSTORE_CLI_MIRROR_SEND_SEND_KEPT_H
 #define TOYSTORE_CLI_MIRROR_SEND_SEND_KEPT_H
 

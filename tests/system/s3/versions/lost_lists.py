@@ -1,0 +1,114 @@
+"""The steps of lost_lists.sh. The first argument names one."""
+
+import glob
+import json
+import os
+import subprocess
+import sys
+import time
+
+from common import Bucket, equal, wait_for
+from versioned import delete, history, put, set_versioning
+
+WORK = os.environ["WORK"]
+NEAR, FAR = ["toystore", "--node", "127.0.0.2"], ["toystore", "--node", "127.0.0.3"]
+MIRROR = ["mirror", "", "--state", WORK + "/state", "--", *FAR, "receive", ""]
+BUCKETS = "kept", "bucket-that-is-lost", "unset"
+
+
+def command(*words):
+    done = subprocess.run([*NEAR, *words], capture_output=True, errors="replace")
+    assert done.returncode == 0, done
+    return done.stdout + done.stderr
+
+
+def copy():
+    return command(*MIRROR), command("backup", f"{WORK}/chain/{time.time_ns()}.tar", "--index", WORK + "/index")
+
+
+def make(name, is_versioned=True):
+    bucket = Bucket(name)
+    wait_for(lambda: bucket.request("PUT", "").status == 200)
+    if is_versioned:
+        set_versioning(bucket).expect(200)
+    return bucket
+
+
+def far_history(name):
+    own = dict(os.environ)
+    with open(WORK + "/far.key") as lines:
+        os.environ.update(line.strip().split("=", 1) for line in lines if line.startswith("AWS_"))
+    try:
+        return set(history(Bucket(name), via=1))
+    finally:
+        os.environ.update(own)
+
+
+def write_what_stays():
+    os.mkdir(WORK + "/chain")
+    bucket = make("kept")
+    for key in "deleted", "deleted", "emptied", "shortened":
+        put(bucket, key, b"stays")
+    make("unset", is_versioned=False)
+
+
+def write_what_is_lost():
+    put(Bucket("kept"), "first", b"the log ends here")
+    for key in "gone", "gone", "shortened", "rewritten":
+        put(Bucket("kept"), key, b"lost")
+    set_versioning(Bucket("unset")).expect(200)
+    for bucket in make("bucket-that-is-lost"), Bucket("unset"):
+        put(bucket, "k", b"older")
+        put(bucket, "k", b"newer")
+    subprocess.run([*NEAR, "put", "padding", "the damage ends"], check=True)
+    for _ in range(3):  # so that the snapshots are in another block of the log
+        subprocess.run([*NEAR, "put", "padding"], input=os.urandom(30000), check=True)
+    copy()
+    with open(WORK + "/copied", "w") as file:
+        json.dump({name: history(Bucket(name), via=0) for name in BUCKETS}, file)
+
+
+def damage_the_log():
+    """Destroys the records with the new versions, but not the snapshots that were taken later."""
+    path = max(glob.glob(WORK + "/d1/db/*.log"), key=os.path.getsize)
+    with open(path, "r+b") as log:
+        data = log.read()
+        begin, end = data.index(b"the log ends here"), data.index(b"the damage ends")
+        log.seek(begin)
+        log.write(b"\x55" * (end - begin))
+
+
+def the_copies_stay():
+    with open(WORK + "/copied") as file:
+        wanted = {name: {tuple(row) for row in rows} for name, rows in json.load(file).items()}
+    kept = Bucket("kept")
+    wait_for(lambda: kept.request("HEAD", "").status == 200)
+    left = history(kept, via=0)
+    assert len(left) < len(wanted["kept"]) - 3, left
+    for key in "deleted", "emptied":
+        row = [row for row in left if row[0] == key][-1]
+        delete(kept, *row, via=0).expect(204)
+        wanted["kept"].remove(row)
+    wanted["kept"].add(("rewritten", put(kept, "rewritten", b"again")))
+    last = json.loads(subprocess.run([*NEAR, "losses", "--json"], capture_output=True).stdout)["last"]
+    command("losses", "--acknowledge", str(last))
+
+    lost = next(version for key, version in wanted["kept"] if key == "gone")
+    for is_first in True, False:
+        mirrored, archived = copy()
+        assert lost in mirrored and (lost in archived or not is_first), (mirrored, archived)
+        for name in BUCKETS:
+            equal(far_history(name), wanted[name])
+
+    wanted["bucket-that-is-lost"].add(("new", put(make("bucket-that-is-lost"), "new", b"new")))
+    for _ in range(2):
+        copy()
+        equal(far_history("bucket-that-is-lost"), wanted["bucket-that-is-lost"])
+    command("restore", WORK + "/chain", "restored")
+    command("backup", WORK + "/restored.tar", "restored")
+    members = subprocess.check_output(["tar", "-tf", WORK + "/restored.tar"], text=True, stderr=subprocess.DEVNULL)
+    for name in BUCKETS:  # the data of a noncurrent version is a member with its ID
+        assert any(version in members for key, version in wanted[name] if key in ("gone", "k")), name
+
+
+globals()[sys.argv[1]]()
