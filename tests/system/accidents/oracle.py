@@ -73,6 +73,8 @@ class Oracle:
         self.history: dict[Slot, list[Write]] = defaultdict(list)
         self.promises: dict[Write, list[Promise]] = {}  # of the writes that still matter, in the order of the journal
         self.unreported: dict[Write, list[Promise]] = {}  # missing, and unknown to all members at that time
+        self.torn_earlier: set[str] = set()  # the paths of failed writes whose chunks an earlier episode may have lost
+        self.unnoticed: set[str] = set()  # those of them that were unreadable then; only a check finds that
         self.written_off: set[str] = set()  # the paths of the unreadable files of earlier episodes
         self.redundant = Periods()  # the cluster has had several machines
         self.three_data_nodes = Periods()
@@ -100,7 +102,7 @@ class Oracle:
 
     def note_deletion(self, path: str) -> None:
         """The administrator may delete what is left of a file whose loss an earlier episode has justified."""
-        if path in self.written_off:
+        if path in self.written_off | self.unnoticed:
             self.read_journal()
             self.promises = {write: promises for write, promises in self.promises.items() if write.path != path}
 
@@ -209,14 +211,14 @@ class Oracle:
 
     def is_justified(self, loss: Loss, endangered: set[str], torn: set[str]) -> bool:
         """The sets have the paths of the writes that were not safe, and of those that may have been torn or hidden."""
-        episode, damaged = self.episode, endangered | torn
+        episode, damaged = self.episode, endangered | torn | self.unnoticed
         is_in_doubt = bool(endangered) or len(episode.struck) > 1
         match loss["cause"]:
             case "unreadable":
                 paths = [path.partition(".conflict-")[0] for path in loss["paths"] if not UNNAMED.search(path)]
                 return bool(damaged) and damaged.issuperset(paths)
             case "snapshot":
-                return bool(damaged)
+                return bool(damaged or self.torn_earlier.intersection(loss["paths"]))
             case "outdated" if not loss["paths"] and self.has_abandoned_machine_returned():
                 return True
             case "outdated" if episode.has_salvage and episode.power_cuts:  # which can leave garbage in its log
@@ -236,6 +238,14 @@ class Oracle:
             if not self.is_justified(loss, endangered, torn):
                 yield f"the accidents do not justify the recorded loss {loss}"
 
+    def note_torn_files(self) -> None:
+        """No loss is due for a write whose fsync has failed, so a check may report it in a later episode."""
+        for write in self.promises:
+            if write.error and write.has_chunks and (self.may_be_torn(write) or not self.is_safe(write)):
+                self.torn_earlier.add(write.path)
+                if read_slot(self.cluster.mount_point / write.path, write) == os.strerror(errno.EIO):
+                    self.unnoticed.add(write.path)
+
     # ---- the verdict ----
 
     def verify(self, well: Period) -> None:
@@ -248,6 +258,7 @@ class Oracle:
             f"and {len(self.episode.losses)} losses were recorded")
         if problems:
             raise Failure("\n    ".join([f"the oracle has found {len(problems)} problems:", *problems[:12]]))
+        self.note_torn_files()
         kept = set(survivors)
         self.written_off.update(*(loss["paths"] for loss in self.episode.losses if loss["cause"] == "unreadable"))
         self.promises = {write: [*promises, self.status_promise(well)]
