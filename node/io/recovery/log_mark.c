@@ -4,6 +4,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,6 +38,17 @@ static uint64_t checksum(const struct stored *stored)
     return hash64(slice_of(stored, offsetof(struct stored, checksum)));
 }
 
+/* Without a mark, the torn end of the log after a power cut would count as corruption. */
+static bool make_durable(int fd, char *path)
+{
+    int directory = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0)
+        return false;
+    bool is_durable = fsync(fd) == 0 && fsync(directory) == 0;
+    close(directory);
+    return is_durable;
+}
+
 void log_mark_put(struct log_mark_file *file, const char *database, const struct log_mark *mark)
 {
     char path[PATH_MAX + 16];
@@ -44,6 +56,8 @@ void log_mark_put(struct log_mark_file *file, const char *database, const struct
     if (file->fd < 0) {
         file->identity = identity_of(database);
         file->fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        if (file->fd >= 0 && lseek(file->fd, 0, SEEK_END) == 0)
+            file->is_durable = false; /* it has been recreated */
     }
     struct stored stored = {.mark = *mark, .database = file->identity};
     stored.checksum = checksum(&stored);
@@ -51,6 +65,8 @@ void log_mark_put(struct log_mark_file *file, const char *database, const struct
         unlink(path);
         log_mark_close(file);
     }
+    if (!file->is_durable && file->fd >= 0)
+        file->is_durable = make_durable(file->fd, path);
 }
 
 void log_mark_close(struct log_mark_file *file)

@@ -1,6 +1,6 @@
 /* log_mark: records, beside the database, how much of its write-ahead log was durable at the last
- * sync. RocksDB itself accepts a missing, empty or truncated log. The mark needs no sync of its
- * own: a log only grows, so an older mark is still a valid lower bound. */
+ * sync. RocksDB itself accepts a missing, empty or truncated log. Only a process's first mark is
+ * synced: a log only grows, so an older mark is still a valid lower bound. */
 #ifndef TOYSTORE_IO_RECOVERY_LOG_MARK_H
 #define TOYSTORE_IO_RECOVERY_LOG_MARK_H
 
@@ -15,6 +15,7 @@ struct log_mark {
 struct log_mark_file {
     int fd; /* -1: closed */
     uint64_t identity;
+    bool is_durable; /* some mark is; this outlasts log_mark_close() */
 };
 
 /* Stores the mark in the file beside the database, and leaves that open. Errors are ignored. */

@@ -81,6 +81,10 @@ put_values last 60 0
 for i in 1 2 3; do wait_for 20 log_synced "$i" || fail "the log of node $i is not synced"; done
 put_values final 60 0
 lose_power 1 2 3
+for i in 1 2 3; do # without the mark, a torn log counts as corrupt
+    python3 -c 'import os, sys; os.getxattr(sys.argv[1], "user.synced")' "$work/d$i/db.synced" ||
+        fail "the mark of node $i's log was never synced"
+done
 for i in 1 2 3; do start_powered "$i"; done
 well
 check_values durable 60 1
