@@ -61,7 +61,7 @@ static void serve_on_body(struct core *core, const struct core_event *event, str
     struct scan_serve *serve = pool_get(&core->checker->scans, resume.handle);
     if (event->status == -ENXIO)
         serve->items[resume.index].state = SCAN_BODY_ABSENT;
-    else if (event->status == -ENOENT || event->status == -ENODATA)
+    else if (event->status == -ENOENT || event->status == -ENODATA || event->status == -ENODEV)
         serve->items[resume.index].state = SCAN_BODY_MISSING;
     else if (event->status != 0)
         serve->status = TOYSTORE_BUSY;

@@ -40,6 +40,7 @@ struct replica_work {
     struct blob *incoming_in; /* the blob that it arrived in, or NULL */
     bool has_body;            /* the record is a head, and its body is on a disk of this node */
     bool body_unreachable;    /* its body is on an absent disk, which may return */
+    bool body_is_given_up;    /* that disk has failed, so nothing waits for it */
     bool unconverted;         /* for done: the record on the disk still contains that body */
     struct arena arena;
     bool write;  /* work sets: entry.promised, entry.settled, record are to be stored. When settled,

@@ -97,7 +97,8 @@ static void check_on_done(struct core *core, const struct core_event *event, str
     op->body.state = event->status == 0         ? BODY_STORED
                      : event->status == -ENOENT ? BODY_UNKNOWN_TO_STORE
                                                 : BODY_MISSING;
-    op->work.body_unreachable = event->status == -ENXIO;
+    op->work.body_is_given_up = event->status == -ENODEV;
+    op->work.body_unreachable = event->status == -ENXIO || op->work.body_is_given_up;
     stage_if_needed(core, op);
 }
 

@@ -178,7 +178,7 @@ static void body_reply(struct core *core, struct replica_request *request,
 /* The status is IO for a shard on an absent disk, because the chunk may become decodable again. */
 static void body_on_checked(struct core *core, const struct core_event *event, struct resume resume)
 {
-    bool may_return = event->status == -ENXIO || event->status == 0;
+    bool may_return = event->status == -ENXIO || event->status == -ENODEV || event->status == 0;
     body_reply(core, pool_get(&core->replica->requests, resume.handle),
                may_return ? TOYSTORE_IO : TOYSTORE_NOT_FOUND, slice_of(NULL, 0));
 }

@@ -52,7 +52,8 @@ static enum durable_result chunk_result(struct core *core, struct replica_work *
         return DURABLE_HAS;
     if (fetches && !replica_discards_body(core, work->key))
         core->hooks->body_wanted(core, work->key);
-    return work->body_unreachable ? DURABLE_ON_ABSENT_DISK : DURABLE_LACKS_BODY;
+    return work->body_unreachable && !work->body_is_given_up ? DURABLE_ON_ABSENT_DISK
+                                                             : DURABLE_LACKS_BODY;
 }
 
 /* A register with a higher ballot descends from every chosen one before it, and has its history. A

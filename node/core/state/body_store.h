@@ -37,9 +37,9 @@ void body_load_range(struct core *core, struct slice key, uint64_t offset, uint6
 
 /* Checks whether the store has the key's body. It is read only if its file is not as the store has
  * left it, so an older copy of a disk confirms nothing that it lacks. The errors are those of
- * body_load(), but -ENXIO for a body on an absent disk. With BODY_DURABLE, status 0 means that the
- * body has been fsynced; the index entry that locates it is durable after the next durable
- * commit. */
+ * body_load(), but -ENXIO for a body on an absent disk, and -ENODEV once that disk is given up; it
+ * may still return. With BODY_DURABLE, status 0 means that the body has been fsynced; the index
+ * entry that locates it is durable after the next durable commit. */
 void body_check(struct core *core, struct slice key, unsigned flags, struct resume resume);
 
 /* Measures the space that the key's body takes, without reading it: EVENT_BODY has `usage`, and in

@@ -107,8 +107,12 @@ static void confirm_on_thread(struct request *request, struct pack *pack)
 
 void confirm_begin(struct request *request, struct disk *disk)
 {
-    if (!disk_is_online(disk) || request->place.state != PLACE_GOOD) {
-        request_finish(request, !disk_is_online(disk) ? -ENXIO : -ENODATA);
+    if (!disk_is_online(disk)) {
+        request_finish(request, disk_state(disk) == DISK_FAILED ? -ENODEV : -ENXIO);
+        return;
+    }
+    if (request->place.state != PLACE_GOOD) {
+        request_finish(request, -ENODATA);
         return;
     }
     struct pack *pack = pack_ensure(disk, request->place.pack);
