@@ -1,17 +1,15 @@
 /* sibling_name: see sibling_name.h. */
 #include "rules/sibling_name.h"
 
+#include "base/utc.h"
+
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
 void sibling_name_tag(char ret[SIBLING_TAG_SIZE], uint64_t time_us, uint64_t node)
 {
-    time_t seconds = (time_t)(time_us / 1000000);
-    struct tm utc = {0};
-    char time[24] = "";
-    gmtime_r(&seconds, &utc);
-    strftime(time, sizeof time, "%Y%m%dT%H%M%S", &utc);
+    char time[UTC_TEXT_SIZE];
+    utc_text_compact(time_us, time);
     snprintf(ret, SIBLING_TAG_SIZE, "%.15s.%06uZ-%016" PRIx64, time, (unsigned)(time_us % 1000000),
              node);
 }
