@@ -25,3 +25,5 @@ foreach protocol : ['5', '6', '7']
   test('old_guides_' + protocol, bash, args: [files('old_guides.sh'), protocol], suite: 'system', timeout: 1200,
        priority: 2, env: system_env)
 endforeach
+test('mirror_lost_lists_older', bash, args: [files('../s3/versions/lost_lists.sh'), 'older'], suite: 'system',
+     timeout: 600, env: system_env)

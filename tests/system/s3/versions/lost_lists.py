@@ -11,8 +11,9 @@ from common import Bucket, equal, wait_for
 from versioned import delete, history, put, set_versioning
 
 WORK = os.environ["WORK"]
-NEAR, FAR = ["toystore", "--node", "127.0.0.2"], ["toystore", "--node", "127.0.0.3"]
-MIRROR = ["mirror", "", "--state", WORK + "/state", "--", *FAR, "receive", ""]
+NEAR, FAR = ["toystore", "--node", "127.0.0.2"], [os.environ["FAR_BIN"] + "toystore", "--node", "127.0.0.3"]
+TOP = "kept" if os.environ["FAR_BIN"] else ""
+MIRROR = ["mirror", TOP, "--state", WORK + "/state", "--", *FAR, "receive", TOP]
 BUCKETS = "kept", "bucket-that-is-lost", "unset"
 
 
@@ -78,11 +79,26 @@ def damage_the_log():
         log.write(b"\x55" * (end - begin))
 
 
-def the_copies_stay():
+def acknowledge():
+    """Returns the versions that were copied before the loss."""
+    wait_for(lambda: Bucket("kept").request("HEAD", "").status == 200)
+    wait_for(lambda: subprocess.run([*NEAR, "losses"], capture_output=True).returncode == 1)
+    last = json.loads(subprocess.run([*NEAR, "losses", "--json"], capture_output=True).stdout)["last"]
+    command("losses", "--acknowledge", str(last))
     with open(WORK + "/copied") as file:
-        wanted = {name: {tuple(row) for row in rows} for name, rows in json.load(file).items()}
-    kept = Bucket("kept")
-    wait_for(lambda: kept.request("HEAD", "").status == 200)
+        return {name: {tuple(row) for row in rows} for name, rows in json.load(file).items()}
+
+
+def an_older_receiver_keeps_them():
+    wanted = acknowledge()["kept"]
+    for _ in range(2):
+        done = subprocess.run([*NEAR, *MIRROR], capture_output=True, text=True)
+        assert done.returncode == 1 and "would delete those that this cluster has lost" in done.stderr, done
+        equal(far_history("kept"), wanted)
+
+
+def the_copies_stay():
+    wanted, kept = acknowledge(), Bucket("kept")
     left = history(kept, via=0)
     assert len(left) < len(wanted["kept"]) - 3, left
     for key in "deleted", "emptied":
@@ -90,8 +106,6 @@ def the_copies_stay():
         delete(kept, *row, via=0).expect(204)
         wanted["kept"].remove(row)
     wanted["kept"].add(("rewritten", put(kept, "rewritten", b"again")))
-    last = json.loads(subprocess.run([*NEAR, "losses", "--json"], capture_output=True).stdout)["last"]
-    command("losses", "--acknowledge", str(last))
 
     lost = next(version for key, version in wanted["kept"] if key == "gone")
     for is_first in True, False:
