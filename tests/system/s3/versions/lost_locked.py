@@ -82,4 +82,24 @@ def a_check_finds_the_loss():
     command(0, *MIRROR)
 
 
+def copy_a_long_list():
+    for _ in range(800):
+        put(bucket, "many", b"small")
+    command(0, *MIRROR)
+    command(0, *increment())
+
+
+def the_loss_of_the_list_ends():
+    run("repair")
+    wait_for(lambda: run("losses").returncode == 1)
+    wait_for(is_well_once_acknowledged)
+    assert "kept/many: its list of versions is lost" in command(0, *MIRROR)
+    assert "kept/many?versions: left out" in command(0, *increment())
+    command(0, "restore", WORK + "/chain", "again", site=FAR)
+    for copy in "kept", "again/kept":
+        command(0, "backup", WORK + "/far.tar", copy, site=FAR)
+        members = subprocess.check_output(["tar", "-tf", WORK + "/far.tar"], stderr=subprocess.DEVNULL)
+        assert len(members.splitlines()) >= 800, copy
+
+
 globals()[sys.argv[1]]()

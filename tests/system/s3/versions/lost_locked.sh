@@ -24,3 +24,9 @@ step add_one
 step add_one
 python3 "$here/../../check/forge.py" "$(host 1)" version versions || die "cannot delete the chunks"
 step a_check_finds_the_loss
+
+# A long list of versions has chunks of its own.
+bodies "$work/d1" | awk '{print $5}' >"$work/earlier"
+step copy_a_long_list
+bodies "$work/d1" | grep -vFf "$work/earlier" | while read -r body; do damage_body "$body"; done
+step the_loss_of_the_list_ends
