@@ -14,15 +14,18 @@ start_clients changes churn "$work/old/bucket"{,,,}
 kill -STOP "${pid_of[1]}" "${pid_of[2]}"
 touch "$work/changes.end"
 kill -TERM "${pid_of[old]}"
+is_unmounted() { ! grep -qF " $work/old " /proc/mounts; }
+wait_for 60 is_unmounted || die "the old mount stays"
+kill -STOP "${pid_of[old]}" || die "the old mount has not waited" # how long it would wait varies
 
 mkdir "$work/new"
 mount.toystore "$work/new" -f "${storing[@]}" >>"$work/new.log" 2>&1 &
 pid_of["new"]=$!
-began=$SECONDS
+wait_for 30 grep -q "waiting for it to end" "$work/new.log" || die "the data directory is free, so this test shows nothing"
+sleep 13 # a holder that is not stopping is given 10 s
+kill -CONT "${pid_of[1]}" "${pid_of[2]}" "${pid_of[old]}"
 wait "${pid_of[old]}" # it may have lost a write
 unset "pid_of[old]"
-((SECONDS - began > 11)) || fail "the old mount has ended after $((SECONDS - began)) s, so this test shows nothing"
-kill -CONT "${pid_of[1]}" "${pid_of[2]}"
 end_clients changes
-wait_for 60 answers "$work/new" || fail "the new mount does not come up"
+wait_for 30 answers "$work/new" || fail "the new mount does not come up"
 skip_final_check "writes without a quorum may be lost"
