@@ -29,6 +29,7 @@
 #include "core/replica/tree.h"
 #include "core/report/health.h"
 #include "core/report/lost_data.h"
+#include "core/report/merge_tasks.h"
 #include "core/retire/retire.h"
 #include "core/state/state.h"
 #include "core/swim/known_clients.h"
@@ -140,6 +141,7 @@ static void start_modules(struct core *core)
     collect_start(core);
     retire_start(core);
     history_start(core);
+    merge_tasks_start(core);
     health_start(core);
     checker_start(core);
 }

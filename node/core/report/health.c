@@ -465,7 +465,6 @@ void health_check_soon(struct core *core)
 
 void health_start(struct core *core)
 {
-    merge_tasks_start(core); /* which finds out whether to warn of merge_unfinished */
     if (core->config.storing)
         check(core, &core->reports->troubles->check);
 }
