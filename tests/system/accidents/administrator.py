@@ -15,11 +15,12 @@ from pathlib import Path
 from advice import Advice, advice_of, check_exit_status, check_stop, machines_named, only_machine_meant, operands
 from cluster import Answer, Cluster
 from common import Failure, Period, log
-from machines import Machine
+from machines import PROBE_INTERVAL_MS, Machine
 from oracle import Oracle
 from writers import Writers
 
-PATIENCE_S = 120  # for the cluster to become well
+# After all nodes have restarted, a forced removal waits for 300 probes, because a mount may return and publish a chunk.
+PATIENCE_S = 120 + 300 * PROBE_INTERVAL_MS // 1000  # for the cluster to become well
 WRITING_S = 8  # the writers go on for so long after the administrator has begun
 STEADY_S = 3  # a command is run once it has been suggested for so long, and no machine has started meanwhile
 ATTEMPTS = 3  # of a suggested command that fails
