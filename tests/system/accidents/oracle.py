@@ -8,6 +8,7 @@ stored at that time. Records are in the data directories, and chunks on the chun
   conflict file, unless a later write to its slot is.
 - Any other write may be missing, but a loss must then be recorded, unless no surviving drive or member knows of it.
   If a forgotten machine that knows of it returns later, the loss must be recorded then.
+- The same rules hold for the last rename or removal of an item of moves.py. A directory never has two names.
 - A recorded loss needs a cause: a write that was not safe, or accidents after which the cluster cannot exclude one."""
 import errno
 import math
@@ -19,10 +20,12 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from changes import LOG_RECORD, Write
 from cluster import Cluster
 from common import Failure, Period, Periods, log
 from machines import Drive, Machine
-from writers import LOG_RECORD, Write, Writers
+from moves import PARENTS, list_directories, subject_of
+from writers import Writers
 
 Loss = dict[str, Any]  # as `toystore losses --json` prints it
 Slot = tuple[str, int]  # a path and an offset
@@ -102,6 +105,7 @@ class Oracle:
 
     def note_deletion(self, path: str) -> None:
         """The administrator may delete what is left of a file whose loss an earlier episode has justified."""
+        path = subject_of(path)
         if path in self.written_off | self.unnoticed:
             self.read_journal()
             self.promises = {write: promises for write, promises in self.promises.items() if write.path != path}
@@ -145,7 +149,7 @@ class Oracle:
         """Yields for each slot its last acknowledged write, if any, and the failed attempts after that."""
         for writes in self.history.values():
             last = max((index for index, write in enumerate(writes) if not write.error), default=0)
-            if remaining := [write for write in writes[last:] if write in self.promises]:
+            if remaining := [write for write in writes[last:] if write in self.promises and not write.is_move]:
                 yield remaining
 
     def conflict_files(self, path: str) -> list[Path]:
@@ -164,7 +168,7 @@ class Oracle:
 
     def is_recorded(self, write: Write) -> bool:
         """A report of a rollback or removal that has no path may be about any file."""
-        return any(write.path in loss["paths"]
+        return any(write.path in map(subject_of, loss["paths"])
                    or (loss["cause"] in ("outdated", "accepted") and loss["count"] > len(loss["paths"]))
                    for loss in self.episode.losses)
 
@@ -181,12 +185,60 @@ class Oracle:
                 survivors += writes
                 continue
             problem = f"{write} was fsynced, but its place has: {self.describe(found, write)}"
-            if write.path not in endangered and not self.is_contested(write):
-                yield f"{problem}; the accidents have left a durable copy"
-            elif not self.is_recorded(write) and self.is_known(write):
-                yield f"{problem}; a surviving drive or member knows of it, and no loss is recorded"
-            elif not self.is_recorded(write):
-                self.unreported[write] = self.promises[write]
+            yield from self.judge_missing(write, problem, write.path in endangered or self.is_contested(write))
+
+    def judge_missing(self, write: Write, problem: str, may_be_lost: bool) -> Iterator[str]:
+        if not may_be_lost:
+            yield f"{problem}; the accidents have left a durable copy"
+        elif not self.is_recorded(write) and self.is_known(write):
+            yield f"{problem}; a surviving drive or member knows of it, and no loss is recorded"
+        elif not self.is_recorded(write):
+            self.unreported[write] = self.promises[write]
+
+    # ---- renames and removals ----
+
+    def item_files(self) -> dict[str, list[Path]]:
+        root, files = self.cluster.mount_point, defaultdict(list)
+        for top in (*PARENTS, ".toystore/conflicts", "lost+found"):
+            for directory, _, names in os.walk(root / top):
+                for file in (Path(directory, name) for name in names):
+                    files[subject_of(str(file.relative_to(root)))].append(file)
+        return files
+
+    def item_problems(self, moves: list[Write], files: list[Path], survivors: list[Write]) -> Iterator[str]:
+        """If both histories of a fork have changed the item, either name may stay, but the file must."""
+        root, first = self.cluster.mount_point, moves[0]
+        is_contested = any(map(self.is_contested, moves))
+        may_be_lost = is_contested or not all(map(self.is_safe, moves))
+        if not first.old_name and not first.error and all(move.new_name for move in moves):
+            if any(read_slot(file, first) == first.content() for file in files):
+                survivors.append(first)
+            else:
+                yield from self.judge_missing(first, f"{first} was fsynced, but no file has its data", may_be_lost)
+                return
+        last = moves[-1]
+        if last.error or is_contested:
+            return
+        has_new = not last.new_name or os.path.lexists(root / last.new_name)
+        has_old = bool(last.old_name) and os.path.lexists(root / last.old_name)
+        if has_new and not has_old:
+            survivors += [last] if last.old_name else []
+        else:
+            names = [str(file.relative_to(root)) for file in files]
+            yield from self.judge_missing(last, f"{last} was fsynced, but the item's files are {names}", may_be_lost)
+
+    def move_problems(self, survivors: list[Write]) -> Iterator[str]:
+        root = self.cluster.mount_point
+        names: dict[int, str] = {}
+        for name in list_directories(root):
+            if (other := names.setdefault((root / name).stat().st_ino, name)) != name:
+                yield f"one directory has the names {other} and {name}"
+        files = self.item_files()
+        for (item, _), writes in self.history.items():
+            if moves := [write for write in writes if write.is_move and write in self.promises]:
+                yield from self.item_problems(moves, files[item], survivors)
+
+    # ---- the losses ----
 
     def return_problems(self) -> Iterator[str]:
         """A machine that was given up still has its drives, so a gap without bounds does not count."""
@@ -197,8 +249,6 @@ class Oracle:
                     del self.unreported[write]
                     if not self.is_recorded(write):
                         yield f"{write} is missing; {machine} has returned and knows of it, and no loss is recorded"
-
-    # ---- the losses ----
 
     def may_be_torn(self, write: Write) -> bool:
         """A power cut before the end of its fsync can leave a new file with its record, but without its chunks."""
@@ -216,9 +266,9 @@ class Oracle:
         match loss["cause"]:
             case "unreadable":
                 paths = [path.partition(".conflict-")[0] for path in loss["paths"] if not UNNAMED.search(path)]
-                return bool(damaged) and damaged.issuperset(paths)
+                return bool(damaged) and damaged.issuperset(map(subject_of, paths))
             case "snapshot":
-                return bool(damaged or self.torn_earlier.intersection(loss["paths"]))
+                return bool(damaged or self.torn_earlier.intersection(map(subject_of, loss["paths"])))
             case "outdated" if not loss["paths"] and self.has_abandoned_machine_returned():
                 return True
             case "outdated" if episode.has_salvage and episode.power_cuts:  # which can leave garbage in its log
@@ -243,7 +293,8 @@ class Oracle:
         for write in self.promises:
             if write.error and write.has_chunks and (self.may_be_torn(write) or not self.is_safe(write)):
                 self.torn_earlier.add(write.path)
-                if read_slot(self.cluster.mount_point / write.path, write) == os.strerror(errno.EIO):
+                files = self.item_files()[write.path] if write.is_move else [self.cluster.mount_point / write.path]
+                if any(read_slot(file, write) == os.strerror(errno.EIO) for file in files):
                     self.unnoticed.add(write.path)
 
     # ---- the verdict ----
@@ -253,14 +304,17 @@ class Oracle:
         self.read_journal()
         survivors: list[Write] = []
         expected = sum(not writes[0].error for writes in self.unsuperseded())
-        problems = [*self.file_problems(survivors), *self.return_problems(), *self.loss_problems()]
+        moves: list[Write] = []
+        problems = [*self.file_problems(survivors), *self.move_problems(moves), *self.return_problems(),
+                    *self.loss_problems()]
         log(f"    verified: {sum(not write.error for write in survivors)} of {expected} fsynced writes have survived, "
-            f"and {len(self.episode.losses)} losses were recorded")
+            f"as have {len(moves)} moves, and {len(self.episode.losses)} losses were recorded")
         if problems:
             raise Failure("\n    ".join([f"the oracle has found {len(problems)} problems:", *problems[:12]]))
         self.note_torn_files()
-        kept = set(survivors)
-        self.written_off.update(*(loss["paths"] for loss in self.episode.losses if loss["cause"] == "unreadable"))
+        kept = {*survivors, *moves}
+        self.written_off.update(subject_of(path) for loss in self.episode.losses if loss["cause"] == "unreadable"
+                                for path in loss["paths"])
         self.promises = {write: [*promises, self.status_promise(well)]
                          for write, promises in self.promises.items() if write in kept}
         self.episode = Episode()

@@ -1,24 +1,24 @@
 """Processes that write and fsync files through the mount, and append each attempt to a journal outside it.
 
 A file consists of slots of one size, and each write fills one slot with bytes that only this write has. The writers
-create files, overwrite them in place, append to them, and replace them by a rename. Each file has one writer."""
+create files, overwrite them in place, append to them, and replace them by a rename. Each file has one writer. One more
+process makes the changes of moves.py."""
 import itertools
 import json
 import multiprocessing
-import os
 import random
 import time
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, replace
 from enum import IntEnum
 from pathlib import Path
 
-from common import Failure, Period, wait_for
+from changes import LARGE, LOG_RECORD, SMALL, Write, store, sync_directory
+from common import Failure, wait_for
+from moves import PARENTS, draw_move, perform_move
 
 WRITERS = 2
 FOLDERS = ("created", "overwritten", "appended", "renamed")
-SMALL, LARGE, LOG_RECORD = 300, 150_000, 40_000  # bytes
-INLINE_LIMIT = 32 << 10  # a larger file has its data on the chunk disks
 SLOTS_PER_LOG = 6
 
 
@@ -26,31 +26,6 @@ class Pace(IntEnum):
     PAUSED = 0
     SLOW = 1  # in the background of accidents
     FAST = 2  # while the plan waits for writes
-
-
-@dataclass(frozen=True)
-class Write:
-    label: str  # unique, and the beginning of the content
-    path: str
-    offset: int
-    size: int
-    start: float = 0
-    end: float = 0
-    error: str = ""  # empty if the write is acknowledged: fsync has succeeded
-
-    def __str__(self) -> str:
-        return f"{self.label} ({self.path} at {self.offset}, {self.size} bytes)"
-
-    @property
-    def period(self) -> Period:
-        return Period(self.start, self.end)
-
-    @property
-    def has_chunks(self) -> bool:
-        return self.size > INLINE_LIMIT
-
-    def content(self) -> bytes:
-        return (f"{self.label}\n".encode() + random.Random(self.label).randbytes(self.size))[:self.size]
 
 
 def draw_writes(seed: int, writer: int) -> Iterator[Write]:
@@ -66,16 +41,8 @@ def draw_writes(seed: int, writer: int) -> Iterator[Write]:
             yield Write(label, f"{folder}/{writer}-{file}", 0, LARGE if file % 2 else SMALL)
 
 
-def sync_directory(path: Path) -> None:
-    directory = os.open(path, os.O_RDONLY)
-    try:
-        os.fsync(directory)
-    finally:
-        os.close(directory)
-
-
 def create_folders(root: Path) -> None:
-    for folder in FOLDERS:
+    for folder in (*FOLDERS, *PARENTS):
         (root / folder).mkdir()
     sync_directory(root)
 
@@ -83,10 +50,7 @@ def create_folders(root: Path) -> None:
 def perform(write: Write, root: Path) -> None:
     path = root / write.path
     target = path.with_name(f"draft-{write.label}") if path.parent.name == "renamed" else path
-    with open(os.open(target, os.O_WRONLY | os.O_CREAT, 0o644), "wb", buffering=0) as file:
-        if os.pwrite(file.fileno(), write.content(), write.offset) != write.size:
-            raise OSError("short write")
-        os.fsync(file.fileno())
+    store(write, target)
     if target != path:
         target.replace(path)
         sync_directory(path.parent)
@@ -96,25 +60,38 @@ class Writers:
     def __init__(self, root: Path, journal: Path, seed: int) -> None:
         self.root, self.journal = root, journal
         self.pace = multiprocessing.RawValue("i", Pace.PAUSED)
-        self.busy = [multiprocessing.Lock() for _ in range(WRITERS)]
-        self.processes = [multiprocessing.get_context("fork").Process(target=self.work, args=(seed, writer))
-                          for writer in range(WRITERS)]
+        self.busy = [multiprocessing.Lock() for _ in range(WRITERS + 1)]
+        context = multiprocessing.get_context("fork")
+        self.processes = [context.Process(target=self.work, args=(seed, writer)) for writer in range(WRITERS)]
+        self.processes.append(context.Process(target=self.move, args=(seed,)))
         journal.touch()
         for process in self.processes:
             process.start()
 
-    def work(self, seed: int, writer: int) -> None:
-        writes = draw_writes(seed, writer)
+    def turns(self, writer: int) -> Iterator[None]:
         while True:
             time.sleep(0.01 if self.pace.value == Pace.FAST else 0.25)
             with self.busy[writer]:
                 if self.pace.value != Pace.PAUSED:
-                    self.attempt(next(writes))
+                    yield
+
+    def work(self, seed: int, writer: int) -> None:
+        for _, write in zip(self.turns(writer), draw_writes(seed, writer)):
+            self.attempt(write)
+
+    def move(self, seed: int) -> None:
+        chance = random.Random(f"{seed} moves")
+        for number, _ in enumerate(self.turns(WRITERS)):
+            try:
+                move = draw_move(chance, number, self.root)
+            except OSError:  # a listing has failed, and nothing has changed
+                continue
+            self.attempt(move)
 
     def attempt(self, write: Write) -> None:
         start, error = time.monotonic(), ""
         try:
-            perform(write, self.root)
+            (perform_move if write.is_move else perform)(write, self.root)
         except OSError as problem:
             error = str(problem)
         with self.journal.open("a") as journal:
@@ -143,7 +120,7 @@ class Writers:
         return [Write(**json.loads(line)) for line in self.journal.read_text().split("\n")[:-1]]
 
     def count_acknowledged(self, since: float) -> int:
-        return sum(write.start > since and not write.error for write in self.attempts())
+        return sum(write.start > since and not write.error and not write.is_move for write in self.attempts())
 
     def end(self) -> None:
         for process in self.processes:
