@@ -113,7 +113,6 @@ class Administrator:
             if (gist := re.sub(r"\b\d+\b", "", str(advice))) not in self.logged:
                 self.logged.add(gist)
                 log(f"    {asked} says {advice}")
-            self.oracle.episode.has_salvage |= advice.kind == "kept_aside"
         check_exit_status(self.cluster, status)
 
     def follow(self, asked: Machine, advice: Advice) -> None:

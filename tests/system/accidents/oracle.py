@@ -45,7 +45,6 @@ class Episode:
     """What has happened since the files were last verified."""
     struck: set[Machine] = field(default_factory=set)  # by a power cut, a rollback or a failed drive, or lost
     power_cuts: list[float] = field(default_factory=list)  # their times
-    has_salvage: bool = False  # a node has found its database corrupt, and may lack any write
     has_lost_machine: bool = False
     rollback_time: float = math.inf  # of the first rollback of a data directory
     may_have_forked: bool = False  # a member was away after that rollback, which may thus have gone unnoticed
@@ -271,8 +270,6 @@ class Oracle:
                 return bool(damaged or self.torn_earlier.intersection(map(subject_of, loss["paths"])))
             case "outdated" if not loss["paths"] and self.has_abandoned_machine_returned():
                 return True
-            case "outdated" if episode.has_salvage and episode.power_cuts:  # which can leave garbage in its log
-                return is_in_doubt
             case "outdated":
                 return episode.rollback_time < math.inf and (is_in_doubt or episode.may_have_forked)
             case "accepted":
