@@ -8,7 +8,7 @@
 
 static bool is_open(void *arg, const struct toystore_op *file)
 {
-    return fs_has_file_open(arg, file);
+    return fs_process_has_file_open(arg, file);
 }
 
 void open_files_report(struct toystore *node, struct fs *fs)

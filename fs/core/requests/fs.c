@@ -9,6 +9,7 @@
 #include "fs/core/locks/locks.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/store/delegation.h"
+#include "fs/core/store/leftovers.h"
 
 #include <stdlib.h>
 
@@ -126,6 +127,17 @@ bool fs_idle(const struct fs *fs)
 bool fs_has_file_open(struct fs *fs, const struct toystore_op *file)
 {
     return content_shows(fs, file, UINT64_MAX);
+}
+
+bool fs_process_has_file_open(struct fs *fs, const struct toystore_op *file)
+{
+    if (fs->face.leftovers != NULL)
+        LIST_EACH(link, &fs->face.leftovers->file_systems)
+        {
+            if (fs_has_file_open(container_of(link, struct fs, sibling), file))
+                return true;
+        }
+    return fs_has_file_open(fs, file);
 }
 
 static void end_drain(struct drain *drain)

@@ -25,6 +25,9 @@ void fs_free(struct fs *fs);           /* requires that nothing is in flight */
 bool fs_has_open(const struct fs *fs); /* a file or directory is open */
 bool fs_has_file_open(struct fs *fs, const struct toystore_op *file); /* by its FILEID */
 bool fs_forgotten(const struct fs *fs); /* the kernel has no inode and no open handle */
+/* Like fs_has_file_open(), but includes the other file systems of the process, such as those of its
+ * HTTP and S3 requests. They write under the same session. */
+bool fs_process_has_file_open(struct fs *fs, const struct toystore_op *file);
 
 /* Replies with the cluster's total capacity for files, and its free space. */
 void fs_statfs(struct fs *fs, fs_done_fn *done, void *arg);

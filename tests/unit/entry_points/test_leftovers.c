@@ -11,6 +11,7 @@
 
 #include "fs/core/requests/leftover_sweep.h"
 #include "vfs/vfs_install.h"
+#include "vfs/vfs_priv.h"
 
 enum { LARGE = 600000, SMALL = 4096, STEPS_MAX = 200000, LONG_MS = 200000 };
 
@@ -189,12 +190,38 @@ static void a_put_that_may_replace_an_inline_file_keeps_its_record(void **state)
     assert_true(fail_each_request(SMALL, LARGE) > 0);
 }
 
+/* A mount that denied this would give up the chunks of an S3 upload that it is still serving. */
+static void a_mount_has_the_files_of_its_uploads_open(void **state)
+{
+    (void)state;
+    struct buf spool = {0};
+    store_open();
+    store.protocol = 6;
+    store.session = 1;
+    process_begin();
+    struct fs *mount = fs_new(&(struct fs_config){.face = vfs->config.face});
+    struct vfs_file *upload = vfs_stage(vfs);
+    vfs_write(upload, 0, slice_of(content, LARGE), on_result, NULL);
+    assert_int_equal(wait_done(), 0);
+    pass_ms(LONG_MS);
+    struct toystore_op file = vfs_content(upload)->file;
+    assert_true(fs_process_has_file_open(mount, &file));
+    vfs_close(upload);
+    pass_ms(LONG_MS);
+    assert_false(fs_process_has_file_open(mount, &file));
+    fs_free(mount);
+    process_end(&spool);
+    buf_free(&spool);
+    store_close();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_removal_is_finished),
         cmocka_unit_test(a_failed_upload_leaves_no_record),
         cmocka_unit_test(a_put_that_may_replace_an_inline_file_keeps_its_record),
+        cmocka_unit_test(a_mount_has_the_files_of_its_uploads_open),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
