@@ -3,6 +3,8 @@
 #include "cli/client/deleted_files.h"
 
 #include "cli/cli.h"
+#include "cli/client/loss_pending.h"
+#include "cli/client/loss_record.h"
 #include "cli/client/store_io.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/identity/identity.h"
@@ -10,6 +12,8 @@
 #include "rules/key.h"
 #include "vfs/vfs_priv.h"
 #include "wire/file_names.h"
+
+#include <stdlib.h>
 
 struct reading {
     struct arena arena;
@@ -55,6 +59,21 @@ static bool is_deleted(struct remote *remote, struct slice record_key)
     return is_explained && has_removal;
 }
 
+/* After a rollback, one history may have removed a name while the other has written the file. The
+ * merge gives that file a name again, or records a loss that promises it in lost+found. */
+static bool may_have_two_histories(struct remote *remote)
+{
+    char cause[PENDING_TEXT_SIZE];
+    struct loss_list *losses = base_alloc(sizeof *losses);
+    bool may_have = loss_pending_ask(remote, cause) == PENDING_CERTAIN ||
+                    loss_record_read(remote, 0, losses) != TOYSTORE_OK;
+    for (size_t i = 0; i < losses->count; i++)
+        may_have |= strcmp(losses->items[i].cause, loss_cause_word(LOSS_OUTDATED)) == 0;
+    loss_list_clear(losses);
+    free(losses);
+    return may_have;
+}
+
 bool deleted_files_finish(struct remote *remote, const struct check_report *report)
 {
     enum { CLEANUPS_AT_ONCE = 64 };
@@ -65,6 +84,8 @@ bool deleted_files_finish(struct remote *remote, const struct check_report *repo
         if (finding->kind != CHECK_UNREACHABLE_FILE || finding->want != NAMELESS_FILE ||
             !key_has_prefix(finding->key, KEY_FILES) || !is_deleted(remote, finding->key))
             continue;
+        if (count == 0 && may_have_two_histories(remote))
+            return false;
         struct toystore_op file = op_to_public(key_file(finding->key));
         if (count % CLEANUPS_AT_ONCE == 0)
             store_io_open(&io, remote);

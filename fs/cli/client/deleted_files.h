@@ -7,7 +7,8 @@
 #include "cli/client/check_call.h"
 
 /* Deletes the unreachable files of the report all of whose names are known to have been removed.
- * Returns true if there were any; the report is then out of date. */
+ * Returns true if there were any; the report is then out of date. Deletes nothing while a merge is
+ * unfinished, or a loss `outdated` is unacknowledged. */
 bool deleted_files_finish(struct remote *remote, const struct check_report *report);
 
 #endif

@@ -1,6 +1,8 @@
 """forge.py HOST ACTION PATH: damages a test's store behind the back of the file layer.
 
 name      deletes the directory entry, and leaves what it refers to
+unlink    likewise, but notes the removal there, as a mount does before its cleanup
+loss      records a loss whose cause is PATH
 alias     gives the directory a further name, which is a fourth argument
 chunk     deletes a chunk of the file, also from the snapshots
 page      likewise an extent page
@@ -39,11 +41,11 @@ def request(method, parameters):
     return result
 
 
-def submit(kind, key, change=0, value=b'', time_us=0, directory=None):
+def submit(kind, key, change=0, value=b'', time_us=0, directory=None, extra=b''):
     """`directory` has the attributes of a directory to put."""
     return request('Call', [kind, os.fsencode(key), 0, time_us, 0, NO_OP, 0, [], change,
                             DIRECTORY if directory else INTERNAL, directory or [0] * 9 + [NO_OP],
-                            value, b'', 0, True, False, [], 1, 0, False, []])
+                            value, extra, 0, True, False, [], 1, 0, False, []])
 
 
 def names(prefix):
@@ -102,6 +104,9 @@ def main():
     if action == 'hidden':
         print(*names(path))
         return
+    if action == 'loss':
+        call(PUT, '.toystore/config/losses', value=pack([1, [[1, 1, 1, 1, path, 'n1', 'forged', '']]]))
+        return
     if action in ('annex', 'version'):
         annex, = (name for name in names('.toystore/dirs/' + '0' * 40) if name.startswith(path))
         prefix = '.toystore/dirs/' + annex.partition('-')[2]
@@ -114,6 +119,10 @@ def main():
         return
     if action == 'name':
         call(PUT, key, DELETE)
+        return
+    if action == 'unlink':
+        session, sequence = call(GET, key)[0][9]
+        submit(PUT, key, DELETE, extra=b'\x01' + session + struct.pack('<QH', sequence | 1 << 63, 0))
         return
     file = file_id(key)
     extents, pages = extents_and_pages(call(GET, f'.toystore/files/{file}')[1])

@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# A check finishes an interrupted deletion, but not after a rollback, when the file may have writes of the other history.
+# shellcheck source=/dev/null
+. "$(dirname "$0")/common.sh"
+: "${work:?}"
+
+start_node 1 --partitions 16
+wait_for 30 settled 1 1 || die "node 1 does not come up"
+random_file written 100000
+ts 1 get written >"$work/content"
+forge unlink written
+forge loss outdated
+ts 1 repair >/dev/null 2>"$work/repair.err"
+ts 1 get "$(grep -o 'lost+found/[0-9a-f]*' "$work/repair.err")" | cmp - "$work/content" ||
+    fail "the file is not in lost+found: $(cat "$work/repair.err")"
+ts 1 losses --acknowledge 1 >/dev/null || die "cannot acknowledge the loss"
+
+random_file deleted 100000
+forge unlink deleted
+run_check 0 1
+grep -q '1 interrupted deletion' "$work/check.err" || fail "check says: $(cat "$work/check.err")"
