@@ -1,7 +1,6 @@
 /* Starts a check at the node, polls it, and reads its findings; see check_call.h. */
 #include "cli/client/check_call.h"
 
-#include "cli/client/deleted_files.h"
 #include "cli/client/remote_priv.h"
 #include "cli/client/waiting.h"
 
@@ -102,8 +101,8 @@ static bool pause_unless_stalled(struct call *call, struct stall *stall, unsigne
     return true;
 }
 
-static void check_once(struct remote *remote, const char *path, const char *prefix,
-                       struct check_report *ret)
+void check_call(struct remote *remote, const char *path, const char *prefix,
+                struct check_report *ret)
 {
     struct call call = {.report = ret};
     bool is_terminal = isatty(STDERR_FILENO) == 1, has_drawn = false;
@@ -128,16 +127,6 @@ static void check_once(struct remote *remote, const char *path, const char *pref
     waiting_end();
     if (has_drawn)
         fputc('\n', stderr);
-}
-
-void check_call(struct remote *remote, const char *path, const char *prefix,
-                struct check_report *ret)
-{
-    check_once(remote, path, prefix, ret);
-    if (!deleted_files_finish(remote, ret))
-        return;
-    check_report_free(ret);
-    check_once(remote, path, prefix, ret);
 }
 
 void check_report_free(struct check_report *report)

@@ -19,7 +19,6 @@ struct check_report {
 };
 
 /* Checks the directory at `path`, whose entries are below `prefix`, or with "" the whole store.
- * Finishes the interrupted deletions that it finds (deleted_files.h), and then checks again.
  * Draws a progress bar on a terminal. The caller frees *ret. */
 void check_call(struct remote *remote, const char *path, const char *prefix,
                 struct check_report *ret);

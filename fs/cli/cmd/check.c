@@ -3,6 +3,7 @@
 #include "base/json.h"
 #include "base/output.h"
 #include "cli/client/check_call.h"
+#include "cli/client/deleted_files.h"
 #include "cli/client/lookup.h"
 #include "cli/client/waiting.h"
 #include "cli/cmd/check_versions.h"
@@ -271,6 +272,10 @@ int check_after_repair(struct cli *cli, bool retries)
     check_call(cli->remote, "", "", &report);
     if (retries)
         retry_unanswered(cli, &report);
+    if (deleted_files_finish(cli->remote, &report)) {
+        check_report_free(&report);
+        check_call(cli->remote, "", "", &report);
+    }
     size_t relisted = check_versions(cli, "", VERSIONS_REPAIR, &report).relisted;
     if (lost_found_repair(cli, &report) + relisted > 0) {
         check_report_free(&report);

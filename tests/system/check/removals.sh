@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A check finishes an interrupted deletion, but not after a rollback, when the file may have writes of the other history.
+# A repair finishes an interrupted deletion, but not after a rollback, when the file may have writes of the other history.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/common.sh"
 : "${work:?}"
@@ -17,5 +17,8 @@ ts 1 losses --acknowledge 1 >/dev/null || die "cannot acknowledge the loss"
 
 random_file deleted 100000
 forge unlink deleted
+run_check 1 1 # a check changes nothing
+ts 1 repair >/dev/null 2>"$work/repair.err" || fail "repair fails"
+grep -q '1 interrupted deletion' "$work/repair.err" || fail "repair says: $(cat "$work/repair.err")"
+[ "$(ts 1 ls lost+found | wc -l)" = 1 ] || fail "the deleted file is in lost+found"
 run_check 0 1
-grep -q '1 interrupted deletion' "$work/check.err" || fail "check says: $(cat "$work/check.err")"
