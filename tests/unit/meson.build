@@ -30,6 +30,7 @@ unit_tests = {
   'link_races': [fs_lib, wire_lib],
   'links': [fs_lib, wire_lib],
   'load': [fs_lib, wire_lib],
+  'log_mark': [store_lib],
   'log_sync': [store_lib],
   'locks': [fs_lib, wire_lib],
   'lock_sight': [fs_lib, wire_lib],

@@ -124,12 +124,16 @@ bool log_mark_restore(const char *database, const char *copy)
         return true;
     if (stored.database != identity_of(database))
         return false;
-    if (!read_mark(database, &mark) || mark.number < stored.mark.number ||
+    bool has_mark = read_mark(database, &mark);
+    if (!has_mark || mark.number < stored.mark.number ||
         (mark.number == stored.mark.number && mark.size < stored.mark.size)) {
         struct log_mark_file file = {.fd = -1};
         log_mark_put(&file, database, &stored.mark);
         log_mark_close(&file);
     }
+    /* The lost mark may have been much later, so corruption beyond the copy is no torn end. */
+    if (!has_mark && log_mark_proves(database))
+        log_mark_remove(database);
     return true;
 }
 
