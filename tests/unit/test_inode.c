@@ -412,6 +412,27 @@ static void small_files_with_one_id_are_two(void **state)
     assert_int_equal(count_of(CHUNKS_ROOM), 0);
 }
 
+/* The other file has got a record for their FILEID, which looks like a promotion of this one. */
+static void an_open_small_file_stays_apart_from_a_large_one(void **state)
+{
+    (void)state;
+    put_file(a, "f", "text");
+    cut_short("f", "g");
+    write_large(a, "g", one, LARGE);
+    uint64_t node = lookup(b, "f"), handle = open_file(b, "f", O_RDONLY);
+    assert_int_not_equal(lookup(b, "g"), node);
+    check_large(b, "g", one, LARGE);
+    assert_string_equal(cat(b, "f"), "text");
+    uint64_t writer = open_file(b, "f", O_RDWR);
+    assert_int_equal(write_at(b, writer, 0, "TEXT", 0), 0);
+    assert_int_equal(flush(b, writer), 0);
+    release(b, writer);
+    release(b, handle);
+    pass_ms(FRESH_MS);
+    assert_string_equal(cat(a, "f"), "TEXT");
+    check_large(a, "g", one, LARGE);
+}
+
 /* Both names refer to one record, which is to list all names that do. */
 static void a_large_file_keeps_all_its_names(void **state)
 {
@@ -594,6 +615,7 @@ int main(void)
         TEST(what_another_mount_has_renamed_is_changed_by_its_new_name),
         TEST(small_files_with_one_id_are_two),
         TEST(they_have_two_numbers),
+        TEST(an_open_small_file_stays_apart_from_a_large_one),
         TEST(a_large_file_keeps_all_its_names),
         TEST(a_link_is_the_same_file),
         TEST(one_name_of_two_goes_while_it_is_open),

@@ -340,12 +340,13 @@ static struct inode *watched_inode_for(struct fs *fs, const struct seen *seen)
     return renamed && inode->watched && inode->content == NULL ? inode : NULL;
 }
 
-struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const struct seen *seen)
+/* `shareable`: the entry may be another name of the file that the FILEID index has. */
+static struct inode *find_or_create(struct fs *fs, uint64_t parent, struct slice key,
+                                    const struct seen *seen, bool shareable)
 {
     bool directory = seen->kind == TOYSTORE_DIRECTORY;
     struct inode *inode =
         directory ? directory_for(fs, parent, key, seen) : inode_named(fs, key, seen);
-    bool shareable = seen->kind == TOYSTORE_REFERENCE && !seen->sibling;
     if (inode && inode != fs->root && !inode_is(inode, seen))
         inode = NULL;
     /* The inode at `key` may date from before the file got a hard link, whose lookup created
@@ -368,6 +369,18 @@ struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const 
     if (!is_redundant_listing(inode, seen))
         inode_cache_reply(inode, seen);
     return inode;
+}
+
+struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const struct seen *seen)
+{
+    return find_or_create(fs, parent, key, seen,
+                          seen->kind == TOYSTORE_REFERENCE && !seen->sibling);
+}
+
+struct inode *inode_for_second(struct fs *fs, uint64_t parent, struct slice key,
+                               const struct seen *seen)
+{
+    return find_or_create(fs, parent, key, seen, false);
 }
 
 struct content *inode_content(struct inode *inode)

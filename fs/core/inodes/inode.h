@@ -201,6 +201,9 @@ bool inode_is(const struct inode *inode, const struct seen *seen);
 /* Finds or creates the inode for the entry `seen` at `key`, and returns a reference. `parent` is
  * the node under which the kernel gets the entry; 0 if the kernel does not get it. */
 struct inode *inode_for(struct fs *fs, uint64_t parent, struct slice key, const struct seen *seen);
+/* The same for an entry that shares only its FILEID with an inline file under another name. */
+struct inode *inode_for_second(struct fs *fs, uint64_t parent, struct slice key,
+                               const struct seen *seen);
 /* Returns a reference to the inode's content. If there is none, creates one, not yet loaded. */
 struct content *inode_content(struct inode *inode);
 

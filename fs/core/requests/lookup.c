@@ -167,7 +167,8 @@ static void lookup_on_updated(void *arg, int error)
 static void lookup_found(struct lookup *lookup)
 {
     const struct seen *seen = &lookup->seen;
-    lookup->inode = inode_for(lookup->fs, lookup->parent->id, lookup->key, seen);
+    lookup->inode = (lookup->is_second ? inode_for_second : inode_for)(
+        lookup->fs, lookup->parent->id, lookup->key, seen);
     struct inode *inode = lookup->inode;
     if (lookup->is_second && inode->number == 0) {
         inode->number = ino_of(&seen->op);
@@ -181,12 +182,15 @@ static void lookup_found(struct lookup *lookup)
 }
 
 /* Returns the inode of an inline file that this mount knows under another name, or NULL. The file
- * must still have had that name when it was last read. */
+ * must still have had that name when it was last read. For a reference, only an open file matters,
+ * because it would switch to the reference's record. */
 static struct inode *inode_under_other_name(struct lookup *lookup, const struct seen *seen)
 {
     struct inode *inode = inode_of_file(lookup->fs, &seen->file);
-    if (inode == NULL || seen->kind != TOYSTORE_FILE || seen->sibling ||
-        inode_at(lookup->fs, lookup->key) == inode)
+    if (inode == NULL || seen->sibling || inode_at(lookup->fs, lookup->key) == inode)
+        return NULL;
+    bool is_open_inline = inode->content != NULL && inode->seen.kind == TOYSTORE_FILE;
+    if (seen->kind != TOYSTORE_FILE && !(seen->kind == TOYSTORE_REFERENCE && is_open_inline))
         return NULL;
     bool gone = inode->content ? content_is_unlinked(inode->content) : inode->gone;
     return gone ? NULL : inode;
@@ -213,6 +217,11 @@ static void lookup_on_old_name_read(void *arg, int error, const struct seen *see
     if (lookup_wait_if_pinned(lookup, inode))
         return;
     bool moved = error == -ENOENT || (error == 0 && !op_equal(&seen->file, &lookup->seen.file));
+    if (lookup->seen.kind == TOYSTORE_REFERENCE) { /* a promotion changes the old name first */
+        lookup->is_second = error == 0 && !moved && seen->kind == TOYSTORE_FILE;
+        lookup_move(lookup, LOOKUP_FOUND);
+        return;
+    }
     if (moved && lookup->first_name_exists) {
         lookup_restart_call(lookup);
         return;
