@@ -29,7 +29,7 @@ gives_up() { # MOUNT DIRECTORY ARGUMENT...
         local status=${PIPESTATUS[0]}
         cd / || exit
         [ "$status" = 3 ] || fail "${*:3} in $2: status $status: $(cat "$out")"
-        grep -qE "$work/$1[: ].*does not answer; .*--node" "$out" || fail "${*:3} in $2: $(cat "$out")"
+        grep -qE "$work/$1[: ].*does not answer; .*--(node|secret-file)" "$out" || fail "${*:3} in $2: $(cat "$out")"
         echo "${*:3}" >>"$work/ended"
     } &
 }
