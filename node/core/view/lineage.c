@@ -279,6 +279,7 @@ bool lineage_hear(struct core *core, const struct rpc_greeting *greeting)
     bool is_new_rift = !had_rift && peer->differs_since_us != 0;
     tick_within(
         core, is_new_rift || (awaits_resuming(core) && peer->differs_since_us == 0) ? 0 : TICK_MS);
+    note_abandoned_writes(core, peer); /* this Hello may have raised the warning */
     if (kept == NULL)
         blob_unref(&heard.bytes);
     return !lineage_verdict_keeps_out(peer->verdict);

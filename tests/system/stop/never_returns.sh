@@ -24,7 +24,10 @@ kill -CONT "${pid_of[2]}" "${pid_of[3]}"
 start_node 4 --seed "$(host 2)" --partitions 16
 wait_for 120 ts 2 remove n1 --force --accept-loss --no-wait || die "n1 stays"
 for node in 2 3 4; do wait_for 120 settled $node 3 || die "node $node does not settle"; done
-is_repaired() { ts 2 repair >>"$work/repair.log" 2>&1 && ts 2 check --json 2>>"$work/repair.log" | grep -q '"files_in_grace": 0'; }
+is_repaired() { # the grace can end between the two commands
+    ts 2 repair >>"$work/repair.log" 2>&1 && ts 2 check --json >"$work/check.json" 2>>"$work/repair.log" &&
+        grep -q '"files_in_grace": 0' "$work/check.json"
+}
 wait_for 200 is_repaired || fail "repair says: $(cat "$work/repair.log")"
 [ "$(ts 2 ls lost+found | wc -l)" = 1 ] || fail "lost+found has: $(ts 2 ls lost+found | xargs)"
 ts 2 get "lost+found/$(ts 2 ls lost+found | head -1)" | cmp - "$work/content" || fail "the file without a name is gone"
