@@ -150,6 +150,8 @@ static int list_losses(struct cli *cli, struct loss_list *record, struct loss_li
     if (cli->check)
         return loss_guard_check_removals(
             cli, "backup", &(struct removals){.directory = "", .is_whole_copy = true});
+    char cause[PENDING_TEXT_SIZE];
+    bool is_pending = loss_pending_ask(cli->remote, cause) == PENDING_CERTAIN;
     enum toystore_status status = loss_record_read(cli->remote, DEADLINE_MS, record);
     if (status != TOYSTORE_OK)
         return fail(cli, "read", status);
@@ -158,7 +160,9 @@ static int list_losses(struct cli *cli, struct loss_list *record, struct loss_li
     else
         print_text(record);
     output_flush();
-    if (!cli->json && record->count + undelivered->count == 0 && isatty(STDOUT_FILENO))
+    if (is_pending)
+        cli_say("the list may be incomplete, because %s; repeat the command", cause);
+    else if (!cli->json && record->count + undelivered->count == 0 && isatty(STDOUT_FILENO))
         cli_say("there are no losses");
     if (!cli->json && record->count > 0)
         advise_on_losses(record);

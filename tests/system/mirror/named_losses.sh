@@ -78,6 +78,7 @@ spool 1 docs/c
 is_adopted() { [ ! -e "$XDG_STATE_HOME/toystore/.losses/$cluster/$spools" ]; }
 wait_for 60 is_adopted || die "the mount does not take the loss over"
 says 3 "has not recorded a loss yet" backup --live
+ts 1 losses 2>&1 | grep -q "may be incomplete.*has not recorded" || fail "losses does not mention the pending loss"
 kill_node near
 umount -l near
 says 3 "cannot record a loss that waits on this machine" backup --live
