@@ -52,6 +52,7 @@ CASES = {
     "clock": [(0,)],
     "leave": [(2, "--secret-file", ODD)],
     "join": [(2, "--secret-file", ODD)],
+    "resume": [(2, "--secret-file", ODD)],
     "remove": [(1, ODD)],
     "replace": [(1, ODD, NOTHING, "--wait", "0")],
     "stat": [(0, FILE), (1, NOTHING)],
