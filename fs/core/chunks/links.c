@@ -473,7 +473,10 @@ static void orphan_on_record_read(void *arg, const struct toystore_result *resul
         orphan_end(orphan, result->status == TOYSTORE_OK ? -EAGAIN : -EIO);
         return;
     }
-    fs_delete(orphan->fs, orphan->key, &orphan->name_op, orphan_on_deleted, orphan);
+    if (orphan->fs->config.past)
+        orphan_end(orphan, -ENOENT);
+    else
+        fs_delete(orphan->fs, orphan->key, &orphan->name_op, orphan_on_deleted, orphan);
 }
 
 void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice key,

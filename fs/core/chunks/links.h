@@ -93,7 +93,7 @@ bool links_lists(struct slice record_value, struct slice key);
 /* Deletes the reference at `key`, of version `name_op`, whose file record was not found, if a
  * strict read shows that the record was deleted. `done` gets -ENOENT: the file was deleted, and now
  * the name is too; -EAGAIN: the record exists, or the name has changed; or -EIO: there is no
- * evidence of a deletion, and the name remains. */
+ * evidence of a deletion, and the name remains. A snapshot keeps the name, with the same result. */
 void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice key,
                   const struct toystore_op *name_op, void (*done)(void *arg, int error), void *arg);
 

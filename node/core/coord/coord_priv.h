@@ -53,7 +53,8 @@ struct coord {
 /* The visible versions of a record as a result; borrows from the record and the arena. */
 void result_versions(struct arena *arena, const struct record *record,
                      struct toystore_result *result);
-/* What was to be seen at that time; `more`: its value and extra are in a copy. */
+/* What was to be seen at that time; `more`: its value and extra are in a copy. As in a
+ * get, NOT_FOUND has the op of a tombstone that the key had then and still has. */
 #define SNAPSHOT_GAP "the snapshot has lost this version" /* the message of such a result */
 void result_at(struct arena *arena, const struct old_version_rules *rules, const struct record *record,
                uint64_t at_us, struct toystore_result *result);

@@ -29,6 +29,12 @@ void result_versions(struct arena *arena, const struct record *record,
     result->version_count = visible.count;
 }
 
+static bool is_deleted_by(const struct record *record, uint64_t at_us)
+{
+    return record->has_register && record->reg.version.kind == TOYSTORE_TOMBSTONE &&
+           record->reg.since_us <= at_us;
+}
+
 void result_at(struct arena *arena, const struct old_version_rules *rules, const struct record *record,
                uint64_t at_us, struct toystore_result *result)
 {
@@ -37,6 +43,8 @@ void result_at(struct arena *arena, const struct old_version_rules *rules, const
     if (sight == OLD_VERSION_ABSENT || sight == OLD_VERSION_LOST) {
         result->status = sight == OLD_VERSION_ABSENT ? TOYSTORE_NOT_FOUND : TOYSTORE_IO;
         result->message = sight == OLD_VERSION_ABSENT ? "" : SNAPSHOT_GAP;
+        if (sight == OLD_VERSION_ABSENT && is_deleted_by(record, at_us))
+            result->op = op_to_public(record->reg.version.op);
         return;
     }
     struct toystore_version *shown = arena_alloc(arena, sizeof *shown);

@@ -4,6 +4,7 @@ name      deletes the directory entry, and leaves what it refers to
 unlink    likewise, but notes the removal there, as a mount does before its cleanup
 loss      records a loss whose cause is PATH
 alias     gives the directory a further name, which is a fourth argument
+record    deletes the file record, and leaves its name
 chunk     deletes a chunk of the file, also from the snapshots
 page      likewise an extent page
 paged     likewise a chunk that only an extent page names
@@ -125,6 +126,9 @@ def main():
         submit(PUT, key, DELETE, extra=b'\x01' + session + struct.pack('<QH', sequence | 1 << 63, 0))
         return
     file = file_id(key)
+    if action == 'record':
+        call(PUT, f'.toystore/files/{file}', DELETE)
+        return
     extents, pages = extents_and_pages(call(GET, f'.toystore/files/{file}')[1])
     if action == 'stray':
         call(STORE, f'.toystore/chunks/{file}/{part_name(os.urandom(12) + struct.pack("<Q", 1))}',

@@ -1,4 +1,4 @@
-foreach name : ['automatic', 'copies', 'damage', 'directories', 'incomplete', 'interrupted',
+foreach name : ['automatic', 'copies', 'damage', 'deleted_record', 'directories', 'incomplete', 'interrupted',
                'paused_mount', 'removals', 'writers']
   test('check_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
        env: system_env)
