@@ -204,7 +204,8 @@ class Oracle:
                     files[subject_of(str(file.relative_to(root)))].append(file)
         return files
 
-    def item_problems(self, moves: list[Write], files: list[Path], survivors: list[Write]) -> Iterator[str]:
+    def item_problems(self, moves: list[Write], last: Write, files: list[Path],
+                      survivors: list[Write]) -> Iterator[str]:
         """If both histories of a fork have changed the item, either name may stay, but the file must."""
         root, first = self.cluster.mount_point, moves[0]
         is_contested = any(map(self.is_contested, moves))
@@ -215,8 +216,7 @@ class Oracle:
             else:
                 yield from self.judge_missing(first, f"{first} was fsynced, but no file has its data", may_be_lost)
                 return
-        last = moves[-1]
-        if last.error or is_contested:
+        if last.error or is_contested or last not in moves:  # an earlier episode may have left the name open
             return
         has_new = not last.new_name or os.path.lexists(root / last.new_name)
         has_old = bool(last.old_name) and os.path.lexists(root / last.old_name)
@@ -235,7 +235,7 @@ class Oracle:
         files = self.item_files()
         for (item, _), writes in self.history.items():
             if moves := [write for write in writes if write.is_move and write in self.promises]:
-                yield from self.item_problems(moves, files[item], survivors)
+                yield from self.item_problems(moves, writes[-1], files[item], survivors)
 
     # ---- the losses ----
 
