@@ -260,8 +260,10 @@ static void an_fsync_of_a_directory_covers_what_was_done_in_it(void **state)
     assert_int_equal(ended(), 0);
     uint64_t handle = last.answer.handle;
     pass_ms(1);
+    size_t versions = store.synced_versions;
     fs_fsyncdir(a, handle, true, keep, NULL);
     assert_int_equal(ended(), 0);
+    assert_int_equal(store.synced_versions - versions, 2); /* f and g: a lost put is noticed */
     assert_true(is_durable("f") && is_durable("g") && is_durable("h"));
     size_t synced = store.synced_keys;
     fs_fsyncdir(a, handle, true, keep, NULL); /* nothing is asked for again */

@@ -382,6 +382,8 @@ struct toystore_attributes fresh_attributes(struct inode *parent, mode_t mode,
 struct firm;
 void unsynced_note(struct fs *fs, struct slice key);
 void unsynced_add(struct fs *fs, struct slice directory, struct firm *firm);
+/* A put of this name has been reported as lost, and must not fail the next fsync too. */
+void unsynced_lost(struct fs *fs, struct slice key);
 /* Forgets the directory's names that were put before `asked_ns`, which are now durable. */
 void unsynced_synced(struct fs *fs, struct slice directory, uint64_t asked_ns);
 void unsynced_free(struct fs *fs);

@@ -1,7 +1,7 @@
 /* unsynced: the names that this mount put recently, which an fsync of their directory must sync.
  * Storage nodes sync their write-ahead logs, which hold all names, every second, so older names are
  * already durable. The list is bounded: by the time it overflows, its oldest names have been
- * synced. */
+ * synced. The sync names each put, so it fails if a power cut has taken one back. */
 #include "fs/core/chunks/firm.h"
 #include "fs/core/inodes/inode_state.h"
 
@@ -12,7 +12,8 @@ enum { UNSYNCED_MS = 30000, UNSYNCED_MAX = 65536 };
 struct unsynced {
     struct list link;
     uint64_t at_ns;
-    struct slice key; /* owned */
+    struct slice key;       /* owned */
+    struct toystore_op put; /* zero if it is not known, as after a handover */
 };
 
 static void unsynced_forget(struct fs *fs, struct unsynced *unsynced)
@@ -26,7 +27,8 @@ static void unsynced_forget(struct fs *fs, struct unsynced *unsynced)
 static void append(struct fs *fs, struct slice key, uint64_t at_ns)
 {
     struct unsynced *unsynced = base_alloc(sizeof *unsynced);
-    *unsynced = (struct unsynced){.at_ns = at_ns, .key = slice_of(base_string(key), key.size)};
+    *unsynced = (struct unsynced){
+        .at_ns = at_ns, .key = slice_of(base_string(key), key.size), .put = last_put_take(fs, key)};
     list_push_back(&fs->inodes->unsynced, &unsynced->link);
     fs->inodes->unsynced_count++;
 }
@@ -72,7 +74,17 @@ void unsynced_add(struct fs *fs, struct slice directory, struct firm *firm)
     {
         const struct unsynced *unsynced = container_of(link, struct unsynced, link);
         if (slice_equal(key_parent_of(unsynced->key), directory))
-            firm_name(firm, unsynced->key, (struct toystore_op){0});
+            firm_name(firm, unsynced->key, unsynced->put);
+    }
+}
+
+void unsynced_lost(struct fs *fs, struct slice key)
+{
+    LIST_EACH(link, &fs->inodes->unsynced)
+    {
+        struct unsynced *unsynced = container_of(link, struct unsynced, link);
+        if (slice_equal(unsynced->key, key))
+            unsynced->put = (struct toystore_op){0};
     }
 }
 

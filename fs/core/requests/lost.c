@@ -34,6 +34,8 @@ static struct blob *path_of(struct fs *fs, struct slice key)
 
 void lost_report(struct fs *fs, enum loss_cause cause, struct slice key, const char *reason)
 {
+    if (cause == LOSS_VANISHED)
+        unsynced_lost(fs, key);
     if (fs->config.lost == NULL)
         return;
     struct blob *path = path_of(fs, name_of(fs, key));

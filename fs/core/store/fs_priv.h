@@ -125,12 +125,16 @@ struct fs {
     struct {
         uint32_t marks[MARKS];  /* see directory_mark */
         uint32_t beside[MARKS]; /* see locked_beside */
-        struct list ahead;      /* prefetches in flight (store/prefetch.c) */
-        struct waitq idle;      /* woken when background work may have ended (fs_drain) */
-        size_t under_way;       /* requests at the store */
-        size_t pauses;          /* operations in fs_pause() */
-        uint64_t heard_ns;      /* when it has answered one, or got the first of these */
-        uint64_t now_ns;        /* as fs_now_ns said last */
+        struct last_put {
+            uint64_t key_hash;
+            struct toystore_op op;
+        } last_puts[MARKS]; /* see last_put_take */
+        struct list ahead;  /* prefetches in flight (store/prefetch.c) */
+        struct waitq idle;  /* woken when background work may have ended (fs_drain) */
+        size_t under_way;   /* requests at the store */
+        size_t pauses;      /* operations in fs_pause() */
+        uint64_t heard_ns;  /* when it has answered one, or got the first of these */
+        uint64_t now_ns;    /* as fs_now_ns said last */
         uint64_t majority_asked_ns, majority_ns; /* when one was looked for, and was there */
     } store;
     struct chunks *chunks;     /* chunks/segments.h */
@@ -188,6 +192,9 @@ void fs_trace(struct fs *fs, struct slice key, const char *operation, const char
 /* Returns the directory's change counter. It changes whenever this mount begins or ends a put in
  * the directory, which invalidates earlier listings. */
 uint32_t *directory_mark(struct fs *fs, struct slice directory);
+/* Returns the op of this mount's last successful put of `key`, once. It is zero if a put of another
+ * key has displaced it, so call this soon after the put. */
+struct toystore_op last_put_take(struct fs *fs, struct slice key);
 /* Returns the counter of locked files in the directory of `key`; directories may share one. While
  * it is not 0, requests by name are strict, so that a database's journal is as consistent as the
  * database. */

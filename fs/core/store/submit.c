@@ -24,7 +24,8 @@ struct submission {
     void *arg;
     struct toystore_request *copy;
     uint64_t until_ns;
-    uint32_t *mark; /* a put's: directory_mark */
+    uint32_t *mark;    /* a put's: directory_mark */
+    uint64_t key_hash; /* a put's */
     int error;
 };
 
@@ -38,6 +39,9 @@ static void finish(void *arg, const struct toystore_result *result)
     fs->store.heard_ns = fs_now_ns(fs);
     if (submission->mark)
         ++*submission->mark;
+    if (submission->mark && result->status == TOYSTORE_OK)
+        fs->store.last_puts[submission->key_hash % MARKS] =
+            (struct last_put){submission->key_hash, result->op};
     if (submission->done)
         submission->done(submission->arg, result);
     free(submission->copy);
@@ -184,6 +188,7 @@ void fs_submit(struct fs *fs, struct toystore_request *request, toystore_done_fn
     if (request->type == TOYSTORE_PUT) {
         submission->mark = directory_mark(fs, key_parent_of(slice_from(request->key)));
         ++*submission->mark;
+        submission->key_hash = hash64(slice_from(request->key));
     }
     if (prefetch_wait(fs, request, ahead_came, submission)) {
         submission->copy = copy_request(request);
@@ -314,6 +319,16 @@ struct toystore_attributes fs_root_attributes(struct fs *fs, mode_t mode)
 uint32_t *directory_mark(struct fs *fs, struct slice directory)
 {
     return &fs->store.marks[hash64(directory) % MARKS];
+}
+
+struct toystore_op last_put_take(struct fs *fs, struct slice key)
+{
+    uint64_t hash = hash64(key);
+    struct last_put *slot = &fs->store.last_puts[hash % MARKS], last = *slot;
+    if (last.key_hash != hash)
+        return (struct toystore_op){0};
+    *slot = (struct last_put){0};
+    return last.op;
 }
 
 uint32_t *locked_beside(struct fs *fs, struct slice key)

@@ -122,6 +122,7 @@ start_mount m --seed "$(host 1)" -o timeout=8
 wait_for 30 mkdir -p "$m/a/b" || die "node 1 does not come back"
 exec 7>"$m/a/vanished"
 echo text >&7 || die "cannot write"
+mkdir "$m/a/b/made" || die "cannot mkdir"
 kill_node 1
 find "$work/d1" -mindepth 1 -delete
 cp -a "$work/earlier/." "$work/d1"
@@ -129,3 +130,6 @@ start_node 1 7>&-
 syncs_in_vain() { ! dd if=/dev/null conv=fsync status=none >&7 && lists_loss 1 " vanished: "; }
 wait_for 60 syncs_in_vain || fail "fsync does not report the lost version"
 is_reported a/vanished
+sync "$m/a/b" && fail "the fsync of a directory succeeds, although a new name in it is gone"
+is_reported a/b/made
+sync "$m/a/b" || fail "the lost name fails the next fsync too"
