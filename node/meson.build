@@ -349,6 +349,7 @@ core_names = [
   'core/report/merge_sibling.c',
   'core/report/merge_tasks.c',
   'core/report/lost_data.c',
+  'core/report/lost_sharing.c',
   'core/report/lost_upkeep.c',
   'core/report/health_last_check.c',
   'core/report/rift_warnings.c',

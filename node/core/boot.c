@@ -356,6 +356,8 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         admin_log_restore(core, value);
     else if (slice_equal(key, slice_str(META_LOST_DATA)))
         lost_data_restore(core, value);
+    else if (slice_equal(key, slice_str(META_LOST_UNSHARED)))
+        lost_sharing_restore(core, value);
     else if (has_prefix(key, META_DROPPED))
         lost_data_restore_dropped(core, key);
     else if (slice_equal(key, slice_str(META_CONVERT)))

@@ -4,6 +4,7 @@
 
 #include "../file_bytes.h"
 #include "../sim/body_model.h"
+#include "core/check/reported_files.h"
 #include "core/losses/losses.h"
 #include "rules/key.h"
 
@@ -149,44 +150,80 @@ static void small_bodies(unsigned node, struct core_config *config)
     config->body_min = 1;
 }
 
-static void a_chunk_is_no_loss_until_a_file_uses_it(void **state)
+struct chunk_name {
+    struct op_id file, chunk;
+};
+
+/* Starts a cluster that has one chunk, of which every copy is corrupt. */
+static struct chunk_name start_with_corrupt_chunk(unsigned nodes)
 {
     char key[PART_KEY_SIZE_MAX];
-    (void)state;
     cluster_configure(small_bodies);
-    cluster_start(3);
-    struct op_id file = core_op_new(cluster_core(0));
-    struct op_id chunk = core_op_new(cluster_core(0));
+    cluster_start(nodes);
+    struct chunk_name name = {.file = core_op_new(cluster_core(0))};
+    name.chunk = core_op_new(cluster_core(0));
     struct toystore_request request = {.type = TOYSTORE_STORE,
-                                       .key = key_part(key, KEY_CHUNKS, &file, &chunk),
+                                       .key = key_part(key, KEY_CHUNKS, &name.file, &name.chunk),
                                        .value = bytes_text("bytes")};
     assert_int_equal(cluster_call(0, &request)->status, TOYSTORE_OK);
     cluster_run_ms(100);
-    for (unsigned node = 0; node < 3; node++) {
+    for (unsigned node = 0; node < nodes; node++) {
         cluster_report_bodies(node);
         cluster_body(node, key)->state = MODEL_BAD_UNNOTICED;
     }
     request = (struct toystore_request){.type = TOYSTORE_FETCH, .key = request.key};
     assert_int_equal(cluster_call(0, &request)->status, TOYSTORE_IO);
+    return name;
+}
+
+static void publish_chunk(const struct chunk_name *name)
+{
+    char key[PART_KEY_SIZE_MAX];
+    struct buf bytes = {0};
+    file_put_head(&bytes, 1, 0);
+    file_put_extent(&bytes, 0, &name->chunk, slice_str("bytes"));
+    struct toystore_request request = {.type = TOYSTORE_PUT,
+                                       .key = key_part(key, KEY_FILES, &name->file, NULL),
+                                       .change = TOYSTORE_SET,
+                                       .exclusive = true,
+                                       .kind = TOYSTORE_INTERNAL,
+                                       .value = slice_to_public(buf_slice(&bytes))};
+    assert_int_equal(cluster_call(0, &request)->status, TOYSTORE_OK);
+    buf_free(&bytes);
+}
+
+static void a_chunk_is_no_loss_until_a_file_uses_it(void **state)
+{
+    (void)state;
+    struct chunk_name name = start_with_corrupt_chunk(3);
     cluster_run_ms(SETTLE_MS);
     assert_true(cluster_says(0, "disks", "\"chunks_lost\": 0"));
     assert_int_equal(count_recorded(0), 0);
 
-    struct buf bytes = {0};
-    file_put_head(&bytes, 1, 0);
-    file_put_extent(&bytes, 0, &chunk, slice_str("bytes"));
-    request = (struct toystore_request){.type = TOYSTORE_PUT,
-                                        .key = key_part(key, KEY_FILES, &file, NULL),
-                                        .change = TOYSTORE_SET,
-                                        .exclusive = true,
-                                        .kind = TOYSTORE_INTERNAL,
-                                        .value = slice_to_public(buf_slice(&bytes))};
-    assert_int_equal(cluster_call(0, &request)->status, TOYSTORE_OK);
-    buf_free(&bytes);
+    publish_chunk(&name);
     cluster_run_ms(3 * SETTLE_MS);
     assert_true(cluster_says(0, "disks", "\"chunks_lost\": 1"));
     assert_true(count_recorded(0) > 0);
     assert_string_equal(record.items[0].cause, "unreadable");
+}
+
+/* A check reports every lost file that this list lacks, even if its loss is acknowledged. */
+static void a_reported_file_is_listed_after_a_crash_of_its_node(void **state)
+{
+    (void)state;
+    struct chunk_name name = start_with_corrupt_chunk(1);
+    publish_chunk(&name);
+    for (unsigned ms = 0; !cluster_says(0, "status", "\"lost_files_found\": 1"); ms++) {
+        assert_true(ms < 3 * SETTLE_MS);
+        cluster_run_ms(1);
+    }
+    cluster_run_ms(5);
+    assert_int_equal(cluster_get(0, KEY_CHECK_LOST)->status, TOYSTORE_NOT_FOUND);
+    cluster_kill(0);
+    cluster_restart(0);
+    cluster_run_ms(SETTLE_MS);
+    assert_int_equal(reported_files_of(cluster_get(0, KEY_CHECK_LOST)).size, REPORTED_ID_SIZE);
+    assert_false(cluster_says(0, "status", "\"lost_files_found\": 1"));
 }
 
 static void a_late_deletion_that_is_dropped_is_recorded(void **state)
@@ -250,6 +287,7 @@ int main(void)
         cmocka_unit_test_teardown(a_dropped_name_is_recorded_after_a_crash_of_every_node, stop),
         cmocka_unit_test_teardown(a_record_of_losses_that_is_dropped_is_a_loss, stop),
         cmocka_unit_test_teardown(a_chunk_is_no_loss_until_a_file_uses_it, stop),
+        cmocka_unit_test_teardown(a_reported_file_is_listed_after_a_crash_of_its_node, stop),
         cmocka_unit_test_teardown(a_safe_removal_is_no_loss, stop),
         cmocka_unit_test_teardown(the_removal_of_a_majority_is_recorded, stop),
         cmocka_unit_test_teardown(a_late_deletion_that_is_dropped_is_recorded, stop)};

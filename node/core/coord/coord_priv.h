@@ -53,9 +53,10 @@ struct coord {
 /* The visible versions of a record as a result; borrows from the record and the arena. */
 void result_versions(struct arena *arena, const struct record *record,
                      struct toystore_result *result);
-/* What was to be seen at that time; `more`: its value and extra are in a copy. As in a
- * get, NOT_FOUND has the op of a tombstone that the key had then and still has. */
-#define SNAPSHOT_GAP "the snapshot has lost this version" /* the message of such a result */
+#define SNAPSHOT_GAP "the snapshot has lost this version" /* the message of result_is_gap() */
+/* Fills `result` with the version that was visible at `at_us`. If `more` is set in it, the value
+ * and extra are stored in a separate copy. As in a get, NOT_FOUND has the op of a tombstone that
+ * the key had then and still has. */
 void result_at(struct arena *arena, const struct old_version_rules *rules, const struct record *record,
                uint64_t at_us, struct toystore_result *result);
 bool result_is_gap(const struct toystore_result *result);

@@ -47,8 +47,6 @@ struct lost_data {
     struct map dropped;  /* keys from lost_data_add() that are not yet reported */
     uint64_t files;      /* reported since the start */
     uint64_t retry_us;   /* no round begins earlier */
-    struct buf unshared; /* ids of reported files that the cluster's list may lack */
-    size_t sharing_size; /* of those that are being added to it */
     struct lost_upkeep upkeep;
     bool has_unexamined; /* findings wait for a read of the acknowledged parts */
 
@@ -99,7 +97,6 @@ void lost_data_free(struct lost_data *lost)
     map_free(&lost->reported);
     map_free(&lost->unused);
     map_free(&lost->dropped);
-    buf_free(&lost->unshared);
     lost_upkeep_clear(&lost->upkeep);
     free(lost);
 }
@@ -110,7 +107,7 @@ void lost_data_report(const struct core *core, struct json *json)
     json_u64(json, "lost_files_found", lost->files);
     json_bool(json, "lost_files_checking",
               lost->is_running || lost->has_unexamined || lost->dropped.count > 0);
-    if (lost_upkeep_is_waiting(core, &lost->upkeep) || lost->unshared.size > 0 ||
+    if (lost_upkeep_is_waiting(core, &lost->upkeep) || lost_sharing_is_waiting(core) ||
         (acknowledged_list(core).size > 0 && body_status_report(core)->missing > 0 &&
          filler_status(core).is_outdated))
         json_bool(json, "lost_files_unsettled", true);
@@ -190,53 +187,6 @@ static void forget_examined(struct core *core)
     buf_free(&room);
 }
 
-/* ---- the cluster's list of reported files ---- */
-
-/* After a failure, a later finding only reports the files again. */
-static void share_on_put(struct core *core, uint64_t handle, const struct toystore_result *result)
-{
-    struct lost_data *lost = core->reports->lost;
-    struct slice ids = buf_slice(&lost->unshared);
-    struct buf rest = {0};
-    (void)handle;
-    (void)result;
-    buf_append(&rest, ids.data + lost->sharing_size, ids.size - lost->sharing_size);
-    buf_free(&lost->unshared);
-    lost->unshared = rest;
-    lost->sharing_size = 0;
-}
-
-static void share_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
-{
-    const struct lost_data *lost = core->reports->lost;
-    struct slice stored = reported_files_of(result);
-    struct buf list = {0};
-    bool is_read = result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND;
-    buf_append(&list, stored.data, stored.size);
-    for (size_t at = 0; at < lost->sharing_size; at += REPORTED_ID_SIZE) {
-        struct reported_id id;
-        memcpy(id.bytes, buf_slice(&lost->unshared).data + at, sizeof id.bytes);
-        if (list.size / REPORTED_ID_SIZE < REPORTED_IDS_MAX &&
-            !reported_files_cover(buf_slice(&list), id))
-            buf_append(&list, id.bytes, sizeof id.bytes);
-    }
-    if (is_read && list.size > stored.size)
-        reported_files_put(core, buf_slice(&list), share_on_put);
-    else
-        share_on_put(core, handle, result);
-    buf_free(&list);
-}
-
-/* A file is listed only once its loss is in the cluster's record, or nothing might report it. */
-static void share_reported(struct core *core)
-{
-    struct lost_data *lost = core->reports->lost;
-    if (lost->unshared.size == 0 || lost->sharing_size > 0 || losses_pending(core)->count > 0)
-        return;
-    lost->sharing_size = lost->unshared.size;
-    reported_files_get(core, share_on_get);
-}
-
 /* ---- the end of a round ---- */
 
 static void round_on_paths(struct core *core)
@@ -248,8 +198,6 @@ static void round_on_paths(struct core *core)
                        ? "no node has a readable copy of a part that only snapshots contain"
                        : "no node has a readable copy of it, or of a part of it");
     lost->files += lost->name_count;
-    if (lost->unshared.size / REPORTED_ID_SIZE < REPORTED_IDS_MAX)
-        buf_append(&lost->unshared, lost->ids, lost->name_count * sizeof *lost->ids);
     if (lost->reported.count + lost->found.count > REPORTED_MAX)
         set_clear(&lost->reported);
     MAP_EACH(entry, &lost->found)
@@ -258,6 +206,7 @@ static void round_on_paths(struct core *core)
     }
     if (lost->found.count > 0) {
         losses_save(core); /* first, so that a crash cannot keep only the note */
+        lost_sharing_add(core, lost->ids, lost->name_count);
         save_reported(core);
     }
     forget_examined(core);
@@ -521,7 +470,7 @@ void lost_data_update(struct core *core)
     if (lost->is_running || !core->ready || core->stopping || core->now_us < lost->retry_us ||
         view_newest(core) == NULL)
         return;
-    share_reported(core);
+    lost_sharing_update(core);
     /* A recovery repairs or gives up a corrupt record that has other replicas. */
     size_t marks = layout_owner_count(view_newest(core)) == 1 ? tree_marked_count(core) : 0;
     size_t bodies = filler_unreadable_count(core);

@@ -73,6 +73,7 @@ void reports_free(struct reports *reports)
 {
     paths_free(reports->paths);
     lost_data_free(reports->lost);
+    lost_sharing_clear(&reports->sharing);
     gap_log_free(reports->gaps);
     corrupt_files_free(reports->damage);
     health_checks_free(reports->troubles);

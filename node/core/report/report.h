@@ -3,6 +3,7 @@
 #define TOYSTORE_CORE_REPORT_H
 
 #include "base/pool.h"
+#include "core/report/lost_sharing.h"
 #include "core/rpc/rpc.h"
 #include "rules/secret_ids.h"
 
@@ -14,6 +15,7 @@ struct reports {
     struct corrupt_files *damage;
     struct paths *paths; /* one for each enum paths_user */
     struct lost_data *lost;
+    struct lost_sharing sharing;
     struct gap_log *gaps;
     struct health_checks *troubles;
     struct workload *workload;

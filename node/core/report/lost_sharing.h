@@ -1,0 +1,27 @@
+/* lost_sharing: adds the files whose loss this node has reported to the cluster's list of them
+ * (core/check/reported_files.h), so that no check reports them again. The ids that wait for the
+ * list are stored, and survive a restart. */
+#ifndef TOYSTORE_CORE_REPORT_LOST_SHARING_H
+#define TOYSTORE_CORE_REPORT_LOST_SHARING_H
+
+#include "core/state/state.h"
+#include "rules/reported_ids.h"
+
+#define META_LOST_UNSHARED "lost_unshared"
+
+/* Starts zeroed. */
+struct lost_sharing {
+    struct buf ids;   /* that the cluster's list may lack */
+    size_t sent_size; /* of the first of them, which are being added to it */
+};
+
+void lost_sharing_clear(struct lost_sharing *sharing);
+/* Restores the waiting ids from the value of META_LOST_UNSHARED. */
+void lost_sharing_restore(struct core *core, struct slice value);
+/* Call it after losses_save(), so that a crash cannot keep the ids without the loss. */
+void lost_sharing_add(struct core *core, const struct reported_id *ids, size_t count);
+/* Starts to add the waiting ids to the list, unless a loss has yet to be recorded. */
+void lost_sharing_update(struct core *core);
+bool lost_sharing_is_waiting(const struct core *core);
+
+#endif
