@@ -25,7 +25,7 @@ from cluster import Cluster
 from common import Failure, Period, Periods, log
 from machines import Drive, Machine
 from moves import PARENTS, list_directories, subject_of
-from writers import Writers
+from writers import Writers, draft_of
 
 Loss = dict[str, Any]  # as `toystore losses --json` prints it
 Slot = tuple[str, int]  # a path and an offset
@@ -167,7 +167,7 @@ class Oracle:
 
     def is_recorded(self, write: Write) -> bool:
         """A report of a rollback or removal that has no path may be about any file."""
-        return any(write.path in map(subject_of, loss["paths"])
+        return any(write.path in map(subject_of, loss["paths"]) or draft_of(write) in loss["paths"]
                    or (loss["cause"] in ("outdated", "accepted") and loss["count"] > len(loss["paths"]))
                    for loss in self.episode.losses)
 

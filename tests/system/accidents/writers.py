@@ -47,9 +47,13 @@ def create_folders(root: Path) -> None:
     sync_directory(root)
 
 
+def draft_of(write: Write) -> str:
+    """Returns the path at which the data is written, before any rename."""
+    return f"renamed/draft-{write.label}" if write.path.startswith("renamed/") else write.path
+
+
 def perform(write: Write, root: Path) -> None:
-    path = root / write.path
-    target = path.with_name(f"draft-{write.label}") if path.parent.name == "renamed" else path
+    path, target = root / write.path, root / draft_of(write)
     store(write, target)
     if target != path:
         target.replace(path)
