@@ -118,6 +118,9 @@ void inode_add_name(struct inode *inode, struct slice key)
     struct name *name = base_alloc(sizeof *name);
     name->key = slice_of(base_string(key), key.size);
     struct name *old = first_name(inode);
+    if (old && inode->seen.kind == TOYSTORE_DIRECTORY && inode->original.data == NULL &&
+        !slice_equal(old->key, key))
+        inode->original = slice_of(base_string(old->key), old->key.size);
     if (old && (inode->gone || inode->seen.kind == TOYSTORE_DIRECTORY)) {
         name_free(inode, old);
         inode->seen.key = 0;
@@ -424,6 +427,7 @@ static void delete_if_unused(struct inode *inode)
     LIST_EACH(link, &inode->names)
     name_free(inode, container_of(link, struct name, link));
     unindex_prefix(inode);
+    slice_free(inode->original);
     dir_dentry_clear(inode);
     drop_value(inode);
     seen_free(&inode->seen);

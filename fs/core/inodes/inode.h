@@ -63,6 +63,7 @@ struct inode {
     bool is_second;        /* an interrupted rename left its FILEID at another name too */
     struct list names;     /* the first is used to read the inode from the store */
     struct slice prefix;   /* owned: key prefix of a directory's entries; NULL: its key */
+    struct slice original; /* owned: a renamed directory's first known key; NULL: none */
     uint64_t named_ns;     /* when it last got a name */
     uint64_t put_ns;       /* when this mount's last put of it was acknowledged */
     struct rename_pin pin; /* local renames in progress */

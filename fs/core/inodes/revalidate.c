@@ -34,6 +34,27 @@ enum {
     LOCATION_READS_MAX = 20
 }; /* location reads, while other mounts keep renaming the directory */
 
+static void revalidate_as_removed(struct revalidation *op)
+{
+    op->inode->removed = op->inode->gone;
+    revalidate_finish(op, op->error, &(struct seen){0});
+}
+
+/* A store that is set back to before a directory's first rename has no location record for it. To
+ * take the directory for removed would recreate it under a second name (inodes/dir_recreate.c). */
+static void revalidate_on_original(void *arg, int error, const struct seen *seen)
+{
+    struct revalidation *op = arg;
+    if (error == 0 && inode_is(op->inode, seen)) {
+        inode_add_name(op->inode, op->inode->original);
+        revalidate_read(op);
+    } else if (error == 0 || error == -ENOENT) {
+        revalidate_as_removed(op);
+    } else {
+        revalidate_finish(op, error, &(struct seen){0});
+    }
+}
+
 static void revalidate_on_location(void *arg, int error, struct slice key,
                                    const struct toystore_op *version)
 {
@@ -43,9 +64,13 @@ static void revalidate_on_location(void *arg, int error, struct slice key,
         revalidate_finish(op, error, &(struct seen){0});
         return;
     }
+    if (key.size == 0 && op->inode->original.size > 0) {
+        dentry_stat(op->inode->fs, op->inode->original, op->deadline_ms, revalidate_on_original,
+                    op);
+        return;
+    }
     if (key.size == 0 || already_tried) {
-        op->inode->removed = op->inode->gone;
-        revalidate_finish(op, op->error, &(struct seen){0});
+        revalidate_as_removed(op);
         return;
     }
     op->location_version = *version;
