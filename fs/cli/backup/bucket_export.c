@@ -45,14 +45,17 @@ static char *stamp_name(const char *path, const char *key, const struct version_
     return name;
 }
 
-/* `inode` tells whether the chain has the data, and `size` whether it has the rest. */
+/* `inode` tells whether the chain has the data, and `size` whether it has the rest. `mtime_ns` is
+ * the time of a version null, whose ID is used again. */
 static struct stamp stamp_of_version(const struct saved_key *saved, size_t at)
 {
     const struct object_version *version = &saved->versions[at].version;
     uint64_t identity = hash64_seeded(slice_of(version->identity.session, SESSION_SIZE),
                                       version->identity.sequence);
-    return (struct stamp){
-        .inode = identity | 1, .size = saved_version_digest(&saved->versions[at]), .mode = S_IFREG};
+    return (struct stamp){.inode = identity | 1,
+                          .size = saved_version_digest(&saved->versions[at]),
+                          .mtime_ns = version_id_is_null(&version->id) ? version->created_ns : 0,
+                          .mode = S_IFREG};
 }
 
 /* Moves a stamp to the new index, and returns the old one, which is all zeros if there was none. */
@@ -295,6 +298,34 @@ static void leave_out(struct exporter *exporter, struct saved_key *saved, size_t
     note_lost_version(exporter->copier, slice_str(path), slice_str(saved->key), id, NULL);
 }
 
+/* Takes the version null out of the key if a loss has set it back to before the chain's. */
+static void drop_set_back_null(struct exporter *exporter, struct saved_key *saved)
+{
+    struct bucket_export *export = exporter->export;
+    size_t at = 0;
+    while (at < saved->count && !version_id_is_null(&saved->versions[at].version.id))
+        at++;
+    if (at == saved->count)
+        return;
+    const struct object_version *version = &saved->versions[at].version;
+    char *name = stamp_name(exporter->bucket.path, saved->key, &version->id);
+    const struct stamp *known = index_get(&export->before, name);
+    if (known == NULL || known->mtime_ns <= version->created_ns ||
+        !(export->may_be_lost || known->is_set_back)) {
+        free(name);
+        return;
+    }
+    struct stamp kept = *known;
+    kept.is_set_back = true;
+    renew_stamp(export, name, kept);
+    note_lost_version(exporter->copier, slice_str(exporter->bucket.path), slice_str(saved->key),
+                      &version->id, "was set back by a loss, so the chain keeps its later version");
+    saved->is_shown = saved->is_shown && at > 0;
+    saved->count--;
+    memmove(&saved->versions[at], &saved->versions[at + 1],
+            (saved->count - at) * sizeof *saved->versions);
+}
+
 /* Decides where the data of each version is, and returns true if the key must be written. */
 static bool plan_key(struct exporter *exporter, struct saved_key *saved, bool has_file)
 {
@@ -357,8 +388,12 @@ static void export_key(struct exporter *exporter, const char *key, bool trusts_f
             leave_out_list(exporter, key);
         else
             fail(exporter, key, NULL, bucket->call.why);
-    } else if (plan_key(exporter, &saved,
-                        trusts_files && has_shown_file(exporter, &saved, file_version))) {
+        saved_key_free(&saved);
+        return;
+    }
+    drop_set_back_null(exporter, &saved);
+    if (plan_key(exporter, &saved,
+                 trusts_files && has_shown_file(exporter, &saved, file_version))) {
         uint64_t number = hash64_seeded(slice_str(key), hash64(slice_str(bucket->path)));
         struct buf contents = {0};
         need_settings_member(exporter);

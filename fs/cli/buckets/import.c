@@ -318,7 +318,8 @@ void key_import_complete(struct key_import *key)
         const struct saved_version *own = own_of(key, i);
         if (own && saved_version_is(own, &wanted->versions[i]))
             update_version(key, own, &wanted->versions[i]);
-        else if (wanted->versions[i].version.is_marker)
+        else if (wanted->versions[i].version.is_marker &&
+                 wanted->versions[i].data != SAVED_UNREADABLE)
             add_version(key, i);
     }
 }

@@ -30,7 +30,8 @@
  *                                 HOLDINGS a: the bucket's entry; bytes: the digests of its slots
  *   KEYS     bytes: some keys of the slots that differ. Repeated, each time followed by:
  *                                 WANTED   bytes: the versions whose data is needed
- *                                          Before WANTED, if it has versions that KEYS lacks:
+ *                                          Before WANTED, if it has versions that KEYS lacks,
+ *                                          or later ones with the same ID:
  *                                 SURPLUS  bytes: like KEYS, with only those versions
  *   DELETED  bytes: for each of them 1 if it is deleted, and 0 if it is lost and must stay
  *   DATA, FILE_END for each wanted version; b of FILE_END: 1 if the version cannot be read

@@ -107,8 +107,9 @@ static bool is_lost_on_source(const struct bucket_receiver *receiver,
     return map_get(&receiver->lost, slice_of((const void *)&own, sizeof(void *))) != NULL;
 }
 
-/* Appends the own versions that the wanted key lacks to `question`, and their addresses to `asked`.
- * The question needs only what saved_version_is() compares. */
+/* Appends the own versions that the wanted key lacks, or has an earlier one in place of, to
+ * `question`, and their addresses to `asked`. The question needs only what saved_version_is()
+ * compares. */
 static void list_surplus(const struct key_import *key, struct buf *question, struct buf *asked)
 {
     struct map wanted = {0};
@@ -117,7 +118,9 @@ static void list_surplus(const struct key_import *key, struct buf *question, str
     saved_key_index(key->wanted, &wanted);
     for (size_t i = 0; i < key->own.count; i++) {
         const struct saved_version *own = &key->own.versions[i];
-        if (map_get(&wanted, slice_of(own->version.id.bytes, VERSION_ID_SIZE)) != NULL)
+        const struct saved_version *theirs =
+            map_get(&wanted, slice_of(own->version.id.bytes, VERSION_ID_SIZE));
+        if (theirs != NULL && theirs->version.created_ns >= own->version.created_ns)
             continue;
         surplus.versions[surplus.count++] = (struct saved_version){.version = own->version};
         buf_append(asked, (const void *)&own, sizeof(void *));
@@ -150,6 +153,20 @@ static void ask_about_surplus(struct bucket_receiver *receiver)
                     receiver);
     buf_free(&question);
     buf_free(&asked);
+}
+
+/* The ID null is used again, so a loss can set it back to an earlier version. That one counts as
+ * unreadable, and so does not replace the receiver's. */
+static void keep_later_versions(const struct bucket_receiver *receiver,
+                                const struct key_import *key, struct saved_key *wanted)
+{
+    for (size_t i = 0; i < wanted->count; i++) {
+        struct saved_version *version = &wanted->versions[i];
+        const struct saved_version *own =
+            map_get(&key->own_by_id, slice_of(version->version.id.bytes, VERSION_ID_SIZE));
+        if (own != NULL && is_lost_on_source(receiver, own))
+            version->data = SAVED_UNREADABLE;
+    }
 }
 
 /* Deletes the versions that the source has deleted. One that the last cut lacks too was written
@@ -236,8 +253,9 @@ static void receive_batch(struct bucket_receiver *receiver, struct slice bytes)
     }
     ask_about_surplus(receiver);
     for (size_t i = 0; i < batch->count; i++) {
-        const struct saved_key *saved = &batch->keys[i];
+        struct saved_key *saved = &batch->keys[i];
         struct key_import *key = &receiver->keys[i];
+        keep_later_versions(receiver, key, saved);
         bool has_newest = saved->is_shown && key_import_needs(key, 0) && key_import_from_file(key);
         for (size_t at = saved->count; at-- > (has_newest ? 1 : 0);)
             if (key_import_needs(key, at))

@@ -15,6 +15,7 @@ NEAR, FAR = ["toystore", "--node", "127.0.0.2"], [os.environ["FAR_BIN"] + "toyst
 TOP = "kept" if os.environ["FAR_BIN"] else ""
 MIRROR = ["mirror", TOP, "--state", WORK + "/state", "--", *FAR, "receive", TOP]
 BUCKETS = "kept", "bucket-that-is-lost", "unset"
+NULL_KEYS = "was-an-object", "was-a-marker"  # their versions `null` are set back
 
 
 def command(*words):
@@ -35,14 +36,22 @@ def make(name, is_versioned=True):
     return bucket
 
 
-def far_history(name):
+def on_the_receiver(call):
     own = dict(os.environ)
     with open(WORK + "/far.key") as lines:
         os.environ.update(line.strip().split("=", 1) for line in lines if line.startswith("AWS_"))
     try:
-        return set(history(Bucket(name), via=1))
+        return call()
     finally:
         os.environ.update(own)
+
+
+def far_history(name):
+    return on_the_receiver(lambda: set(history(Bucket(name), via=1)))
+
+
+def null_version(name, key, via):
+    return Bucket(name).request("GET", key, query={"versionId": "null"}, via=via).body
 
 
 def write_what_stays():
@@ -51,12 +60,22 @@ def write_what_stays():
     for key in "deleted", "deleted", "emptied", "shortened":
         put(bucket, key, b"stays")
     make("unset", is_versioned=False)
+    suspended = make("suspended")
+    set_versioning(suspended, "Suspended").expect(200)
+    for key in NULL_KEYS:
+        suspended.put(key, b"earlier null").expect(200)
+    suspended.request("DELETE", "was-a-marker").expect(204)
 
 
 def write_what_is_lost():
     put(Bucket("kept"), "first", b"the log ends here")
     for key in "gone", "gone", "shortened", "rewritten":
         put(Bucket("kept"), key, b"lost")
+    for key in NULL_KEYS:
+        Bucket("suspended").put(key, b"later null").expect(200)
+    set_versioning(Bucket("suspended")).expect(200)
+    for key in NULL_KEYS:
+        put(Bucket("suspended"), key, b"covers null")
     set_versioning(Bucket("unset")).expect(200)
     for bucket in make("bucket-that-is-lost"), Bucket("unset"):
         put(bucket, "k", b"older")
@@ -113,6 +132,9 @@ def the_copies_stay():
         assert lost in mirrored and (lost in archived or not is_first), (mirrored, archived)
         for name in BUCKETS:
             equal(far_history(name), wanted[name])
+        for key in NULL_KEYS:
+            assert null_version("suspended", key, via=0) != b"later null"
+            equal(on_the_receiver(lambda: null_version("suspended", key, via=1)), b"later null")
 
     wanted["bucket-that-is-lost"].add(("new", put(make("bucket-that-is-lost"), "new", b"new")))
     for _ in range(2):
@@ -123,6 +145,8 @@ def the_copies_stay():
     members = subprocess.check_output(["tar", "-tf", WORK + "/restored.tar"], text=True, stderr=subprocess.DEVNULL)
     for name in BUCKETS:  # the data of a noncurrent version is a member with its ID
         assert any(version in members for key, version in wanted[name] if key in ("gone", "k")), name
+    contents = subprocess.check_output(["tar", "-xOf", WORK + "/restored.tar"], stderr=subprocess.DEVNULL)
+    equal(contents.count(b"later null"), len(NULL_KEYS))
 
 
 globals()[sys.argv[1]]()
