@@ -28,4 +28,3 @@ wait "${pid_of[old]}" # it may have lost a write
 unset "pid_of[old]"
 end_clients changes
 wait_for 30 answers "$work/new" || fail "the new mount does not come up"
-skip_final_check "writes without a quorum may be lost"
