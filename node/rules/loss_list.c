@@ -275,8 +275,8 @@ void loss_list_warn(const struct loss_list *list, const char *holder, struct war
     warning_line_format(ret, "acknowledged data was lost: %s%s%s%s" REMEDY "%s%s",
                         path ? warning_path(path) : "", path ? ": " : "", newest->reason,
                         has_more ? " (and more)" : "", holder ? quote_name(holder) : "",
-                        holder ? " has yet to record that in the cluster, which needs a quorum: "
-                                 "start the nodes that are down"
+                        holder ? " has yet to record that in the cluster, which takes seconds with "
+                                 "a quorum: start any nodes that are down"
                                : "list the files and acknowledge the loss with toystore losses");
 }
 
