@@ -11,9 +11,8 @@ enum { NAMES_SIZE = 400, AGE_TEXT_SIZE = 40 };
 
 /* The remedy of a warning that ends without an administrator. */
 #define WAIT_ADVICE "this ends by itself (toystore status --wait 3600 waits for that)"
-/* The remedies that take the place of a forced removal of a node that runs, or may. */
+/* Takes the place of a forced removal of a node that runs. */
 #define NETWORK_ADVICE "check the network between the nodes; after a start, this ends by itself"
-#define HISTORY_ADVICE "remove no node, and first resolve the warning about the cluster's history"
 
 enum warning_kind {
 #define WARNING(identifier) KIND_##identifier,

@@ -12,6 +12,8 @@
 /* In a format string, these separate the problem from the remedy. They print as "; " and ": ". */
 #define REMEDY       ";\n"
 #define REMEDY_COLON ":\n"
+/* Takes the place of a forced removal while members have different histories. */
+#define HISTORY_ADVICE "remove no node, and first resolve the warning about the cluster's history"
 
 enum {
     WARNING_LINE_SIZE = 1000, /* fits a line of the log */

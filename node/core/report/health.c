@@ -15,6 +15,7 @@
 #include "core/report/rift_warnings.h"
 #include "core/report/workload.h"
 #include "core/swim/swim_priv.h"
+#include "core/view/lineage.h"
 #include "core/view/view.h"
 #include "rules/stripe.h"
 
@@ -182,6 +183,18 @@ static void find_quarantine(const struct core *core, const struct health_sink *s
     free(stem);
 }
 
+/* While histories differ, a member that seems to be down may run, and keep this one out. */
+static void advise_start_or_removal(const struct core *core, const char *whom, node_id id,
+                                    const char *options, char ret[WARNING_LINE_SIZE])
+{
+    if (lineage_has_any_rift(core))
+        snprintf(ret, WARNING_LINE_SIZE, HISTORY_ADVICE);
+    else
+        snprintf(ret, WARNING_LINE_SIZE,
+                 "start %s, or if it will never return, run: toystore --node %s remove %s %s", whom,
+                 health_address_word(&core->self.rpc), id_word(id), options);
+}
+
 /* Warns about dead members that are out of the ring but not permanently removed. They may have the
  * only copy of a write, so they block tombstone collection and protocol upgrades. */
 static void find_blocking_members(const struct core *core, const struct health_sink *sink)
@@ -194,13 +207,13 @@ static void find_blocking_members(const struct core *core, const struct health_s
         if (member == NULL || members_alive(core, members[i]) || layout_find(newest, members[i]) ||
             layout_find(oldest, members[i]))
             continue;
+        char remedy[WARNING_LINE_SIZE];
+        advise_start_or_removal(core, "it once more", member->id, "--force", remedy);
         health_emit(
             sink, HEALTH_member_waited_for, member,
             "%s is out of the ring and dead, but may have the only copy of some writes, so garbage "
-            "collection and upgrades wait for it" REMEDY
-            "start it once more, or if it will never return, run: toystore --node %s remove %s "
-            "--force",
-            quote_name(member->name), health_address_word(&core->self.rpc), id_word(member->id));
+            "collection and upgrades wait for it" REMEDY "%s",
+            quote_name(member->name), remedy);
     }
     free(members);
 }
@@ -316,6 +329,8 @@ static void find_waiting_recovery(const struct core *core, const struct health_s
         return;
     const struct member *member = members_find(core, absent);
     const char *name = member != NULL ? quote_name(member->name) : id_word(absent);
+    char remedy[WARNING_LINE_SIZE];
+    advise_start_or_removal(core, name, absent, "--force --accept-loss", remedy);
     if (move_can_resume(core))
         health_emit(
             sink, HEALTH_recovery_waits, &core->self,
@@ -323,10 +338,7 @@ static void find_waiting_recovery(const struct core *core, const struct health_s
             "of writes that were not fsynced, and run: toystore --node %s resume",
             problem, name, quote_name(core->self.name), health_address_word(&core->self.rpc));
     else
-        health_emit(sink, HEALTH_recovery_waits, &core->self,
-                    "%s" REMEDY "start %s, or if it will never return, run: toystore --node %s "
-                    "remove %s --force --accept-loss",
-                    problem, name, health_address_word(&core->self.rpc), id_word(absent));
+        health_emit(sink, HEALTH_recovery_waits, &core->self, "%s" REMEDY "%s", problem, remedy);
 }
 
 void health_for_each_warning(struct core *core, health_warning_fn *callback, void *arg)

@@ -315,11 +315,25 @@ uint32_t lineage_rift_flags(const struct core *core, node_id receiver)
     return flags;
 }
 
+static bool has_recent_rift(const struct core *core, const struct lineage_peer *peer)
+{
+    return peer->differs_since_us != 0 && !has_passed(core, peer->heard_us, RECENT_MS);
+}
+
 bool lineage_has_rift(const struct core *core, node_id id)
 {
     const struct lineage_peer *peer = peer_find(core, id);
-    return peer != NULL && peer->differs_since_us != 0 &&
-           !has_passed(core, peer->heard_us, RECENT_MS);
+    return peer != NULL && has_recent_rift(core, peer);
+}
+
+bool lineage_has_any_rift(const struct core *core)
+{
+    MAP_EACH(entry, &core->lineage->peers)
+    {
+        if (has_recent_rift(core, entry->value))
+            return true;
+    }
+    return false;
 }
 
 static void copy_text(char *text, size_t size, struct slice bytes)

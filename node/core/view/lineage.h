@@ -48,5 +48,6 @@ typedef void lineage_rift_fn(const struct core *core, const struct lineage_rift 
 void lineage_for_each_rift(const struct core *core, lineage_rift_fn *each, const void *arg);
 /* Returns true if the member runs, although it counts as dead because of a rift. */
 bool lineage_has_rift(const struct core *core, node_id id);
+bool lineage_has_any_rift(const struct core *core);
 
 #endif

@@ -153,6 +153,21 @@ static bool forgotten_replacement_changes_nothing(void)
     return replacement_changes_nothing(0);
 }
 
+/* After a power cut, it waits for the members that keep it out. */
+static void forgotten_machine_suggests_no_removal(void **state)
+{
+    (void)state;
+    abandon_replacement(0);
+    restart(N3, SETTLE_MS);
+    cluster_power_cut(3);
+    restart(N0 | N1 | N2, SETTLE_MS);
+    restart(N3, 0);
+    cluster_logged(3, "--force");
+    cluster_run_ms(2 * SETTLE_MS);
+    assert_true(node_warns(3, "recovery_waits"));
+    assert_int_equal(cluster_logged(3, NULL), 0);
+}
+
 static uint64_t count_losses(unsigned node)
 {
     cluster_get(node, KEY_LOSSES);
@@ -431,6 +446,7 @@ int main(void)
         cmocka_unit_test_teardown(rolled_back_node_follows_strangers, stop),
         cmocka_unit_test_teardown(rolled_back_founder_follows, stop),
         cmocka_unit_test_teardown(lagging_node_follows_stranger, stop),
+        cmocka_unit_test_teardown(forgotten_machine_suggests_no_removal, stop),
         cmocka_unit_test_teardown(removed_nodes_stop, stop),
         cmocka_unit_test_teardown(minority_of_older_images_follows, stop),
     };
