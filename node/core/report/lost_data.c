@@ -44,9 +44,9 @@ struct lost_data {
     struct map reported, unused; /* sets of ids */
     uint64_t unused_until_us;
     uint64_t filler_passes;
-    struct map dropped;  /* keys from lost_data_add() that are not yet reported */
-    uint64_t files;      /* reported since the start */
-    uint64_t retry_us;   /* no round begins earlier */
+    struct map dropped; /* keys from lost_data_add() that are not yet reported */
+    uint64_t files;     /* reported since the start */
+    uint64_t retry_us;  /* no round begins earlier */
     struct lost_upkeep upkeep;
     bool has_unexamined; /* findings wait for a read of the acknowledged parts */
 
