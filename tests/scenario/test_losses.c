@@ -207,6 +207,37 @@ static void a_chunk_is_no_loss_until_a_file_uses_it(void **state)
     assert_string_equal(record.items[0].cause, "unreadable");
 }
 
+static void lose_reads(bool lost)
+{
+    cluster_lose(METHOD_GET, lost);
+    cluster_lose(METHOD_LEASE, lost);
+}
+
+/* Node 0 fails to fetch a chunk, and the writer stores it before that node has read the file's
+ * record. */
+static void a_chunk_that_arrives_during_its_examination_is_no_loss(void **state)
+{
+    char key[PART_KEY_SIZE_MAX];
+    (void)state;
+    struct chunk_name name = start_with_corrupt_chunk(3);
+    publish_chunk(&name);
+    lose_reads(true);
+    cluster_logged(0, "no node has a readable copy");
+    cluster_run_ms(1500);
+    cluster_cut(0, 1);
+    struct toystore_request store = {.type = TOYSTORE_STORE,
+                                     .key = key_part(key, KEY_CHUNKS, &name.file, &name.chunk),
+                                     .value = bytes_text("bytes")};
+    assert_int_equal(cluster_call(1, &store)->status, TOYSTORE_OK);
+    lose_reads(false);
+    cluster_run_ms(SETTLE_MS);
+    cluster_heal();
+    cluster_run_ms(SETTLE_MS);
+    assert_int_equal(cluster_logged(0, NULL), 0);
+    assert_int_equal(count_recorded(0), 0);
+    assert_true(cluster_says(0, "disks", "\"chunks_missing\": 0"));
+}
+
 /* A check reports every lost file that this list lacks, even if its loss is acknowledged. */
 static void a_reported_file_is_listed_after_a_crash_of_its_node(void **state)
 {
@@ -287,6 +318,7 @@ int main(void)
         cmocka_unit_test_teardown(a_dropped_name_is_recorded_after_a_crash_of_every_node, stop),
         cmocka_unit_test_teardown(a_record_of_losses_that_is_dropped_is_a_loss, stop),
         cmocka_unit_test_teardown(a_chunk_is_no_loss_until_a_file_uses_it, stop),
+        cmocka_unit_test_teardown(a_chunk_that_arrives_during_its_examination_is_no_loss, stop),
         cmocka_unit_test_teardown(a_reported_file_is_listed_after_a_crash_of_its_node, stop),
         cmocka_unit_test_teardown(a_safe_removal_is_no_loss, stop),
         cmocka_unit_test_teardown(the_removal_of_a_majority_is_recorded, stop),

@@ -13,6 +13,8 @@ struct chunk_use {
     enum chunk_search search;
     struct blob *const *keys;
     size_t count;
+    enum chunk_reread reread;
+    size_t readable; /* the first keys, which a reread has found */
     chunk_use_done_fn *done;
     struct op_id file;
     uint64_t at_us; /* the snapshot that is being read; UINT64_MAX: the present */
@@ -69,9 +71,35 @@ static void search_end(struct core *core, struct chunk_use *use, enum chunk_user
     blob_unref(&record);
 }
 
+static void reread_next(struct core *core, struct chunk_use *use);
+
+static void reread_on_fetched(struct core *core, uint64_t search,
+                              const struct toystore_result *result)
+{
+    struct chunk_use *use = &core->chunk_uses[search];
+    if (result->status != TOYSTORE_OK)
+        search_end(core, use, USER_FILE);
+    else if (++use->readable == use->count)
+        search_end(core, use, USER_SERVED);
+    else
+        reread_next(core, use);
+}
+
+static void reread_next(struct core *core, struct chunk_use *use)
+{
+    struct toystore_request fetch = {.type = TOYSTORE_FETCH,
+                                     .key = slice_to_public(blob_slice(use->keys[use->readable]))};
+    ask(core, &fetch, NULL, reread_on_fetched, use->search);
+}
+
 static void search_end_used(struct core *core, struct chunk_use *use)
 {
-    search_end(core, use, use->at_us == UINT64_MAX ? USER_FILE : USER_SNAPSHOT);
+    if (use->at_us != UINT64_MAX)
+        search_end(core, use, USER_SNAPSHOT);
+    else if (use->reread == REREAD_IF_USED)
+        reread_next(core, use);
+    else
+        search_end(core, use, USER_FILE);
 }
 
 static int compare_with_key(const void *wanted, const void *key)
@@ -197,7 +225,7 @@ static void record_on_read(struct core *core, uint64_t search, const struct toys
 }
 
 void chunk_use_find(struct core *core, enum chunk_search search, struct blob *const *keys,
-                    size_t count, chunk_use_done_fn *done)
+                    size_t count, enum chunk_reread reread, chunk_use_done_fn *done)
 {
     struct chunk_use *use = &core->chunk_uses[search];
     char text[PART_KEY_SIZE_MAX];
@@ -205,6 +233,7 @@ void chunk_use_find(struct core *core, enum chunk_search search, struct blob *co
     *use = (struct chunk_use){.search = search,
                               .keys = keys,
                               .count = count,
+                              .reread = reread,
                               .done = done,
                               .file = key_file(blob_slice(keys[0])),
                               .at_us = UINT64_MAX};

@@ -11,11 +11,16 @@ enum chunk_user {
     USER_NONE,
     USER_NO_FILE, /* like USER_NONE, and the file has no record now; a mount may have it open */
     USER_FILE,    /* also if a corrupt record or page leaves that open */
-    USER_SNAPSHOT
+    USER_SNAPSHOT,
+    USER_SERVED /* like USER_FILE, but all the keys have become readable */
 };
 
 /* One search of each kind may run at a time. */
 enum chunk_search { SEARCH_OF_LOSSES, SEARCH_OF_ORPHANS, CHUNK_SEARCHES };
+
+/* A writer may store and publish a chunk between a failed read and the search. Only a read that
+ * fails after the search proves a loss. */
+enum chunk_reread { REREAD_NEVER, REREAD_IF_USED };
 
 /* `name` is a key of the file's names, or else of its record. It is borrowed. */
 typedef void chunk_use_done_fn(struct core *core, enum chunk_user user, struct slice name);
@@ -25,6 +30,6 @@ void chunk_uses_free(struct chunk_use *uses);
 /* The keys belong to one file, are sorted, and must last until `done` is called, which is never
  * before this returns. */
 void chunk_use_find(struct core *core, enum chunk_search search, struct blob *const *keys,
-                    size_t count, chunk_use_done_fn *done);
+                    size_t count, enum chunk_reread reread, chunk_use_done_fn *done);
 
 #endif

@@ -30,6 +30,7 @@ struct orphans {
     struct unfetched *chunks;
     size_t count, capacity;
     struct map earlier, unused; /* key -> struct unused_chunk: of the last examination, and this */
+    struct map lost_earlier, lost; /* likewise: sets of the keys that are used, and on no node */
 
     orphans_done_fn *done; /* NULL between examinations */
     struct blob **keys;    /* of `chunks`, borrowed */
@@ -65,6 +66,8 @@ void orphans_free(struct orphans *orphans)
     chunks_free(orphans->chunks, orphans->count);
     unused_clear(&orphans->earlier);
     unused_clear(&orphans->unused);
+    map_free(&orphans->lost_earlier);
+    map_free(&orphans->lost);
     free((void *)orphans->keys);
     free(orphans);
 }
@@ -98,8 +101,9 @@ static void examination_end(struct core *core)
     struct orphans *orphans = core->orphans;
     const struct orphans ended = *orphans;
     unused_clear(&orphans->earlier);
+    map_free(&orphans->lost_earlier);
     free((void *)orphans->keys);
-    *orphans = (struct orphans){.earlier = ended.unused};
+    *orphans = (struct orphans){.earlier = ended.unused, .lost_earlier = ended.lost};
     ended.done(core, ended.chunks, ended.count);
     chunks_free(ended.chunks, ended.count);
 }
@@ -174,14 +178,27 @@ static void group_on_answers(struct core *core, uint64_t handle, const struct rp
     group_begin(core);
 }
 
+/* A chunk that has become readable is merely still to be fetched. */
+static void judge_used(struct orphans *orphans, enum chunk_user user)
+{
+    for (size_t i = orphans->at; i < orphans->end; i++) {
+        struct unfetched *chunk = &orphans->chunks[i];
+        if (user == USER_SERVED)
+            chunk->cause = UNFETCHED_UNANSWERED;
+        if (chunk->cause == UNFETCHED_NOWHERE)
+            map_put(&orphans->lost, blob_slice(chunk->key), orphans);
+    }
+    orphans->is_any_needed = true;
+}
+
 static void group_on_use(struct core *core, enum chunk_user user, struct slice name)
 {
     struct orphans *orphans = core->orphans;
     (void)name;
     if (user == USER_UNKNOWN || core->stopping) {
         examination_end(core);
-    } else if (user == USER_FILE || user == USER_SNAPSHOT) {
-        orphans->is_any_needed = true;
+    } else if (user == USER_FILE || user == USER_SNAPSHOT || user == USER_SERVED) {
+        judge_used(orphans, user);
         group_begin(core);
     } else {
         struct op_id file = key_file(blob_slice(orphans->keys[orphans->at]));
@@ -197,6 +214,15 @@ static bool is_same_group(const struct blob *key, const struct blob *other)
     struct session other_writer = writer_of(other);
     return slice_equal(key_parent(blob_slice(key)), key_parent(blob_slice(other))) &&
            session_compare(&writer, &other_writer) == 0;
+}
+
+static bool group_may_have_new_loss(const struct orphans *orphans)
+{
+    for (size_t i = orphans->at; i < orphans->end; i++)
+        if (orphans->chunks[i].cause == UNFETCHED_NOWHERE &&
+            map_get(&orphans->lost_earlier, blob_slice(orphans->keys[i])) == NULL)
+            return true;
+    return false;
 }
 
 /* While a node is down, many bodies may be waiting for it. If one of them is needed, this node
@@ -217,7 +243,7 @@ static void group_begin(struct core *core)
            is_same_group(orphans->keys[orphans->at], orphans->keys[orphans->end]))
         orphans->end++;
     chunk_use_find(core, SEARCH_OF_ORPHANS, orphans->keys + orphans->at, orphans->end - orphans->at,
-                   group_on_use);
+                   group_may_have_new_loss(orphans) ? REREAD_IF_USED : REREAD_NEVER, group_on_use);
 }
 
 static int compare_keys(const void *a, const void *b)
@@ -232,6 +258,8 @@ bool orphans_examine(struct core *core, orphans_done_fn *done)
     assert(orphans->done == NULL);
     if (orphans->count == 0) {
         unused_clear(&orphans->earlier);
+        map_free(&orphans->lost_earlier);
+        orphans->lost_earlier = (struct map){0};
         return false;
     }
     qsort(orphans->chunks, orphans->count, sizeof *orphans->chunks, compare_keys);

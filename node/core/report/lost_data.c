@@ -278,7 +278,7 @@ static void examine_next(struct core *core);
 static void examine_on_use(struct core *core, enum chunk_user user, struct slice name)
 {
     struct lost_data *lost = core->reports->lost;
-    if (user == USER_UNKNOWN) {
+    if (user == USER_UNKNOWN || user == USER_SERVED) {
         lost->at = lost->end;
         lost->retry_us = core->now_us + RETRY_MS * 1000ULL;
     } else if (user == USER_NONE || user == USER_NO_FILE) {
@@ -315,7 +315,7 @@ static void examine_next(struct core *core)
                    is_of_same_file(key, blob_slice(lost->keys[lost->end])))
                 lost->end++;
             chunk_use_find(core, SEARCH_OF_LOSSES, lost->keys + lost->at, lost->end - lost->at,
-                           examine_on_use);
+                           REREAD_IF_USED, examine_on_use);
             return;
         }
         if (holds_data(key))
