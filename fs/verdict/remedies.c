@@ -157,6 +157,18 @@ static const char *advise_instead_of_force(const struct judgement *judgement, co
     return NULL;
 }
 
+/* A repair needs every storage node and its disks, and frees no chunks during a rebalance. */
+static bool repair_would_fail(const struct judgement *judgement)
+{
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        if (has_trouble(member, is_about_broken_store) ||
+            (member->is_storing && member->is_up && member->status == NULL))
+            return true;
+    }
+    return is_another_node_down(judgement, NULL) || routine_has_planned_work(judgement);
+}
+
 void remedy_make_safe(const struct judgement *judgement, const struct judged_member *subject,
                       const char *what, struct warning_line *line)
 {
@@ -172,6 +184,10 @@ void remedy_make_safe(const struct judgement *judgement, const struct judged_mem
     if (strcmp(what, "witness_full") == 0 && is_another_node_down(judgement, subject))
         advice = "enlarge its disk, or free other space on it. While another node is down, a "
                  "change of members needs this witness";
+    if ((strcmp(what, "check_findings") == 0 || strcmp(what, "space_leaked") == 0) &&
+        strstr(warning_line_remedy(&reported), "toystore repair") != NULL &&
+        repair_would_fail(judgement))
+        advice = "once all nodes run, have working disks and have caught up, run toystore repair";
     if (advice != NULL)
         warning_line_format(line, "%.*s" REMEDY "%s", (int)reported.problem_size, reported.text,
                             advice);

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # check names each kind of damage by path and snapshot, and repair gives names to files without one.
-# shellcheck source=/dev/null
+# shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/common.sh"
 : "${work:?}"
 
@@ -53,6 +53,11 @@ expect_result '(unreferenced_chunks, unreferenced_bytes >= 100000)' '(1, True)'
 ts 2 status >"$work/status" 2>&1 || fail "status after the next check: $(tail -n 4 "$work/status")"
 [ "$(grep -c '^toystore: .*belong to no file' "$work/status")" = 1 ] || fail "no warning of the leak"
 warning_raised 2 space_leaked
+leak_remedy_begins() { has_remedy 2 space_leaked | grep "^$1"; }
+kill -STOP "${pid_of[3]}"
+wait_for 30 leak_remedy_begins "once all nodes run" || fail "status suggests a repair that would fail"
+kill -CONT "${pid_of[3]}"
+wait_for 60 leak_remedy_begins "toystore repair" || fail "status does not suggest the repair"
 status_has 3 '"check_result": *"damage"' || fail "status does not show the result"
 
 ts 1 repair >/dev/null 2>"$work/repair.err" && fail "repair succeeds with lost files"
