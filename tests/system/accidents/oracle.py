@@ -14,6 +14,7 @@ import errno
 import math
 import os
 import re
+import time
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -43,10 +44,12 @@ class Promise:
 @dataclass
 class Episode:
     """What has happened since the files were last verified."""
+    start: float = field(default_factory=time.monotonic)
     struck: set[Machine] = field(default_factory=set)  # by a power cut, a rollback or a failed drive, or lost
     power_cuts: list[float] = field(default_factory=list)  # their times
     has_lost_machine: bool = False
     rollback_time: float = math.inf  # of the first rollback of a data directory
+    last_undoing: float = -math.inf  # the time of the last power cut or rollback of a data directory
     may_have_forked: bool = False  # a member was away after that rollback, which may thus have gone unnoticed
     returned: list[Machine] = field(default_factory=list)  # forgotten machines that were switched on
     losses: list[Loss] = field(default_factory=list)  # that the administrator has acknowledged
@@ -78,6 +81,7 @@ class Oracle:
         self.torn_earlier: set[str] = set()  # the paths of failed writes whose chunks an earlier episode may have lost
         self.unnoticed: set[str] = set()  # those of them that were unreadable then; only a check finds that
         self.written_off: set[str] = set()  # the paths of the unreadable files of earlier episodes
+        self.may_vanish_until = -math.inf  # an fsync may still cover a change that an earlier episode has undone
         self.redundant = Periods()  # the cluster has had several machines
         self.three_data_nodes = Periods()
         self.calm = Periods()  # all was well, and nothing has happened since
@@ -275,7 +279,7 @@ class Oracle:
             case "accepted":
                 return episode.has_lost_machine and is_in_doubt
             case "vanished":
-                return bool(episode.power_cuts or endangered)
+                return bool(episode.power_cuts or endangered) or episode.start < self.may_vanish_until
         return False
 
     def loss_problems(self) -> Iterator[str]:
@@ -309,6 +313,8 @@ class Oracle:
         if problems:
             raise Failure("\n    ".join([f"the oracle has found {len(problems)} problems:", *problems[:12]]))
         self.note_torn_files()
+        if self.episode.power_cuts or not all(self.is_safe(write, at_all_times=True) for write in self.promises):
+            self.may_vanish_until = self.episode.last_undoing + UNSYNCED_S
         kept = {*survivors, *moves}
         self.written_off.update(subject_of(path) for loss in self.episode.losses if loss["cause"] == "unreadable"
                                 for path in loss["paths"])

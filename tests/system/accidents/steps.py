@@ -134,6 +134,7 @@ class Steps:
             machine.cut_power(self.chance.getrandbits(32))
         self.oracle.episode.struck.update(self.at(places))
         self.oracle.episode.power_cuts.append(time.monotonic())
+        self.oracle.episode.last_undoing = time.monotonic()
         self.note_absence()
 
     # ---- drives and images ----
@@ -172,6 +173,7 @@ class Steps:
                 machine.data.restore(image.data, method == "in-place")
                 machine.change_boot_id()
                 self.oracle.episode.rollback_time = min(self.oracle.episode.rollback_time, time.monotonic())
+                self.oracle.episode.last_undoing = time.monotonic()
             if part == "machine":
                 machine.configuration.write_text(image.configuration)
             self.oracle.episode.struck.add(machine)
