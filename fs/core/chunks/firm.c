@@ -151,7 +151,7 @@ void firm_pause(struct fs *fs)
 
 static void firm_end(struct firm *firm, int error)
 {
-    if (error < 0 && firm->pauses)
+    if (error < 0 && error != FIRM_VANISHED && firm->pauses)
         firm_pause(firm->fs);
     for (size_t i = 0; i < firm->count; i++) {
         slice_free(firm->keys[i].text);
@@ -176,7 +176,7 @@ static void firm_synced(void *arg, const struct toystore_result *result)
             firm->fs->lost(firm->fs, LOSS_VANISHED, slice_from(result->entries[i].name),
                            "a quorum of its replicas lacks its last version; they probably lost "
                            "power before it was synced");
-        firm_end(firm, -EIO);
+        firm_end(firm, firm->pauses && result->entry_count > 0 ? FIRM_VANISHED : -EIO);
         return;
     }
     if (result->status != TOYSTORE_OK) {
@@ -282,7 +282,7 @@ void firm_try(struct firm *firm, void (*done)(void *arg, int error), void *arg)
     if (firm_pauses(firm->fs)) {
         firm->done = done;
         firm->arg = arg;
-        firm_end(firm, -EAGAIN);
+        firm_end(firm, FIRM_SKIPPED);
         return;
     }
     firm->pauses = true;

@@ -6,6 +6,8 @@
 #include "fs/core/chunks/extent_map.h"
 #include "fs/core/chunks/segments.h"
 
+#include <errno.h>
+
 /* What a version names, for the store: keys, in the order in which they were added. */
 struct firm;
 struct firm *firm_new(struct fs *fs);
@@ -39,6 +41,11 @@ void firm_hold(struct fs *fs, struct firm_hold *hold);
 void firm_let(struct fs *fs, struct firm_hold *hold);
 /* False: the key is none of these names. Else `done` when that is over. */
 bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg);
+/* Further results of firm_try() and firm_file(). */
+enum {
+    FIRM_SKIPPED = -EAGAIN,  /* nothing was asked */
+    FIRM_VANISHED = -ENODATA /* the replicas have answered, and lack one of the versions */
+};
 /* The same for who goes on in any case: for some seconds after a failure nothing is asked, so that
  * not everything waits for owners that are away. */
 void firm_try(struct firm *firm, void (*done)(void *arg, int error), void *arg);

@@ -6,7 +6,9 @@
  * mounts that have the file open.
  *
  * A file is made durable before it replaces another, and the new name before the old one is
- * deleted, so that a power cut leaves one of the two. */
+ * deleted, so that a power cut leaves one of the two. If such a sync fails, a power cut may have
+ * undone the earlier steps, so they are repeated. The second attempt goes on without a sync if too
+ * few replicas are available for it. */
 #include "fs/core/rename/rename.h"
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/firm.h"
@@ -59,10 +61,10 @@ struct relink {
     S(PREPARE, relink_prepare, TO(PROMOTE) | TO(LIST) | TO(SYNC_DATA) | TO(MARK) | TO(PUT))        \
     S(PROMOTE, relink_promote, TO(READ_SOURCE) | TO(END))                                          \
     S(LIST, relink_list_name, TO(PREPARE) | TO(READ_SOURCE) | TO(END))                             \
-    S(SYNC_DATA, relink_sync_data, TO(PREPARE))                                                    \
+    S(SYNC_DATA, relink_sync_data, TO(PREPARE) | TO(READ_SOURCE) | TO(END))                        \
     S(MARK, relink_mark_target, TO(PREPARE) | TO(END))                                             \
     S(PUT, relink_put, TO(SYNC_NAME) | TO(DELETE) | TO(READ_SOURCE) | TO(READ_TARGET) | TO(END))   \
-    S(SYNC_NAME, relink_sync_name, TO(DELETE) | TO(END))                                           \
+    S(SYNC_NAME, relink_sync_name, TO(DELETE) | TO(READ_SOURCE) | TO(END))                         \
     S(DELETE, relink_delete_source, TO(UPDATE) | TO(READ_SOURCE) | TO(END))                        \
     S(UPDATE, relink_update_local_state, TO(END))                                                  \
     S(UNDO, relink_undo, TO(END))                                                                  \
@@ -276,9 +278,15 @@ static void relink_list_name(struct relink *relink)
 static void relink_on_data_synced(void *arg, int error)
 {
     struct relink *relink = arg;
+    bool is_first_failure = error < 0 && error != FIRM_SKIPPED && !relink->sync_failed;
     relink->prepared = SOURCE_SYNCED;
     relink->sync_failed = relink->sync_failed || error < 0;
-    relink_move(relink, RELINK_PREPARE);
+    if (error == FIRM_VANISHED)
+        relink_end(relink, -EIO);
+    else if (is_first_failure)
+        relink_retry(relink, RELINK_READ_SOURCE);
+    else
+        relink_move(relink, RELINK_PREPARE);
 }
 
 static void relink_sync_data(struct relink *relink)
@@ -391,8 +399,10 @@ static void relink_put(struct relink *relink)
 
 static void relink_on_name_synced(void *arg, int error)
 {
-    (void)error;
-    relink_move(arg, RELINK_DELETE);
+    if (error == 0 || error == FIRM_SKIPPED)
+        relink_move(arg, RELINK_DELETE);
+    else
+        relink_retry(arg, RELINK_READ_SOURCE);
 }
 
 /* Syncs the new name. `record` is the version of the file record that lists it, or NULL. */

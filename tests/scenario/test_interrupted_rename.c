@@ -1,0 +1,129 @@
+/* All nodes lose power at each step of a file's rename, and the mount goes on. An fsynced file then
+ * has its old name or its new one, and an unsynced file replaces it whole or not at all. */
+#include "mounted.h"
+
+enum { NODES = 3, WAY_US = 4500, STEP_MS = 5, SETTLE_MS = 100000, LARGE_SIZE = 40000 };
+enum { LONG_OUTAGE_MS = FS_TIMEOUT_MS + 1000 }; /* one request times out, but not the next */
+
+static struct mounted *mount;
+static bool has_answer;
+static char large[LARGE_SIZE + 1];
+
+static void rename_on_answer(void *arg, const struct fs_answer *answer)
+{
+    (void)arg, (void)answer;
+    has_answer = true;
+}
+
+static void write_file(const char *path, const char *content, bool syncs)
+{
+    uint64_t handle;
+    assert_int_equal(mounted_open(mount, path, O_WRONLY | O_CREAT, &handle), 0);
+    assert_int_equal(mounted_write(mount, handle, content), 0);
+    assert_int_equal(syncs ? mounted_fsync(mount, handle) : 0, 0);
+    assert_int_equal(mounted_close(mount, handle), 0);
+}
+
+static void start(void)
+{
+    cluster_start(NODES);
+    mount = mounted_new(cluster_join_client());
+    cluster_run_ms(5000);
+    cluster_delay(WAY_US);
+    memset(large, 'x', LARGE_SIZE);
+}
+
+/* Renames /from to /to. Returns false if that has ended before the power cut. */
+static bool interrupt_rename(unsigned after_ms, unsigned outage_ms)
+{
+    has_answer = false;
+    fs_rename(mounted_fs(mount), FS_ROOT, "from", FS_ROOT, "to", 0, rename_on_answer, NULL);
+    cluster_run_ms(after_ms);
+    bool is_interrupted = !has_answer;
+    assert_true(is_interrupted || after_ms > 4 * STEP_MS);
+    for (unsigned node = 0; node < NODES; node++)
+        cluster_power_cut(node);
+    cluster_run_ms(outage_ms);
+    for (unsigned node = 0; node < NODES; node++)
+        cluster_restart(node);
+    cluster_run_ms(SETTLE_MS);
+    assert_true(has_answer);
+    mounted_free(mount);
+    mount = mounted_new(cluster_join_client());
+    cluster_run_ms(5000);
+    return is_interrupted;
+}
+
+static bool has_file(const char *path, const char *content)
+{
+    return mounted_stat(mount, path) == 0 && mounted_file_has(mount, path, content);
+}
+
+static void stop(void)
+{
+    mounted_free(mount);
+    cluster_stop();
+}
+
+static void check_that_file_keeps_a_name(unsigned outage_ms)
+{
+    bool is_interrupted = true;
+    for (unsigned after_ms = 0; is_interrupted; after_ms += STEP_MS) {
+        start();
+        write_file("/from", large, true);
+        is_interrupted = interrupt_rename(after_ms, outage_ms);
+        bool has_name = has_file("/from", large) || has_file("/to", large);
+        stop();
+        if (!has_name)
+            fail_msg("the file is gone after a power cut at %u ms", after_ms);
+    }
+}
+
+static void check_that_replacement_is_whole(unsigned outage_ms)
+{
+    bool is_interrupted = true;
+    for (unsigned after_ms = 0; is_interrupted; after_ms += STEP_MS) {
+        start();
+        write_file("/to", "old", true);
+        write_file("/from", large, false);
+        is_interrupted = interrupt_rename(after_ms, outage_ms);
+        bool is_whole = has_file("/to", "old") || has_file("/to", large);
+        stop();
+        if (!is_whole)
+            fail_msg("neither file is there after a power cut at %u ms", after_ms);
+    }
+}
+
+static void a_file_keeps_a_name_after_a_short_outage(void **state)
+{
+    (void)state;
+    check_that_file_keeps_a_name(0);
+}
+
+static void a_file_keeps_a_name_after_a_long_outage(void **state)
+{
+    (void)state;
+    check_that_file_keeps_a_name(LONG_OUTAGE_MS);
+}
+
+static void a_replacement_is_whole_after_a_short_outage(void **state)
+{
+    (void)state;
+    check_that_replacement_is_whole(0);
+}
+
+static void a_replacement_is_whole_after_a_long_outage(void **state)
+{
+    (void)state;
+    check_that_replacement_is_whole(LONG_OUTAGE_MS);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_file_keeps_a_name_after_a_short_outage),
+        cmocka_unit_test(a_file_keeps_a_name_after_a_long_outage),
+        cmocka_unit_test(a_replacement_is_whole_after_a_short_outage),
+        cmocka_unit_test(a_replacement_is_whole_after_a_long_outage)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
