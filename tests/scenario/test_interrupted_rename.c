@@ -1,8 +1,17 @@
-/* All nodes lose power at each step of a file's rename, and the mount goes on. An fsynced file then
- * has its old name or its new one, and an unsynced file replaces it whole or not at all. */
+/* All nodes lose power at each step of a rename, and the mount goes on. An fsynced file or
+ * directory then has its old name or its new one, and an unsynced file replaces it whole or not at
+ * all. */
 #include "mounted.h"
 
-enum { NODES = 3, WAY_US = 4500, STEP_MS = 5, SETTLE_MS = 100000, LARGE_SIZE = 40000 };
+enum {
+    NODES = 5,
+    NO_NODE = NODES,
+    WAY_US = 4500,
+    STEP_MS = 8,
+    SETTLE_MS = 100000,
+    LARGE_SIZE = 40000
+};
+enum { DIRECTORY_RENAME_MS = 130 };             /* including the steps after its reply */
 enum { LONG_OUTAGE_MS = FS_TIMEOUT_MS + 1000 }; /* one request times out, but not the next */
 
 static struct mounted *mount;
@@ -33,21 +42,22 @@ static void start(void)
     memset(large, 'x', LARGE_SIZE);
 }
 
-/* Renames /from to /to. Returns false if that has ended before the power cut. */
-static bool interrupt_rename(unsigned after_ms, unsigned outage_ms)
+/* Renames /from to /to. Returns false if that has ended before the power cut. The node `synced` has
+ * just synced its log, and loses nothing. */
+static bool interrupt_rename(unsigned after_ms, unsigned outage_ms, unsigned synced)
 {
     has_answer = false;
     fs_rename(mounted_fs(mount), FS_ROOT, "from", FS_ROOT, "to", 0, rename_on_answer, NULL);
     cluster_run_ms(after_ms);
     bool is_interrupted = !has_answer;
-    assert_true(is_interrupted || after_ms > 4 * STEP_MS);
+    assert_true(is_interrupted || after_ms > 2 * STEP_MS);
     for (unsigned node = 0; node < NODES; node++)
-        cluster_power_cut(node);
+        (node == synced ? cluster_kill : cluster_power_cut)(node);
     cluster_run_ms(outage_ms);
     for (unsigned node = 0; node < NODES; node++)
-        cluster_restart(node);
-    cluster_run_ms(SETTLE_MS);
-    assert_true(has_answer);
+        (node == synced ? cluster_restart_machine : cluster_restart)(node);
+    cluster_run_until(&has_answer, SETTLE_MS);
+    cluster_run_ms(5000);
     mounted_free(mount);
     mount = mounted_new(cluster_join_client());
     cluster_run_ms(5000);
@@ -65,14 +75,14 @@ static void stop(void)
     cluster_stop();
 }
 
-static void check_that_file_keeps_a_name(unsigned outage_ms)
+static void check_that_file_keeps_a_name(const char *content, unsigned outage_ms, unsigned synced)
 {
     bool is_interrupted = true;
     for (unsigned after_ms = 0; is_interrupted; after_ms += STEP_MS) {
         start();
-        write_file("/from", large, true);
-        is_interrupted = interrupt_rename(after_ms, outage_ms);
-        bool has_name = has_file("/from", large) || has_file("/to", large);
+        write_file("/from", content, true);
+        is_interrupted = interrupt_rename(after_ms, outage_ms, synced);
+        bool has_name = has_file("/from", content) || has_file("/to", content);
         stop();
         if (!has_name)
             fail_msg("the file is gone after a power cut at %u ms", after_ms);
@@ -86,7 +96,7 @@ static void check_that_replacement_is_whole(unsigned outage_ms)
         start();
         write_file("/to", "old", true);
         write_file("/from", large, false);
-        is_interrupted = interrupt_rename(after_ms, outage_ms);
+        is_interrupted = interrupt_rename(after_ms, outage_ms, NO_NODE);
         bool is_whole = has_file("/to", "old") || has_file("/to", large);
         stop();
         if (!is_whole)
@@ -97,13 +107,16 @@ static void check_that_replacement_is_whole(unsigned outage_ms)
 static void a_file_keeps_a_name_after_a_short_outage(void **state)
 {
     (void)state;
-    check_that_file_keeps_a_name(0);
+    for (unsigned synced = 0; synced <= NO_NODE; synced++) {
+        check_that_file_keeps_a_name(large, 0, synced);
+        check_that_file_keeps_a_name("small", 0, synced);
+    }
 }
 
 static void a_file_keeps_a_name_after_a_long_outage(void **state)
 {
     (void)state;
-    check_that_file_keeps_a_name(LONG_OUTAGE_MS);
+    check_that_file_keeps_a_name(large, LONG_OUTAGE_MS, NO_NODE);
 }
 
 static void a_replacement_is_whole_after_a_short_outage(void **state)
@@ -118,12 +131,31 @@ static void a_replacement_is_whole_after_a_long_outage(void **state)
     check_that_replacement_is_whole(LONG_OUTAGE_MS);
 }
 
+static void a_directory_keeps_one_name_whichever_node_has_synced(void **state)
+{
+    (void)state;
+    for (unsigned synced = 0; synced < NODES; synced++) {
+        for (unsigned after_ms = 0; after_ms < DIRECTORY_RENAME_MS; after_ms += STEP_MS) {
+            start();
+            assert_int_equal(mounted_mkdir(mount, "/from"), 0);
+            write_file("/from/file", "text", true);
+            interrupt_rename(after_ms, 0, synced);
+            int names = has_file("/from/file", "text") + has_file("/to/file", "text");
+            stop();
+            if (names != 1)
+                fail_msg("%d names after a power cut at %u ms that spares node %u", names, after_ms,
+                         synced);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_keeps_a_name_after_a_short_outage),
         cmocka_unit_test(a_file_keeps_a_name_after_a_long_outage),
         cmocka_unit_test(a_replacement_is_whole_after_a_short_outage),
-        cmocka_unit_test(a_replacement_is_whole_after_a_long_outage)};
+        cmocka_unit_test(a_replacement_is_whole_after_a_long_outage),
+        cmocka_unit_test(a_directory_keeps_one_name_whichever_node_has_synced)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

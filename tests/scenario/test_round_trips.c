@@ -218,7 +218,7 @@ static void stat_large(unsigned number)
     must(mounted_stat(mounted, "large"));
 }
 
-/* ---- and what they may take, in tenths of a round trip ---- */
+/* ---- and what they may take, in tenths of a round trip; a sync takes about one tenth ---- */
 
 static const struct operation {
     const char *name;
@@ -234,16 +234,16 @@ static const struct operation {
     {"unlink", prepare_file, unlink_file, 15, 25},
     {"rmdir", prepare_directory, remove_directory, 40, 50},
     {"rename a file", prepare_file, rename_file, 31, 41},
-    {"rename a directory", prepare_directory, rename_directory, 45, 55},
-    {"rename a directory to and fro", prepare_directory, rename_directory_again, 60, 55},
-    {"rename a directory, and enter it", prepare_directory, rename_directory_and_enter, 45, 55},
+    {"rename a directory", prepare_directory, rename_directory, 47, 57},
+    {"rename a directory to and fro", prepare_directory, rename_directory_again, 64, 57},
+    {"rename a directory, and enter it", prepare_directory, rename_directory_and_enter, 47, 57},
     {"rename a directory, mkdir at its name", prepare_directory, rename_directory_and_make_another,
-     105, 115},
+     109, 119},
     {"rename a directory, another to its name", prepare_two_directories,
-     rename_directory_and_another_there, 105, 115},
+     rename_directory_and_another_there, 111, 121},
     {"new file and fsync", NULL, sync_new, 16, 26},
-    {"rename a directory, new file and fsync", prepare_directory, rename_directory_and_sync_new, 61,
-     71},
+    {"rename a directory, new file and fsync", prepare_directory, rename_directory_and_sync_new, 63,
+     73},
     {"append and fsync", prepare_old, sync_append, 16, 26},
     {"stat a large file", prepare_large, stat_large, 0, 10},
     {"stat four deep", prepare_path, stat_deep, 0, 10},

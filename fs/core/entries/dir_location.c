@@ -67,6 +67,7 @@ static void location_put(struct location *location, toystore_done_fn *done)
     struct toystore_request request = put_over(file_key_slice(&key), TOYSTORE_INTERNAL,
                                                op_none(&location->before) ? NULL : &match);
     request.value = bytes_of(location->key);
+    request.durable = true; /* the old name is deleted next */
     fs_submit(location->fs, &request, done, location);
 }
 

@@ -70,6 +70,7 @@ void rename_intent_put(struct fs *fs, struct slice key, const struct rename_inte
     struct blob *value = NULL;
     if (session)
         request.op = *session;
+    request.durable = mark ? !mark->may_be_lost : standing->kind != TOYSTORE_TOMBSTONE;
     if (mark) {
         value = mark_encoded(mark);
         request.attributes.mode = S_IFDIR;

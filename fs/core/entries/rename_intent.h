@@ -31,11 +31,15 @@ struct rename_intent {
     struct slice other;       /* the key of the other name */
     struct toystore_op claim; /* MOVING_DONE: the version of the valid claim */
     const struct saved_entry *here, *comes;
+    bool may_be_lost; /* in a power cut: no other step depends on it, so it is not synced */
 };
 
 /* Puts the intent record `mark` at `key`, or the entry `standing` if `mark` is NULL. The put is
  * conditional on the versions in `over`, or on absence if there are none. If `session` is given,
- * the put is tied to that session. */
+ * the put is tied to that session.
+ *
+ * The two names may have different replicas, so a power cut could keep a step and undo the one
+ * before it. The put is therefore durable, unless it deletes the name. */
 void rename_intent_put(struct fs *fs, struct slice key, const struct rename_intent *mark,
                        const struct saved_entry *standing, const struct match *over,
                        const struct toystore_op *session, toystore_done_fn *done, void *arg);

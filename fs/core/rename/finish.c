@@ -2,9 +2,8 @@
  *
  * A mount that renames a directory already has the data for these steps, and reads nothing. After a
  * concurrent change, and for an exchange, it runs the same cleanup as any other mount. A directory
- * rename returns before these steps. An fsync of either name, or of anything below, waits for them,
- * because a power cut could revert step 3. The next move between parents also waits, because it
- * reads the ancestors.
+ * rename returns before these steps. An fsync of either name, or of anything below, waits for them.
+ * The next move between parents also waits, because it reads the ancestors.
  *
  * Another rename of this mount that needs one of the names takes it over: its intent record is put
  * in place of step 4 or 5, and no earlier. To other mounts this equals both puts without a gap. */

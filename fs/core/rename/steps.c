@@ -42,7 +42,8 @@ void step_put(struct rename_steps *moving, enum moving_state state, toystore_don
                                  .other = at_source ? moving->to : moving->from,
                                  .claim = moving->claim,
                                  .here = at_source ? &moving->moved : &moving->over,
-                                 .comes = at_source ? &moving->behind : &moving->moved};
+                                 .comes = at_source ? &moving->behind : &moving->moved,
+                                 .may_be_lost = state == MOVING_BEGUN && moving->taken_over == 0};
     rename_intent_put(moving->fs, at_source ? moving->from : moving->to, &mark, NULL,
                       at_source ? &moving->source : &moving->target,
                       moving->tied ? &moving->session : NULL, done, arg);
