@@ -196,7 +196,8 @@ static const char *error_text(int error)
     case -EDQUOT:
         return "Disk quota exceeded; see toystore quota";
     case -EIO:
-        return "part of the data is corrupt or its replicas did not answer; see toystore status";
+        return "part of the data is corrupt or its replicas did not answer; see toystore status, "
+               "and run toystore check";
     default:
         return strerror(-error);
     }

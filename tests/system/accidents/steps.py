@@ -228,6 +228,12 @@ class Steps:
         backup = self.cluster.run(self.cluster.running[0], "backup", str(self.cluster.directory / "backup.tar"))
         return backup if backup.status != 0 else None
 
+    def check_finds_new_loss(self) -> bool:
+        """Only a check finds a new file that a power cut has torn before the end of its fsync."""
+        asked = self.cluster.running[0]
+        log(f"    runs toystore check, as a backup has advised: {self.cluster.run(asked, 'check')}")
+        return comes_true(10, lambda: self.cluster.run(asked, "losses").status == 1)
+
     def repair(self) -> None:
         """The administrator follows `status` until all is well, and the oracle then judges the files and the losses."""
         for machine in self.cluster.members:
@@ -237,6 +243,9 @@ class Steps:
         if self.administrator.follow_losses():
             well = self.administrator.make_all_well()
         failure = self.failed_backup() if self.oracle.episode.losses else None
+        if failure and "run toystore check" in failure.errors and self.check_finds_new_loss():
+            well = self.administrator.make_all_well()
+            failure = self.failed_backup()
         self.cluster.mount()
         self.oracle.verify(well)
         if failure:
