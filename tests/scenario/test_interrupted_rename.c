@@ -58,6 +58,10 @@ static bool interrupt_rename(unsigned after_ms, unsigned outage_ms, unsigned syn
         (node == synced ? cluster_restart_machine : cluster_restart)(node);
     cluster_run_until(&has_answer, SETTLE_MS);
     cluster_run_ms(5000);
+    for (unsigned ms = 0; !fs_idle(mounted_fs(mount)); ms += 100) {
+        assert_true(ms < SETTLE_MS);
+        cluster_run_ms(100);
+    }
     mounted_free(mount);
     mount = mounted_new(cluster_join_client());
     cluster_run_ms(5000);
