@@ -394,9 +394,10 @@ enum removal_quorum {
     REMOVAL_MAYBE_SLOPPY,
     REMOVAL_STRICT
 }; /* of the listing that found it empty */
-/* Schedules another listing of a directory after rmdir. If a concurrent create has left an entry in
- * it, the directory is recreated. */
-void second_look(struct fs *fs, struct slice directory, enum removal_quorum quorum);
+/* Schedules another listing of the key prefix `directory` after rmdir of `name`. If a concurrent
+ * create has left an entry in it, the directory is recreated. */
+void second_look(struct fs *fs, struct slice name, struct slice directory,
+                 enum removal_quorum quorum);
 void second_looks_free(struct fs *fs);
 
 /* ---- handles ---- */

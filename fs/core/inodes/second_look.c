@@ -18,12 +18,14 @@ struct second_look {
     enum removal_quorum quorum;
     bool may_be_reused; /* until directories move, a new one of that name has its entries there */
     struct inode *directory; /* held; NULL: not known here */
+    struct slice name;       /* owned: the key from which the directory was removed */
     struct slice key; /* owned: of a child that never was, so that its parent is the directory */
 };
 
 static void second_free(struct second_look *look_again)
 {
     list_remove(&look_again->link);
+    slice_free(look_again->name);
     slice_free(look_again->key);
     if (look_again->directory)
         inode_release(look_again->directory);
@@ -60,12 +62,24 @@ static bool is_needed(const struct second_look *look_again, const struct toystor
     return false;
 }
 
+/* A name without even a tombstone shows that the store was rolled back to before the directory got
+ * that name. The entries are then those of the directory under an earlier one. */
+static void second_on_name_read(void *arg, const struct toystore_result *result)
+{
+    struct second_look *look_again = arg;
+    if (result->status != TOYSTORE_NOT_FOUND || !op_none(&result->op))
+        parent_check(look_again->fs, look_again->key, NULL, NULL);
+    second_free(look_again);
+}
+
 static void second_listed(void *arg, const struct toystore_result *result)
 {
     struct second_look *look_again = arg;
-    if (result->status == TOYSTORE_OK && is_needed(look_again, result))
-        parent_check(look_again->fs, look_again->key, NULL, NULL);
-    else if (result->status == TOYSTORE_OK && look_again->directory)
+    if (result->status == TOYSTORE_OK && is_needed(look_again, result)) {
+        fs_get(look_again->fs, look_again->name, 0, second_on_name_read, look_again);
+        return;
+    }
+    if (result->status == TOYSTORE_OK && look_again->directory)
         dir_location_delete(look_again->fs, &look_again->directory->seen.file);
     second_free(look_again);
 }
@@ -82,7 +96,8 @@ static void second_due(void *arg)
     fs_submit(look_again->fs, &request, second_listed, look_again);
 }
 
-void second_look(struct fs *fs, struct slice directory, enum removal_quorum quorum)
+void second_look(struct fs *fs, struct slice name, struct slice directory,
+                 enum removal_quorum quorum)
 {
     struct second_look *look_again = base_alloc(sizeof *look_again);
     look_again->fs = fs;
@@ -91,6 +106,7 @@ void second_look(struct fs *fs, struct slice directory, enum removal_quorum quor
         free(look_again);
         return;
     }
+    look_again->name = slice_of(base_string(name), name.size);
     look_again->directory = directory_at(fs, directory);
     if (look_again->directory)
         inode_hold(look_again->directory);

@@ -440,7 +440,8 @@ static void move_update_local_state(struct fs_move *move)
     struct inode *target = kernel_inode_at(fs, move->to_parent, move->to, &move->target);
     int64_t now_ns = fs_wall_ns(fs);
     if (target && !move->exchange) {
-        second_look(fs, inode_prefix(target), REMOVAL_MAYBE_SLOPPY); /* for a concurrent create */
+        /* for a concurrent create */
+        second_look(fs, move->to, inode_prefix(target), REMOVAL_MAYBE_SLOPPY);
         fs_name_removed(fs, move->to, &move->target);
     }
     if (source) {

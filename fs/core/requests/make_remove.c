@@ -528,7 +528,7 @@ static void rmdir_buried(void *arg, const struct toystore_result *result)
         return;
     }
     struct file_key room;
-    second_look(burying->fs, dir_prefix_of(&burying->seen, burying->key, &room),
+    second_look(burying->fs, burying->key, dir_prefix_of(&burying->seen, burying->key, &room),
                 burying->mark ? REMOVAL_STRICT : REMOVAL_MAYBE_SLOPPY);
     fs_name_removed(burying->fs, burying->key, &burying->seen);
     parent_changed(burying->fs, burying->key, fs_wall_ns(burying->fs));
