@@ -52,6 +52,7 @@ class Episode:
     last_undoing: float = -math.inf  # the time of the last power cut or rollback of a data directory
     may_have_forked: bool = False  # a member was away after that rollback, which may thus have gone unnoticed
     returned: list[Machine] = field(default_factory=list)  # forgotten machines that were switched on
+    deleted: set[str] = field(default_factory=set)  # the endangered paths that the administrator has deleted
     losses: list[Loss] = field(default_factory=list)  # that the administrator has acknowledged
 
 
@@ -78,8 +79,8 @@ class Oracle:
         self.history: dict[Slot, list[Write]] = defaultdict(list)
         self.promises: dict[Write, list[Promise]] = {}  # of the writes that still matter, in the order of the journal
         self.unreported: dict[Write, list[Promise]] = {}  # missing, and unknown to all members at that time
-        self.torn_earlier: set[str] = set()  # the paths of failed writes whose chunks an earlier episode may have lost
-        self.unnoticed: set[str] = set()  # those of them that were unreadable then; only a check finds that
+        self.damaged_earlier: set[str] = set()  # the paths of the writes whose chunks an earlier episode may have lost
+        self.unnoticed: set[str] = set()  # of failed writes that were unreadable then; only a check finds that
         self.written_off: set[str] = set()  # the paths of the unreadable files of earlier episodes
         self.may_vanish_until = -math.inf  # an fsync may still cover a change that an earlier episode has undone
         self.redundant = Periods()  # the cluster has had several machines
@@ -111,6 +112,7 @@ class Oracle:
         path = subject_of(path)
         if path in self.written_off | self.unnoticed:
             self.read_journal()
+            self.episode.deleted |= self.endangered_paths() & {path}
             self.promises = {write: promises for write, promises in self.promises.items() if write.path != path}
 
     def drives(self, period: Period, for_chunks: bool) -> list[Drive]:
@@ -128,6 +130,9 @@ class Oracle:
     def is_safe(self, write: Write, at_all_times: bool = False) -> bool:
         return self.has_copy(write, False, at_all_times) and (
             not write.has_chunks or self.has_copy(write, True, at_all_times))
+
+    def endangered_paths(self) -> set[str]:
+        return {write.path for write in self.promises if not self.is_safe(write, at_all_times=True)}
 
     def is_known(self, write: Write) -> bool:
         """Returns True if a surviving drive, or the mount that has made the write, knows of it."""
@@ -271,7 +276,7 @@ class Oracle:
                 paths = [path.partition(".conflict-")[0] for path in loss["paths"] if not UNNAMED.search(path)]
                 return bool(damaged) and damaged.issuperset(map(subject_of, paths))
             case "snapshot":
-                return bool(damaged or self.torn_earlier.intersection(map(subject_of, loss["paths"])))
+                return bool(damaged or self.damaged_earlier.intersection(map(subject_of, loss["paths"])))
             case "outdated" if not loss["paths"] and self.has_abandoned_machine_returned():
                 return True
             case "outdated":
@@ -282,18 +287,27 @@ class Oracle:
                 return bool(episode.power_cuts or endangered) or episode.start < self.may_vanish_until
         return False
 
+    def revived_paths(self) -> set[str]:
+        """An image from an earlier episode can bring back a version whose chunks a write of that episode has freed."""
+        return {write.path for writes in self.history.values() for write in writes
+                if write.end < self.episode.start and self.episode.rollback_time < math.inf
+                and any(gap.overlaps(write.period) and gap.end > self.episode.start and gap != Period()
+                        for drive in self.drives(write.period, False) for gap in drive.gaps)}
+
     def loss_problems(self) -> Iterator[str]:
-        endangered = {write.path for write in self.promises if not self.is_safe(write, at_all_times=True)}
+        endangered = self.endangered_paths() | self.episode.deleted
         torn = {write.path for write in self.promises if self.may_be_torn(write) or self.was_hidden(write)}
+        torn |= self.revived_paths()
         for loss in self.episode.losses:
             if not self.is_justified(loss, endangered, torn):
                 yield f"the accidents do not justify the recorded loss {loss}"
 
-    def note_torn_files(self) -> None:
-        """No loss is due for a write whose fsync has failed, so a check may report it in a later episode."""
+    def note_damaged_files(self) -> None:
+        """A check may report in a later episode what is lost only in snapshots, or a write whose fsync has failed."""
+        self.damaged_earlier |= {write.path for write in self.promises if write.has_chunks and not self.is_safe(write)}
         for write in self.promises:
             if write.error and write.has_chunks and (self.may_be_torn(write) or not self.is_safe(write)):
-                self.torn_earlier.add(write.path)
+                self.damaged_earlier.add(write.path)
                 files = self.item_files()[write.path] if write.is_move else [self.cluster.mount_point / write.path]
                 if any(read_slot(file, write) == os.strerror(errno.EIO) for file in files):
                     self.unnoticed.add(write.path)
@@ -312,8 +326,8 @@ class Oracle:
             f"as have {len(moves)} moves, and {len(self.episode.losses)} losses were recorded")
         if problems:
             raise Failure("\n    ".join([f"the oracle has found {len(problems)} problems:", *problems[:12]]))
-        self.note_torn_files()
-        if self.episode.power_cuts or not all(self.is_safe(write, at_all_times=True) for write in self.promises):
+        self.note_damaged_files()
+        if self.episode.power_cuts or self.endangered_paths():
             self.may_vanish_until = self.episode.last_undoing + UNSYNCED_S
         kept = {*survivors, *moves}
         self.written_off.update(subject_of(path) for loss in self.episode.losses if loss["cause"] == "unreadable"
