@@ -34,6 +34,7 @@ struct firm {
     size_t count, capacity;
     size_t synced, asked;
     bool pauses; /* all that try, when this one fails */
+    int failure; /* of the sync, while the remaining keys are being read */
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -151,7 +152,7 @@ void firm_pause(struct fs *fs)
 
 static void firm_end(struct firm *firm, int error)
 {
-    if (error < 0 && error != FIRM_VANISHED && firm->pauses)
+    if (error < 0 && !firm_found_no_data(error) && firm->pauses)
         firm_pause(firm->fs);
     for (size_t i = 0; i < firm->count; i++) {
         slice_free(firm->keys[i].text);
@@ -164,6 +165,38 @@ static void firm_end(struct firm *firm, int error)
 }
 
 static void firm_next(struct firm *firm);
+
+static void firm_probe_next(struct firm *firm);
+
+static void firm_on_probe(void *arg, const struct toystore_result *result)
+{
+    struct firm *firm = arg;
+    bool is_absent = result->status == TOYSTORE_NOT_FOUND;
+    bool is_deleted = is_absent && !firm->keys[firm->synced].segment && !op_none(&result->op);
+    firm->synced++;
+    if (result->status == TOYSTORE_OK || is_deleted)
+        firm_probe_next(firm);
+    else
+        firm_end(firm, is_absent ? FIRM_VANISHED : FIRM_UNREADABLE);
+}
+
+/* The caller of firm_try() goes on after a failed sync, whose cause may have been a power cut. So
+ * this reads the file records, and the chunks of this session, to see that they still exist. */
+static void firm_probe_next(struct firm *firm)
+{
+    struct toystore_op session = fs_session(firm->fs);
+    for (; firm->synced < firm->count; firm->synced++) {
+        const struct firm_key *key = &firm->keys[firm->synced];
+        if (key->segment ? !session_equal(&key->segment->chunk, &session) : !key->becomes.whole)
+            continue;
+        struct toystore_request request = {.type = key->segment ? TOYSTORE_PART : TOYSTORE_GET,
+                                           .key = bytes_of(key->text),
+                                           .limit = key->segment ? 1 : 0};
+        fs_submit(firm->fs, &request, firm_on_probe, firm);
+        return;
+    }
+    firm_end(firm, firm->failure);
+}
 
 static void firm_synced(void *arg, const struct toystore_result *result)
 {
@@ -180,7 +213,11 @@ static void firm_synced(void *arg, const struct toystore_result *result)
         return;
     }
     if (result->status != TOYSTORE_OK) {
-        firm_end(firm, error_of(result));
+        firm->failure = error_of(result);
+        if (firm->pauses)
+            firm_probe_next(firm);
+        else
+            firm_end(firm, firm->failure);
         return;
     }
     for (; firm->asked > 0; firm->asked--) {

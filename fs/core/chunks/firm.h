@@ -43,9 +43,15 @@ void firm_let(struct fs *fs, struct firm_hold *hold);
 bool firm_wait(struct fs *fs, struct slice key, void (*done)(void *arg, int error), void *arg);
 /* Further results of firm_try() and firm_file(). */
 enum {
-    FIRM_SKIPPED = -EAGAIN,  /* nothing was asked */
-    FIRM_VANISHED = -ENODATA /* the replicas have answered, and lack one of the versions */
+    FIRM_SKIPPED = -EAGAIN,    /* nothing was asked */
+    FIRM_VANISHED = -ENODATA,  /* the replicas have answered, and lack one of the versions */
+    FIRM_UNREADABLE = -ENOLINK /* after a failed sync, new data could not be read either */
 };
+/* Returns true for the results after which the data must not replace anything. */
+static inline bool firm_found_no_data(int error)
+{
+    return error == FIRM_VANISHED || error == FIRM_UNREADABLE;
+}
 /* The same for who goes on in any case: for some seconds after a failure nothing is asked, so that
  * not everything waits for owners that are away. */
 void firm_try(struct firm *firm, void (*done)(void *arg, int error), void *arg);

@@ -40,12 +40,12 @@ typedef void publish_step_fn(struct publication *publication);
     S(ANEW, publish_anew, TO(PAGES) | TO(END))                                                     \
     S(PAGES, publish_pages, TO(COMPACT) | TO(END))                                                 \
     S(COMPACT, publish_compact, TO(SYNC_DATA))                                                     \
-    S(SYNC_DATA, publish_sync_data, TO(RECORD))                                                    \
+    S(SYNC_DATA, publish_sync_data, TO(RECORD) | TO(END))                                          \
     S(RECORD, publish_record,                                                                      \
       TO(SYNC_RECORD) | TO(RENEW) | TO(RIVAL) | TO(RETIRED) | TO(CHUNKS) | TO(END))                \
     S(RENEW, publish_renew, TO(RENEW) | TO(RECORD) | TO(END))                                      \
     S(RIVAL, publish_rival, TO(RECORD) | TO(CHUNKS) | TO(CONFLICT) | TO(REBASE) | TO(END))         \
-    S(SYNC_RECORD, publish_sync_record, TO(REFERENCE))                                             \
+    S(SYNC_RECORD, publish_sync_record, TO(REFERENCE) | TO(END))                                   \
     S(REFERENCE, publish_name, TO(CONFLICT) | TO(RETIRED) | TO(END))                               \
     S(NAME, publish_name, TO(CONFLICT) | TO(RETIRED) | TO(END))                                    \
     S(CONFLICT, publish_conflict, TO(CONFLICT) | TO(REBASE) | TO(RECORD) | TO(PREPARE) | TO(END))  \

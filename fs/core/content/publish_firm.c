@@ -3,7 +3,8 @@
  * mount may have synced the old one.
  *
  * If too few replicas can sync, the version is put anyway: the remaining replicas are unlikely to
- * lose power together, and the writer would otherwise fail now.
+ * lose power together, and the writer would otherwise fail now. But if the new data cannot even be
+ * read, the publication fails, and the old version stays.
  *
  * This file also finds the outcome of a durable put whose sync has failed. */
 #include "fs/core/chunks/firm.h"
@@ -52,7 +53,14 @@ bool publish_unsynced(struct publication *publication, struct slice key,
 static void sync_on_done(void *arg, int error)
 {
     struct publication *publication = arg;
-    (void)error;
+    if (error == FIRM_VANISHED) {
+        publication->why = "the replicas have lost the new data, probably in a power cut";
+        publication->last_try = true;
+    }
+    if (firm_found_no_data(error)) {
+        publish_end(publication, -EIO);
+        return;
+    }
     publish_next(publication,
                  publication->state == PUBLISH_SYNC_DATA ? PUBLISH_RECORD : PUBLISH_REFERENCE);
 }

@@ -281,7 +281,7 @@ static void relink_on_data_synced(void *arg, int error)
     bool is_first_failure = error < 0 && error != FIRM_SKIPPED && !relink->sync_failed;
     relink->prepared = SOURCE_SYNCED;
     relink->sync_failed = relink->sync_failed || error < 0;
-    if (error == FIRM_VANISHED)
+    if (firm_found_no_data(error))
         relink_end(relink, -EIO);
     else if (is_first_failure)
         relink_retry(relink, RELINK_READ_SOURCE);

@@ -64,9 +64,11 @@ static void sibling_taken(void *arg, int error)
 static void sibling_firm(void *arg, int error)
 {
     struct renaming *renaming = arg;
-    (void)error;
-    sibling_resolve(renaming->fs, renaming->from, &renaming->source.op, SIBLING_TAKE, sibling_taken,
-                    renaming);
+    if (firm_found_no_data(error))
+        rename_end(renaming, -EIO);
+    else
+        sibling_resolve(renaming->fs, renaming->from, &renaming->source.op, SIBLING_TAKE,
+                        sibling_taken, renaming);
 }
 
 /* Renames a sibling to its base name. Any other target fails with -EXDEV, so that mv copies it. */
