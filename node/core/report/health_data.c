@@ -20,7 +20,7 @@ enum { FILES_NAMED = 3, LIST_SIZE = 700 };
 
 /* A locked object version can be neither restored nor deleted. */
 #define ACKNOWLEDGE "acknowledge the loss to go on without the data (toystore losses)"
-#define RESTORE     "restore it from a backup (toystore restore FILE), " ACKNOWLEDGE
+#define RESTORE     "restore it from a backup (toystore restore ARCHIVE), " ACKNOWLEDGE
 
 /* A key that the walk of the tree has not translated. */
 static bool is_nameless(const char *name)
@@ -68,7 +68,7 @@ static void find_only_copies(const struct core *core, const struct health_sink *
         snprintf(remedy, sizeof remedy, "%s" RESTORE ", or delete it (toystore rm %s)",
                  files->count > 1 ? "list them all with toystore check; for each, " : "", operand);
     health_emit(sink, HEALTH_copies_damaged, &core->self,
-                "%s has the only copy of %s, and it is corrupt%s" REMEDY "%s",
+                "%s has the only copy of %s, and it is missing or corrupt%s" REMEDY "%s",
                 quote_name(core->self.name), names,
                 is_unreadable ? ": reading it in a mount fails with Input/output error" : "",
                 remedy);
@@ -93,7 +93,7 @@ static void find_corrupt_files(const struct core *core, const struct health_sink
             "no node has a readable copy of a part of %s" REMEDY "%s%s", names,
             is_nameless(files->names[0]) ? nameless_remedy
                                          : "reconnect any absent disk, or restore from a backup "
-                                           "(toystore restore FILE), " ACKNOWLEDGE ", or "
+                                           "(toystore restore ARCHIVE), " ACKNOWLEDGE ", or "
                                            "delete the files; toystore repair lists the files",
             key_is_coded(filler_lost_key(core, 0))
                 ? ". If a killed writer left that part, the file is intact and this warning ends"

@@ -241,19 +241,24 @@ static void find_bad_disks(const struct core *core, const struct health_sink *si
     const struct member *self = &core->self;
     struct body_counts counts = body_status_counts(core);
     char disks[LIST_SIZE], drain[LIST_SIZE];
+    const struct layout *newest = view_newest(core);
+    bool has_one_copy = newest != NULL && layout_owner_count(newest) == 1;
     if (format_disks(core, is_absent, disks))
         health_emit(sink, HEALTH_disk_absent, self,
-                    "%s cannot use the disk %s" REMEDY
-                    "mount or reconnect it, or after 10 minutes the node fetches its chunks from "
-                    "the other replicas",
-                    quote_name(self->name), disks);
+                    "%s cannot use the disk %s" REMEDY "mount or reconnect it%s",
+                    quote_name(self->name), disks,
+                    has_one_copy ? "; no other node has its chunks"
+                                 : ", or after 10 minutes the node fetches its chunks from the "
+                                   "other replicas");
     /* A disk that was taken out stays listed while it locates bodies whose loss is acknowledged. */
     if (format_disks(core, counts.missing > 0 ? has_failed : has_failed_in_use, disks))
-        health_emit(
-            sink, HEALTH_disk_failed, self,
-            "%s has given up the disk %s, and fetches its chunks from the other replicas" REMEDY
-            "replace the disk, or remove its --disk option (see toystore-trouble(7))",
-            quote_name(self->name), disks);
+        health_emit(sink, HEALTH_disk_failed, self,
+                    "%s has given up the disk %s, and %s" REMEDY
+                    "replace the disk, or remove its --disk option%s (see toystore-trouble(7))",
+                    quote_name(self->name), disks,
+                    has_one_copy ? "no other node has its chunks"
+                                 : "fetches its chunks from the other replicas",
+                    has_one_copy ? "; then restore the lost files, or acknowledge their loss" : "");
     if (format_disks(core, has_changed, disks))
         health_emit(sink, HEALTH_disk_changed, self,
                     "%s is reading back the disk %s, because its pack files are not as the node "
@@ -298,8 +303,9 @@ static void find_unknown_chunks(const struct core *core, const struct health_sin
         sink, HEALTH_unknown_chunks, &core->self,
         "the data directory of %s is older than its disks, so recent files may be missing, and "
         "the node frees no older chunks" REMEDY
-        "if a newer copy of the directory exists, stop the node and put that back. Otherwise "
-        "give those chunks up, on its machine (%srm %s%s" KEEP_FILE ")",
+        "if a newer copy of the directory exists, copy out all files written since the restore, "
+        "which it lacks; then stop the node, set this directory aside, and put that copy back. "
+        "Otherwise give those chunks up, on its machine (%srm %s%s" KEEP_FILE ")",
         quote_name(core->self.name),
         operand != NULL ? "" : "in the data directory: ", operand != NULL ? operand : "",
         operand != NULL ? "/" : "");

@@ -11,7 +11,8 @@ stop_node 1
 rm -r "$work/old"
 start_node 1 --partitions 16 --disk "$work/new"
 wait_for 60 lists_loss 1 '^    file$' || die "the loss is not recorded"
-warning_field 1 disk_failed line >/dev/null || fail "the disk is not reported: $(ts 1 status 2>&1 >/dev/null)"
+warning_field 1 disk_failed line | grep -q "no other node has its chunks" ||
+    fail "the disk is not reported as the only one with its chunks: $(ts 1 status 2>&1 >/dev/null)"
 ts 1 check >"$work/said" 2>&1
 grep -q "^file: lost" "$work/said" || fail "check says: $(cat "$work/said")"
 timeout 30 toystore --node "$(host 1):3001" snapshot late >"$work/said" 2>&1 || fail "snapshot: $(cat "$work/said")"

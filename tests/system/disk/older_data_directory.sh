@@ -31,6 +31,8 @@ mv "$work/d1" "$work/current"
 cp -a "$work/image" "$work/d1"
 start
 warning_raised 1 unknown_chunks
+warning_field 1 unknown_chunks remedy | grep -q "copy out all files written since.*put that copy back" ||
+    fail "the remedy drops the files that were written since the restore"
 ts 1 rm old || fail "rm"
 ts 1 repair >/dev/null || fail "repair"
 stop_node 1
