@@ -2,6 +2,8 @@
  * version leaves a list or a lock changes, so it has all rules of object lock. */
 #include "vfs/versions/list.h"
 
+#include <stdlib.h>
+
 struct planner {
     struct version_list *list;
     const struct visible_file *file;
@@ -18,13 +20,9 @@ static const struct object_version *current_of(const struct planner *planner)
 
 /* ---- entries ---- */
 
-/* Takes the stored version `id`, if there is one, out of the history. */
-static int drop(struct planner *planner, const struct version_id *id)
+static int drop_entry(struct planner *planner, struct list_entry *entry)
 {
     const struct versions_change *change = planner->change;
-    struct list_entry *entry = version_list_stored(planner->list, id);
-    if (entry == NULL)
-        return 0;
     if (change->keeps_null ||
         version_lock_holds(&entry->version.lock, change->now_ns, change->bypass_governance))
         return -EACCES;
@@ -32,6 +30,13 @@ static int drop(struct planner *planner, const struct version_id *id)
     if (op_equal(&entry->version.identity, &planner->file->identity))
         planner->plan->keeps_current = false;
     return 0;
+}
+
+/* Takes the stored version `id`, if there is one, out of the history. */
+static int drop(struct planner *planner, const struct version_id *id)
+{
+    struct list_entry *entry = version_list_stored(planner->list, id);
+    return entry ? drop_entry(planner, entry) : 0;
 }
 
 /* Adds `version` in its order, or on top if it has none. */
@@ -224,14 +229,49 @@ static int plan_delete(struct planner *planner, const struct object_version *ver
     return cannot_go ? -EISDIR : error;
 }
 
-/* While a retention lasts, only its date may move on, unless it is bypassed. */
+static int compare_identities(const void *a, const void *b)
+{
+    const struct toystore_op *x = &(*(struct list_entry *const *)a)->version.identity;
+    const struct toystore_op *y = &(*(struct list_entry *const *)b)->version.identity;
+    int order = memcmp(x->session, y->session, sizeof x->session);
+    return order != 0 ? order : (x->sequence > y->sequence) - (x->sequence < y->sequence);
+}
+
+/* The marker that stands for a missing file has the identity of the version below it, which
+ * therefore stays too. */
+static int plan_prune(struct planner *planner)
+{
+    const struct versions_change *change = planner->change;
+    const struct object_version *current = current_of(planner);
+    size_t count = planner->list->count;
+    const size_t size = sizeof(struct list_entry *);
+    struct list_entry **sorted = base_alloc((count + 1) * size);
+    for (size_t i = 0; i < count; i++)
+        sorted[i] = &planner->list->entries[i];
+    qsort(sorted, count, size, compare_identities);
+    for (size_t i = 0; i < change->pruned_count; i++) {
+        struct pruned_version *pruned = &change->pruned[i];
+        const struct list_entry *wanted =
+            &(struct list_entry){.version.identity = pruned->identity};
+        struct list_entry **found = bsearch(&wanted, sorted, count, size, compare_identities);
+        if (found && (*found)->state == ENTRY_STORED &&
+            !op_equal(&pruned->identity, &current->identity) && drop_entry(planner, *found) == 0)
+            planner->plan->work = WORK_LIST;
+        pruned->is_gone = found == NULL || (*found)->state != ENTRY_STORED;
+    }
+    free(sorted);
+    return 0;
+}
+
+/* While a retention lasts, it may only become stronger, unless it is bypassed. */
 static bool retention_may_change(const struct version_lock *from,
                                  const struct versions_change *change)
 {
     const struct version_lock *to = &change->version.lock;
     struct version_lock retention = {.mode = from->mode, .until_ms = from->until_ms};
+    bool is_raised = change->may_raise_mode && to->mode == RETENTION_COMPLIANCE;
     return !version_lock_holds(&retention, change->now_ns, change->bypass_governance) ||
-           (to->mode == from->mode && to->until_ms >= from->until_ms);
+           ((to->mode == from->mode || is_raised) && to->until_ms >= from->until_ms);
 }
 
 static int plan_lock(struct planner *planner, const struct object_version *version)
@@ -306,6 +346,8 @@ static int plan_action(struct planner *planner)
         return plan_import(planner);
     case VERSIONS_KEEP_MARKER:
         return plan_keep_marker(planner);
+    case VERSIONS_PRUNE:
+        return plan_prune(planner);
     case VERSIONS_RELIST:
         return plan_relist(planner);
     case VERSIONS_SHARE:

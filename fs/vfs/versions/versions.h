@@ -137,6 +137,8 @@ enum versions_action {
     /* Deletes the version or marker `version.id`. If it was current, the one below it becomes the
      * visible file, unless a directory or the like has taken that path. */
     VERSIONS_DELETE,
+    /* Deletes those of `pruned` that are noncurrent and have no lock, in one change. */
+    VERSIONS_PRUNE,
     /* These set one part of the lock of `version.id`, or with `on_current` of the current version,
      * to that of `version.lock`. -ENODATA: it is a delete marker. */
     VERSIONS_RETAIN,
@@ -168,6 +170,11 @@ enum versions_position {
     VERSIONS_ALONE       /* the key's only version */
 };
 
+struct pruned_version {
+    struct toystore_op identity; /* of a stored version or marker */
+    bool is_gone;                /* a result, after a success */
+};
+
 struct versions_change {
     enum versions_action action;
     struct object_version version; /* `created_ns` is the time of a new version or marker */
@@ -183,6 +190,10 @@ struct versions_change {
      * VERSIONS_PUT and VERSIONS_MARK. */
     struct vfs_placement placement;
 
+    /* For VERSIONS_PRUNE. The array must last until `done`, and keeps its order. */
+    struct pruned_version *pruned;
+    size_t pruned_count;
+
     /* Conditions on the version that is deleted or changed; else -ECANCELED. */
     struct toystore_op if_identity; /* none: any */
     enum versions_position if_position;
@@ -194,6 +205,7 @@ struct versions_change {
     /* For locks. A retention has ended if its date is at most `now_ns`; with 0, none has. */
     int64_t now_ns;
     bool bypass_governance; /* also needed to lift a legal hold */
+    bool may_raise_mode;    /* GOVERNANCE may become COMPLIANCE, with a date that is no earlier */
 };
 
 /* Makes one change to the history of `key`, durably. `*ret`, if not NULL, describes the version
