@@ -1,6 +1,7 @@
 # The health of the whole cluster, for the command line and the HTTP server.
 verdict_lib = static_library('toystore_verdict', files(
   'absent.c',
+  'buckets.c',
   'clock.c',
   'job_failures.c',
   'job_intervals.c',

@@ -2,16 +2,20 @@
  * a quorum. The others are then left unknown, instead of waiting for their deadline. */
 #include "verdict/records.h"
 
+#include "fs/core/store/displaced_buckets.h"
 #include "rules/key.h"
 #include "rules/loss_list.h"
 #include "verdict/job_failures.h"
 #include "verdict/job_intervals.h"
 #include "vfs/trusted_clock.h"
 
-static const char *const keys[RECORD_COUNT] = {
-    [RECORD_LOSSES] = KEY_LOSSES,           [RECORD_SNAPSHOTS] = KEY_HISTORY,
-    [RECORD_BACKUP] = KEY_BACKUP,           [RECORD_FAILURES] = KEY_JOB_FAILURES,
-    [RECORD_INTERVALS] = KEY_JOB_INTERVALS, [RECORD_CLOCK] = KEY_TRUSTED_CLOCK};
+static const char *const keys[RECORD_COUNT] = {[RECORD_LOSSES] = KEY_LOSSES,
+                                               [RECORD_SNAPSHOTS] = KEY_HISTORY,
+                                               [RECORD_BACKUP] = KEY_BACKUP,
+                                               [RECORD_FAILURES] = KEY_JOB_FAILURES,
+                                               [RECORD_INTERVALS] = KEY_JOB_INTERVALS,
+                                               [RECORD_CLOCK] = KEY_TRUSTED_CLOCK,
+                                               [RECORD_DISPLACED_BUCKETS] = KEY_DISPLACED_BUCKETS};
 
 static bool submit(struct verdict_record *record, enum toystore_request_type type,
                    toystore_done_fn *done)

@@ -63,6 +63,7 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
     judge_work(&judgement);
     judge_jobs(&judgement);
     judge_clock(&judgement);
+    judge_buckets(&judgement);
     if (evidence->records->items[RECORD_LOSSES].state == RECORD_UNKNOWN &&
         json_array_size(ret->conditions) == 0)
         warning_add(

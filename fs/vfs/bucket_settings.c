@@ -6,9 +6,10 @@
 
 #include "fs/core/chunks/firm.h"
 #include "fs/core/store/bucket_mark.h"
+#include "fs/core/store/displaced_buckets.h"
+#include "fs/core/store/internal_record.h"
 #include "rules/annex.h"
 #include "rules/key.h"
-#include "vfs/internal_record.h"
 #include "vfs/trusted_clock.h"
 #include "vfs/vfs_priv.h"
 
@@ -23,6 +24,7 @@ struct settings_call {
     enum { NEEDS_MARK, NEEDS_CLOCK, NEEDS_NOTHING } progress;
     bool waits;          /* the last edit stopped for the step that `progress` names */
     const char *refusal; /* of the last edit */
+    struct buf stored;   /* the new record, while the name is being confirmed */
 };
 
 bool bucket_is_marked(const struct vfs_node *bucket)
@@ -66,6 +68,7 @@ static void call_end(void *arg, int error, const char *why, struct slice value)
     if (error == -EPROTO)
         why = "a newer toystore wrote the bucket's settings; upgrade this one";
     call.done(call.arg, error, call.refusal ? call.refusal : why, error == 0 ? &settings : NULL);
+    buf_free(&call.stored);
 }
 
 static void read_on_unmarked(void *arg)
@@ -148,11 +151,36 @@ static void change_on_mark_put(void *arg, int error)
     firm_sync(firm, change_on_marked, call);
 }
 
+/* After an error, the settings are stored all the same, and the warning about the name stays. */
+static void change_on_name_confirmed(void *arg, int error)
+{
+    struct settings_call *call = arg;
+    (void)error;
+    call_end(call, 0, NULL, buf_slice(&call->stored));
+}
+
+static void change_confirm_name(struct settings_call *call, struct slice value)
+{
+    struct bucket_settings settings;
+    if (!bucket_settings_decode(value, &settings) || !settings.object_lock) {
+        call_end(call, 0, NULL, value);
+        return;
+    }
+    buf_append(&call->stored, value.data, value.size);
+    displaced_buckets_change(face_of(call),
+                             (struct displacement){DISPLACEMENT_CONFIRMED, bucket_id(call->bucket),
+                                                   slice_str(""),
+                                                   inode_key(vfs_inode(call->bucket))},
+                             change_on_name_confirmed, call);
+}
+
 static void change_on_tried(void *arg, int error, const char *why, struct slice value)
 {
     struct settings_call *call = arg;
-    if (error < 0 || !call->waits) {
+    if (error < 0) {
         call_end(call, error, why, value);
+    } else if (!call->waits) {
+        change_confirm_name(call, value);
     } else if (call->progress == NEEDS_CLOCK) {
         trusted_clock_start(face_of(call), change_on_clock, call);
     } else if (bucket_is_marked(call->bucket)) {

@@ -1,8 +1,6 @@
 # File access by path, for HTTP, S3 and the command line. Part of fs_lib. The paths are relative to fs/.
 fs_names += [
   'vfs/bucket_settings.c',
-  'vfs/bucket_settings_format.c',
-  'vfs/internal_record.c',
   'vfs/mirror_name.c',
   'vfs/pax.c',
   'vfs/simple.c',

@@ -1,5 +1,7 @@
 /* vfs_remove(), and the blind put that gets rid of a corrupt record. */
 #include "fs/core/quotas/quotas.h"
+#include "fs/core/store/bucket_mark.h"
+#include "vfs/bucket_settings.h"
 #include "vfs/vfs_priv.h"
 
 #include "rules/put_flags.h"
@@ -48,6 +50,7 @@ struct removal {
     struct vfs_condition condition;
     unsigned versions; /* removed so far */
     bool had_siblings;
+    bool means_bucket; /* see vfs_remove_bucket() */
 };
 
 static void remove_start(struct vfs_call *call);
@@ -77,7 +80,9 @@ static void remove_entry(struct vfs_call *call)
 {
     const struct removal *removal = removal_of(call);
     struct fs *fs = call->vfs->fs;
-    if (vfs_kind(call->node) == S_IFDIR)
+    if (removal->means_bucket && bucket_is_marked(call->node))
+        fs_rmdir_marked(fs, call->dir->id, call->name, XATTR_BUCKET_MARK, remove_on_removed, call);
+    else if (vfs_kind(call->node) == S_IFDIR)
         fs_rmdir(fs, call->dir->id, call->name, remove_on_removed, call);
     else if (op_none(&removal->condition.if_version))
         fs_unlink(fs, call->dir->id, call->name, remove_on_removed, call);
@@ -121,15 +126,30 @@ static int remove_finish(struct vfs_call *call, int error)
     return vfs_condition_error(&removal_of(call)->condition, error);
 }
 
-void vfs_remove(struct vfs *vfs, struct vfs_path path, enum vfs_removal removal,
-                const struct vfs_condition *condition, vfs_done_fn *done, void *arg)
+static struct removal *removal_new(struct vfs *vfs, struct vfs_path path, enum vfs_removal removal,
+                                   vfs_done_fn *done, void *arg)
 {
     static const struct vfs_call_kind kind = {.finish = remove_finish};
     struct removal *state = base_alloc(sizeof *state);
     path.flags &= ~(unsigned)VFS_MAKE_PARENTS;
     vfs_call_init(&state->call, &kind, vfs, path, done, arg);
     state->kind = removal;
+    return state;
+}
+
+void vfs_remove(struct vfs *vfs, struct vfs_path path, enum vfs_removal removal,
+                const struct vfs_condition *condition, vfs_done_fn *done, void *arg)
+{
+    struct removal *state = removal_new(vfs, path, removal, done, arg);
     if (condition)
         state->condition = *condition;
+    vfs_call_start_restartable(&state->call, remove_start, true);
+}
+
+void vfs_remove_bucket(struct vfs *vfs, struct vfs_path path, enum vfs_removal removal,
+                       vfs_done_fn *done, void *arg)
+{
+    struct removal *state = removal_new(vfs, path, removal, done, arg);
+    state->means_bucket = true;
     vfs_call_start_restartable(&state->call, remove_start, true);
 }

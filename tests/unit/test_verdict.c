@@ -166,9 +166,13 @@ static void unknown_records_are_read_again(void **state)
 {
     (void)state;
     records.items[RECORD_INTERVALS].state = records.items[RECORD_CLOCK].state = RECORD_UNKNOWN;
+    records.items[RECORD_DISPLACED_BUCKETS].state = RECORD_UNKNOWN;
+    warning_raised("buckets_unknown");
     warning_raised("jobs_unknown");
     warning_raised("clock_unknown");
     records.items[RECORD_INTERVALS].state = records.items[RECORD_CLOCK].state = RECORD_ABSENT;
+    records.items[RECORD_DISPLACED_BUCKETS].state = RECORD_ABSENT;
+    warning_ended("buckets_unknown");
     warning_ended("jobs_unknown");
     warning_ended("clock_unknown");
 }

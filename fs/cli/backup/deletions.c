@@ -3,13 +3,14 @@
 
 #include "base/quote.h"
 #include "cli/backup/scan.h"
+#include "vfs/bucket_settings.h"
 
 #include <stdlib.h>
 
 static int remove_path(struct store_io *io, struct vfs_path path, struct reply *call)
 {
     reply_clear(call);
-    vfs_remove(io->vfs, path, VFS_REMOVE, NULL, reply_store, call);
+    vfs_remove_bucket(io->vfs, path, VFS_REMOVE, reply_store, call);
     int error = store_io_wait(io, call);
     if (error == 0)
         store_io_note_progress(io);

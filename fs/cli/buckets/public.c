@@ -2,13 +2,14 @@
 #include "cli/buckets/public.h"
 
 #include "cli/backup/paths.h"
+#include "fs/core/store/bucket_name.h"
 #include "s3/bucket/policy.h"
 #include "s3/bucket/setting_names.h"
 
 const char *bucket_name_at(const char *top, const char *path)
 {
     const char *name = *top == '\0' ? path : *path == '\0' ? top : "";
-    return *name != '\0' && *name != '.' && strchr(name, '/') == NULL ? name : NULL;
+    return bucket_key_is_served(slice_str(name)) ? name : NULL;
 }
 
 bool bucket_xattr_grants_access(const char *name)

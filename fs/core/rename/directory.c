@@ -7,6 +7,7 @@
 #include "fs/core/chunks/links.h"
 #include "fs/core/content/content.h"
 #include "fs/core/entries/bucket_guard.h"
+#include "fs/core/entries/bucket_watch.h"
 #include "fs/core/entries/dir_seal.h"
 #include "fs/core/entries/rename_committed.h"
 #include "fs/core/entries/look.h"
@@ -16,6 +17,7 @@
 #include "fs/core/requests/promote.h"
 #include "fs/core/requests/requests.h"
 #include "fs/core/store/bucket_mark.h"
+#include "fs/core/store/bucket_name.h"
 
 #include <stdlib.h>
 
@@ -33,6 +35,7 @@ struct fs_move {
     struct inode *held[2]; /* see rename_pin() */
     struct toystore_op session;
     unsigned tries, listed; /* listed: how many of the two entries have been prepared */
+    int outcome;            /* while the watch of buckets ends; -EAGAIN: the rename restarts */
     fs_done_fn *done;
     void *arg;
 };
@@ -43,11 +46,13 @@ static void move_read_source(struct fs_move *move);
 /* Restarts the reads once the rename lock is held. Only a move to another parent takes the lock. */
 static void move_on_lock_taken(void *arg, int error, struct rename_lock *turn);
 static void move_read_target(struct fs_move *move);
-static void move_check_bucket(struct fs_move *move);    /* keeps versions at the top level */
+static void move_check_bucket(struct fs_move *move);    /* keeps versions where S3 finds them */
 static void move_check_ancestors(struct fs_move *move); /* rejects a move below itself */
-static void move_prepare(struct fs_move *move);   /* seals the target, or updates file records */
-static void move_run_steps(struct fs_move *move); /* rename/steps.c */
+static void move_prepare(struct fs_move *move);     /* seals the target, or updates file records */
+static void move_begin_watch(struct fs_move *move); /* records a locked bucket's loss of its name */
+static void move_run_steps(struct fs_move *move);   /* rename/steps.c */
 static void move_update_local_state(struct fs_move *move);
+static void move_end_watch(void *arg, int outcome);
 
 static void move_unpin_names(struct fs_move *move)
 {
@@ -219,10 +224,8 @@ static void move_on_target_read(void *arg, int error, const struct seen *seen)
         error = -ESTALE;
     if (error < 0)
         move_finish(move, error);
-    else if (changes_parent(move))
-        move_check_bucket(move);
     else
-        move_prepare(move);
+        move_check_bucket(move);
 }
 
 static void move_read_target(struct fs_move *move)
@@ -230,7 +233,7 @@ static void move_read_target(struct fs_move *move)
     move_read_entry(move, move->to, TOYSTORE_TOMBSTONE, move_on_target_read);
 }
 
-/* ---- rejecting the move of a bucket with versions out of the top level ----
+/* ---- rejecting the move of a bucket with versions to where S3 does not serve it ----
  *
  * The bucket is sealed as for rmdir. A first version that the check has missed then either removes
  * the seal, so that the rename starts again, or finds the bucket moved and is withdrawn. */
@@ -246,16 +249,27 @@ static void move_on_bucket_checked(void *arg, int error)
         move_check_ancestors(arg);
 }
 
+/* A mirror's receiver renames a bucket by way of its staging directory, and only follows its
+ * source.
+ */
+static bool is_staged(const struct fs_move *move)
+{
+    return transient_setting(directory_at(move->fs, key_parent_of(move->to))) == SNAPSHOTS_STAGING;
+}
+
+/* A bucket that has a hidden name already may get any other at the top level. */
+static bool hides_bucket(const struct seen *seen, struct slice from, struct slice to)
+{
+    return seen_has_bucket_mark(seen) && key_parent_of(from).size == 0 &&
+           (bucket_key_is_served(from) ? !bucket_key_is_served(to) : key_parent_of(to).size > 0);
+}
+
 static void move_check_bucket(struct fs_move *move)
 {
-    /* A mirror's receiver renames a bucket by way of its staging directory. */
-    bool is_staged =
-        transient_setting(directory_at(move->fs, key_parent_of(move->to))) == SNAPSHOTS_STAGING;
-    if (key_parent_of(move->from).size == 0 && !is_staged && seen_has_bucket_mark(&move->source))
+    if (hides_bucket(&move->source, move->from, move->to) && !is_staged(move))
         dir_seal_without_versions(move->fs, move->from, &move->source, move_on_bucket_checked,
                                   move);
-    else if (key_parent_of(move->to).size == 0 && move->exchange &&
-             seen_has_bucket_mark(&move->target))
+    else if (move->exchange && hides_bucket(&move->target, move->to, move->from))
         dir_seal_without_versions(move->fs, move->to, &move->target, move_on_bucket_checked, move);
     else
         move_check_ancestors(move);
@@ -284,7 +298,11 @@ static void move_on_target_ancestors_checked(void *arg, int error)
 
 static void move_check_ancestors(struct fs_move *move)
 {
-    ancestors_walk(move->fs, move->to, &move->source.file, move_on_target_ancestors_checked, move);
+    if (changes_parent(move))
+        ancestors_walk(move->fs, move->to, &move->source.file, move_on_target_ancestors_checked,
+                       move);
+    else
+        move_prepare(move);
 }
 
 /* ---- preparation ----
@@ -309,7 +327,7 @@ static void move_on_prepared(void *arg, int error)
 {
     struct fs_move *move = arg;
     if (error == 0 && !move->exchange)
-        move_run_steps(move);
+        move_begin_watch(move);
     else if (error == 0 || error == -EAGAIN)
         move_retry(move);
     else
@@ -339,7 +357,70 @@ static void move_prepare(struct fs_move *move)
             return;
         }
     }
-    move_run_steps(move);
+    move_begin_watch(move);
+}
+
+/* ---- buckets with object lock that lose their name (entries/bucket_watch.h) ---- */
+
+/* Returns the key that a successful rename gives to the target. */
+static struct slice target_destination(const struct fs_move *move)
+{
+    return move->exchange ? move->from : slice_str("");
+}
+
+static void move_on_target_watched(void *arg, int error)
+{
+    if (error < 0)
+        move_finish(arg, error);
+    else
+        move_run_steps(arg);
+}
+
+static void move_on_source_watched(void *arg, int error)
+{
+    struct fs_move *move = arg;
+    if (error < 0)
+        move_finish(move, error);
+    else
+        bucket_watch_begin(move->fs, &move->target, move->to, target_destination(move),
+                           move_on_target_watched, move);
+}
+
+static void move_begin_watch(struct fs_move *move)
+{
+    if (seen_has_bucket_mark(&move->source) && is_staged(move))
+        move_on_source_watched(move, 0);
+    else
+        bucket_watch_begin(move->fs, &move->source, move->from, move->to, move_on_source_watched,
+                           move);
+}
+
+static void move_on_target_watch_ended(void *arg, int error)
+{
+    struct fs_move *move = arg;
+    (void)error;
+    if (move->outcome == -EAGAIN)
+        move_retry(move);
+    else
+        move_finish(move, move->outcome);
+}
+
+static void move_on_source_watch_ended(void *arg, int error)
+{
+    struct fs_move *move = arg;
+    (void)error;
+    bucket_watch_end(move->fs, &move->target,
+                     move->outcome == -EAGAIN ? move->to : target_destination(move),
+                     move_on_target_watch_ended, move);
+}
+
+/* Unless `outcome` is -EAGAIN, the names have changed. */
+static void move_end_watch(void *arg, int outcome)
+{
+    struct fs_move *move = arg;
+    move->outcome = outcome;
+    bucket_watch_end(move->fs, &move->source, outcome == -EAGAIN ? move->from : move->to,
+                     move_on_source_watch_ended, move);
 }
 
 /* ---- the rename ---- */
@@ -349,9 +430,9 @@ static void move_on_steps_done(void *arg, int error)
     if (error == 0)
         move_update_local_state(arg);
     else if (error == -EAGAIN)
-        move_retry(arg);
+        move_end_watch(arg, error);
     else
-        move_finish(arg, error);
+        move_finish(arg, error); /* a bucket may have moved, so its watch goes on */
 }
 
 /* In an exchange with an inline file, selects the file's creating session for the puts and returns
@@ -414,9 +495,9 @@ static void move_on_target_parent_checked(void *arg, int error)
 {
     struct fs_move *move = arg;
     if (move->exchange)
-        parent_check(move->fs, move->from, move_finish, move);
+        parent_check(move->fs, move->from, move_end_watch, move);
     else if (error == 0)
-        bucket_guard_forget(move->fs, move->to, &move->target, move_finish, move);
+        bucket_guard_forget(move->fs, move->to, &move->target, move_end_watch, move);
     else
         move_finish(move, error);
 }

@@ -5,6 +5,8 @@
 #include "fs/core/chunks/firm.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/entries/bucket_guard.h"
+#include "fs/core/entries/bucket_watch.h"
+#include "fs/core/store/bucket_mark.h"
 #include "fs/core/entries/look.h"
 #include "fs/core/entries/dir_seal.h"
 #include "fs/core/entries/rename_intent.h"
@@ -511,16 +513,42 @@ void fs_unlink_unwritten(struct fs *fs, uint64_t parent, const char *name,
 
 static void rmdir_look(struct burying *burying);
 
+/* A caller that asks for the mark of a bucket knows what it removes, so nobody is warned. */
+static bool rmdir_means_bucket(const struct burying *burying)
+{
+    return burying->mark && strcmp(burying->mark, XATTR_BUCKET_MARK) == 0;
+}
+
+static void rmdir_on_watch_dropped(void *arg, int error)
+{
+    (void)error;
+    bury_end(arg, 0);
+}
+
 static void rmdir_on_forgotten(void *arg, int error)
 {
-    bury_end(arg, error);
+    struct burying *burying = arg;
+    if (rmdir_means_bucket(burying))
+        bucket_watch_drop(burying->fs, &burying->seen, rmdir_on_watch_dropped, burying);
+    else
+        bury_end(burying, error);
+}
+
+static void rmdir_after_conflict(void *arg, int error)
+{
+    struct burying *burying = arg;
+    (void)error;
+    if (++burying->tries < CONFLICTS_MAX)
+        rmdir_look(burying);
+    else
+        bury_end(burying, -EEXIST);
 }
 
 static void rmdir_buried(void *arg, const struct toystore_result *result)
 {
     struct burying *burying = arg;
-    if (result->status == TOYSTORE_CONFLICT && ++burying->tries < CONFLICTS_MAX) {
-        rmdir_look(burying);
+    if (result->status == TOYSTORE_CONFLICT) {
+        bucket_watch_end(burying->fs, &burying->seen, burying->key, rmdir_after_conflict, burying);
         return;
     }
     if (result->status != TOYSTORE_OK) {
@@ -535,6 +563,14 @@ static void rmdir_buried(void *arg, const struct toystore_result *result)
     bucket_guard_forget(burying->fs, burying->key, &burying->seen, rmdir_on_forgotten, burying);
 }
 
+static void rmdir_on_watch_begun(void *arg, int error)
+{
+    if (error < 0)
+        bury_end(arg, error);
+    else
+        put_tombstone(arg, rmdir_buried);
+}
+
 static void rmdir_closed(void *arg, int error)
 {
     struct burying *burying = arg;
@@ -542,8 +578,11 @@ static void rmdir_closed(void *arg, int error)
         rmdir_look(burying);
     else if (error < 0)
         bury_end(burying, error == -EAGAIN ? -EBUSY : error);
-    else
+    else if (rmdir_means_bucket(burying))
         put_tombstone(burying, rmdir_buried);
+    else
+        bucket_watch_begin(burying->fs, &burying->seen, burying->key, slice_str(""),
+                           rmdir_on_watch_begun, burying);
 }
 
 static void rmdir_seen(void *arg, int error, const struct seen *seen)

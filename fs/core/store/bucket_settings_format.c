@@ -1,6 +1,6 @@
 /* The record of a bucket's settings is one MessagePack array with the fields of struct
  * bucket_settings, in their order. Backups and mirrors carry the same bytes. */
-#include "vfs/bucket_settings.h"
+#include "fs/core/store/bucket_settings_format.h"
 
 #include "wire/cursor.h"
 #include "wire/pack.h"

@@ -1,5 +1,5 @@
 /* internal_record: see internal_record.h. */
-#include "vfs/internal_record.h"
+#include "fs/core/store/internal_record.h"
 
 #include "fs/core/store/fs_priv.h"
 #include "fs/core/store/keys.h"

@@ -1,0 +1,16 @@
+/* bucket_name: the directories that S3 serves as buckets. */
+#ifndef TOYSTORE_FS_STORE_BUCKET_NAME_H
+#define TOYSTORE_FS_STORE_BUCKET_NAME_H
+
+#include "base/quote.h"
+
+#include <string.h>
+
+/* Returns true for a top-level key in UTF-8 that does not start with ".", except lost+found. */
+static inline bool bucket_key_is_served(struct slice key)
+{
+    return key.size > 0 && key.data[0] != '.' && memchr(key.data, '/', key.size) == NULL &&
+           quote_is_utf8(key) && !slice_equal(key, slice_str("lost+found"));
+}
+
+#endif

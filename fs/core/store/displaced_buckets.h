@@ -1,0 +1,44 @@
+/* displaced_buckets: the cluster's record of the buckets with object lock that have lost their name
+ * to a rename or an rmdir. Any directory can take such a name, and uploads to it would then succeed
+ * without versions or locks. The verdict therefore warns of each entry, until the bucket has its
+ * name again, or an administrator has confirmed the change through S3.
+ *
+ * Invariant: a bucket is in the record before it loses its name. The record is a sequence of
+ * MessagePack strings, three for each entry. */
+#ifndef TOYSTORE_FS_STORE_DISPLACED_BUCKETS_H
+#define TOYSTORE_FS_STORE_DISPLACED_BUCKETS_H
+
+#include "fs/core/store/store_face.h"
+#include "wire/cursor.h"
+
+#define KEY_DISPLACED_BUCKETS ".toystore/config/displaced-buckets"
+
+enum { DISPLACED_BUCKETS_MAX = 1000 };
+
+struct displaced_bucket {
+    struct slice id;     /* its FILEID, as text */
+    struct slice former; /* the name that it has lost first */
+    struct slice name;   /* empty if it was removed, or has left the top level */
+};
+
+/* Reads the next entry. Returns false at the end, and then sets cursor->bad if it is malformed. */
+bool displaced_buckets_next(struct cursor *cursor, struct displaced_bucket *ret);
+
+enum displacement_kind {
+    DISPLACEMENT_BEGINS,   /* the bucket is about to go from `former` to `name` */
+    DISPLACEMENT_ENDS,     /* it has `name` now, whether or not it has moved */
+    DISPLACEMENT_CONFIRMED /* drops its entry, and those of the buckets that have lost `name` */
+};
+
+struct displacement {
+    enum displacement_kind kind;
+    struct toystore_op bucket;
+    struct slice former, name; /* are copied */
+};
+
+/* Changes the record durably. Calls `done` exactly once, and never before it returns. -EPERM: the
+ * record is full. */
+void displaced_buckets_change(const struct store_face *face, struct displacement change,
+                              void (*done)(void *arg, int error), void *arg);
+
+#endif
