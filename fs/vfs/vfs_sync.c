@@ -51,7 +51,7 @@ static void rename_on_walked(struct vfs_call *call)
     bool staged = transient_setting(vfs_inode(move->to_dir)) == SNAPSHOTS_STAGING ||
                   (call->dir && transient_setting(vfs_inode(call->dir)) == SNAPSHOTS_STAGING);
     bool directory = vfs_kind(call->node) == S_IFDIR;
-    if (call->dir == NULL || (directory && !staged))
+    if (call->dir == NULL || (directory && !staged && call->dir->id != move->to_dir->id))
         vfs_finish(call, -EINVAL);
     else if (directory)
         fs_lookup(call->vfs->fs, move->to_dir->id, move->to_name, vfs_caller, rename_on_target_read,

@@ -6,7 +6,8 @@
 #include "vfs/vfs.h"
 
 /* Renames like rename(2). The text of `to` must be a single name in the directory `to.at`.
- * A directory can only be moved into or out of a directory from vfs_set_staging(). */
+ * A directory can only be renamed within its parent, or moved into or out of a directory from
+ * vfs_set_staging(). */
 void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
                 void *arg);
 

@@ -5,7 +5,9 @@
  */
 #include "cli/backup/bucket_restore.h"
 
+#include "cli/backup/refusal_store.h"
 #include "cli/buckets/import.h"
+#include "vfs/vfs_sync.h"
 #include "wire/messages.h"
 
 #include <stdio.h>
@@ -119,8 +121,8 @@ static int open_bucket(struct bucket_restore *restore, const char *path)
     close_bucket(restore);
     restore->path = base_string(slice_str(path));
     restore->store_path = *path ? path_join(top, path) : base_string(slice_str(top));
-    restore->import =
-        (struct import){{.io = &restore->io, .path = restore->store_path}, &restore->outcome};
+    restore->import = (struct import){.bucket = {.io = &restore->io, .path = restore->store_path},
+                                      .outcome = &restore->outcome};
     vfs_stat(restore->io.vfs, (struct vfs_path){.text = restore->store_path}, reply_store,
              &bucket->call);
     if (bucket_wait(bucket) < 0)
@@ -304,24 +306,56 @@ void bucket_restore_member(struct bucket_restore *restore, struct tar_reader *re
 
 /* ---- removing ---- */
 
-static void remove_within(struct bucket_restore *restore, const char *top)
+/* Returns false if a version stays. */
+static bool remove_within(struct bucket_restore *restore, const char *top)
 {
     struct import *import = &restore->import;
+    bool are_gone = true;
     for (size_t i = 0; i < restore->removals.count && !store_io_failed(&restore->io); i++) {
         struct bucket_member *list = &restore->removals.items[i];
         if (!path_is_within(list->path, top) || !bucket_restore_has_bucket(restore, list->path))
             continue;
         for (; list->removed_count > 0 && !store_io_failed(&restore->io); list->removed_count--) {
             const struct removed_version *removed = &list->removed[list->removed_count - 1];
-            import_remove(import, removed->key, &removed->id);
+            are_gone &= import_remove(import, removed->key, &removed->id);
         }
     }
+    return are_gone;
+}
+
+/* Renames the directory at `path` within its parent. */
+static void move_aside(struct bucket_restore *restore, const char *path)
+{
+    struct bucket *bucket = &restore->import.bucket;
+    if (open_bucket(restore, path) < 0)
+        return;
+    const char *slash = strrchr(bucket->path, '/');
+    char *parent = base_string(slice_of(bucket->path, slash ? (size_t)(slash - bucket->path) : 0));
+    char *name = bucket_name_aside(&restore->io, slash ? slash + 1 : bucket->path);
+    char *aside = path_join(parent, name);
+    vfs_stat(restore->io.vfs, (struct vfs_path){.text = parent}, reply_store,
+             bucket_next_call(bucket));
+    if (bucket_wait(bucket) == 0) {
+        struct vfs_node *directory = vfs_node_ref(bucket->call.node);
+        vfs_rename(restore->io.vfs, (struct vfs_path){.text = bucket->path},
+                   (struct vfs_path){.at = directory, .text = name}, reply_store,
+                   bucket_next_call(bucket));
+        vfs_node_unref(directory);
+    }
+    if (bucket_wait(bucket) < 0)
+        import_fail(&restore->import, NULL, NULL, bucket->call.why);
+    else
+        bucket_announce_aside(bucket->path, aside);
+    free(parent);
+    free(name);
+    free(aside);
 }
 
 void bucket_restore_make_way(struct bucket_restore *restore, const char *path)
 {
     close_key(restore);
-    remove_within(restore, path);
+    if (!remove_within(restore, path) && restore->outcome.failures == 0)
+        move_aside(restore, path);
     close_bucket(restore);
     settle(restore);
 }
@@ -399,24 +433,22 @@ static void report_skipped(const struct bucket_restore *restore)
 bool bucket_restore_finish(struct bucket_restore *restore, bool has_succeeded)
 {
     unsigned failures = restore->extraction->failures;
-    size_t refusals = import_refusal_count(&restore->outcome);
     char **paths = paths_sorted(&restore->known);
     settle(restore);
     for (char **path = paths; *path && !store_io_failed(&restore->io); path++)
         finish_rules(restore, *path, has_succeeded);
-    if (refusals > 0)
-        fprintf(stderr, "toystore: object locks have refused %zu change%s\n", refusals,
-                refusals == 1 ? "" : "s");
+    bool is_accepted =
+        refusal_store_report(&restore->io, restore->extraction->top, &restore->outcome.refusals);
     paths_free(paths);
     report_skipped(restore);
     close_bucket(restore);
     store_io_close(&restore->io);
     settle(restore);
     bool is_done =
-        refusals == 0 && restore->skipped.count == 0 && restore->extraction->failures == failures;
+        is_accepted && restore->skipped.count == 0 && restore->extraction->failures == failures;
     map_free(&restore->skipped);
     map_free_with_values(&restore->known);
-    buf_free(&restore->outcome.refusals);
+    refusals_free(&restore->outcome.refusals);
     free(restore);
     return is_done;
 }

@@ -30,7 +30,7 @@ void bucket_restore_decoded(struct bucket_restore *restore, struct tar_reader *r
 /* Returns true if the bucket at `path` exists, and has settings. */
 bool bucket_restore_has_bucket(struct bucket_restore *restore, const char *path);
 /* Removes now what the archive removes in the buckets at and below `path`, which a file replaces.
- */
+ * If locked versions stay, renames that directory. */
 void bucket_restore_make_way(struct bucket_restore *restore, const char *path);
 /* Completes the last key. If the archive was `complete` and nothing failed, removes versions. */
 void bucket_restore_end_archive(struct bucket_restore *restore, bool complete);

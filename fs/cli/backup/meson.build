@@ -30,6 +30,7 @@ backup_sources = backup_decoder_sources + backup_output_sources + files(
   'passes.c',
   'paths.c',
   'progress.c',
+  'refusal_store.c',
   'restore.c',
   'revive.c',
   'scan.c',

@@ -39,17 +39,48 @@ int bucket_wait(struct bucket *bucket)
     return error;
 }
 
-void bucket_report(const struct bucket *bucket, const char *key, const struct version_id *id,
-                   const char *text)
+char *bucket_message(const struct bucket *bucket, const char *key, const struct version_id *id,
+                     const char *text)
 {
-    char version[VERSION_ID_TEXT_SIZE] = "";
+    char version[VERSION_ID_TEXT_SIZE] = "", *message;
     char *path = key ? path_join(bucket->path, key) : base_string(slice_str(bucket->path));
     if (id)
         version_id_format(id, version);
-    if (!store_io_failed(bucket->io))
-        cli_say("%s: %s%s%s%s", *path ? quote_name(path) : ".", id ? "version " : "", version,
-                id ? ": " : "", text);
+    if (asprintf(&message, "%s: %s%s%s%s", *path ? quote_name(path) : ".", id ? "version " : "",
+                 version, id ? ": " : "", text) < 0)
+        abort();
     free(path);
+    return message;
+}
+
+void bucket_report(const struct bucket *bucket, const char *key, const struct version_id *id,
+                   const char *text)
+{
+    char *message = bucket_message(bucket, key, id, text);
+    if (!store_io_failed(bucket->io))
+        cli_say("%s", message);
+    free(message);
+}
+
+/* The result fits the 63 characters of Amazon's bucket names. */
+char *bucket_name_aside(const struct store_io *io, const char *name)
+{
+    enum { KEPT_MAX = 47 };
+    char text[VERSION_ID_TEXT_SIZE], *aside;
+    struct version_id unique = version_id_new(vfs_face(io->vfs));
+    size_t size = min_size(strlen(name), KEPT_MAX);
+    while (size > 1 && (name[size] & 0xc0) == 0x80) /* within a character of UTF-8 */
+        size--;
+    version_id_format(&unique, text);
+    if (asprintf(&aside, "%.*s-locked-%.8s", (int)size, name, text) < 0)
+        abort();
+    return aside;
+}
+
+void bucket_announce_aside(const char *path, const char *new_path)
+{
+    cli_say("%s: cannot be deleted, because it has locked versions, and is now %s",
+            quote_name(path), quote_name(new_path));
 }
 
 /* ---- settings ---- */

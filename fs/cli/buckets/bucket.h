@@ -23,9 +23,18 @@ struct bucket {
 void bucket_close(struct bucket *bucket);
 struct reply *bucket_next_call(struct bucket *bucket);
 int bucket_wait(struct bucket *bucket);
-/* Prints "toystore: BUCKET/KEY: version ID: TEXT". `key` and `id` may be NULL. */
+/* Returns "BUCKET/KEY: version ID: TEXT", which the caller frees. `key` and `id` may be NULL. */
+char *bucket_message(const struct bucket *bucket, const char *key, const struct version_id *id,
+                     const char *text);
+/* Prints such a message. */
 void bucket_report(const struct bucket *bucket, const char *key, const struct version_id *id,
                    const char *text);
+
+/* Returns a new name for the directory `name`, which locked versions keep from being deleted, and
+ * which must make way for another file. The caller frees it. */
+char *bucket_name_aside(const struct store_io *io, const char *name);
+/* Prints that the directory `path` has got such a name. */
+void bucket_announce_aside(const char *path, const char *new_path);
 
 /* Reads the settings into bucket->settings, from which *ret borrows. */
 int bucket_read_settings(struct bucket *bucket, struct bucket_settings *ret);

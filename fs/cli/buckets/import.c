@@ -1,11 +1,10 @@
 /* Imports the versions of a key; see import.h. */
 #include "cli/buckets/import.h"
 
-#include "base/hash.h"
 #include "vfs/trusted_clock.h"
 #include "vfs/vfs_snapshots.h"
 
-enum { REFUSALS_NAMED_MAX = 20, NS_PER_S = 1000000000 };
+enum { NS_PER_S = 1000000000 };
 
 static struct slice id_bytes(const struct version_id *id)
 {
@@ -19,15 +18,15 @@ void import_fail(struct import *import, const char *key, const struct version_id
     bucket_report(&import->bucket, key, id, text);
 }
 
-void import_refuse(struct import *import, const char *key, const struct version_id *id,
-                   const char *text)
+/* Records whether a lock keeps a change from a version. */
+static void set_refused(struct import *import, enum refusal_kind kind, const char *key,
+                        const struct version_id *id, bool is_refused)
 {
-    uint64_t hash = hash64_seeded(slice_str(text), hash64(slice_str(import->bucket.path)));
-    if (key)
-        hash = hash64_seeded(id_bytes(id), hash64_seeded(slice_str(key), hash));
-    if (import_refusal_count(import->outcome) < REFUSALS_NAMED_MAX)
-        bucket_report(&import->bucket, key, id, text);
-    buf_append(&import->outcome->refusals, &hash, sizeof hash);
+    struct refusal refusal = {kind, &import->bucket, key, *id};
+    if (is_refused)
+        refusals_add(&import->outcome->refusals, refusal);
+    else
+        refusals_withdraw(&import->outcome->refusals, refusal);
 }
 
 /* ---- one change ---- */
@@ -46,28 +45,35 @@ static void clock_on_read(void *arg, int error, const char *why, const struct tr
                 &(struct vfs_result){.error = error == -ENOENT ? 0 : error, .why = why});
 }
 
-/* Makes a change, and returns its error. Reports -EACCES with the text `refusal`, and every other
- * error as a failure, except that the version is gone. */
-static int change_key(struct import *import, const char *key, struct versions_change change,
-                      const char *refusal)
+/* Sets import->now_ns. An earlier reading will do, because it only makes locks last longer. */
+static int read_clock(struct import *import)
 {
     struct bucket *bucket = &import->bucket;
-    int error = 0;
-    if (refusal) {
-        struct store_face face = remote_face(bucket->io->remote);
-        struct clock_call call = {bucket_next_call(bucket), &change.now_ns};
-        trusted_clock_read(&face, clock_on_read, &call);
-        error = bucket_wait(bucket);
-    }
+    if (import->knows_time)
+        return 0;
+    struct store_face face = remote_face(bucket->io->remote);
+    struct clock_call call = {bucket_next_call(bucket), &import->now_ns};
+    trusted_clock_read(&face, clock_on_read, &call);
+    import->knows_time = bucket_wait(bucket) == 0;
+    return bucket->call.error;
+}
+
+/* Makes a change, and returns its error. Reports every error as a failure, except that the version
+ * is gone, and -EACCES of a change that a lock can forbid. */
+static int change_key(struct import *import, const char *key, struct versions_change change)
+{
+    struct bucket *bucket = &import->bucket;
+    bool meets_locks = change.action != VERSIONS_IMPORT && change.action != VERSIONS_TAG;
+    int error = meets_locks ? read_clock(import) : 0;
+    change.now_ns = import->now_ns;
     change.leaves_file = true;
+    change.may_raise_mode = true;
     assert(!change.bypass_governance);
     if (error == 0) {
         versions_change(bucket->node, key, &change, NULL, reply_store, bucket_next_call(bucket));
         error = bucket_wait(bucket);
     }
-    if (error == -EACCES && refusal)
-        import_refuse(import, key, &change.version.id, refusal);
-    else if (error < 0 && error != -ESRCH)
+    if (error < 0 && error != -ESRCH && !(error == -EACCES && meets_locks))
         import_fail(import, key, &change.version.id, bucket->call.why);
     return error;
 }
@@ -75,9 +81,19 @@ static int change_key(struct import *import, const char *key, struct versions_ch
 bool import_remove(struct import *import, const char *key, const struct version_id *id)
 {
     int error = change_key(import, key,
-                           (struct versions_change){.action = VERSIONS_DELETE, .version.id = *id},
-                           "not deleted, because it is locked here");
+                           (struct versions_change){.action = VERSIONS_DELETE, .version.id = *id});
+    set_refused(import, REFUSAL_DELETION, key, id, error == -EACCES);
     return error == 0 || error == -ESRCH;
+}
+
+/* Each run meets a locked version again, and an attempt would read the key's whole list. */
+bool import_remove_version(struct import *import, const char *key,
+                           const struct object_version *version)
+{
+    if (!import->knows_time || !version_lock_holds(&version->lock, import->now_ns, false))
+        return import_remove(import, key, &version->id);
+    set_refused(import, REFUSAL_DELETION, key, &version->id, true);
+    return false;
 }
 
 /* ---- a key ---- */
@@ -105,8 +121,9 @@ bool key_import_begin(struct key_import *ret, struct import *import, const struc
         return false;
     }
     int error = bucket_read_key(&import->bucket, wanted->key, &ret->own, NULL);
-    for (size_t i = 0; i < ret->own.count; i++)
-        map_put(&ret->own_by_id, id_bytes(&ret->own.versions[i].version.id), &ret->own.versions[i]);
+    saved_key_index(&ret->own, &ret->own_by_id);
+    if (error == 0 && ret->own.count > 0)
+        error = read_clock(import);
     if (error == 0 && verify_own(ret) == 0)
         return true;
     import_fail(import, wanted->key, NULL, import->bucket.call.why);
@@ -135,10 +152,19 @@ static bool has_version(const struct key_import *key, size_t at)
            own->data != SAVED_UNREADABLE;
 }
 
+/* Returns true if another version has the ID of wanted->versions[at], and is locked. */
+static bool is_locked_out(const struct key_import *key, size_t at)
+{
+    const struct saved_version *own = own_of(key, at);
+    return own && !saved_version_is(own, &key->wanted->versions[at]) &&
+           version_lock_holds(&own->version.lock, key->import->now_ns, false);
+}
+
 bool key_import_needs(const struct key_import *key, size_t at)
 {
     const struct saved_version *wanted = &key->wanted->versions[at];
-    return !wanted->version.is_marker && wanted->data != SAVED_UNREADABLE && !has_version(key, at);
+    return !wanted->version.is_marker && wanted->data != SAVED_UNREADABLE &&
+           !has_version(key, at) && !is_locked_out(key, at);
 }
 
 /* Adds a version, in the place of any other with its ID. Its data is staged by now. A version whose
@@ -149,13 +175,15 @@ static void add_version(struct key_import *key, size_t at)
     struct saved_version *own = own_of(key, at);
     const char *name = key->wanted->key;
     bool heals = own && own->data == SAVED_UNREADABLE && saved_version_is(own, wanted);
-    if (own && !heals &&
-        change_key(key->import, name,
-                   (struct versions_change){.action = VERSIONS_DELETE,
-                                            .version.id = own->version.id,
-                                            .if_identity = own->version.identity},
-                   "not replaced, because it is locked here") < 0)
-        return;
+    if (own && !heals) {
+        int error = change_key(key->import, name,
+                               (struct versions_change){.action = VERSIONS_DELETE,
+                                                        .version.id = own->version.id,
+                                                        .if_identity = own->version.identity});
+        set_refused(key->import, REFUSAL_REPLACEMENT, name, &own->version.id, error == -EACCES);
+        if (error < 0)
+            return;
+    }
     struct versions_change change = {.action = VERSIONS_IMPORT, .version = wanted->version};
     if (!wanted->version.is_marker) {
         int64_t seconds = wanted->mtime_ns / NS_PER_S - (wanted->mtime_ns % NS_PER_S < 0);
@@ -171,7 +199,7 @@ static void add_version(struct key_import *key, size_t at)
     }
     if (heals)
         change.if_identity = own->version.identity;
-    if (change_key(key->import, name, change, NULL) < 0)
+    if (change_key(key->import, name, change) < 0)
         return;
     if (heals) {
         struct object_version kept = own->version;
@@ -274,27 +302,56 @@ bool key_import_from_file(struct key_import *key)
 
 /* ---- all else ---- */
 
+static bool same_retention(const struct version_lock *a, const struct version_lock *b)
+{
+    return a->mode == b->mode && a->until_ms == b->until_ms;
+}
+
+/* Returns the weakest retention that forbids all that either lock's retention still forbids. */
+static struct version_lock join_retentions(struct version_lock own, struct version_lock wanted,
+                                           int64_t now_ns)
+{
+    own.legal_hold = wanted.legal_hold = false;
+    if (!version_lock_holds(&own, now_ns, false))
+        return wanted;
+    if (!version_lock_holds(&wanted, now_ns, false))
+        return own;
+    return (struct version_lock){.mode = own.mode == RETENTION_COMPLIANCE ? own.mode : wanted.mode,
+                                 .until_ms = own.until_ms > wanted.until_ms ? own.until_ms
+                                                                            : wanted.until_ms};
+}
+
+static void update_lock(struct import *import, const char *key, const struct version_lock *own,
+                        const struct object_version *wanted)
+{
+    struct versions_change change = {.action = VERSIONS_RETAIN, .version = *wanted};
+    change.version.lock = join_retentions(*own, wanted->lock, import->now_ns);
+    int error = same_retention(own, &change.version.lock) ? 0 : change_key(import, key, change);
+    set_refused(import, REFUSAL_RETENTION, key, &wanted->id,
+                error == -EACCES || !same_retention(&change.version.lock, &wanted->lock));
+    if (!own->legal_hold && wanted->lock.legal_hold)
+        change_key(import, key,
+                   (struct versions_change){.action = VERSIONS_HOLD, .version = *wanted});
+    set_refused(import, REFUSAL_HOLD, key, &wanted->id,
+                own->legal_hold && !wanted->lock.legal_hold);
+}
+
 static void update_version(struct key_import *key, const struct saved_version *own,
                            const struct saved_version *wanted)
 {
-    const struct version_lock *old = &own->version.lock, *new = &wanted->version.lock;
     const char *name = key->wanted->key;
-    struct versions_change change = {.version = wanted->version};
-    change.action = VERSIONS_RETAIN;
-    if (old->mode != new->mode || old->until_ms != new->until_ms)
-        change_key(key->import, name, change, "its retention here is stronger, and stays");
-    change.action = VERSIONS_HOLD;
-    if (old->legal_hold != new->legal_hold)
-        change_key(key->import, name, change, "its legal hold here stays");
+    struct versions_change change = {.action = VERSIONS_TAG, .version = wanted->version};
+    set_refused(key->import, REFUSAL_DELETION, name, &wanted->version.id, false);
+    set_refused(key->import, REFUSAL_REPLACEMENT, name, &wanted->version.id, false);
+    update_lock(key->import, name, &own->version.lock, &wanted->version);
     struct vfs_xattr tags = {SAVED_XATTR_TAGS, saved_version_tags(wanted)};
-    change.action = VERSIONS_TAG;
     change.placement.attributes = (struct vfs_attributes){.set = VFS_SET_XATTRS_BELOW,
                                                           .xattrs = &tags,
                                                           .xattr_count = tags.value.size > 0,
                                                           .xattr_prefix = SAVED_XATTR_TAGS};
     if (own->data != SAVED_UNREADABLE && wanted->data != SAVED_UNREADABLE &&
         !slice_equal(saved_version_tags(own), tags.value))
-        change_key(key->import, name, change, NULL);
+        change_key(key->import, name, change);
 }
 
 /* Returns true if no version that only the bucket has comes after the newest wanted one. */
@@ -318,8 +375,11 @@ void key_import_complete(struct key_import *key)
         const struct saved_version *own = own_of(key, i);
         if (own && saved_version_is(own, &wanted->versions[i]))
             update_version(key, own, &wanted->versions[i]);
-        else if (wanted->versions[i].version.is_marker &&
-                 wanted->versions[i].data != SAVED_UNREADABLE)
+        else if (wanted->versions[i].data == SAVED_UNREADABLE)
+            continue;
+        else if (is_locked_out(key, i))
+            set_refused(key->import, REFUSAL_REPLACEMENT, wanted->key, &own->version.id, true);
+        else if (wanted->versions[i].version.is_marker)
             add_version(key, i);
     }
 }
@@ -327,7 +387,7 @@ void key_import_complete(struct key_import *key)
 void key_import_remove(struct key_import *key, size_t at)
 {
     struct object_version *own = &key->own.versions[at].version;
-    own->is_stored = !import_remove(key->import, key->own.key, &own->id);
+    own->is_stored = !import_remove_version(key->import, key->own.key, own);
 }
 
 bool key_import_tie(struct key_import *key)

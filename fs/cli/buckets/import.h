@@ -2,30 +2,26 @@
  *
  * Whatever an archive or a sender says, no version that is locked here is deleted or replaced, and
  * no lock is shortened; only lost data is filled in. The version store enforces that, because no
- * call bypasses governance; this module reports each such attempt as a *refusal*. Nothing here
- * changes the contents of a visible file.
+ * call bypasses governance; this module notes each such attempt as a *refusal* (refusals.h).
+ * Nothing here changes the contents of a visible file.
  *
  * Every step can be repeated. Failures are printed and counted, and the import goes on. */
 #ifndef TOYSTORE_CLI_BUCKETS_IMPORT_H
 #define TOYSTORE_CLI_BUCKETS_IMPORT_H
 
-#include "base/map.h"
-#include "cli/buckets/bucket.h"
+#include "cli/buckets/refusals.h"
 
 struct import_outcome {
     unsigned failures;
-    struct buf refusals; /* a uint64_t hash of each */
+    struct refusals refusals;
 };
 
 struct import {
     struct bucket bucket; /* its vfs is strict and durable */
     struct import_outcome *outcome;
+    bool knows_time;
+    int64_t now_ns; /* by the trusted clock, when a lock first mattered */
 };
-
-static inline size_t import_refusal_count(const struct import_outcome *outcome)
-{
-    return outcome->refusals.size / sizeof(uint64_t);
-}
 
 /* ---- settings (import_settings.c) ---- */
 
@@ -57,7 +53,7 @@ struct key_import {
  * nothing else. `wanted` must last until key_import_end(). */
 bool key_import_begin(struct key_import *ret, struct import *import,
                       const struct saved_key *wanted);
-/* Returns true if the data of wanted->versions[at] is needed. */
+/* Returns true if the data of wanted->versions[at] is needed, and no lock keeps it out. */
 bool key_import_needs(const struct key_import *key, size_t at);
 /* Imports the newest version from the visible file. Returns false, without counting a failure, if
  * that is not the file that the key describes. */
@@ -70,7 +66,8 @@ void key_import_write(struct key_import *key, uint64_t offset, struct slice data
 void key_import_store(struct key_import *key);
 void key_import_discard(struct key_import *key);
 
-/* Imports the delete markers, locks and tags. */
+/* Imports the delete markers, locks and tags. Of two retentions that both last, the version gets
+ * the stronger mode and the later date. */
 void key_import_complete(struct key_import *key);
 /* Deletes own.versions[at], unless it is locked. */
 void key_import_remove(struct key_import *key, size_t at);
@@ -81,13 +78,13 @@ void key_import_remove(struct key_import *key, size_t at);
 bool key_import_tie(struct key_import *key);
 void key_import_end(struct key_import *key);
 
-/* Deletes a version, unless it is locked. Returns true if it is gone. */
+/* Both delete a version, unless it is locked, and return true if it is gone. */
 bool import_remove(struct import *import, const char *key, const struct version_id *id);
+bool import_remove_version(struct import *import, const char *key,
+                           const struct object_version *version);
 
-/* Both print the text like bucket_report(). */
+/* Counts a failure, and prints the text like bucket_report(). */
 void import_fail(struct import *import, const char *key, const struct version_id *id,
                  const char *text);
-void import_refuse(struct import *import, const char *key, const struct version_id *id,
-                   const char *text);
 
 #endif

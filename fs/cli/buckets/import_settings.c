@@ -62,9 +62,12 @@ bool import_settings(struct import *import, const struct bucket_settings *wanted
         import_fail(import, NULL, NULL, bucket->call.why);
         return false;
     }
+    struct refusal refusal = {.kind = REFUSAL_OBJECT_LOCK, .bucket = bucket};
     if (authority == IMPORT_FOLLOWS && merge.had_lock && !wanted->object_lock)
-        import_refuse(import, NULL, NULL, "object lock stays on here, although it is off there");
-    else if (authority == IMPORT_ADDS && merge.keeps_own)
+        refusals_add(&import->outcome->refusals, refusal);
+    else
+        refusals_withdraw(&import->outcome->refusals, refusal);
+    if (authority == IMPORT_ADDS && merge.keeps_own)
         bucket_report(bucket, NULL, NULL,
                       "this S3 bucket keeps its own versioning, object lock or lifecycle settings, "
                       "which differ from the archived ones");

@@ -9,4 +9,5 @@ bucket_sources = bucket_decoder_sources + files(
   'import.c',
   'import_settings.c',
   'public.c',
+  'refusals.c',
 )

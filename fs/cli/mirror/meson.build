@@ -27,6 +27,7 @@ mirror_sources = mirror_decoder_sources + files(
   'receive/apply.c',
   'receive/comparison.c',
   'receive/bucket_upkeep.c',
+  'receive/kept_buckets.c',
   'receive/lost.c',
   'receive/notes.c',
   'receive/overwrite.c',

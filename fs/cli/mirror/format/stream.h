@@ -37,7 +37,8 @@
  *   DATA, FILE_END for each wanted version; b of FILE_END: 1 if the version cannot be read
  *   SLOTS    bytes: a bit for each slot that differs
  *                                 SURPLUS  for keys that were not described; any number of times
- *                                 CONFIRM  a: the cut; b: the changes that locks have refused
+ *                                 CONFIRM  a: the cut; b: the changes that locks have refused,
+ *                                          without those that an earlier run has reported
  *   BYE
  *
  * Either side may send PING at any time. A message consists of one or more frames:

@@ -2,6 +2,7 @@
  * and one name in it, so no symbolic link is ever followed. */
 #include "cli/mirror/receive/apply.h"
 
+#include "cli/buckets/bucket.h"
 #include "cli/mirror/receive/staging.h"
 #include "cli/mirror/window.h"
 #include "rules/retention.h"
@@ -199,16 +200,51 @@ static void remove_surplus(struct applier *applier, bool directories)
     for (struct found_id id = {found_count(found)}; id.at-- > 1;) {
         if (found_is_directory(found, id) != directories ||
             found_same(id, applier->comparison->staging) || !is_spare(applier, id) ||
-            is_replaced(applier, id))
+            is_replaced(applier, id) || comparison_keeps(applier->comparison, id))
             continue;
         bool alone = directories || !found_is_primary(found, id);
         move_of(applier, found_parent(found, id))->touched = true;
         settle_if(applier, alone);
-        vfs_remove(applier->vfs, name_of(applier, id), VFS_REMOVE, NULL, reply_store,
-                   call_for_found(applier, id));
+        vfs_remove_bucket(applier->vfs, name_of(applier, id), VFS_REMOVE, reply_store,
+                          call_for_found(applier, id));
         settle_if(applier, alone);
     }
     window_drain(&applier->window);
+}
+
+/* Moves a kept bucket to the top, by way of the staging directory, which needs no rename lock. */
+static void move_aside(struct applier *applier, struct found_id id)
+{
+    const struct comparison *comparison = applier->comparison;
+    const char *top = comparison->found->path;
+    char *name = bucket_name_aside(&comparison->found->io, found_entry(applier->found, id)->name);
+    char *from = tree_path(applier->found.tree, id.at, top), *to = path_join(top, name);
+    struct vfs_path staged = path_in(applier, comparison->staging, name);
+    move_of(applier, found_parent(applier->found, id))->touched = true;
+    vfs_rename(applier->vfs, name_of(applier, id), staged, reply_store,
+               call_for_found(applier, id));
+    window_drain(&applier->window);
+    vfs_rename(applier->vfs, staged, path_in(applier, found_top(), name), reply_store,
+               call_for_found(applier, id));
+    window_drain(&applier->window);
+    bucket_announce_aside(from, to);
+    free(name);
+    free(from);
+    free(to);
+}
+
+/* Moves the kept buckets whose parent goes, or whose name another object gets. */
+static void make_way(struct applier *applier)
+{
+    const struct comparison *comparison = applier->comparison;
+    for (struct found_id id = {found_count(applier->found)}; id.at-- > 1;) {
+        if (!comparison_keeps(comparison, id))
+            continue;
+        struct plan_id parent = comparison_object(comparison, found_parent(applier->found, id));
+        const char *name = found_entry(applier->found, id)->name;
+        if (!plan_exists(parent) || plan_exists(plan_child(applier->wanted, parent, name)))
+            move_aside(applier, id);
+    }
 }
 
 /* ---- attach ---- */
@@ -361,6 +397,7 @@ void apply_plan(const struct comparison *comparison)
     }
     gather(&applier);
     remove_surplus(&applier, false);
+    make_way(&applier);
     remove_surplus(&applier, true);
     update_attributes(&applier);
     attach(&applier, true);

@@ -3,7 +3,6 @@
 
 #include "cli/buckets/import.h"
 #include "cli/mirror/bucket_io.h"
-#include "cli/mirror/receive/receiver_lock.h"
 #include "vfs/trusted_clock.h"
 
 struct clock_reading {
@@ -32,66 +31,6 @@ static int64_t read_clock(const struct run *run)
     return reading.now_ns;
 }
 
-/* ---- buckets that a plan removes ---- */
-
-struct clearing {
-    const struct run *run;
-    int64_t now_ns;
-    struct import import;
-};
-
-static void stop_if_locked(void *arg, const struct saved_key *saved)
-{
-    const struct clearing *clearing = arg;
-    const struct bucket *bucket = &clearing->import.bucket;
-    for (size_t i = 0; i < saved->count; i++) {
-        const struct object_version *version = &saved->versions[i].version;
-        if (!version_lock_holds(&version->lock, clearing->now_ns, false))
-            continue;
-        bucket_report(bucket, saved->key, &version->id, "not deleted, because it is locked here");
-        run_stop(
-            EXIT_NO, bucket->path,
-            "this S3 bucket is to be deleted, but has locked versions on the receiver, which keeps "
-            "its last cut; if the deletion was intended, move the bucket out of the mirror, and "
-            "run "
-            "toystore receive with --discard-changes");
-    }
-}
-
-static void remove_versions(void *arg, const struct saved_key *saved)
-{
-    struct clearing *clearing = arg;
-    for (size_t i = saved->count; i-- > 0;) {
-        receiver_lock_require(clearing->run->lock);
-        if (!import_remove(&clearing->import, saved->key, &saved->versions[i].version.id))
-            run_stop(EXIT_NO, clearing->import.bucket.path, "cannot delete its versions");
-    }
-}
-
-static void each_removed_key(const struct comparison *comparison,
-                             void (*visit)(void *arg, const struct saved_key *saved))
-{
-    struct import_outcome outcome = {0};
-    struct clearing clearing = {.run = comparison->found->run, .import.outcome = &outcome};
-    for (struct found_id id = {1}; id.at < comparison->found->tree.count; id.at++) {
-        if (!tree_is_bucket(&comparison->found->tree, id.at) ||
-            plan_exists(comparison_object(comparison, id)))
-            continue;
-        clearing.now_ns = read_clock(clearing.run);
-        clearing.import.bucket = bucket_of_entry(comparison->found, id.at);
-        bucket_each_key(&clearing.import.bucket, visit, &clearing);
-        bucket_of_entry_close(&clearing.import.bucket);
-    }
-}
-
-void buckets_clear_removed(const struct comparison *comparison)
-{
-    each_removed_key(comparison, stop_if_locked);
-    each_removed_key(comparison, remove_versions);
-}
-
-/* ---- promotion ---- */
-
 void buckets_promote(const struct run *run)
 {
     struct import_outcome outcome = {0};
@@ -105,7 +44,7 @@ void buckets_promote(const struct run *run)
     for (uint32_t entry = 0; entry < live.tree.count; entry++) {
         if (!tree_is_bucket(&live.tree, entry))
             continue;
-        struct import import = {bucket_of_entry(&live, entry), &outcome};
+        struct import import = {.bucket = bucket_of_entry(&live, entry), .outcome = &outcome};
         struct bucket_settings settings;
         bucket_read_settings(&import.bucket, &settings);
         bucket_require(&import.bucket, NULL);

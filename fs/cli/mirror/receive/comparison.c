@@ -256,6 +256,8 @@ static void check_name(struct comparer *comparer, struct found_id id)
         comparison_of_found(comparison, id)->object = plan_none();
     if (plan_exists(comparison_object(comparison, id)))
         record_instance(comparer, id, finding);
+    if (comparison_keeps(comparison, id))
+        return;
     if (finding == FINDING_UNKNOWN) {
         if (!found_same(id, comparison->staging) &&
             evidence_of(comparer, found_parent(found, id))->finding != FINDING_UNKNOWN)

@@ -11,7 +11,7 @@
 
 #include "cli/mirror/format/entry_ids.h"
 #include "cli/mirror/format/journal.h"
-#include "cli/mirror/scanned_tree.h"
+#include "cli/mirror/receive/kept_buckets.h"
 
 enum { COMPARISON_NAMED_MAX = 20 };
 
@@ -25,6 +25,7 @@ struct goal {
     struct scanned_tree *base; /* its top has no node if the receiver has no cut yet */
     struct plan plan;
     struct journal journal;
+    const struct kept_buckets *kept; /* these may be there too */
 };
 
 /* What the comparison has learned about an entry of the directory. */
@@ -77,6 +78,13 @@ static inline struct plan_id comparison_object(const struct comparison *comparis
                                                struct found_id entry)
 {
     return comparison_of_found(comparison, entry)->object;
+}
+
+/* Returns true if an entry of the directory is a bucket that stays, although the plan lacks it. */
+static inline bool comparison_keeps(const struct comparison *comparison, struct found_id entry)
+{
+    return !plan_exists(comparison_object(comparison, entry)) &&
+           kept_buckets_have(comparison->goal->kept, &comparison->found->tree.entries[entry.at]);
 }
 
 /* Returns an entry of the directory with the contents of the plan's `entry`, or found_none(). */

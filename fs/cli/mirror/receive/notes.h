@@ -14,7 +14,8 @@
 #define NOTE_SOURCE   "source"   /* see struct source_record */
 #define NOTE_BUCKETS  "buckets"  /* a cut and its enum bucket_progress */
 #define NOTE_VERIFY   "verify"   /* while it exists, versions may have lost data */
-#define NOTE_REFUSALS "refusals" /* those of the last run; see struct import_outcome */
+#define NOTE_REFUSALS "refusals" /* those of the last run; see buckets/refusals.h */
+#define NOTE_KEPT     "kept"     /* see kept_buckets.h */
 
 /* Returns true if `name` is the file name of a note of this kind, and then sets *ret_path to the
  * hash of its receiver's path. */

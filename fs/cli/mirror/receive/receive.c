@@ -134,7 +134,9 @@ static void receive_cut(struct receiver *receiver, struct link *link, struct mes
         !receiver_confirm_unchanged(receiver, (uint32_t)begin.a)) {
         struct entry_list lost;
         receiver_require_cut(receiver, false);
-        struct goal goal = {.base = receiver_base(receiver), .journal.cut = (uint32_t)begin.a};
+        struct goal goal = {.base = receiver_base(receiver),
+                            .journal.cut = (uint32_t)begin.a,
+                            .kept = &receiver->kept};
         lost_find(goal.base, suspects, &lost);
         if (suspects->scope != SUSPECT_NOTHING)
             receive_buckets_suspect_loss(&receiver->buckets, &receiver->run);
@@ -166,7 +168,8 @@ static void serve_cuts(struct receiver *receiver, struct link *link, bool takes_
             receiver_recover(receiver, postponed == begin.a);
         if (postponed == 0 || receiver->cut.name.cut != postponed)
             receive_cut(receiver, link, begin, suspects);
-        link_send(link, (struct message){MESSAGE_CONFIRM, begin.a, buckets->refusals, {0}});
+        uint64_t refusals = buckets->refusals + receiver->kept.new_count;
+        link_send(link, (struct message){MESSAGE_CONFIRM, begin.a, refusals, {0}});
         bucket_list_free(&buckets->list);
     }
 }
@@ -183,6 +186,7 @@ static void serve_sender(struct receiver *receiver)
     if (!hello_decode(link_expect(link, MESSAGE_HELLO), &hello))
         link_stop_malformed(link);
     run->lock = receiver_lock_acquire(run, RECEIVER_LOCK_YIELDS);
+    kept_buckets_load(&receiver->kept, run);
     admit_sender(receiver, &hello);
     bool takes_buckets = hello.knows_buckets && cluster_allows(run->cli, PROTOCOL_BUCKET_SETTINGS);
     suspects_fetch(run, &suspects);
@@ -234,6 +238,7 @@ static void promote(struct receiver *receiver)
     uint32_t mirror;
     /* The receiver of a dead site would keep the lock for minutes. */
     run->lock = receiver_lock_acquire(run, RECEIVER_LOCK_PREEMPTS);
+    kept_buckets_load(&receiver->kept, run);
     run_sleep(run, directory_time_lag_ms); /* for the times of local changes that have just ended */
     cuts_fetch(run, &cuts);
     receiver->cut = cuts_find(&cuts, 0, CUT_RECEIVED);
@@ -285,6 +290,7 @@ int run_receive(struct cli *cli)
     if (cli->mirror.promote)
         buckets_promote(&receiver.run);
     scanned_tree_close(&receiver.base);
+    map_free(&receiver.kept.files);
     receiver_lock_release(receiver.run.lock);
     return EXIT_DONE;
 }

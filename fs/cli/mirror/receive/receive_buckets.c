@@ -109,7 +109,8 @@ static bool is_lost_on_source(const struct bucket_receiver *receiver,
 
 /* Appends the own versions that the wanted key lacks, or has an earlier one in place of, to
  * `question`, and their addresses to `asked`. The question needs only what saved_version_is()
- * compares. */
+ * compares. A deletion that a lock has refused before needs no question, and the source's base
+ * could no longer prove it. */
 static void list_surplus(const struct key_import *key, struct buf *question, struct buf *asked)
 {
     struct map wanted = {0};
@@ -120,7 +121,10 @@ static void list_surplus(const struct key_import *key, struct buf *question, str
         const struct saved_version *own = &key->own.versions[i];
         const struct saved_version *theirs =
             map_get(&wanted, slice_of(own->version.id.bytes, VERSION_ID_SIZE));
-        if (theirs != NULL && theirs->version.created_ns >= own->version.created_ns)
+        struct refusal deletion = {REFUSAL_DELETION, &key->import->bucket, key->own.key,
+                                   own->version.id};
+        if (theirs != NULL ? theirs->version.created_ns >= own->version.created_ns
+                           : refusals_have_reported(&key->import->outcome->refusals, deletion))
             continue;
         surplus.versions[surplus.count++] = (struct saved_version){.version = own->version};
         buf_append(asked, (const void *)&own, sizeof(void *));
@@ -369,30 +373,24 @@ static void receive_bucket(struct bucket_receiver *receiver, struct scanned_tree
     free(path);
 }
 
-/* The source repeats a refused change in every run until the lock ends. Only the first one goes
- * into the log, which would otherwise soon hold nothing else. */
-static void log_refusals(const struct run *run, const struct import_outcome *outcome)
+/* The source repeats a refused change in every run until the lock ends. Prints and logs the new
+ * refusals, and returns their number. */
+static size_t report_refusals(const struct run *run, const struct refusals *refusals)
 {
-    struct slice now = buf_slice(&outcome->refusals);
-    struct blob *note = note_read(run, NOTE_REFUSALS);
-    struct slice before = blob_slice(note);
-    struct map known = {0};
-    uint64_t count = 0;
-    for (size_t at = 0; at + sizeof count <= before.size; at += sizeof count)
-        map_put(&known, slice_of(before.data + at, sizeof count), note);
-    for (size_t at = 0; at < now.size; at += sizeof count)
-        count += map_get(&known, slice_of(now.data + at, sizeof count)) == NULL;
+    struct buf record = {0};
+    size_t count = refusals_report(refusals, &record);
     if (count > 0) {
-        struct logged_change logged = change_describe(
-            "mirror", "refused %llu change%s to locked versions in %s", (unsigned long long)count,
-            count == 1 ? "" : "s", *run->directory ? run->directory : "/");
+        struct logged_change logged =
+            change_describe("mirror", "refused %zu change%s to locked versions in %s", count,
+                            count == 1 ? "" : "s", *run->directory ? run->directory : "/");
         change_log_begin(run->cli->remote, &logged);
         change_log_end(run->cli->remote, &logged, EXIT_DONE);
     }
-    if (count > 0 || now.size != before.size)
-        note_write(run, NOTE_REFUSALS, now);
-    map_free(&known);
-    blob_unref(&note);
+    refusals_record_repeated(refusals, &record);
+    if (count > 0 || refusals->current.count != refusals->reported.count)
+        note_write(run, NOTE_REFUSALS, buf_slice(&record));
+    buf_free(&record);
+    return count;
 }
 
 void receive_buckets(struct cut_buckets *buckets, const struct goal *goal)
@@ -409,6 +407,9 @@ void receive_buckets(struct cut_buckets *buckets, const struct goal *goal)
     struct blob *verify = note_read(receiver->run, NOTE_VERIFY);
     receiver->suspects_loss = verify != NULL;
     blob_unref(&verify);
+    struct blob *reported = note_read(receiver->run, NOTE_REFUSALS);
+    refusals_recall(&outcome.refusals, blob_slice(reported));
+    blob_unref(&reported);
     check_list(buckets, goal);
     note_progress(receiver->run, buckets->cut, BUCKETS_BEGUN);
     scanned_tree_open_live(&live, receiver->run, VFS_QUOTAS_ENFORCE);
@@ -417,9 +418,8 @@ void receive_buckets(struct cut_buckets *buckets, const struct goal *goal)
     scanned_tree_close(&live);
     if (receiver->suspects_loss && !receiver->has_found_loss)
         note_remove(receiver->run, NOTE_VERIFY);
-    log_refusals(receiver->run, &outcome);
-    buckets->refusals = import_refusal_count(&outcome);
-    buf_free(&outcome.refusals);
+    buckets->refusals = report_refusals(receiver->run, &outcome.refusals);
+    refusals_free(&outcome.refusals);
     map_free(&receiver->lost);
     free(receiver);
 }

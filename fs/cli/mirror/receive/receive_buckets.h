@@ -17,7 +17,7 @@ struct cut_buckets {
     uint32_t cut;
     struct bucket_list list;
     bool asks_before_deleting; /* with SURPLUS (format/stream.h) */
-    uint64_t refusals;         /* changes that locks have refused */
+    uint64_t refusals;         /* changes that locks have refused for the first time */
 };
 
 enum bucket_progress {
@@ -39,9 +39,6 @@ void receive_buckets(struct cut_buckets *buckets, const struct goal *goal);
 
 /* ---- bucket_upkeep.c ---- */
 
-/* Deletes the versions of the buckets that the compared plan removes. If one of them is locked,
- * deletes nothing and stops the run. */
-void buckets_clear_removed(const struct comparison *comparison);
 /* After a promotion: names the buckets whose lifecycle rules are paused, or with --lifecycle
  * activates them. */
 void buckets_promote(const struct run *run);

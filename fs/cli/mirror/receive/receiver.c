@@ -44,7 +44,9 @@ static void goal_of_cut(struct receiver *receiver, const struct comparison *comp
                         struct goal *ret)
 {
     struct buf bytes = {0};
-    *ret = (struct goal){.base = receiver_base(receiver), .journal.cut = receiver->cut.name.cut};
+    *ret = (struct goal){.base = receiver_base(receiver),
+                         .journal.cut = receiver->cut.name.cut,
+                         .kept = &receiver->kept};
     const struct tree *tree = &ret->base->tree;
     struct plan_item *unchanged = comparison ? NULL : plan_items_unchanged(tree);
     if (comparison)
@@ -110,7 +112,9 @@ static void confirm(struct receiver *receiver, struct cut cut, const struct tree
     cut_confirm(&receiver->run, &cut, CUT_RECEIVED);
     receiver->cut = cut;
     note_remove(&receiver->run, NOTE_JOURNAL);
-    if (is_return) /* it may lack lost files, so the next run must compare it with the sender's */
+    /* The next run must compare a cut with the sender's if it may lack lost files, or has buckets
+     * that are still to be deleted. */
+    if (is_return || receiver->kept.files.count > 0)
         return;
     encode_digest(cut.name.cut, tree, &digest);
     note_write(&receiver->run, NOTE_DIGEST, buf_slice(&digest));
@@ -181,7 +185,7 @@ static void apply_and_confirm(struct receiver *receiver, const struct goal *goal
                               struct inspection *live)
 {
     for (unsigned count = 1;; count++) {
-        buckets_clear_removed(&live->comparison);
+        kept_buckets_update(&receiver->kept, &live->comparison);
         apply_plan(&live->comparison);
         inspection_end(live);
         if (count == 1)
@@ -364,7 +368,7 @@ uint32_t receiver_interrupted_cut(const struct receiver *receiver, uint32_t *ret
 
 void receiver_recover(struct receiver *receiver, bool wanted)
 {
-    struct goal goal = {.base = receiver_base(receiver)};
+    struct goal goal = {.base = receiver_base(receiver), .kept = &receiver->kept};
     struct inspection live;
     struct blob *bytes = read_journal(receiver, &goal.journal);
     bool valid = bytes && plan_decode(&goal.base->tree, goal.journal.plan, &goal.plan);

@@ -8,8 +8,8 @@
  *   confirm   the snapshot gets its name, and the old one is released, in one step
  *
  * Invariants: the snapshot that is named CUT_RECEIVED equals a cut of the source, except for
- * lost files (repairs.h). Without a journal, the directory has the objects of that snapshot, unless
- * it was changed locally. */
+ * lost files (repairs.h) and locked versions (kept_buckets.h). Without a journal, the directory has
+ * the objects of that snapshot, unless it was changed locally. */
 #ifndef TOYSTORE_CLI_MIRROR_RECEIVE_RECEIVER_H
 #define TOYSTORE_CLI_MIRROR_RECEIVE_RECEIVER_H
 
@@ -21,6 +21,7 @@ struct receiver {
     struct cut cut;           /* the last confirmed one; name.cut is 0 if there is none */
     struct scanned_tree base; /* of `cut`; see receiver_base() */
     struct cut_buckets buckets;
+    struct kept_buckets kept;
 };
 
 /* Returns the scanned snapshot of the last confirmed cut, or an empty tree. */

@@ -1,8 +1,10 @@
 /* The staging directory; see staging.h. */
 #include "cli/mirror/receive/staging.h"
 
+#include "cli/mirror/bucket_io.h"
 #include "cli/mirror/window.h"
 #include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_sync.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -70,15 +72,59 @@ void staging_create(const struct run *run)
     free(path);
 }
 
+/* Moves out the entries of the scanned staging directory that are or contain buckets, whose
+ * versions may be locked. Returns true if there were any. */
+static bool rescue_buckets(struct scanned_tree *scanned)
+{
+    struct window window = {.scanned = scanned};
+    const struct tree *tree = &scanned->tree;
+    bool *has_bucket = base_alloc(tree->count * sizeof *has_bucket);
+    struct reply top = {0};
+    vfs_stat(scanned->io.vfs, (struct vfs_path){.text = scanned->run->directory}, reply_store,
+             &top);
+    scanned_tree_wait(scanned, &top, tree, TREE_TOP);
+    for (uint32_t i = tree->count; i-- > 1;) {
+        const struct tree_entry *entry = &tree->entries[i];
+        if (!has_bucket[i] && !tree_is_bucket(tree, i))
+            continue;
+        has_bucket[entry->parent] = true;
+        if (entry->parent != TREE_TOP)
+            continue;
+        char *name = bucket_name_aside(&scanned->io, entry->name);
+        vfs_rename(scanned->io.vfs, scanned_tree_child(scanned, TREE_TOP, entry->name),
+                   (struct vfs_path){.at = top.node, .text = name}, reply_store,
+                   window_add(&window, tree, i));
+        window_drain(&window);
+        free(name);
+    }
+    bool has_moved = has_bucket[TREE_TOP];
+    free(has_bucket);
+    reply_clear(&top);
+    return has_moved;
+}
+
+/* Returns false if there is no staging directory. The caller closes *ret in either case. */
+static bool scan_staging(const struct run *run, const char *path, struct scanned_tree *ret)
+{
+    scanned_tree_open_live(ret, run, VFS_QUOTAS_COUNT);
+    if (!scanned_tree_find(ret, path))
+        return false;
+    scanned_tree_scan(ret, NULL);
+    return true;
+}
+
 void staging_remove(const struct run *run)
 {
     struct scanned_tree scanned;
     struct window window = {.scanned = &scanned};
     const struct tree *tree = &scanned.tree;
     char *path = staging_path(run);
-    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
-    if (scanned_tree_find(&scanned, path)) {
-        scanned_tree_scan(&scanned, NULL);
+    bool exists = scan_staging(run, path, &scanned);
+    if (exists && rescue_buckets(&scanned)) {
+        scanned_tree_close(&scanned);
+        exists = scan_staging(run, path, &scanned);
+    }
+    if (exists) {
         for (uint32_t i = tree->count; i-- > 0;) {
             const struct tree_entry *entry = &tree->entries[i];
             bool alone = tree_is_directory(tree, i) || entry->primary != i;

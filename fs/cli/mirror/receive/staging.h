@@ -27,7 +27,8 @@ char *staging_path(const struct run *run);
 /* Creates the mirrored directory and its staging directory, where they are missing, for root alone.
  */
 void staging_create(const struct run *run);
-/* Removes the staging directory with everything in it, if it exists. */
+/* Removes the staging directory with everything in it, if it exists. A directory with an S3 bucket,
+ * which an interrupted run was moving, is put into the mirrored directory instead. */
 void staging_remove(const struct run *run);
 
 /* Returns the entry of `tree` for each object that the plan creates, or TREE_NONE where it has not

@@ -1,6 +1,7 @@
 /* Compares two snapshots; see diff.h. */
 #include "cli/mirror/send/diff.h"
 
+#include "cli/mirror/bucket_io.h"
 #include "cli/mirror/describe.h"
 #include "cli/mirror/format/entry_ids.h"
 #include "cli/mirror/ranges.h"
@@ -114,11 +115,17 @@ static void pair_all(struct differ *differ)
         pair(differ, id, same_file);
     }
     map_free(&index);
-    /* A directory that was removed and made again continues, so that its files find a basis. */
-    for (struct plan_id id = {1}; id.at < plan_count(new); id.at++)
-        if (plan_is_directory(new, id) && !is_kept(differ, id) &&
-            !old_exists(*earlier_of(differ, id)))
-            pair(differ, id, replaced_by(differ, id));
+    /* A directory that was removed and made again continues, so that its files find a basis. A
+     * bucket does not continue as a plain directory, whose copy would keep its versions forever. */
+    for (struct plan_id id = {1}; id.at < plan_count(new); id.at++) {
+        if (!plan_is_directory(new, id) || is_kept(differ, id) ||
+            old_exists(*earlier_of(differ, id)))
+            continue;
+        struct old_id old = replaced_by(differ, id);
+        if (old_exists(old) &&
+            (!tree_is_bucket(differ->old.tree, old.at) || tree_is_bucket(new.tree, id.at)))
+            pair(differ, id, old);
+    }
 }
 
 uint32_t *diff_pair(const struct tree *old, const struct tree *new)

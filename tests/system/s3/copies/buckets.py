@@ -27,8 +27,8 @@ class Bucket:
     def delete(self, key, version=None):
         self.s3("DELETE", key, {"versionId": version} if version else None, BYPASS).expect(204)
 
-    def retain(self, key, version, days):
-        body = f"<Retention><Mode>GOVERNANCE</Mode><RetainUntilDate>{in_days(days)}</RetainUntilDate></Retention>"
+    def retain(self, key, version, days, mode="GOVERNANCE"):
+        body = f"<Retention><Mode>{mode}</Mode><RetainUntilDate>{in_days(days)}</RetainUntilDate></Retention>"
         self.s3("PUT", key, {"retention": "", "versionId": version}, BYPASS, body).expect(200)
 
     def hold(self, key, version, status):

@@ -1,3 +1,3 @@
-foreach name : ['backups', 'mirrors', 'public', 'renames']
+foreach name : ['backups', 'locks', 'mirrors', 'public', 'renames']
   test('s3_copies_' + name, bash, args: files(name + '.sh'), suite: 'system', timeout: 600, env: system_env)
 endforeach

@@ -92,22 +92,18 @@ says(mirror(status=1), "created on the receiver", "--discard-changes")
 mirror("--discard-changes")
 equal(copy, source)
 
-# ---- locks hold against the source; each run fails, and the first one is logged
+# ---- locks hold against the source; only the first run says so, and fails
 locked = vault(copy)
 weaken_locks(source, ids)
 source.put("later", "after the refusal")
 says(mirror(status=1), "not deleted, because it is locked here", "its legal hold here stays",
      "all files are mirrored, but the receiver has refused")
-says(mirror(status=1), "not deleted, because it is locked here")
+is_silent(mirror())
 assert far.run("log").count("refused 2 changes to locked versions") == 1
 assert vault(copy) == locked
 copy.s3("GET", "later").expect(200)
 
 before = copy.state()
-source.empty()
-source.s3("DELETE").expect(204)
-says(mirror(status=1), "has locked versions on the receiver")
-assert copy.state() == before
 
 # ---- failover; rules only on request
 says(far.run("receive", "/", "--promote"), "repeat this command with --lifecycle")
