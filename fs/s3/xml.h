@@ -54,6 +54,7 @@ void s3_xml_bool(struct s3_xml *xml, const char *name, bool value);
 /* Writes the element `name` with a time like 2026-01-02T03:04:05.000Z. The time is in whole
  * seconds, so that it equals Last-Modified. */
 void s3_xml_time(struct s3_xml *xml, const char *name, int64_t seconds);
+void s3_xml_time_ms(struct s3_xml *xml, const char *name, int64_t seconds, unsigned ms);
 
 /* Closes all open elements. Returns the finished document, which is valid until s3_xml_free(). */
 struct slice s3_xml_finish(struct s3_xml *xml);

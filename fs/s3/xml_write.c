@@ -120,11 +120,18 @@ void s3_xml_bool(struct s3_xml *xml, const char *name, bool value)
 
 void s3_xml_time(struct s3_xml *xml, const char *name, int64_t seconds)
 {
+    s3_xml_time_ms(xml, name, seconds, 0);
+}
+
+void s3_xml_time_ms(struct s3_xml *xml, const char *name, int64_t seconds, unsigned ms)
+{
     char text[40] = "1970-01-01T00:00:00.000Z";
     time_t clamped = (time_t)(seconds > LAST_TIME_S ? LAST_TIME_S : seconds);
     struct tm parts;
-    if (gmtime_r(&clamped, &parts) && parts.tm_year >= 1000 - 1900)
-        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S.000Z", &parts);
+    if (gmtime_r(&clamped, &parts) && parts.tm_year >= 1000 - 1900) {
+        size_t size = strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
+        snprintf(text + size, sizeof text - size, ".%03uZ", ms);
+    }
     s3_xml_text(xml, name, text);
 }
 

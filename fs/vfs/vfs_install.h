@@ -69,6 +69,9 @@ void vfs_install_directory(struct vfs *vfs, struct vfs_path path,
  * -EDQUOT if so. */
 void vfs_check_quota(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_done_fn *done,
                      void *arg);
+/* Likewise, for an installation with VFS_CHARGE_ADDS. */
+void vfs_check_quota_beside(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_done_fn *done,
+                            void *arg);
 /* Removes the directories of the path that have `mark` and are empty, deepest first, but not the
  * first `keep` of them, and none that has a quota. The path need not exist. */
 void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,

@@ -181,13 +181,15 @@ int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uin
 struct quota_call {
     struct vfs_call call;
     uint64_t size;
+    enum vfs_charge charge;
 };
 
 static void quota_on_prepared(struct vfs_call *call)
 {
     const struct quota_call *quota = container_of(call, struct quota_call, call);
     const struct seen absent = {.kind = TOYSTORE_TOMBSTONE};
-    vfs_finish(call, vfs_quota_admits(call, call->node ? &vfs_inode(call->node)->seen : &absent,
+    bool replaces = call->node && quota->charge == VFS_CHARGE_REPLACES;
+    vfs_finish(call, vfs_quota_admits(call, replaces ? &vfs_inode(call->node)->seen : &absent,
                                       quota->size));
 }
 
@@ -204,14 +206,26 @@ static void quota_walk(struct vfs_call *call)
     vfs_walk(call, VFS_WALK_PARTIAL, quota_on_walked);
 }
 
+static void quota_start(struct quota_call wanted, struct vfs *vfs, struct vfs_path path,
+                        vfs_done_fn *done, void *arg)
+{
+    struct quota_call *quota = base_copy(&wanted, sizeof wanted);
+    vfs_call_init(&quota->call, NULL, vfs, path, done, arg);
+    quotas_expire(vfs->fs);
+    vfs_call_start_restartable(&quota->call, quota_walk, false);
+}
+
 void vfs_check_quota(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_done_fn *done,
                      void *arg)
 {
-    struct quota_call *quota = base_alloc(sizeof *quota);
-    vfs_call_init(&quota->call, NULL, vfs, path, done, arg);
-    quota->size = size;
-    quotas_expire(vfs->fs);
-    vfs_call_start_restartable(&quota->call, quota_walk, false);
+    quota_start((struct quota_call){.size = size, .charge = VFS_CHARGE_REPLACES}, vfs, path, done,
+                arg);
+}
+
+void vfs_check_quota_beside(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_done_fn *done,
+                            void *arg)
+{
+    quota_start((struct quota_call){.size = size, .charge = VFS_CHARGE_ADDS}, vfs, path, done, arg);
 }
 
 /* ---- vfs_install_directory() ----

@@ -1,4 +1,4 @@
-/* Flags that a put carries in its attributes, and that are never stored. */
+/* Flags that a request carries in its attributes, and that are never stored. */
 #ifndef TOYSTORE_RULES_PUT_FLAGS_H
 #define TOYSTORE_RULES_PUT_FLAGS_H
 
@@ -9,5 +9,8 @@
 /* With TOYSTORE_STORE: the chunk replaces data that is stored already, so a witness must not stand
  * in for a data replica that is down (PROTOCOL 25). */
 #define STORE_REWRITES (1U << 28)
+
+/* With TOYSTORE_GET or TOYSTORE_STAT: NOT_FOUND comes with the key's tombstone, if it has one. */
+#define GET_TOMBSTONE (1U << 27)
 
 #endif

@@ -97,13 +97,22 @@ void changes_free(struct changes *changes)
     *changes = (struct changes){0};
 }
 
+static bool remove_xattr(struct image *image, struct slice name)
+{
+    struct blob *xattrs = NULL;
+    if (xattr_remove(blob_slice(image->xattrs), name, &xattrs) < 0)
+        return false;
+    blob_unref(&image->xattrs);
+    image->xattrs = xattrs;
+    return true;
+}
+
 /* Sets mtime, ctime and the content version after a change of the contents, and removes the
  * extended attributes that describe the old contents: the ETag and checksums, and those that
  * rclone and s3cmd store and later trust. */
 static void modified(struct image *image, const struct change *change)
 {
-    static const char *const outdated[] = {XATTR_VERSION,
-                                           XATTR_ORIGIN,
+    static const char *const outdated[] = {XATTR_ORIGIN,
                                            XATTR_ETAG,
                                            "user.s3.checksum",
                                            "user.s3.part-checksums",
@@ -115,15 +124,12 @@ static void modified(struct image *image, const struct change *change)
     image->attributes.flags &= ~FLAG_VERSIONED;
     if (xattr_has(blob_slice(image->xattrs), XATTR_UPLOAD_KEY))
         return; /* an upload's metadata describes the finished object */
-    for (size_t i = 0; i < ARRAY_COUNT(outdated); i++) {
-        struct slice old = blob_slice(image->xattrs);
-        struct blob *xattrs = NULL;
-        if (xattr_has(old, outdated[i]) &&
-            xattr_remove(old, slice_str(outdated[i]), &xattrs) == 0) {
-            blob_unref(&image->xattrs);
-            image->xattrs = xattrs;
-        }
-    }
+    for (size_t i = 0; i < ARRAY_COUNT(outdated); i++)
+        if (xattr_has(blob_slice(image->xattrs), outdated[i]))
+            remove_xattr(image, slice_str(outdated[i]));
+    struct slice name, value, rest = blob_slice(image->xattrs);
+    while (xattr_next(&rest, XATTR_VERSION, &name, &value) && remove_xattr(image, name))
+        rest = blob_slice(image->xattrs);
 }
 
 static uint32_t without_set_id(uint32_t mode)
@@ -170,8 +176,16 @@ static void set_attributes(struct image *image, const struct change *change)
     to->ctime_ns = change->time_ns;
 }
 
+static bool has_contents_of(const struct image *image, const struct toystore_attributes *known)
+{
+    return content_version_of(&image->attributes) == content_version_of(known) &&
+           image->attributes.size == known->size && image->attributes.mtime_ns == known->mtime_ns;
+}
+
 static void set_xattr(struct image *image, const struct change *change)
 {
+    if ((change->set & IF_UNWRITTEN) && !has_contents_of(image, &change->attributes))
+        return;
     struct slice old = blob_slice(image->xattrs), name = blob_slice(change->name);
     struct blob *xattrs = NULL;
     bool is_access = change->value && slice_equal(name, slice_str(ACL_ACCESS));
@@ -179,7 +193,8 @@ static void set_xattr(struct image *image, const struct change *change)
                                                                &image->attributes.mode) == 1);
     int error = kept ? xattr_set(old, name, blob_slice(change->value), 0, &xattrs)
                      : xattr_remove(old, name, &xattrs);
-    image->attributes.ctime_ns = change->time_ns;
+    if (!(change->set & IF_UNWRITTEN))
+        image->attributes.ctime_ns = change->time_ns;
     if (is_access && (change->set & CLEAR_SET_GID))
         image->attributes.mode &= ~(uint32_t)S_ISGID;
     if (error < 0) /* it was already removed, or other attributes have used up the space */

@@ -20,7 +20,7 @@ enum { XATTR_NAME_SIZE_MAX = 255, XATTR_VALUE_SIZE_MAX = 64 * 1024 };
 /* Marks an unfinished multipart upload, and holds its object's key. */
 #define XATTR_UPLOAD_KEY "user.s3.key"
 /* Ties a file to an object version, and sets FLAG_VERSIONED (rules/annex.h). Any change of the
- * contents removes both. */
+ * contents removes both, and all attributes whose names begin like this. */
 #define XATTR_VERSION "toystore.version"
 /* On a restored or mirrored file: the origin of the file that it copies (vfs/vfs_fingerprint.h).
  * Any change of the contents removes it. */

@@ -11,7 +11,7 @@
 #include <openssl/rand.h>
 #include <stdio.h>
 
-enum { KEYS_MAX = 1000, BUCKETS_MAX = 10000 };
+enum { KEYS_MAX = 1000, BUCKETS_MAX = 10000, NS_PER_MS = 1000000 };
 
 struct listing {
     struct s3_request *request;
@@ -150,7 +150,9 @@ static void write_object(const struct listing *listing, struct s3_xml *xml,
         s3_xml_text(xml, "VersionId", s3_version_text(listing->request, &object->version.id));
         s3_xml_bool(xml, "IsLatest", !object->is_noncurrent);
     }
-    s3_xml_time(xml, "LastModified", object->info.modified.tv_sec);
+    struct timespec time = object->info.modified;
+    s3_xml_time_ms(xml, "LastModified", time.tv_sec,
+                   version ? (unsigned)(time.tv_nsec / NS_PER_MS) : 0);
     if (is_marker) {
         s3_write_owner(xml);
         s3_xml_close(xml);
@@ -273,7 +275,7 @@ static void versions_on_page(void *arg, const struct s3_page *walked)
     if (page.truncated) {
         write_key(listing, &xml, "NextKeyMarker", last_key(&page));
         s3_xml_text(&xml, "NextVersionIdMarker",
-                    s3_version_text(listing->request, &page.items[page.count - 1].version.id));
+                    s3_versions_marker(listing->request, &page.items[page.count - 1]));
     }
     reply_items(listing, &xml, &page);
 }

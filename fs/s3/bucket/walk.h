@@ -31,6 +31,7 @@ struct s3_listed {
     struct s3_metadata *metadata; /* of a file, if the query asks for it; else NULL */
     struct version_history history;
     struct object_version version; /* from s3_walk_versions() */
+    uint64_t place, returned;      /* for s3_versions_marker() */
     bool is_noncurrent;
 };
 

@@ -48,6 +48,7 @@ struct s3_writer {
     struct s3_conditions conditions;
     const char *upload; /* the ID of the upload that is being completed, or NULL */
     unsigned tries;
+    bool has_tried;            /* to install the object */
     struct vfs_result failure; /* while the directories of a failed commit are pruned */
     s3_writer_done_fn *done;
     void *arg;
@@ -97,10 +98,9 @@ bool s3_object_part(const struct vfs_result *found, const struct s3_object_info 
 
 /* ---- tagging_links.c ---- */
 
-/* Sets the tags of the request's object, but not those of its other hard links. `tags` is in the
- * stored form, and lasts as long as the request. -ESTALE: the object has changed meanwhile. */
-void s3_tag_linked_object(struct s3_request *request, struct slice tags, vfs_done_fn *done,
-                          void *arg);
+/* Calls `next`, perhaps before returning, if the access key may change every hard link of the
+ * object that s3_object_inspect() has found. Otherwise ends the request. */
+void s3_require_own_links(struct s3_request *request, void (*next)(void *arg), void *arg);
 
 /* ---- transfer.c: from the request's body or its copy source into a file ----
  *

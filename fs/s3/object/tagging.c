@@ -1,11 +1,12 @@
 /* GetObjectTagging, PutObjectTagging and DeleteObjectTagging. All tags are one extended attribute,
- * so they change atomically. */
+ * so they change atomically, and for all hard links of a file. */
 #include "s3/object/object_priv.h"
 #include "s3/versions/versioned.h"
 
 struct tagging {
     struct s3_request *request;
-    struct slice stored; /* empty: no tags */
+    struct vfs_xattr tags; /* an empty value: no tags */
+    struct vfs_node *node; /* a reference */
 };
 
 static void tagging_on_set(void *arg, const struct vfs_result *result)
@@ -24,6 +25,26 @@ static void tagging_on_set(void *arg, const struct vfs_result *result)
                       &(struct vfs_result){.error = error == -EOPNOTSUPP ? error : -E2BIG});
 }
 
+static void tagging_on_allowed(void *arg)
+{
+    struct tagging *tagging = arg;
+    struct s3_request *request = tagging->request;
+    struct vfs_attributes attributes = {.set = VFS_SET_XATTRS_BELOW,
+                                        .xattrs = &tagging->tags,
+                                        .xattr_count = tagging->tags.value.size > 0,
+                                        .xattr_prefix = S3_XATTR_TAGS};
+    if (s3_is_versioned(request, request->key))
+        s3_version_set(request, &attributes, tagging_on_set, request);
+    else
+        vfs_set(s3_vfs(request), (struct vfs_path){.at = tagging->node}, &attributes,
+                tagging_on_set, request);
+}
+
+static void tagging_on_request_freed(void *arg)
+{
+    vfs_node_unref(((struct tagging *)arg)->node);
+}
+
 static void tagging_on_inspected(void *arg, const struct vfs_result *found)
 {
     struct tagging *tagging = arg;
@@ -40,27 +61,18 @@ static void tagging_on_inspected(void *arg, const struct vfs_result *found)
         s3_xml_begin(&xml, "Tagging");
         s3_tags_to_xml(stored ? *stored : slice_of(NULL, 0), &xml);
         s3_reply_xml(request, 200, &xml);
-    } else if (object.kind == S3_OBJECT_FILE && found->attr.st_nlink > 1 &&
-               !s3_is_versioned(request, request->key)) {
-        s3_tag_linked_object(request, tagging->stored, tagging_on_set, request);
     } else {
-        struct vfs_xattr xattr = {S3_XATTR_TAGS, tagging->stored};
-        struct vfs_attributes attributes = {.set = VFS_SET_XATTRS_BELOW,
-                                            .xattrs = &xattr,
-                                            .xattr_count = tagging->stored.size > 0,
-                                            .xattr_prefix = S3_XATTR_TAGS};
-        if (s3_is_versioned(request, request->key))
-            s3_version_set(request, &attributes, tagging_on_set, request);
-        else
-            vfs_set(s3_vfs(request), (struct vfs_path){.at = found->node}, &attributes,
-                    tagging_on_set, request);
+        tagging->node = vfs_node_ref(found->node);
+        s3_defer(request, tagging_on_request_freed, tagging);
+        s3_require_own_links(request, tagging_on_allowed, tagging);
     }
 }
 
 static void tagging_start(struct s3_request *request, struct slice stored)
 {
     struct tagging *tagging = s3_alloc(request, sizeof *tagging);
-    *tagging = (struct tagging){request, slice_str(s3_string(request, stored))};
+    *tagging =
+        (struct tagging){request, .tags = {S3_XATTR_TAGS, slice_str(s3_string(request, stored))}};
     s3_object_inspect(request, VERSIONS_INSPECT, tagging_on_inspected, tagging);
 }
 

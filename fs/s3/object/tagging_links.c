@@ -1,120 +1,137 @@
-/* Changes the tags of an object whose file has other hard links. These names may belong to other
- * objects, or lie outside the directory of the access key, so they must keep their tags. As after a
- * PUT, the key therefore gets a file of its own: a copy that shares the chunks, and has the same
- * ETag, time and metadata. */
-#include "fs/core/store/xattr_list.h"
-#include "fs/core/store/keys.h"
+/* Checks that an access key may change all hard links of an object's file, which share its tags.
+ *
+ * No record leads from a file to the paths of its names. So they are counted in the object's own
+ * directory, and then in the directories of the access key, until all are found. */
 #include "s3/object/object_priv.h"
+#include "s3/versions/versioned.h"
 
-struct separation {
+#include "base/map.h"
+
+enum { ENTRIES_MAX = 100000 }; /* that one request searches */
+
+struct directory {
+    struct directory *next;
+    const char *path; /* with its bucket */
+};
+
+struct search {
     struct s3_request *request;
-    struct slice tags;
-    struct s3_metadata *metadata;
-    struct vfs_file *from, *to;
-    struct s3_object_info object;
-    uint64_t copied;
-    struct vfs_placement placement;
-    vfs_done_fn *done;
+    ino_t file;
+    nlink_t missing; /* names */
+    size_t entries;
+    struct directory *first, *last; /* still to be read */
+    struct map known;               /* the paths that have been queued */
+    s3_step_fn *next;
     void *arg;
 };
 
-static void separation_on_request_freed(void *arg)
+static void search_on_request_freed(void *arg)
 {
-    struct separation *separation = arg;
-    vfs_close(separation->to);
-    vfs_close(separation->from);
+    map_free(&((struct search *)arg)->known);
 }
 
-static void separation_end(void *arg, const struct vfs_result *result)
+static void search_add(struct search *search, const char *path)
 {
-    const struct separation *separation = arg;
-    if (result->error == -ECANCELED)
-        separation->done(separation->arg,
-                         &(struct vfs_result){.error = -ESTALE, .why = "the object has changed"});
+    if (map_get(&search->known, slice_str(path)))
+        return;
+    struct directory *directory = s3_alloc(search->request, sizeof *directory);
+    directory->path = path;
+    map_put(&search->known, slice_str(path), directory);
+    *(search->first ? &search->last->next : &search->first) = directory;
+    search->last = directory;
+}
+
+static void search_take(struct search *search, const struct vfs_entry *entry)
+{
+    struct s3_request *request = search->request;
+    if (!S_ISDIR(entry->attr.st_mode) && entry->attr.st_ino != search->file)
+        return;
+    const char *path = s3_format(request, "%s/%s", search->first->path, entry->name);
+    size_t bucket_size = strcspn(path, "/");
+    const char *bucket = s3_string(request, slice_of(path, bucket_size));
+    if (!s3_allows(request, S3_WRITE, bucket, path + bucket_size + 1))
+        return;
+    if (S_ISDIR(entry->attr.st_mode))
+        search_add(search, path);
     else
-        separation->done(separation->arg, result);
+        search->missing -= search->missing > 0;
 }
 
-static void separation_on_copied(void *arg, const struct vfs_result *result);
+static void search_on_page(void *arg, const struct vfs_result *page);
 
-static void separation_continue(struct separation *separation)
+static void search_read(struct search *search, uint64_t after)
 {
-    struct s3_request *request = separation->request;
-    uint64_t at = separation->copied;
-    if (at < separation->object.size)
-        vfs_copy(separation->to, at, separation->from, at, separation->object.size - at,
-                 separation_on_copied, separation);
+    if (search->missing == 0)
+        search->next(search->arg);
+    else if (search->first && search->entries < ENTRIES_MAX)
+        vfs_list(s3_vfs(search->request), (struct vfs_path){.text = search->first->path}, after,
+                 VFS_LIST_NAMES, search_on_page, search);
     else
-        vfs_install(separation->to, s3_object_path(request, request->key), &separation->placement,
-                    separation_end, separation);
+        s3_fail_with(search->request, S3_ACCESS_DENIED,
+                     "The file has hard links, which share its tags, and not all were found in the "
+                     "directories of the access key. Use a key for all buckets, or separate the "
+                     "object by copying it onto itself.");
 }
 
-static void separation_on_copied(void *arg, const struct vfs_result *result)
+static void search_on_page(void *arg, const struct vfs_result *page)
 {
-    struct separation *separation = arg;
-    separation->copied += result->size;
-    if (result->error < 0)
-        separation_end(separation, result);
-    else if (result->size == 0)
-        separation_end(separation, &(struct vfs_result){.error = -ECANCELED});
-    else
-        separation_continue(separation);
-}
-
-static void take_metadata(struct separation *separation, const struct vfs_result *found)
-{
-    const struct s3_object_info *object = &separation->object;
-    char etag[S3_ETAG_XATTR_SIZE];
-    for (size_t i = 0; i < found->count; i++) {
-        const char *name = found->xattrs[i].name;
-        if (strncmp(name, S3_XATTR_PREFIX, strlen(S3_XATTR_PREFIX)) == 0 &&
-            strcmp(name, S3_XATTR_TAGS) != 0)
-            s3_metadata_set(separation->metadata, name, found->xattrs[i].value);
-    }
-    if (separation->tags.size > 0)
-        s3_metadata_set(separation->metadata, S3_XATTR_TAGS, separation->tags);
-    if (object->size > VFS_SMALL_MAX)
-        s3_metadata_set(separation->metadata, XATTR_ETAG,
-                        s3_etag_xattr(object->etag, object->size, object->modified, etag));
-}
-
-static void separation_on_opened(void *arg, const struct vfs_result *found)
-{
-    struct separation *separation = arg;
-    struct s3_request *request = separation->request;
-    int error = s3_object_find(found, request->key, &separation->object);
-    separation->from = found->file;
-    if (error < 0 || op_none(&found->version)) {
-        separation_end(separation,
-                       found->error < 0 ? found : &(struct vfs_result){.error = -ECANCELED});
+    struct search *search = arg;
+    if (page->error < 0 && page->error != -ENOENT && page->error != -ENOTDIR) {
+        s3_fail_vfs(search->request, page);
         return;
     }
-    take_metadata(separation, found);
-    separation->placement =
-        (struct vfs_placement){.mark = S3_XATTR_IMPLICIT,
-                               .if_version = found->version,
-                               .attributes = {.set = VFS_SET_MTIME | VFS_SET_XATTRS_BELOW,
-                                              .attr.st_mtim = separation->object.modified,
-                                              .xattrs = separation->metadata->xattrs,
-                                              .xattr_count = separation->metadata->count,
-                                              .xattr_prefix = S3_XATTR_PREFIX}};
-    separation->to = vfs_stage(s3_vfs(request));
-    vfs_set_destination(separation->to, s3_object_path(request, request->key));
-    separation_continue(separation);
+    size_t count = page->error == 0 ? page->count : 0;
+    uint64_t next = page->error == 0 ? page->next : 0;
+    for (size_t i = 0; i < count; i++)
+        search_take(search, &page->entries[i]);
+    search->entries += count + 1;
+    if (next == 0)
+        search->first = search->first->next;
+    search_read(search, next);
 }
 
-void s3_tag_linked_object(struct s3_request *request, struct slice tags, vfs_done_fn *done,
-                          void *arg)
+static bool is_tagged(struct s3_request *request, const struct vfs_result *file)
 {
-    struct separation *separation = s3_alloc(request, sizeof *separation);
-    *separation = (struct separation){.request = request,
-                                      .tags = tags,
-                                      .metadata = s3_metadata_new(request),
-                                      .done = done,
-                                      .arg = arg};
-    s3_defer(request, separation_on_request_freed, separation);
-    vfs_inspect_open(
-        s3_second_vfs(request),
-        (struct vfs_path){.text = s3_format(request, "%s/%s", request->bucket, request->key)},
-        separation_on_opened, separation);
+    if (s3_query(request, "versionId") == NULL || !s3_is_versioned(request, request->key) ||
+        !request->version.is_stored)
+        return true;
+    struct version_id id = versions_id_of_file(request->bucket_node, request->key, file->node);
+    return version_id_equal(&id, &request->version.id);
+}
+
+static void search_on_file(void *arg, const struct vfs_result *found)
+{
+    struct search *search = arg;
+    struct s3_request *request = search->request;
+    const struct s3_grant *grant = &request->identity.grant;
+    if (found->error < 0 && found->error != -ENOENT && found->error != -ENOTDIR) {
+        s3_fail_vfs(request, found);
+        return;
+    }
+    if (found->error == 0 && S_ISREG(found->attr.st_mode) && found->attr.st_nlink > 1 &&
+        is_tagged(request, found)) {
+        char *own = s3_format(request, "%s/%s", request->bucket, request->key);
+        *strrchr(own, '/') = '\0';
+        search->file = found->attr.st_ino;
+        search->missing = found->attr.st_nlink;
+        search_add(search, own);
+        S3_DIRECTORIES_EACH(path, grant->append_only ? &grant->except : &grant->below)
+        {
+            search_add(search, s3_string(request, slice_str(path)));
+        }
+    }
+    search_read(search, 0);
+}
+
+void s3_require_own_links(struct s3_request *request, void (*next)(void *arg), void *arg)
+{
+    const struct s3_grant *grant = &request->identity.grant;
+    if (grant->below.text[0] == '\0' && !grant->append_only) {
+        next(arg);
+        return;
+    }
+    struct search *search = s3_alloc(request, sizeof *search);
+    *search = (struct search){.request = request, .next = next, .arg = arg};
+    s3_defer(request, search_on_request_freed, search);
+    vfs_stat(s3_vfs(request), s3_object_path(request, request->key), search_on_file, search);
 }

@@ -107,14 +107,14 @@ static void writer_on_pruned(void *arg, const struct vfs_result *result)
 
 /* Removes the empty implicit directories of the failed object's key, and then reports the error to
  * the writer's callback. Skips the pruning after -EIO or -ETIMEDOUT: without a quorum it would only
- * add delay. */
+ * add delay. A request that was refused before any installation has made no directories. */
 static void writer_fail(struct s3_writer *writer, const struct vfs_result *result)
 {
     struct s3_request *request = writer->request;
     writer->failure = (struct vfs_result){.error = result->error,
                                           .status = result->status,
                                           .why = s3_string(request, slice_str(result->why))};
-    if (result->error == -EIO || result->error == -ETIMEDOUT)
+    if (result->error == -EIO || result->error == -ETIMEDOUT || !writer->has_tried)
         writer_on_pruned(writer, result);
     else
         vfs_prune(s3_vfs(request), s3_object_path(request, request->key), S3_XATTR_IMPLICIT,
@@ -143,6 +143,7 @@ static void writer_install(struct s3_writer *writer, struct vfs_placement placem
 {
     struct s3_request *request = writer->request;
     struct vfs_path path = s3_object_path(request, request->key);
+    writer->has_tried = true;
     placement.mark = S3_XATTR_IMPLICIT;
     placement.attributes = (struct vfs_attributes){.set = VFS_SET_MTIME | VFS_SET_XATTRS_BELOW,
                                                    .attr.st_mtim = writer->modified,

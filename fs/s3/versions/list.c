@@ -1,8 +1,17 @@
 /* One page of ListObjectVersions in a versioned bucket. It has the rest of the marker's key, and
  * then the histories that the walk finds (bucket/walk.h). Each version on the page is inspected for
- * its ETag and time: the current one as the visible file, so that ListObjects agrees. */
+ * its ETag: the current one as the visible file, so that ListObjects agrees.
+ *
+ * A page ends with a marker like ID-PLACE. The *place* of a version is its order in the key's list,
+ * so the next page begins behind it even if that version has been deleted. If a mount has made an
+ * old version current, that was listed first, and the marker ends with its order too. */
+#include "http/headers.h"
 #include "s3/bucket/walk.h"
 #include "s3/versions/versioned.h"
+
+#include "wire/messages.h"
+
+#include <inttypes.h>
 
 enum { INSPECTING_MAX = 32 };
 
@@ -16,6 +25,8 @@ struct lister {
     struct s3_request *request;
     struct s3_walk_query query;
     struct version_id after;
+    uint64_t after_place;           /* 0: the marker is a bare ID */
+    uint64_t returned;              /* the marker's last number, or 0 */
     struct version_history history; /* of the marker's key */
     struct item *items;
     size_t count, started, inspecting;
@@ -25,24 +36,51 @@ struct lister {
     void *arg;
 };
 
-static void lister_add(struct lister *lister, const char *key, const struct object_version *version,
-                       bool is_latest)
+/* Returns true if the current version is not the newest stored one. */
+static bool is_from_mount(const struct version_history *history)
 {
-    const int64_t second_ns = 1000000000;
+    const struct object_version *current = history->versions;
+    return !current->is_stored || (history->count > 1 && current->order < current[1].order);
+}
+
+static uint64_t place_of(const struct version_history *history, size_t at)
+{
+    if (at > 0 || !is_from_mount(history))
+        return history->versions[at].order;
+    return history->count > 1 ? history->versions[1].order + 1 : 1;
+}
+
+/* Returns NULL if the page is full. */
+static struct s3_listed *lister_add(struct lister *lister, const char *key)
+{
     lister->is_truncated = lister->is_truncated || lister->count == lister->query.limit;
     if (lister->count == lister->query.limit)
-        return;
+        return NULL;
     struct item *item = &lister->items[lister->count++];
-    *item = (struct item){.lister = lister,
-                          .listed = {.key = s3_string(lister->request, slice_str(key)),
-                                     .version = *version,
-                                     .is_noncurrent = !is_latest,
-                                     .info.size = version->size,
-                                     .info.modified.tv_sec = version->created_ns / second_ns}};
-    if (version->place && version->place[0] != '\0')
-        item->listed.version.place = s3_string(lister->request, slice_str(version->place));
-    else
-        item->listed.version.place = "";
+    *item =
+        (struct item){.lister = lister, .listed.key = s3_string(lister->request, slice_str(key))};
+    return &item->listed;
+}
+
+static void lister_add_versions(struct lister *lister, const char *key,
+                                const struct version_history *history, size_t first)
+{
+    const int64_t second_ns = 1000000000;
+    struct s3_listed *listed;
+    for (size_t i = first; i < history->count && (listed = lister_add(lister, key)); i++) {
+        const struct object_version *version = &history->versions[i];
+        int64_t time_ns = version->created_ns;
+        listed->version = *version;
+        listed->version.place = version->place && version->place[0] != '\0'
+                                    ? s3_string(lister->request, slice_str(version->place))
+                                    : "";
+        listed->place = place_of(history, i);
+        listed->returned = is_from_mount(history) ? history->versions[0].order : 0;
+        listed->is_noncurrent = i > 0;
+        listed->info.size = version->size;
+        listed->info.modified = (struct timespec){time_ns / second_ns - (time_ns % second_ns < 0),
+                                                  (time_ns % second_ns + second_ns) % second_ns};
+    }
 }
 
 /* ---- inspecting ---- */
@@ -56,6 +94,7 @@ static void item_on_opened(void *arg, const struct vfs_result *found)
     item->is_gone = found->error == -ENOENT;
     /* A lost version is listed without an ETag, so that a client can find and delete it. */
     bool is_lost = found->error == -EIO && found->status == TOYSTORE_NOT_FOUND;
+    struct timespec added = item->listed.info.modified;
     if (found->error == 0)
         s3_object_describe(found, &item->listed.info);
     else if (!item->is_gone && !is_lost && found->error != -ENODATA && lister->failure.error == 0)
@@ -63,6 +102,7 @@ static void item_on_opened(void *arg, const struct vfs_result *found)
             .error = found->error,
             .why = s3_format(lister->request, "The listing cannot read a version of \"%s\": %s",
                              item->listed.key, found->why)};
+    item->listed.info.modified = added;
     lister->inspecting--;
     lister_inspect(lister);
 }
@@ -132,14 +172,12 @@ static void lister_on_page(void *arg, const struct s3_page *page)
     struct lister *lister = arg;
     for (const struct s3_listed *listed = page->items; listed < page->items + page->count;
          listed++) {
-        for (size_t i = 0; i < listed->history.count; i++)
-            lister_add(lister, listed->key, &listed->history.versions[i], i == 0);
-        size_t count = lister->count;
-        if (listed->history.count == 0) /* a common prefix or a directory */
-            lister_add(lister, listed->key, &listed->version, true);
-        if (lister->count > count) {
-            lister->items[count].listed.is_prefix = listed->is_prefix;
-            lister->items[count].listed.info = listed->info;
+        lister_add_versions(lister, listed->key, &listed->history, 0);
+        struct s3_listed *plain =
+            listed->history.count > 0 ? NULL : lister_add(lister, listed->key);
+        if (plain) { /* a common prefix or a directory */
+            plain->is_prefix = listed->is_prefix;
+            plain->info = listed->info;
         }
     }
     lister->is_truncated = lister->is_truncated || page->truncated;
@@ -157,23 +195,69 @@ static void lister_walk(struct lister *lister)
         s3_walk(lister->request, &query, lister_on_page, lister);
 }
 
-/* If the marker's version has been deleted, its place is unknown, and the whole key is listed. */
+/* Finds the first version behind the marker. Returns false if the marker's place is unknown. */
+static bool find_first(const struct lister *lister, size_t *ret)
+{
+    const struct version_history *history = &lister->history;
+    uint64_t place = lister->after_place;
+    for (*ret = 0; *ret < history->count; ++*ret) {
+        const struct object_version *version = &history->versions[*ret];
+        bool was_first =
+            *ret == 0 && (is_from_mount(history) || version->order == lister->returned);
+        if (version_id_equal(&version->id, &lister->after) &&
+            (place == 0 || place == version->order)) {
+            ++*ret;
+            return true;
+        }
+        if (version->order < place && !was_first)
+            return true;
+    }
+    return place != 0 || history->count == 0;
+}
+
 static void lister_on_history(void *arg, const struct vfs_result *result)
 {
     struct lister *lister = arg;
-    const struct version_history *history = &lister->history;
     size_t first = 0;
-    if (result->error < 0) {
-        s3_fail_vfs(lister->request, result);
-        return;
-    }
-    for (size_t i = 0; i < history->count; i++)
-        if (version_id_equal(&history->versions[i].id, &lister->after))
-            first = i + 1;
-    for (size_t i = first; i < history->count; i++)
-        lister_add(lister, lister->query.marker, &history->versions[i], i == 0);
+    bool is_placed = result->error == 0 && find_first(lister, &first);
+    if (is_placed)
+        lister_add_versions(lister, lister->query.marker, &lister->history, first);
     version_history_free(&lister->history);
-    lister_walk(lister);
+    if (is_placed)
+        lister_walk(lister);
+    else if (result->error < 0)
+        s3_fail_vfs(lister->request, result);
+    else
+        s3_fail_with(lister->request, S3_INVALID_ARGUMENT,
+                     "The key has no version with the ID in version-id-marker, so its place is "
+                     "unknown. Use NextVersionIdMarker, or list the key again.");
+}
+
+/* ---- markers ---- */
+
+const char *s3_versions_marker(struct s3_request *request, const struct s3_listed *last)
+{
+    const char *id = s3_version_text(request, &last->version.id);
+    if (last->place == 0 || !s3_cluster_allows(request, PROTOCOL_VERSION_PLACES))
+        return id;
+    return last->returned == 0
+               ? s3_format(request, "%s-%" PRIu64, id, last->place)
+               : s3_format(request, "%s-%" PRIu64 "-%" PRIu64, id, last->place, last->returned);
+}
+
+static bool read_order(const char *text, uint64_t *ret)
+{
+    return text == NULL || (number_read(slice_str(text), ret) && *ret != 0);
+}
+
+/* Ends the request and returns false if the marker is malformed. */
+static bool read_marker(struct lister *lister, const char *text)
+{
+    char *rest = s3_string(lister->request, slice_str(text));
+    const char *id = strsep(&rest, "-");
+    bool has_orders =
+        read_order(strsep(&rest, "-"), &lister->after_place) && read_order(rest, &lister->returned);
+    return s3_version_parse(lister->request, has_orders ? id : text, &lister->after);
 }
 
 static bool marker_is_listed_key(const struct s3_walk_query *query)
@@ -191,7 +275,7 @@ void s3_walk_versions(struct s3_request *request, const struct s3_walk_query *qu
     struct lister *lister = s3_alloc(request, sizeof *lister);
     *lister = (struct lister){.request = request, .query = *query, .done = done, .arg = arg};
     lister->items = s3_alloc(request, (query->limit + 1) * sizeof *lister->items);
-    if (after && !s3_version_parse(request, after, &lister->after))
+    if (after && !read_marker(lister, after))
         return;
     if (after && query->limit > 0 && marker_is_listed_key(query))
         versions_read(request->bucket_node, query->marker, &lister->history, lister_on_history,

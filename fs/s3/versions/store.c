@@ -3,6 +3,8 @@
 #include "s3/versions/lock_text.h"
 #include "s3/versions/versioned.h"
 
+#include <stdlib.h>
+
 struct vfs_xattr s3_keep_etag(const struct vfs_result *file)
 {
     static _Thread_local char value[S3_ETAG_XATTR_SIZE];
@@ -48,11 +50,16 @@ void s3_version_choose(struct s3_request *request, const char *upload)
 void s3_version_install(struct s3_writer *writer, const struct vfs_placement *placement,
                         vfs_done_fn *done, void *arg)
 {
+    const int64_t second_ns = 1000000000;
     struct s3_request *request = writer->request;
     const struct bucket_settings *settings = &request->settings;
     struct versions_change change = s3_version_change(request, VERSIONS_PUT);
     struct version_lock *lock = &change.version.lock;
     change.version.id = request->version.id;
+    /* Unless the node's clock is off, listings then agree with the header Last-Modified. */
+    int64_t modified_ns = writer->modified.tv_sec * second_ns + writer->modified.tv_nsec;
+    if (llabs(change.version.created_ns - modified_ns) < second_ns)
+        change.version.created_ns = modified_ns;
     *lock = writer->metadata->lock;
     if (lock->mode == RETENTION_NONE && settings->default_mode != RETENTION_NONE) {
         lock->mode = settings->default_mode;
@@ -61,7 +68,7 @@ void s3_version_install(struct s3_writer *writer, const struct vfs_placement *pl
     change.file = &writer->file;
     change.placement = *placement;
     change.keeps_null = !s3_may_replace(request);
-    versions_change(request->bucket_node, request->key, &change, NULL, done, arg);
+    s3_versions_change(request, request->key, &change, NULL, done, arg);
 }
 
 void s3_version_set(struct s3_request *request, const struct vfs_attributes *attributes,
@@ -72,5 +79,5 @@ void s3_version_set(struct s3_request *request, const struct vfs_attributes *att
     change.on_current =
         s3_query(request, "versionId") == NULL && version_id_is_null(&change.version.id);
     change.placement.attributes = *attributes;
-    versions_change(request->bucket_node, request->key, &change, NULL, done, arg);
+    s3_versions_change(request, request->key, &change, NULL, done, arg);
 }

@@ -103,5 +103,15 @@ struct s3_walk_query;
 void s3_walk_versions(struct s3_request *request, const struct s3_walk_query *query,
                       const char *after, void (*done)(void *arg, const struct s3_page *page),
                       void *arg);
+/* Returns the NextVersionIdMarker of a page that ends with `last`. */
+const char *s3_versions_marker(struct s3_request *request, const struct s3_listed *last);
+
+/* ---- turns.c ---- */
+
+/* Like versions_change() in the request's bucket, after this node's earlier changes of the key.
+ * `key` and what `change` points to must last until `done`. */
+void s3_versions_change(struct s3_request *request, const char *key,
+                        const struct versions_change *change, struct object_version *ret,
+                        vfs_done_fn *done, void *arg);
 
 #endif

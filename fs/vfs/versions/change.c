@@ -18,7 +18,6 @@ enum {
     OLD_INTENT_MS = 30000,
     PATIENCE_MS = 30000, /* for races, in all */
     RACES_MIN = 20,      /* that may be lost however long a step takes */
-    PAUSE_MAX_MS = 50,
     NS_PER_MS = 1000000
 };
 
@@ -129,7 +128,7 @@ static void versioning_pause(struct versioning *op)
         return;
     }
     uint64_t random = hash64_seeded(slice_of(own.session, sizeof own.session), own.sequence);
-    uint64_t longest_ms = min_u64((uint64_t)op->races * op->races + 1, PAUSE_MAX_MS);
+    uint64_t longest_ms = min_u64((uint64_t)op->races * op->races + 1, VERSIONS_PAUSE_MAX_MS);
     face->after(face->arg, (unsigned)(random % longest_ms), versioning_on_timer, op);
 }
 
@@ -247,6 +246,12 @@ static int check_repetition(const struct versioning *op, int error, const struct
     return op->doubt;
 }
 
+static bool is_visible(const struct versioning *op, const struct toystore_op *file)
+{
+    return op->key.file.kind == VISIBLE_FILE &&
+           op_equal(file, &vfs_inode(op->key.file_node)->seen.file);
+}
+
 static void decide_plan(struct versioning *op)
 {
     static const uint8_t first_state[] = {
@@ -257,18 +262,20 @@ static void decide_plan(struct versioning *op)
         [WORK_LOCK] = VERSIONING_LABEL};
     struct versions_change change = op->change;
     struct plan plan;
-    /* The conditions held for the file that this call has replaced by its clone, or removed. */
-    bool is_own_clone = !op_none(&op->adopted) && op_equal(&op->adopted, &op->key.file.identity);
-    if (op->has_swapped || is_own_clone)
+    /* The conditions held for the file that this call has stamped, replaced or removed. */
+    bool is_own_stamp = !op_none(&op->adopted) && op_equal(&op->adopted, &op->key.file.identity);
+    if (op->has_swapped || is_own_stamp)
         change.placement.if_version = (struct toystore_op){0};
     if (op->has_swapped && change.action == VERSIONS_DELETE)
         change.if_identity = op->plan.subject.identity;
     op->input.change = &change;
     op->input.fresh = op->fs->face.op_new(op->fs->face.arg);
     op->input.has_file = change.file && *change.file;
-    op->input.is_installed =
-        op->input.has_file && op->key.file.kind == VISIBLE_FILE &&
-        op_equal(&vfs_content(*change.file)->file, &vfs_inode(op->key.file_node)->seen.file);
+    op->input.is_installed = op->input.has_file && is_visible(op, &vfs_content(*change.file)->file);
+    /* Adopting it again after each write would never end while a mount appends to it. */
+    const struct list_entry *adopted = version_list_find(&op->key.list, &op->adopted);
+    op->input.is_adopted =
+        adopted && adopted->state == ENTRY_STORED && is_visible(op, &op->adopted_file);
     int planned = version_plan_make(&op->key.list, &op->key.file, &op->input, &plan);
     int error = check_repetition(op, planned, &plan);
     op->input.change = NULL;

@@ -9,7 +9,8 @@
  *   PLACE    finds the directory for a new data file
  *   CLONE    stages a clone of the visible file or of a data file
  *   INTEND   writes the list with an intent
- *   SWAP     installs or removes the visible file, or installs an imported data file
+ *   SWAP     installs or removes the visible file, or installs an imported or adopted data file
+ *   STAMP    makes the visible file the copy of the adopted version, without replacing it
  *   STORE    clones the visible file into the data file that an intent lacks
  *   RESOLVE  writes the list without its intent
  *   LABEL    gives a data file a label with the lock that COMMIT will set
@@ -32,7 +33,8 @@
     S(PLACE, versioning_place, TO(CLONE) | TO(INTEND) | RETRIES)                                   \
     S(CLONE, versioning_clone, TO(INTEND) | RETRIES)                                               \
     S(INTEND, versioning_intend, TO(SWAP) | RETRIES)                                               \
-    S(SWAP, versioning_swap, RETRIES)                                                              \
+    S(SWAP, versioning_swap, TO(STAMP) | RETRIES)                                                  \
+    S(STAMP, versioning_stamp_file, RETRIES)                                                       \
     S(STORE, versioning_store, TO(RESOLVE) | RETRIES)                                              \
     S(RESOLVE, versioning_resolve, RETRIES)                                                        \
     S(LABEL, versioning_label, TO(COMMIT) | RETRIES)                                               \
@@ -70,10 +72,11 @@ struct versioning {
     enum { INTENT_UNDONE, INTENT_SWAPPED } progress;
     bool has_swapped;           /* in any last step so far */
     struct toystore_op adopted; /* the identity under which this call has stored a mount's file */
-    struct list_entry stored;   /* the last data file that this call has installed */
-    struct toystore_op missing; /* a data file that CLONE has not found */
-    bool has_happened;          /* the outcome that RESOLVE writes */
-    struct toystore_op awaited; /* another writer's intent */
+    struct toystore_op adopted_file; /* the FILEID of that file */
+    struct list_entry stored;        /* the last data file that this call has installed */
+    struct toystore_op missing;      /* a data file that CLONE has not found */
+    bool has_happened;               /* the outcome that RESOLVE writes */
+    struct toystore_op awaited;      /* another writer's intent */
     uint64_t awaited_ns;
 
     int doubt;                 /* the error of a write whose outcome the next READ shows */
@@ -105,6 +108,7 @@ void versioning_doubt(struct versioning *op, int error);
 void versioning_place(struct versioning *op);
 void versioning_clone(struct versioning *op);
 void versioning_swap(struct versioning *op);
+void versioning_stamp_file(struct versioning *op);
 void versioning_store(struct versioning *op);
 void versioning_share(struct versioning *op);
 void versioning_tag(struct versioning *op);

@@ -101,9 +101,24 @@ static void place_on_found(void *arg, const struct vfs_result *found)
     versioning_enter(op, op->plan.work == WORK_ADOPT ? VERSIONING_CLONE : VERSIONING_INTEND);
 }
 
+static void place_on_admitted(void *arg, const struct vfs_result *result)
+{
+    struct versioning *op = arg;
+    struct vfs_path path = op->key.call.path;
+    if (result->error < 0)
+        versioning_end_try(op, key_state_note(&op->key, result));
+    else
+        vfs_annex_for(path.at, path.text, ANNEX_VERSIONS, place_on_found, op);
+}
+
+/* An upload that a quota refuses must not store the file that it would have replaced. */
 void versioning_place(struct versioning *op)
 {
-    vfs_annex_for(op->key.call.path.at, op->key.call.path.text, ANNEX_VERSIONS, place_on_found, op);
+    if (op->plan.work == WORK_ADOPT && !op->plan.is_last && op->input.has_file)
+        vfs_check_quota_beside(op->key.call.vfs, op->key.call.path, vfs_stored(*op->change.file),
+                               place_on_admitted, op);
+    else
+        place_on_admitted(op, &(struct vfs_result){0});
 }
 
 /* A directory, or a file above the key, keeps a version from becoming the visible file. */
@@ -174,6 +189,12 @@ static void count_old_file(struct versioning *op)
         quotas_count(op->fs, vfs_node_prefix(node->parent), count, inode_stored(vfs_inode(node)));
 }
 
+static void note_swapped(struct versioning *op)
+{
+    op->progress = INTENT_SWAPPED;
+    op->has_swapped = op->has_swapped || op->plan.is_last;
+}
+
 static void swap_on_done(void *arg, const struct vfs_result *result)
 {
     struct versioning *op = arg;
@@ -183,35 +204,36 @@ static void swap_on_done(void *arg, const struct vfs_result *result)
     clone_close(&op->clone);
     if (!lost_race && (work == WORK_INSTALL || work == WORK_IMPORT))
         close_given_file(op);
-    if (result->error == 0) {
-        op->progress = INTENT_SWAPPED;
-        op->has_swapped = op->has_swapped || op->plan.is_last;
-        if (work == WORK_IMPORT) {
-            op->stored = op->plan.entry;
-        } else {
-            count_old_file(op);
-        }
+    if (result->error == 0 && (work == WORK_IMPORT || work == WORK_ADOPT))
+        op->stored = op->plan.entry;
+    else if (result->error == 0)
+        count_old_file(op);
+    if (result->error == 0 && work == WORK_ADOPT) {
+        versioning_enter(op, VERSIONING_STAMP);
+        return;
     }
-    if (work == WORK_ADOPT)
-        op->adopted = op->plan.entry.version.identity;
+    if (result->error == 0)
+        note_swapped(op);
     if (result->error == 0 || lost_race || blocks_restore(op, result->error))
         versioning_enter(op, VERSIONING_READ);
     else
         versioning_doubt(op, key_state_note(&op->key, result));
 }
 
-static void swap_import(struct key_state *key, int error)
+static void swap_data(struct key_state *key, int error)
 {
     struct versioning *op = versioning_of(key);
+    bool is_given = op->plan.work == WORK_IMPORT;
     if (error < 0) {
         versioning_doubt(op, error);
         return;
     }
     struct vfs_placement placement =
-        placement_of(op, op->change.placement.attributes, &op->plan.entry.version);
-    placement.charge = VFS_CHARGE_ADDS;
-    vfs_install(*op->change.file, key_state_data_path(key, &op->plan.entry), &placement,
-                swap_on_done, op);
+        placement_of(op, is_given ? op->change.placement.attributes : op->clone.attributes,
+                     &op->plan.entry.version);
+    placement.charge = is_given ? VFS_CHARGE_ADDS : VFS_CHARGE_NOTHING;
+    vfs_install(is_given ? *op->change.file : op->clone.file,
+                key_state_data_path(key, &op->plan.entry), &placement, swap_on_done, op);
 }
 
 void versioning_swap(struct versioning *op)
@@ -219,8 +241,8 @@ void versioning_swap(struct versioning *op)
     struct vfs_call *call = &op->key.call;
     const struct toystore_op *old = &op->key.file.version;
     bool is_given = op->plan.work == WORK_INSTALL;
-    if (op->plan.work == WORK_IMPORT) {
-        key_state_find_data(&op->key, swap_import);
+    if (op->plan.work == WORK_IMPORT || op->plan.work == WORK_ADOPT) {
+        key_state_find_data(&op->key, swap_data);
     } else if (op->plan.work == WORK_REMOVE) {
         vfs_remove(call->vfs, call->path, VFS_UNLINK, &(struct vfs_condition){.if_version = *old},
                    swap_on_done, op);
@@ -235,6 +257,36 @@ void versioning_swap(struct versioning *op)
         vfs_install(is_given ? *op->change.file : op->clone.file, call->path, &placement,
                     swap_on_done, op);
     }
+}
+
+/* ---- STAMP: if a mount has changed the file since CLONE, that is a later version ---- */
+
+/* Without its twin number, the file only counts twice against quotas. */
+static void stamp_on_twinned(struct key_state *key, int error)
+{
+    (void)error;
+    versioning_enter(versioning_of(key), VERSIONING_READ);
+}
+
+static void stamp_on_set(struct key_state *key, int error)
+{
+    struct versioning *op = versioning_of(key);
+    if (error < 0 && error != -ECANCELED) {
+        versioning_doubt(op, error);
+        return;
+    }
+    note_swapped(op);
+    if (error == 0)
+        key_state_twin(key, &op->adopted, stamp_on_twinned);
+    else
+        versioning_enter(op, VERSIONING_READ);
+}
+
+void versioning_stamp_file(struct versioning *op)
+{
+    op->adopted = op->plan.entry.version.identity;
+    op->adopted_file = vfs_inode(op->key.file_node)->seen.file;
+    key_state_stamp(&op->key, &op->plan.entry.version, stamp_on_set);
 }
 
 /* ---- STORE ---- */

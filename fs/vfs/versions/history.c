@@ -3,14 +3,26 @@
 
 #include <stdlib.h>
 
+enum { NS_PER_MS = 1000000 };
+
 bool version_lock_holds(const struct version_lock *lock, int64_t now_ns, bool bypass_governance)
 {
-    enum { NS_PER_MS = 1000000 };
     if (lock->legal_hold)
         return true;
     if (lock->mode == RETENTION_NONE || (lock->mode == RETENTION_GOVERNANCE && bypass_governance))
         return false;
     return now_ns == 0 || lock->until_ms > now_ns / NS_PER_MS;
+}
+
+/* Clients tell versions apart by their milliseconds. A time that is further ahead than the clocks
+ * of two serving nodes can differ is wrong, and must not spread. */
+int64_t version_time_after(const struct object_version *below, int64_t time_ns)
+{
+    const int64_t skew_max_ns = INT64_C(30) * 60 * 1000 * NS_PER_MS;
+    int64_t below_ms = below->created_ns / NS_PER_MS;
+    bool is_behind = time_ns > 0 && time_ns / NS_PER_MS <= below_ms &&
+                     below->created_ns - time_ns < skew_max_ns && below_ms < INT64_MAX / NS_PER_MS;
+    return is_behind ? (below_ms + 1) * NS_PER_MS : time_ns;
 }
 
 bool intent_has_happened(const struct intent *intent, const struct visible_file *file)
@@ -90,7 +102,7 @@ static void history_push(struct version_history *history, struct object_version 
 static void history_add_file(struct version_history *history, const struct visible_file *file)
 {
     struct object_version current = {.id = file->id,
-                                     .created_ns = file->changed_ns,
+                                     .created_ns = file->added_ns,
                                      .size = file->size,
                                      .identity = file->version};
     const struct object_version *same = version_history_find(history, &current.id);
@@ -139,9 +151,8 @@ void version_history_derive(const struct version_list *list, const struct visibl
         ret->file_version = file->version;
         history_add_file(ret, file);
     } else if (ret->count > 0 && !ret->versions[0].is_marker) {
-        struct object_version marker = {.is_marker = true,
-                                        .created_ns = ret->versions[0].created_ns,
-                                        .identity = ret->versions[0].identity};
+        struct object_version marker = {
+            .is_marker = true, .created_ns = file->added_ns, .identity = ret->versions[0].identity};
         memset(marker.id.bytes, UINT8_MAX, VERSION_ID_SIZE);
         history_push(ret, marker, NULL);
     }

@@ -2,8 +2,6 @@
  * the list is read again after the file, until it has not changed in between. */
 #include "vfs/versions/key_state.h"
 
-#include "fs/core/store/xattr_list.h"
-
 #include "wire/types.h"
 
 #include <stdio.h>
@@ -49,60 +47,9 @@ int key_state_note_data(struct key_state *state, const struct vfs_result *result
     return key_state_note(state, result->error == -ENOENT ? &lost : result);
 }
 
-/* ---- stamps ---- */
-
-static struct version_stamp stamp_for(const struct vfs_node *bucket, const char *key,
-                                      struct slice xattrs)
-{
-    struct version_stamp stamp;
-    struct slice value;
-    struct toystore_op id = bucket_id(bucket);
-    bool is_for_key = xattr_get(xattrs, slice_str(XATTR_VERSION), &value) == 0 &&
-                      version_stamp_decode(value, &stamp) && op_equal(&stamp.bucket, &id) &&
-                      slice_equal(stamp.key, slice_str(key));
-    return is_for_key ? stamp : (struct version_stamp){0};
-}
-
-struct toystore_op key_state_stamped(const struct key_state *state, struct slice xattrs)
-{
-    return stamp_for(state->call.path.at, state->call.path.text, xattrs).identity;
-}
-
-struct version_id versions_id_of_file(const struct vfs_node *bucket, const char *key,
-                                      const struct vfs_node *file)
-{
-    const struct inode *inode = vfs_inode(file);
-    bool is_open = inode->content && inode->content->loaded;
-    return stamp_for(bucket, key,
-                     is_open ? blob_slice(inode->content->view.xattrs)
-                             : vfs_xattrs_of(&inode->seen))
-        .id;
-}
-
 /* ---- the visible file ---- */
 
 static void list_read(struct key_state *state);
-
-static int64_t later_ns(int64_t a_ns, struct timespec b)
-{
-    const int64_t second_ns = 1000000000;
-    if (b.tv_sec >= INT64_MAX / second_ns)
-        return INT64_MAX;
-    int64_t b_ns = b.tv_sec < 0 ? 0 : b.tv_sec * second_ns + b.tv_nsec;
-    return a_ns > b_ns ? a_ns : b_ns;
-}
-
-/* Moving a directory gives its files new keys, but changes only the directory's own ctime. */
-static int64_t placed_ns_of(const struct key_state *state, const struct vfs_node *file)
-{
-    int64_t latest_ns = 0;
-    for (const struct vfs_node *node = file; node != state->call.path.at; node = node->parent) {
-        struct stat attr;
-        inode_stat(vfs_inode(node), &attr);
-        latest_ns = later_ns(latest_ns, attr.st_ctim);
-    }
-    return latest_ns;
-}
 
 static struct visible_file file_of(const struct key_state *state, const struct vfs_result *found)
 {
@@ -112,16 +59,14 @@ static struct visible_file file_of(const struct key_state *state, const struct v
         return (struct visible_file){.kind = VISIBLE_DIRECTORY};
     const struct seen *seen = &vfs_inode(found->node)->seen;
     struct version_stamp stamp =
-        stamp_for(state->call.path.at, state->call.path.text, vfs_xattrs_of(seen));
-    return (struct visible_file){
-        .kind = S_ISREG(found->attr.st_mode) ? VISIBLE_FILE : VISIBLE_SPECIAL,
-        .version = op_none(&seen->record_op) ? seen->op : seen->record_op,
-        .size = (uint64_t)found->attr.st_size,
-        .has_other_names = found->attr.st_nlink > 1,
-        .changed_ns = later_ns(later_ns(0, found->attr.st_mtim), found->attr.st_ctim),
-        .placed_ns = placed_ns_of(state, found->node),
-        .id = stamp.id,
-        .identity = stamp.identity};
+        version_stamp_find(state->call.path.at, state->call.path.text, vfs_xattrs_of(seen));
+    return (struct visible_file){.kind =
+                                     S_ISREG(found->attr.st_mode) ? VISIBLE_FILE : VISIBLE_SPECIAL,
+                                 .version = op_none(&seen->record_op) ? seen->op : seen->record_op,
+                                 .size = (uint64_t)found->attr.st_size,
+                                 .has_other_names = found->attr.st_nlink > 1,
+                                 .id = stamp.id,
+                                 .identity = stamp.identity};
 }
 
 static void file_on_stat(void *arg, const struct vfs_result *found)
@@ -133,6 +78,8 @@ static void file_on_stat(void *arg, const struct vfs_result *found)
     }
     state->file = file_of(state, found);
     vfs_node_set(&state->file_node, vfs_node_ref(found->node));
+    if (state->file.kind == VISIBLE_FILE)
+        state->file_attributes = vfs_inode(found->node)->seen.attributes;
     /* The copy of the newest version has been the visible file since the list was read. */
     const struct list_entry *newest = version_list_stored(&state->list, NULL);
     if (state->list.intent.kind == INTENT_NONE && newest &&
@@ -149,7 +96,7 @@ static void list_take(struct key_state *state, struct toystore_op version, struc
     static const struct vfs_result malformed = {
         .error = -EIO, .why = "the key's version list is malformed, or from a newer toystore"};
     if (state->phase == READ_LIST_AGAIN && op_equal(&version, &state->list_version)) {
-        state->read(state, 0);
+        key_state_estimate_times(state, state->read);
         return;
     }
     version_list_free(&state->list);

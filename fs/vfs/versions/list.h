@@ -68,8 +68,9 @@ struct visible_file {
     struct toystore_op version; /* as in vfs_result, of a file of any kind but a directory */
     uint64_t size;
     bool has_other_names;
-    int64_t changed_ns;
-    int64_t placed_ns;           /* the latest time at which it can have got this path */
+    /* These two are estimates (times.c), set only if the list does not explain the path's state. */
+    int64_t placed_ns;           /* the latest time at which the path can have got into it */
+    int64_t added_ns;            /* the time to show for it */
     struct version_id id;        /* from its stamp, if it has one for this key */
     struct toystore_op identity; /* likewise */
 };
@@ -92,6 +93,8 @@ void versions_name_encode(char *key);
 
 /* ---- history.c ---- */
 
+/* Returns the time of a version that is added at `time_ns`, directly above `below`. */
+int64_t version_time_after(const struct object_version *below, int64_t time_ns);
 bool intent_has_happened(const struct intent *intent, const struct visible_file *file);
 /* Ends the list's intent with this outcome. */
 void version_list_resolve(struct version_list *list, bool has_happened);
@@ -118,7 +121,7 @@ enum plan_work {
     WORK_LOCK,    /* likewise, after `entry`'s data has got a label with its new lock */
     WORK_REMOVE,  /* removes the visible file */
     WORK_INSTALL, /* the caller's file becomes the visible file, and then `entry`'s data */
-    WORK_ADOPT,   /* likewise, with a clone of the visible file */
+    WORK_ADOPT,   /* a clone of the visible file becomes `entry`'s data, and the file its copy */
     WORK_RESTORE, /* a clone of `entry`'s data becomes the visible file */
     WORK_IMPORT,  /* the caller's file becomes `entry`'s data */
     WORK_SHARE,   /* a clone of the visible file replaces `entry`'s data */
@@ -132,8 +135,9 @@ struct plan_input {
     uint64_t size;               /* of the caller's file */
     bool has_file;               /* the caller's file has not been used up */
     bool is_installed;           /* that file is the visible one: an earlier call got so far */
-    bool is_path_blocked;        /* a restore has failed for that reason */
-    struct toystore_op stray;    /* a copy that this change installed after losing its intent */
+    bool is_adopted;          /* this change has stored the visible file, perhaps written since */
+    bool is_path_blocked;     /* a restore has failed for that reason */
+    struct toystore_op stray; /* a copy that this change installed after losing its intent */
 };
 
 struct plan {

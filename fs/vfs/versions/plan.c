@@ -46,6 +46,9 @@ static int add(struct planner *planner, struct object_version version)
     size_t at = list->count;
     if (list->count >= VERSIONS_MAX)
         return -EMLINK;
+    const struct list_entry *newest = version_list_stored(list, NULL);
+    if (version.order == 0 && newest)
+        version.created_ns = version_time_after(&newest->version, version.created_ns);
     if (version.order == 0)
         version.order = max_u64(at > 0 ? list->entries[at - 1].version.order + 1 : 1,
                                 version.created_ns > 0 ? (uint64_t)version.created_ns : 0);
@@ -130,8 +133,10 @@ static int plan_new_version(struct planner *planner)
         return error;
     /* If a mount has moved an older version's file back, the list must record that. */
     bool is_unlisted = current && (!current->is_stored || planner->history.replaced_ns != 0);
-    if (is_unlisted && !current->is_marker && current != same) {
+    if (is_unlisted && !current->is_marker && current != same && !planner->input->is_adopted) {
         plan->is_last = false;
+        if (planner->list->count + 2 > VERSIONS_MAX) /* a refused change must store nothing */
+            return -EMLINK;
         return adopt(planner, (struct version_lock){0});
     }
     plan->work = !version.is_marker                    ? WORK_INSTALL
@@ -301,18 +306,6 @@ static int plan_lock(struct planner *planner, const struct object_version *versi
     return 0;
 }
 
-/* A visible file with hard links is first replaced by a clone, so that its other names, which may
- * be other objects, keep their attributes. */
-static int plan_tag(struct planner *planner, const struct object_version *version)
-{
-    struct plan *plan = planner->plan;
-    plan->is_last = version != current_of(planner) || !planner->file->has_other_names;
-    plan->work = plan->is_last ? WORK_TAG : WORK_RESTORE;
-    if (version->is_stored)
-        plan->entry = *version_list_find(planner->list, &version->identity);
-    return plan->is_last || version->is_stored ? 0 : adopt(planner, version->lock);
-}
-
 static int plan_existing(struct planner *planner)
 {
     const struct object_version *version = NULL;
@@ -323,7 +316,10 @@ static int plan_existing(struct planner *planner)
         return plan_delete(planner, version);
     if (planner->change->action != VERSIONS_TAG)
         return plan_lock(planner, version);
-    return plan_tag(planner, version);
+    planner->plan->work = WORK_TAG;
+    if (version->is_stored)
+        planner->plan->entry = *version_list_find(planner->list, &version->identity);
+    return 0;
 }
 
 /* ---- the entry point ---- */

@@ -22,7 +22,8 @@
 #define VERSIONS_IMPLICIT "user.s3.implicit"
 
 enum {
-    VERSIONS_MAX = 100000, /* of one key, with its delete markers */
+    VERSIONS_MAX = 100000,      /* of one key, with its delete markers */
+    VERSIONS_PAUSE_MAX_MS = 50, /* between two tries of a change that waits for another */
     VERSION_ID_SIZE = 16,
     VERSION_ID_TEXT_SIZE = 2 * VERSION_ID_SIZE + 1
 };
@@ -52,11 +53,10 @@ struct object_version {
     struct version_id id;
     bool is_marker;
     /* False for the newest version if it exists only as the state of the visible file: a file or a
-     * removal that was made while versioning was off, or by a mount. Such a marker has no time of
-     * its own, and shows that of the version below it. */
+     * removal that was made while versioning was off, or by a mount. Its time is an estimate. */
     bool is_stored;
     uint64_t order;     /* of a stored version: greater for each newer one */
-    int64_t created_ns; /* also when the version below it became noncurrent */
+    int64_t created_ns; /* when it was added, and the version below it became noncurrent */
     uint64_t size;
     struct version_lock lock;
     /* Tells apart the versions that have had the ID "null". It names the data file of a stored
@@ -177,7 +177,9 @@ struct pruned_version {
 
 struct versions_change {
     enum versions_action action;
-    struct object_version version; /* `created_ns` is the time of a new version or marker */
+    /* `created_ns` is the time of a new version or marker. It is raised to follow the version below
+     * by a millisecond, unless that one is far in the future. */
+    struct object_version version;
     bool on_current;
     /* For a change of an existing version: it must be a stored one, and the visible file stays as
      * it is. */

@@ -60,7 +60,7 @@ void result_versions(struct arena *arena, const struct record *record,
 void result_at(struct arena *arena, const struct old_version_rules *rules, const struct record *record,
                uint64_t at_us, struct toystore_result *result);
 bool result_is_gap(const struct toystore_result *result);
-/* A tombstone that carries words of its own (where its file went): shown beside NOT_FOUND. */
+/* Adds the record's tombstone, if it has one, to a result with NOT_FOUND. */
 void result_tombstone(struct arena *arena, const struct record *record,
                       struct toystore_result *result);
 /* Deep copy of a request into the arena. */

@@ -66,7 +66,7 @@ void result_tombstone(struct arena *arena, const struct record *record,
                       struct toystore_result *result)
 {
     const struct version *version = &record->reg.version;
-    if (!record->has_register || version->kind != TOYSTORE_TOMBSTONE || version->extra.size == 0)
+    if (!record->has_register || version->kind != TOYSTORE_TOMBSTONE)
         return;
     struct toystore_version *tombstone = arena_alloc(arena, sizeof *tombstone);
     version_to_public(version, false, tombstone);

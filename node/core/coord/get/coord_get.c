@@ -5,6 +5,7 @@
  * coord_get_sloppy.c; coord_list.c for what stands beside the key. */
 #include "core/coord/coord_own.h"
 #include "core/lease/dir_cache.h"
+#include "rules/put_flags.h"
 #include "rules/shown_sibling.h"
 
 #define STATE(name) GET_##name
@@ -108,7 +109,7 @@ void get_answer(struct core *core, struct coord_get *get, bool sloppy)
     if (tally->base.has_register)
         result.op = op_to_public(tally->base.reg.version.op);
     result.status = result.version_count > 0 ? TOYSTORE_OK : TOYSTORE_NOT_FOUND;
-    if (result.version_count == 0)
+    if (result.version_count == 0 && (get->wants_tombstone || tally->base.reg.version.extra.size > 0))
         result_tombstone(&tally->arena, &tally->base, &result);
     result.more = get->reports_lease ? has_lease(get) : has_sought(get);
     quorum_answer(core, &get->call, &result);
@@ -389,7 +390,7 @@ static bool certain(const struct core *core, const struct coord_get *get)
 {
     struct slice key = get->call.key;
     struct listing listing;
-    return get->call.r == 0 &&
+    return get->call.r == 0 && !get->wants_tombstone &&
            (key_cache_contains(core, key) || (dir_cache_is_absent(core, key) && !own_has(core, key)) ||
             listed(core, get, &listing) || touched(core, get));
 }
@@ -489,6 +490,7 @@ void coord_get(struct core *core, const struct toystore_request *request, ask_do
         get->call.r = core->config.read_quorum;
     get->strict = request_strict(core, request);
     get->brief = request->type == TOYSTORE_STAT;
+    get->wants_tombstone = request->attributes.flags & GET_TOMBSTONE;
     if (request->type == TOYSTORE_GET_AT) {
         get->at_us = max_u64(request->op.sequence, 1);
         get_move(core, get, GET_ASK);

@@ -31,21 +31,6 @@ def test_the_etag_follows_only_the_contents(bucket):
         equal(bucket.listing()["key"], etag)
 
 
-def test_tags_stay_with_one_name_of_a_file(bucket):
-    for size in 0, 10, MIB:
-        key, path = f"key{size}", f"{mounted(bucket)}/key{size}"
-        write(path, data(size))
-        os.chmod(path, 0o640)
-        os.link(path, path + "-link")
-        before = bucket.head(key).headers
-        bucket.request("PUT", key, {"tagging": ""}, body=TAGS).expect(200)
-        equal([bucket.get(name, query={"tagging": ""}).texts("Key") for name in (key, key + "-link")], [["k"], []])
-        after = bucket.get(key)
-        equal([after.body, after.headers["ETag"], after.headers["Last-Modified"]],
-              [data(size), before["ETag"], before["Last-Modified"]])
-        equal((read(path + "-link"), os.stat(path).st_mode & 0o777), (data(size), 0o640))
-
-
 def test_an_upload_does_not_follow_its_bucket(bucket):
     target, headers, _ = bucket.nodes[0].sign("PUT", f"/{bucket.name}/key")
     upload = bucket.nodes[0].begin("PUT", target, {**headers, "content-length": 2, "expect": "100-continue"})
@@ -103,16 +88,6 @@ def test_a_completed_upload_counts_once_as_a_version(bucket):
     wait_for(lambda: upload.part(1, data(2 * MIB)).status == 200)
     upload.complete().expect(200)
     equal(json.loads(toystore("--json", "du", bucket.name))["bytes"] // MIB, 2)
-
-
-def test_tags_of_a_version_stay_with_one_name(bucket):
-    bucket.set_versioning("Enabled")
-    write(f"{mounted(bucket)}/written", data(MIB))
-    bucket.put("uploaded", data(MIB)).expect(200)
-    for key in "written", "uploaded":
-        os.link(f"{bucket.path}/{key}", f"{bucket.path}/{key}-link")
-        bucket.request("PUT", key, {"tagging": ""}, body=TAGS).expect(200)
-        equal([bucket.get(name, query={"tagging": ""}).texts("Key") for name in (key, key + "-link")], [["k"], []])
 
 
 def test_bucket_not_empty_names_the_cause(bucket):

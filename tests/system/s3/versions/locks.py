@@ -4,25 +4,9 @@ import os
 import subprocess
 import time
 
-from common import MIB, Upload, data, equal, node, read, run, toystore, wait_for, write
-from versioned import BYPASS, date_in, delete, enable_lock, get, history, lock_headers, put, set_versioning
-
-
-def new_client(name, *options):
-    key = dict(line.split("=", 1) for line in toystore("key", "add", name, *options).decode().splitlines()
-               if line.startswith("AWS_"))
-    return node(1, access_key=key["AWS_ACCESS_KEY_ID"], secret_key=key["AWS_SECRET_ACCESS_KEY"])
-
-
-def retain(bucket, key, mode, date, headers=None, via=0):
-    parts = f"<Mode>{mode}</Mode><RetainUntilDate>{date}</RetainUntilDate>" if mode else ""
-    return bucket.request("PUT", key, {"retention": ""}, headers, f"<Retention>{parts}</Retention>", via)
-
-
-def hold(bucket, key, status, via=0):
-    return bucket.request("PUT", key, {"legal-hold": ""}, BYPASS, f"<LegalHold><Status>{status}</Status></LegalHold>",
-                          via)
-
+from common import MIB, Upload, data, equal, read, run, toystore, wait_for, write
+from versioned import (BYPASS, date_in, delete, enable_lock, get, history, hold, lock_headers, new_client, put, retain,
+                       set_versioning)
 
 officer = new_client("officer", "--bypass-governance")
 

@@ -3,9 +3,10 @@
 import json
 import time
 
-from common import Bucket, toystore
+from common import Bucket, node, toystore
 
 BYPASS = {"x-amz-bypass-governance-retention": "true"}
+IMPLIED = "f" * 32  # the ID of the marker for a file that a mount has removed
 
 
 def set_versioning(bucket, status="Enabled"):
@@ -25,6 +26,31 @@ def date_in(seconds):
 
 def lock_headers(mode, seconds=3600):
     return {"x-amz-object-lock-mode": mode, "x-amz-object-lock-retain-until-date": date_in(seconds)}
+
+
+def new_client(name, *options):
+    key = dict(line.split("=", 1) for line in toystore("key", "add", name, *options).decode().splitlines()
+               if line.startswith("AWS_"))
+    return node(1, access_key=key["AWS_ACCESS_KEY_ID"], secret_key=key["AWS_SECRET_ACCESS_KEY"])
+
+
+def retain(bucket, key, mode, date, headers=None, via=0):
+    parts = f"<Mode>{mode}</Mode><RetainUntilDate>{date}</RetainUntilDate>" if mode else ""
+    return bucket.request("PUT", key, {"retention": ""}, headers, f"<Retention>{parts}</Retention>", via)
+
+
+def hold(bucket, key, status, via=0):
+    return bucket.request("PUT", key, {"legal-hold": ""}, BYPASS, f"<LegalHold><Status>{status}</Status></LegalHold>",
+                          via)
+
+
+def tag(bucket, key, value, query=None, via=0):
+    body = f"<Tagging><TagSet><Tag><Key>k</Key><Value>{value}</Value></Tag></TagSet></Tagging>"
+    return bucket.request("PUT", key, {"tagging": "", **(query or {})}, body=body, via=via)
+
+
+def tags(bucket, key):
+    return bucket.get(key, query={"tagging": ""}).expect(200).texts("Value")
 
 
 def put(bucket, key, body=b"", headers=None, via=0):

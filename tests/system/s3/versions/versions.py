@@ -7,9 +7,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from common import MIB, Bucket, Upload, data, equal, node, read, run, toystore, wait_for, write
-from versioned import delete, entries, get, history, latest, put, report, set_versioning
-
-IMPLIED = "f" * 32  # the ID of the marker for a file that a mount has removed
+from versioned import IMPLIED, delete, entries, get, history, latest, put, report, set_versioning
 
 
 def refused(wanted, call, *arguments):
@@ -133,10 +131,8 @@ def test_uploads_and_tags(bucket):
     upload.part(1, data(MIB)).expect(200)
     version = upload.complete().expect(200).headers["x-amz-version-id"]
     equal(upload.complete(via=1).expect(200).headers["x-amz-version-id"], version)
-    os.link(bucket.path + "/k", bucket.path + "/link")
     tags = "<Tagging><TagSet><Tag><Key>a</Key><Value>b</Value></Tag></TagSet></Tagging>"
     bucket.request("PUT", "k", {"tagging": ""}, body=tags).expect(200)
-    equal(bucket.get("link", query={"tagging": ""}).texts("Value"), [])
     newer = put(bucket, "k", b"newer")
     equal(history(bucket, prefix="k"), [("k", newer), ("k", version)])
     equal(bucket.get("k", query={"tagging": "", "versionId": version}).texts("Value"), ["b"])
