@@ -8,6 +8,7 @@
  * same, so a key for one directory learns nothing about the others. */
 #include "s3/exchange.h"
 #include "s3/versions/versioned.h"
+#include "s3/xml_schema.h"
 
 #include <stdlib.h>
 
@@ -53,9 +54,11 @@ static void collection_on_piece(void *arg, const struct s3_piece *piece)
     enum s3_body kind = s3_route_of(request->operation)->body;
     request->body = buf_slice(&collection->body);
     if (kind == S3_BODY_XML || (kind == S3_BODY_XML_OR_NONE && request->body.size > 0)) {
-        request->document = collection->document = s3_xml_parse(request->body);
+        struct s3_xml_refusal refusal;
+        request->document = collection->document =
+            s3_xml_read(request->operation, request->body, &refusal);
         if (request->document == NULL) {
-            s3_fail(request, S3_MALFORMED_XML);
+            s3_fail_with(request, refusal.error, "%s", refusal.why);
             return;
         }
     }

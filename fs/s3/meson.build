@@ -14,6 +14,7 @@ s3_text_sources = files(
   'route.c',
   'tolerance.c',
   'xml_read.c',
+  'xml_schema.c',
   'xml_write.c',
   )
 s3_sources = files(

@@ -11,17 +11,20 @@ enum { S3_XML_MAX = 7 << 20, S3_XML_DEPTH_MAX = 16, S3_XML_ELEMENTS_MAX = 1 << 1
 /* ---- reading ---- */
 
 struct s3_element {
-    const char *name; /* without a namespace prefix; attributes are dropped */
+    const char *name; /* without a namespace prefix */
+    const char *type; /* the attribute xsi:type, or ""; other attributes are dropped */
     const char *text; /* UTF-8, not trimmed; "" if the element is empty or has children */
     const struct s3_element *child, *next;
 };
 
 /* Parses an XML document into a tree. Returns the root element, to be freed with free(), or NULL if
- * the document is malformed, has a DOCTYPE, or exceeds a limit above. */
+ * the document is malformed, has a DOCTYPE or text beside elements, or exceeds a limit above. Read
+ * the document of a request with s3_xml_read() instead (xml_schema.h). */
 struct s3_element *s3_xml_parse(struct slice document);
 /* Returns the first child of `parent` with this name, or NULL. `parent` may be NULL. */
 const struct s3_element *s3_xml_child(const struct s3_element *parent, const char *name);
 const char *s3_xml_child_text(const struct s3_element *parent, const char *name); /* or NULL */
+bool s3_xml_is_blank(struct slice text);
 
 /* ---- writing ---- */
 

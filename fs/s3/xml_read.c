@@ -6,8 +6,8 @@
 #include <expat.h>
 
 struct collected {
-    size_t name, text;  /* offsets in `strings`; text 0 is the empty string */
-    size_t child, next; /* indices; 0, which is the root, means none */
+    size_t name, type, text; /* offsets in `strings`; 0 is the empty string */
+    size_t child, next;      /* indices; 0, which is the root, means none */
     size_t last_child;
 };
 
@@ -15,7 +15,7 @@ struct reader {
     XML_Parser parser;
     struct buf elements; /* struct collected */
     struct buf strings;
-    struct buf text; /* since the latest start tag */
+    struct buf text; /* since the latest tag */
     size_t open[S3_XML_DEPTH_MAX];
     unsigned depth;
     bool refused; /* expat may still call handlers after it was stopped */
@@ -45,17 +45,33 @@ static void refuse(struct reader *reader)
     XML_StopParser(reader->parser, XML_FALSE);
 }
 
+bool s3_xml_is_blank(struct slice text)
+{
+    for (size_t i = 0; i < text.size; i++)
+        if (text.data[i] > ' ') /* XML allows no control character except white space */
+            return false;
+    return true;
+}
+
+static const char *without_prefix(const char *name)
+{
+    const char *colon = strrchr(name, ':');
+    return colon ? colon + 1 : name;
+}
+
 static void reader_on_start(void *arg, const char *name, const char **attributes)
 {
     struct reader *reader = arg;
     size_t index = element_count(reader);
-    (void)attributes;
-    if (reader->refused || reader->depth == S3_XML_DEPTH_MAX || index == S3_XML_ELEMENTS_MAX) {
+    if (reader->refused || reader->depth == S3_XML_DEPTH_MAX || index == S3_XML_ELEMENTS_MAX ||
+        !s3_xml_is_blank(buf_slice(&reader->text))) {
         refuse(reader);
         return;
     }
-    const char *colon = strrchr(name, ':');
-    struct collected element = {.name = add_string(reader, slice_str(colon ? colon + 1 : name))};
+    struct collected element = {.name = add_string(reader, slice_str(without_prefix(name)))};
+    for (; attributes[0]; attributes += 2)
+        if (strcmp(without_prefix(attributes[0]), "type") == 0)
+            element.type = add_string(reader, slice_str(attributes[1]));
     buf_append(&reader->elements, &element, sizeof element);
     if (reader->depth > 0) {
         struct collected *parent = element_at(reader, reader->open[reader->depth - 1]);
@@ -78,6 +94,9 @@ static void reader_on_end(void *arg, const char *name)
     struct collected *element = element_at(reader, reader->open[--reader->depth]);
     if (element->child == 0)
         element->text = add_string(reader, buf_slice(&reader->text));
+    else if (!s3_xml_is_blank(buf_slice(&reader->text)))
+        refuse(reader);
+    reader->text.size = 0;
 }
 
 static void reader_on_text(void *arg, const char *text, int size)
@@ -104,6 +123,7 @@ static struct s3_element *assemble(const struct reader *reader)
         const struct collected *element = element_at(reader, i);
         elements[i] =
             (struct s3_element){.name = strings + element->name,
+                                .type = strings + element->type,
                                 .text = strings + element->text,
                                 .child = element->child ? elements + element->child : NULL,
                                 .next = element->next ? elements + element->next : NULL};

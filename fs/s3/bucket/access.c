@@ -6,6 +6,8 @@
 #include "s3/bucket/settings.h"
 #include "s3/versions/versioned.h"
 
+#include <strings.h>
+
 #define ALL_USERS "http://acs.amazonaws.com/groups/global/AllUsers"
 #define GRANTEE   "xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\" xsi:type="
 
@@ -69,7 +71,7 @@ static bool object_acl_holds(const struct s3_request *request, bool public)
 enum s3_error s3_object_acl_check(const struct s3_request *request)
 {
     const char *acl = s3_header(request, "x-amz-acl");
-    return acl == NULL || object_acl_holds(request, strcmp(acl, S3_PUBLIC_READ) == 0)
+    return acl == NULL || object_acl_holds(request, strcasecmp(acl, S3_PUBLIC_READ) == 0)
                ? S3_OK
                : S3_NOT_IMPLEMENTED;
 }
@@ -103,16 +105,25 @@ static bool child_is(const struct s3_element *parent, const char *name, const ch
     return found && strcmp(found, text) == 0;
 }
 
+/* Returns true if the Grantee names either a user or a group, as its type says. */
+static bool is_one_grantee(const struct s3_element *grantee)
+{
+    bool is_user = s3_xml_child(grantee, "ID") != NULL;
+    return is_user != (s3_xml_child(grantee, "URI") != NULL) &&
+           (grantee->type[0] == '\0' ||
+            strcmp(grantee->type, is_user ? "CanonicalUser" : "Group") == 0);
+}
+
 static enum s3_error read_acl_document(const struct s3_element *document, bool *ret_public)
 {
     const struct s3_element *list = s3_xml_child(document, "AccessControlList");
     const struct s3_element *owner = s3_xml_child(document, "Owner");
     bool owner_granted = false;
-    if (strcmp(document->name, "AccessControlPolicy") != 0 || list == NULL)
+    if (list == NULL)
         return S3_MALFORMED_ACL;
     for (const struct s3_element *grant = list->child; grant; grant = grant->next) {
         const struct s3_element *grantee = s3_xml_child(grant, "Grantee");
-        if (grantee == NULL || s3_xml_child(grant, "Permission") == NULL)
+        if (!is_one_grantee(grantee) || s3_xml_child(grant, "Permission") == NULL)
             return S3_MALFORMED_ACL;
         if (child_is(grantee, "ID", S3_OWNER) && child_is(grant, "Permission", "FULL_CONTROL"))
             owner_granted = true;
@@ -134,7 +145,7 @@ static bool read_acl(struct s3_request *request, bool *ret_public)
         s3_fail_with(request, S3_INVALID_REQUEST, "Send either x-amz-acl or an ACL document.");
         return false;
     }
-    *ret_public = canned && strcmp(canned, S3_PUBLIC_READ) == 0;
+    *ret_public = canned && strcasecmp(canned, S3_PUBLIC_READ) == 0;
     enum s3_error error = canned ? S3_OK : read_acl_document(request->document, ret_public);
     if (error == S3_NOT_IMPLEMENTED)
         s3_fail_with(request, error, "The only ACLs are private and public-read.");

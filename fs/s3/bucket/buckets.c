@@ -45,7 +45,7 @@ static bool is_new_bucket_name(const char *name)
 
 static bool wants_public(const struct creation *creation)
 {
-    return creation->acl && strcmp(creation->acl, S3_PUBLIC_READ) == 0;
+    return creation->acl && strcasecmp(creation->acl, S3_PUBLIC_READ) == 0;
 }
 
 static void reply_created(void *arg)
@@ -154,19 +154,6 @@ static void create_look(struct creation *creation)
 
 void s3_create_bucket(struct s3_request *request)
 {
-    const struct s3_element *document = request->document;
-    if (document && strcmp(document->name, "CreateBucketConfiguration") != 0) {
-        s3_fail(request, S3_MALFORMED_XML);
-        return;
-    }
-    for (const struct s3_element *part = document ? document->child : NULL; part;
-         part = part->next) {
-        if (strcmp(part->name, "LocationConstraint") != 0) {
-            s3_fail_with(request, S3_NOT_IMPLEMENTED, "CreateBucket does not support %.64s.",
-                         part->name);
-            return;
-        }
-    }
     const char *lock = s3_header(request, "x-amz-bucket-object-lock-enabled");
     if (lock && wants_lock(request) && strcasecmp(lock, "true") != 0) {
         s3_fail_with(request, S3_INVALID_ARGUMENT,

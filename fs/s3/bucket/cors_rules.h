@@ -8,7 +8,8 @@
 enum { S3_CORS_RULES_MAX = 100 };
 
 /* Validates a CORSConfiguration document. Returns S3_OK, or an error with a static sentence in
- * *ret_why. `document` may be NULL. The other functions take only documents that have passed. */
+ * *ret_why. `document` may be NULL, or a stored one that no schema has checked. The other functions
+ * take only documents that have passed. */
 enum s3_error s3_cors_check(const struct s3_element *document, const char **ret_why);
 /* Starts a CORSConfiguration document in `xml`, and writes the rules of `document` into it. */
 void s3_cors_write(const struct s3_element *document, struct s3_xml *xml);

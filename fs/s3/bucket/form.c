@@ -8,6 +8,7 @@
 #include "s3/bucket/form_policy.h"
 #include "s3/head.h"
 #include "s3/object/object.h"
+#include "s3/xml_schema.h"
 
 #include <stdlib.h>
 
@@ -156,11 +157,12 @@ static bool adopt_fields(struct post *post)
 
 static bool take_tags(struct post *post, struct s3_metadata *metadata, const char *xml)
 {
-    struct s3_element *document = s3_xml_parse(slice_str(xml));
+    struct s3_xml_refusal refusal;
+    struct s3_element *document = s3_xml_read(S3_PUT_OBJECT_TAGGING, slice_str(xml), &refusal);
     struct buf stored = {0};
-    const char *why = "The field tagging must be an XML document.";
+    const char *why = refusal.why;
     enum s3_error error =
-        document ? s3_tags_from_xml(document, S3_OBJECT_TAGS_MAX, &stored, &why) : S3_MALFORMED_XML;
+        document ? s3_tags_from_xml(document, S3_OBJECT_TAGS_MAX, &stored, &why) : refusal.error;
     if (error == S3_OK && stored.size > 0)
         s3_metadata_set(metadata, S3_XATTR_TAGS, buf_slice(&stored));
     buf_free(&stored);

@@ -38,8 +38,8 @@ struct lifecycle {
     struct arena arena;
 };
 
-/* Parses and checks a LifecycleConfiguration. An error comes with a static sentence in *ret_why,
- * and leaves no rules. The caller frees *ret whatever the result. */
+/* Parses and checks a LifecycleConfiguration. An error leaves no rules, and comes with a sentence
+ * in *ret_why that lasts as long as *ret. The caller frees *ret whatever the result. */
 enum s3_error lifecycle_parse(struct slice text, struct lifecycle *ret, const char **ret_why);
 void lifecycle_free(struct lifecycle *lifecycle);
 /* Begins `xml` with the document as it was given. A rule without an ID gets one. With `paused`,

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "s3/names.h"
 #include "s3/object/tags.h"
+#include "s3/xml_schema.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -34,51 +35,11 @@ static bool is(const struct s3_element *element, const char *name)
     return strcmp(element->name, name) == 0;
 }
 
-static bool is_blank(const char *text)
-{
-    return text[strspn(text, " \t\r\n")] == '\0';
-}
-
-/* Checks that `parent` has no text, and only children whose names are in `names`, which has a space
- * before and after each name. Only Rule and Tag may be repeated. */
-static void allow_only(struct parser *parser, const struct s3_element *parent, const char *names)
-{
-    if (!is_blank(parent->text))
-        refuse(parser, S3_MALFORMED_XML, "An element of the rules has text instead of elements.");
-    for (const struct s3_element *child = parent->child; child && parser->error == S3_OK;
-         child = child->next) {
-        char word[64];
-        snprintf(word, sizeof word, " %s ", child->name);
-        if (strstr(" Transition NoncurrentVersionTransition ", word))
-            refuse(parser, S3_NOT_IMPLEMENTED,
-                   "Lifecycle rules cannot move objects to another storage class; see toystore "
-                   "class.");
-        else if (strstr(" ExpiredObjectAllVersions DelMarkerExpiration ", word))
-            refuse(parser, S3_NOT_IMPLEMENTED,
-                   "MinIO's extensions of lifecycle rules are not supported; use "
-                   "NoncurrentVersionExpiration and ExpiredObjectDeleteMarker.");
-        else if (strstr(names, word) == NULL)
-            refuse(parser, S3_MALFORMED_XML, "The rules have an unknown or misplaced element.");
-        else if (!is(child, "Rule") && !is(child, "Tag") &&
-                 s3_xml_child(parent, child->name) != child)
-            refuse(parser, S3_MALFORMED_XML, "A rule has the same element twice.");
-    }
-}
-
-/* Returns the text of the child `name`, or NULL if there is no such child. */
-static const char *text_of(struct parser *parser, const struct s3_element *parent, const char *name)
-{
-    const struct s3_element *child = s3_xml_child(parent, name);
-    if (child && child->child)
-        refuse(parser, S3_MALFORMED_XML, "An element of the rules has elements instead of text.");
-    return child ? child->text : NULL;
-}
-
 /* Returns false if there is no child `name`, or after an error. */
 static bool read_number(struct parser *parser, const struct s3_element *parent, const char *name,
                         uint64_t *ret)
 {
-    const char *text = text_of(parser, parent, name);
+    const char *text = s3_xml_child_text(parent, name);
     if (text == NULL)
         return false;
     size_t digits = strspn(text, "0123456789");
@@ -104,7 +65,7 @@ static uint32_t read_count(struct parser *parser, const struct s3_element *paren
 
 static void read_prefix(struct parser *parser, const struct s3_element *parent)
 {
-    const char *prefix = text_of(parser, parent, "Prefix"), *known = parser->rule->prefix;
+    const char *prefix = s3_xml_child_text(parent, "Prefix"), *known = parser->rule->prefix;
     if (prefix == NULL)
         return;
     if (strlen(prefix) > S3_KEY_MAX)
@@ -117,8 +78,7 @@ static void read_prefix(struct parser *parser, const struct s3_element *parent)
 
 static void read_tag(struct parser *parser, const struct s3_element *tag)
 {
-    allow_only(parser, tag, " Key Value ");
-    const char *key = text_of(parser, tag, "Key"), *value = text_of(parser, tag, "Value");
+    const char *key = s3_xml_child_text(tag, "Key"), *value = s3_xml_child_text(tag, "Value");
     s3_url_encode(slice_str(key ? key : ""), false, &parser->tags);
     buf_append(&parser->tags, "=", 1);
     s3_url_encode(slice_str(value ? value : ""), false, &parser->tags);
@@ -154,14 +114,10 @@ static void read_filter(struct parser *parser, const struct s3_element *element)
     parser->tags.size = 0;
     parser->limits_size = false;
     read_prefix(parser, element);
-    if (filter) {
-        allow_only(parser, filter, " Prefix Tag ObjectSizeGreaterThan ObjectSizeLessThan And ");
+    if (filter)
         read_conditions(parser, filter);
-    }
-    if (all) {
-        allow_only(parser, all, " Prefix Tag ObjectSizeGreaterThan ObjectSizeLessThan ");
+    if (all)
         read_conditions(parser, all);
-    }
     if (s3_tags_from_header(buf_slice(&parser->tags), &stored, &why) != S3_OK)
         refuse(parser, S3_INVALID_ARGUMENT, why);
     if (parser->rule->size_least > parser->rule->size_most)
@@ -175,9 +131,8 @@ static void read_filter(struct parser *parser, const struct s3_element *element)
 static void read_expiration(struct parser *parser, const struct s3_element *expiration)
 {
     struct lifecycle_rule *rule = parser->rule;
-    allow_only(parser, expiration, " Days Date ExpiredObjectDeleteMarker ");
-    const char *date = text_of(parser, expiration, "Date");
-    const char *marker = text_of(parser, expiration, "ExpiredObjectDeleteMarker");
+    const char *date = s3_xml_child_text(expiration, "Date");
+    const char *marker = s3_xml_child_text(expiration, "ExpiredObjectDeleteMarker");
     rule->days = read_count(parser, expiration, "Days");
     rule->drops_lone_markers = marker && strcmp(marker, "true") == 0;
     if (marker && !rule->drops_lone_markers && strcmp(marker, "false") != 0)
@@ -201,14 +156,11 @@ static void read_actions(struct parser *parser, const struct s3_element *element
     if (expiration)
         read_expiration(parser, expiration);
     if (noncurrent) {
-        allow_only(parser, noncurrent, " NoncurrentDays NewerNoncurrentVersions ");
         rule->noncurrent_days = read_count(parser, noncurrent, "NoncurrentDays");
         rule->noncurrent_kept = read_count(parser, noncurrent, "NewerNoncurrentVersions");
     }
-    if (upload) {
-        allow_only(parser, upload, " DaysAfterInitiation ");
+    if (upload)
         rule->upload_days = read_count(parser, upload, "DaysAfterInitiation");
-    }
     if ((noncurrent && noncurrent->child == NULL) || (upload && upload->child == NULL))
         refuse(parser, S3_MALFORMED_XML, "An action of a rule lacks its number of days.");
     if (expiration == NULL && noncurrent == NULL && upload == NULL)
@@ -223,10 +175,8 @@ static void read_actions(struct parser *parser, const struct s3_element *element
 static void read_rule(struct parser *parser, const struct s3_element *element)
 {
     struct lifecycle *lifecycle = parser->lifecycle;
-    allow_only(parser, element,
-               " ID Status Prefix Filter Expiration NoncurrentVersionExpiration "
-               "AbortIncompleteMultipartUpload ");
-    const char *id = text_of(parser, element, "ID"), *status = text_of(parser, element, "Status");
+    const char *id = s3_xml_child_text(element, "ID"),
+               *status = s3_xml_child_text(element, "Status");
     parser->rule = &lifecycle->rules[lifecycle->count++];
     *parser->rule = (struct lifecycle_rule){.id = id && *id ? id : NULL,
                                             .enabled = status && strcmp(status, "Enabled") == 0,
@@ -248,14 +198,14 @@ enum s3_error lifecycle_parse(struct slice text, struct lifecycle *ret, const ch
 {
     struct parser parser = {.lifecycle = ret};
     size_t count = 0;
-    *ret = (struct lifecycle){.document = s3_xml_parse(text)};
+    struct s3_xml_refusal refusal;
+    *ret = (struct lifecycle){.document = s3_xml_read(S3_PUT_BUCKET_LIFECYCLE, text, &refusal)};
     const struct s3_element *root = ret->document;
-    if (root == NULL || !(is(root, "LifecycleConfiguration") ||
-                          is(root, "BucketLifecycleConfiguration"))) { /* of some SDKs */
-        *ret_why = "The document must be a LifecycleConfiguration.";
-        return S3_MALFORMED_XML;
+    if (root == NULL) {
+        struct slice why = slice_of(refusal.why, strlen(refusal.why) + 1);
+        *ret_why = (const char *)arena_copy(&ret->arena, why).data;
+        return refusal.error;
     }
-    allow_only(&parser, root, " Rule ExpiryUpdatedAt "); /* mc ilm import sends MinIO's date */
     for (const struct s3_element *child = root->child; child; child = child->next)
         count += is(child, "Rule");
     if (count == 0 || count > LIFECYCLE_RULES_MAX)

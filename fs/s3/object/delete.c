@@ -352,12 +352,11 @@ static void batch_add(struct batch *batch, const struct s3_element *object)
 void s3_delete_objects(struct s3_request *request)
 {
     const struct s3_element *document = request->document, *child;
-    bool valid = strcmp(document->name, "Delete") == 0;
+    bool valid = true;
     size_t count = 0;
     for (child = document->child; child; child = child->next) {
         bool is_object = strcmp(child->name, "Object") == 0;
-        valid = valid && (is_object ? s3_xml_child(child, "Key") != NULL
-                                    : strcmp(child->name, "Quiet") == 0);
+        valid = valid && (!is_object || s3_xml_child(child, "Key") != NULL);
         count += is_object;
     }
     if (!valid || count == 0 || count > KEYS_MAX) {
@@ -368,7 +367,7 @@ void s3_delete_objects(struct s3_request *request)
     }
     struct batch *batch = batch_new(request, count);
     const char *quiet = s3_xml_child_text(document, "Quiet");
-    batch->quiet = quiet && strcmp(quiet, "true") == 0;
+    batch->quiet = quiet && strcasecmp(quiet, "true") == 0;
     for (child = document->child; child; child = child->next)
         if (strcmp(child->name, "Object") == 0)
             batch_add(batch, child);

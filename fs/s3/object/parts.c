@@ -87,7 +87,7 @@ bool s3_part_decode(const uint8_t entry[S3_PART_ENTRY_SIZE], struct s3_part *ret
 static bool parse_part(const struct s3_element *element, struct s3_part *ret)
 {
     const char *etag = s3_xml_child_text(element, "ETag");
-    if (strcmp(element->name, "Part") != 0 || etag == NULL ||
+    if (etag == NULL ||
         !s3_part_number_parse(s3_xml_child_text(element, "PartNumber"), &ret->number))
         return false;
     etag += strspn(etag, "\" \t\r\n");
@@ -95,7 +95,10 @@ static bool parse_part(const struct s3_element *element, struct s3_part *ret)
         memset(ret->md5, 0, sizeof ret->md5);
     for (enum s3_checksum_kind kind = S3_CHECKSUM_CRC32; kind < S3_CHECKSUM_MD5; kind++) {
         const char *text = s3_xml_child_text(element, s3_checksum_info(kind)->element);
-        if (text && text[0] != '\0' && !s3_checksum_parse(kind, slice_str(text), &ret->checksum))
+        if (text == NULL || text[0] == '\0')
+            continue;
+        if (ret->checksum.kind != S3_CHECKSUM_NONE || /* a stored part has only one */
+            !s3_checksum_parse(kind, slice_str(text), &ret->checksum))
             memset(ret->md5, 0, sizeof ret->md5);
     }
     return true;
@@ -109,8 +112,7 @@ enum s3_error s3_part_list_parse(const struct s3_element *document, struct s3_pa
         count++;
     *ret_parts = NULL;
     *ret_count = 0;
-    if (count == 0 || count > S3_PARTS_MAX ||
-        strcmp(document->name, "CompleteMultipartUpload") != 0)
+    if (count == 0 || count > S3_PARTS_MAX)
         return S3_MALFORMED_XML;
     struct s3_part *parts = *ret_parts = base_alloc(count * sizeof *parts);
     size_t at = 0;

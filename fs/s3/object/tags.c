@@ -103,11 +103,11 @@ enum s3_error s3_tags_from_xml(const struct s3_element *tagging, size_t count_ma
     const struct s3_element *list = s3_xml_child(tagging, "TagSet");
     *ret_why =
         "The document must be a Tagging with a TagSet, and each Tag needs a Key and a Value.";
-    if (list == NULL || strcmp(tagging->name, "Tagging") != 0)
+    if (list == NULL)
         return S3_MALFORMED_XML;
     for (const struct s3_element *tag = list->child; tag && set.why == NULL; tag = tag->next) {
         const char *key = s3_xml_child_text(tag, "Key"), *value = s3_xml_child_text(tag, "Value");
-        if (strcmp(tag->name, "Tag") != 0 || key == NULL || value == NULL)
+        if (key == NULL || value == NULL)
             return S3_MALFORMED_XML;
         add_tag(&set, slice_str(key), slice_str(value));
     }

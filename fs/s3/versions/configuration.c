@@ -150,29 +150,14 @@ void s3_get_bucket_versioning(struct s3_request *request)
     s3_reply_xml(request, 200, &xml);
 }
 
-/* Returns the first element that asks for more than the status: MFA, or MinIO's exclusions. */
-static const char *unsupported_in(const struct s3_element *document)
-{
-    for (const struct s3_element *part = document->child; part; part = part->next)
-        if (strcmp(part->name, "Status") != 0 && strcmp(part->text, "Disabled") != 0 &&
-            strcmp(part->text, "false") != 0)
-            return part->name;
-    return NULL;
-}
-
 void s3_put_bucket_versioning(struct s3_request *request)
 {
     const char *status = s3_xml_child_text(request->document, "Status");
-    const char *unsupported = unsupported_in(request->document);
     bool enables = status && strcmp(status, "Enabled") == 0;
     struct step *step = step_new(request, reply_ok);
     step->wanted.versioning = enables ? BUCKET_VERSIONING_ENABLED : BUCKET_VERSIONING_SUSPENDED;
-    if (strcmp(request->document->name, "VersioningConfiguration") != 0 || status == NULL ||
-        (!enables && strcmp(status, "Suspended") != 0))
+    if (status == NULL || (!enables && strcmp(status, "Suspended") != 0))
         s3_fail_with(request, S3_MALFORMED_XML, "The Status must be Enabled or Suspended.");
-    else if (unsupported)
-        s3_fail_with(request, S3_NOT_IMPLEMENTED, "Versioning does not support %.64s.",
-                     unsupported);
     else
         bucket_settings_change(request->bucket_node, edit_versioning, change_on_stored, step);
 }

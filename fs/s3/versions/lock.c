@@ -174,8 +174,7 @@ void s3_put_object_retention(struct s3_request *request)
     struct versions_change change = s3_version_change(request, VERSIONS_RETAIN);
     if (!check_lockable(request))
         return;
-    if (strcmp(document->name, "Retention") != 0 ||
-        !s3_retention_parse(s3_xml_child_text(document, "Mode"),
+    if (!s3_retention_parse(s3_xml_child_text(document, "Mode"),
                             s3_xml_child_text(document, "RetainUntilDate"), &change.version.lock))
         s3_fail_with(request, S3_MALFORMED_XML,
                      "A Retention has the Mode GOVERNANCE or COMPLIANCE and a RetainUntilDate like "
@@ -190,8 +189,7 @@ void s3_put_object_legal_hold(struct s3_request *request)
     struct versions_change change = s3_version_change(request, VERSIONS_HOLD);
     if (!check_lockable(request))
         return;
-    if (strcmp(request->document->name, "LegalHold") != 0 || status == NULL ||
-        !s3_legal_hold_parse(status, &change.version.lock))
+    if (status == NULL || !s3_legal_hold_parse(status, &change.version.lock))
         s3_fail_with(request, S3_MALFORMED_XML, "A LegalHold has the Status ON or OFF.");
     else
         put_lock(request, &change);

@@ -94,8 +94,7 @@ enum s3_error s3_lock_configuration_parse(const struct s3_element *document,
     const struct s3_element *retention = s3_xml_child(rule, "DefaultRetention");
     const char *days = s3_xml_child_text(retention, "Days");
     const char *years = s3_xml_child_text(retention, "Years");
-    if (strcmp(document->name, "ObjectLockConfiguration") != 0 || enabled == NULL ||
-        strcmp(enabled, "Enabled") != 0)
+    if (enabled == NULL || strcmp(enabled, "Enabled") != 0)
         return S3_MALFORMED_XML;
     settings->object_lock = true;
     settings->default_mode = RETENTION_NONE;

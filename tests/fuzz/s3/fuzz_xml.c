@@ -1,7 +1,7 @@
 /* The bytes as a document, and as a text in a document, which must then be well-formed. */
 #include "pieces.h"
 
-#include "s3/xml.h"
+#include "s3/xml_schema.h"
 
 #include <stdlib.h>
 
@@ -12,6 +12,10 @@ void fuzz_one(struct slice bytes)
     for (const struct s3_element *element = root; element;
          element = element->next ? element->next : element->child)
         assert(element->child == NULL || strlen(element->text) == 0);
+    free(root);
+    struct s3_xml_refusal refusal;
+    root = s3_xml_read(S3_DELETE_OBJECTS, bytes, &refusal);
+    assert(root ? strcmp(root->name, "Delete") == 0 : refusal.error != S3_OK && refusal.why[0]);
     free(root);
     s3_xml_begin(&xml, "Root");
     s3_xml_key(&xml, "Key", bytes, false);

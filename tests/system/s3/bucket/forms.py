@@ -52,6 +52,7 @@ post({"Content-MD5": b64(hashlib.md5(b"other").digest())}).expect(400, "BadDiges
 post(data=large, end=b"").expect(400, "MalformedPOSTRequest")
 post(end=part("file", b"second") + END).expect(400, "MalformedPOSTRequest")
 post(forged={"x-ignore-padding": "x" * 70000}).expect(400, "MalformedPOSTRequest")
+post({"tagging": "<Tagging><TagSet/><TagSet/></Tagging>"}).expect(400, "MalformedXML")
 for unsupported in {"x-amz-server-side-encryption": "AES256"}, {"acl": "public-read"}:
     post(unsupported).expect(501)
 browser.request("POST", "/site", headers={"Content-Type": "multipart/form-data; boundary=edge"},

@@ -1,3 +1,3 @@
-foreach name : ['buckets', 'clients', 'listing', 'listing_corrupt']
+foreach name : ['buckets', 'clients', 'documents', 'listing', 'listing_corrupt']
   test('s3_' + name, bash, args: files(name + '.sh'), suite: 'system', timeout: 600, env: system_env)
 endforeach
