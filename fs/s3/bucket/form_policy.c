@@ -101,10 +101,12 @@ static bool check_condition(struct check *check, json_t *condition)
     return check_field(check, json_object_iter_key(member), json_object_iter_value(member), false);
 }
 
+/* A checksum needs none: it can only make the upload fail. */
 static bool needs_condition(const char *name)
 {
     return strcmp(name, "policy") != 0 && strcmp(name, "x-amz-signature") != 0 &&
            strcmp(name, "signature") != 0 && strcmp(name, "awsaccesskeyid") != 0 &&
+           strncmp(name, "x-amz-checksum-", strlen("x-amz-checksum-")) != 0 &&
            strncmp(name, "x-ignore-", strlen("x-ignore-")) != 0;
 }
 

@@ -1,5 +1,6 @@
 /* The policy of a browser's upload: a signed JSON document that says until when the form may be
- * used, and which values its fields may have. A field that no condition mentions is refused. */
+ * used, and which values its fields may have. A field that no condition mentions is refused,
+ * except the signature and checksums. */
 #ifndef TOYSTORE_FS_S3_BUCKET_FORM_POLICY_H
 #define TOYSTORE_FS_S3_BUCKET_FORM_POLICY_H
 

@@ -49,6 +49,7 @@ post(conditions=[["unknown", "$key", ""]]).expect(400, "InvalidPolicyDocument")
 post(conditions=[["content-length-range", 5, 9]]).expect(400, "EntityTooSmall")
 post(data=large, conditions=[["content-length-range", 0, len(large) - 1]]).expect(400, "EntityTooLarge")
 post({"Content-MD5": b64(hashlib.md5(b"other").digest())}).expect(400, "BadDigest")
+post(forged={"x-amz-checksum-sha1": b64(hashlib.sha1(b"other").digest())}).expect(400, "BadDigest")
 post(data=large, end=b"").expect(400, "MalformedPOSTRequest")
 post(end=part("file", b"second") + END).expect(400, "MalformedPOSTRequest")
 post(forged={"x-ignore-padding": "x" * 70000}).expect(400, "MalformedPOSTRequest")
@@ -72,6 +73,7 @@ assert admin.request("GET", "/site/inside/a b.txt", {"tagging": ""}).expect(200)
 
 created = post({"key": "inside/<empty>", "success_action_status": "201"}, b"", version=2).expect(201)
 assert created.texts("Key") == ["inside/<empty>"] and created.texts("Location")[0].endswith("/site/inside/%3Cempty%3E")
+post(forged={"x-amz-checksum-sha1": b64(hashlib.sha1(b"data").digest())}).expect(204)
 location = post({"success_action_redirect": "https://app.example/done?x=1#top"}).expect(303).headers["Location"]
 assert location == f"https://app.example/done?x=1&bucket=site&key=inside%2Fa%20b.txt&etag=%22{hashlib.md5(b'data').hexdigest()}%22#top"
 assert stored() == ["inside/<empty>", "inside/a b.txt"]
