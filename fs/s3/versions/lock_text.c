@@ -118,7 +118,7 @@ enum s3_error s3_lock_configuration_parse(const struct s3_element *document,
 int64_t s3_default_retention_end(const struct bucket_settings *settings, int64_t now_ns)
 {
     const int64_t ns_per_s = 1000000000;
-    time_t seconds = now_ns / ns_per_s + 1;
+    time_t seconds = now_ns / ns_per_s;
     struct tm parts = {0};
     gmtime_r(&seconds, &parts);
     parts.tm_year += (int)min_u64(settings->default_years, YEARS_MAX);

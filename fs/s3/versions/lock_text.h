@@ -21,7 +21,9 @@ bool s3_legal_hold_parse(const char *status, struct version_lock *lock);
  * S3_MALFORMED_XML or S3_INVALID_RETENTION_PERIOD. */
 enum s3_error s3_lock_configuration_parse(const struct s3_element *document,
                                           struct bucket_settings *settings);
-/* Returns when the default retention of a version from `now_ns` ends. */
+/* Returns when the default retention of a version from `now_ns` ends. The period counts from
+ * the whole second, like Last-Modified, so that a client's "now plus the period" never shortens it.
+ */
 int64_t s3_default_retention_end(const struct bucket_settings *settings, int64_t now_ns);
 
 #endif

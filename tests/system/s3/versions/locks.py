@@ -77,6 +77,16 @@ def test_locked_versions_survive_a_mount(bucket):
         assert get(bucket, key, version).expect(200).body == body == read(f"{bucket.path}/{key}")
 
 
+DEFAULT_DAY = "<Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule>"
+
+
+def test_the_default_period_can_be_set_again_at_once(bucket):
+    enable_lock(bucket, DEFAULT_DAY)
+    for key in "abcdef":
+        put(bucket, key)
+        retain(bucket, key, "COMPLIANCE", date_in(86400)).expect(200)
+
+
 def test_a_retention_ends(bucket):
     enable_lock(bucket)
     end = time.time() + 2
