@@ -7,6 +7,7 @@
 #include "s3/bucket/form_parser.h"
 #include "s3/bucket/form_policy.h"
 #include "s3/head.h"
+#include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object.h"
 #include "s3/xml_schema.h"
 
@@ -21,6 +22,7 @@ struct post {
     struct s3_field fields[S3_FORM_FIELDS_MAX + 1]; /* expanded, and with "bucket" */
     size_t count;
 
+    struct s3_metadata *metadata;
     struct s3_writer *writer; /* NULL until the form has been admitted */
     uint64_t size, size_min, size_max;
     struct s3_hasher hashers[S3_CHECKSUM_KINDS];    /* MD5, and each checksum that the form has */
@@ -172,7 +174,7 @@ static bool take_tags(struct post *post, struct s3_metadata *metadata, const cha
 
 static bool start_writer(struct post *post)
 {
-    struct s3_metadata *metadata = s3_metadata_new(post->request);
+    struct s3_metadata *metadata = post->metadata = s3_metadata_new(post->request);
     const char *tags = field(post, "tagging");
     if (!s3_metadata_take(metadata, post->request, S3_METADATA_HEADERS | S3_METADATA_TAGS) ||
         (tags && !take_tags(post, metadata, tags)))
@@ -218,6 +220,7 @@ static void reply_stored(struct post *post, const char *bare_etag)
     const char *location = with_encoded(post, post->location, request->key, true);
     struct s3_xml xml;
     s3_reply_header(request, "ETag", etag);
+    s3_lifecycle_reply_stored(request, post->size, post->metadata);
     target = target ? target : field(post, "redirect");
     if (target && (starts_with(target, "http://") || starts_with(target, "https://"))) {
         reply_redirect(post, target, etag);

@@ -1,4 +1,4 @@
-/* The operations on a bucket's lifecycle rules, and the header x-amz-expiration. */
+/* The operations on a bucket's lifecycle rules, and the headers that announce their effect. */
 #include "http/headers.h"
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/lifecycle/rules.h"
@@ -51,31 +51,54 @@ static const struct lifecycle *rules_of(struct s3_request *request, struct slice
     return &cache->slots[at].rules;
 }
 
+/* Returns false if no rule will delete `subject`. Otherwise sets the date, and the rule's ID in a
+ * form for headers. */
+static bool find_expiry(struct s3_request *request, const struct lifecycle_subject *subject,
+                        char ret_date[DATE_SIZE], const char **ret_id)
+{
+    const struct bucket_settings *settings = &request->settings;
+    if (settings->lifecycle.size == 0 || settings->lifecycle_paused)
+        return false;
+    struct lifecycle_expiry expiry =
+        lifecycle_judge(rules_of(request, settings->lifecycle), subject, LIFECYCLE_DAY_S);
+    if (expiry.at_s > LIFECYCLE_SHOWN_MAX_S)
+        return false;
+    struct buf id = {0};
+    date_write(expiry.at_s, ret_date);
+    s3_url_encode(slice_str(expiry.rule->id ? expiry.rule->id : ""), true, &id);
+    *ret_id = s3_string(request, buf_slice(&id));
+    buf_free(&id);
+    return true;
+}
+
+void s3_lifecycle_reply_upload(struct s3_request *request, int64_t initiated_s)
+{
+    struct lifecycle_subject upload = {
+        .kind = LIFECYCLE_UPLOAD, .key = request->key, .since_s = initiated_s};
+    char date[DATE_SIZE];
+    const char *id;
+    if (!find_expiry(request, &upload, date, &id))
+        return;
+    s3_reply_header(request, "x-amz-abort-date", date);
+    s3_reply_header(request, "x-amz-abort-rule-id", id);
+}
+
 void s3_lifecycle_reply(struct s3_request *request, const struct stat *attr,
                         const struct slice *tags)
 {
     static const struct slice no_tags;
-    const struct bucket_settings *settings = &request->settings;
-    if (settings->lifecycle.size == 0 || settings->lifecycle_paused || !S_ISREG(attr->st_mode) ||
-        s3_query(request, "versionId"))
+    if (!S_ISREG(attr->st_mode) || s3_query(request, "versionId"))
         return;
     struct lifecycle_subject object = {.kind = LIFECYCLE_CURRENT,
                                        .key = request->key,
                                        .size = (uint64_t)attr->st_size,
                                        .tags = tags ? tags : &no_tags,
                                        .since_s = lifecycle_written_s(attr)};
-    struct lifecycle_expiry expiry =
-        lifecycle_judge(rules_of(request, settings->lifecycle), &object, LIFECYCLE_DAY_S);
-    if (expiry.at_s > LIFECYCLE_SHOWN_MAX_S)
-        return;
     char date[DATE_SIZE];
-    struct buf id = {0};
-    date_write(expiry.at_s, date);
-    s3_url_encode(slice_str(expiry.rule->id ? expiry.rule->id : ""), true, &id);
-    s3_reply_header(request, "x-amz-expiration",
-                    s3_format(request, "expiry-date=\"%s\", rule-id=\"%s\"", date,
-                              s3_string(request, buf_slice(&id))));
-    buf_free(&id);
+    const char *id;
+    if (find_expiry(request, &object, date, &id))
+        s3_reply_header(request, "x-amz-expiration",
+                        s3_format(request, "expiry-date=\"%s\", rule-id=\"%s\"", date, id));
 }
 
 void s3_lifecycle_reply_stored(struct s3_request *request, uint64_t size,
@@ -93,8 +116,8 @@ void s3_lifecycle_reply_stored(struct s3_request *request, uint64_t size,
 
 /* ---- the operations ---- */
 
-/* Terraform repeats its GET until this header has Amazon's default. It concerns only transitions.
- */
+/* Terraform repeats its GET until this header has Amazon's default. It concerns only transitions,
+ * so it is not stored, and operations.def refuses any other value. */
 static void reply_transition_default(struct s3_request *request)
 {
     s3_reply_header(request, "x-amz-transition-default-minimum-object-size",

@@ -16,6 +16,9 @@ void s3_lifecycle_reply(struct s3_request *request, const struct stat *attr,
 void s3_lifecycle_reply_stored(struct s3_request *request, uint64_t size,
                                const struct s3_metadata *metadata);
 
+/* Adds x-amz-abort-date and x-amz-abort-rule-id if a rule will abort the request's upload. */
+void s3_lifecycle_reply_upload(struct s3_request *request, int64_t initiated_s);
+
 /* Takes part in the cluster's daily run of the rules, for as long as the node runs. Call on the
  * node's thread. */
 struct s3_lifecycle *s3_lifecycle_start(struct toystore *node, const struct vfs_config *config);

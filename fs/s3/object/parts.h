@@ -57,6 +57,10 @@ enum s3_error s3_part_list_match(struct s3_part *listed, size_t count, const str
 void s3_parts_etag(const struct s3_part *parts, size_t count, char *ret);
 
 enum s3_checksum_type { S3_COMPOSITE, S3_FULL_OBJECT };
+static inline const char *s3_checksum_type_name(enum s3_checksum_type type)
+{
+    return type == S3_FULL_OBJECT ? "FULL_OBJECT" : "COMPOSITE";
+}
 bool s3_checksum_is_crc(enum s3_checksum_kind kind); /* only these can be S3_FULL_OBJECT */
 /* Derives the object's checksum from those of the parts. Returns false if that is impossible. */
 bool s3_parts_checksum(const struct s3_part *parts, size_t count, enum s3_checksum_kind kind,

@@ -1,5 +1,6 @@
 /* The ID and the table of an upload; CreateMultipartUpload and AbortMultipartUpload. */
 #include "s3/object/upload.h"
+#include "s3/lifecycle/lifecycle.h"
 #include "s3/versions/versioned.h"
 
 #include "base/hash.h"
@@ -9,6 +10,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <strings.h>
 
 /* Each entry may lie in another chunk, and a read holds all of its chunks in memory. */
 enum { ENTRIES_AT_ONCE = 64 };
@@ -65,6 +67,17 @@ void s3_upload_write_owners(struct s3_xml *xml)
         s3_xml_close(xml);
     }
     s3_xml_text(xml, "StorageClass", "STANDARD");
+}
+
+struct s3_upload_checksum s3_upload_checksum_of(const struct vfs_result *upload)
+{
+    const struct slice *algorithm = vfs_xattr_find(upload, S3_XATTR_ALGORITHM);
+    char *name = base_string(algorithm ? *algorithm : slice_str(""));
+    struct s3_upload_checksum checksum = {
+        s3_checksum_named(name),
+        vfs_xattr_find(upload, S3_XATTR_FULL_OBJECT) ? S3_FULL_OBJECT : S3_COMPOSITE};
+    free(name);
+    return checksum;
 }
 
 /* ---- the handle ---- */
@@ -160,12 +173,13 @@ static void create_on_installed(void *arg, const struct vfs_result *result)
         s3_fail_write(request, result);
         return;
     }
-    if (upload->algorithm != S3_CHECKSUM_NONE) {
+    if (upload->checksum.algorithm != S3_CHECKSUM_NONE) {
         s3_reply_header(request, "x-amz-checksum-algorithm",
-                        s3_checksum_info(upload->algorithm)->name);
+                        s3_checksum_info(upload->checksum.algorithm)->name);
         s3_reply_header(request, "x-amz-checksum-type",
-                        upload->type == S3_FULL_OBJECT ? "FULL_OBJECT" : "COMPOSITE");
+                        s3_checksum_type_name(upload->checksum.type));
     }
+    s3_lifecycle_reply_upload(request, s3_upload_initiated(upload->id));
     struct s3_xml xml;
     s3_xml_begin(&xml, "InitiateMultipartUploadResult");
     s3_xml_text(&xml, "Bucket", request->bucket);
@@ -222,15 +236,16 @@ static bool take_checksum_headers(struct s3_upload *upload, struct s3_metadata *
     const char *type = s3_header(upload->request, "x-amz-checksum-type");
     if (algorithm == NULL)
         return type == NULL;
-    upload->algorithm = s3_checksum_named(algorithm);
-    bool full =
-        type ? strcmp(type, "FULL_OBJECT") == 0 : upload->algorithm == S3_CHECKSUM_CRC64NVME;
-    upload->type = full ? S3_FULL_OBJECT : S3_COMPOSITE;
+    upload->checksum.algorithm = s3_checksum_named(algorithm);
+    bool full = type ? strcasecmp(type, "FULL_OBJECT") == 0
+                     : upload->checksum.algorithm == S3_CHECKSUM_CRC64NVME;
+    upload->checksum.type = full ? S3_FULL_OBJECT : S3_COMPOSITE;
     s3_metadata_set(metadata, S3_XATTR_ALGORITHM, slice_str(algorithm));
     if (full)
         s3_metadata_set(metadata, S3_XATTR_FULL_OBJECT, slice_str("1"));
-    return upload->algorithm != S3_CHECKSUM_NONE && upload->algorithm != S3_CHECKSUM_MD5 &&
-           (!full || s3_checksum_is_crc(upload->algorithm));
+    return upload->checksum.algorithm != S3_CHECKSUM_NONE &&
+           upload->checksum.algorithm != S3_CHECKSUM_MD5 &&
+           (!full || s3_checksum_is_crc(upload->checksum.algorithm));
 }
 
 void s3_create_multipart_upload(struct s3_request *request)

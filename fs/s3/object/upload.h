@@ -29,6 +29,13 @@ enum { S3_ID_BUCKET_SIZE = 16, S3_ID_KEY_SIZE = 32, S3_ID_TIME_SIZE = 16, S3_ID_
 
 /* ---- upload.c ---- */
 
+/* What CreateMultipartUpload has asked for. */
+struct s3_upload_checksum {
+    enum s3_checksum_kind algorithm; /* may be NONE */
+    enum s3_checksum_type type;
+};
+struct s3_upload_checksum s3_upload_checksum_of(const struct vfs_result *upload);
+
 struct s3_upload {
     struct s3_request *request;
     const char *id;
@@ -36,8 +43,7 @@ struct s3_upload {
     bool is_counted;            /* that directory counts against quotas */
     struct vfs_file *file;      /* closed with the request, unless it is taken away */
     bool is_open;
-    enum s3_checksum_kind algorithm; /* of an open upload; may be NONE */
-    enum s3_checksum_type type;
+    struct s3_upload_checksum checksum; /* of an open upload */
 
     struct s3_part *parts; /* see s3_upload_read_parts() */
     size_t part_count, parts_wanted;
@@ -74,7 +80,7 @@ void s3_upload_write_owners(struct s3_xml *xml); /* <Initiator>, <Owner> and <St
 
 /* ---- upload_find.c ---- */
 
-/* Opens the upload's file with vfs_edit(), sets `file`, `is_open`, `algorithm` and `type`, and
+/* Opens the upload's file with vfs_edit(), sets `file`, `is_open` and `checksum`, and
  * calls `done`. -ENOENT: there is no such upload. */
 void s3_upload_edit(struct s3_upload *upload, vfs_done_fn *done, void *arg);
 /* Deletes the upload's file, and calls `done`. -ENOENT: there is no such upload. */

@@ -7,6 +7,7 @@
  * The gathered version is published only once the conditions and quotas have been checked, so a
  * refused completion normally leaves the upload open. */
 #include "http/headers.h"
+#include "s3/lifecycle/lifecycle.h"
 #include "s3/object/upload.h"
 #include "s3/versions/versioned.h"
 #include "vfs/vfs_uploads.h"
@@ -14,6 +15,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <strings.h>
 
 struct completion {
     struct s3_request *request;
@@ -46,6 +48,19 @@ static void completion_reply(struct completion *completion)
     s3_reply_xml(request, 200, &xml);
 }
 
+/* Fails the request and returns false if its x-amz-checksum-type is not that of the object. */
+static bool check_checksum_type(const struct completion *completion)
+{
+    const char *given = s3_header(completion->request, "x-amz-checksum-type");
+    const char *type = s3_object_checksum_type(&completion->checksum);
+    if (given == NULL || completion->checksum.sum.kind == S3_CHECKSUM_NONE ||
+        strcasecmp(given, type) == 0)
+        return true;
+    s3_fail_with(completion->request, S3_BAD_DIGEST,
+                 "x-amz-checksum-type must be %s, the type of this upload.", type);
+    return false;
+}
+
 static void completion_on_upload(void *arg, const struct vfs_result *found);
 
 /* ---- installing ---- */
@@ -73,10 +88,13 @@ static void completion_retry(struct completion *completion)
 static void completion_on_removed(void *arg, const struct vfs_result *result)
 {
     struct completion *completion = arg;
-    if (result->error < 0 && result->error != -ENOENT)
+    if (result->error < 0 && result->error != -ENOENT) {
         s3_fail_write(completion->request, result);
-    else
-        completion_reply(completion);
+        return;
+    }
+    s3_lifecycle_reply_stored(completion->request, completion->writer->size,
+                              completion->writer->metadata);
+    completion_reply(completion);
 }
 
 /* If the object is a second name of the upload's file, quotas have counted that file twice, and
@@ -107,6 +125,8 @@ static void completion_publish(struct completion *completion)
 {
     struct s3_writer *writer = completion->writer;
     struct s3_upload *upload = completion->upload;
+    if (!check_checksum_type(completion))
+        return;
     writer->file = upload->file;
     upload->file = NULL;
     writer->upload = upload->id;
@@ -160,16 +180,20 @@ static bool check_whole_object(const struct completion *completion, uint64_t siz
 }
 
 /* Derives the object's checksum, and stores those of the parts if they have at most `room` bytes.
- * If the upload names no algorithm, it has the one with which all parts were sent. */
+ * If the upload names no algorithm, it has the one with which all parts were sent, and the
+ * request may choose the type. */
 static void completion_take_checksums(struct completion *completion, size_t room)
 {
     const struct s3_upload *upload = completion->upload;
-    enum s3_checksum_kind kind = upload->algorithm;
-    enum s3_checksum_type type = upload->type;
+    enum s3_checksum_kind kind = upload->checksum.algorithm;
+    enum s3_checksum_type type = upload->checksum.type;
     struct buf all = {0};
     if (kind == S3_CHECKSUM_NONE) {
         kind = completion->parts[0].checksum.kind;
-        type = s3_checksum_is_crc(kind) ? S3_FULL_OBJECT : S3_COMPOSITE;
+        const char *given = s3_header(completion->request, "x-amz-checksum-type");
+        bool is_composite =
+            !s3_checksum_is_crc(kind) || (given && strcasecmp(given, "COMPOSITE") == 0);
+        type = is_composite ? S3_COMPOSITE : S3_FULL_OBJECT;
     }
     completion->checksum = (struct s3_object_checksum){0};
     if (!s3_parts_checksum(completion->parts, completion->count, kind, type, &completion->checksum))
@@ -236,13 +260,15 @@ static void completion_on_object(void *arg, const struct vfs_result *found)
     const struct slice *id = error == 0 ? vfs_xattr_find(found, S3_XATTR_UPLOAD) : NULL;
     if (id)
         completion->checksum = s3_stored_checksum(found, &object);
-    if (error < 0 && error != -ENOENT)
+    if (error < 0 && error != -ENOENT) {
         s3_fail_vfs(completion->request, found);
-    else if (id && slice_equal(*id, slice_str(completion->upload->id)) &&
-             strcmp(object.etag, completion->etag) == 0)
-        completion_reply(completion);
-    else
+    } else if (id == NULL || !slice_equal(*id, slice_str(completion->upload->id)) ||
+               strcmp(object.etag, completion->etag) != 0) {
         s3_fail(completion->request, S3_NO_SUCH_UPLOAD);
+    } else if (check_checksum_type(completion)) {
+        s3_lifecycle_reply(completion->request, &found->attr, vfs_xattr_find(found, S3_XATTR_TAGS));
+        completion_reply(completion);
+    }
 }
 
 static void completion_resume(struct completion *completion, const struct vfs_result *found)

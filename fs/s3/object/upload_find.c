@@ -129,12 +129,9 @@ static void edit_on_opened(void *arg, const struct vfs_result *result)
 {
     struct search *search = arg;
     struct s3_upload *upload = search->upload;
-    const struct slice *algorithm = vfs_xattr_find(result, S3_XATTR_ALGORITHM);
     upload->file = result->file;
     upload->is_open = vfs_xattr_find(result, S3_XATTR_KEY) != NULL;
-    upload->algorithm =
-        algorithm ? s3_checksum_named(s3_string(upload->request, *algorithm)) : S3_CHECKSUM_NONE;
-    upload->type = vfs_xattr_find(result, S3_XATTR_FULL_OBJECT) ? S3_FULL_OBJECT : S3_COMPOSITE;
+    upload->checksum = s3_upload_checksum_of(result);
     search_on_result(search, result);
 }
 

@@ -1,6 +1,7 @@
 /* ListParts and ListMultipartUploads. Uploads are stored in no order, so each page inspects all
  * uploads of the bucket and keeps the smallest behind the marker. */
 #include "http/headers.h"
+#include "s3/lifecycle/lifecycle.h"
 #include "s3/object/upload.h"
 
 #include <stdlib.h>
@@ -24,6 +25,14 @@ static bool read_count(struct s3_request *request, const char *name, unsigned mo
 static bool wants_url_encoding(const struct s3_request *request)
 {
     return s3_query(request, "encoding-type") != NULL; /* the table allows only "url" */
+}
+
+static void write_checksum(struct s3_upload_checksum checksum, struct s3_xml *xml)
+{
+    if (checksum.algorithm == S3_CHECKSUM_NONE)
+        return;
+    s3_xml_text(xml, "ChecksumAlgorithm", s3_checksum_info(checksum.algorithm)->name);
+    s3_xml_text(xml, "ChecksumType", s3_checksum_type_name(checksum.type));
 }
 
 /* ---- ListParts ---- */
@@ -59,14 +68,14 @@ static void parts_on_table(void *arg, const struct vfs_result *result)
         s3_upload_fail(upload, result);
         return;
     }
+    s3_lifecycle_reply_upload(request, s3_upload_initiated(upload->id));
     struct s3_xml xml;
     s3_xml_begin(&xml, "ListPartsResult");
     s3_xml_text(&xml, "Bucket", request->bucket);
     s3_xml_key(&xml, "Key", slice_str(request->key), wants_url_encoding(request));
     s3_xml_text(&xml, "UploadId", upload->id);
     s3_upload_write_owners(&xml);
-    if (upload->algorithm != S3_CHECKSUM_NONE)
-        s3_xml_text(&xml, "ChecksumAlgorithm", s3_checksum_info(upload->algorithm)->name);
+    write_checksum(upload->checksum, &xml);
     s3_xml_number(&xml, "PartNumberMarker", listing->marker);
     s3_xml_number(&xml, "NextPartNumberMarker",
                   count > 0 ? upload->parts[count - 1].number : listing->marker);
@@ -104,6 +113,7 @@ void s3_list_parts(struct s3_request *request)
 struct row {
     char *key;               /* owned */
     char id[S3_ID_SIZE + 1]; /* empty: `key` is a common prefix */
+    struct s3_upload_checksum checksum;
 };
 
 struct upload_listing {
@@ -152,7 +162,7 @@ static enum s3_scan_action uploads_visit(void *arg, const char *id, const struct
         return S3_SCAN_KEEP;
     if (request->identity.name && s3_upload_is_idle(listing->scan, upload))
         return S3_SCAN_REMOVE;
-    struct row row = {.key = base_string(*key)};
+    struct row row = {.key = base_string(*key), .checksum = s3_upload_checksum_of(upload)};
     char *delimiter =
         listing->delimiter[0] ? strstr(row.key + prefix_size, listing->delimiter) : NULL;
     if (delimiter)
@@ -178,6 +188,7 @@ static void write_rows(const struct upload_listing *listing, size_t count, struc
         s3_xml_text(xml, "UploadId", row->id);
         s3_upload_write_owners(xml);
         s3_xml_time(xml, "Initiated", s3_upload_initiated(row->id));
+        write_checksum(row->checksum, xml);
         s3_xml_close(xml);
     }
     for (const struct row *row = listing->rows; row < listing->rows + count; row++) {

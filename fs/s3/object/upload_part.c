@@ -108,7 +108,7 @@ static void part_prepare(void *arg, const struct vfs_result *source)
         vfs_limit_access(transfer->to, source);
     vfs_set_destination(transfer->to, s3_object_path(op->request, op->request->key));
     transfer->offset = op->part.number * S3_SLOT_SIZE;
-    transfer->wanted = op->upload->algorithm;
+    transfer->wanted = op->upload->checksum.algorithm;
     uint64_t stored = vfs_stored(transfer->to);
     vfs_punch(transfer->to, (struct vfs_range){transfer->offset, S3_SLOT_SIZE});
     vfs_discount(op->upload->directory, 0, stored - vfs_stored(transfer->to));

@@ -1,7 +1,9 @@
 """For documents.sh. Each valid document is spoilt in every way, at every one of its elements."""
 
 import copy
+import email.utils
 import os
+import time
 import xml.etree.ElementTree as ElementTree
 
 from common import Upload, equal, run, wait_for
@@ -112,6 +114,24 @@ def test_lifecycle(bucket):
     check_setting(bucket, "", "lifecycle", LIFECYCLE,
                   Rule=["<Transition><Days>1</Days></Transition>", "<NoncurrentVersionTransition/>", "<DelMarkerExpiration/>"],
                   Expiration=["<ExpiredObjectAllVersions>true</ExpiredObjectAllVersions>"])
+
+
+def test_uploads_announce_their_rules(bucket):
+    rules = ("<LifecycleConfiguration><Rule><ID>up</ID><Status>Enabled</Status><Filter><Prefix>up/</Prefix></Filter>"
+             "<Expiration><Days>9</Days></Expiration><AbortIncompleteMultipartUpload><DaysAfterInitiation>2"
+             "</DaysAfterInitiation></AbortIncompleteMultipartUpload></Rule></LifecycleConfiguration>")
+    for status, size in (501, "varies_by_storage_class"), (200, "all_storage_classes_128K"):
+        bucket.get("", query={"lifecycle": ""}, via=0).expect(404)
+        bucket.request("PUT", "", {"lifecycle": ""}, {"x-amz-transition-default-minimum-object-size": size}, rules).expect(status)
+    start, upload = time.time(), Upload(bucket, "up/k")
+    for response in bucket.request("POST", "up/k", {"uploads": ""}), upload.request("GET"):
+        equal(response.headers["x-amz-abort-rule-id"], "up")
+        date = email.utils.parsedate_to_datetime(response.headers["x-amz-abort-date"]).timestamp()
+        assert start + 2 * 86400 < date <= time.time() + 3 * 86400
+    equal(bucket.request("POST", "other", {"uploads": ""}).expect(200).headers["x-amz-abort-date"], None)
+    upload.part(1, b"x").expect(200)
+    for _ in range(2):
+        assert 'rule-id="up"' in upload.complete().expect(200).headers["x-amz-expiration"]
 
 
 def test_new_bucket(bucket):

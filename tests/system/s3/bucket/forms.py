@@ -62,13 +62,15 @@ assert stored() == []
 
 rule = "<AllowedOrigin>*</AllowedOrigin><AllowedMethod>POST</AllowedMethod>"
 admin.request("PUT", "/site", {"cors": ""}, body=f"<CORSConfiguration><CORSRule>{rule}</CORSRule></CORSConfiguration>").expect(200)
+admin.request("PUT", "/site", {"lifecycle": ""}, body="<LifecycleConfiguration><Rule><ID>all</ID><Status>Enabled</Status>"
+              "<Expiration><Days>9</Days></Expiration></Rule></LifecycleConfiguration>").expect(200)
 fields = {"Content-Type": "image/png", "x-amz-meta-by": "form", "x-amz-checksum-sha256": b64(hashlib.sha256(large).digest()),
           "tagging": "<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>"}
 answer = post(fields, large, signer=inside, conditions=[["content-length-range", len(large), len(large)]]).expect(204)
 got = admin.request("GET", "/site/inside/a b.txt").expect(200)
 assert got.body == large and (got.headers["Content-Type"], got.headers["x-amz-meta-by"]) == ("image/png", "form")
 assert answer.headers["ETag"] == got.headers["ETag"] == f'"{hashlib.md5(large).hexdigest()}"'
-assert answer.headers["Access-Control-Allow-Origin"] == "*"
+assert answer.headers["Access-Control-Allow-Origin"] == "*" and 'rule-id="all"' in answer.headers["x-amz-expiration"]
 assert admin.request("GET", "/site/inside/a b.txt", {"tagging": ""}).expect(200).texts("Value") == ["v"]
 
 created = post({"key": "inside/<empty>", "success_action_status": "201"}, b"", version=2).expect(201)

@@ -87,7 +87,11 @@ def test_parts_and_their_copies(bucket):
         upload.part(7, parts[1]).expect(200)
         whole = (b64(DIGESTS[name](b"".join(map(DIGESTS[name], parts)))) + "-2" if kind == "COMPOSITE"
                  else b64(DIGESTS[name](b"".join(parts))))
+        for listing in upload.request("GET"), bucket.get("", query={"uploads": ""}):
+            equal(listing.texts("ChecksumAlgorithm") + listing.texts("ChecksumType"), [name.upper(), kind])
         for _ in range(2):
+            other = {"x-amz-checksum-type": "FULL_OBJECT" if kind == "COMPOSITE" else "COMPOSITE"}
+            upload.complete(headers=other).expect(400, "BadDigest")
             equal(upload.complete().texts(f"Checksum{name.upper()}"), [whole])
         bucket.put("copy", headers={"x-amz-copy-source": f"{bucket.name}/key"}).expect(200)
         for key in "key", "copy":
@@ -100,6 +104,13 @@ def test_parts_and_their_copies(bucket):
                   [["2"], ["1000"], [str(5 * MIB + 1000)], []])
     attributes(bucket, "key", "Colour").expect(400, "InvalidArgument")
     attributes(bucket, "absent", "ETag").expect(404, "NoSuchKey")
+
+
+def test_the_completion_chooses_the_type_of_an_upload_without_an_algorithm(bucket):
+    for kind in "COMPOSITE", "FULL_OBJECT":
+        upload = Upload(bucket, "key")
+        upload.part(1, b"x", header("crc32", b"x")).expect(200)
+        equal(upload.complete(headers={"x-amz-checksum-type": kind}).expect(200).texts("ChecksumType"), [kind])
 
 
 def test_old_versions_keep_their_checksums(bucket):
