@@ -23,11 +23,16 @@ static bool check_lockable(struct s3_request *request)
     return false;
 }
 
+static bool retention_has_ended(const struct s3_request *request, const struct version_lock *lock)
+{
+    return lock->mode != RETENTION_NONE &&
+           !version_lock_holds(&(struct version_lock){lock->mode, lock->until_ms, false},
+                               request->earliest_ns, false);
+}
+
 static bool check_date(struct s3_request *request, const struct version_lock *lock)
 {
-    if (lock->mode == RETENTION_NONE ||
-        version_lock_holds(&(struct version_lock){lock->mode, lock->until_ms, false},
-                           request->earliest_ns, false))
+    if (!retention_has_ended(request, lock))
         return true;
     s3_fail_with(request, S3_INVALID_ARGUMENT, "The retain until date must be in the future.");
     return false;
@@ -53,8 +58,20 @@ bool s3_lock_take(struct s3_metadata *metadata, struct s3_request *request)
                      "2030-01-02T03:04:05Z. A legal hold is ON or OFF.");
         return false;
     }
-    return (lock->mode == RETENTION_NONE && !lock->legal_hold) ||
-           (check_lockable(request) && check_date(request, lock));
+    return (lock->mode == RETENTION_NONE && !lock->legal_hold) || check_lockable(request);
+}
+
+struct version_lock s3_lock_of_upload(const struct s3_request *request, struct version_lock given,
+                                      int64_t created_ns)
+{
+    const struct bucket_settings *settings = &request->settings;
+    if (retention_has_ended(request, &given))
+        return (struct version_lock){.legal_hold = given.legal_hold};
+    if (given.mode == RETENTION_NONE && settings->default_mode != RETENTION_NONE) {
+        given.mode = settings->default_mode;
+        given.until_ms = s3_default_retention_end(settings, created_ns);
+    }
+    return given;
 }
 
 void s3_lock_save(struct s3_metadata *metadata)

@@ -69,6 +69,10 @@ void s3_version_set(struct s3_request *request, const struct vfs_attributes *att
 /* Reads the x-amz-object-lock-* headers into metadata->lock. Ends the request and returns false if
  * they are invalid, or if the object cannot be locked. */
 bool s3_lock_take(struct s3_metadata *metadata, struct s3_request *request);
+/* Returns the lock of a new version whose upload asked for `given`. A retention overrides the
+ * bucket's default, even if it has ended, as in a migrated bucket: the version then has none. */
+struct version_lock s3_lock_of_upload(const struct s3_request *request, struct version_lock given,
+                                      int64_t created_ns);
 /* These store metadata->lock among an upload's attributes, and take it from there. */
 void s3_lock_save(struct s3_metadata *metadata);
 void s3_lock_restore(struct s3_metadata *metadata, const struct vfs_result *upload);

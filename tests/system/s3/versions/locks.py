@@ -41,7 +41,7 @@ def test_an_ordinary_key_weakens_no_lock(bucket):
         equal(bucket.head(mode).headers["x-amz-object-lock-retain-until-date"], "9999-12-31T22:59:59.500Z")
     hold(bucket, "held", "OFF").expect(403)
     set_versioning(bucket, "Suspended").expect(409, "InvalidBucketState")
-    bucket.put("k", headers=lock_headers("COMPLIANCE", -60)).expect(400, "InvalidArgument")
+    retain(bucket, "held", "COMPLIANCE", date_in(-60)).expect(400, "InvalidArgument")
     bucket.put("d/", headers=lock_headers("COMPLIANCE")).expect(400, "InvalidRequest")
 
     delete(bucket, "GOVERNANCE", ids["GOVERNANCE"], via=officer).expect(403)
@@ -85,6 +85,22 @@ def test_the_default_period_can_be_set_again_at_once(bucket):
     for key in "abcdef":
         put(bucket, key)
         retain(bucket, key, "COMPLIANCE", date_in(86400)).expect(200)
+
+
+def test_an_upload_whose_retention_has_ended_has_none(bucket):
+    ended = lock_headers("COMPLIANCE", -60)
+    bucket.put("k", headers=ended).expect(400, "InvalidRequest")
+    enable_lock(bucket, DEFAULT_DAY)
+    put(bucket, "source")
+    upload = Upload(bucket, "upload", ended)
+    upload.part(1, b"x").expect(200)
+    ids = {"put": put(bucket, "put", b"x", ended),
+           "copy": put(bucket, "copy", headers={**ended, "x-amz-copy-source": f"{bucket.name}/source"}),
+           "upload": upload.complete().expect(200).headers["x-amz-version-id"],
+           "held": put(bucket, "held", b"x", {**ended, "x-amz-object-lock-legal-hold": "ON"})}
+    for key, version in ids.items():
+        bucket.get(key, query={"retention": ""}).expect(404, "NoSuchObjectLockConfiguration")
+        delete(bucket, key, version).expect(403 if key == "held" else 204)
 
 
 def test_a_retention_ends(bucket):
