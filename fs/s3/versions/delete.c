@@ -1,8 +1,9 @@
 /* One deletion in a versioned bucket: it adds a delete marker, or deletes a version for good.
  *
  * With conditions, the version is inspected first, and the change is tied to what was found. A
- * missing version counts as deleted. A delete marker is judged as an empty object without an ETag.
- */
+ * missing version counts as deleted. No condition holds for a key that a delete marker hides, so
+ * only one of several clients deletes an object. A marker that the request names is judged as an
+ * empty object without an ETag. */
 #include "fs/core/store/keys.h"
 #include "s3/versions/lock_text.h"
 #include "s3/versions/versioned.h"
@@ -75,10 +76,10 @@ static void removal_on_inspected(void *arg, const struct vfs_result *found)
         s3_object_describe(found, &object);
     if (found->error < 0 && found->error != -ENOENT && !is_marker)
         removal_fail(removal, found);
-    else if (found->error != -ENOENT && !removal->holds(removal->arg, &object))
-        removal->done(removal->arg, S3_PRECONDITION_FAILED, NULL);
-    else if (found->error == -ENOENT || (is_marker && removal->version == NULL))
+    else if (found->error == -ENOENT)
         removal_on_changed(removal, &(struct vfs_result){0}); /* it is deleted already */
+    else if ((is_marker && removal->version == NULL) || !removal->holds(removal->arg, &object))
+        removal->done(removal->arg, S3_PRECONDITION_FAILED, NULL);
     else
         removal_change(removal, found->version, removal->found.identity);
 }

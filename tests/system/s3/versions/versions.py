@@ -173,6 +173,16 @@ def test_each_version_counts_once(bucket):
     equal((line["bytes"], line["directories"]), (MIB, 0))
 
 
+def test_only_one_conditional_delete_succeeds(bucket):
+    set_versioning(bucket).expect(200)
+    for key in "abcde":
+        put(bucket, key, b"x")
+        with ThreadPoolExecutor() as pool:
+            answers = pool.map(lambda via, key=key: bucket.delete(key, {"if-match": "*"}, via).status, range(3))
+        equal(sorted(answers), [204, 412, 412])
+    equal(len(history(bucket)), 10)
+
+
 def test_quotas_limit_versions(bucket):
     set_versioning(bucket).expect(200)
     os.mkdir(bucket.path + "/team")
