@@ -12,7 +12,7 @@ void vfs_hidden_names(struct vfs *vfs, uint64_t after, vfs_done_fn *done, void *
  * because the change that is being checked will free them. Replaces any earlier discount. Other
  * clients learn nothing of it, so a change that then fails has freed nothing. */
 void vfs_discount(struct vfs_node *directory, unsigned files, uint64_t bytes);
-/* Ends the discount, if any. With `freed`, accounts for it as removed. */
+/* Ends the discount, if any. With `freed`, accounts for it as removed: at most one file. */
 void vfs_discount_end(struct vfs *vfs, bool freed);
 
 #endif

@@ -431,7 +431,6 @@ void quotas_count_resize(const struct content *content, uint64_t before)
 
 void quotas_discount(struct fs *fs, struct slice directory, unsigned files, uint64_t bytes)
 {
-    assert(files <= 1);
     if (fs->quotas == NULL)
         return;
     blob_unref(&fs->quotas->discounted);
@@ -446,6 +445,7 @@ void quotas_discount_end(struct fs *fs, bool freed)
     struct above above = {.count = 0};
     if (quotas == NULL || quotas->discounted == NULL)
         return;
+    assert(!freed || quotas->discount[QUOTA_FILES] <= 1);
     if (freed)
         quotas_find_above(fs, blob_slice(quotas->discounted), &above);
     for (size_t i = 0; i < above.count; i++)

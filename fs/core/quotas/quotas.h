@@ -51,10 +51,10 @@ void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to, struct
 void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,
                               void (*go)(void *arg), void *arg);
 
-/* Lets the checks of this file system disregard up to one file and `bytes` bytes in `directory`,
+/* Lets the checks of this file system disregard `files` files and `bytes` bytes in `directory`,
  * without reporting them as removed. Replaces any earlier discount. */
 void quotas_discount(struct fs *fs, struct slice directory, unsigned files, uint64_t bytes);
-/* Ends the discount, if any. With `freed`, accounts for it as removed. */
+/* Ends the discount, if any. With `freed`, accounts for it as removed: at most one file. */
 void quotas_discount_end(struct fs *fs, bool freed);
 
 /* For statfs: gets the limit and free space of the tightest quota on or above the directory.

@@ -19,5 +19,6 @@ s3_sources += s3_expiry_source + files(
   'upload_find.c',
   'upload_list.c',
   'upload_part.c',
+  'upload_quota.c',
   'writer.c',
 )

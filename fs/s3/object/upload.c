@@ -165,10 +165,15 @@ struct creation {
     struct s3_metadata *metadata;
 };
 
+static void create_stage(void *arg, const struct vfs_result *result);
+
 static void create_on_installed(void *arg, const struct vfs_result *result)
 {
-    struct s3_upload *upload = arg;
+    struct creation *creation = arg;
+    struct s3_upload *upload = creation->upload;
     struct s3_request *request = upload->request;
+    if (s3_upload_find_credit(upload, S3_CREDIT_REPLACED, result, create_stage, creation))
+        return;
     if (result->error < 0) {
         s3_fail_write(request, result);
         return;
@@ -199,10 +204,10 @@ static void create_on_staged(void *arg, const struct vfs_result *result)
                                                      .xattr_count = creation->metadata->count,
                                                      .xattr_prefix = S3_XATTR_PREFIX}};
     (void)result; /* the file then stays in all snapshots; the completion reports a bad key */
-    vfs_install(upload->file, s3_upload_path(upload), &placement, create_on_installed, upload);
+    vfs_install(upload->file, s3_upload_path(upload), &placement, create_on_installed, creation);
 }
 
-static void create_on_directory(void *arg, const struct vfs_result *result)
+static void create_stage(void *arg, const struct vfs_result *result)
 {
     struct creation *creation = arg;
     struct s3_upload *upload = creation->upload;
@@ -211,21 +216,32 @@ static void create_on_directory(void *arg, const struct vfs_result *result)
         s3_fail_write(request, result);
         return;
     }
-    upload->directory = vfs_node_ref(result->node);
+    s3_upload_discount(upload, 0, 0);
+    vfs_close(upload->file); /* of an attempt that a quota refused */
     upload->file = vfs_stage(s3_vfs(request));
     vfs_follow_snapshots_of(upload->file, s3_object_path(request, request->key), create_on_staged,
                             creation);
+}
+
+static void create_on_shared(void *arg, const struct vfs_result *result)
+{
+    struct creation *creation = arg;
+    if (result->error == 0)
+        s3_upload_set_directory(creation->upload, result->node, false);
+    create_stage(creation, result);
 }
 
 /* While the cluster has older members, any of which may get the next part, there are no annexes. */
 static void create_on_annex(void *arg, const struct vfs_result *result)
 {
     struct creation *creation = arg;
+    if (result->error == 0)
+        s3_upload_set_directory(creation->upload, result->node, true);
     if (result->error == -EOPNOTSUPP)
         vfs_hidden(s3_vfs(creation->upload->request), S3_UPLOADS_DIRECTORY, VFS_MISSING_IS_MADE,
-                   create_on_directory, creation);
+                   create_on_shared, creation);
     else
-        create_on_directory(creation, result);
+        create_stage(creation, result);
 }
 
 /* Reads x-amz-checksum-algorithm and x-amz-checksum-type into `upload` and `metadata`. Returns

@@ -45,6 +45,10 @@ struct s3_upload {
     bool is_open;
     struct s3_upload_checksum checksum; /* of an open upload */
 
+    bool has_credit; /* only upload_quota.c writes these */
+    unsigned credit_files;
+    uint64_t credit_bytes;
+
     struct s3_part *parts; /* see s3_upload_read_parts() */
     size_t part_count, parts_wanted;
     unsigned next, last;
@@ -85,6 +89,18 @@ void s3_upload_write_owners(struct s3_xml *xml); /* <Initiator>, <Owner> and <St
 void s3_upload_edit(struct s3_upload *upload, vfs_done_fn *done, void *arg);
 /* Deletes the upload's file, and calls `done`. -ENOENT: there is no such upload. */
 void s3_upload_remove(struct s3_upload *upload, vfs_done_fn *done, void *arg);
+
+/* ---- upload_quota.c ---- */
+
+enum s3_credit { S3_CREDIT_REPLACED, S3_CREDIT_OTHER_UPLOADS };
+/* If `refusal` is that of a quota, and a credit that the upload does not have yet may help, works
+ * out that credit, calls `done` and returns true. The caller then repeats its step. Otherwise
+ * returns false. `done` gets an error if the credit cannot be read. */
+bool s3_upload_find_credit(struct s3_upload *upload, enum s3_credit kind,
+                           const struct vfs_result *refusal, vfs_done_fn *done, void *arg);
+void s3_upload_drop_credit(struct s3_upload *upload);
+/* Like vfs_discount() in the upload's directory, and adds the credit. */
+void s3_upload_discount(const struct s3_upload *upload, unsigned files, uint64_t bytes);
 
 /* ---- expiry.c ---- */
 

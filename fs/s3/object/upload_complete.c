@@ -25,6 +25,7 @@ struct completion {
     char etag[S3_ETAG_SIZE];
     struct s3_object_checksum checksum;
     struct s3_writer *writer;
+    uint64_t stored; /* bytes of the upload, before its parts were gathered */
     unsigned tries;
 };
 
@@ -73,7 +74,8 @@ static void completion_close(struct completion *completion)
 }
 
 /* Closes the upload and starts the completion again, because another request has added a part, or
- * has completed or aborted the upload. Fails the request after S3_TRIES_MAX tries. */
+ * has completed or aborted the upload, or to use a credit. Fails the request after S3_TRIES_MAX
+ * tries. */
 static void completion_retry(struct completion *completion)
 {
     completion_close(completion);
@@ -102,14 +104,27 @@ static void completion_on_removed(void *arg, const struct vfs_result *result)
 static void completion_on_counted(void *arg, const struct vfs_result *upload)
 {
     struct completion *completion = arg;
+    vfs_discount(completion->upload->directory, 1, completion->stored);
     vfs_discount_end(s3_vfs(completion->request), upload->error == 0 && upload->attr.st_nlink > 1);
     s3_upload_remove(completion->upload, completion_on_removed, completion);
+}
+
+static void completion_on_credit(void *arg, const struct vfs_result *result)
+{
+    struct completion *completion = arg;
+    if (result->error < 0)
+        s3_fail_write(completion->request, result);
+    else
+        completion_retry(completion);
 }
 
 static void completion_on_published(void *arg, const struct vfs_result *result, const char *etag)
 {
     struct completion *completion = arg;
     (void)etag;
+    if (s3_upload_find_credit(completion->upload, S3_CREDIT_OTHER_UPLOADS, result,
+                              completion_on_credit, completion))
+        return;
     if (result->error == -EAGAIN) {
         completion_retry(completion);
     } else if (result->error < 0) {
@@ -302,7 +317,8 @@ static void completion_on_upload(void *arg, const struct vfs_result *found)
         s3_upload_fail(completion->upload, found);
         return;
     }
-    vfs_discount(completion->upload->directory, 1, vfs_stored(completion->upload->file));
+    completion->stored = vfs_stored(completion->upload->file);
+    s3_upload_discount(completion->upload, 1, completion->stored);
     struct s3_metadata *metadata = s3_metadata_new(request);
     s3_metadata_copy(metadata, found, request->key, S3_METADATA_HEADERS | S3_METADATA_TAGS);
     s3_lock_restore(metadata, found);

@@ -4,6 +4,8 @@
 #include "s3/object/upload.h"
 #include "vfs/vfs_uploads.h"
 
+#include <limits.h>
+
 enum { LONG_UPLOAD_PARTS = 64 }; /* from this part on, the upload stays open between requests */
 
 struct part_upload {
@@ -11,6 +13,9 @@ struct part_upload {
     struct s3_upload *upload;
     struct s3_transfer *transfer;
     struct s3_part part;
+    uint64_t freed;                          /* bytes of the earlier part with this number */
+    uint64_t more;                           /* of the quota check in progress */
+    void (*checked)(struct part_upload *op); /* likewise */
 };
 
 static void part_on_committed(void *arg, const struct vfs_result *result)
@@ -20,6 +25,7 @@ static void part_on_committed(void *arg, const struct vfs_result *result)
     const struct s3_checksum *checksum = &op->part.checksum;
     char etag[S3_ETAG_SIZE], text[S3_CHECKSUM_TEXT_SIZE];
     s3_hex_encode(slice_of(op->part.md5, S3_MD5_SIZE), etag);
+    vfs_discount(op->upload->directory, 0, op->freed);
     vfs_discount_end(s3_vfs(request), result->error == 0);
     if (checksum->kind != S3_CHECKSUM_NONE)
         s3_checksum_format(checksum, text);
@@ -52,15 +58,10 @@ static void part_on_entry_written(void *arg, const struct vfs_result *result)
     vfs_edit_commit(file, S3_XATTR_KEY, part_on_committed, op);
 }
 
-static void part_write_entry(void *arg, const struct vfs_result *quota)
+static void part_write_entry(struct part_upload *op)
 {
-    struct part_upload *op = arg;
     const struct store_face *face = s3_face(op->request);
     uint8_t entry[S3_PART_ENTRY_SIZE];
-    if (quota->error < 0) {
-        s3_fail_write(op->request, quota);
-        return;
-    }
     op->part.size = op->transfer->size;
     op->part.time = face->wall_ns(face->arg) / 1000000000;
     op->part.checksum = op->transfer->checksum;
@@ -70,18 +71,49 @@ static void part_write_entry(void *arg, const struct vfs_result *quota)
               slice_of(entry, sizeof entry), part_on_entry_written, op);
 }
 
-/* Checks that quotas allow `more` bytes beyond what has been written, and calls `done`. An upload
- * that counts nowhere is checked as if it were an object at its key. */
-static void part_check_quota(struct part_upload *op, uint64_t more, vfs_done_fn *done)
+static void part_on_quota(void *arg, const struct vfs_result *result);
+
+/* An upload that counts nowhere is checked as if it were an object at its key. Any other is checked
+ * as a new file in place of its own. */
+static void part_ask_quota(void *arg, const struct vfs_result *credit)
 {
+    struct part_upload *op = arg;
     struct s3_request *request = op->request;
     const struct s3_upload *upload = op->upload;
-    if (upload->is_counted)
+    s3_upload_discount(upload, 1, op->freed);
+    if (credit->error < 0)
+        s3_fail_write(request, credit);
+    else if (upload->is_counted)
         vfs_check_quota(s3_vfs(request), (struct vfs_path){.at = upload->directory, .text = "part"},
-                        more, done, op);
+                        op->more, part_on_quota, op);
     else
         vfs_check_quota(s3_vfs(request), s3_object_path(request, request->key),
-                        vfs_stored(upload->file) + more, done, op);
+                        vfs_stored(upload->file) + op->more, part_on_quota, op);
+}
+
+/* Quotas are checked before and after the transfer, as for a PUT. The writes are exempt, because
+ * one that a quota refuses could not be repeated with a credit. */
+static void part_on_quota(void *arg, const struct vfs_result *result)
+{
+    struct part_upload *op = arg;
+    if (s3_upload_find_credit(op->upload, S3_CREDIT_REPLACED, result, part_ask_quota, op))
+        return;
+    vfs_discount(op->upload->directory, UINT_MAX, INT64_MAX);
+    if (result->error < 0)
+        s3_fail_write(op->request, result);
+    else
+        op->checked(op);
+}
+
+/* Calls `checked` if quotas allow `more` bytes beyond what has been written, and otherwise ends the
+ * request. */
+static void part_check_quota(struct part_upload *op, uint64_t more,
+                             void (*checked)(struct part_upload *op))
+{
+    op->more = more;
+    op->checked = checked;
+    s3_upload_drop_credit(op->upload);
+    part_ask_quota(op, &(struct vfs_result){0});
 }
 
 /* Other parts may have used up the quota while this one was arriving. */
@@ -90,13 +122,9 @@ static void part_on_transferred(void *arg)
     part_check_quota(arg, 0, part_write_entry);
 }
 
-static void part_transfer(void *arg, const struct vfs_result *quota)
+static void part_transfer(struct part_upload *op)
 {
-    struct part_upload *op = arg;
-    if (quota->error < 0)
-        s3_fail_write(op->request, quota);
-    else
-        s3_transfer_run(op->transfer, part_on_transferred, op);
+    s3_transfer_run(op->transfer, part_on_transferred, op);
 }
 
 static void part_prepare(void *arg, const struct vfs_result *source)
@@ -111,7 +139,7 @@ static void part_prepare(void *arg, const struct vfs_result *source)
     transfer->wanted = op->upload->checksum.algorithm;
     uint64_t stored = vfs_stored(transfer->to);
     vfs_punch(transfer->to, (struct vfs_range){transfer->offset, S3_SLOT_SIZE});
-    vfs_discount(op->upload->directory, 0, stored - vfs_stored(transfer->to));
+    op->freed = stored - vfs_stored(transfer->to);
     part_check_quota(op, transfer->range.size == S3_SIZE_UNKNOWN ? 0 : transfer->range.size,
                      part_transfer);
 }

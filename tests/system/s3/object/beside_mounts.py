@@ -3,7 +3,7 @@
 import json
 import os
 
-from common import MIB, Upload, data, equal, read, run, toystore, wait_for, write
+from common import MIB, Bucket, Upload, data, equal, read, run, toystore, wait_for, write
 from s3client import finish
 
 TAGS = "<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>"
@@ -92,6 +92,69 @@ def test_unfinished_uploads_count_against_quotas(bucket):
     outer.request("DELETE").expect(204)
     equal(used(bucket.name), 2)
     wait_for(lambda: bucket.put("c", data(2 * MIB)).status == 200)
+
+
+def wait_until_refused(bucket, size):
+    """Waits until the quota has counted so much that `size` more bytes do not fit."""
+    def is_refused():
+        probe = Upload(bucket, "probe") if size else None
+        response = probe.part(1, data(size)) if probe else bucket.put("probe", b"x")
+        (probe.request("DELETE") if probe else bucket.delete("probe")).expect(204)
+        return response.code == "QuotaExceeded"
+
+    wait_for(is_refused)
+
+
+def test_uploads_use_the_space_of_the_objects_that_they_replace(bucket):
+    grown = data(3 * MIB + MIB // 2, 1)
+    for key in "ab":
+        bucket.put(key, data(3 * MIB)).expect(200)
+    toystore("quota", bucket.name, "8M")
+    wait_until_refused(bucket, 3 * MIB)
+    uploads = []
+    for key in "ab":  # the second begins above the quota
+        uploads.append(Upload(bucket, key))
+        uploads[-1].part(1, grown).expect(200)
+        wait_until_refused(bucket, 0)
+    wait_until_refused(bucket, 2 * MIB)
+    rival = Upload(bucket, "a")
+    rival.part(1, data(3 * MIB)).expect(403, "QuotaExceeded")  # the space of a is taken
+    rival.request("DELETE").expect(204)
+    for upload in uploads:
+        wait_for(lambda upload=upload: upload.complete().status == 200)
+        equal(bucket.get(upload.key).body, grown)
+
+
+def test_objects_never_use_the_space_that_an_upload_would_free(bucket):
+    bucket.put("a", data(3 * MIB)).expect(200)
+    toystore("quota", bucket.name, "5M")
+    wait_until_refused(bucket, 3 * MIB)
+    Upload(bucket, "a")
+    new = Upload(bucket, "new")
+    new.part(1, data(3 * MIB)).expect(200)
+    wait_until_refused(bucket, 0)
+    new.complete().expect(403, "QuotaExceeded")
+
+
+def test_an_upload_replaces_an_object_at_the_limit_of_files(bucket):
+    bucket.put("a", b"old").expect(200)
+    toystore("quota", bucket.name, "1G", "1")
+    wait_until_refused(bucket, 0)
+    upload = Upload(bucket, "a")
+    upload.part(1, b"new").expect(200)
+    upload.complete().expect(200)
+
+
+def test_what_an_upload_does_not_free_gives_it_no_space(bucket):
+    versioned = Bucket()
+    versioned.set_versioning("Enabled")
+    for each in bucket, versioned:
+        each.put("a", data(3 * MIB)).expect(200)
+    os.link(f"{mounted(bucket)}/a", f"{bucket.path}/link")
+    for each in bucket, versioned:
+        toystore("quota", each.name, "5M")
+        wait_until_refused(each, 3 * MIB)
+        Upload(each, "a").part(1, data(3 * MIB)).expect(403, "QuotaExceeded")
 
 
 def test_a_completed_upload_counts_once_as_a_version(bucket):
