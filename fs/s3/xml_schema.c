@@ -88,6 +88,7 @@ static const struct shape lifecycle[] = {
     {"BucketLifecycleConfiguration", .children = rules}, /* of some SDKs */
     {0}};
 
+static const char no_grant[] = "; the only ACLs are private and public-read";
 static const struct shape acl[] = {
     {"AccessControlPolicy", CHILDREN(
         {"Owner", CHILDREN(TEXT("ID"), TEXT("DisplayName"))},
@@ -96,7 +97,7 @@ static const struct shape acl[] = {
                 TEXT("Permission"),
                 {"Grantee", CHILDREN(
                     TEXT("ID"), TEXT("DisplayName"), TEXT("URI"),
-                    {"EmailAddress", .missing = "; the only ACLs are private and public-read"})})})})},
+                    {"EmailAddress", .missing = no_grant})})})})},
     {0}};
 
 static const struct shape cors[] = {
@@ -119,10 +120,12 @@ static const struct shape deletion[] = {
     {"Delete", CHILDREN(
         {"Quiet", .values = "true false True False"},
         {"Object", .repeats = true, CHILDREN(
-            TEXT("Key"), TEXT("VersionId"), TEXT("ETag"), TEXT("Size"), TEXT("LastModifiedTime"))})},
+            TEXT("Key"), TEXT("VersionId"),
+            TEXT("ETag"), TEXT("Size"), TEXT("LastModifiedTime"))})},
     {0}};
 
-/* MinIO's SDK for Java repeats Size and LastModified from ListParts. The ETag identifies the part. */
+/* MinIO's SDK for Java can repeat Size and LastModified from ListParts. They ask for nothing,
+ * because the ETag identifies the part. */
 static const char no_checksum[] = "; use CRC32, CRC32C, CRC64NVME, SHA1 or SHA256";
 static const struct shape completion[] = {
     {"CompleteMultipartUpload", CHILDREN(

@@ -77,7 +77,8 @@ def check_setting(bucket, key, name, text, **missing):
 
 def test_versioning_and_locks(bucket):
     check_setting(bucket, "", "versioning",
-                  "<VersioningConfiguration><Status>Enabled</Status><MfaDelete>Disabled</MfaDelete></VersioningConfiguration>",
+                  "<VersioningConfiguration><Status>Enabled</Status><MfaDelete>Disabled</MfaDelete>"
+                  "</VersioningConfiguration>",
                   VersioningConfiguration=["<ExcludeFolders>true</ExcludeFolders>",
                                            "<ExcludedPrefixes><Prefix>a</Prefix></ExcludedPrefixes>"])
     bucket.put("k").expect(200)
@@ -112,7 +113,8 @@ def test_cors_rules_of_an_earlier_release_stay_in_force(bucket):
 
 def test_lifecycle(bucket):
     check_setting(bucket, "", "lifecycle", LIFECYCLE,
-                  Rule=["<Transition><Days>1</Days></Transition>", "<NoncurrentVersionTransition/>", "<DelMarkerExpiration/>"],
+                  Rule=["<Transition><Days>1</Days></Transition>", "<NoncurrentVersionTransition/>",
+                        "<DelMarkerExpiration/>"],
                   Expiration=["<ExpiredObjectAllVersions>true</ExpiredObjectAllVersions>"])
 
 
@@ -122,7 +124,8 @@ def test_uploads_announce_their_rules(bucket):
              "</DaysAfterInitiation></AbortIncompleteMultipartUpload></Rule></LifecycleConfiguration>")
     for status, size in (501, "varies_by_storage_class"), (200, "all_storage_classes_128K"):
         bucket.get("", query={"lifecycle": ""}, via=0).expect(404)
-        bucket.request("PUT", "", {"lifecycle": ""}, {"x-amz-transition-default-minimum-object-size": size}, rules).expect(status)
+        headers = {"x-amz-transition-default-minimum-object-size": size}
+        bucket.request("PUT", "", {"lifecycle": ""}, headers, rules).expect(status)
     start, upload = time.time(), Upload(bucket, "up/k")
     for response in bucket.request("POST", "up/k", {"uploads": ""}), upload.request("GET"):
         equal(response.headers["x-amz-abort-rule-id"], "up")
@@ -136,7 +139,8 @@ def test_uploads_announce_their_rules(bucket):
 
 def test_new_bucket(bucket):
     path = f"/{bucket.name}-new"
-    check(lambda body: bucket.nodes[0].request("PUT", path, body=body), lambda: bucket.nodes[0].request("HEAD", path).status,
+    check(lambda body: bucket.nodes[0].request("PUT", path, body=body),
+          lambda: bucket.nodes[0].request("HEAD", path).status,
           "<CreateBucketConfiguration><LocationConstraint>EU</LocationConstraint></CreateBucketConfiguration>",
           CreateBucketConfiguration=["<Location/>", "<Bucket/>", f"<Tags>{TAG}</Tags>"])
 
@@ -152,9 +156,11 @@ def test_lists_of_keys_and_parts(bucket):
     sha1 = upload.part(1, b"x").expect(200).headers["x-amz-checksum-sha1"]
     parts = (f"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{upload.etags[1]}</ETag><Size>1</Size>"
              f"<ChecksumSHA1>{sha1}</ChecksumSHA1></Part></CompleteMultipartUpload>")
-    upload.request("POST", body=parts.replace("<Size>", "<ChecksumCRC32>AAAAAA==</ChecksumCRC32><Size>")).expect(400, "InvalidPart")
+    second_checksum = parts.replace("<Size>", "<ChecksumCRC32>AAAAAA==</ChecksumCRC32><Size>")
+    upload.request("POST", body=second_checksum).expect(400, "InvalidPart")
     check(lambda body: upload.request("POST", body=body), lambda: bucket.listing(via=0), parts,
-          Part=[f"<Checksum{name}>AAAA</Checksum{name}>" for name in ("MD5", "SHA512", "XXHASH3", "XXHASH64", "XXHASH128")])
+          Part=[f"<Checksum{name}>AAAA</Checksum{name}>"
+                for name in ("MD5", "SHA512", "XXHASH3", "XXHASH64", "XXHASH128")])
 
 
 run(globals())
