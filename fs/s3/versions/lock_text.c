@@ -94,8 +94,7 @@ enum s3_error s3_lock_configuration_parse(const struct s3_element *document,
     const struct s3_element *retention = s3_xml_child(rule, "DefaultRetention");
     const char *days = s3_xml_child_text(retention, "Days");
     const char *years = s3_xml_child_text(retention, "Years");
-    if (strcmp(document->name, "ObjectLockConfiguration") != 0 || enabled == NULL ||
-        strcmp(enabled, "Enabled") != 0)
+    if (enabled == NULL || strcmp(enabled, "Enabled") != 0)
         return S3_MALFORMED_XML;
     settings->object_lock = true;
     settings->default_mode = RETENTION_NONE;
@@ -119,7 +118,7 @@ enum s3_error s3_lock_configuration_parse(const struct s3_element *document,
 int64_t s3_default_retention_end(const struct bucket_settings *settings, int64_t now_ns)
 {
     const int64_t ns_per_s = 1000000000;
-    time_t seconds = now_ns / ns_per_s + 1;
+    time_t seconds = now_ns / ns_per_s;
     struct tm parts = {0};
     gmtime_r(&seconds, &parts);
     parts.tm_year += (int)min_u64(settings->default_years, YEARS_MAX);
