@@ -99,7 +99,8 @@ source.retain("later", ids["later"], 40)
 source.retain("shortened", ids["shortened"], 5)
 copy.hold("raised", ids["raised"], "ON")
 source.delete("deleted", ids["deleted"])
-says(mirror(status=1), "its retention here is stronger", "its legal hold here stays", "not deleted", "refused 5 changes")
+says(mirror(status=1), "its retention here is stronger", "its legal hold here stays", "not deleted",
+     "refused 5 changes")
 assert warnings() == ["mirror_failing"], warnings()
 is_silent(mirror())
 assert warnings() == []
