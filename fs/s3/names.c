@@ -50,10 +50,12 @@ bool s3_is_bucket_name(const char *name)
            strchr(name, '/') == NULL && s3_is_utf8(text) && strcmp(name, "lost+found") != 0;
 }
 
-bool s3_is_staging_name(struct slice name)
+bool s3_is_reserved_name(struct slice name)
 {
     size_t size = strlen(MIRROR_STAGING_PREFIX);
     uint8_t mirror[MIRROR_STAGING_DIGITS / 2];
+    if (slice_equal(name, slice_str(S3_STAND_IN_NAME)))
+        return true;
     return name.size > size && memcmp(name.data, MIRROR_STAGING_PREFIX, size) == 0 &&
            s3_hex_decode(slice_of(name.data + size, name.size - size), mirror, sizeof mirror);
 }
@@ -73,7 +75,7 @@ enum s3_error s3_key_check(const char **key)
             return S3_INVALID_KEY;
         if (length > TOYSTORE_COMPONENT_SIZE_MAX)
             return S3_KEY_TOO_LONG;
-        if (s3_is_staging_name(slice_of(name, length)))
+        if (s3_is_reserved_name(slice_of(name, length)))
             return S3_RESERVED_KEY;
         name += length + (name[length] == '/');
     } while (*name);

@@ -5,6 +5,7 @@
 #include "s3/bucket/walk.h"
 
 #include "s3/bucket/directory.h"
+#include "s3/versions/versioned.h"
 
 #include "base/list.h"
 
@@ -123,10 +124,10 @@ static void item_on_history(void *arg, const struct vfs_result *result)
     struct walk *walk = item->walk;
     if (result->error < 0)
         walk_fail(walk, slice_str(item->listed.key), result);
-    if (item->listed.history.count == 0)
-        item_free(item);
-    else
+    if (item->listed.history.count > 0)
         walk->older += item->listed.history.count - 1;
+    else if (item->listed.info.kind != S3_OBJECT_DIRECTORY)
+        item_free(item);
     walk->lookups--;
     walk_run(walk);
 }
@@ -222,8 +223,15 @@ static void level_on_inspected(void *arg, const struct vfs_result *result)
         s3_object_describe(result, &info);
     else if (!is_absent(result->error))
         walk_fail(walk, slice_of(walk->after, walk->entering_size), result);
-    if (info.kind == S3_OBJECT_DIRECTORY && walk->entering_listed)
-        item_add(walk, walk->entering_size)->listed.info = info;
+    bool may_be_locked = walk->entering_lists && walk->request->settings.object_lock;
+    if (walk->entering_listed && (info.kind == S3_OBJECT_DIRECTORY || may_be_locked)) {
+        struct item *item = item_add(walk, walk->entering_size);
+        item->listed.info = info;
+        walk->lookups += may_be_locked;
+        if (may_be_locked)
+            s3_directory_history(walk->request, item->listed.key, &item->listed.history,
+                                 item_on_history, item);
+    }
     if (info.kind == S3_OBJECT_DIRECTORY || info.kind == S3_OBJECT_IMPLICIT)
         level_push(walk, result->node, walk->entering_size);
     else if (walk->entering_lists)

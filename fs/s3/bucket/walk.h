@@ -20,7 +20,8 @@ struct s3_walk_query {
     struct slice listing;
     bool with_metadata;
     /* Also walks the bucket's version lists. An item then has a `history` instead of `info`, unless
-     * it is a directory, and counts against the limit once for each version. */
+     * it is a directory that has had no lock, and counts against the limit once for each version.
+     */
     bool with_versions;
 };
 

@@ -18,6 +18,7 @@ struct deletion {
     const char *size, *time;
     struct s3_version_delete versioned;
     bool is_running;
+    bool has_passed_lock; /* of a directory object */
     unsigned tries;
     enum s3_error error;
     const char *why; /* NULL: the message of `error` */
@@ -116,17 +117,48 @@ static void deletion_remove(struct deletion *deletion, const struct vfs_result *
                    is_conditional(deletion) ? &condition : NULL, deletion_on_removed, deletion);
 }
 
+/* A directory object that is locked can be deleted, but its version null stays, below a marker. */
+static void deletion_on_stand_in(void *arg, const struct vfs_result *result)
+{
+    struct deletion *deletion = arg;
+    struct s3_request *request = deletion->batch->request;
+    const char *version = deletion->versioned.version;
+    struct version_id implied = version_id_implied();
+    int error = result->error;
+    if (error == -EACCES && version) {
+        deletion->why = "The version is protected by object lock.";
+        deletion_end(deletion, S3_ACCESS_DENIED);
+    } else if (error < 0 && error != -EACCES && error != -ESRCH && error != -ENOENT &&
+               error != -EEXIST) {
+        deletion_fail(deletion, result);
+    } else if (version && strcmp(version, "null") != 0) {
+        deletion->versioned.marker = error == 0 ? version : NULL;
+        deletion_end(deletion, S3_OK);
+    } else {
+        deletion->versioned.marker = error == -EACCES ? s3_version_text(request, &implied) : NULL;
+        deletion->has_passed_lock = true;
+        deletion_look(deletion);
+    }
+}
+
 static void deletion_on_inspected(void *arg, const struct vfs_result *found)
 {
     struct deletion *deletion = arg;
     struct s3_object_info object;
     int error = s3_object_find(found, deletion->key, &object);
-    if (error == -ENOENT)
-        deletion_end(deletion, S3_OK);
-    else if (error < 0)
+    struct s3_request *request = deletion->batch->request;
+    const char *version = deletion->versioned.version;
+    struct version_id id = {{0}};
+    bool names_version = version && version_id_parse(version, &id);
+    if (error < 0 && error != -ENOENT)
         deletion_fail(deletion, found);
-    else if (!conditions_hold(deletion, &object))
+    else if (error == 0 && !conditions_hold(deletion, &object))
         deletion_end(deletion, S3_PRECONDITION_FAILED);
+    else if (s3_has_stand_in(request, deletion->key) && !deletion->has_passed_lock &&
+             (error == 0 || names_version))
+        s3_directory_delete_version(request, deletion->key, &id, deletion_on_stand_in, deletion);
+    else if (error == -ENOENT)
+        deletion_end(deletion, S3_OK);
     else
         deletion_remove(deletion, found);
 }
@@ -167,7 +199,8 @@ static void deletion_look(struct deletion *deletion)
                                    .version = version && version[0] != '\0' ? version : NULL,
                                    .holds = is_conditional(deletion) ? versioned_holds : NULL,
                                    .done = versioned_on_done,
-                                   .arg = deletion};
+                                   .arg = deletion,
+                                   .marker = deletion->versioned.marker};
     deletion->is_running = s3_is_versioned(request, deletion->key);
     if (deletion->is_running)
         s3_version_delete(&deletion->versioned);
@@ -209,6 +242,11 @@ static bool deletion_prune(struct deletion *deletion)
 
 /* ---- the batch ---- */
 
+static bool has_version_ids(const struct s3_request *request, const char *key)
+{
+    return s3_is_versioned(request, key) || s3_has_stand_in(request, key);
+}
+
 static const char *message_of(const struct deletion *deletion)
 {
     return deletion->why ? deletion->why : s3_error_info(deletion->error)->message;
@@ -223,7 +261,7 @@ static void batch_reply(struct batch *batch)
             first->versioned.marker ? first->versioned.marker : first->versioned.version;
         if (first->error == S3_OK && first->versioned.marker)
             s3_reply_header(request, "x-amz-delete-marker", "true");
-        if (first->error == S3_OK && version && s3_is_versioned(request, first->key))
+        if (first->error == S3_OK && version && has_version_ids(request, first->key))
             s3_reply_header(request, "x-amz-version-id", version);
         if (first->error == S3_OK)
             s3_reply(request, 204);
@@ -307,7 +345,7 @@ static enum s3_error check_version(const struct deletion *deletion)
     struct version_id id;
     if (deletion->version == NULL || strcmp(deletion->version, "null") == 0)
         return S3_OK;
-    if (!s3_is_versioned(deletion->batch->request, deletion->key))
+    if (!has_version_ids(deletion->batch->request, deletion->key))
         return S3_NO_SUCH_VERSION;
     return version_id_parse(deletion->version, &id) ? S3_OK : S3_INVALID_VERSION;
 }

@@ -154,6 +154,8 @@ static void writer_install(struct s3_writer *writer, struct vfs_placement placem
         s3_version_install(writer, &placement, writer_on_installed, writer);
     else if (writer->file)
         vfs_install(writer->file, path, &placement, writer_on_installed, writer);
+    else if (s3_has_stand_in(request, request->key))
+        s3_directory_install(writer, &placement, writer_on_installed, writer);
     else
         vfs_install_directory(s3_vfs(request), path, &placement, writer_on_installed, writer);
 }

@@ -62,8 +62,8 @@ static void removal_change(struct s3_version_delete *removal, struct toystore_op
     change.version.id = removal->id;
     change.if_identity = if_identity;
     change.placement.if_version = if_version;
-    versions_change(request->bucket_node, removal->key, &change, &removal->found,
-                    removal_on_changed, removal);
+    s3_versions_change(request, removal->key, &change, &removal->found, removal_on_changed,
+                       removal);
 }
 
 static void removal_on_inspected(void *arg, const struct vfs_result *found)

@@ -55,7 +55,7 @@ static void inspect_end(struct inspection *inspection, const struct vfs_result *
         s3_reply_header(request,
                         inspection->is_source ? "x-amz-copy-source-version-id" : "x-amz-version-id",
                         s3_version_text(request, &inspection->version.id));
-    if (is_object && reads && request->identity.name)
+    if (found->error == 0 && reads && request->identity.name)
         s3_lock_reply(request, &inspection->version.lock);
     if (found->error == -ENOENT && reads)
         s3_reply_header(request, "x-amz-delete-marker", "false");
@@ -104,7 +104,10 @@ static void inspect(struct inspection *inspection, struct vfs *vfs)
     bool needs_lock = !inspection->is_source && request->settings.object_lock;
     if (inspection->wanted && !s3_version_parse(request, inspection->wanted, &id))
         return;
-    if (inspection->is_versioned && (inspection->wanted || needs_lock))
+    if (needs_lock && s3_key_is_directory(inspection->key))
+        s3_directory_open(request, inspection->wanted ? &id : NULL, &inspection->version,
+                          inspect_on_version, inspection);
+    else if (inspection->is_versioned && (inspection->wanted || needs_lock))
         versions_open(path.at, path.text, inspection->wanted ? &id : NULL, inspection->access,
                       &inspection->version, inspect_on_version, inspection);
     else if (!version_id_is_null(&id))

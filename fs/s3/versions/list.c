@@ -77,6 +77,8 @@ static void lister_add_versions(struct lister *lister, const char *key,
         listed->place = place_of(history, i);
         listed->returned = is_from_mount(history) ? history->versions[0].order : 0;
         listed->is_noncurrent = i > 0;
+        if (s3_key_is_directory(key)) /* no such item is inspected */
+            s3_object_describe(&(struct vfs_result){.bytes = slice_str("")}, &listed->info);
         listed->info.size = version->size;
         listed->info.modified = (struct timespec){time_ns / second_ns - (time_ns % second_ns < 0),
                                                   (time_ns % second_ns + second_ns) % second_ns};
@@ -264,7 +266,7 @@ static bool marker_is_listed_key(const struct s3_walk_query *query)
 {
     const char *key = query->marker;
     size_t prefix_size = strlen(query->prefix);
-    return s3_key_check(&key) == S3_OK && key == query->marker && !s3_key_is_directory(key) &&
+    return s3_key_check(&key) == S3_OK && key == query->marker &&
            strncmp(key, query->prefix, prefix_size) == 0 &&
            (query->delimiter[0] == '\0' || strstr(key + prefix_size, query->delimiter) == NULL);
 }
@@ -277,7 +279,10 @@ void s3_walk_versions(struct s3_request *request, const struct s3_walk_query *qu
     lister->items = s3_alloc(request, (query->limit + 1) * sizeof *lister->items);
     if (after && !read_marker(lister, after))
         return;
-    if (after && query->limit > 0 && marker_is_listed_key(query))
+    bool continues_key = after && query->limit > 0 && marker_is_listed_key(query);
+    if (continues_key && s3_has_stand_in(request, query->marker))
+        s3_directory_history(request, query->marker, &lister->history, lister_on_history, lister);
+    else if (continues_key && !s3_key_is_directory(query->marker))
         versions_read(request->bucket_node, query->marker, &lister->history, lister_on_history,
                       lister);
     else

@@ -8,18 +8,26 @@
 #define HEADER_DATE "x-amz-object-lock-retain-until-date"
 #define HEADER_HOLD "x-amz-object-lock-legal-hold"
 
-/* Ends the request and returns false if its object cannot have a lock. */
-static bool check_lockable(struct s3_request *request)
+/* These end the request and return false if its bucket has no locks, or its object can get none. */
+static bool check_bucket(struct s3_request *request)
 {
     if (!request->settings.object_lock)
         s3_fail_with(request, S3_INVALID_REQUEST,
                      "The bucket is missing an Object Lock configuration; enable versioning, and "
                      "then PutObjectLockConfiguration.");
-    else if (s3_key_is_directory(request->key))
-        s3_fail_with(request, S3_INVALID_REQUEST,
-                     "A key that ends with / is a directory, which has no versions to lock.");
-    else
+    return request->settings.object_lock;
+}
+
+static bool check_lockable(struct s3_request *request)
+{
+    if (!check_bucket(request))
+        return false;
+    if (!s3_key_is_directory(request->key) || s3_directory_is_lockable(request))
         return true;
+    s3_fail_with(request, S3_INVALID_REQUEST,
+                 "A key that ends with / can be locked once all members are upgraded (see toystore "
+                 "status), and if it has at most %zu bytes.",
+                 S3_KEY_MAX - strlen(S3_STAND_IN_NAME));
     return false;
 }
 
@@ -140,7 +148,7 @@ static void get_on_inspected(void *arg, const struct vfs_result *found)
 
 void s3_get_object_retention(struct s3_request *request)
 {
-    if (check_lockable(request))
+    if (check_bucket(request))
         s3_object_inspect(request, VERSIONS_INSPECT, get_on_inspected, request);
 }
 
@@ -176,13 +184,32 @@ static void put_on_changed(void *arg, const struct vfs_result *result)
     }
 }
 
+struct directory_change {
+    struct s3_request *request;
+    struct versions_change change;
+};
+
+static void put_on_directory(void *arg, const struct vfs_result *found)
+{
+    struct directory_change *put = arg;
+    if (found->error < 0)
+        s3_fail_vfs(put->request, found);
+    else
+        s3_directory_lock(put->request, &put->change, put_on_changed, put->request);
+}
+
 static void put_lock(struct s3_request *request, struct versions_change *change)
 {
     const char *version = s3_query(request, "versionId");
     change->on_current = version == NULL;
-    if (version == NULL || s3_version_parse(request, version, &change->version.id))
-        versions_change(request->bucket_node, request->key, change, &request->version,
-                        put_on_changed, request);
+    if (s3_key_is_directory(request->key)) {
+        struct directory_change *put = s3_alloc(request, sizeof *put);
+        *put = (struct directory_change){request, *change};
+        s3_object_inspect(request, VERSIONS_INSPECT, put_on_directory, put);
+    } else if (version == NULL || s3_version_parse(request, version, &change->version.id)) {
+        s3_versions_change(request, request->key, change, &request->version, put_on_changed,
+                           request);
+    }
 }
 
 void s3_put_object_retention(struct s3_request *request)

@@ -1,6 +1,5 @@
 /* Turns the requests that store or change an object into changes of its versions. */
 #include "fs/core/store/xattr_list.h"
-#include "s3/versions/lock_text.h"
 #include "s3/versions/versioned.h"
 
 #include <stdlib.h>
@@ -52,19 +51,14 @@ void s3_version_install(struct s3_writer *writer, const struct vfs_placement *pl
 {
     const int64_t second_ns = 1000000000;
     struct s3_request *request = writer->request;
-    const struct bucket_settings *settings = &request->settings;
     struct versions_change change = s3_version_change(request, VERSIONS_PUT);
-    struct version_lock *lock = &change.version.lock;
     change.version.id = request->version.id;
     /* Unless the node's clock is off, listings then agree with the header Last-Modified. */
     int64_t modified_ns = writer->modified.tv_sec * second_ns + writer->modified.tv_nsec;
     if (llabs(change.version.created_ns - modified_ns) < second_ns)
         change.version.created_ns = modified_ns;
-    *lock = writer->metadata->lock;
-    if (lock->mode == RETENTION_NONE && settings->default_mode != RETENTION_NONE) {
-        lock->mode = settings->default_mode;
-        lock->until_ms = s3_default_retention_end(settings, change.version.created_ns);
-    }
+    change.version.lock =
+        s3_lock_of_upload(request, writer->metadata->lock, change.version.created_ns);
     change.file = &writer->file;
     change.placement = *placement;
     change.keeps_null = !s3_may_replace(request);

@@ -1,7 +1,8 @@
 /* Versioning and object lock, as the other operations use them. The version store
  * (vfs/versions/versions.h) has the rules; these files translate requests and results.
  *
- * A key that ends with "/" is a directory, and has only the version null in every bucket. */
+ * A key that ends with "/" is a directory, and has only the version null in every bucket. That can
+ * be locked (directory_lock.c). */
 #ifndef TOYSTORE_FS_S3_VERSIONS_VERSIONED_H
 #define TOYSTORE_FS_S3_VERSIONS_VERSIONED_H
 
@@ -97,6 +98,29 @@ struct s3_version_delete {
     unsigned tries;
 };
 void s3_version_delete(struct s3_version_delete *removal);
+
+/* ---- directory_lock.c ---- */
+
+/* Returns true if `key` is a directory object that may have a lock. */
+bool s3_has_stand_in(const struct s3_request *request, const char *key);
+/* Returns false if a member is too old, or if the request's key leaves no space for a stand-in. */
+bool s3_directory_is_lockable(struct s3_request *request);
+/* These are like versions_open() of the request's key, and like versions_read(). The history is
+ * empty unless the directory has had a lock. */
+void s3_directory_open(struct s3_request *request, const struct version_id *id,
+                       struct object_version *ret, vfs_done_fn *done, void *arg);
+void s3_directory_history(struct s3_request *request, const char *key, struct version_history *ret,
+                          vfs_done_fn *done, void *arg);
+/* Like vfs_install_directory() of the writer's key. Then adds the upload's lock, if it has one. */
+void s3_directory_install(struct s3_writer *writer, const struct vfs_placement *placement,
+                          vfs_done_fn *done, void *arg);
+/* Like versions_change() of the request's key, for VERSIONS_RETAIN and VERSIONS_HOLD. */
+void s3_directory_lock(struct s3_request *request, const struct versions_change *change,
+                       vfs_done_fn *done, void *arg);
+/* Deletes the stand-in, but not the directory; -EACCES if it is locked. Deleting the marker above
+ * it restores the directory. -ESRCH, -ENOENT or -EEXIST: there is no such version. */
+void s3_directory_delete_version(struct s3_request *request, const char *key,
+                                 const struct version_id *id, vfs_done_fn *done, void *arg);
 
 /* ---- list.c ---- */
 

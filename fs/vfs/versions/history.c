@@ -151,9 +151,10 @@ void version_history_derive(const struct version_list *list, const struct visibl
         ret->file_version = file->version;
         history_add_file(ret, file);
     } else if (ret->count > 0 && !ret->versions[0].is_marker) {
-        struct object_version marker = {
-            .is_marker = true, .created_ns = file->added_ns, .identity = ret->versions[0].identity};
-        memset(marker.id.bytes, UINT8_MAX, VERSION_ID_SIZE);
+        struct object_version marker = {.id = version_id_implied(),
+                                        .is_marker = true,
+                                        .created_ns = file->added_ns,
+                                        .identity = ret->versions[0].identity};
         history_push(ret, marker, NULL);
     }
 }

@@ -110,8 +110,6 @@ void version_history_derive(const struct version_list *list, const struct visibl
 /* Likewise, with only the stored versions, in the order of the list. */
 void version_history_of_list(const struct version_list *list, const struct visible_file *file,
                              struct version_history *ret);
-const struct object_version *version_history_find(const struct version_history *history,
-                                                  const struct version_id *id); /* or NULL */
 
 /* ---- plan.c ---- */
 

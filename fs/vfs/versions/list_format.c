@@ -27,6 +27,19 @@ bool version_id_is_null(const struct version_id *id)
     return version_id_equal(id, &(struct version_id){{0}});
 }
 
+struct version_id version_id_implied(void)
+{
+    struct version_id id;
+    memset(id.bytes, UINT8_MAX, VERSION_ID_SIZE);
+    return id;
+}
+
+bool version_id_is_implied(const struct version_id *id)
+{
+    struct version_id implied = version_id_implied();
+    return version_id_equal(id, &implied);
+}
+
 struct version_id version_id_from(struct slice seed)
 {
     struct version_id id;

@@ -34,6 +34,8 @@ struct version_id {
 };
 
 bool version_id_is_null(const struct version_id *id);
+struct version_id version_id_implied(void); /* of the delete marker that is a missing file */
+bool version_id_is_implied(const struct version_id *id);
 bool version_id_equal(const struct version_id *a, const struct version_id *b);
 struct version_id version_id_from(struct slice seed); /* equal seeds give equal IDs */
 struct version_id version_id_new(const struct store_face *face);
@@ -89,6 +91,8 @@ void versions_read(struct vfs_node *bucket, const char *key, struct version_hist
  * that file is a copy of the first one. */
 void versions_read_stored(struct vfs_node *bucket, const char *key, struct version_history *ret,
                           vfs_done_fn *done, void *arg);
+const struct object_version *version_history_find(const struct version_history *history,
+                                                  const struct version_id *id); /* or NULL */
 void version_history_free(struct version_history *history);
 
 enum versions_access { VERSIONS_INSPECT, VERSIONS_OPEN };

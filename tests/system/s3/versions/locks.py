@@ -26,7 +26,6 @@ def test_an_ordinary_key_weakens_no_lock(bucket):
     hold(bucket, "held", "OFF").expect(403)
     set_versioning(bucket, "Suspended").expect(409, "InvalidBucketState")
     retain(bucket, "held", "COMPLIANCE", date_in(-60)).expect(400, "InvalidArgument")
-    bucket.put("d/", headers=lock_headers("COMPLIANCE")).expect(400, "InvalidRequest")
 
     delete(bucket, "GOVERNANCE", ids["GOVERNANCE"], via=officer).expect(403)
     delete(bucket, "GOVERNANCE", ids["GOVERNANCE"], BYPASS, officer).expect(204)

@@ -10,4 +10,4 @@ has_places() { [ "$(ts "$1" status --json | json_number protocol)" -ge 8 ]; }
 start_s3_cluster 3
 start_mount m --seed "$(host 1)"
 for i in 1 2 3; do wait_for 60 has_places "$i" || die "node $i does not speak protocol 8"; done
-for name in open_files listed; do python3 "$here/$name.py" || fail "$name"; done
+for name in open_files listed directories; do python3 "$here/$name.py" || fail "$name"; done
