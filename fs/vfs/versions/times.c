@@ -4,7 +4,7 @@
  * file, and would let a version expire early. So each source gives the latest possible time, and no
  * program can set it:
  *
- *   - a file: its ctime;
+ *   - a file: its ctime, or if that shows a slow clock, the cluster's time of its last put;
  *   - a missing path: the tombstone of its first missing name, or without one the ctime of that
  *     name's directory, which follows a removal only after a delay, and also follows other changes;
  *   - either: the ctime of each directory above it that has ever been moved.
@@ -119,11 +119,44 @@ static void ancestors_next(struct estimate *estimate)
     choose_added(estimate);
 }
 
+/* ---- a file ---- */
+
+static int64_t put_time_of(const struct toystore_result *result)
+{
+    const uint64_t microsecond_ns = 1000;
+    return (int64_t)(result->versions[0].time_us * microsecond_ns);
+}
+
+static void file_on_put_time(void *arg, const struct toystore_result *result)
+{
+    struct estimate *estimate = arg;
+    int64_t *placed_ns = &estimate->state->file.placed_ns;
+    *placed_ns = result->status == TOYSTORE_OK ? put_time_of(result) : 0;
+    if (*placed_ns < estimate->below->version.created_ns)
+        *placed_ns = estimate->below->version.created_ns;
+    ancestors_next(estimate);
+}
+
+static void file_start(struct estimate *estimate)
+{
+    struct key_state *state = estimate->state;
+    const struct inode *inode = vfs_inode(state->file_node);
+    struct file_key record;
+    file_record_key(&record, &inode->seen.file);
+    state->file.placed_ns = state->file_attributes.ctime_ns;
+    estimate->ancestor = state->file_node->parent;
+    if (estimate->below && state->file.placed_ns < estimate->below->version.created_ns)
+        fs_get(state->call.vfs->fs,
+               inode->seen.kind == TOYSTORE_REFERENCE ? file_key_slice(&record) : inode_key(inode),
+               0, file_on_put_time, estimate);
+    else
+        ancestors_next(estimate);
+}
+
 /* ---- a missing file ---- */
 
 static void missing_on_entry(void *arg, const struct toystore_result *result)
 {
-    const uint64_t microsecond_ns = 1000;
     struct estimate *estimate = arg;
     struct visible_file *file = &estimate->state->file;
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
@@ -131,9 +164,8 @@ static void missing_on_entry(void *arg, const struct toystore_result *result)
         return;
     }
     /* Whatever has the name now was put after the file had left it. */
-    file->placed_ns = result->version_count > 0
-                          ? (int64_t)(result->versions[0].time_us * microsecond_ns)
-                          : ctime_of(estimate->ancestor);
+    file->placed_ns =
+        result->version_count > 0 ? put_time_of(result) : ctime_of(estimate->ancestor);
     if (result->version_count == 0 && file->placed_ns < estimate->below->version.created_ns)
         /* the directory has missed the removal */
         file->placed_ns = fs_wall_ns(estimate->call.vfs->fs);
@@ -164,14 +196,10 @@ static void missing_on_walked(struct vfs_call *call, int error)
 static void estimate_start(struct vfs_call *call)
 {
     struct estimate *estimate = container_of(call, struct estimate, call);
-    struct key_state *state = estimate->state;
-    if (state->file.kind != VISIBLE_FILE) {
+    if (estimate->state->file.kind == VISIBLE_FILE)
+        file_start(estimate);
+    else
         vfs_walk_reporting(call, VFS_WALK_PARENT | VFS_WALK_PARTIAL, missing_on_walked);
-        return;
-    }
-    state->file.placed_ns = state->file_attributes.ctime_ns;
-    estimate->ancestor = state->file_node->parent;
-    ancestors_next(estimate);
 }
 
 static void estimate_on_done(void *arg, const struct vfs_result *result)

@@ -68,6 +68,14 @@ def reduce_to_copied(original: Record) -> None:
         del marker["LastModified"]
 
 
+def reduce_times(bucket: Record) -> None:
+    """The release listed whole seconds, and gave the marker for a removed file the time of the version below it."""
+    for listed in bucket["versions"] + bucket["markers"]:
+        time = listed.pop("LastModified", None)
+        if time and listed["VersionId"] != ["f" * 32]:
+            listed["LastModified"] = time[0].partition(".")[0]
+
+
 def check_locks(address: str, bucket: str) -> None:
     admin, bypass = connect(address, "admin"), connect(address, "bypass")
     versions = fetch(admin, "/" + bucket, {"versions": ""})["Version"]
@@ -109,6 +117,8 @@ def main(address: str, mode: str, *arguments: str) -> str | None:
         expected = json.load(file)
     if mode == "copy":
         reduce_to_copied(expected)
+    reduce_times(expected)
+    reduce_times(found)
     gone = missing(expected, found, with_values=True)
     return "missing: " + ", ".join(gone) if gone else None
 
