@@ -405,10 +405,21 @@ static void relink_on_name_synced(void *arg, int error)
         relink_retry(arg, RELINK_READ_SOURCE);
 }
 
+static void relink_on_orphan_deleted(void *arg, int error)
+{
+    (void)error; /* the next lookup of the name tries again */
+    relink_end(arg, -ENOENT);
+}
+
 /* Syncs the new name. `record` is the version of the file record that lists it, or NULL. */
 static void relink_on_link_confirmed(void *arg, int error, const struct links_record *record)
 {
     struct relink *relink = arg;
+    if (error == -ENOENT) { /* the file was deleted, and a check would report the name as lost */
+        links_orphan(relink->fs, &relink->source.file, relink->to, &relink->linked,
+                     relink_on_orphan_deleted, relink);
+        return;
+    }
     if (error < 0) {
         relink_end(relink, error);
         return;
