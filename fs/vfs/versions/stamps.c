@@ -113,7 +113,9 @@ static void twin_on_entry(void *arg, const struct toystore_result *result)
     if (result->status != TOYSTORE_OK || result->version_count != 1 ||
         entry->kind != TOYSTORE_REFERENCE ||
         !op_equal(&entry->attributes.file, &inode->seen.file)) {
-        state->stamped(state, result->status == TOYSTORE_OK ? -ECANCELED : error_of(result));
+        state->stamped(state, result->status == TOYSTORE_OK || result->status == TOYSTORE_NOT_FOUND
+                                  ? -ECANCELED
+                                  : error_of(result));
         return;
     }
     if (entry->attributes.rdev == state->twin) {
@@ -122,7 +124,7 @@ static void twin_on_entry(void *arg, const struct toystore_result *result)
     }
     struct match match;
     match_of(&match, &entry->op, NULL);
-    struct toystore_request put = put_over(inode_key(inode), TOYSTORE_REFERENCE, &match);
+    struct toystore_request put = put_over(state->call.key, TOYSTORE_REFERENCE, &match);
     put.attributes = entry->attributes;
     put.attributes.flags |= FLAG_VERSIONED;
     put.attributes.rdev = state->twin;
@@ -131,9 +133,18 @@ static void twin_on_entry(void *arg, const struct toystore_result *result)
     fs_submit(state->call.vfs->fs, &put, twin_on_put, state);
 }
 
+/* The inode follows a rename, but the number belongs only to the entry at the key. */
 void key_state_twin(struct key_state *state, const struct toystore_op *identity, key_step_fn *done)
 {
+    struct vfs_call *call = &state->call;
+    const char *slash = strrchr(call->path.text, '/');
+    call->name = vfs_text(call, slice_str(slash ? slash + 1 : call->path.text));
+    vfs_node_set(&call->dir, vfs_node_ref(state->file_node->parent));
+    int error = vfs_find_key(call);
     state->twin = version_twin(slice_str(state->call.path.text), op_from_public(*identity));
     state->stamped = done;
-    fs_get(state->call.vfs->fs, inode_key(vfs_inode(state->file_node)), 0, twin_on_entry, state);
+    if (error < 0)
+        done(state, error);
+    else
+        fs_get(call->vfs->fs, call->key, 0, twin_on_entry, state);
 }
