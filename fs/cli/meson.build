@@ -37,6 +37,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'client/loss_record.c',
   'client/lost_files.c',
   'client/remote.c',
+  'client/remote_clock.c',
   'client/results.c',
   'client/setting.c',
   'client/snapshot_settings.c',

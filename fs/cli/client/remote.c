@@ -54,10 +54,8 @@ static uint64_t now_ns(void *arg)
 
 static int64_t wall_ns(void *arg)
 {
-    (void)arg;
-    struct timespec t;
-    clock_gettime(CLOCK_REALTIME, &t);
-    return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
+    const struct remote *remote = arg;
+    return remote_clock_wall_ns(&remote->clock);
 }
 
 void remote_be_at(struct remote *remote, uint64_t at_us)
@@ -143,6 +141,7 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
         buf_free(&params);
         return -EINVAL;
     }
+    remote_refresh_clock(remote);
     struct pending *pending = remote_send(remote, METHOD_CALL, buf_slice(&params));
     pending->answered = call_answered;
     pending->done = done;
@@ -264,7 +263,8 @@ static bool take_frame(struct remote *remote, struct slice bytes)
         if (pending->id != frame.id)
             continue;
         list_remove(link);
-        if (pending->answered != call_answered && !frame.failed)
+        bool is_clock = pending->done_arg == &remote->clock; /* no progress of the command */
+        if (pending->answered != call_answered && !is_clock && !frame.failed)
             waiting_on_reply();
         pending->answered(pending, &frame);
         free(pending);

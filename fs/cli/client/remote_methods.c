@@ -132,6 +132,7 @@ static void hello_on_reply(struct pending *pending, const struct frame *frame)
     struct method_call *call = pending->done_arg;
     struct hello_reply reply;
     call->finished = true;
+    remote_clock_on_reply(&call->remote->clock, frame);
     if (frame->failed) {
         call_failed(call, frame);
     } else if (!hello_reply_decode(frame->result, &reply)) {
@@ -145,12 +146,35 @@ static void hello_on_reply(struct pending *pending, const struct frame *frame)
     }
 }
 
-bool remote_say_hello(struct remote *remote)
+static struct buf hello_begin(struct remote *remote)
 {
     struct buf params = {0};
     hello_request_encode(&params, &(struct hello_request){.version_low = PROTOCOL_VERSION_LOW,
                                                           .version_high = PROTOCOL_VERSION_HIGH,
                                                           .session = remote->session});
+    remote_clock_on_request(&remote->clock);
+    return params;
+}
+
+static void refresh_on_reply(struct pending *pending, const struct frame *frame)
+{
+    remote_clock_on_reply(pending->done_arg, frame);
+}
+
+void remote_refresh_clock(struct remote *remote)
+{
+    if (!remote_clock_is_stale(&remote->clock))
+        return;
+    struct buf params = hello_begin(remote);
+    struct pending *pending = remote_send(remote, METHOD_HELLO, buf_slice(&params));
+    buf_free(&params);
+    pending->answered = refresh_on_reply;
+    pending->done_arg = &remote->clock;
+}
+
+bool remote_say_hello(struct remote *remote)
+{
+    struct buf params = hello_begin(remote);
     enum toystore_status status;
     char *text;
     bool alive = call_and_wait(remote, METHOD_HELLO, &params, hello_on_reply, &status, &text);

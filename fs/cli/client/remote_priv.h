@@ -18,6 +18,13 @@ struct pending {
     void *done_arg;
 };
 
+/* The cluster's time, as the replies to Hello have shown it; see remote_clock.c. */
+struct remote_clock {
+    bool is_known, is_asking;
+    int64_t boot_ns;  /* the cluster's time when this machine's CLOCK_BOOTTIME was 0 */
+    int64_t asked_ns; /* CLOCK_BOOTTIME of the last Hello */
+};
+
 struct remote {
     int fd;
     struct tls *tls;   /* NULL: the cluster has no secret */
@@ -28,6 +35,7 @@ struct remote {
     uint32_t protocol;                     /* the cluster's protocol version as of Hello */
     char cluster[2 * CLUSTER_ID_SIZE + 1]; /* its id, in hexadecimal */
     struct leftovers *leftovers;           /* see cli/client/leftovers.h; may be NULL */
+    struct remote_clock clock;
     struct buf in, out;
     size_t sent; /* bytes of `out` that the socket has taken */
     bool strict;
@@ -46,5 +54,13 @@ bool remote_lost(struct remote *remote, const char *why);
 bool remote_turned_away(struct remote *remote, const char *why); /* likewise; no retry helps */
 
 bool remote_say_hello(struct remote *remote);
+/* Queues another Hello if the cluster's time is stale. Does not wait for the reply. */
+void remote_refresh_clock(struct remote *remote);
+
+int64_t remote_clock_wall_ns(const struct remote_clock *clock);
+bool remote_clock_is_stale(const struct remote_clock *clock);
+/* Call these for each Hello and its reply. */
+void remote_clock_on_request(struct remote_clock *clock);
+void remote_clock_on_reply(struct remote_clock *clock, const struct frame *frame);
 
 #endif

@@ -10,6 +10,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #define NS_PER_S INT64_C(1000000000)
 
@@ -22,9 +23,12 @@ struct clock_command {
     int error;
 };
 
-static int64_t wall_ns(const struct clock_command *command)
+/* The face's clock would hide that this machine is behind the cluster. */
+static int64_t own_wall_ns(void)
 {
-    return command->face.wall_ns(command->face.arg);
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return now.tv_sec * NS_PER_S + now.tv_nsec;
 }
 
 static void format_time(int64_t time_ns, char ret[UTC_TEXT_SIZE])
@@ -48,11 +52,11 @@ static void clock_on_record(void *arg, int error, const char *why, struct slice 
 
 static int confirm_edit(void *arg, struct slice value, struct buf *out)
 {
-    struct clock_command *command = arg;
     struct clock_record record;
+    (void)arg;
     if (!clock_record_decode(value, &record))
         return INTERNAL_RECORD_KEEP;
-    clock_record_confirm(&record, wall_ns(command));
+    clock_record_confirm(&record, own_wall_ns());
     clock_record_encode(&record, out);
     return 0;
 }
@@ -66,10 +70,10 @@ static bool agrees_with_node(struct clock_command *command)
         return false;
     int64_t node_s = field_number(report, "now_s");
     json_decref(report);
-    if (llabs(node_s - wall_ns(command) / NS_PER_S) <= TRUSTED_CLOCK_GRACE_S)
+    if (llabs(node_s - own_wall_ns() / NS_PER_S) <= TRUSTED_CLOCK_GRACE_S)
         return true;
     char own[UTC_TEXT_SIZE], node[UTC_TEXT_SIZE];
-    format_time(wall_ns(command), own);
+    format_time(own_wall_ns(), own);
     utc_text((uint64_t)node_s * 1000000, true, node);
     cli_say("not confirmed: this machine's clock shows %s, but the node's shows %s; "
             "correct the wrong one first",
@@ -85,7 +89,7 @@ static int confirm(struct clock_command *command)
     if (!agrees_with_node(command))
         return cli->exit_status;
     format_time(command->record.passed_ns, before);
-    format_time(wall_ns(command), after);
+    format_time(own_wall_ns(), after);
     command->logged =
         change_describe("setting", "confirmed the time %s; the trusted time was %s", after, before);
     change_log_begin(cli->remote, &command->logged);
@@ -100,7 +104,7 @@ static int confirm(struct clock_command *command)
 static void print(const struct clock_command *command)
 {
     char trusted[UTC_TEXT_SIZE], own[UTC_TEXT_SIZE];
-    int64_t now_ns = wall_ns(command);
+    int64_t now_ns = own_wall_ns();
     struct trusted_time time = trusted_time_of(&command->record, now_ns);
     int64_t trusted_ns = time.latest_ns > now_ns ? command->record.passed_ns : time.earliest_ns;
     format_time(trusted_ns, trusted);

@@ -1,4 +1,7 @@
 test('s3_lifecycle', bash, args: files('expiry.sh'), suite: 'system', timeout: 300, env: system_env)
+foreach name : ['slow_command']
+  test('s3_lifecycle_' + name, bash, args: files(name + '.sh'), suite: 'system', timeout: 600, env: system_env)
+endforeach
 
 # For test suites that wait for lifecycle rules; see tests/README.md.
 executable('toystored_short_day', 'short_day.c', objects: toystored_objects, build_by_default: false,
