@@ -10,8 +10,10 @@
 #include "fs/core/entries/dir_prefix.h"
 #include "fs/core/entries/dir_seal.h"
 #include "fs/core/quotas/quotas.h"
+#include "fs/core/requests/rmdir_if.h"
 #include "fs/core/store/bucket_mark.h"
 #include "fs/core/store/xattr_list.h"
+#include "vfs/vfs_expendable.h"
 #include "vfs/vfs_install_priv.h"
 
 #include "base/hash.h"
@@ -66,7 +68,7 @@ static void make_put(struct vfs_call *call)
     if (error == 0)
         error = quotas_check(fs, vfs_node_prefix(call->dir));
     if (error == 0 && xattr_set(blob_slice(inherited), slice_str(install->placement.mark),
-                                slice_str("1"), 0, &xattrs) < 0)
+                                slice_str(VFS_MARK_PLAIN), 0, &xattrs) < 0)
         error = -E2BIG;
     blob_unref(&inherited);
     if (error < 0) {
@@ -202,18 +204,16 @@ void vfs_confirm(struct vfs_call *call, struct vfs_node *dir, vfs_confirmed_fn *
 
 /* ---- pruning ---- */
 
+enum prune_scope { PRUNE_MARKED, PRUNE_EXPENDABLE };
+
 struct pruning {
     struct vfs_call *call;
     const char *mark;
     struct vfs_node *at, *stop;
     void (*end)(const struct pruning *pruning, int error);
     vfs_report_fn *done; /* of vfs_leave_dead() */
+    enum prune_scope scope;
 };
-
-bool vfs_has_quota(const struct vfs_node *directory)
-{
-    return quotas_is_set(directory->vfs->fs, vfs_node_prefix(directory));
-}
 
 static void prune_next(struct pruning *pruning);
 
@@ -232,6 +232,13 @@ static void prune_on_removed(void *arg, const struct fs_answer *answer)
     pruning->end(pruning, stays ? 0 : error);
 }
 
+static bool prune_accepts(void *arg, const struct seen *seen)
+{
+    const struct pruning *pruning = arg;
+    return xattr_has(vfs_xattrs_of(seen), pruning->mark) &&
+           (pruning->scope == PRUNE_MARKED || vfs_is_expendable(pruning->at, seen, pruning->mark));
+}
+
 static void prune_next(struct pruning *pruning)
 {
     struct vfs_call *call = pruning->call;
@@ -240,9 +247,9 @@ static void prune_next(struct pruning *pruning)
         quotas_is_set(call->vfs->fs, inode_prefix(inode)))
         pruning->end(pruning, 0);
     else
-        fs_rmdir_marked(call->vfs->fs, pruning->at->parent->id,
-                        vfs_text(call, key_last_of(inode_key(inode))), pruning->mark,
-                        prune_on_removed, pruning);
+        fs_rmdir_if(call->vfs->fs, pruning->at->parent->id,
+                    vfs_text(call, key_last_of(inode_key(inode))), prune_accepts, prune_on_removed,
+                    pruning);
 }
 
 static void prune_start(struct pruning pruning)
@@ -271,13 +278,14 @@ void vfs_leave_dead(struct vfs_install_call *install, struct vfs_node *dir, stru
 {
     assert(is_at_or_below(dir, dead));
     prune_start((struct pruning){&install->call, install->placement.mark, dir, dead,
-                                 leave_on_pruned, done});
+                                 leave_on_pruned, done, PRUNE_MARKED});
 }
 
 struct prune_call {
     struct vfs_call call;
     const char *mark;
     unsigned keep;
+    enum prune_scope scope;
 };
 
 static void prune_on_pruned(const struct pruning *pruning, int error)
@@ -296,7 +304,8 @@ static void prune_on_walked(struct vfs_call *call)
         depth++;
     for (stop = deepest; depth > prune->keep; depth--)
         stop = stop->parent;
-    prune_start((struct pruning){call, prune->mark, deepest, stop, prune_on_pruned, NULL});
+    prune_start(
+        (struct pruning){call, prune->mark, deepest, stop, prune_on_pruned, NULL, prune->scope});
 }
 
 static void prune_walk(void *arg, int error)
@@ -312,15 +321,43 @@ static void prune_read_quotas(struct vfs_call *call)
         prune_walk(call, 0);
 }
 
-void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
-               vfs_done_fn *done, void *arg)
+/* A corrupt list keeps the directories, but must not fail every deletion of an object. */
+static void prune_on_lists(struct vfs_call *call, int error)
+{
+    if (error == 0)
+        prune_walk(call, 0);
+    else
+        vfs_finish(call, error == -EBADMSG || vfs_cause(call, error) == TOYSTORE_IO ? 0 : error);
+}
+
+static void prune_read_lists(struct vfs_call *call)
+{
+    vfs_read_directory_lists(call, prune_on_lists);
+}
+
+static void prune_path(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
+                       enum prune_scope scope, vfs_done_fn *done, void *arg)
 {
     assert(path.flags == 0);
     struct prune_call *prune = base_alloc(sizeof *prune);
     vfs_call_init(&prune->call, NULL, vfs, path, done, arg);
     prune->mark = mark;
     prune->keep = keep;
-    vfs_call_start_restartable(&prune->call, prune_read_quotas, true);
+    prune->scope = scope;
+    vfs_call_start_restartable(&prune->call,
+                               scope == PRUNE_MARKED ? prune_read_quotas : prune_read_lists, true);
+}
+
+void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
+               vfs_done_fn *done, void *arg)
+{
+    prune_path(vfs, path, mark, keep, PRUNE_MARKED, done, arg);
+}
+
+void vfs_prune_expendable(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
+                          vfs_done_fn *done, void *arg)
+{
+    prune_path(vfs, path, mark, keep, PRUNE_EXPENDABLE, done, arg);
 }
 
 /* ---- hidden directories ----

@@ -74,8 +74,6 @@ void vfs_check_quota(struct vfs *vfs, struct vfs_path path, uint64_t size, vfs_d
 void vfs_prune(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
                vfs_done_fn *done, void *arg);
 
-/* Returns true if the directory has a quota, by the list that the last vfs_prune() has read. */
-bool vfs_has_quota(const struct vfs_node *directory);
 /* Returns the store that the vfs was made with. */
 const struct store_face *vfs_face(const struct vfs *vfs);
 

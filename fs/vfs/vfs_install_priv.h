@@ -54,4 +54,14 @@ int vfs_take_attributes(const struct vfs_install_call *install, struct vfs_file 
 uint64_t vfs_stored_by(const struct seen *seen); /* bytes that count against quotas */
 int vfs_quota_admits(const struct vfs_call *call, const struct seen *target, uint64_t size);
 
+/* ---- vfs_expendable.c ---- */
+
+#define VFS_MARK_PLAIN "1" /* the value of a new implicit directory's mark */
+
+/* Reads the lists of quotas and of storage classes again. */
+void vfs_read_directory_lists(struct vfs_call *call, vfs_report_fn *done);
+/* Judges the version `seen` of the directory `node` by those lists. `mark` names the attribute that
+ * may have a value from vfs_mark_of_deleted(), or is NULL. */
+bool vfs_is_expendable(const struct vfs_node *node, const struct seen *seen, const char *mark);
+
 #endif

@@ -95,6 +95,11 @@ bool classes_wait(struct content *content, uint64_t end, waitq_fn *go, void *arg
     return waits;
 }
 
+bool classes_is_set(struct fs *fs, struct slice directory)
+{
+    return map_get(&fs->classes->by_prefix, directory) != NULL;
+}
+
 static struct chunk_class class_of(struct fs *fs, struct slice directory)
 {
     uint8_t settings[CLASS_SETTINGS] = {CLASS_INHERITED};

@@ -16,6 +16,8 @@ void classes_free(struct fs *fs);
 bool classes_wait(struct content *content, uint64_t end, waitq_fn *go, void *arg);
 /* Like classes_wait(), but always reads the list, and passes `go` the error of that read. */
 void classes_read(struct fs *fs, waitq_fn *go, void *arg);
+/* Returns true if the directory with this prefix has a class of its own in the cached list. */
+bool classes_is_set(struct fs *fs, struct slice directory);
 /* Makes the content's next chunks follow the class of its directory in the cached list. */
 void classes_apply(struct content *content);
 

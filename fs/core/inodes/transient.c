@@ -33,6 +33,12 @@ struct change transient_change(enum directory_snapshots setting)
                            .value = blob_copy(slice_str(value))};
 }
 
+bool transient_is_default(struct slice name, struct slice value)
+{
+    return slice_equal(name, slice_str(XATTR_SNAPSHOTS)) &&
+           slice_equal(value, slice_str(VALUE_ON_AGAIN));
+}
+
 bool transient_applies(const struct inode *directory)
 {
     return transient_setting(directory) == SNAPSHOTS_OFF &&

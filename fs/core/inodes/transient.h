@@ -19,6 +19,8 @@ enum directory_snapshots {
 enum directory_snapshots transient_setting(const struct inode *directory);
 /* The change of a directory that stores the setting, which must not be SNAPSHOTS_ALWAYS_ON. */
 struct change transient_change(enum directory_snapshots setting);
+/* Returns true if this extended attribute has no effect on a directory that is empty. */
+bool transient_is_default(struct slice name, struct slice value);
 
 /* Returns true if regular files that are created in the directory now are transient. */
 bool transient_applies(const struct inode *directory);

@@ -107,11 +107,11 @@ static void drop_unlisted(struct quotas *quotas)
     free(gone);
 }
 
-static void update_list(struct quotas *quotas, struct slice value)
+static int update_list(struct quotas *quotas, struct slice value)
 {
     struct quota_list list;
     if (!quota_list_decode(value, &list))
-        return;
+        return -EBADMSG;
     struct cursor cursor = cursor_of(list.quotas.items);
     struct quota_item item;
     for (size_t i = 0; i < quotas->count; i++)
@@ -119,6 +119,7 @@ static void update_list(struct quotas *quotas, struct slice value)
     for (uint32_t i = 0; i < list.quotas.count && quota_item_read(&cursor, &item); i++)
         update_quota(quotas, &item);
     drop_unlisted(quotas);
+    return 0;
 }
 
 static void list_on_read(void *arg, const struct toystore_result *result)
@@ -128,9 +129,11 @@ static void list_on_read(void *arg, const struct toystore_result *result)
     quotas->looking = false;
     quotas->looked_ns = fs_now_ns(fs);
     if (result->status == TOYSTORE_NOT_FOUND)
-        update_list(quotas, slice_of("\x91\x90", 2)); /* an empty list */
+        quotas->list_error = update_list(quotas, slice_of("\x91\x90", 2)); /* an empty list */
     else if (result->status == TOYSTORE_OK && result->version_count > 0)
-        update_list(quotas, slice_from(result->versions[0].value));
+        quotas->list_error = update_list(quotas, slice_from(result->versions[0].value));
+    else
+        quotas->list_error = error_of(result);
     waitq_wake(&quotas->waiting, 0);
 }
 
@@ -398,6 +401,11 @@ bool quotas_wait_for_list(struct fs *fs, waitq_fn *go, void *arg)
     if (fs->quotas->looking)
         waitq_add(&fs->quotas->waiting, go, arg);
     return fs->quotas->looking;
+}
+
+int quotas_list_error(const struct fs *fs)
+{
+    return fs->quotas ? fs->quotas->list_error : 0;
 }
 
 static void account(struct fs *fs, struct quota *quota, int files, uint64_t added, uint64_t removed)

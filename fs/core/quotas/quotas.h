@@ -32,6 +32,8 @@ bool quotas_wait_to_create(struct fs *fs, struct slice directory, waitq_fn *go, 
  * `go` when it ends; otherwise returns false. Writes do not wait for a reread; they use the old
  * list. */
 bool quotas_wait_for_list(struct fs *fs, waitq_fn *go, void *arg);
+/* Returns the error of the last read of that list, or 0. */
+int quotas_list_error(const struct fs *fs);
 
 /* Treats the list and all usage figures as outdated, so that the next wait reads them again. */
 void quotas_expire(struct fs *fs);

@@ -25,6 +25,7 @@ struct quotas {
     struct map by_prefix;
     bool looking;
     uint64_t looked_ns;   /* 0: the list is not known yet */
+    int list_error;       /* of its last read */
     struct waitq waiting; /* for the list */
     uint64_t timer;
     struct blob *discounted; /* the directory of quotas_discount(), or NULL */

@@ -12,6 +12,7 @@
 #include "fs/core/listing/control.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/requests.h"
+#include "fs/core/requests/rmdir_if.h"
 #include "fs/core/store/delegation.h"
 #include "fs/core/store/xattr_list.h"
 
@@ -261,9 +262,10 @@ struct burying {
     struct toystore_op only_version; /* none: any */
     bool seals;                      /* a file record is sealed first; see links_seal() */
     unsigned tries;
-    const char *mark;    /* rmdir: the directory must have this extended attribute; NULL: none */
-    uint64_t shown;      /* rmdir: the kernel takes it for the directory */
-    struct blob *prefix; /* rmdir: of the directory whose times wait */
+    const char *mark; /* rmdir: the directory must have this extended attribute; NULL: none */
+    fs_rmdir_check_fn *check; /* rmdir: see fs_rmdir_if(); may be NULL */
+    uint64_t shown;           /* rmdir: the kernel takes it for the directory */
+    struct blob *prefix;      /* rmdir: of the directory whose times wait */
     fs_done_fn *done;
     void *arg;
 };
@@ -529,7 +531,7 @@ static void rmdir_buried(void *arg, const struct toystore_result *result)
     }
     struct file_key room;
     second_look(burying->fs, burying->key, dir_prefix_of(&burying->seen, burying->key, &room),
-                burying->mark ? REMOVAL_STRICT : REMOVAL_MAYBE_SLOPPY);
+                burying->mark || burying->check ? REMOVAL_STRICT : REMOVAL_MAYBE_SLOPPY);
     fs_name_removed(burying->fs, burying->key, &burying->seen);
     parent_changed(burying->fs, burying->key, fs_wall_ns(burying->fs));
     bucket_guard_forget(burying->fs, burying->key, &burying->seen, rmdir_on_forgotten, burying);
@@ -546,6 +548,13 @@ static void rmdir_closed(void *arg, int error)
         put_tombstone(burying, rmdir_buried);
 }
 
+static bool rmdir_is_wanted(const struct burying *burying, const struct seen *seen)
+{
+    if (burying->check)
+        return burying->check(burying->arg, seen);
+    return !burying->mark || xattr_has(xattr_of_extra(blob_slice(seen->extra)), burying->mark);
+}
+
 static void rmdir_seen(void *arg, int error, const struct seen *seen)
 {
     struct burying *burying = arg;
@@ -553,8 +562,7 @@ static void rmdir_seen(void *arg, int error, const struct seen *seen)
         error = -ENOTDIR;
     else if (error == 0 && dir_dentry_is_stale(burying->fs, burying->shown, seen))
         error = -ESTALE;
-    else if (error == 0 && burying->mark &&
-             !xattr_has(xattr_of_extra(blob_slice(seen->extra)), burying->mark))
+    else if (error == 0 && !rmdir_is_wanted(burying, seen))
         error = -ECANCELED;
     if (error < 0) {
         bury_end(burying, error);
@@ -575,18 +583,14 @@ static void rmdir_untouched(void *arg, int error)
     rmdir_look(arg);
 }
 
-void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg)
+static void rmdir_start(struct burying *burying, uint64_t parent, const char *mark,
+                        fs_rmdir_check_fn *check)
 {
-    fs_rmdir_marked(fs, parent, name, NULL, done, arg);
-}
-
-void fs_rmdir_marked(struct fs *fs, uint64_t parent, const char *name, const char *mark,
-                     fs_done_fn *done, void *arg)
-{
-    struct burying *burying = burying_new(fs, parent, name, done, arg);
     if (burying == NULL)
         return;
+    struct fs *fs = burying->fs;
     burying->mark = mark;
+    burying->check = check;
     burying->shown = dir_dentry_current_node(fs, parent, burying->key);
     const struct inode *inode = inode_at(fs, burying->key);
     struct slice prefix = inode ? inode_prefix(inode) : burying->key;
@@ -596,4 +600,21 @@ void fs_rmdir_marked(struct fs *fs, uint64_t parent, const char *name, const cha
     }
     burying->prefix = blob_copy(prefix);
     dir_times_postpone(fs, prefix, rmdir_untouched, burying);
+}
+
+void fs_rmdir(struct fs *fs, uint64_t parent, const char *name, fs_done_fn *done, void *arg)
+{
+    rmdir_start(burying_new(fs, parent, name, done, arg), parent, NULL, NULL);
+}
+
+void fs_rmdir_marked(struct fs *fs, uint64_t parent, const char *name, const char *mark,
+                     fs_done_fn *done, void *arg)
+{
+    rmdir_start(burying_new(fs, parent, name, done, arg), parent, mark, NULL);
+}
+
+void fs_rmdir_if(struct fs *fs, uint64_t parent, const char *name, fs_rmdir_check_fn *check,
+                 fs_done_fn *done, void *arg)
+{
+    rmdir_start(burying_new(fs, parent, name, done, arg), parent, NULL, check);
 }

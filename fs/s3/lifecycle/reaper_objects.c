@@ -3,8 +3,12 @@
  * marker takes the place of an expired object. */
 #include "s3/lifecycle/reaper.h"
 
+#include "s3/auth/access_keys.h"
+#include "s3/auth/grant.h"
 #include "s3/object/object.h"
 #include "s3/versions/versioned.h"
+#include "vfs/internal_record.h"
+#include "vfs/vfs_expendable.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>
@@ -38,10 +42,13 @@ static void object_on_deleted(void *arg, const struct vfs_result *result)
 
 static void object_delete(struct reaper *reaper, const struct vfs_result *found)
 {
-    bool is_directory = S_ISDIR(found->attr.st_mode);
-    if (is_directory || reaper->versioning == BUCKET_UNVERSIONED) {
-        vfs_remove(reaper->vfs, path_of(reaper, reaper->key),
-                   is_directory ? VFS_RMDIR : VFS_UNLINK_UNWRITTEN,
+    if (S_ISDIR(found->attr.st_mode)) {
+        vfs_rmdir_expendable(reaper->vfs, path_of(reaper, reaper->key), found->version,
+                             object_on_deleted, reaper);
+        return;
+    }
+    if (reaper->versioning == BUCKET_UNVERSIONED) {
+        vfs_remove(reaper->vfs, path_of(reaper, reaper->key), VFS_UNLINK_UNWRITTEN,
                    &(struct vfs_condition){.if_version = found->version}, object_on_deleted,
                    reaper);
         return;
@@ -63,8 +70,7 @@ static void object_on_inspected(void *arg, const struct vfs_result *found)
     struct reaper *reaper = arg;
     struct s3_object_info object;
     if (s3_object_find(found, reaper->key, &object) == 0 && !found->siblings &&
-        found->version.sequence != 0 && is_due(reaper, &found->attr, reaper_tags_of(found)) &&
-        !(object.kind == S3_OBJECT_DIRECTORY && vfs_has_quota(found->node)))
+        found->version.sequence != 0 && is_due(reaper, &found->attr, reaper_tags_of(found)))
         object_delete(reaper, found);
     else
         reaper_continue(reaper, found, walk);
@@ -100,8 +106,78 @@ static void empty_on_pruned(void *arg, const struct vfs_result *result)
     reaper_continue(arg, result, result->error == 0 ? confirm_object : walk);
 }
 
+static unsigned count_slashes(const char *path)
+{
+    unsigned count = 0;
+    for (; *path != '\0'; path++)
+        count += *path == '/';
+    return count;
+}
+
+/* Returns the number of components of `named`, a path from the top of the store, after the bucket's
+ * name; or 0 unless it is the directory reaper->key or a directory above it. */
+static unsigned depth_on_path(const struct reaper *reaper, const char *named)
+{
+    size_t size = strlen(reaper->name);
+    if (strncmp(named, reaper->name, size) != 0 || named[size] != '/')
+        return 0;
+    const char *rest = named + size + 1;
+    size = strlen(rest);
+    if (strncmp(reaper->key, rest, size) != 0 || reaper->key[size] != '/')
+        return 0;
+    return count_slashes(named);
+}
+
+/* Returns how many leading directories of reaper->key must stay, because an access key names one.
+ */
+static unsigned directories_kept(const struct reaper *reaper, const struct s3_access_keys *keys)
+{
+    uint64_t kept = 0;
+    for (size_t i = 0; i < keys->count; i++) {
+        struct s3_grant grant;
+        s3_grant_decode(keys->items[i].below, keys->items[i].read_only, &grant);
+        S3_DIRECTORIES_EACH(named, &grant.below)
+        kept = max_u64(kept, depth_on_path(reaper, named));
+        S3_DIRECTORIES_EACH(named, &grant.except)
+        kept = max_u64(kept, depth_on_path(reaper, named));
+    }
+    return (unsigned)kept;
+}
+
+static void prune(struct reaper *reaper, int error, const char *why, struct slice access_keys,
+                  vfs_done_fn *done)
+{
+    struct s3_access_keys keys;
+    bool is_known = s3_access_keys_decode(access_keys, &keys) && error == 0;
+    unsigned kept = directories_kept(reaper, &keys);
+    s3_access_keys_free(&keys);
+    if (!is_known)
+        reaper_continue(
+            reaper,
+            &(struct vfs_result){
+                .error = error < 0 ? error : -EPROTO,
+                .why = error < 0 ? why : "the access keys cannot be decoded; upgrade this node"},
+            walk);
+    else if (kept < count_slashes(reaper->key))
+        vfs_prune_expendable(reaper->vfs, path_of(reaper, reaper->key), S3_XATTR_IMPLICIT, kept,
+                             done, reaper);
+    else
+        walk(reaper);
+}
+
+static void empty_on_access_keys(void *arg, int error, const char *why, struct slice value)
+{
+    prune(arg, error, why, value, empty_on_pruned);
+}
+
+static void leave_on_access_keys(void *arg, int error, const char *why, struct slice value)
+{
+    prune(arg, error, why, value, leave_on_pruned);
+}
+
 /* An implicit directory goes with its last entry. Any other is the object "NAME/", and expires once
- * it has been empty for long enough. vfs_prune() also reads the quotas, for vfs_has_quota(). */
+ * it has been empty for long enough. Both stay unless they are expendable (vfs_expendable.h), and
+ * no access key names them. */
 static void leave(struct reaper *reaper)
 {
     bool has_deleted = reaper->directory->has_deleted, is_empty = reaper->directory->is_empty;
@@ -110,8 +186,8 @@ static void leave(struct reaper *reaper)
     if (reaper->directory == NULL)
         reaper_next_step(reaper);
     else if (has_deleted || is_empty)
-        vfs_prune(reaper->vfs, path_of(reaper, reaper->key), S3_XATTR_IMPLICIT, 0,
-                  is_empty ? empty_on_pruned : leave_on_pruned, reaper);
+        internal_record_read(reaper->face, S3_ACCESS_KEYS_RECORD,
+                             is_empty ? empty_on_access_keys : leave_on_access_keys, reaper);
     else
         walk(reaper);
 }

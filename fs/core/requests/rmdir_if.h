@@ -1,0 +1,16 @@
+/* A conditional rmdir, implemented with the others in make_remove.c. */
+#ifndef TOYSTORE_FS_REQUESTS_RMDIR_IF_H
+#define TOYSTORE_FS_REQUESTS_RMDIR_IF_H
+
+#include "fs/core/requests/fs.h"
+
+struct seen;
+typedef bool fs_rmdir_check_fn(void *arg, const struct seen *directory);
+
+/* Like fs_rmdir(), but -ECANCELED unless `check` accepts the version of the directory that is
+ * removed. `check` may run several times, with `arg`. Only for a face whose requests are all
+ * strict. */
+void fs_rmdir_if(struct fs *fs, uint64_t parent, const char *name, fs_rmdir_check_fn *check,
+                 fs_done_fn *done, void *arg);
+
+#endif

@@ -1,0 +1,25 @@
+/* Removes directories that nobody has asked to remove, but only if that loses nothing.
+ *
+ * A directory is *expendable* if it has no quota and no storage class, and vfs_install() would
+ * recreate it with the same owner, group, mode, ACLs and other extended attributes. The attributes
+ * of its S3 object, user.s3.*, do not count. The rules of vfs_install.h apply. */
+#ifndef TOYSTORE_FS_VFS_VFS_EXPENDABLE_H
+#define TOYSTORE_FS_VFS_VFS_EXPENDABLE_H
+
+#include "vfs/vfs.h"
+
+/* Like vfs_prune(), but stops at a directory that is not expendable. Removes nothing if the list of
+ * quotas or of storage classes is corrupt. */
+void vfs_prune_expendable(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
+                          vfs_done_fn *done, void *arg);
+/* Removes an empty directory. -ECANCELED: it is not expendable, or does not have `if_version`.
+ * Fails if one of those lists cannot be read. */
+void vfs_rmdir_expendable(struct vfs *vfs, struct vfs_path path, struct toystore_op if_version,
+                          vfs_done_fn *done, void *arg);
+
+enum { VFS_MARK_SIZE = 17 };
+/* Sets `ret` to the value of the mark for a directory that a user has asked to remove once it is
+ * empty. Its attributes as last read then do not keep it, but a later change of them does. */
+void vfs_mark_of_deleted(const struct vfs_node *directory, char ret[VFS_MARK_SIZE]);
+
+#endif
