@@ -59,6 +59,7 @@ static void free_bucket_memory(struct reaper *reaper)
         reaper_pop_directory(reaper);
     version_history_free(&reaper->history);
     reaper->history = (struct version_history){0};
+    reaper_batch_free(&reaper->batch);
     lifecycle_free(&reaper->rules);
     blob_unref(&reaper->document);
     free(reaper->key);

@@ -1,10 +1,10 @@
-/* reaper: applies the lifecycle rules of all buckets once, one deletion at a time.
+/* reaper: applies the lifecycle rules of all buckets once, one change at a time.
  *
  * For each bucket with active rules it takes three steps: current objects, versions, and uploads. A
  * listing only finds candidates. Each deletion then follows the same path:
  *
  *   1. reaper_confirm() reads the bucket, its rules and the trusted clock again;
- *   2. the object or version is read, and judged by those;
+ *   2. the object or version is judged by those;
  *   3. the deletion is conditional on what was read.
  *
  * A failure is counted, and the reaper goes on; an outage ends the bucket's turn. */
@@ -35,6 +35,22 @@ struct reaper_directory {
     bool is_empty, has_deleted;
 };
 
+/* A version of the key that is being judged. */
+struct reaper_version {
+    size_t position;   /* in its history */
+    size_t newer;      /* how many newer versions are noncurrent and have data */
+    struct slice tags; /* in a batch; empty if they do not matter */
+};
+
+/* Expired versions of that key, which one change deletes. */
+struct reaper_batch {
+    struct reaper_version *versions;
+    struct pruned_version *pruned; /* in the same order */
+    size_t count, size;
+    struct arena tags;
+    bool is_postponed; /* the newest noncurrent version stays only because of `replaced_ns` */
+};
+
 struct reaper {
     struct vfs *vfs;
     const struct store_face *face;
@@ -60,8 +76,8 @@ struct reaper {
     struct reaper_directory *directory;
     struct versions_cursor *cursor;
     struct version_history history;
-    size_t position; /* in `history`; the newer versions are still to be judged */
-    size_t newer;    /* how many of those are noncurrent and have data */
+    struct reaper_version judged; /* the newer versions are still to be judged */
+    struct reaper_batch batch;
     struct s3_scan *uploads;
     char upload_prefix[UPLOAD_PREFIX_SIZE];
 };
@@ -94,5 +110,6 @@ bool reaper_is_due(const struct reaper *reaper, struct lifecycle_subject subject
 /* Returns the stored tags in a result of vfs_inspect(); never NULL. */
 const struct slice *reaper_tags_of(const struct vfs_result *found);
 void reaper_pop_directory(struct reaper *reaper);
+void reaper_batch_free(struct reaper_batch *batch);
 
 #endif

@@ -1,41 +1,65 @@
 /* The step of the reaper that expires noncurrent versions and lone delete markers; see reaper.h.
- * Each key's versions are judged from the oldest to the newest. The version store refuses to delete
- * a locked one, or one that has become current meanwhile. */
+ *
+ * A key's list is read once, and its versions are judged from the oldest to the newest. Each change
+ * rewrites the whole list, so the expired ones are deleted in at most BATCHES_MAX batches. The
+ * version store keeps one that has been locked, or has become current, since the list was read. */
 #include "s3/lifecycle/reaper.h"
 
 #include "s3/object/object.h"
 
+#include <stdlib.h>
+
+/* Small batches shorten the time between reading a version's tags and deleting it. */
+enum { BATCH_SIZE_MIN = 64, BATCHES_MAX = 8 };
+
+static const struct slice no_tags;
+
 static void next_key(struct reaper *reaper);
 static void next_version(struct reaper *reaper);
 
-static const struct object_version *judged(const struct reaper *reaper)
+static const struct object_version *version_of(const struct reaper *reaper,
+                                               const struct reaper_version *judged)
 {
-    return &reaper->history.versions[reaper->position];
+    return &reaper->history.versions[judged->position];
 }
 
-/* The newest version is judged only if it is a marker, and all others have gone. */
-static bool is_due_since(const struct reaper *reaper, const struct slice *tags, int64_t since_ns)
+/* The newest version is judged only if it is a marker, and all others have gone. With NULL for
+ * `tags`, they are assumed to match. */
+static bool is_due_since(const struct reaper *reaper, const struct reaper_version *judged,
+                         const struct slice *tags, int64_t since_ns)
 {
-    static const struct slice no_tags;
-    const struct object_version *version = judged(reaper);
+    const struct object_version *version = version_of(reaper, judged);
     return reaper_is_due(
-        reaper, (struct lifecycle_subject){.kind = reaper->position > 0 ? LIFECYCLE_NONCURRENT
+        reaper, (struct lifecycle_subject){.kind = judged->position > 0 ? LIFECYCLE_NONCURRENT
                                                                         : LIFECYCLE_LONE_MARKER,
                                            .key = reaper->key,
                                            .size = version->size,
                                            .tags = version->is_marker ? &no_tags : tags,
                                            .since_s = since_ns / NS_PER_SECOND,
-                                           .newer_noncurrent = reaper->newer});
+                                           .newer_noncurrent = judged->newer});
 }
 
-static bool is_due(const struct reaper *reaper, const struct slice *tags)
+static bool is_listed_as_due(const struct reaper *reaper, const struct reaper_version *judged,
+                             const struct slice *tags)
 {
-    const struct object_version *version = judged(reaper);
+    const struct object_version *version = version_of(reaper, judged);
     int64_t since_ns = version->created_ns;
-    if (reaper->position > 0 && version[-1].created_ns > since_ns)
+    if (judged->position > 0 && version[-1].created_ns > since_ns)
         since_ns = version[-1].created_ns;
-    return is_due_since(reaper, tags, since_ns);
+    return is_due_since(reaper, judged, tags, since_ns);
 }
+
+/* An old file may have replaced the newest stored version only recently, by a move. */
+static bool is_due(const struct reaper *reaper, const struct reaper_version *judged,
+                   const struct slice *tags)
+{
+    bool is_replaced = judged->position == 1 && reaper->history.replaced_ns != 0 &&
+                       !version_of(reaper, judged)->is_marker;
+    return is_listed_as_due(reaper, judged, tags) &&
+           (!is_replaced || is_due_since(reaper, judged, tags, reaper->history.replaced_ns));
+}
+
+/* ---- the end of a key's turn ---- */
 
 static void key_on_done(void *arg, const struct vfs_result *result)
 {
@@ -51,77 +75,145 @@ static void keep_marker(struct reaper *reaper, int64_t time_ns)
     versions_change(reaper->bucket, reaper->key, &keep, NULL, key_on_done, reaper);
 }
 
+/* Each change of a directory advances `replaced_ns`, so a marker fixes it; or else the version
+ * might never expire. */
+static void keep_replacement_time(struct reaper *reaper)
+{
+    int64_t replaced_ns = reaper->history.replaced_ns;
+    keep_marker(reaper,
+                replaced_ns < reaper->time.latest_ns ? replaced_ns : reaper->time.latest_ns);
+}
+
+static bool lone_marker_is_due(const struct reaper *reaper)
+{
+    const struct object_version *newest = reaper->history.versions;
+    return reaper->history.count == 1 && newest->is_marker && newest->is_stored &&
+           is_due(reaper, &(struct reaper_version){0}, NULL);
+}
+
+static void lone_marker_on_deleted(void *arg, const struct vfs_result *result)
+{
+    struct reaper *reaper = arg;
+    reaper->totals[TOTAL_MARKERS] += result->error == 0;
+    key_on_done(reaper, result);
+}
+
+static void lone_marker_delete(struct reaper *reaper)
+{
+    const struct object_version *marker = reaper->history.versions;
+    struct versions_change change = {.action = VERSIONS_DELETE,
+                                     .version.id = marker->id,
+                                     .if_identity = marker->identity,
+                                     .if_position = VERSIONS_ALONE,
+                                     .now_ns = reaper->time.earliest_ns};
+    if (lone_marker_is_due(reaper))
+        versions_change(reaper->bucket, reaper->key, &change, NULL, lone_marker_on_deleted, reaper);
+    else
+        next_key(reaper);
+}
+
+static void end_key(struct reaper *reaper)
+{
+    if (reaper->batch.is_postponed)
+        reaper_confirm(reaper, keep_replacement_time);
+    else if (lone_marker_is_due(reaper))
+        reaper_confirm(reaper, lone_marker_delete);
+    else
+        next_key(reaper);
+}
+
+/* ---- one batch ---- */
+
+void reaper_batch_free(struct reaper_batch *batch)
+{
+    free(batch->versions);
+    free(batch->pruned);
+    arena_free(&batch->tags);
+    *batch = (struct reaper_batch){0};
+}
+
+/* history.count counts the versions that have not been deleted. */
+static void batch_on_deleted(void *arg, const struct vfs_result *result)
+{
+    struct reaper *reaper = arg;
+    struct reaper_batch *batch = &reaper->batch;
+    for (size_t i = 0; result->error == 0 && i < batch->count; i++) {
+        bool is_marker = version_of(reaper, &batch->versions[i])->is_marker;
+        reaper->totals[is_marker ? TOTAL_MARKERS : TOTAL_VERSIONS] += batch->pruned[i].is_gone;
+        reaper->history.count -= batch->pruned[i].is_gone;
+    }
+    batch->count = 0;
+    arena_free(&batch->tags);
+    reaper_continue(reaper, result, next_version);
+}
+
+/* Judges the batch again, by the time that has just been read. */
+static void batch_delete(struct reaper *reaper)
+{
+    struct reaper_batch *batch = &reaper->batch;
+    size_t count = 0;
+    for (size_t i = 0; i < batch->count; i++) {
+        struct reaper_version judged = batch->versions[i];
+        if (!is_due(reaper, &judged, &judged.tags))
+            continue;
+        batch->versions[count] = judged;
+        batch->pruned[count++] =
+            (struct pruned_version){.identity = version_of(reaper, &judged)->identity};
+    }
+    batch->count = count;
+    struct versions_change change = {.action = VERSIONS_PRUNE,
+                                     .pruned = batch->pruned,
+                                     .pruned_count = count,
+                                     .now_ns = reaper->time.earliest_ns};
+    versions_change(reaper->bucket, reaper->key, &change, NULL, batch_on_deleted, reaper);
+}
+
 /* ---- one version ---- */
 
-static void version_on_deleted(void *arg, const struct vfs_result *result)
+static void judge(struct reaper *reaper, const struct slice *tags)
 {
-    struct reaper *reaper = arg;
-    if (result->error == 0) {
-        reaper->totals[judged(reaper)->is_marker ? TOTAL_MARKERS : TOTAL_VERSIONS]++;
-        reaper->history.count--;
-    }
-    if (result->error == -EACCES) {
+    struct reaper_batch *batch = &reaper->batch;
+    struct reaper_version judged = reaper->judged;
+    if (!is_due(reaper, &judged, tags)) {
+        batch->is_postponed = is_listed_as_due(reaper, &judged, tags);
+    } else if (version_lock_holds(&version_of(reaper, &judged)->lock, reaper->time.earliest_ns,
+                                  false)) {
         reaper->totals[TOTAL_LOCKED]++;
-        next_version(reaper);
     } else {
-        reaper_continue(reaper, result, next_version);
+        judged.tags = tags->size > 0 ? arena_copy(&batch->tags, *tags) : no_tags;
+        batch->versions[batch->count++] = judged;
     }
 }
 
-static void version_delete(struct reaper *reaper)
-{
-    struct versions_change change = {.action = VERSIONS_DELETE,
-                                     .version.id = judged(reaper)->id,
-                                     .if_identity = judged(reaper)->identity,
-                                     .if_position = reaper->position > 0 ? VERSIONS_NONCURRENT
-                                                                         : VERSIONS_ALONE,
-                                     .now_ns = reaper->time.earliest_ns};
-    versions_change(reaper->bucket, reaper->key, &change, NULL, version_on_deleted, reaper);
-}
-
-/* A version whose data is lost stays: nobody can tell whether the rule's tags match it.
- *
- * An old file may have replaced the version only recently, by a move. Each change of a directory
- * advances that estimate, so a marker fixes it; or else the version might never expire. */
+/* A version whose data is lost stays: nobody can tell whether the rule's tags match it. */
 static void version_on_inspected(void *arg, const struct vfs_result *found)
 {
-    struct reaper *reaper = arg;
-    int64_t replaced_ns = reaper->position == 1 ? reaper->history.replaced_ns : 0;
-    if (found->error < 0 || !is_due(reaper, reaper_tags_of(found)))
-        reaper_continue(reaper, found, next_version);
-    else if (replaced_ns == 0 || is_due_since(reaper, reaper_tags_of(found), replaced_ns))
-        version_delete(reaper);
-    else
-        keep_marker(reaper,
-                    replaced_ns < reaper->time.latest_ns ? replaced_ns : reaper->time.latest_ns);
+    if (found->error == 0)
+        judge(arg, reaper_tags_of(found));
+    reaper_continue(arg, found, next_version);
 }
 
-static void version_on_confirmed(struct reaper *reaper)
-{
-    if (!judged(reaper)->is_marker)
-        versions_open_stored(reaper->bucket, reaper->key, judged(reaper), VERSIONS_INSPECT,
-                             version_on_inspected, reaper);
-    else if (is_due(reaper, NULL))
-        version_delete(reaper);
-    else
-        next_version(reaper);
-}
-
-/* Only the versions before `position` are still as they were read; history.count counts those that
- * have not been deleted. */
 static void next_version(struct reaper *reaper)
 {
-    while (reaper->position > 0) {
-        reaper->position--;
-        const struct object_version *version = judged(reaper);
-        reaper->newer -= reaper->position > 0 && !version->is_marker;
-        bool may_go = reaper->position > 0 || (version->is_marker && reaper->history.count == 1);
-        if (may_go && version->is_stored && is_due(reaper, NULL)) {
-            reaper_confirm(reaper, version_on_confirmed);
+    struct reaper_batch *batch = &reaper->batch;
+    struct reaper_version *judged = &reaper->judged;
+    while (judged->position > 1 && batch->count < batch->size) {
+        judged->position--;
+        const struct object_version *version = version_of(reaper, judged);
+        judged->newer -= !version->is_marker;
+        if (!version->is_stored || !is_listed_as_due(reaper, judged, NULL))
+            continue;
+        if (!version->is_marker && !is_due(reaper, judged, &no_tags)) { /* its tags may matter */
+            versions_open_stored(reaper->bucket, reaper->key, version, VERSIONS_INSPECT,
+                                 version_on_inspected, reaper);
             return;
         }
+        judge(reaper, &no_tags);
     }
-    next_key(reaper);
+    if (batch->count > 0)
+        reaper_confirm(reaper, batch_delete);
+    else
+        end_key(reaper);
 }
 
 /* ---- one key ---- */
@@ -134,10 +226,15 @@ static void key_on_history(void *arg, const struct vfs_result *result)
         key_on_done(reaper, result);
         return;
     }
-    reaper->position = history->count;
-    reaper->newer = 0;
+    struct reaper_batch *batch = &reaper->batch;
+    reaper_batch_free(batch);
+    batch->size =
+        max_u64(min_size(BATCH_SIZE_MIN, history->count), history->count / BATCHES_MAX + 1);
+    batch->versions = base_alloc(batch->size * sizeof *batch->versions);
+    batch->pruned = base_alloc(batch->size * sizeof *batch->pruned);
+    reaper->judged = (struct reaper_version){.position = history->count};
     for (size_t i = 1; i < history->count; i++)
-        reaper->newer += !history->versions[i].is_marker;
+        reaper->judged.newer += !history->versions[i].is_marker;
     /* If a mount has removed the file, nobody knows when, so the days count from now. */
     if (history->versions[0].is_marker && !history->versions[0].is_stored)
         keep_marker(reaper, reaper->time.latest_ns);
