@@ -14,6 +14,7 @@ fs_names += [
   'vfs/versions/change_labels.c',
   'vfs/versions/change_list.c',
   'vfs/versions/cursor.c',
+  'vfs/versions/data_files.c',
   'vfs/versions/history.c',
   'vfs/versions/key_state.c',
   'vfs/versions/list_format.c',

@@ -3,6 +3,7 @@
 
 #include "fs/core/chunks/file_record.h"
 #include "cli/client/lookup.h"
+#include "fs/core/store/xattr_list.h"
 #include "rules/key.h"
 #include "vfs/vfs_fingerprint.h"
 
@@ -14,7 +15,7 @@ struct answer {
     struct hash128 fingerprint;
     bool has_tombstone_note;
     struct op_id piece;
-    bool piece_is_page;
+    bool piece_is_page, is_upload;
 };
 
 static void take_record(struct answer *answer, struct slice value)
@@ -23,6 +24,7 @@ static void take_record(struct answer *answer, struct slice value)
     if (file_record_decode(value, &answer->file, &record) != 0)
         return;
     answer->fingerprint = vfs_fingerprint_record(&record, answer->version.attributes.size);
+    answer->is_upload = xattr_has(record.xattrs, XATTR_UPLOAD_KEY);
     answer->piece_is_page = record.page_count > 0;
     if (answer->piece_is_page)
         answer->piece = op_from_public(record.pages[record.page_count - 1].page);
@@ -85,6 +87,7 @@ bool file_record_at(struct cli *cli, const struct op_id *file, uint64_t time_us,
     ret->changed_us = answer.version.time_us;
     ret->attributes = answer.version.attributes;
     ret->attributes.file = op_to_public(*file);
+    ret->is_upload = answer.is_upload;
     ret->piece = answer.piece;
     ret->piece_is_page = answer.piece_is_page;
     return true;

@@ -22,6 +22,7 @@ struct file_version {
     bool renamed;           /* absent now, and its tombstone says that the file has moved */
     struct op_id piece;     /* the last page of that record, or else its last chunk; zero: none */
     bool piece_is_page;
+    bool is_upload; /* that record is of an unfinished multipart upload */
 };
 
 /* These read the version of a path, or of a file's record, in the snapshot at `time_us` (0: the

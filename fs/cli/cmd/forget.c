@@ -1,11 +1,14 @@
 /* forget: `toystore history --forget PATH` (PROTOCOL 12).
  *
  * Collects every file that a snapshot shows at the path, and enters the files in the history
- * settings. Their old versions then leave all snapshots, under whichever name. The command waits
- * until every storage node has erased them from its disk, and otherwise says what remains. */
+ * settings. In a versioned bucket, it adds the data files of the key's deleted versions, and leaves
+ * out the copies of versions that still exist (forget_versions.h). The old versions of these files
+ * then leave all snapshots, under whichever name. The command waits until every storage node has
+ * erased them from its disk, and otherwise says what remains. */
 #include "cli/client/file_version.h"
 #include "cli/client/snapshot_settings.h"
 #include "cli/client/waiting.h"
+#include "cli/cmd/forget_versions.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,14 +26,17 @@ enum {
 
 struct forget {
     struct file_version now;
+    uint64_t times_us[SNAPSHOTS_MAX + 1]; /* of the snapshots */
+    size_t time_count;
     struct forgotten list[SNAPSHOT_FORGOTTEN_MAX]; /* until_us is relative to the time of entry */
     size_t count;
     bool too_many, was_directory, has_old_version, history_is_off;
     bool stays;      /* one of the files has contents now, at this path or another */
     uint64_t serial; /* of the settings, once it is entered */
     struct file_version
-        deleted[SNAPSHOTS_MAX + 1]; /* a version of each deleted file with a record */
+        deleted[2 * (SNAPSHOTS_MAX + 1)]; /* a version of each deleted file with a record */
     size_t deleted_count;
+    struct key_versions versions;
 };
 
 static void wait_for_mounts(unsigned ms)
@@ -102,17 +108,22 @@ static bool add_file_with_record(struct cli *cli, struct forget *forget,
 }
 
 static bool collect_at(struct cli *cli, struct forget *forget, const struct stored_settings *stored,
-                       uint64_t time_us)
+                       const char *path, uint64_t time_us)
 {
     struct file_version then;
-    if (!file_version_at(cli, cli->argv[1], time_us, &then))
+    bool shows_live;
+    if (!file_version_at(cli, path, time_us, &then) ||
+        !key_versions_collect(cli, &forget->versions, path, time_us, &shows_live))
         return false;
-    if (then.state != VERSION_PRESENT)
+    if (then.state != VERSION_PRESENT || shows_live)
         return true;
+    if (then.kind == TOYSTORE_DIRECTORY) {
+        forget->was_directory = true;
+        return true;
+    }
     struct op_id file = op_from_public(then.attributes.file);
     bool same_name =
         forget->now.state == VERSION_PRESENT && op_id_equal(&then.name_op, &forget->now.name_op);
-    forget->was_directory = forget->was_directory || then.kind == TOYSTORE_DIRECTORY;
     if (same_name && op_id_equal(&then.record_op, &forget->now.record_op))
         return true;
     forget->has_old_version = true;
@@ -128,18 +139,72 @@ static bool collect_at(struct cli *cli, struct forget *forget, const struct stor
     return true;
 }
 
+/* The entry for a version's identity erases nothing; see forgotten_version.h. */
+static void add_deleted_versions(struct forget *forget)
+{
+    for (size_t i = 0; i < forget->versions.deleted_count; i++) {
+        const struct deleted_version *version = &forget->versions.deleted[i];
+        add(forget, (struct forgotten){op_from_public(version->data.attributes.file),
+                                       OPEN_S * SECOND_US, UINT64_MAX});
+        add(forget, (struct forgotten){.id = version->identity, .until_us = OPEN_S * SECOND_US});
+        forget->has_old_version = true;
+    }
+}
+
+/* A data file shares its chunks with the file that was uploaded. A snapshot keeps the chunks of
+ * that file even without showing it, if it was taken during the upload, or just after the file was
+ * replaced. An origin that exists, or that a snapshot shows, may belong to another key, and stays.
+ */
+static bool add_origin(struct cli *cli, struct forget *forget, const struct op_id *file)
+{
+    struct file_version found;
+    if (find(forget, file) != NULL || forget->too_many)
+        return true;
+    for (size_t i = 0; i <= forget->time_count; i++) {
+        uint64_t time_us = i == 0 ? 0 : forget->times_us[i - 1];
+        if (!file_record_at(cli, file, time_us, &found))
+            return false;
+        bool is_hidden = found.state == VERSION_PRESENT && found.is_upload && time_us != 0;
+        if (found.state != VERSION_ABSENT && found.state != VERSION_EXPIRED && !is_hidden)
+            return true;
+    }
+    add(forget, (struct forgotten){*file, OPEN_S * SECOND_US, UINT64_MAX});
+    return true;
+}
+
+static void list_snapshots(struct forget *forget, const struct stored_settings *stored)
+{
+    const struct history_settings *settings = &stored->settings;
+    for (size_t i = 0; i < settings->snapshot_count; i++)
+        if (settings->snapshots[i].state == SNAPSHOT_SEALED)
+            forget->times_us[forget->time_count++] = settings->snapshots[i].time_us;
+    /* The last minute may not be listed yet; a read of it waits for that. */
+    forget->history_is_off = settings->minute_us == 0;
+    if (settings->minute_us != 0)
+        forget->times_us[forget->time_count++] =
+            stored->wall_us / settings->minute_us * settings->minute_us;
+}
+
 static bool collect(struct cli *cli, struct forget *forget)
 {
     struct stored_settings *stored = settings_fetch(cli);
-    bool known = stored != NULL && file_version_at(cli, cli->argv[1], 0, &forget->now);
-    for (size_t i = 0; known && i < stored->settings.snapshot_count; i++)
-        if (stored->settings.snapshots[i].state == SNAPSHOT_SEALED)
-            known = collect_at(cli, forget, stored, stored->settings.snapshots[i].time_us);
-    /* The last minute may not be listed yet; a read of it waits for that. */
-    uint64_t minute_us = known ? stored->settings.minute_us : 0;
-    forget->history_is_off = minute_us == 0;
-    if (minute_us != 0)
-        known = collect_at(cli, forget, stored, stored->wall_us / minute_us * minute_us);
+    bool known = stored != NULL && file_version_at(cli, cli->argv[1], 0, &forget->now) &&
+                 key_versions_read_live(cli, &forget->versions);
+    if (known)
+        list_snapshots(forget, stored);
+    for (size_t i = 0; known && i < forget->time_count; i++)
+        known = collect_at(cli, forget, stored, cli->argv[1], forget->times_us[i]);
+    for (size_t i = 0; known && i < forget->time_count; i++) {
+        char *path;
+        known = key_versions_find_path(cli, &forget->versions, forget->times_us[i], &path);
+        if (path != NULL && strcmp(path, cli->argv[1]) != 0)
+            known = collect_at(cli, forget, stored, path, forget->times_us[i]);
+        free(path);
+    }
+    add_deleted_versions(forget);
+    forget->too_many = forget->too_many || forget->versions.origin_count > SNAPSHOT_FORGOTTEN_MAX;
+    for (size_t i = 0; known && i < forget->versions.origin_count; i++)
+        known = add_origin(cli, forget, &forget->versions.origins[i]);
     forget->stays = forget->stays || forget->now.state == VERSION_PRESENT || forget->now.renamed;
     free(stored);
     return known;
@@ -243,6 +308,9 @@ static bool chunks_remain(struct cli *cli, const struct forget *forget, bool *re
     for (size_t i = 0; i < forget->deleted_count && !*ret_remain; i++)
         if (!file_piece_exists(cli, &forget->deleted[i], ret_remain))
             return false;
+    for (size_t i = 0; i < forget->versions.deleted_count && !*ret_remain; i++)
+        if (!file_piece_exists(cli, &forget->versions.deleted[i].data, ret_remain))
+            return false;
     return true;
 }
 
@@ -280,6 +348,14 @@ static int erase(struct cli *cli, struct forget *forget)
     return EXIT_NO;
 }
 
+/* Prints what the command has left on purpose. Returns true if there is any such thing. */
+static bool say_what_stays(const struct cli *cli, const struct forget *forget)
+{
+    if (forget->was_directory)
+        cli_complain(cli->argv[1], "this was a directory; forget its files one by one");
+    return key_versions_report_remains(cli, &forget->versions) || forget->was_directory;
+}
+
 static int say_no_old_version(struct cli *cli, const struct forget *forget, bool compacted)
 {
     char why[300];
@@ -297,16 +373,18 @@ static int say_no_old_version(struct cli *cli, const struct forget *forget, bool
 static int forget_collected(struct cli *cli, struct forget *forget)
 {
     bool sealed = cluster_allows(cli, PROTOCOL_SEALS);
-    if (forget->was_directory) {
-        cli_complain(cli->argv[1], "this was a directory; forget its files one by one");
+    bool has_deleted_versions = forget->versions.deleted_count > 0;
+    if (forget->was_directory && !has_deleted_versions) {
+        say_what_stays(cli, forget);
         return EXIT_NO;
     }
     /* A version that no snapshot has shown may still be in the logs of the databases. A path that
      * nothing is known of is more likely mistyped, and not worth a compaction. */
-    bool known = forget->now.name_op.sequence != 0 || forget->history_is_off;
+    bool known = forget->now.name_op.sequence != 0 || forget->history_is_off ||
+                 forget->versions.has_versions;
     if (!forget->has_old_version && (!sealed || !known))
         return say_no_old_version(cli, forget, false);
-    if (sealed && forget->deleted_count > 0)
+    if (sealed && (forget->deleted_count > 0 || has_deleted_versions))
         wait_for_mounts(RECLAIM_S * 1000);
     struct logged_change logged =
         change_describe("snapshot", "removed the old versions of %s from snapshots", cli->argv[1]);
@@ -322,6 +400,11 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         return EXIT_DONE;
     }
     status = erase(cli, forget);
+    if (say_what_stays(cli, forget) && status == EXIT_DONE) {
+        if (has_deleted_versions)
+            cli_say("only the deleted versions are erased from all snapshots and disks");
+        return EXIT_NO;
+    }
     if (status != EXIT_DONE)
         return status;
     if (!forget->has_old_version)
@@ -340,6 +423,7 @@ int run_forget(struct cli *cli)
     struct forget *forget = base_alloc(sizeof *forget);
     waiting_for("the list of the file's old versions");
     int status = collect(cli, forget) ? forget_collected(cli, forget) : cli->exit_status;
+    key_versions_free(&forget->versions);
     free(forget);
     return status;
 }

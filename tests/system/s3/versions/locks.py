@@ -67,7 +67,8 @@ def test_locked_versions_survive_a_mount(bucket):
     toystore("snapshot", bucket.name)
     for key in ids:
         write(f"{bucket.path}/{key}", b"ransom")
-        toystore("history", "--forget", f"{bucket.name}/{key}")
+        forget = ["toystore", "--node", "127.0.0.2", "history", "--forget", f"{bucket.name}/{key}"]
+        assert ids[key].encode() in subprocess.run(forget, stderr=subprocess.PIPE).stderr
     put(bucket, "old", b"over the mount's file, which must not become the version null")
     assert subprocess.run(["rm", "-rf", bucket.path], stderr=subprocess.DEVNULL).returncode != 0
     equal(os.listdir(bucket.path), [])

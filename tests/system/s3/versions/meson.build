@@ -1,3 +1,3 @@
-foreach name : ['lost_lists', 'lost_locked', 'versions', 'upkeep']
+foreach name : ['forgetting', 'lost_lists', 'lost_locked', 'versions', 'upkeep']
   test('s3_' + name, bash, args: files(name + '.sh'), suite: 'system', timeout: 600, env: system_env)
 endforeach

@@ -1,0 +1,56 @@
+/* The part of `toystore history --forget` for a path in a versioned bucket. Each object version has
+ * a data file that no path reaches (PROTOCOL 26), and snapshots keep that too.
+ *
+ * A function that returns false has printed the cause and set cli->exit_status. */
+#ifndef TOYSTORE_CLI_CMD_FORGET_VERSIONS_H
+#define TOYSTORE_CLI_CMD_FORGET_VERSIONS_H
+
+#include "base/map.h"
+#include "cli/client/file_version.h"
+#include "rules/history_settings.h"
+#include "vfs/versions/versions.h"
+
+/* A data file that a snapshot has, and that has been deleted since. */
+struct deleted_version {
+    struct op_id identity;
+    struct file_version data;
+};
+
+/* Starts zeroed. */
+struct key_versions {
+    /* One more than can be forgotten, at most. */
+    struct deleted_version deleted[SNAPSHOT_FORGOTTEN_MAX + 1];
+    size_t deleted_count;
+    /* The files for which their chunks were first stored, each once; likewise limited. */
+    struct op_id origins[SNAPSHOT_FORGOTTEN_MAX + 1];
+    size_t origin_count;
+    bool has_versions; /* now, or in a snapshot */
+
+    /* The rest is private. */
+    struct map live; /* the identities of the versions that still exist */
+    size_t noncurrent, unlisted, unreadable;
+    struct version_id oldest; /* of the noncurrent ones */
+    ino_t bucket;             /* the first in which the path has had versions, */
+    char *bucket_path, *key;  /* and where; NULL: none */
+    bool is_untidy;
+    unsigned polls;
+};
+
+/* Reads which versions the command's path has now. Call it first. */
+bool key_versions_read_live(struct cli *cli, struct key_versions *versions);
+/* Adds the deleted versions that `path` has in a snapshot. Sets *ret_shows_live to whether the file
+ * at the path is there an unchanged copy of a version that still exists. */
+bool key_versions_collect(struct cli *cli, struct key_versions *versions, const char *path,
+                          uint64_t time_us, bool *ret_shows_live);
+/* Finds the path that the key has in a snapshot, where its bucket may have another name, or a
+ * symbolic link in the command's path may be missing. *ret is NULL if the snapshot lacks the
+ * bucket; the caller frees it. Call this after the command's path has been collected in all
+ * snapshots. */
+bool key_versions_find_path(struct cli *cli, struct key_versions *versions, uint64_t time_us,
+                            char **ret);
+/* Prints which old contents of the key remain after the deleted versions have been erased, and what
+ * to do about them. Returns true if there are any. */
+bool key_versions_report_remains(const struct cli *cli, const struct key_versions *versions);
+void key_versions_free(struct key_versions *versions);
+
+#endif
