@@ -27,7 +27,7 @@ def archive(name):
     return stream.getvalue() + bytes(1024)
 
 
-create("logs", expiration(30))
+s3("PUT", "/logs").expect(200)
 create("docs", noncurrent(30), versioned=True)
 replaced = s3("PUT", "/docs/report", body=b"from S3").expect(200).headers["x-amz-version-id"]
 toystore("put", "logs/undeleted", "x")
@@ -45,6 +45,7 @@ with subprocess.Popen([*COMMAND, "restore", "-", "logs/stream"], stdin=subproces
     restore.stdin.write(bytes(1024))
 equal(restore.returncode, 0)
 
+create("logs", expiration(30))
 toystore("put", "logs/put", "x")
 toystore("put", "docs/report", "from the command")
 toystore("undelete", "--at", "before", "logs/undeleted")
