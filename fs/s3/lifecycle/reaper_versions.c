@@ -5,6 +5,7 @@
  * version store keeps one that has been locked, or has become current, since the list was read. */
 #include "s3/lifecycle/reaper.h"
 
+#include "fs/core/store/keys.h"
 #include "s3/object/object.h"
 
 #include <stdlib.h>
@@ -218,6 +219,24 @@ static void next_version(struct reaper *reaper)
 
 /* ---- one key ---- */
 
+/* The time that the history shows for a mount's file advances with each change of a moved directory
+ * above it. Only by the file's own time can judge() notice that `replaced_ns` postpones an expiry.
+ */
+static void key_on_file(void *arg, const struct vfs_result *found)
+{
+    struct reaper *reaper = arg;
+    if (found->error < 0 || !op_equal(&found->version, &reaper->history.file_version)) {
+        key_on_done(reaper, found);
+        return;
+    }
+    int64_t written_s = lifecycle_written_s(&found->attr);
+    bool is_past = written_s < reaper->time.latest_ns / NS_PER_SECOND;
+    reaper->history.versions[0].created_ns = !is_past        ? reaper->time.latest_ns
+                                             : written_s > 0 ? written_s * NS_PER_SECOND
+                                                             : 0;
+    next_version(reaper);
+}
+
 static void key_on_history(void *arg, const struct vfs_result *result)
 {
     struct reaper *reaper = arg;
@@ -238,6 +257,9 @@ static void key_on_history(void *arg, const struct vfs_result *result)
     /* If a mount has removed the file, nobody knows when, so the days count from now. */
     if (history->versions[0].is_marker && !history->versions[0].is_stored)
         keep_marker(reaper, reaper->time.latest_ns);
+    else if (history->replaced_ns != 0 && !history->versions[0].is_stored)
+        vfs_stat(reaper->vfs, (struct vfs_path){.at = reaper->bucket, .text = reaper->key},
+                 key_on_file, reaper);
     else
         next_version(reaper);
 }
