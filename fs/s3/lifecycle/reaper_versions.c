@@ -217,6 +217,75 @@ static void next_version(struct reaper *reaper)
         end_key(reaper);
 }
 
+/* ---- the stand-in of a directory object that has had a lock (versions/directory_lock.c) ----
+ *
+ * It never has a visible file, and is noncurrent only while the directory is missing or implicit.
+ * A stored marker would list the directory as deleted for good. */
+
+static const struct reaper_version stand_in = {.position = 1};
+
+/* Returns the key of the stand-in's directory, or nothing if reaper->key is no stand-in. */
+static struct slice stand_in_directory(const struct reaper *reaper)
+{
+    const char *slash = strrchr(reaper->key, '/');
+    bool is_stand_in = slash && strcmp(slash + 1, S3_STAND_IN_NAME) == 0;
+    return slice_of(reaper->key, is_stand_in ? (size_t)(slash + 1 - reaper->key) : 0);
+}
+
+static void stand_in_on_deleted(void *arg, const struct vfs_result *result)
+{
+    struct reaper *reaper = arg;
+    reaper->totals[TOTAL_VERSIONS] += result->error == 0;
+    reaper->totals[TOTAL_LOCKED] += result->error == -EACCES;
+    key_on_done(reaper, result->error == -EACCES ? &(struct vfs_result){0} : result);
+}
+
+static void stand_in_on_inspected(void *arg, const struct vfs_result *found)
+{
+    struct reaper *reaper = arg;
+    const struct object_version *version = version_of(reaper, &stand_in);
+    struct versions_change change = {.action = VERSIONS_DELETE,
+                                     .version.id = version->id,
+                                     .leaves_file = true,
+                                     .if_identity = version->identity,
+                                     .now_ns = reaper->time.earliest_ns};
+    if (found->error == 0 && is_due(reaper, &stand_in, reaper_tags_of(found)))
+        versions_change(reaper->bucket, reaper->key, &change, NULL, stand_in_on_deleted, reaper);
+    else
+        key_on_done(reaper, found);
+}
+
+static void stand_in_on_directory(void *arg, const struct vfs_result *found)
+{
+    struct reaper *reaper = arg;
+    struct s3_object_info object;
+    char *key = base_string(stand_in_directory(reaper));
+    int error = s3_object_find(found, key, &object);
+    free(key);
+    if (error == -ENOENT)
+        versions_open_stored(reaper->bucket, reaper->key, version_of(reaper, &stand_in),
+                             VERSIONS_INSPECT, stand_in_on_inspected, reaper);
+    else
+        key_on_done(reaper, found);
+}
+
+static void stand_in_on_confirmed(struct reaper *reaper)
+{
+    char *key = base_string(stand_in_directory(reaper));
+    vfs_inspect(reaper->vfs, (struct vfs_path){.at = reaper->bucket, .text = key},
+                stand_in_on_directory, reaper);
+    free(key);
+}
+
+static void judge_stand_in(struct reaper *reaper)
+{
+    const struct version_history *history = &reaper->history;
+    if (history->count == 2 && !history->versions[1].is_marker && is_due(reaper, &stand_in, NULL))
+        reaper_confirm(reaper, stand_in_on_confirmed);
+    else
+        next_key(reaper);
+}
+
 /* ---- one key ---- */
 
 /* The time that the history shows for a mount's file advances with each change of a moved directory
@@ -243,6 +312,10 @@ static void key_on_history(void *arg, const struct vfs_result *result)
     const struct version_history *history = &reaper->history;
     if (result->error < 0 || history->count == 0) {
         key_on_done(reaper, result);
+        return;
+    }
+    if (stand_in_directory(reaper).size > 0) {
+        judge_stand_in(reaper);
         return;
     }
     struct reaper_batch *batch = &reaper->batch;
