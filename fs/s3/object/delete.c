@@ -6,6 +6,7 @@
 #include "http/headers.h"
 #include "s3/object/object_priv.h"
 #include "s3/versions/versioned.h"
+#include "vfs/vfs_expendable.h"
 #include "fs/core/store/keys.h"
 
 enum { KEYS_MAX = 1000, RUNNING_MAX = 16 };
@@ -98,18 +99,30 @@ static void deletion_on_removed(void *arg, const struct vfs_result *result)
                                .error = error, .why = "the directory takes no extended attribute"});
 }
 
-static void deletion_remove(struct deletion *deletion, const struct vfs_result *found)
+/* Makes the directory implicit. Its present owner, mode and ACL then no longer keep it. */
+static void deletion_mark(struct deletion *deletion, const struct vfs_result *found)
 {
-    struct s3_request *request = deletion->batch->request;
-    struct vfs_xattr mark = {S3_XATTR_IMPLICIT, slice_str("1")};
+    char value[VFS_MARK_SIZE];
+    vfs_mark_of_deleted(found->node, value);
+    const struct slice *stored = vfs_xattr_find(found, S3_XATTR_IMPLICIT);
+    struct vfs_xattr mark = {S3_XATTR_IMPLICIT, slice_str(value)};
     struct vfs_attributes implicit = {.set = VFS_SET_XATTRS_BELOW,
                                       .xattrs = &mark,
                                       .xattr_count = 1,
                                       .xattr_prefix = S3_XATTR_PREFIX};
+    if (stored && slice_equal(*stored, mark.value))
+        deletion_end(deletion, S3_OK);
+    else
+        vfs_set(s3_vfs(deletion->batch->request), (struct vfs_path){.at = found->node}, &implicit,
+                deletion_on_removed, deletion);
+}
+
+static void deletion_remove(struct deletion *deletion, const struct vfs_result *found)
+{
+    struct s3_request *request = deletion->batch->request;
     struct vfs_condition condition = {.if_version = found->version};
     if (s3_key_is_directory(deletion->key))
-        vfs_set(s3_vfs(request), (struct vfs_path){.at = found->node}, &implicit,
-                deletion_on_removed, deletion);
+        deletion_mark(deletion, found);
     else if (is_conditional(deletion) && op_none(&found->version))
         deletion_retry(deletion);
     else
@@ -150,6 +163,7 @@ static void deletion_on_inspected(void *arg, const struct vfs_result *found)
     const char *version = deletion->versioned.version;
     struct version_id id = {{0}};
     bool names_version = version && version_id_parse(version, &id);
+    bool is_implicit = error == -ENOENT && found->error == 0 && S_ISDIR(found->attr.st_mode);
     if (error < 0 && error != -ENOENT)
         deletion_fail(deletion, found);
     else if (error == 0 && !conditions_hold(deletion, &object))
@@ -157,6 +171,8 @@ static void deletion_on_inspected(void *arg, const struct vfs_result *found)
     else if (s3_has_stand_in(request, deletion->key) && !deletion->has_passed_lock &&
              (error == 0 || names_version))
         s3_directory_delete_version(request, deletion->key, &id, deletion_on_stand_in, deletion);
+    else if (is_implicit && s3_key_is_directory(deletion->key))
+        deletion_mark(deletion, found);
     else if (error == -ENOENT)
         deletion_end(deletion, S3_OK);
     else
@@ -235,8 +251,8 @@ static bool deletion_prune(struct deletion *deletion)
     if (batch->pruned && slice_equal(directory, slice_str(batch->pruned)))
         return false;
     batch->pruned = s3_string(request, directory);
-    vfs_prune(s3_vfs(request), s3_object_path(request, batch->pruned), S3_XATTR_IMPLICIT,
-              s3_directories_kept(request, deletion->key), deletion_on_pruned, deletion);
+    vfs_prune_expendable(s3_vfs(request), s3_object_path(request, batch->pruned), S3_XATTR_IMPLICIT,
+                         s3_directories_kept(request, deletion->key), deletion_on_pruned, deletion);
     return true;
 }
 

@@ -6,6 +6,7 @@
 #include "s3/versions/versioned.h"
 #include "fs/core/store/keys.h"
 #include "fs/core/store/xattr_list.h"
+#include "vfs/vfs_expendable.h"
 
 /* The error for If-Match on a missing object. -ENOENT means that the bucket is missing. */
 enum { NO_OBJECT = -ENODATA };
@@ -117,8 +118,9 @@ static void writer_fail(struct s3_writer *writer, const struct vfs_result *resul
     if (result->error == -EIO || result->error == -ETIMEDOUT || !writer->has_tried)
         writer_on_pruned(writer, result);
     else
-        vfs_prune(s3_vfs(request), s3_object_path(request, request->key), S3_XATTR_IMPLICIT,
-                  s3_directories_kept(request, request->key), writer_on_pruned, writer);
+        vfs_prune_expendable(s3_vfs(request), s3_object_path(request, request->key),
+                             S3_XATTR_IMPLICIT, s3_directories_kept(request, request->key),
+                             writer_on_pruned, writer);
 }
 
 static void writer_refuse(struct s3_writer *writer, int error)

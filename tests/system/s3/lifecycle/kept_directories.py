@@ -66,3 +66,22 @@ for _ in range(3):  # the files, and then the directories that have been empty f
 equal(directories(), sorted(kept))
 s3("PUT", "/logs/implicit/mode/next").expect(200)
 equal(os.stat(f"{TOP}/implicit/mode/next").st_mode & 0o777, 0o600)
+
+# A deletion or a refused upload keeps an implicit directory too, unless the client deletes "NAME/".
+for directory in "implicit/mode", "implicit/class":
+    s3("DELETE", f"/logs/{directory}/next").expect(204)
+    s3("PUT", f"/logs/{directory}/refused", headers={"If-Match": '"0"'}).expect(404)
+equal(directories(), sorted(kept))
+s3("PUT", "/logs/explicit/mode/last").expect(200)
+s3("PUT", "/logs/explicit/acl/last").expect(200)
+for key in "implicit/mode/", "explicit/mode/", "explicit/acl/", "explicit/mode/last":
+    s3("DELETE", f"/logs/{key}").expect(204)
+os.chmod(f"{TOP}/explicit/acl", 0o700)
+s3("DELETE", "/logs/explicit/acl/last").expect(204)
+equal(sorted(set(kept) - set(directories())), ["explicit/mode", "implicit/mode"])
+
+create("private", expiration(7))
+s3("PUT", "/private/directory/file").expect(200)
+os.chmod(f"{MOUNT}/private/directory", 0o700)
+s3("DELETE", "/private/directory/file").expect(204)
+s3("DELETE", "/private").expect(204)
