@@ -1,6 +1,7 @@
 /* Blocking reads of a bucket's settings and versions; see bucket.h. */
 #include "cli/buckets/bucket.h"
 
+#include "cli/client/forgotten_version.h"
 #include "cli/cli.h"
 #include "fs/core/store/keys.h"
 #include "rules/annex.h"
@@ -117,6 +118,8 @@ static int open_version(struct bucket *bucket, const char *key, const struct sav
                          bucket_next_call(bucket));
     if (bucket_wait(bucket) != -ENOENT)
         return bucket->call.error;
+    if (version_is_forgotten(bucket->io->remote, &version->version.identity))
+        return -ENOENT;
     /* It is deleted, lost, or still only in the visible file. */
     versions_open(bucket->node, key, &version->version.id, access, &found, reply_store,
                   bucket_next_call(bucket));

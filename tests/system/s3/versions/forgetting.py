@@ -57,7 +57,7 @@ def test_deleted_versions(bucket):
     forget("link/key", 0)
     archive = backup(bucket)
     equal([body[:40] in archive.stdout or is_on_disks(body) for body in bodies], [False] * len(bodies))
-    assert other in archive.stdout
+    assert archive.returncode == 0 and other in archive.stdout, archive.stderr
 
 
 def test_versions_that_still_exist(bucket):
