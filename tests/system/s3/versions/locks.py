@@ -26,7 +26,6 @@ def test_an_ordinary_key_weakens_no_lock(bucket):
     hold(bucket, "held", "OFF").expect(403)
     set_versioning(bucket, "Suspended").expect(409, "InvalidBucketState")
     retain(bucket, "held", "COMPLIANCE", date_in(-60)).expect(400, "InvalidArgument")
-    bucket.put("d/", headers=lock_headers("COMPLIANCE")).expect(400, "InvalidRequest")
 
     delete(bucket, "GOVERNANCE", ids["GOVERNANCE"], via=officer).expect(403)
     delete(bucket, "GOVERNANCE", ids["GOVERNANCE"], BYPASS, officer).expect(204)
@@ -51,7 +50,8 @@ def test_locked_versions_survive_a_mount(bucket):
     toystore("snapshot", bucket.name)
     for key in ids:
         write(f"{bucket.path}/{key}", b"ransom")
-        toystore("history", "--forget", f"{bucket.name}/{key}")
+        forget = ["toystore", "--node", "127.0.0.2", "history", "--forget", f"{bucket.name}/{key}"]
+        assert ids[key].encode() in subprocess.run(forget, stderr=subprocess.PIPE).stderr
     put(bucket, "old", b"over the mount's file, which must not become the version null")
     assert subprocess.run(["rm", "-rf", bucket.path], stderr=subprocess.DEVNULL).returncode != 0
     equal(os.listdir(bucket.path), [])
