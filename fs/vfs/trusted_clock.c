@@ -1,7 +1,7 @@
 /* Reads and starts the record of the trusted clock; see trusted_clock.h. */
 #include "vfs/trusted_clock.h"
 
-#include "vfs/internal_record.h"
+#include "fs/core/store/internal_record.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "vfs/trusted_clock.h"
 
 #include "fs/core/store/backend_node.h"
-#include "vfs/internal_record.h"
+#include "fs/core/store/internal_record.h"
 #include "wire/messages.h"
 
 #include <stdlib.h>

@@ -307,28 +307,16 @@ static bool same_retention(const struct version_lock *a, const struct version_lo
     return a->mode == b->mode && a->until_ms == b->until_ms;
 }
 
-/* Returns the weakest retention that forbids all that either lock's retention still forbids. */
-static struct version_lock join_retentions(struct version_lock own, struct version_lock wanted,
-                                           int64_t now_ns)
-{
-    own.legal_hold = wanted.legal_hold = false;
-    if (!version_lock_holds(&own, now_ns, false))
-        return wanted;
-    if (!version_lock_holds(&wanted, now_ns, false))
-        return own;
-    return (struct version_lock){.mode = own.mode == RETENTION_COMPLIANCE ? own.mode : wanted.mode,
-                                 .until_ms = own.until_ms > wanted.until_ms ? own.until_ms
-                                                                            : wanted.until_ms};
-}
-
+/* If each retention is stronger in one respect, the own one stays. Combining them would make an
+ * irrevocable lock that nobody has set. */
 static void update_lock(struct import *import, const char *key, const struct version_lock *own,
                         const struct object_version *wanted)
 {
     struct versions_change change = {.action = VERSIONS_RETAIN, .version = *wanted};
-    change.version.lock = join_retentions(*own, wanted->lock, import->now_ns);
-    int error = same_retention(own, &change.version.lock) ? 0 : change_key(import, key, change);
-    set_refused(import, REFUSAL_RETENTION, key, &wanted->id,
-                error == -EACCES || !same_retention(&change.version.lock, &wanted->lock));
+    bool is_refused = !version_retention_covers(&wanted->lock, own, import->now_ns);
+    if (!is_refused && !same_retention(own, &wanted->lock))
+        is_refused = change_key(import, key, change) == -EACCES;
+    set_refused(import, REFUSAL_RETENTION, key, &wanted->id, is_refused);
     if (!own->legal_hold && wanted->lock.legal_hold)
         change_key(import, key,
                    (struct versions_change){.action = VERSIONS_HOLD, .version = *wanted});

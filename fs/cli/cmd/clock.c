@@ -5,7 +5,7 @@
 
 #include "base/utc.h"
 #include "verdict/fields.h"
-#include "vfs/internal_record.h"
+#include "fs/core/store/internal_record.h"
 #include "vfs/trusted_clock.h"
 
 #include <stdio.h>

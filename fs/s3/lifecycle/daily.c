@@ -12,7 +12,7 @@
 #include "base/hash.h"
 #include "rules/admin_list.h"
 #include "s3/lifecycle/reaper.h"
-#include "vfs/internal_record.h"
+#include "fs/core/store/internal_record.h"
 #include "wire/messages.h"
 
 #include <stdio.h>

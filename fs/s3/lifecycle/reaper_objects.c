@@ -7,7 +7,7 @@
 #include "s3/auth/grant.h"
 #include "s3/object/object.h"
 #include "s3/versions/versioned.h"
-#include "vfs/internal_record.h"
+#include "fs/core/store/internal_record.h"
 #include "vfs/vfs_expendable.h"
 #include "vfs/vfs_snapshots.h"
 

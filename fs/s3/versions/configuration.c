@@ -238,8 +238,8 @@ static void removal_remove(void *arg, const struct vfs_result *result)
     if (result->error < 0)
         removal->done(removal->arg, result);
     else
-        vfs_remove(s3_vfs(request), (struct vfs_path){.text = request->bucket}, VFS_RMDIR, NULL,
-                   removal_on_removed, removal);
+        vfs_remove_bucket(s3_vfs(request), (struct vfs_path){.text = request->bucket}, VFS_RMDIR,
+                          removal_on_removed, removal);
 }
 
 static void removal_on_key(void *arg, const struct vfs_result *result);

@@ -29,8 +29,8 @@ struct call {
     struct versions_change change;
     struct object_version version, *ret;
     struct version_history *history;
-    struct vfs_file *file; /* staged for a new stand-in */
-    bool merges;
+    struct vfs_file *file;          /* staged for a new stand-in */
+    const struct s3_writer *writer; /* of an upload, or NULL */
     unsigned tries;
     vfs_done_fn *done;
     void *arg;
@@ -172,6 +172,11 @@ void s3_directory_history(struct s3_request *request, const char *key, struct ve
 
 static void lock_change(struct call *call);
 
+static bool is_lock(const struct version_lock *lock)
+{
+    return lock->mode != RETENTION_NONE || lock->legal_hold;
+}
+
 static void lock_on_imported(void *arg, const struct vfs_result *result)
 {
     struct call *call = arg;
@@ -190,8 +195,8 @@ static void lock_on_directory(void *arg, const struct vfs_result *found)
     struct s3_request *request = call->request;
     int error = find_directory(call, found);
     const struct version_lock *lock = &call->change.version.lock;
-    if (error < 0 || (lock->mode == RETENTION_NONE && !lock->legal_hold)) {
-        const struct vfs_result missing = {.error = call->merges ? -EAGAIN : -ESRCH,
+    if (error < 0 || !is_lock(lock)) {
+        const struct vfs_result missing = {.error = call->writer ? -EAGAIN : -ESRCH,
                                            .why = "no such object"};
         call->done(call->arg, error == -ENOENT ? &missing : found);
         return;
@@ -209,23 +214,13 @@ static void lock_on_directory(void *arg, const struct vfs_result *found)
     s3_versions_change(request, call->stand_in, &import, NULL, lock_on_imported, call);
 }
 
-/* An upload replaces the directory's only version, so that keeps what was stronger before. */
-static void merge_retention(struct version_lock *wanted, const struct version_lock *old)
-{
-    wanted->mode = old->mode > wanted->mode ? old->mode : wanted->mode;
-    wanted->until_ms = old->until_ms > wanted->until_ms ? old->until_ms : wanted->until_ms;
-}
-
 static void lock_on_changed(void *arg, const struct vfs_result *result)
 {
     struct call *call = arg;
     struct versions_change *change = &call->change;
     if (result->error == -ESRCH) {
         inspect_directory(call, lock_on_directory);
-    } else if (result->error == -EACCES && call->merges) {
-        merge_retention(&change->version.lock, &call->version.lock);
-        lock_change(call);
-    } else if (result->error == 0 && call->merges && change->action == VERSIONS_RETAIN &&
+    } else if (result->error == 0 && call->writer && change->action == VERSIONS_RETAIN &&
                change->version.lock.legal_hold) {
         change->action = VERSIONS_HOLD;
         lock_change(call);
@@ -260,32 +255,62 @@ void s3_directory_lock(struct s3_request *request, const struct versions_change 
     lock_change(call);
 }
 
+/* ---- uploading: that replaces the directory's only version, which keeps a stronger lock ---- */
+
 static void upload_on_stored(void *arg, const struct vfs_result *result)
 {
     struct call *call = arg;
-    const struct version_lock *lock = &call->change.version.lock;
-    bool has_lock = lock->mode != RETENTION_NONE || lock->legal_hold;
-    if (result->error == 0 && has_lock && s3_directory_is_lockable(call->request))
+    if (result->error == 0 && is_lock(&call->change.version.lock))
         lock_change(call);
     else
         call->done(call->arg, result);
+}
+
+static void upload_on_history(void *arg, const struct vfs_result *result)
+{
+    struct call *call = arg;
+    struct s3_request *request = call->request;
+    struct versions_change *change = &call->change;
+    struct version_lock *lock = &change->version.lock;
+    const struct object_version *kept = version_history_find(call->history, &null_id);
+    struct version_lock old = kept ? kept->lock : (struct version_lock){0};
+    version_history_free(call->history);
+    bool keeps_old = !version_retention_covers(lock, &old, change->now_ns);
+    if (result->error < 0) {
+        call->done(call->arg, result);
+    } else if (keeps_old &&
+               !version_retention_covers(&old, &call->writer->metadata->lock, change->now_ns)) {
+        call->done(call->arg, &(struct vfs_result){.error = -EACCES, .why = "it has another lock"});
+    } else {
+        if (keeps_old)
+            *lock = (struct version_lock){.legal_hold = lock->legal_hold};
+        change->action = lock->mode == RETENTION_NONE ? VERSIONS_HOLD : VERSIONS_RETAIN;
+        vfs_install_directory(s3_vfs(request), s3_object_path(request, call->key),
+                              &change->placement, upload_on_stored, call);
+    }
 }
 
 void s3_directory_install(struct s3_writer *writer, const struct vfs_placement *placement,
                           vfs_done_fn *done, void *arg)
 {
     struct s3_request *request = writer->request;
+    struct versions_change change = s3_version_change(request, VERSIONS_RETAIN);
+    change.version.lock =
+        s3_lock_of_upload(request, writer->metadata->lock, change.version.created_ns);
+    if (!is_lock(&change.version.lock) || !s3_directory_is_lockable(request)) {
+        vfs_install_directory(s3_vfs(request), s3_object_path(request, request->key), placement,
+                              done, arg);
+        return;
+    }
     struct call *call = call_new(request, request->key, done, arg);
-    struct versions_change *change = &call->change;
-    *change = s3_version_change(request, VERSIONS_RETAIN);
-    change->version.lock =
-        s3_lock_of_upload(request, writer->metadata->lock, change->version.created_ns);
-    if (change->version.lock.mode == RETENTION_NONE)
-        change->action = VERSIONS_HOLD;
-    change->bypass_governance = false;
-    change->may_raise_mode = call->merges = true;
-    vfs_install_directory(s3_vfs(request), s3_object_path(request, request->key), placement,
-                          upload_on_stored, call);
+    change.placement = *placement;
+    change.bypass_governance = false;
+    change.may_raise_mode = true;
+    call->change = change;
+    call->writer = writer;
+    call->history = s3_alloc(request, sizeof *call->history);
+    versions_read_stored(request->bucket_node, call->stand_in, call->history, upload_on_history,
+                         call);
 }
 
 /* ---- deleting ---- */

@@ -14,6 +14,15 @@ bool version_lock_holds(const struct version_lock *lock, int64_t now_ns, bool by
     return now_ns == 0 || lock->until_ms > now_ns / NS_PER_MS;
 }
 
+bool version_retention_covers(const struct version_lock *lock, const struct version_lock *other,
+                              int64_t now_ns)
+{
+    struct version_lock retention = {.mode = other->mode, .until_ms = other->until_ms};
+    return !version_lock_holds(&retention, now_ns, false) ||
+           ((lock->mode == other->mode || lock->mode == RETENTION_COMPLIANCE) &&
+            lock->until_ms >= other->until_ms);
+}
+
 /* Clients tell versions apart by their milliseconds. A time that is further ahead than the clocks
  * of two serving nodes can differ is wrong, and must not spread. */
 int64_t version_time_after(const struct object_version *below, int64_t time_ns)

@@ -274,9 +274,9 @@ static bool retention_may_change(const struct version_lock *from,
 {
     const struct version_lock *to = &change->version.lock;
     struct version_lock retention = {.mode = from->mode, .until_ms = from->until_ms};
-    bool is_raised = change->may_raise_mode && to->mode == RETENTION_COMPLIANCE;
     return !version_lock_holds(&retention, change->now_ns, change->bypass_governance) ||
-           ((to->mode == from->mode || is_raised) && to->until_ms >= from->until_ms);
+           ((to->mode == from->mode || change->may_raise_mode) &&
+            version_retention_covers(to, from, change->now_ns));
 }
 
 static int plan_lock(struct planner *planner, const struct object_version *version)

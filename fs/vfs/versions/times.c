@@ -9,8 +9,8 @@
  *     name's directory, which follows a removal only after a delay, and also follows other changes;
  *   - either: the ctime of each directory above it that has ever been moved.
  *
- * A file that has never been a version shows its mtime instead, if it hides none. So does one that
- * a restore or a mirror has copied together with the versions below it. */
+ * An object that S3 uploaded before versioning shows its mtime instead, which tags do not change.
+ * So does a file that a restore or a mirror has copied together with the versions below it. */
 #include "vfs/versions/key_state.h"
 
 #include "fs/core/entries/rename_intent.h"
@@ -217,6 +217,19 @@ static bool was_version(const struct vfs_node *file)
     return xattr_has(xattrs, XATTR_VERSION) || xattr_next(&xattrs, XATTR_LABEL, &name, &value);
 }
 
+/* For a file that has never been a version, and hides none. */
+static int64_t lone_time_of(const struct key_state *state)
+{
+    const struct toystore_attributes *attributes = &state->file_attributes;
+    struct slice xattrs = vfs_xattrs_of(&vfs_inode(state->file_node)->seen);
+    struct slice name;
+    struct slice value;
+    bool is_upload =
+        (attributes->flags & FLAG_INSTALLED) || xattr_next(&xattrs, "user.s3.", &name, &value);
+    return is_upload && attributes->mtime_ns < attributes->ctime_ns ? attributes->mtime_ns
+                                                                    : attributes->ctime_ns;
+}
+
 /* Returns the newest version if the list's intent does not happen, or NULL. */
 static const struct list_entry *newest_of(const struct version_list *list)
 {
@@ -235,7 +248,7 @@ void key_state_estimate_times(struct key_state *state, key_step_fn *done)
                         (below && op_equal(&below->version.identity, &state->file.identity)) ||
                         (!is_file && (below == NULL || below->version.is_marker));
     if (is_explained || (below == NULL && !is_moved_version)) {
-        state->file.added_ns = is_file ? state->file_attributes.mtime_ns : 0;
+        state->file.added_ns = is_file ? lone_time_of(state) : 0;
         done(state, 0);
         return;
     }

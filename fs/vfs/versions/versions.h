@@ -50,6 +50,9 @@ struct version_lock {
 
 /* Returns true if the lock forbids deleting its version at `now_ns`. */
 bool version_lock_holds(const struct version_lock *lock, int64_t now_ns, bool bypass_governance);
+/* Returns true if the retention of `lock` forbids all that the one of `other` still forbids. */
+bool version_retention_covers(const struct version_lock *lock, const struct version_lock *other,
+                              int64_t now_ns);
 
 struct object_version {
     struct version_id id;

@@ -64,10 +64,16 @@ def test_another_upload_never_weakens_the_lock(bucket):
     bucket.put("d/").expect(200)
     mode, date, _ = lock_of(bucket.head("d/"))
     assert mode == "GOVERNANCE" and date > date_in(86400), (mode, date)
-    bucket.put("d/", headers={**lock_headers("COMPLIANCE"), "x-amz-object-lock-legal-hold": "ON"}).expect(200)
-    equal(lock_of(bucket.head("d/")), ["COMPLIANCE", date, "ON"])
-    bucket.put("d/", headers={**lock_headers("GOVERNANCE", 10 ** 6), "if-none-match": "*"}).expect(412)
-    equal(lock_of(bucket.head("d/")), ["COMPLIANCE", date, "ON"])
+    bucket.put("d/", headers={**lock_headers("COMPLIANCE"), "x-amz-meta-refused": "yes"}).expect(403)
+    bucket.put("d/", headers={**lock_headers("COMPLIANCE", 10 ** 6), "if-none-match": "*"}).expect(412)
+    equal((lock_of(bucket.head("d/")), bucket.head("d/").headers["x-amz-meta-refused"]), ([mode, date, None], None))
+    bucket.put("d/", headers={**lock_headers("GOVERNANCE"), "x-amz-object-lock-legal-hold": "ON"}).expect(200)
+    equal(lock_of(bucket.head("d/")), [mode, date, "ON"])
+    bucket.put("d/", headers=lock_headers("COMPLIANCE", 10 ** 6)).expect(200)
+    raised = lock_of(bucket.head("d/"))
+    assert raised[0] == "COMPLIANCE" and raised[1] > date, raised
+    bucket.put("d/").expect(200)
+    equal(lock_of(bucket.head("d/")), raised)
     bucket.put("x/" * 510, headers=lock_headers("COMPLIANCE")).expect(400, "InvalidRequest")
 
 

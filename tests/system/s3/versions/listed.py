@@ -46,9 +46,9 @@ def test_a_restore_undoes_whatever_a_mount_did(bucket):
     os.chdir(bucket.path)
     old = os.stat("backdated").st_mtime_ns
     os.rename("renamed", "renamed.locked")
-    for name in "renamed.locked", "overwritten", "backdated", "new":
+    for name in "renamed.locked", "overwritten", "backdated", "new", "planted":
         write(name, b"evil")
-    for name in "renamed.locked", "backdated":
+    for name in "renamed.locked", "backdated", "planted":
         os.utime(name, ns=(old, old))
     os.utime("new", (good - 0.01, good - 0.01))
     os.rename("new", "replaced")

@@ -1,1 +1,0 @@
-#include "fs/core/store/internal_record.h"
