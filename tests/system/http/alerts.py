@@ -24,6 +24,20 @@ def warning(alert, name):
     return case(alert, (series.format("false"), "1", None), *routine)
 
 
+# Each kind of warning is in one of these three lists.
+WARNING_ALERTS = {
+    "SingleCopy": ["single_copy", "one_data_node"],
+    "StillFetching": ["still_fetching"],
+    "WorkUnfinished": ["rebalance", "catching_up", "fetching_chunks", "member_not_ready"],
+    "ClusterWarning": ["backup_failing", "client_unknown", "clock_jumped", "clock_unknown", "jobs_unknown",
+                       "losses_unknown", "member_refused", "member_too_old", "member_unknown", "mirror_failing",
+                       "role_changed", "secret_absent", "secret_missing", "secret_order", "secret_unknown",
+                       "tolerance_reduced", "upgrade_waits", "witness_standby"],
+}
+ALERTS_ON_OTHER_METRICS = {"backup_overdue": "BackupOld", "hints_pending": "WritesMissed",
+                           "member_absent": "MemberAbsent", "mirror_overdue": "MirrorOld"}
+WORK_IN_PROGRESS = ["conversion_running", "leases_expiring"]  # these end by themselves
+
 RISING = "0+5"
 CASES = [
     case("NodeDown", ("up", "0", "1"), ("build_info", "1 _", "1")),
@@ -37,11 +51,9 @@ CASES = [
     case("NoNodeCanFail", ("cluster_can_stop_nodes", "0", "0"), ("cluster_copies", "3", "1")),
     case("NoNodeCanBeLost", ("cluster_can_fail_nodes", "0", "1"), ("cluster_copies", "3", "3")),
     case("NoNodeCanBeLost", ("cluster_can_fail_nodes", "0", "0"), ("cluster_copies", "3", "1")),
-    warning("SingleCopy", "single_copy"),
-    warning("StillFetching", "still_fetching"),
-    warning("WorkUnfinished", "rebalance"),
+    *(warning(alert, names[0]) for alert, names in WARNING_ALERTS.items()),
     warning("WitnessFull", "witness_full"),
-    warning("ClusterWarning", "backup_failing"),
+    case("ClusterWarning", ('cluster_warning{id="clock_jumped",node="",advisory="true"}', "1", None)),
     case("VerdictUnknown", ("cluster_verdict_known", "0", "1")),
     case("DataLost", ("losses", "2", "0")),
     case("DiskFills", ("disk_free_bytes", "10", "90"), ("disk_bytes", "100", "100")),
@@ -103,11 +115,24 @@ failures = []
 alerts = set(re.findall(r"- alert: Toystore(\w+)", open(f"{service}/alerts.yml").read()))
 for name in alerts - {one[0] for one in CASES}:
     failures.append(f"no case covers Toystore{name}")
+kinds = set(re.findall(r"^WARNING\((\w+)", open(f"{service}/../verdict/warnings.def").read(), re.M))
+for name in kinds ^ {*sum(WARNING_ALERTS.values(), []), *ALERTS_ON_OTHER_METRICS, *WORK_IN_PROGRESS}:
+    failures.append(f"{name} must be in warnings.def, and have an alert or be listed as work in progress")
+for name in set(ALERTS_ON_OTHER_METRICS.values()) - alerts:
+    failures.append(f"there is no alert Toystore{name}")
 for step_s in {one[2] for one in CASES}:
     tests = [rule_test(*one, jobs) for one in CASES if one[2] == step_s
              for jobs in ([], ["toystore"], ["site"], ["toystore", "site"])]
     promtool("test", "rules",
              content={"rule_files": [f"{service}/alerts.yml"], "evaluation_interval": f"{step_s}s", "tests": tests})
+
+raised = [{"series": f'toystore_cluster_warning{{id="{name}",job="{name}",advisory="false"}}', "values": f"1x{STEPS}"}
+          for name in sorted(kinds)]
+fired = {"expr": 'max by (job, alertname) (ALERTS{alertstate="firing"})', "eval_time": f"{STEPS}m",
+         "exp_samples": [{"labels": f'{{job="{name}",alertname="Toystore{alert}"}}', "value": 1}
+                         for alert, names in WARNING_ALERTS.items() for name in names]}
+promtool("test", "rules", content={"rule_files": [f"{service}/alerts.yml"], "tests": [
+    {"name": "the alert of each warning", "interval": "1m", "input_series": raised, "promql_expr_test": [fired]}]})
 
 queries = [target["expr"] for panel in json.load(open(f"{service}/grafana.json"))["panels"]
            for target in panel["targets"]]
