@@ -145,24 +145,31 @@ static void listener_on_readable(void *arg, int fd)
     schedule_check(listener);
 }
 
-/* Makes libmicrohttpd notice closed connections. It polls edge-triggered (EPOLLET), and assumes
- * that a socket is empty after a short read. If a client has sent data and closed before that read,
- * no further event follows, and the connection would last until its timeout. Shutting down the side
- * that the client has already closed raises an event, and has no other effect. */
-static void signal_hangups(const struct listener *listener)
+/* Makes libmicrohttpd notice input and closed connections. It polls edge-triggered (EPOLLET), and
+ * assumes that a socket is empty after a short read, or when GnuTLS returns no data. That is wrong
+ * if the client has closed before that read, or has sent a TLS 1.3 KeyUpdate with data behind it.
+ * No further event follows, and the connection would hang until its timeout.
+ *
+ * Setting the default low-water mark raises an event for unread data. So does shutting down the
+ * side that the client has already closed. Neither has another effect. */
+static void repeat_lost_events(const struct listener *listener)
 {
     struct pollfd polls[CONNECTIONS_MAX];
     nfds_t count = 0;
     LIST_EACH(link, &listener->clients)
     {
         int fd = connection_socket(container_of(link, struct client, link)->connection);
-        polls[count++] = (struct pollfd){.fd = fd, .events = POLLRDHUP};
+        polls[count++] = (struct pollfd){.fd = fd, .events = POLLIN | POLLRDHUP};
     }
     if (poll(polls, count, 0) <= 0)
         return;
-    for (nfds_t i = 0; i < count; i++)
-        if (polls[i].revents)
+    for (nfds_t i = 0; i < count; i++) {
+        const int one_byte = 1;
+        if (polls[i].revents == POLLIN)
+            setsockopt(polls[i].fd, SOL_SOCKET, SO_RCVLOWAT, &one_byte, sizeof one_byte);
+        else if (polls[i].revents)
             shutdown(polls[i].fd, SHUT_RD);
+    }
 }
 
 /* Frees the slots of clients that are disconnected or idle. */
@@ -172,7 +179,7 @@ static void listener_on_timer(void *arg)
     bool is_full = listener->client_count == listener->clients_max;
     uint64_t now_ns = toystore_now_ns();
     listener->timer = 0;
-    signal_hangups(listener);
+    repeat_lost_events(listener);
     LIST_EACH(link, &listener->clients)
     {
         struct connection *connection = container_of(link, struct client, link)->connection;
