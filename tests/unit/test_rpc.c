@@ -1,6 +1,8 @@
 /* rpc: calls between two nodes, and to oneself: one answer each, whatever happens. */
 #include "core_net.h"
 
+#include "core/rpc/transfer.h"
+
 static struct {
     struct rpc_request held; /* when `hold`: the last request, not answered */
     bool hold;
@@ -220,6 +222,108 @@ static void test_slow_is_not_silent(void **state)
     assert_true(rpc_reachable(net.nodes[0].core, 2));
 }
 
+/* ---- the connection for chunks ---- */
+
+static struct peer *connection(enum peer_lane lane)
+{
+    struct core *core = net.nodes[0].core;
+    return lane == LANE_MAIN ? peer_of_id(core, 2) : peer_of_lane(core, 2, lane);
+}
+
+static void call_with(enum wire_method method, struct blob *params)
+{
+    rpc_call(net_enter(0), 2, method, params, 30000, on_answer, 7, 8);
+    net_leave(0);
+}
+
+static void send_chunk(const char *key)
+{
+    static const uint8_t body[1 << 20];
+    call_with(METHOD_TRANSFER,
+              transfer_pack(
+                  (struct transfer_request){.reason = TRANSFER_IMMUTABLE},
+                  &(struct transfer_item){.key = slice_str(key), .record = {body, sizeof body}}));
+}
+
+static void sync_chunk(const char *key)
+{
+    struct buf keys = {0};
+    wire_put_BYTES(&keys, slice_str(key));
+    call_with(METHOD_SYNC, RPC_PARAMS(sync_request, {.keys = {1, buf_slice(&keys)}}));
+    buf_free(&keys);
+}
+
+/* Opens the connection for writes, and lets nothing arrive on it for `ms`. */
+static void congest_writes(unsigned ms)
+{
+    int link;
+    send_chunk("first");
+    net_until(answered, 100);
+    answers.count = 0;
+    net_other(0, connection(LANE_WRITES)->conn, &link)->stream_us = net.now_us + ms * 1000ULL;
+}
+
+static void test_first_chunk_avoids_main_connection(void **state)
+{
+    (void)state;
+    send_chunk("a");
+    assert_int_equal(connection(LANE_WRITES)->queued_count, 1);
+    assert_in_range(connection(LANE_MAIN)->bytes, 0, RPC_LARGE_SIZE);
+    net_until(answered, 100);
+}
+
+static void test_slow_chunks_keep_their_connection(void **state)
+{
+    (void)state;
+    congest_writes(10000);
+    send_chunk("a");
+    net_run_ms(5000);
+    send_chunk("b");
+    net_run_ms(4000);
+    assert_int_equal(answers.count, 0);
+    assert_true(rpc_reachable(net.nodes[0].core, 2));
+    net_run_ms(1100);
+    assert_int_equal(answers.count, 2);
+    assert_int_equal(answers.last.status, TOYSTORE_NOT_FOUND); /* the handler's */
+}
+
+static void test_chunks_to_a_dead_member_are_given_up(void **state)
+{
+    (void)state;
+    congest_writes(60000);
+    send_chunk("a");
+    net_run_ms(3000);
+    net.cut[0][1] = net.cut[1][0] = true;
+    net_until(answered, 10000);
+    assert_int_equal(answers.last.status, TOYSTORE_UNAVAILABLE);
+}
+
+static void test_sync_follows_only_its_chunks(void **state)
+{
+    (void)state;
+    congest_writes(1000);
+    send_chunk("a");
+    sync_chunk("a");
+    sync_chunk("first");
+    net_run_ms(900);
+    assert_int_equal(answers.count, 1);
+    net_run_ms(200);
+    assert_int_equal(answers.count, 3);
+}
+
+static void test_chunk_uses_main_connection_if_no_other_opens(void **state)
+{
+    (void)state;
+    call(2, METHOD_REPORT, "", 1000);
+    net_until(answered, 100);
+    answers.count = 0;
+    net.cut[0][1] = true;
+    send_chunk("a");
+    net.cut[0][1] = false;
+    net_until(answered, 1500);
+    assert_int_equal(answers.last.status, TOYSTORE_NOT_FOUND);
+}
+
 static struct core *raw_frame(struct buf *frame)
 {
     struct core *core = net_enter(0);
@@ -290,6 +394,11 @@ int main(void)
         TEST(test_back_after_a_break),
         TEST(test_silence),
         TEST(test_slow_is_not_silent),
+        TEST(test_first_chunk_avoids_main_connection),
+        TEST(test_slow_chunks_keep_their_connection),
+        TEST(test_chunks_to_a_dead_member_are_given_up),
+        TEST(test_sync_follows_only_its_chunks),
+        TEST(test_chunk_uses_main_connection_if_no_other_opens),
         TEST(test_garbage_closes),
         TEST(test_members_only),
         TEST(test_other_cluster),

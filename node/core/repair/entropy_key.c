@@ -10,6 +10,7 @@
 #include "core/rpc/transfer.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
+#include "rules/chunk.h"
 #include "rules/key.h"
 #include "rules/version.h"
 
@@ -51,8 +52,27 @@ static void key_end(struct core *core, struct entropy_key *key)
 
 /* ---- here ---- */
 
+/* Returns true if one replica lacks a new chunk that its writer is probably still sending.
+ * Repairing it would send it twice over a slow link, so a later comparison does that, if it is
+ * still needed. A comparison that was asked for repairs everything. */
+static bool is_in_transit(const struct core *core, struct replica_work *work,
+                          const struct entropy_key *key)
+{
+    struct slice ours = work->entry.record;
+    if (!replica_receives_chunks(core) || core->entropy->partitions[key->partition].asked != 0 ||
+        work->damaged || (ours.size > 0) == (key->theirs.size > 0))
+        return false;
+    const struct record *head = chunk_decode(&work->arena, ours.size > 0 ? ours : key->theirs);
+    if (head == NULL || head->chunk.body_size == 0)
+        return false;
+    uint64_t made_us = head->reg.version.time_us, now_us = core_cluster_us(core);
+    return max_u64(made_us, now_us) - min_u64(made_us, now_us) < ENTROPY_TRANSIT_MS * 1000ull;
+}
+
 static void take_immutable(struct core *core, struct replica_work *work, struct entropy_key *key)
 {
+    if (is_in_transit(core, work, key))
+        return;
     if (key->theirs.size > 0 && !replica_gone_immutable(core, key->partition, work, work->incoming))
         key->status = retained_immutable(core, work);
     if (!work->damaged && work->entry.record.size > 0 &&

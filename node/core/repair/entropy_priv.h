@@ -15,6 +15,7 @@ enum {
     ENTROPY_RECHECKS_MAX = 256, /* refused keys that wait for their second look */
     ENTROPY_BEHIND_MS = 60000,  /* after a start, as long as comparing may be waited for */
     ENTROPY_PAUSE_MS = 200,     /* before it */
+    ENTROPY_TRANSIT_MS = 30000, /* as long as a new chunk may be on its way to a replica */
     ENTROPY_KEYS_MAX = ENTROPY_SYNCS_MAX * SYNC_OPEN_MAX, /* differences being dealt with */
     SCRUB_TICK_KEYS = 32,       /* records read again in one tick, and in one scan */
     SCRUB_TICK_BYTES = 2 << 20, /* what was read beyond these is paid by ticks without */

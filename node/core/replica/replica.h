@@ -15,6 +15,8 @@ void replica_handle_delta(struct core *core, const struct rpc_request *request);
 /* Do others deliver now the many keys that this node has missed? Comparing waits for that, a minute at most: it
  * would bring the same keys, by two messages each. */
 bool replica_hinted(const struct core *core);
+/* Returns true if a writer has sent this node a large chunk in the last few seconds. */
+bool replica_receives_chunks(const struct core *core);
 
 /* Returns true if this node is a witness, and so stores no body of this immutable key. */
 bool replica_discards_body(const struct core *core, struct slice key);

@@ -89,6 +89,7 @@ struct replica {
     uint64_t hinted_from_us;  /* hints have come since then, without a pause */
     uint64_t hinted_us;       /* the last of them */
     uint64_t hinted;          /* how many */
+    uint64_t chunks_until_us; /* see replica_receives_chunks() */
     struct map undecodable;   /* a set of keys; see replica_note_undecodable() */
     uint64_t undecodable_until_us;
     struct journal journal;

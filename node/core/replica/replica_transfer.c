@@ -1,5 +1,6 @@
 /* TRANSFER: store() of many records of one partition, for hints, repair and moves; SYNC: what was
  * acknowledged before is made durable (PROTOCOL 3 and 5). */
+#include "base/bulk.h"
 #include "core/replica/retained.h"
 #include "core/replica/replica_priv.h"
 #include "core/state/body_store.h"
@@ -7,6 +8,8 @@
 #include "core/view/view.h"
 #include "rules/key.h"
 #include "rules/version.h"
+
+enum { CHUNKS_PAUSE_MS = 10000 }; /* between two chunks on a slow link */
 
 static enum toystore_status transfer_one(struct core *core, struct replica_request *request,
                                          struct replica_work *work)
@@ -117,6 +120,11 @@ bool replica_hinted(const struct core *core)
            core->now_us <= replica->hinted_from_us + HINTS_FIRST_MS * 1000ull;
 }
 
+bool replica_receives_chunks(const struct core *core)
+{
+    return core->now_us < core->replica->chunks_until_us;
+}
+
 void replica_transfer(struct core *core, const struct rpc_request *request)
 {
     struct replica_request *own = replica_request_new(core, request);
@@ -133,6 +141,8 @@ void replica_transfer(struct core *core, const struct rpc_request *request)
     }
     if (own->transfer.reason == TRANSFER_HINT)
         note_hints(core, own->transfer.records.count);
+    if (own->transfer.reason == TRANSFER_IMMUTABLE && is_bulk(own->items[0].record.size))
+        core->replica->chunks_until_us = core->now_us + CHUNKS_PAUSE_MS * 1000ull;
     static const struct op_id nobody;
     uint32_t count = own->transfer.records.count;
     /* The sender of a durable transfer may drop its own copy next. */

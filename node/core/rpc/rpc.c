@@ -121,6 +121,7 @@ struct pending *pending_begin(struct core *core, enum wire_method method, struct
     pending->done = done;
     pending->handle = handle;
     pending->index = 0;
+    pending->chunk_hash = 0;
     pending->method = (uint8_t)method;
     pending->params = params;
     timer_set_after_ms(core, &pending->timer, timeout_ms, on_timeout);
@@ -174,6 +175,8 @@ static void call_peer(struct core *core, node_id to, struct peer *peer, enum wir
         list_push_back(&core->rpc->local, &pending->link);
         return;
     }
+    if (peer != NULL && to != 0)
+        peer = peer_for_request(core, peer, pending);
     if (delta != NULL && peer != NULL && core->now_us >= peer->whole_until_us) {
         pending->whole = pending->params;
         pending->params = blob_ref(delta);
@@ -192,8 +195,6 @@ void rpc_call_delta(struct core *core, node_id to, enum wire_method method, stru
     /* Who is gone for good may not know it, and would answer: nobody hears it (PROTOCOL 7 Gone). */
     bool heard = to != core->id && !gone_is(core, to);
     struct peer *peer = heard ? peer_of_id(core, to) : NULL;
-    if (peer != NULL)
-        peer = peer_for_request(core, peer, method, blob_slice(params));
     call_peer(core, to, peer, method, params, delta, timeout_ms, done, handle, index);
 }
 
@@ -281,7 +282,6 @@ void pending_answered(struct core *core, struct pending *pending, const struct f
     core->rpc->answers++;
     if (pending->method == METHOD_HELLO && !frame->failed)
         hello_hear_reply(core, pending->peer->address.host, frame->result);
-    pending->peer->carries_bulk |= bytes->size > RPC_LARGE_SIZE;
     if (is_small(pending->method) && bytes->size < RPC_LARGE_SIZE) {
         p95_sample(&core->rpc->p95_us, core->now_us - pending->sent_us);
         p95_sample(&pending->peer->p95_us, core->now_us - pending->sent_us);

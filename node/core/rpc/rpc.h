@@ -69,6 +69,9 @@ struct rpc_greeting {
  * not silent for SILENT_MS with a request open. This node itself: yes. Muteness is known per
  * partition, see view.h. */
 bool rpc_reachable(const struct core *core, node_id id);
+/* Returns true if the member is unreachable only because its replies are late: it is alive, and its
+ * connection for writing chunks is still open. On a congested link that is normal. */
+bool rpc_is_late(const struct core *core, node_id id);
 /* Within so many milliseconds this member answers all but a twentieth of the small requests. */
 unsigned rpc_p95_ms(const struct core *core, node_id id);
 /* Returns when a reply last arrived for a call that had already ended; 0 if none has. */

@@ -1,19 +1,34 @@
 /* rpc_bulk: chooses the connection for a request, so that small ones do not queue behind chunks.
  *
- * Once a large message has passed between this node and a member, chunks use connections of their
- * own: one for writes, and two for reads. Each is a struct peer, and to the member an ordinary
- * inbound connection. A request uses the main connection until its own is ready, and only the main
- * connection decides whether the member is reachable. */
+ * Chunks use connections of their own to each member: one for writes, and two for reads. Each is a
+ * struct peer, and to the member an ordinary inbound connection. A request waits while its
+ * connection is being opened, and uses the main one only if that fails. Only the main connection
+ * decides whether the member is reachable. */
 #include "core/rpc/rpc_priv.h"
 
 #include "base/bulk.h"
+#include "base/hash.h"
 #include "rules/key.h"
 
-static bool writes_large_chunk(enum wire_method method, struct slice params)
+/* Returns true if the request stores a large chunk, and sets `*ret_key`. */
+static bool writes_large_chunk(enum wire_method method, struct slice params, struct slice *ret_key)
 {
+    struct hint_put_request hint;
     struct transfer_request transfer;
-    return method == METHOD_TRANSFER && is_bulk(params.size) &&
-           transfer_request_decode(params, &transfer) && transfer.reason == TRANSFER_IMMUTABLE;
+    struct transfer_item item;
+    if (!is_bulk(params.size))
+        return false;
+    if (method == METHOD_HINT_PUT && hint_put_request_decode(params, &hint)) {
+        *ret_key = hint.key;
+        return key_is_chunk(hint.key);
+    }
+    if (method != METHOD_TRANSFER || !transfer_request_decode(params, &transfer))
+        return false;
+    struct cursor records = cursor_of(transfer.records.items);
+    if (!transfer_item_read(&records, &item))
+        return false;
+    *ret_key = item.key;
+    return transfer.reason == TRANSFER_IMMUTABLE || key_is_chunk(item.key);
 }
 
 static bool reads_chunk(enum wire_method method, struct slice params)
@@ -23,44 +38,82 @@ static bool reads_chunk(enum wire_method method, struct slice params)
            (method == METHOD_GET && get_request_decode(params, &get) && key_is_chunk(get.key));
 }
 
-/* Returns the connection of `lane` if it is ready. Otherwise begins to open it, and returns NULL.
- */
-static struct peer *ready_lane(struct core *core, const struct peer *main, enum peer_lane lane)
+/* Returns the connection of `lane`, or NULL if it is not open and is unlikely to open. */
+static struct peer *usable_lane(struct core *core, const struct peer *main, enum peer_lane lane)
 {
     struct peer *peer = peer_of_lane(core, main->id, lane);
-    if (peer != NULL && peer->state == PEER_IDLE && main->state == PEER_READY)
-        peer_connect(core, peer);
-    return peer != NULL && peer->state == PEER_READY && !peer->silent ? peer : NULL;
+    if (peer == NULL || peer->state == PEER_BACKOFF)
+        return NULL;
+    return peer->state == PEER_READY || main->failures == 0 ? peer : NULL;
+}
+
+static size_t load_of(const struct peer *peer)
+{
+    return peer->queued_count + peer->open_count + peer->silent;
 }
 
 static struct peer *least_busy_reader(struct core *core, const struct peer *main)
 {
-    struct peer *first = ready_lane(core, main, LANE_READS_1);
-    if (first == NULL || first->open_count == 0)
+    struct peer *first = usable_lane(core, main, LANE_READS_1);
+    if (first == NULL || load_of(first) == 0)
         return first;
-    struct peer *second = ready_lane(core, main, LANE_READS_2);
-    return second != NULL && second->open_count < first->open_count ? second : first;
+    struct peer *second = usable_lane(core, main, LANE_READS_2);
+    return second != NULL && load_of(second) < load_of(first) ? second : first;
 }
 
-/* A Sync or a Link must not overtake the chunks that it names: a replica that a quorum has not
- * waited for would lack them. */
-static struct peer *busy_writer(struct core *core, const struct peer *main)
+static bool has_chunk(struct list *calls, uint64_t hash)
+{
+    LIST_EACH(link, calls)
+    {
+        if (container_of(link, struct pending, link)->chunk_hash == hash)
+            return true;
+    }
+    return false;
+}
+
+static bool is_writing(struct peer *writer, struct slice key)
+{
+    uint64_t hash = hash64(key);
+    return has_chunk(&writer->open, hash) || has_chunk(&writer->queued, hash);
+}
+
+/* A Sync or a Link must not overtake a chunk that it names: a replica that a quorum has not waited
+ * for would lack it. Returns the connection on which such a chunk is under way, or NULL. */
+static struct peer *writer_to_follow(struct core *core, const struct peer *main,
+                                     enum wire_method method, struct slice params)
 {
     struct peer *writer = peer_of_lane(core, main->id, LANE_WRITES);
-    return writer != NULL && writer->state == PEER_READY && writer->open_count > 0 ? writer : NULL;
+    struct link_request link;
+    struct sync_request sync;
+    if (writer == NULL || writer->queued_count + writer->open_count == 0)
+        return NULL;
+    if (method == METHOD_LINK)
+        return link_request_decode(params, &link) && is_writing(writer, link.source) ? writer
+                                                                                     : NULL;
+    if (!sync_request_decode(params, &sync))
+        return NULL;
+    struct cursor keys = cursor_of(sync.keys.items);
+    struct slice key;
+    for (size_t i = 0; i < sync.keys.count && wire_get_BYTES(&keys, &key); i++)
+        if (is_writing(writer, key))
+            return writer;
+    return NULL;
 }
 
-struct peer *peer_for_request(struct core *core, struct peer *main, enum wire_method method,
-                              struct slice params)
+struct peer *peer_for_request(struct core *core, struct peer *main, struct pending *pending)
 {
+    enum wire_method method = (enum wire_method)pending->method;
+    struct slice params = blob_slice(pending->params), key;
     struct peer *peer = NULL;
-    if (writes_large_chunk(method, params)) {
-        main->carries_bulk = true;
-        peer = ready_lane(core, main, LANE_WRITES);
-    } else if (main->carries_bulk && reads_chunk(method, params)) {
+    if (writes_large_chunk(method, params, &key)) {
+        pending->chunk_hash = hash64(key);
+        peer = usable_lane(core, main, LANE_WRITES);
+    } else if (reads_chunk(method, params)) {
         peer = least_busy_reader(core, main);
-    } else if (main->carries_bulk && (method == METHOD_SYNC || method == METHOD_LINK)) {
-        peer = busy_writer(core, main);
+    } else if (method == METHOD_SYNC || method == METHOD_LINK) {
+        peer = writer_to_follow(core, main, method, params);
     }
+    if (peer != NULL && main->state == PEER_IDLE)
+        peer_connect(core, main);
     return peer != NULL ? peer : main;
 }

@@ -134,8 +134,13 @@ static uint64_t ping_ms(const struct peer *peer)
     return silent_ms(peer) / 2;
 }
 
-static uint64_t give_up_ms(const struct peer *peer)
+/* On a slow link, one chunk keeps its connection silent for seconds, and a new connection would
+ * have to send it again. Such a connection is given up early only if gossip has found its member
+ * dead, since congestion can silence the main connection too. */
+static uint64_t give_up_ms(const struct core *core, const struct peer *peer)
 {
+    if (peer->lane != LANE_MAIN && members_alive(core, peer->id))
+        return patience_ms(peer, PATIENCE_MS, 2 * (uint64_t)PATIENCE_MS);
     return patience_ms(peer, GIVE_UP_AFTER_MS, PATIENCE_MS);
 }
 
@@ -245,6 +250,19 @@ static uint64_t pause_of(const struct peer *peer)
     return min_u64((uint64_t)BACKOFF_MS_MIN << doublings, BACKOFF_MS_MAX);
 }
 
+/* A connection for chunks could not be opened, so the calls that waited for it use the main one. */
+static void move_queue_to_main(struct core *core, struct peer *lane)
+{
+    struct peer *main = peer_of_id(core, lane->id);
+    while (main != NULL && !list_empty(&lane->queued)) {
+        struct pending *pending = container_of(lane->queued.next, struct pending, link);
+        peer_unlink(core, pending);
+        enum toystore_status status = peer_send(core, main, pending);
+        if (status != TOYSTORE_OK)
+            pending_finish(core, pending, &(struct rpc_answer){.status = status, .from = lane->id});
+    }
+}
+
 /* The connection is no more; `pause_ms` until the next. Callbacks of what was open run here. */
 static void connection_lost(struct core *core, struct peer *peer, uint64_t pause_ms)
 {
@@ -256,6 +274,8 @@ static void connection_lost(struct core *core, struct peer *peer, uint64_t pause
     back_off(core, peer, pause_ms);
     struct rpc_answer answer = {.status = TOYSTORE_UNAVAILABLE, .sent = true, .from = peer->heard};
     fail_all(core, &peer->open, &answer);
+    if (peer->lane != LANE_MAIN)
+        move_queue_to_main(core, peer);
     answer.sent = false;
     fail_all(core, &peer->queued, &answer);
 }
@@ -486,7 +506,7 @@ static void on_silence(struct core *core, struct timer *timer)
     uint64_t next_ms = ping_ms(peer);
     if (peer->open_count == 0 && !peer->silent)
         return;
-    if (quiet_us >= give_up_ms(peer) * 1000) {
+    if (quiet_us >= give_up_ms(core, peer) * 1000) {
         was_slow(peer, quiet_us);
         drop_connection(core, peer, pause_of(peer));
         return;
@@ -495,7 +515,9 @@ static void on_silence(struct core *core, struct timer *timer)
         if (!peer->silent && peer->lane == LANE_MAIN)
             members_doubt(core, peer->id);
         peer->silent = true;
-        next_ms = give_up_ms(peer);
+        next_ms = give_up_ms(core, peer);
+        if (peer->lane != LANE_MAIN) /* the member may die meanwhile */
+            next_ms = min_u64(next_ms, quiet_us / 1000 + GIVE_UP_AFTER_MS / 2);
     } else if (quiet_us >= ping_ms(peer) * 1000) {
         /* Only the main connection can show that the member is unreachable. */
         if (!peer->pinged && peer->lane != LANE_MAIN)
@@ -555,4 +577,12 @@ bool rpc_reachable(const struct core *core, node_id id)
     if (peer->state == PEER_READY)
         return !peer->silent;
     return peer->state != PEER_BACKOFF && peer->failures == 0 && !peer->silent;
+}
+
+bool rpc_is_late(const struct core *core, node_id id)
+{
+    const uint64_t key[] = {id, LANE_WRITES};
+    const struct peer *writer = map_get(&core->rpc->peers_by_lane, slice_of(key, sizeof key));
+    return writer != NULL && writer->state == PEER_READY && !gone_is(core, id) &&
+           members_alive(core, id) && !rpc_reachable(core, id);
 }

@@ -50,6 +50,7 @@ struct pending {
     struct blob *params;
     struct blob *whole; /* if the call is sent as a Delta: the parameters that it stands for */
     size_t size; /* of the params, as they count for its peer */
+    uint64_t chunk_hash; /* on LANE_WRITES: of the key of the chunk that it writes, or 0 */
     uint32_t id;
     uint16_t generation, slot;
     uint8_t state, method;
@@ -72,7 +73,6 @@ struct peer {
     node_id id;       /* 0: known by address only */
     node_id heard;    /* who its Hello said it is; else id */
     enum peer_lane lane;
-    bool carries_bulk; /* of LANE_MAIN: it has had a large message */
     struct address address;
     enum peer_state state;
     uint64_t conn;        /* 0: none */
@@ -163,9 +163,8 @@ void peers_greet_again(struct core *core);
 void peers_free(struct rpc *rpc);
 
 /* ---- rpc_bulk.c ---- */
-/* Returns `main`, or another connection to its member. */
-struct peer *peer_for_request(struct core *core, struct peer *main, enum wire_method method,
-                              struct slice params);
+/* Returns `main`, or another connection to its member, for a call that has not been sent. */
+struct peer *peer_for_request(struct core *core, struct peer *main, struct pending *pending);
 
 /* ---- rpc_hello.c ---- */
 struct blob *hello_params(const struct core *core, node_id callee); /* 0: not known */

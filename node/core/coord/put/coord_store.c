@@ -7,6 +7,7 @@
  *
  * A witness has no body of a file chunk, so it counts only in place of data replicas that are down
  * (stand_in.h). Those get their hints with the acknowledgement, even if they may yet reply. */
+#include "base/bulk.h"
 #include "core/coord/get/coord_get.h"
 #include "core/coord/put/sent_values.h"
 #include "core/coord/put/store_payload.h"
@@ -121,6 +122,19 @@ static enum quorum quorum_of(const struct coord_store *store)
 static bool has_substitute(const struct coord_store *store)
 {
     return store->payload.kind == PAYLOAD_SHARDS || store->payload.kind == PAYLOAD_LINK;
+}
+
+/* Returns the replicas that are sent the chunk, and waited for. For a large chunk that includes
+ * those whose replies are late: on a congested link, a second attempt would only add to the load.
+ */
+static uint32_t reachable_replicas(const struct core *core, const struct coord_store *store)
+{
+    const struct electorate *electorate = &store->call.tally.electorate;
+    uint32_t reachable = electorate_reachable(core, store->call.partition, electorate);
+    for (unsigned i = 0; is_bulk(store->payload.record.size) && i < electorate->member_count; i++)
+        if (rpc_is_late(core, electorate->members[i]))
+            reachable |= 1u << i;
+    return reachable;
 }
 
 static uint32_t witnesses_of(const struct coord_store *store)
@@ -239,7 +253,7 @@ static void store_on_timer(struct core *core, struct timer *timer)
 {
     struct coord_store *store = container_of(timer, struct coord_store, call.timer);
     struct quorum_call *call = &store->call;
-    uint32_t reachable = electorate_reachable(core, call->partition, &call->tally.electorate);
+    uint32_t reachable = reachable_replicas(core, store);
     find_down_replicas(core, store);
     uint32_t patient = witnesses_of(store) != 0 ? ~witnesses_of(store) & ~store->down : 0;
     uint32_t silent = call->durable ? 0 : quorum_pending(call) & ~reachable & ~patient;
@@ -307,7 +321,7 @@ static void store_ask(struct core *core, struct operation *operation)
     store->no_space = false;
     store->busy = 0;
     quorum_begin(core, call);
-    uint32_t reachable = electorate_reachable(core, call->partition, electorate);
+    uint32_t reachable = reachable_replicas(core, store);
     if (has_substitute(store) && key_is_coded(call->key) &&
         !can_store_shards(core, call, reachable)) {
         answer(core, store, TOYSTORE_UNAVAILABLE, STORE_DONE);
