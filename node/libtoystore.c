@@ -5,6 +5,7 @@
 #include "base/quote.h"
 #include "node_degraded.h"
 #include "node_leftovers.h"
+#include "node_transfers.h"
 #include "node_thread.h"
 #include "options.h"
 
@@ -107,6 +108,7 @@ int node_new(const struct toystore_config *config, const struct options_more *mo
 {
     struct toystore *node = base_alloc(sizeof *node);
     node->self = node;
+    transfer_queues_init(&node->transfers);
     node->log_config.log = config->log;
     node->log_config.log_arg = config->log_arg;
     node->join_timeout_ms = config->join_timeout_ms;
@@ -254,6 +256,11 @@ void toystore_free(struct toystore *node)
     pthread_mutex_destroy(&node->mutex);
     free(node->secret_file);
     free(node);
+}
+
+struct transfer_queues *node_transfers(struct toystore *node)
+{
+    return &node->transfers;
 }
 
 unsigned toystore_rpc_port(const struct toystore *node)

@@ -6,6 +6,7 @@
 
 #include "base/base.h"
 #include "base/text.h"
+#include "fs/core/chunks/transfer_queue.h"
 #include "spool.h"
 
 #include <pthread.h>
@@ -17,6 +18,7 @@ struct toystore {
     struct driver *driver;
     /* Its file system also deletes a file whose last name a client has removed. */
     struct leftover_sweep *sweep;
+    struct transfer_queues transfers;
     struct spool spool;                /* see node_leftovers.h */
     char *data;                        /* the data directory, or NULL */
     struct toystore_config log_config; /* only log and log_arg are set */

@@ -122,6 +122,11 @@ static bool face_degraded(void *arg)
     return inner(arg)->degraded(inner(arg)->arg);
 }
 
+static struct transfer_queues *face_transfers(void *arg)
+{
+    return inner(arg)->transfers(inner(arg)->arg);
+}
+
 struct store_face vfs_store_face(struct vfs *vfs)
 {
     return (struct store_face){.arg = vfs,
@@ -134,6 +139,7 @@ struct store_face vfs_store_face(struct vfs *vfs)
                                .protocol = inner(vfs)->protocol ? face_protocol : NULL,
                                .majority = inner(vfs)->majority ? face_majority : NULL,
                                .degraded = inner(vfs)->degraded ? face_degraded : NULL,
+                               .transfers = inner(vfs)->transfers ? face_transfers : NULL,
                                .memory = inner(vfs)->memory,
                                .leftovers = inner(vfs)->leftovers};
 }

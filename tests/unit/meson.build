@@ -67,6 +67,7 @@ unit_tests = {
   'sync': [core_lib],
   'text': [base_lib],
   'told': [fs_lib, wire_lib],
+  'transfer_queue': [fs_lib, wire_lib],
   'two_mounts': [fs_lib, wire_lib],
   'version': [rules_lib],
   'xattr': [fs_lib, wire_lib],

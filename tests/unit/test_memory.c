@@ -40,8 +40,11 @@ static void one_limit_holds_for_all(void **state)
     uint64_t of_a = open_file(a, "a", O_WRONLY | O_CREAT);
     uint64_t of_b = open_file(b, "b", O_WRONLY | O_CREAT);
     store.holds = stores;
-    assert_in_range(write_until_full(a, of_a), DIRTY_MAX, DIRTY_MAX + 2 * PIECE);
+    assert_in_range(write_until_full(a, of_a), 2 * SEND_WINDOW_MIN,
+                    2 * SEND_WINDOW_MIN + 2 * PIECE);
+    memory.unsent += DIRTY_MAX;                                   /* as for many such transfers */
     assert_in_range(write_until_full(b, of_b), PIECE, 3 * PIECE); /* it may begin */
+    memory.unsent -= DIRTY_MAX;
     let_all_go();
     assert_int_equal(ended(), 0);
     assert_int_equal(flush(a, of_a), 0);

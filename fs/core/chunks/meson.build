@@ -18,5 +18,6 @@ fs_names += [
   'core/chunks/reclaim.c',
   'core/chunks/record_load.c',
   'core/chunks/segments.c',
+  'core/chunks/transfer_queue.c',
   'core/chunks/window.c',
 ]

@@ -21,6 +21,7 @@ enum {
 
 struct send {
     struct list link;
+    struct chunk_transfer transfer;
     struct fs *fs;
     struct outbox *outbox;   /* a reference */
     struct segment *segment; /* a reference */
@@ -33,12 +34,25 @@ struct chunks *chunks_new(struct fs_memory *memory)
     struct chunks *chunks = base_alloc(sizeof *chunks);
     fs_memory_init(&chunks->own_memory);
     chunks->memory = memory ? memory : &chunks->own_memory;
+    transfer_queues_init(&chunks->own_transfers);
     list_init(&chunks->send_queue);
     list_init(&chunks->firm_holds);
     list_init(&chunks->garbage);
     list_init(&chunks->unnamed);
     chunks->names_in_record = NAMES_IN_RECORD;
     return chunks;
+}
+
+struct transfer_queues *chunks_transfers(struct fs *fs)
+{
+    struct transfer_queues *shared = fs->face.transfers ? fs->face.transfers(fs->face.arg) : NULL;
+    return shared ? shared : &fs->chunks->own_transfers;
+}
+
+size_t chunks_send_window(struct fs *fs)
+{
+    return min_size(window_size(&fs->chunks->send_window, SEND_WINDOW_MIN),
+                    chunks_transfers(fs)->uploads.limit_bytes);
 }
 
 struct outbox *outbox_new(void)
@@ -186,7 +200,6 @@ static void send_end(struct send *send, int error)
     if (error < 0) { /* its bytes are in memory still */
         segment->checksum = segment_checksum(segment);
         segment->state = SEGMENT_FAILED;
-        outbox->failed = error;
     } else if (!segment->page) {
         outbox_sent(fs, outbox, segment->size);
     }
@@ -198,15 +211,21 @@ static void send_end(struct send *send, int error)
         waitq_wake(&fs->chunks->memory->room_waiters, 0);
 }
 
+static void send_leave_window(struct send *send, enum transfer_outcome outcome)
+{
+    send->fs->chunks->sending--;
+    send->fs->chunks->sending_bytes -= send->segment->size;
+    chunk_transfer_end(&send->transfer, outcome);
+}
+
 static void sent(void *arg, const struct toystore_result *result)
 {
     struct send *send = arg;
     struct fs *fs = send->fs;
     struct segment *segment = send->segment;
     int error = error_of(result);
-    fs->chunks->sending--;
-    fs->chunks->sending_bytes -= segment->size;
     if (error < 0 && error != -ENOSPC && (segment->chunk.sequence & CHUNK_CODED)) {
+        send_leave_window(send, TRANSFER_FAILED);
         discard_name(fs, segment);
         give_name(fs, segment, segment->chunk.sequence & CHUNK_UNCOMPRESSED);
         list_push_back(&fs->chunks->send_queue, &send->link);
@@ -231,6 +250,9 @@ static void sent(void *arg, const struct toystore_result *result)
         fs_log(fs, 1, "a chunk could not be stored: %s %s", toystore_status_word(result->status),
                result->message ? result->message : "");
     }
+    if (error < 0) /* before the file's next chunk gets its turn */
+        send->outbox->failed = error;
+    send_leave_window(send, error == 0 ? TRANSFER_SUCCEEDED : TRANSFER_FAILED);
     bool is_dropped = segment->refs == 1; /* its file was closed or truncated meanwhile */
     send_end(send, error);
     send_more(fs);
@@ -238,7 +260,7 @@ static void sent(void *arg, const struct toystore_result *result)
         reclaim_unnamed(fs);
 }
 
-static void send_one(struct send *send)
+static void send_one(struct send *send, unsigned deadline_ms)
 {
     struct fs *fs = send->fs;
     struct file_key key;
@@ -251,29 +273,57 @@ static void send_one(struct send *send)
             send->segment->rewrites && fs_allows(fs, PROTOCOL_WITNESSES) ? STORE_REWRITES : 0,
         .value = {send->segment->data, send->segment->size},
         .durable = send->segment->durable,
-        .deadline_ms = fs->config.timeout_ms,
+        .deadline_ms = deadline_ms ? deadline_ms : fs->config.timeout_ms,
     };
     send->began_ns = fs_clock_ns(fs);
-    send->was_alone = fs->chunks->sending++ == 0;
-    fs->chunks->sending_bytes += send->segment->size;
+    send->was_alone = fs->chunks->sending == 1;
     fs_submit(fs, &request, sent, send);
 }
 
-/* Behind one that failed the others of its file wait for the next attempt: a full disk is not asked
- * a thousand times. */
+/* After a failure, the file's other chunks wait for the next attempt, so that a full disk is not
+ * asked a thousand times. The chunks of a file that was discarded meanwhile are not sent at all. */
+static bool is_wanted(const struct send *send)
+{
+    return send->outbox->failed == 0 && send->segment->refs > 1;
+}
+
+static void send_skip(struct send *send)
+{
+    send->segment->unnamed = NULL; /* the store has nothing of it */
+    send_end(send, send->outbox->failed);
+}
+
+static void send_on_turn(struct chunk_transfer *transfer, unsigned deadline_ms)
+{
+    struct send *send = container_of(transfer, struct send, transfer);
+    struct fs *fs = send->fs;
+    fs->chunks->is_send_waiting = false;
+    if (is_wanted(send)) {
+        send_one(send, deadline_ms);
+    } else {
+        send_leave_window(send, TRANSFER_FAILED);
+        send_skip(send);
+    }
+    send_more(fs);
+}
+
 static void send_more(struct fs *fs)
 {
     size_t window = window_size(&fs->chunks->send_window, SEND_WINDOW_MIN);
     while (fs->chunks->sending < window / CHUNK_SIZE_MAX && fs->chunks->sending_bytes < window &&
-           !list_empty(&fs->chunks->send_queue)) {
+           !fs->chunks->is_send_waiting && !list_empty(&fs->chunks->send_queue)) {
         struct send *send =
             container_of(list_pop_front(&fs->chunks->send_queue), struct send, link);
-        if (send->outbox->failed == 0) {
-            send_one(send);
+        if (!is_wanted(send)) {
+            send_skip(send);
             continue;
         }
-        send->segment->unnamed = NULL; /* the store has nothing of it */
-        send_end(send, send->outbox->failed);
+        fs->chunks->sending++;
+        fs->chunks->sending_bytes += send->segment->size;
+        fs->chunks->is_send_waiting = true;
+        send->transfer =
+            (struct chunk_transfer){.fs = fs, .size = send->segment->size, .start = send_on_turn};
+        chunk_transfer_begin(&chunks_transfers(fs)->uploads, &send->transfer);
     }
 }
 
@@ -373,7 +423,7 @@ void segment_link(struct fs *fs, const struct toystore_op *file, struct segment 
 /* ---- in ---- */
 
 struct fetch {
-    struct fs *fs;
+    struct chunk_transfer transfer;
     struct segment *segment;
     uint64_t began_ns;
     bool was_alone;
@@ -382,12 +432,13 @@ struct fetch {
 static void fetched(void *arg, const struct toystore_result *result)
 {
     struct fetch *fetch = arg;
-    struct fs *fs = fetch->fs;
+    struct fs *fs = fetch->transfer.fs;
     struct segment *segment = fetch->segment;
     int error = error_of(result);
     if (error == 0 && segment->size >= CHUNK_SIZE_MAX)
         chunk_latency_note(&fs->chunks->fetch_latency, fetch->began_ns, fetch->was_alone,
                            fs_clock_ns(fs));
+    chunk_transfer_end(&fetch->transfer, error == 0 ? TRANSFER_SUCCEEDED : TRANSFER_FAILED);
     free(fetch);
     fs->chunks->memory->fetching -= segment->size;
     if (error == 0 && result->version_count == 0)
@@ -410,6 +461,17 @@ static void fetched(void *arg, const struct toystore_result *result)
     segment_unref(segment);
 }
 
+static void fetch_on_turn(struct chunk_transfer *transfer, unsigned deadline_ms)
+{
+    struct fetch *fetch = container_of(transfer, struct fetch, transfer);
+    struct file_key key;
+    segment_key(fetch->segment, &key);
+    struct toystore_request request = {
+        .type = TOYSTORE_FETCH, .key = bytes_of(file_key_slice(&key)), .deadline_ms = deadline_ms};
+    fetch->began_ns = fs_clock_ns(transfer->fs);
+    fs_submit(transfer->fs, &request, fetched, fetch);
+}
+
 void segment_fetch(struct fs *fs, struct segment *segment, void (*done)(void *arg, int error),
                    void *arg)
 {
@@ -425,12 +487,9 @@ void segment_fetch(struct fs *fs, struct segment *segment, void (*done)(void *ar
         return;
     segment->fetching = true;
     struct fetch *fetch = base_alloc(sizeof *fetch);
-    *fetch = (struct fetch){fs, segment_ref(segment), fs_clock_ns(fs),
-                            fs->chunks->memory->fetching == 0};
+    *fetch = (struct fetch){.transfer = {.fs = fs, .size = segment->size, .start = fetch_on_turn},
+                            .segment = segment_ref(segment),
+                            .was_alone = fs->chunks->memory->fetching == 0};
     fs->chunks->memory->fetching += segment->size;
-    struct file_key key;
-    segment_key(segment, &key);
-    struct toystore_request request = {.type = TOYSTORE_FETCH,
-                                       .key = bytes_of(file_key_slice(&key))};
-    fs_submit(fs, &request, fetched, fetch);
+    chunk_transfer_begin(&chunks_transfers(fs)->downloads, &fetch->transfer);
 }

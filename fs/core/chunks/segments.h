@@ -4,13 +4,17 @@
 
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/extent_map.h"
+#include "fs/core/chunks/transfer_queue.h"
 #include "fs/core/chunks/window.h"
 #include "fs/core/store/fs_priv.h"
 
 /* This module's state for one file system. */
 struct chunks {
-    unsigned sending;
+    unsigned sending; /* uploads that have left `send_queue` */
     size_t sending_bytes;
+    /* One of those waits in the transfer queue. Only one does, so file systems take turns. */
+    bool is_send_waiting;
+    struct transfer_queues own_transfers; /* see chunks_transfers() */
     struct window send_window;
     struct chunk_latency send_latency, fetch_latency; /* of large chunks */
     struct list send_queue;                           /* uploads that have not started */
@@ -34,6 +38,10 @@ struct chunks {
 };
 
 struct chunks *chunks_new(struct fs_memory *memory); /* NULL: use a private budget */
+/* Returns the transfer queues of the process, or else of this file system. */
+struct transfer_queues *chunks_transfers(struct fs *fs);
+/* Returns how many bytes of uploads the file system may have in flight now. */
+size_t chunks_send_window(struct fs *fs);
 
 /* How a file's new chunks are stored. LAYOUT_DEFAULT makes copies, but shares any chunk. */
 struct chunk_class {

@@ -94,7 +94,7 @@ struct publication {
     size_t anew_at;         /* the first of them that content/publish_anew.c has not looked at */
     bool named;             /* the published version's chunks are counted for the target */
     struct compaction *compaction; /* NULL: the file was not near its limit */
-    uint64_t compact_ns;           /* when the step COMPACT began */
+    uint64_t transfer_ns;          /* when the step CHUNKS or COMPACT began */
     bool compacted;                /* the target uses rewritten chunks */
 };
 

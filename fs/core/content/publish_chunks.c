@@ -77,6 +77,12 @@ static void upload_as_chunks(struct publication *publication, size_t bytes)
     pack_end(&pack);
 }
 
+/* The time that chunks spend on a slow link must not use up the retries after a conflict. */
+static void discount_transfer(struct publication *publication)
+{
+    publication->until_ns += fs_clock_ns(publication->fs) - publication->transfer_ns;
+}
+
 static void chunks_on_uploaded(void *arg, int error)
 {
     struct publication *publication = arg;
@@ -85,6 +91,7 @@ static void chunks_on_uploaded(void *arg, int error)
         publication->error = error;
     if (--publication->pending > 0)
         return;
+    discount_transfer(publication);
     if (publication->error < 0)
         publish_end(publication, failed ? failed : publication->error);
     else
@@ -104,6 +111,7 @@ void publish_chunks(struct publication *publication)
         }
     publication->error = 0;
     publication->pending = 1;
+    publication->transfer_ns = fs_clock_ns(publication->fs);
     if (bytes > patch_space(map) ||
         patches > fs_threshold(publication->fs->config.thresholds.patches, PATCHES_MAX))
         upload_as_chunks(publication, bytes);
@@ -129,8 +137,7 @@ void publish_chunks(struct publication *publication)
 static void compact_on_done(void *arg, int error)
 {
     struct publication *publication = arg;
-    /* The time was not the writer's, and must not use up its retries after a conflict. */
-    publication->until_ns += fs_now_ns(publication->fs) - publication->compact_ns;
+    discount_transfer(publication);
     if (error == 0) {
         publication->compacted = true;
         segments_free(&publication->chunks);
@@ -151,7 +158,7 @@ void publish_compact(struct publication *publication)
                                      .target = &publication->target.extents,
                                      .chunks = &publication->chunks};
     publication->compacted = false;
-    publication->compact_ns = publication->fs->face.now_ns(publication->fs->face.arg);
+    publication->transfer_ns = fs_clock_ns(publication->fs);
     /* While the entry is pending, the base's counts may already be those of the target. */
     if (base->name_pending || publication->named ||
         !compaction_run(&publication->compaction, publication->fs, &input, compact_on_done,

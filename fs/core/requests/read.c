@@ -342,6 +342,7 @@ static bool read_ahead(struct fs *fs, struct handle *handle, uint64_t offset, ui
     for (uint64_t count = 0, bytes = 0;
          count < window / CHUNK_SIZE_MAX && bytes < window &&
          fs->chunks->memory->fetching < WINDOW_BYTES_MAX &&
+         transfer_queue_has_room(&chunks_transfers(fs)->downloads) &&
          extent_map_piece(&handle->content->view.extents, end, &piece);
          count++, bytes += piece.size, end = piece.offset + piece.size)
         if (piece.segment->data == NULL && !piece.segment->fetching)

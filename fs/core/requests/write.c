@@ -93,12 +93,25 @@ static void write_written(void *arg, int error)
     write_end(writing, handle_mark_reported(handle, handle_result(handle, error, false)));
 }
 
-static bool has_room(const struct fs *fs, const struct handle *handle)
+/* The transfers of a server, which share a budget, buffer only two windows each. On a slow link, a
+ * client would otherwise send its whole body at once, and give up while it waits for the reply. */
+static bool is_ahead_of_link(struct fs *fs, const struct handle *handle)
+{
+    return fs->face.memory && handle->content->outbox->unsent >= 2 * chunks_send_window(fs);
+}
+
+static bool has_memory(const struct fs *fs, const struct handle *handle)
 {
     size_t unsent = handle->content->outbox->unsent;
     if (handle->redirection && unsent >= REDIRECTION_DIRTY_MAX)
         return false;
     return fs->chunks->memory->unsent < DIRTY_MAX || unsent == 0;
+}
+
+/* A write waits only for an upload, whose end wakes it. */
+static bool must_wait(struct fs *fs, const struct handle *handle)
+{
+    return fs->chunks->sending > 0 && (!has_memory(fs, handle) || is_ahead_of_link(fs, handle));
 }
 
 /* Returns true if the write increases the file's stored size, and so needs a quota check.
@@ -290,9 +303,10 @@ static void write_when_possible(struct writing *writing)
         content_publish(handle->content, tried_again, writing);
         return;
     }
-    if (handle && !has_room(fs, handle) && fs->chunks->sending > 0) {
+    if (handle && must_wait(fs, handle)) {
         waitq_add(&fs->chunks->memory->room_waiters, room_made, writing);
-        press(fs);
+        if (!has_memory(fs, handle))
+            press(fs);
         return;
     }
     write_now(writing, blob_slice(writing->data));
@@ -325,7 +339,7 @@ static void write_begin(struct writing wanted, struct slice data, struct fs_call
         writing->data = bulk_share(data);
         return;
     }
-    if (!is_behind_failure(handle) && (has_room(fs, handle) || fs->chunks->sending == 0)) {
+    if (!is_behind_failure(handle) && !must_wait(fs, handle)) {
         write_now(writing, data);
         return;
     }

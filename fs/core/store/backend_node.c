@@ -2,6 +2,7 @@
 
 #include "node_degraded.h"
 #include "node_leftovers.h"
+#include "node_transfers.h"
 
 #include <errno.h>
 
@@ -60,6 +61,11 @@ static bool backend_degraded(void *arg)
     return node_of(arg) && node_is_degraded(node_of(arg));
 }
 
+static struct transfer_queues *backend_transfers(void *arg)
+{
+    return node_of(arg) ? node_transfers(node_of(arg)) : NULL;
+}
+
 struct store_face backend_node(struct toystore **node)
 {
     return (struct store_face){.arg = node,
@@ -72,5 +78,6 @@ struct store_face backend_node(struct toystore **node)
                                .protocol = backend_protocol,
                                .majority = backend_majority,
                                .degraded = backend_degraded,
+                               .transfers = backend_transfers,
                                .leftovers = *node ? node_leftovers(*node) : NULL};
 }

@@ -75,6 +75,12 @@ static unsigned backend_protocol(void *arg)
     return snapshot->now.protocol(snapshot->now.arg);
 }
 
+static struct transfer_queues *backend_transfers(void *arg)
+{
+    const struct backend_snapshot *snapshot = arg;
+    return snapshot->now.transfers ? snapshot->now.transfers(snapshot->now.arg) : NULL;
+}
+
 struct store_face backend_snapshot(struct backend_snapshot *snapshot)
 {
     return (struct store_face){.arg = snapshot,
@@ -84,5 +90,6 @@ struct store_face backend_snapshot(struct backend_snapshot *snapshot)
                                .cancel = backend_cancel,
                                .now_ns = backend_now_ns,
                                .wall_ns = backend_wall_ns,
-                               .protocol = backend_protocol};
+                               .protocol = backend_protocol,
+                               .transfers = backend_transfers};
 }

@@ -11,6 +11,7 @@
 
 struct fs_memory;
 struct leftovers;
+struct transfer_queues;
 
 struct store_face {
     void *arg; /* handed to every call */
@@ -27,6 +28,9 @@ struct store_face {
     bool (*majority)(void *arg);     /* toystore_majority; NULL: it is always there */
     bool (*degraded)(void *arg);     /* node_is_degraded(); NULL: never */
     bool checks_invariants;          /* for tests: the file layer asserts content_invariant() */
+    /* Returns the queues of chunk transfers that the process shares. If it is NULL or returns NULL,
+     * each file system has its own. */
+    struct transfer_queues *(*transfers)(void *arg);
     /* Shared by all file systems on this face; NULL: each has its own. */
     struct fs_memory *memory;
     /* The unfinished cleanups of the process; NULL: a cleanup that fails is left to a repair. */

@@ -1,0 +1,71 @@
+/* transfer_queue: bounds the chunks in flight of all file systems of a process, in one direction.
+ *
+ * The limit follows the link: it is about what the link moves in one second, so a fast link never
+ * waits for it, and a request on a slow link meets its deadline. Other transfers wait here, where
+ * no deadline runs while the store makes progress. Transfers of up to 32 KiB never wait. Those of
+ * up to 256 KiB have a queue of their own, which gets half of the link.
+ *
+ * A transfer that hangs does not hold up the others for long: the next one starts as a probe. If
+ * the store completes no transfer during a whole deadline, the waiting ones fail together. */
+#ifndef TOYSTORE_FS_CHUNKS_TRANSFER_QUEUE_H
+#define TOYSTORE_FS_CHUNKS_TRANSFER_QUEUE_H
+
+#include "base/list.h"
+#include "fs/core/chunks/window.h"
+
+struct fs;
+
+enum {
+    TRANSFER_LIMIT_MIN = 1 << 20,
+    TRANSFER_LIMIT_FIRST = 4 << 20, /* before a measurement, and at most this after a pause */
+    TRANSFER_LIMIT_MAX = WINDOW_BYTES_MAX
+};
+
+enum transfer_class { TRANSFER_SHORT, TRANSFER_LONG, TRANSFER_CLASSES };
+
+struct transfer_queue {
+    size_t limit_bytes;  /* no transfer starts while this much is in flight */
+    size_t flying_bytes; /* of `flying` */
+    struct list flying;  /* oldest first */
+    struct list waiting[TRANSFER_CLASSES];
+    int64_t short_lead_bytes; /* started of the short class, less the long, while both waited */
+    bool is_advancing;
+
+    uint64_t delivered_bytes; /* of all transfers that have succeeded */
+    struct chunk_latency latency;
+    uint64_t last_took_ns; /* of the last transfer that was slow, or 0 */
+    uint64_t moved_ns;     /* when a transfer last started or ended */
+    uint64_t probe_timer;  /* on the face of the first of `flying`; 0: none */
+};
+
+struct transfer_queues {
+    struct transfer_queue uploads, downloads;
+};
+
+/* A member of the caller's operation. The caller sets the first three fields. */
+struct chunk_transfer {
+    struct fs *fs;
+    size_t size;
+    /* Must send the request, or call chunk_transfer_end(). `deadline_ms` is 0 for the usual
+     * deadline. */
+    void (*start)(struct chunk_transfer *transfer, unsigned deadline_ms);
+
+    struct transfer_queue *queue; /* NULL: it is too small to count */
+    struct list link;             /* not linked once it has been overtaken */
+    uint64_t since_ns;            /* of its wait, and then of its request */
+    size_t ahead_bytes;           /* in flight at its start, with itself */
+    uint64_t delivered_before_bytes;
+};
+
+enum transfer_outcome { TRANSFER_SUCCEEDED, TRANSFER_FAILED };
+
+void transfer_queues_init(struct transfer_queues *queues);
+/* Returns true if a further transfer would start at once. */
+bool transfer_queue_has_room(const struct transfer_queue *queue);
+/* Calls the transfer's `start` exactly once, perhaps before this returns. Its file system is not
+ * idle until then. */
+void chunk_transfer_begin(struct transfer_queue *queue, struct chunk_transfer *transfer);
+/* Ends a transfer that was started, and starts the next ones, also of other file systems. */
+void chunk_transfer_end(struct chunk_transfer *transfer, enum transfer_outcome outcome);
+
+#endif
