@@ -2,6 +2,7 @@
 #include "s3/exchange.h"
 
 #include "node_offload.h"
+#include "vfs/vfs_uploads.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -60,6 +61,7 @@ void s3_exchange_free(struct s3_exchange *exchange)
     if (exchange->input.is_decoding)
         return;
     cancel_timer(exchange, &exchange->timer);
+    cancel_timer(exchange, &exchange->keys_timer);
     for (const struct s3_cleanup *cleanup = exchange->cleanups; cleanup; cleanup = cleanup->earlier)
         cleanup->run(cleanup->arg);
     vfs_node_unref(exchange->request.bucket_node);
@@ -205,6 +207,28 @@ void s3_recheck_key(struct s3_request *request, void (*done)(void *arg), void *a
     exchange->recheck.done = done;
     exchange->recheck.arg = arg;
     s3_exchange_schedule(exchange);
+}
+
+struct data_wait {
+    struct s3_request *request;
+    void (*done)(void *arg);
+    void *arg;
+};
+
+static void data_on_stored(void *arg, const struct vfs_result *result)
+{
+    const struct data_wait *wait = arg;
+    if (result->error < 0)
+        s3_fail_vfs(wait->request, result);
+    else
+        s3_recheck_key(wait->request, wait->done, wait->arg);
+}
+
+void s3_await_data(struct s3_request *request, void (*done)(void *arg), void *arg)
+{
+    struct data_wait *wait = s3_alloc(request, sizeof *wait);
+    *wait = (struct data_wait){request, done, arg};
+    vfs_await_chunks(s3_vfs(request), data_on_stored, wait);
 }
 
 void s3_compute(struct s3_request *request, size_t size, void (*run)(void *arg),

@@ -95,6 +95,8 @@ struct s3_exchange {
     struct s3_keyring_waiter waiter;
     enum s3_error revoked; /* why that key can no longer be trusted, or S3_OK */
     uint64_t checked_ns;   /* when a read of the keys ended that the next callback waited for */
+    uint64_t paused_ns;    /* since when that callback has waited for the keys */
+    uint64_t keys_timer;   /* for the next read after one that failed */
     struct {
         void (*done)(void *arg); /* of s3_recheck_key(), or NULL */
         void *arg;
@@ -134,7 +136,7 @@ void s3_fail_refused(struct s3_exchange *exchange);     /* ends it with the head
 void s3_identify(struct s3_exchange *exchange);
 /* Checks that the request's access key still exists unchanged, and sets `revoked` if not. Returns
  * true once checked. Returns false if the keys must be read first; the exchange is then scheduled
- * again. */
+ * again. If they cannot be read for FS_TIMEOUT_MS, that sets `revoked` too. */
 bool s3_identity_is_current(struct s3_exchange *exchange);
 
 /* ---- body.c ---- */

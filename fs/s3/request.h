@@ -140,6 +140,9 @@ bool s3_sees_bucket(const struct s3_request *request, const char *bucket);
 /* Calls `done` if the request's access key has not been revoked, and otherwise ends the request.
  * For long work that neither reads a body nor sends one; both of these check the key anyway. */
 void s3_recheck_key(struct s3_request *request, void (*done)(void *arg), void *arg);
+/* Like s3_recheck_key(), once the chunks that the request has written are stored. Call it before a
+ * commit, since on a slow link that can be long after the end of the body. */
+void s3_await_data(struct s3_request *request, void (*done)(void *arg), void *arg);
 
 /* Checks the signature of a POST form, SigV4 or SigV2, over its "policy" field, and sets the
  * identity. Field names are lowercase. A form without credentials stays anonymous and gives S3_OK.

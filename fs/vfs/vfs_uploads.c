@@ -41,6 +41,51 @@ void vfs_hidden_names(struct vfs *vfs, uint64_t after, vfs_done_fn *done, void *
     vfs_call_start(&names->call, names_start);
 }
 
+/* Returns the last chunk that is on its way, or NULL. The earlier ones mostly arrive before it. */
+static struct segment *find_unsent(struct fs *fs)
+{
+    LIST_EACH(link, &fs->contents->all)
+    {
+        const struct extents *top = &container_of(link, struct content, link)->view.extents.top;
+        for (size_t i = top->count; i-- > 0;)
+            if (top->items[i].segment && top->items[i].segment->state == SEGMENT_SENDING)
+                return top->items[i].segment;
+    }
+    return NULL;
+}
+
+static void await_on_chunk(void *arg, int error)
+{
+    struct vfs_call *call = arg;
+    struct segment *unsent = error < 0 ? NULL : find_unsent(call->vfs->fs);
+    if (unsent)
+        segment_wait(unsent, await_on_chunk, call);
+    else
+        vfs_finish(call, error);
+}
+
+static void await_start(struct vfs_call *call)
+{
+    LIST_EACH(link, &call->vfs->fs->contents->all)
+    {
+        content_send_tail(container_of(link, struct content, link));
+    }
+    await_on_chunk(call, 0);
+}
+
+void vfs_await_chunks(struct vfs *vfs, vfs_done_fn *done, void *arg)
+{
+    struct vfs_call *call = vfs_call_new(vfs, (struct vfs_path){0}, done, arg);
+    call->writes = true;
+    vfs_call_start(call, await_start);
+}
+
+void vfs_copy_again(struct vfs_file *file)
+{
+    if (file->error == -ESTALE)
+        file->error = 0;
+}
+
 void vfs_discount(struct vfs_node *directory, unsigned files, uint64_t bytes)
 {
     quotas_discount(directory->vfs->fs, vfs_node_prefix(directory), files, bytes);

@@ -15,4 +15,11 @@ void vfs_discount(struct vfs_node *directory, unsigned files, uint64_t bytes);
 /* Ends the discount, if any. With `freed`, accounts for it as removed: at most one file. */
 void vfs_discount_end(struct vfs *vfs, bool freed);
 
+/* Waits until the chunks that the vfs has written so far are stored, except for a short last one,
+ * so that a commit is quick. Publishes nothing. Fails if a chunk cannot be stored. */
+void vfs_await_chunks(struct vfs *vfs, vfs_done_fn *done, void *arg);
+/* Makes `file` writable again after vfs_copy() has failed with -ESTALE. The range of that call may
+ * hold any bytes, so the caller must write all of it again. */
+void vfs_copy_again(struct vfs_file *file);
+
 #endif

@@ -269,6 +269,12 @@ static void close_tail(struct content *content)
     segment_unref(tail);
 }
 
+void content_send_tail(struct content *content)
+{
+    if (content->tail && content->tail->size >= CHUNK_SIZE_MAX)
+        close_tail(content);
+}
+
 /* Returns the size at which the tail is full. Writers wait at DIRTY_MAX only while uploads are in
  * progress, so memory beyond that is in the tails of many files, which must then stay small. */
 static size_t tail_limit(const struct content *content)

@@ -211,6 +211,8 @@ void content_change(struct content *content, struct change change);
  * write is undone if its publication fails (content/log.h). */
 enum { WRITE_APPEND = 1, WRITE_AWAITED = 2 };
 void content_write(struct content *content, uint64_t offset, struct slice data, unsigned how);
+/* Begins to upload the last writes, if they are large enough for a chunk of their own. */
+void content_send_tail(struct content *content);
 void content_truncate(struct content *content, uint64_t size);
 /* Removes the file's capabilities and, if `set_id`, its set-id bits, as a write, truncation or
  * chown requires. */

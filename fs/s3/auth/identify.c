@@ -1,7 +1,9 @@
 /* Finds the access key that signed a request, and keeps checking it during a long transfer. */
 #include "s3/exchange.h"
 
-enum { KEYS_AGE_MAX_NS = 1000000000 };
+#include "fs/core/store/fs_types.h"
+
+enum { KEYS_AGE_MAX_NS = 1000000000, KEYS_RETRY_MS = 100 };
 
 static uint64_t oldest_accepted_ns(void)
 {
@@ -111,9 +113,27 @@ static void check_revocation(struct s3_exchange *exchange)
         exchange->revoked = S3_INVALID_ACCESS_KEY;
 }
 
+static void recheck_on_keys(struct s3_keyring_waiter *waiter, const char *problem);
+
+static void recheck_on_timer(void *arg)
+{
+    struct s3_exchange *exchange = arg;
+    exchange->keys_timer = 0;
+    wait_for_keys(exchange, oldest_accepted_ns(), recheck_on_keys);
+}
+
+/* A transfer survives the restart of a node, as on a mount, so it pauses while the keys are
+ * unknown.
+ */
 static void recheck_on_keys(struct s3_keyring_waiter *waiter, const char *problem)
 {
     struct s3_exchange *exchange = container_of(waiter, struct s3_exchange, waiter);
+    const struct store_face *face = s3_face(&exchange->request);
+    uint64_t paused_ms = (toystore_now_ns() - exchange->paused_ns) / 1000000;
+    if (problem && paused_ms < FS_TIMEOUT_MS && !exchange->gone) {
+        exchange->keys_timer = face->after(face->arg, KEYS_RETRY_MS, recheck_on_timer, exchange);
+        return;
+    }
     if (problem)
         exchange->revoked = S3_SERVICE_UNAVAILABLE;
     else
@@ -123,7 +143,7 @@ static void recheck_on_keys(struct s3_keyring_waiter *waiter, const char *proble
 
 bool s3_identity_is_current(struct s3_exchange *exchange)
 {
-    if (list_linked(&exchange->waiter.link))
+    if (list_linked(&exchange->waiter.link) || exchange->keys_timer)
         return false;
     if (exchange->revoked || (exchange->key.id == NULL && !may_be_form(&exchange->request)))
         return true;
@@ -131,6 +151,7 @@ bool s3_identity_is_current(struct s3_exchange *exchange)
     uint64_t oldest_ns = oldest_accepted_ns();
     if (exchange->checked_ns < oldest_ns &&
         !s3_keyring_is_since(&exchange->server->keyring, oldest_ns)) {
+        exchange->paused_ns = toystore_now_ns();
         wait_for_keys(exchange, oldest_ns, recheck_on_keys);
         return false;
     }

@@ -2,7 +2,7 @@
  *
  * A copy counts as of the time at which its read was started, because it then reflects every change
  * that was acknowledged before. Each user says how old a copy it accepts. Without a quorum there is
- * no newer copy, so requests are refused. */
+ * no newer copy, so new requests are refused, and transfers pause. */
 #ifndef TOYSTORE_FS_S3_AUTH_KEYRING_H
 #define TOYSTORE_FS_S3_AUTH_KEYRING_H
 
