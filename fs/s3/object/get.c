@@ -1,16 +1,18 @@
 /* GetObject and HeadObject. The headers and all data come from one version of the file. If that
- * version is replaced and its data deleted during a download, the connection is broken off. */
+ * version's data is deleted during a download, the connection is broken off (see reopen.h). */
 #include "http/headers.h"
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/object/object_priv.h"
 #include "s3/versions/versioned.h"
 #include "s3/object/parts.h"
+#include "s3/object/reopen.h"
 
 #include <inttypes.h>
 
 struct download {
     struct s3_request *request;
     struct vfs_file *file;
+    struct s3_reopen *reopen;
     unsigned part;          /* 0: none was asked for */
     struct vfs_range range; /* what is still to be sent */
     struct blob *piece;     /* that is being sent */
@@ -18,7 +20,7 @@ struct download {
 
 /* ---- the body ---- */
 
-static void download_next(struct download *download);
+static void download_next(void *arg);
 
 static void download_on_sent(void *arg, bool sent)
 {
@@ -33,7 +35,8 @@ static void download_on_read(void *arg, const struct vfs_result *result)
 {
     struct download *download = arg;
     if (result->error < 0) {
-        s3_fail_vfs(download->request, result);
+        if (!s3_reopen(download->reopen, result, download_next, download))
+            s3_fail_vfs(download->request, result);
         return;
     }
     assert(result->size > 0); /* the range lies within the version that is being read */
@@ -42,8 +45,9 @@ static void download_on_read(void *arg, const struct vfs_result *result)
     s3_stream_write(download->request, blob_slice(download->piece), download_on_sent, download);
 }
 
-static void download_next(struct download *download)
+static void download_next(void *arg)
 {
+    struct download *download = arg;
     blob_unref(&download->piece);
     vfs_read_shared(download->file, download->range.offset,
                     min_u64(download->range.size, S3_READ_SIZE), &download->piece, download_on_read,
@@ -136,6 +140,8 @@ static void download_reply(struct download *download, const struct vfs_result *f
         s3_reply_bytes(request, status, NULL,
                        slice_of(found->bytes.data + range.offset, range.size));
     } else {
+        download->reopen = s3_reopen_new(request, request->bucket_node, request->key,
+                                         s3_query(request, "versionId"), found, &download->file);
         s3_stream_begin(request, status, range.size);
         download_next(download);
     }

@@ -11,6 +11,7 @@ s3_sources += s3_expiry_source + files(
   'metadata.c',
   'prune.c',
   'put.c',
+  'reopen.c',
   'tagging.c',
   'tagging_links.c',
   'transfer.c',

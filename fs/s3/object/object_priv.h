@@ -122,6 +122,8 @@ struct s3_transfer {
     struct s3_checksum checksum;
 
     struct s3_hasher md5_hasher, hasher;
+    struct vfs_node *source_bucket;
+    struct s3_reopen *reopen;
     struct blob *read; /* from the source */
     struct slice data; /* the current piece */
     uint64_t copied;   /* by vfs_copy(), before any of it is digested */

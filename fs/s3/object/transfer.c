@@ -1,15 +1,18 @@
 /* Moves the data of an upload or a copy into a file, one piece at a time, and digests it. A copy
  * reads one version of its source through a vfs of its own, since source and target may be the same
  * file. It shares the source's chunks, and then reads them only if it needs a digest. Before each
- * step, and at its end, it checks that its access key has not been revoked. */
+ * step, and once its chunks are stored, it checks that its access key has not been revoked. */
 #include "s3/object/object_priv.h"
 #include "s3/versions/versioned.h"
 #include "s3/object/parts.h"
+#include "s3/object/reopen.h"
+#include "vfs/vfs_uploads.h"
 
 static void transfer_on_request_freed(void *arg)
 {
     struct s3_transfer *transfer = arg;
     vfs_close(transfer->from);
+    vfs_node_unref(transfer->source_bucket);
     blob_unref(&transfer->read);
     s3_hasher_free(&transfer->md5_hasher);
     s3_hasher_free(&transfer->hasher);
@@ -57,8 +60,11 @@ static void source_on_inspected(void *arg, const struct vfs_result *found)
     struct s3_object_info object;
     int error = s3_object_find(found, request->source_key, &object);
     transfer->from = found->file;
-    if (error == 0)
+    if (error == 0) {
         memcpy(transfer->source_etag, object.etag, S3_ETAG_SIZE);
+        transfer->reopen = s3_reopen_new(request, transfer->source_bucket, request->source_key,
+                                         request->source_version, found, &transfer->from);
+    }
     if (error == -ENOENT)
         s3_fail(request, S3_NO_SUCH_KEY);
     else if (error < 0)
@@ -73,6 +79,8 @@ static void source_on_bucket(void *arg, const struct vfs_result *bucket)
 {
     struct s3_transfer *transfer = arg;
     struct s3_request *request = transfer->request;
+    if (bucket->error == 0)
+        transfer->source_bucket = vfs_node_ref(bucket->node);
     if (bucket->error == -ENOENT || (bucket->error == 0 && !S_ISDIR(bucket->attr.st_mode)))
         s3_fail(request, S3_NO_SUCH_BUCKET);
     else if (bucket->error < 0)
@@ -108,8 +116,8 @@ static void transfer_end(struct s3_transfer *transfer)
                              : request->body_checksum;
     vfs_close(transfer->from);
     transfer->from = NULL;
-    if (request->source_key)
-        s3_recheck_key(transfer->request, transfer->done, transfer->arg);
+    if (request->source_key || transfer->size > VFS_SMALL_MAX)
+        s3_await_data(transfer->request, transfer->done, transfer->arg);
     else
         transfer->done(transfer->arg);
 }
@@ -169,9 +177,13 @@ static void transfer_on_piece(void *arg, const struct s3_piece *piece)
         transfer_write(transfer, piece->data, piece->last);
 }
 
+static void transfer_read(void *arg);
+
 static void transfer_on_read(void *arg, const struct vfs_result *result)
 {
     struct s3_transfer *transfer = arg;
+    if (s3_reopen(transfer->reopen, result, transfer_read, transfer))
+        return;
     if (result->error < 0)
         s3_fail_vfs(transfer->request, result);
     else if (result->size == 0 || s3_client_gone(transfer->request))
@@ -208,9 +220,19 @@ static void transfer_copy(void *arg)
              transfer_on_copied, transfer);
 }
 
+/* The failed step may have copied bytes of another version, so all of it is repeated. */
+static void transfer_copy_again(void *arg)
+{
+    struct s3_transfer *transfer = arg;
+    vfs_copy_again(transfer->to);
+    transfer_copy(transfer);
+}
+
 static void transfer_on_copied(void *arg, const struct vfs_result *result)
 {
     struct s3_transfer *transfer = arg;
+    if (s3_reopen(transfer->reopen, result, transfer_copy_again, transfer))
+        return;
     transfer->copied += result->size;
     if (result->error < 0) {
         s3_fail_write(transfer->request, result);

@@ -37,3 +37,12 @@ start_s3_cluster() {
 
 # s3 I METHOD PATH[?QUERY] [NAME:VALUE ...] [@FILE]: one request to node I; see s3client.py.
 s3() { python3 "$s3_tests/s3client.py" "$(s3_address "$1")" "${@:2}"; }
+
+# need_slow_link: skips the test unless the kernel has what object/slow.py uses.
+need_slow_link() {
+    tc qdisc add dev lo root handle 1: htb &&
+        tc class add dev lo parent 1: classid 1:1 htb rate 1mbit &&
+        tc qdisc add dev lo parent 1:1 tbf rate 1mbit burst 128k latency 20ms &&
+        tc filter add dev lo parent 1: protocol ip u32 match ip dport 1 0xffff flowid 1:1 &&
+        tc qdisc del dev lo root || skip "the kernel cannot limit a link's rate"
+}
