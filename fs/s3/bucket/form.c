@@ -250,12 +250,9 @@ static void post_on_committed(void *arg, const struct vfs_result *result, const 
         reply_stored(post, etag);
 }
 
-static void post_continue(struct post *post)
+static void post_commit(void *arg)
 {
-    if (!post->piece.last) {
-        s3_body_read(post->request, post_on_piece, post);
-        return;
-    }
+    struct post *post = arg;
     if (post->size < post->size_min) {
         refuse(post, S3_ENTITY_TOO_SMALL, "The file is smaller than the form's policy allows.");
         return;
@@ -273,6 +270,14 @@ static void post_continue(struct post *post)
         *(kind == S3_CHECKSUM_MD5 ? &md5 : &stored) = found;
     }
     s3_writer_commit(post->writer, &md5, &stored, post_on_committed, post);
+}
+
+static void post_continue(struct post *post)
+{
+    if (post->piece.last)
+        s3_await_data(post->request, post_commit, post);
+    else
+        s3_body_read(post->request, post_on_piece, post);
 }
 
 static void post_on_written(void *arg, const struct vfs_result *result, const char *etag)

@@ -54,12 +54,14 @@ static void key_end(struct core *core, struct entropy_key *key)
 
 /* Returns true if one replica lacks a new chunk that its writer is probably still sending.
  * Repairing it would send it twice over a slow link, so a later comparison does that, if it is
- * still needed. A comparison that was asked for repairs everything. */
+ * still needed. A comparison that was asked for repairs everything, and so does the first after a
+ * start. */
 static bool is_in_transit(const struct core *core, struct replica_work *work,
                           const struct entropy_key *key)
 {
     struct slice ours = work->entry.record;
-    if (!replica_receives_chunks(core) || core->entropy->partitions[key->partition].asked != 0 ||
+    const struct entropy_partition *partition = &core->entropy->partitions[key->partition];
+    if (!replica_receives_chunks(core) || partition->asked != 0 || !partition->caught_up ||
         work->damaged || (ours.size > 0) == (key->theirs.size > 0))
         return false;
     const struct record *head = chunk_decode(&work->arena, ours.size > 0 ? ours : key->theirs);
