@@ -12,7 +12,7 @@ enum { NAMED_MAX = 20 };
 static const char *const texts[] = {
     [REFUSAL_DELETION] = "not deleted, because it is locked here",
     [REFUSAL_REPLACEMENT] = "not replaced, because it is locked here",
-    [REFUSAL_RETENTION] = "its retention here is stronger, and stays",
+    [REFUSAL_RETENTION] = "its retention here is stronger in mode or date, and stays",
     [REFUSAL_HOLD] = "its legal hold here stays",
     [REFUSAL_OBJECT_LOCK] = "object lock stays on here, although it is off there"};
 

@@ -4,7 +4,7 @@
  * file, and would let a version expire early. So each source gives the latest possible time, and no
  * program can set it:
  *
- *   - a file: its ctime, or if that shows a slow clock, the cluster's time of its last put;
+ *   - a file: its ctime;
  *   - a missing path: the tombstone of its first missing name, or without one the ctime of that
  *     name's directory, which follows a removal only after a delay, and also follows other changes;
  *   - either: the ctime of each directory above it that has ever been moved.
@@ -16,6 +16,7 @@
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/store/xattr_list.h"
 #include "rules/put_flags.h"
+#include "vfs/trusted_clock.h"
 
 struct estimate {
     struct vfs_call call; /* its walk finds the last directory of a missing path */
@@ -37,6 +38,37 @@ static void estimate_end(struct estimate *estimate, int64_t added_ns)
     vfs_finish(&estimate->call, 0);
 }
 
+/* ---- the mount's clock ---- */
+
+/* Corrects the time by the slow clocks that the trusted clock has noted. If it is still well before
+ * the version below, nothing is known but that it has passed. */
+static void placed_on_clock(void *arg, int error, const char *why, const struct trusted_time *time)
+{
+    const int64_t grace_ns = TRUSTED_CLOCK_GRACE_S * INT64_C(1000000000);
+    struct estimate *estimate = arg;
+    int64_t placed_ns = estimate->state->file.placed_ns;
+    int64_t now_ns = fs_wall_ns(estimate->call.vfs->fs);
+    if (error < 0 && error != -ENOENT) {
+        estimate->call.result.why = vfs_text(&estimate->call, slice_str(why));
+        vfs_finish(&estimate->call, error);
+        return;
+    }
+    int64_t added_ns = time ? trusted_time_of_stamp(time, placed_ns) : placed_ns;
+    bool is_unknown = estimate->below && added_ns < estimate->below->version.created_ns - grace_ns;
+    if (is_unknown || added_ns > now_ns)
+        added_ns = now_ns > placed_ns ? now_ns : placed_ns;
+    estimate_end(estimate, added_ns);
+}
+
+static void end_with_placed(struct estimate *estimate)
+{
+    const struct vfs_config *config = &estimate->call.vfs->config;
+    if (config->snapshot)
+        placed_on_clock(estimate, -ENOENT, NULL, NULL);
+    else
+        trusted_clock_read(&config->face, placed_on_clock, estimate);
+}
+
 /* ---- a copy: the file is older than the data file of the version below it ---- */
 
 static void copy_on_entry(void *arg, const struct toystore_result *result)
@@ -45,14 +77,17 @@ static void copy_on_entry(void *arg, const struct toystore_result *result)
     const struct key_state *state = estimate->state;
     bool is_copy = result->status == TOYSTORE_OK &&
                    result->versions[0].attributes.ctime_ns >= state->file.placed_ns;
-    estimate_end(estimate, is_copy ? state->file_attributes.mtime_ns : state->file.placed_ns);
+    if (is_copy)
+        estimate_end(estimate, state->file_attributes.mtime_ns);
+    else
+        end_with_placed(estimate);
 }
 
 static void copy_on_data(void *arg, const struct vfs_result *found)
 {
     struct estimate *estimate = arg;
     if (found->error < 0)
-        estimate_end(estimate, estimate->state->file.placed_ns);
+        end_with_placed(estimate);
     else
         fs_get(estimate->call.vfs->fs, inode_key(vfs_inode(found->node)), 0, copy_on_entry,
                estimate);
@@ -82,7 +117,7 @@ static void choose_added(struct estimate *estimate)
     if (may_be_copy)
         vfs_annex(state->call.path.at, ANNEX_VERSIONS, VFS_MISSING_FAILS, copy_on_annex, estimate);
     else
-        estimate_end(estimate, placed_ns);
+        end_with_placed(estimate);
 }
 
 /* ---- moved directories ---- */
@@ -119,40 +154,6 @@ static void ancestors_next(struct estimate *estimate)
     choose_added(estimate);
 }
 
-/* ---- a file ---- */
-
-static int64_t put_time_of(const struct toystore_result *result)
-{
-    const uint64_t microsecond_ns = 1000;
-    return (int64_t)(result->versions[0].time_us * microsecond_ns);
-}
-
-static void file_on_put_time(void *arg, const struct toystore_result *result)
-{
-    struct estimate *estimate = arg;
-    int64_t *placed_ns = &estimate->state->file.placed_ns;
-    *placed_ns = result->status == TOYSTORE_OK ? put_time_of(result) : 0;
-    if (*placed_ns < estimate->below->version.created_ns)
-        *placed_ns = estimate->below->version.created_ns;
-    ancestors_next(estimate);
-}
-
-static void file_start(struct estimate *estimate)
-{
-    struct key_state *state = estimate->state;
-    const struct inode *inode = vfs_inode(state->file_node);
-    struct file_key record;
-    file_record_key(&record, &inode->seen.file);
-    state->file.placed_ns = state->file_attributes.ctime_ns;
-    estimate->ancestor = state->file_node->parent;
-    if (estimate->below && state->file.placed_ns < estimate->below->version.created_ns)
-        fs_get(state->call.vfs->fs,
-               inode->seen.kind == TOYSTORE_REFERENCE ? file_key_slice(&record) : inode_key(inode),
-               0, file_on_put_time, estimate);
-    else
-        ancestors_next(estimate);
-}
-
 /* ---- a missing file ---- */
 
 static void missing_on_entry(void *arg, const struct toystore_result *result)
@@ -164,8 +165,10 @@ static void missing_on_entry(void *arg, const struct toystore_result *result)
         return;
     }
     /* Whatever has the name now was put after the file had left it. */
-    file->placed_ns =
-        result->version_count > 0 ? put_time_of(result) : ctime_of(estimate->ancestor);
+    const uint64_t microsecond_ns = 1000;
+    file->placed_ns = result->version_count > 0
+                          ? (int64_t)(result->versions[0].time_us * microsecond_ns)
+                          : ctime_of(estimate->ancestor);
     if (result->version_count == 0 && file->placed_ns < estimate->below->version.created_ns)
         /* the directory has missed the removal */
         file->placed_ns = fs_wall_ns(estimate->call.vfs->fs);
@@ -196,10 +199,17 @@ static void missing_on_walked(struct vfs_call *call, int error)
 static void estimate_start(struct vfs_call *call)
 {
     struct estimate *estimate = container_of(call, struct estimate, call);
-    if (estimate->state->file.kind == VISIBLE_FILE)
-        file_start(estimate);
-    else
+    struct key_state *state = estimate->state;
+    if (state->file.kind != VISIBLE_FILE) {
         vfs_walk_reporting(call, VFS_WALK_PARENT | VFS_WALK_PARTIAL, missing_on_walked);
+        return;
+    }
+    state->file.placed_ns = state->file_attributes.ctime_ns;
+    estimate->ancestor = state->file_node->parent;
+    if (estimate->below || estimate->was_version)
+        ancestors_next(estimate);
+    else
+        end_with_placed(estimate);
 }
 
 static void estimate_on_done(void *arg, const struct vfs_result *result)
@@ -217,17 +227,14 @@ static bool was_version(const struct vfs_node *file)
     return xattr_has(xattrs, XATTR_VERSION) || xattr_next(&xattrs, XATTR_LABEL, &name, &value);
 }
 
-/* For a file that has never been a version, and hides none. */
-static int64_t lone_time_of(const struct key_state *state)
+static bool is_upload(const struct key_state *state)
 {
     const struct toystore_attributes *attributes = &state->file_attributes;
     struct slice xattrs = vfs_xattrs_of(&vfs_inode(state->file_node)->seen);
     struct slice name;
     struct slice value;
-    bool is_upload =
-        (attributes->flags & FLAG_INSTALLED) || xattr_next(&xattrs, "user.s3.", &name, &value);
-    return is_upload && attributes->mtime_ns < attributes->ctime_ns ? attributes->mtime_ns
-                                                                    : attributes->ctime_ns;
+    return attributes->mtime_ns <= attributes->ctime_ns &&
+           ((attributes->flags & FLAG_INSTALLED) || xattr_next(&xattrs, "user.s3.", &name, &value));
 }
 
 /* Returns the newest version if the list's intent does not happen, or NULL. */
@@ -247,8 +254,8 @@ void key_state_estimate_times(struct key_state *state, key_step_fn *done)
     bool is_explained = intent_has_happened(&state->list.intent, &state->file) ||
                         (below && op_equal(&below->version.identity, &state->file.identity)) ||
                         (!is_file && (below == NULL || below->version.is_marker));
-    if (is_explained || (below == NULL && !is_moved_version)) {
-        state->file.added_ns = is_file ? lone_time_of(state) : 0;
+    if (is_explained || (below == NULL && !is_moved_version && is_upload(state))) {
+        state->file.added_ns = is_file ? state->file_attributes.mtime_ns : 0;
         done(state, 0);
         return;
     }

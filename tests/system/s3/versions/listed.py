@@ -2,38 +2,12 @@
 
 import os
 import shutil
-import time
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timezone
 from email.utils import parsedate_to_datetime
 
 from common import equal, node, run, write
-from versioned import IMPLIED, delete, enable_lock, entries, get, history, hold, put, set_versioning, tag
-
-
-def times(bucket):
-    """Maps (key, ID) to the listed time, in the order of the listing."""
-    return {(item.findtext("Key"), item.findtext("VersionId")):
-            datetime.strptime(item.findtext("LastModified"), "%Y-%m-%dT%H:%M:%S.%fZ")
-            .replace(tzinfo=timezone.utc).timestamp() for item in entries(bucket)}
-
-
-def state_at(bucket, moment):
-    """Returns the objects that a restore to that time gives."""
-    state = {}
-    for (key, version), added in times(bucket).items():
-        if added <= moment and key not in state:
-            found = get(bucket, key, version)
-            state[key] = None if found.status == 405 else found.expect(200).body
-    return {key: body for key, body in state.items() if body is not None}
-
-
-def moment():
-    """Returns a time in a millisecond in which nothing changes."""
-    time.sleep(0.02)
-    now = time.time()
-    time.sleep(0.02)
-    return now
+from versioned import (IMPLIED, delete, enable_lock, entries, history, hold, moment, put, set_versioning, state_at, tag,
+                       times)
 
 
 def test_a_restore_undoes_whatever_a_mount_did(bucket):

@@ -11,3 +11,9 @@ start_s3_cluster 3
 start_mount m --seed "$(host 1)"
 for i in 1 2 3; do wait_for 60 has_places "$i" || die "node $i does not speak protocol 8"; done
 for name in open_files listed directories; do python3 "$here/$name.py" || fail "$name"; done
+
+echo $((-3 * 86400)) >"$work/clock"
+# shellcheck disable=SC2034,SC2154 # an associative array, which start_mount reads
+within[slow]="env LD_PRELOAD=$BUILD/tests/system/libfaults.so FAULTS_CLOCK=$work/clock ASAN_OPTIONS=verify_asan_link_order=0"
+start_mount slow --seed "$(host 1)" --host "$(host 9)"
+python3 "$here/slow_mount.py" || fail "slow_mount"

@@ -2,6 +2,7 @@
 
 import json
 import time
+from datetime import datetime, timezone
 
 from common import Bucket, node, toystore
 
@@ -83,6 +84,31 @@ def history(bucket, via=1, **query):
     return [item.findtext("Prefix") or
             (item.findtext("Key"), item.findtext("VersionId")) + (("marker",) if item.tag == "DeleteMarker" else ())
             for item in entries(bucket, via, **query)]
+
+
+def times(bucket):
+    """Maps (key, ID) to the listed time, in the order of the listing."""
+    return {(item.findtext("Key"), item.findtext("VersionId")):
+            datetime.strptime(item.findtext("LastModified"), "%Y-%m-%dT%H:%M:%S.%fZ")
+            .replace(tzinfo=timezone.utc).timestamp() for item in entries(bucket)}
+
+
+def state_at(bucket, moment):
+    """Returns the objects that a restore to that time gives."""
+    state = {}
+    for (key, version), added in times(bucket).items():
+        if added <= moment and key not in state:
+            found = get(bucket, key, version)
+            state[key] = None if found.status == 405 else found.expect(200).body
+    return {key: body for key, body in state.items() if body is not None}
+
+
+def moment():
+    """Returns a time in a millisecond in which nothing changes."""
+    time.sleep(0.02)
+    now = time.time()
+    time.sleep(0.02)
+    return now
 
 
 def latest(bucket, via=1):
