@@ -30,6 +30,7 @@ WARNING_ALERTS = {
     "StillFetching": ["still_fetching"],
     "WorkUnfinished": ["rebalance", "catching_up", "fetching_chunks", "member_not_ready"],
     "ClusterWarning": ["backup_failing", "client_unknown", "clock_jumped", "clock_unknown", "jobs_unknown",
+                       "buckets_unknown", "locked_bucket_moved",
                        "losses_unknown", "member_refused", "member_too_old", "member_unknown", "mirror_failing",
                        "role_changed", "secret_absent", "secret_missing", "secret_order", "secret_unknown",
                        "tolerance_reduced", "upgrade_waits", "witness_standby"],
