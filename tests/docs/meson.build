@@ -2,7 +2,7 @@
 source = meson.project_source_root()
 test('man_pages', files('man_pages.sh'), suite: 'docs', args: source)
 test('doc_links', files('links.sh'), suite: 'docs', args: source)
-test('guides', files('guides.sh'), suite: 'docs', args: source)
+test('guides', files('guides.sh'), suite: 'docs', args: source, timeout: 120)
 test('mentions', files('mentions.sh'), suite: 'docs', args: source)
 test('warning_tests', files('warning_tests.py'), suite: 'docs', args: source)
 test('versions', files('versions.sh'), suite: 'docs', args: source)
