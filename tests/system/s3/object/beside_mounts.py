@@ -3,7 +3,7 @@
 import json
 import os
 
-from common import MIB, Bucket, Upload, data, equal, read, run, toystore, wait_for, write
+from common import MIB, Bucket, Upload, data, equal, run, toystore, wait_for, write
 from s3client import finish
 
 TAGS = "<Tagging><TagSet><Tag><Key>k</Key><Value>v</Value></Tag></TagSet></Tagging>"
