@@ -32,7 +32,7 @@ enum {
     SET_GID = 4,
     SET_ATIME = 8,
     SET_MTIME = 16,
-    CLEAR_SET_ID = 32, /* clear set-id bits, as a write by an ordinary user does */
+    CLEAR_SET_ID = 32,  /* clear set-id bits, as a write by an ordinary user does */
     CLEAR_SET_GID = 64, /* clear set-gid, as an ACL set by a non-member of the group does */
     /* Of a CHANGE_XATTR that describes the contents: it applies only while the file has the content
      * version, size and mtime in `attributes`, and leaves the ctime alone. */
