@@ -315,6 +315,8 @@ core_names = [
   'core/move/move_finish.c',
   'core/move/move_force.c',
   'core/move/move_drop.c',
+  'core/move/initial_copy.c',
+  'core/move/initial_copy_serve.c',
   'core/move/move_give.c',
   'core/move/move_hold.c',
   'core/move/move_raise.c',
@@ -367,6 +369,7 @@ core_names = [
   'core/report/report_top.c',
   'core/report/workload.c',
   'core/boot.c',
+  'core/client_traffic.c',
   'core/core.c',
   'core/index_standing.c',
   ]

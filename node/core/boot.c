@@ -18,6 +18,7 @@
 #include "core/members/identity.h"
 #include "core/members/members.h"
 #include "core/members/progress.h"
+#include "core/move/initial_copy.h"
 #include "core/move/move.h"
 #include "core/repair/convert.h"
 #include "core/repair/entropy.h"
@@ -360,6 +361,8 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         lost_sharing_restore(core, value);
     else if (has_prefix(key, META_DROPPED))
         lost_data_restore_dropped(core, key);
+    else if (slice_equal(key, slice_str(META_INITIAL_COPY)))
+        initial_copy_restore(core, value);
     else if (slice_equal(key, slice_str(META_CONVERT)))
         convert_restore(core, value);
     else if (slice_equal(key, slice_str("scrub")))

@@ -5,6 +5,7 @@
 #include "core/admin_log/admin_log.h"
 #include "core/ask/ask.h"
 #include "core/check/check.h"
+#include "core/client_traffic.h"
 #include "core/collect/collect.h"
 #include "core/coord/lead.h"
 #include "core/delegate/delegate.h"
@@ -21,6 +22,7 @@
 #include "core/members/forks.h"
 #include "core/members/progress.h"
 #include "core/members/protocol.h"
+#include "core/move/initial_copy.h"
 #include "core/move/move.h"
 #include "core/quota/counter.h"
 #include "core/repair/body_status.h"
@@ -73,6 +75,7 @@ struct core *core_new(const struct core_config *config)
     prng_seed(&core->prng, config->random_seed);
     list_init(&core->disk_answers);
     prng_bytes(&core->prng, core->session.bytes, SESSION_SIZE);
+    pacer_init(&core->pacer);
     protocol_init(core);
     core->members = members_new();
     core->progress = progress_new();
@@ -437,6 +440,7 @@ static bool needs_store(enum wire_method method)
     case METHOD_AUDIT:
     case METHOD_AUDIT_ROOTS:
     case METHOD_FETCH:
+    case METHOD_COPY:
     case METHOD_RAISE:
     case METHOD_COLLECT:
     case METHOD_REPAIR:
@@ -503,6 +507,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_AUDIT] = audit_handle,
     [METHOD_AUDIT_ROOTS] = audit_handle_roots,
     [METHOD_FETCH] = tree_handle,
+    [METHOD_COPY] = initial_copy_handle,
     [METHOD_RAISE] = move_handle_raise,
     [METHOD_COLLECT] = collect_handle,
     [METHOD_REPAIR] = coord_repair_handle,
@@ -551,18 +556,21 @@ static bool is_load(enum wire_method method)
         [METHOD_SUM] = true,      [METHOD_SCAN] = true,       [METHOD_PREPARE] = true,
         [METHOD_PUT] = true,      [METHOD_PUT_TELL] = true,   [METHOD_DELTA] = true,
         [METHOD_HINT_PUT] = true, [METHOD_TRANSFER] = true,   [METHOD_LINK] = true,
-        [METHOD_SYNC] = true};
+        [METHOD_SYNC] = true,     [METHOD_COPY] = true};
     return method < METHOD_COUNT && methods[method];
 }
 
 static void dispatch(struct core *core, const struct rpc_request *received)
 {
     struct rpc_request timed = *received, *request = &timed;
-    if (!timed.origin.is_load && is_load(timed.method)) { /* not again if it was parked */
-        timed.origin.is_load = true;
+    if (!timed.origin.is_load && !timed.origin.is_client) { /* not again if it was parked */
+        timed.origin.is_load = is_load(timed.method);
         timed.origin.size = (uint32_t)timed.params.size;
         timed.origin.began_us = core->now_us;
     }
+    timed.origin.is_client = is_client_traffic(request);
+    if (timed.origin.is_client)
+        pace_on_client_request(core);
     handler *serve = request->method < METHOD_COUNT ? handlers[request->method] : NULL;
     if (needs_store(request->method) && !core->config.storing)
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "this member stores nothing");

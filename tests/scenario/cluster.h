@@ -154,6 +154,7 @@ static inline void cluster_lose_comparing(bool lost)
     cluster_lose(METHOD_COMPARE, lost);
     cluster_lose(METHOD_TREE, lost);
     cluster_lose(METHOD_FETCH, lost);
+    cluster_lose(METHOD_COPY, lost);
 }
 /* So long each message takes from now on. */
 void cluster_delay(unsigned us);

@@ -323,19 +323,6 @@ bool hints_travel(const struct core *core, node_id id)
 }
 #endif
 
-void timer_set(struct core *core, struct timer *timer, uint64_t at_us,
-               void (*fire)(struct core *core, struct timer *timer))
-{
-    timer->fire = fire;
-    heap_set(&core->timers, &timer->node, at_us);
-}
-
-void timer_set_after_ms(struct core *core, struct timer *timer, uint64_t ms,
-                        void (*fire)(struct core *core, struct timer *timer))
-{
-    timer_set(core, timer, core->now_us + ms * 1000, fire);
-}
-
 /* ---- the network ---- */
 
 static struct message *message_new(void)
@@ -464,6 +451,7 @@ static void world_open(unsigned owners)
         core->out = &world.actions[id];
         core->config.storing = true;
         core->hooks = &world_hooks;
+        pacer_init(&core->pacer);
         core->replica = replica_new(core);
         core->retained = retained_new();
         core->audited = audited_new();

@@ -9,6 +9,7 @@
 #include "core/coord/lead.h"
 #include "core/lease/grant.h"
 #include "core/members/members.h"
+#include "core/move/initial_copy.h"
 #include "core/move/move_hold.h"
 #include "core/retire/retire.h"
 
@@ -80,8 +81,19 @@ bool gone_is(const struct core *core, node_id id)
     return false;
 }
 
+bool initial_copy_is_pending(struct core *core, uint32_t partition)
+{
+    return false;
+}
+
+enum pace_priority move_priority(struct core *core, uint32_t partition)
+{
+    return PACE_NORMAL;
+}
+
 uint64_t sync_start(struct core *core, uint32_t partition, node_id with, uint32_t purpose,
-                    sync_differ_fn *differ, sync_done_fn *done, uint64_t handle)
+                    enum pace_priority priority, sync_differ_fn *differ, sync_done_fn *done,
+                    uint64_t handle)
 {
     size_t at = 0;
     while (comparisons[at].ends_us != 0)

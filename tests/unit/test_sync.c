@@ -79,7 +79,7 @@ static uint64_t compare(uint32_t partition, uint32_t purpose)
 {
     world.sent = world.delivered = 0;
     world.bytes = 0;
-    return sync_start(&world.cores[1], partition, 2, purpose, differ, done, 77);
+    return sync_start(&world.cores[1], partition, 2, purpose, PACE_NORMAL, differ, done, 77);
 }
 
 static int setup(void **state)

@@ -249,7 +249,7 @@ bool audit_compare(struct core *core, uint32_t number, const struct electorate *
                                          hints_count(core, electorate->members[best]))
             best = i;
     partition->tried |= 1U << best;
-    bool started = sync_start(core, number, electorate->members[best], 0, sync_on_differs,
+    bool started = sync_start(core, number, electorate->members[best], TREE_COMPARE, PACE_FOREGROUND, sync_on_differs,
                               sync_on_done, number) != 0;
     audit->syncs += started;
     return started;

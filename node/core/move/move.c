@@ -5,6 +5,7 @@
 #include "core/history/history.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
+#include "core/move/initial_copy.h"
 #include "core/move/move_priv.h"
 
 #include <stdlib.h>
@@ -15,6 +16,8 @@ struct move *move_new(struct core *core)
     struct move *move = base_alloc(sizeof *move);
     move->version = 1;
     move_holds_init(move);
+    move->initial_copy = initial_copy_new();
+    copy_serves_init(&move->copy_serves);
     move_raises_init(move);
     move_changes_init(move);
     move_give_init(move);
@@ -29,6 +32,8 @@ void move_free(struct move *move)
     blob_unref(&move->proposal);
     free(move->expect);
     move_holds_free(move);
+    initial_copy_free(move->initial_copy);
+    copy_serves_free(&move->copy_serves);
     move_raises_free(move);
     pool_free(&move->changes);
     free(move->removals);
@@ -157,11 +162,26 @@ static void step(struct core *core, struct timer *timer)
     if (!core->config.storing || !sized(core))
         return;
     move_recover(core);
+    initial_copy_step(core);
     move_hold(core);
     move_tell(core);
     move_check_finish(core); /* of what was held before a start, too */
     move_give(core);
     move_announce_emptied(core);
+}
+
+enum pace_priority move_priority(struct core *core, uint32_t partition)
+{
+    const struct layout *previous = view_layout(core, view_newest(core)->number - 1);
+    node_id replicas[REPLICAS_MAX];
+    if (previous == NULL || partition >= layout_partition_count(previous) ||
+        view_mute(core, partition))
+        return PACE_DEGRADED;
+    size_t count = layout_owners(previous, partition, replicas);
+    for (size_t i = 0; i < count; i++)
+        if (gone_is(core, replicas[i]) || !members_alive(core, replicas[i]))
+            return PACE_DEGRADED;
+    return PACE_NORMAL;
 }
 
 void move_wake(struct core *core)

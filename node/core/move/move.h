@@ -5,6 +5,7 @@
 
 #include "core/rpc/rpc.h"
 #include "core/state/member.h"
+#include "core/state/pace.h"
 #include "rules/version.h"
 
 /* What a member wants of the next layout, told with what it holds. It counts for the layout after
@@ -50,6 +51,9 @@ bool move_can_resume(const struct core *core);
 /* Returns the id of a replica that is down, and writes the cause to `text`, if a recovery waits for
  * that replica. Otherwise returns 0. */
 node_id move_describe_recovery_wait(const struct core *core, char *text, size_t size);
+/* Returns PACE_NORMAL if the partition's data only moves, since all its replicas of the previous
+ * layout are running, and otherwise PACE_DEGRADED. */
+enum pace_priority move_priority(struct core *core, uint32_t partition);
 /* Returns a counter that grows while this node catches up on a partition. */
 uint64_t move_records_taken(const struct core *core);
 /* After the disk was read: founds a cluster, or waits to be taken into one; starts holds and

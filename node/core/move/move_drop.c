@@ -90,8 +90,10 @@ static void key_work(struct core *core, struct replica_work *work)
 
 static void page_continue(struct core *core, struct give *give)
 {
-    if (--give->open == 0)
-        page_scan(core, give);
+    if (--give->open > 0)
+        return;
+    pace_end(core, &give->step);
+    page_scan(core, give);
 }
 
 static void key_on_done(struct core *core, struct replica_work *work)
@@ -105,8 +107,9 @@ static void key_on_done(struct core *core, struct replica_work *work)
     page_continue(core, give);
 }
 
-static void page_drop(struct core *core, struct give *give)
+static void page_on_turn(struct core *core, struct pace_step *step)
 {
+    struct give *give = container_of(step, struct give, step);
     give->open = 1;
     for (size_t i = 0; i < give->page_count; i++) {
         struct slice key = blob_slice(give->page[i].key);
@@ -116,6 +119,11 @@ static void page_drop(struct core *core, struct give *give)
         replica_run(core, key, key_work, key_on_done, give->self, i);
     }
     page_continue(core, give);
+}
+
+static void page_drop(struct core *core, struct give *give)
+{
+    pace_request(core, &give->step, PACE_LOOP, PACE_NORMAL, page_on_turn);
 }
 
 static void count_confirmations(struct give *give, const struct rpc_answer *answer)

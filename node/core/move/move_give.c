@@ -32,6 +32,7 @@ void give_end(struct core *core, struct give *give, bool succeeded)
     struct gives *gives = core->move->gives;
     gives->progress = gives->progress || succeeded;
     gives->key_count -= give->key_count;
+    pace_end(core, &give->step);
     give_clear(give);
     pool_delete(&gives->attempts, give->self);
     move_give(core);
@@ -231,8 +232,8 @@ static void compare_next(struct core *core, struct give *give)
         give_drop(core, give);
         return;
     }
-    give->sync = sync_start(core, give->partition, give->owners[give->owner], 0, differs, compared,
-                            give->self);
+    give->sync = sync_start(core, give->partition, give->owners[give->owner], TREE_COMPARE,
+                            PACE_NORMAL, differs, compared, give->self);
     if (give->sync == 0) {
         core->move->gives->left = 0; /* too many comparisons are running: end the round */
         give_end(core, give, false);

@@ -28,6 +28,7 @@ struct give {
     bool changed;        /* something differs from what was compared, or could not be stored */
     struct map corrupt;  /* a key whose copy here is corrupt -> size_t: the owners that lack it */
     /* move_drop.c */
+    struct pace_step step; /* of a page's deletions */
     struct give_item page[GIVE_PAGE_MAX];
     size_t page_count, page_limit;
     struct blob *after; /* the last token of the previous page */

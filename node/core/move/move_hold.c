@@ -8,6 +8,7 @@
 #include "core/coord/lead.h"
 #include "core/lease/grant.h"
 #include "core/members/members.h"
+#include "core/move/initial_copy.h"
 #include "core/replica/sync.h"
 #include "core/retire/retire.h"
 
@@ -127,6 +128,12 @@ void hold_end(struct core *core, struct hold *hold, unsigned again_ms)
 static void taken_from(struct core *core, uint64_t handle, node_id from,
                        enum toystore_status status);
 
+/* Where no Paxos round can run, there is no quorum, and the clients wait for this very work. */
+static enum pace_priority priority_of(struct core *core, const struct hold *hold)
+{
+    return hold_merges(hold) ? PACE_FOREGROUND : move_priority(core, hold->partition);
+}
+
 static void ask_sources(struct core *core, struct hold *hold)
 {
     for (unsigned i = 0; i < hold->electorate.member_count; i++) {
@@ -139,8 +146,8 @@ static void ask_sources(struct core *core, struct hold *hold)
             return; /* the first alone: the others are compared with what it gave */
         hold->tried |= (uint32_t)1 << i;
         hold->open |= (uint32_t)1 << i;
-        hold->syncs[i] =
-            sync_start(core, hold->partition, id, 1, hold_differs, taken_from, hold->self);
+        hold->syncs[i] = sync_start(core, hold->partition, id, TREE_TAKE, priority_of(core, hold),
+                                    hold_differs, taken_from, hold->self);
     }
 }
 
@@ -302,7 +309,13 @@ static bool due(struct core *core, uint32_t partition)
         return false;
     if (view_partition(core, partition)->mute)
         return move_approved(core, partition);
-    return layout_owns(view_newest(core), partition, core->id);
+    return layout_owns(view_newest(core), partition, core->id) &&
+           !initial_copy_is_pending(core, partition);
+}
+
+bool move_is_catching_up(const struct core *core, uint32_t partition)
+{
+    return core->move->not_before_us[partition] == UINT64_MAX;
 }
 
 void move_hold(struct core *core)

@@ -120,6 +120,8 @@ struct move {
     struct view_held *noting; /* being fsynced */
     size_t noting_count;
     bool committing;
+    struct initial_copy *initial_copy;
+    struct pool copy_serves; /* initial_copy_serve.c */
     /* move_recover.c */
     struct recover *recover; /* the round under way */
     uint32_t *targets;       /* a partition: the epoch that it recovers under; 0: not asked yet */
@@ -250,6 +252,8 @@ void move_check_finish(struct core *core);
 bool move_everybody_holds(struct core *core, uint32_t partition);
 /* move_hold.c */
 void move_hold(struct core *core); /* begins what is due */
+/* Returns true from the start of the partition's catch-up until its result is fsynced. */
+bool move_is_catching_up(const struct core *core, uint32_t partition);
 /* Makes a catch-up of the partition that is under way start again when it ends. */
 void move_hold_repeat(struct core *core, uint32_t partition);
 /* The same for all catch-ups, including those that only wait for their fsync. */

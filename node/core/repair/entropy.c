@@ -19,7 +19,6 @@ struct entropy *entropy_new(void)
     struct entropy *entropy = base_alloc(sizeof *entropy);
     pool_init(&entropy->syncs, sizeof(struct entropy_sync), ENTROPY_SYNCS_MAX);
     pool_init(&entropy->keys, entropy_key_size, ENTROPY_KEYS_MAX);
-    list_init(&entropy->waiting);
     pool_init(&entropy->rechecks, entropy_recheck_size, ENTROPY_RECHECKS_MAX);
     entropy_probes_init(entropy);
     return entropy;
@@ -279,8 +278,8 @@ static bool compare_with(struct core *core, uint32_t number, const struct electo
     sync->peer = electorate->members[peer];
     sync->root = tree_root(core, number);
     partition->tried |= 1u << peer;
-    if (sync_start(core, number, electorate->members[peer], 0, entropy_differs, compared, handle) ==
-        0) {
+    if (sync_start(core, number, electorate->members[peer], TREE_COMPARE, PACE_DEGRADED,
+                   entropy_differs, compared, handle) == 0) {
         pool_delete(&entropy->syncs, handle);
         return false;
     }

@@ -4,7 +4,6 @@
 
 #include "core/repair/entropy.h"
 #include "core/replica/sync.h"
-#include "core/state/pace.h"
 #include "core/state/state.h"
 #include "rules/electorate.h"
 
@@ -75,10 +74,6 @@ struct entropy {
     struct pool syncs, keys, rechecks;
     struct pool probes;  /* struct entropy_probe */
     struct map unsent;   /* node id -> the probe that this tick is filling */
-    struct pace pace;    /* of keys being stored and sent */
-    struct timer pause;  /* until the next of them may be */
-    struct list waiting; /* those that are not yet */
-    unsigned busy;
     bool started;
     struct scrub scrub;
 };

@@ -10,6 +10,7 @@
 
 #include "core/losses/acknowledged.h"
 #include "core/members/members.h"
+#include "core/move/move.h"
 #include "core/repair/orphans.h"
 #include "core/repair/spare_copies.h"
 #include "core/replica/replica_priv.h"
@@ -22,7 +23,7 @@
 #include <stdlib.h>
 
 enum {
-    FILLS_MAX = 16,
+    FILLS_MAX = 16, /* at a time, and as many again that are hurried */
     FILL_PAGE = 256,
     FILL_QUEUE_MAX = SYNC_KEYS_MAX + FILL_PAGE,
     GATHER_MS = 20, /* before a pass, so that it finds many heads of a rebalance at once */
@@ -32,7 +33,8 @@ enum {
 };
 
 struct fill {
-    struct list link; /* in filler->queue, until it starts */
+    struct list link; /* in filler->queue or filler->hurried, until it starts */
+    struct pace_step step;
     pool_handle handle;
     struct blob *key, *head, *frame; /* `frame` contains the body that is being stored */
     struct shard_set *shards;        /* NULL until the first shard arrives */
@@ -40,6 +42,7 @@ struct fill {
     size_t source_count, next_source;
     uint64_t id; /* of the body, as a lost part */
     enum { FILL_QUEUED, FILL_RUNNING } state;
+    enum pace_priority priority; /* PACE_FOREGROUND: it was hurried */
     bool unanswered;     /* a node that may have the body did not say */
     bool on_absent_disk; /* a node has a shard that it cannot read now */
     bool is_listed;      /* by the running pass; otherwise it was only hurried */
@@ -59,8 +62,10 @@ struct filler {
     enum { PASS_IDLE, PASS_LISTING, PASS_FILLING, PASS_ENDING, PASS_EXAMINING } state;
     struct pool fills;
     struct map by_key; /* key -> struct fill, queued or running */
-    struct list queue;
+    struct list queue, hurried;
     unsigned running;
+    struct fill *next;        /* counts as running, but waits for its turn; or NULL */
+    uint32_t complete_layout; /* the last one in which this node has had all its bodies */
     struct blob *after; /* the position in the list */
     struct timer timer;
     uint64_t began_us, not_before_us;
@@ -82,6 +87,7 @@ struct filler *filler_new(void)
     struct filler *filler = base_alloc(sizeof *filler);
     pool_init(&filler->fills, sizeof(struct fill), FILL_QUEUE_MAX);
     list_init(&filler->queue);
+    list_init(&filler->hurried);
     return filler;
 }
 
@@ -170,6 +176,7 @@ static void fill_delete(struct filler *filler, struct fill *fill)
 
 static void fill_end(struct core *core, struct fill *fill)
 {
+    pace_end(core, &fill->step);
     core->filler->running--;
     fill_delete(core->filler, fill);
     pump(core);
@@ -360,9 +367,9 @@ static void ask_next(struct core *core, struct fill *fill)
     while (fill->next_source < fill->source_count && !core->stopping) {
         node_id source = fill->sources[fill->next_source++];
         if (members_alive(core, source)) {
-            rpc_call(core, source, METHOD_BODY,
-                     RPC_PARAMS(body_request, {.key = blob_slice(fill->key)}), BODY_TIMEOUT_MS,
-                     fill_on_reply, fill->handle, 0);
+            struct paced_body_request request = {blob_slice(fill->key), fill->priority};
+            rpc_call(core, source, METHOD_BODY, rpc_pack_paced_body_request(&request),
+                     BODY_TIMEOUT_MS, fill_on_reply, fill->handle, 0);
             return;
         }
         fill->unanswered = true;
@@ -430,15 +437,25 @@ static void fill_on_head(struct core *core, struct replica_work *work)
         ask_next(core, fill);
 }
 
+/* A body that goes missing after this node has had them all is a lost copy, and not a moving one. */
+static enum pace_priority priority_of(struct core *core, struct slice key)
+{
+    return core->filler->complete_layout == view_newest(core)->number
+               ? PACE_DEGRADED
+               : move_priority(core, view_partition_of(core, key));
+}
+
 /* Returns the queued fill of `key`, adding one if there is none. Returns NULL if the queue is
  * full. */
-static struct fill *fill_queue(struct filler *filler, struct slice key)
+static struct fill *fill_queue(struct core *core, struct slice key)
 {
+    struct filler *filler = core->filler;
     pool_handle handle;
     struct fill *fill = map_get(&filler->by_key, key);
     if (fill != NULL || (fill = pool_new(&filler->fills, &handle)) == NULL)
         return fill;
-    *fill = (struct fill){.handle = handle, .key = blob_copy(key)};
+    *fill = (struct fill){
+        .handle = handle, .key = blob_copy(key), .priority = priority_of(core, key)};
     map_put(&filler->by_key, key, fill);
     list_push_back(&filler->queue, &fill->link);
     return fill;
@@ -452,7 +469,7 @@ static void list_on_page(struct core *core, const struct core_event *event, stru
     (void)resume;
     filler->pass.unavailable += event->status != 0;
     for (size_t i = 0; i < event->pair_count; i++) {
-        struct fill *fill = fill_queue(filler, event->pairs[i].value);
+        struct fill *fill = fill_queue(core, event->pairs[i].value);
         if (fill != NULL)
             fill->is_listed = true;
         else
@@ -535,21 +552,44 @@ static void pass_on_examined(struct core *core, const struct unfetched *chunks, 
     pass_end(core);
 }
 
-static void pump(struct core *core)
+static void fill_on_turn(struct core *core, struct pace_step *step)
 {
     static const struct replica_incoming listed = {.listed = true, .background = true};
+    struct fill *fill = container_of(step, struct fill, step);
+    replica_run_immutable(core, blob_slice(fill->key), &listed, only_read, fill_on_head,
+                          fill->handle, 0);
+    if (core->filler->next == fill) {
+        core->filler->next = NULL;
+        pump(core);
+    }
+}
+
+static struct fill *fill_pop(struct list *queue)
+{
+    return container_of(list_pop_front(queue), struct fill, link);
+}
+
+static void fill_start(struct core *core, struct fill *fill)
+{
+    fill->state = FILL_RUNNING;
+    core->filler->running++;
+    pace_request(core, &fill->step, PACE_NETWORK, fill->priority, fill_on_turn);
+}
+
+/* Only one fill at a time waits for its turn, so that other jobs get theirs as often. */
+static void pump(struct core *core)
+{
     struct filler *filler = core->filler;
     bool gives_up = core->stopping || (filler->state != PASS_IDLE && filler->pass.no_space);
-    while (!list_empty(&filler->queue) && (gives_up || filler->running < FILLS_MAX)) {
-        struct fill *fill = container_of(list_pop_front(&filler->queue), struct fill, link);
-        if (gives_up) {
-            fill_delete(filler, fill);
-            continue;
-        }
-        fill->state = FILL_RUNNING;
-        filler->running++;
-        replica_run_immutable(core, blob_slice(fill->key), &listed, only_read, fill_on_head,
-                              fill->handle, 0);
+    while (gives_up && !list_empty(&filler->hurried))
+        fill_delete(filler, fill_pop(&filler->hurried));
+    while (gives_up && !list_empty(&filler->queue))
+        fill_delete(filler, fill_pop(&filler->queue));
+    while (!list_empty(&filler->hurried) && filler->running < 2 * FILLS_MAX)
+        fill_start(core, fill_pop(&filler->hurried));
+    if (!list_empty(&filler->queue) && filler->running < FILLS_MAX && filler->next == NULL) {
+        filler->next = fill_pop(&filler->queue);
+        fill_start(core, filler->next);
     }
     if (filler->state == PASS_FILLING && gives_up)
         filler->state = PASS_ENDING;
@@ -609,12 +649,25 @@ void filler_retry(struct core *core)
 void filler_hurry(struct core *core, struct slice key)
 {
     struct filler *filler = core->filler;
-    struct fill *fill = can_fill(core) ? fill_queue(filler, key) : NULL;
-    if (fill == NULL || fill->state != FILL_QUEUED)
+    struct fill *fill = can_fill(core) ? fill_queue(core, key) : NULL;
+    if (fill == NULL)
         return;
-    list_remove(&fill->link);
-    list_push_back(filler->queue.next, &fill->link); /* before the first */
+    fill->priority = PACE_FOREGROUND;
+    if (fill == filler->next) {
+        pace_request(core, &fill->step, PACE_NETWORK, PACE_FOREGROUND, fill_on_turn);
+    } else if (fill->state == FILL_QUEUED) {
+        list_remove(&fill->link);
+        list_push_back(filler->hurried.next, &fill->link); /* before the first */
+    }
     pump(core);
+}
+
+static bool has_caught_up(const struct core *core)
+{
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        if (!view_holds(core, i) && layout_owns(view_newest(core), i, core->id))
+            return false;
+    return true;
 }
 
 /* Schedules a pass if the body store reports missing bodies. After a failed pass it does so only if
@@ -631,6 +684,8 @@ void filler_on_report(struct core *core, const struct body_report *report)
     bool is_paused = filler->retry_ms != 0 || report->missing == filler->status.acknowledged;
     if (report->missing > 0 && (has_changed || !is_paused))
         wake(core);
+    if (report->missing == 0 && filler->complete_layout != layout && has_caught_up(core))
+        filler->complete_layout = layout;
     filler->missing = report->missing;
     filler->corrupt = report->corrupt;
     filler->layout = layout;

@@ -1,6 +1,6 @@
 /* A pass over the hints of one owner: some thousand are read from the disk and put in the order of
  * their partitions, so that one message takes several (hint_parcel.c). At most HINT_WINDOW parcels
- * are on their way, and fewer where that makes the owner slow (pace.h). Whatever says that the
+ * are on their way, and fewer while there are clients (pace.h). Whatever says that the
  * receiver cannot take more now ends the pass; the next round begins again.
  * Enters from hint_round.c (rounds, news of members) and from parcels that are over; leaves to
  * hint_parcel.c. */
@@ -37,29 +37,13 @@ static void pass_end(struct core *core, struct hint_lane *lane)
         lane_pass(core, lane);
 }
 
-static void pause_over(struct core *core, struct timer *timer)
-{
-    hint_pump(core, container_of(timer, struct hint_lane, pause));
-}
-
-/* May another parcel be sent now? If not yet, the timer goes on. */
-static bool may_send(struct core *core, struct hint_lane *lane)
-{
-    if (lane->open >= pace_window(&lane->pace, HINT_WINDOW))
-        return false;
-    if (core->now_us >= lane->pace.not_before_us)
-        return true;
-    timer_set(core, &lane->pause, lane->pace.not_before_us, pause_over);
-    return false;
-}
-
 void hint_pump(struct core *core, struct hint_lane *lane)
 {
     if (!lane->passing)
         return;
     if (core->stopping)
         lane->stop = true;
-    while (lane->queue_first < lane->queue_count && !lane->stop && may_send(core, lane))
+    while (lane->queue_first < lane->queue_count && !lane->stop && lane->open < HINT_WINDOW)
         lane->stop = !hint_parcel_start(core, lane);
     if (lane->stop)
         hint_queue_drop(lane);

@@ -11,10 +11,7 @@
 #include "core/view/view.h"
 #include "rules/key.h"
 
-enum {
-    NO_MESSAGE = UINT16_MAX,
-    PIECE_SIZE = 64 << 10 /* a parcel's duration is measured per this many bytes */
-};
+enum { NO_MESSAGE = UINT16_MAX };
 
 /* ---- finishing hints and parcels ---- */
 
@@ -23,6 +20,7 @@ static void parcel_unref(struct core *core, struct hint_parcel *parcel)
     struct hint_lane *lane = parcel->lane;
     if (--parcel->open > 0)
         return;
+    pace_end(core, &parcel->step);
     list_remove(&parcel->link);
     pool_delete(&core->hints->parcels, parcel->handle);
     lane->open--;
@@ -178,17 +176,6 @@ static enum toystore_status decode_reply(struct core *core, const struct hint_pa
     return ret->status;
 }
 
-/* Reports the parcel's duration to the pacer after its last message. To keep the times comparable,
- * a parcel of small hints counts only if it is full, and the time is divided by the size. */
-static void message_finish(struct core *core, struct hint_parcel *parcel)
-{
-    struct hint_lane *lane = parcel->lane;
-    if (--parcel->messages > 0 || (lane->size == HINT_SMALL && parcel->count < HINT_PARCEL_MAX))
-        return;
-    pace_took(&lane->pace, core->now_us,
-              (core->now_us - parcel->sent_us) / (1 + parcel->bytes / PIECE_SIZE), HINT_WINDOW);
-}
-
 static void message_on_reply(struct core *core, uint64_t handle, uint64_t first,
                              const struct rpc_answer *answer)
 {
@@ -198,7 +185,6 @@ static void message_on_reply(struct core *core, uint64_t handle, uint64_t first,
     enum toystore_status status = decode_reply(core, parcel, (unsigned)first, answer, &reply);
     struct cursor results = cursor_of(reply.results.items);
     parcel->open++; /* keeps the parcel alive during the loop */
-    message_finish(core, parcel);
     if (status != TOYSTORE_INVALID || !resend_separately(core, parcel, (unsigned)first)) {
         for (unsigned i = (unsigned)first; i < parcel->count;
              i = next_in_message(parcel, i + 1, first)) {
@@ -240,7 +226,6 @@ static void message_send(struct core *core, struct hint_parcel *parcel, unsigned
                                       .durable = head->fallback, /* our copy is dropped next */
                                       .records = {count, buf_slice(&items)}});
     buf_free(&items);
-    parcel->messages++;
     rpc_call(core, parcel->lane->owner->id, METHOD_TRANSFER, params, SYNC_TIMEOUT_MS,
              message_on_reply, parcel->handle, first);
 }
@@ -249,7 +234,6 @@ static void message_send(struct core *core, struct hint_parcel *parcel, unsigned
 
 static void send_all(struct core *core, struct hint_parcel *parcel)
 {
-    parcel->sent_us = core->now_us;
     for (unsigned i = 0; i < parcel->count; i++)
         if (parcel->sends[i].record != NULL && parcel->sends[i].message == NO_MESSAGE)
             message_send(core, parcel, i, HINT_PARCEL_MAX);
@@ -345,7 +329,6 @@ static bool prepare_send(struct core *core, struct hint_parcel *parcel, struct h
         send->fallback = !own;
         send->settled = own && known_chosen(core, work);
         send->record = record;
-        parcel->bytes += record->size;
         return true;
     }
     blob_unref(&record);
@@ -395,6 +378,14 @@ static void parcel_fill(struct core *core, struct hint_parcel *parcel)
         disk_commit(core, &batch, false, (struct resume){0});
 }
 
+static void parcel_on_turn(struct core *core, struct pace_step *step)
+{
+    struct hint_parcel *parcel = container_of(step, struct hint_parcel, step);
+    for (unsigned i = 0; i < parcel->count; i++)
+        replica_run_raw(core, blob_slice(parcel->sends[i].key), read_work, read_on_done,
+                        parcel->handle, i);
+}
+
 bool hint_parcel_start(struct core *core, struct hint_lane *lane)
 {
     pool_handle handle;
@@ -411,8 +402,7 @@ bool hint_parcel_start(struct core *core, struct hint_lane *lane)
     list_push_back(&lane->parcels, &parcel->link);
     lane->open++;
     parcel->open = parcel->reading = parcel->count;
-    for (unsigned i = 0; i < parcel->count; i++)
-        replica_run_raw(core, blob_slice(parcel->sends[i].key), read_work, read_on_done, handle, i);
+    pace_request(core, &parcel->step, PACE_NETWORK, PACE_DEGRADED, parcel_on_turn);
     return true;
 }
 

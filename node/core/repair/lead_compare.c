@@ -81,8 +81,8 @@ static void compare_begin(struct core *core, struct led *led)
     for (unsigned i = 0; i < led->peer_count; i++) {
         if (memcmp(&root, &led->peers[i].root, sizeof root) == 0)
             continue;
-        led->syncs[i] = sync_start(core, partition, led->peers[i].id, 0, differs, compared,
-                                   led_handle(core, partition));
+        led->syncs[i] = sync_start(core, partition, led->peers[i].id, TREE_COMPARE, PACE_FOREGROUND,
+                                   differs, compared, led_handle(core, partition));
         led->syncs_open++;
         core->lead->syncs_open++;
     }

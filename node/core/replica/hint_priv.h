@@ -2,7 +2,6 @@
 #ifndef TOYSTORE_CORE_HINT_PRIV_H
 #define TOYSTORE_CORE_HINT_PRIV_H
 
-#include "core/state/pace.h"
 #include "core/state/state.h"
 
 /* The keys of one owner's hints, by their 64-bit hashes: 16 bytes a hint at most, since there can
@@ -43,8 +42,6 @@ struct hint_lane {
     struct blob *after;  /* the last that was read */
     struct list parcels; /* hint_parcel.link */
     unsigned open;       /* how many these are */
-    struct pace pace;
-    struct timer pause; /* until the next may be sent */
 };
 
 /* Whom something is kept for. */
@@ -75,9 +72,8 @@ struct hint_parcel {
     pool_handle handle;
     struct hint_lane *lane;
     unsigned count, open; /* hints, and those of them that are not over */
-    unsigned reading, messages;
-    size_t bytes;
-    uint64_t sent_us;
+    unsigned reading;
+    struct pace_step step;
     struct hint_send sends[HINT_PARCEL_MAX];
 };
 

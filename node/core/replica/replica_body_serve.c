@@ -232,6 +232,12 @@ static bool is_chunk_key(struct slice key)
     return key_check(key, error, sizeof error) == TOYSTORE_OK && key_is_immutable(key);
 }
 
+static void body_on_turn(struct core *core, struct pace_step *step)
+{
+    struct replica_request *request = container_of(step, struct replica_request, step);
+    replica_read(core, request->key, only_read, body_on_record, request->handle, 0);
+}
+
 void replica_serve_body(struct core *core, const struct rpc_request *request)
 {
     struct body_request body;
@@ -243,7 +249,10 @@ void replica_serve_body(struct core *core, const struct rpc_request *request)
     if (own == NULL)
         return;
     own->key = body.key;
-    replica_read(core, body.key, only_read, body_on_record, own->handle, 0);
+    struct paced_body_request paced;
+    bool is_paced = paced_body_request_decode(request->params, &paced);
+    pace_request(core, &own->step, PACE_DISK,
+                 is_paced ? pace_priority_decode(paced.priority) : PACE_FOREGROUND, body_on_turn);
 }
 
 /* ---- Keeps ---- */

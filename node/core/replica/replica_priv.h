@@ -207,6 +207,7 @@ struct replica_request {
     struct cursor keys, ops; /* of a sync: not looked at yet */
     struct op_id op;         /* what must be at the one that is looked at */
     uint32_t open;           /* records or keys to come */
+    struct pace_step step;   /* of hints, and of a Body */
 };
 
 /* The view check, and mute, before everything. False: it was answered, or is parked. */

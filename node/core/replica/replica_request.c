@@ -135,6 +135,7 @@ struct replica_request *replica_request_new(struct core *core, const struct rpc_
 
 void replica_request_free(struct core *core, struct replica_request *request)
 {
+    pace_end(core, &request->step);
     blob_unref(&request->frame);
     blob_unref(&request->head);
     free(request->items);

@@ -125,6 +125,28 @@ bool replica_receives_chunks(const struct core *core)
     return core->now_us < core->replica->chunks_until_us;
 }
 
+static void transfer_on_turn(struct core *core, struct pace_step *step)
+{
+    struct replica_request *own = container_of(step, struct replica_request, step);
+    static const struct op_id nobody;
+    uint32_t count = own->transfer.records.count;
+    /* The sender of a durable transfer may drop its own copy next. */
+    bool is_urgent = own->transfer.reason == TRANSFER_IMMUTABLE || own->transfer.durable;
+    own->open = count;
+    for (uint32_t i = 0; i < count; i++) {
+        struct slice key = own->items[i].key;
+        const struct replica_incoming incoming = {.record = own->items[i].record,
+                                                  .in = own->frame,
+                                                  .durable = own->transfer.durable,
+                                                  .is_urgent = is_urgent};
+        if (key_is_immutable(key))
+            replica_run_immutable(core, key, &incoming, transfer_work, transfer_done, own->handle,
+                                  i);
+        else
+            replica_change(core, key, &nobody, transfer_work, transfer_done, own->handle, i);
+    }
+}
+
 void replica_transfer(struct core *core, const struct rpc_request *request)
 {
     struct replica_request *own = replica_request_new(core, request);
@@ -143,23 +165,9 @@ void replica_transfer(struct core *core, const struct rpc_request *request)
         note_hints(core, own->transfer.records.count);
     if (own->transfer.reason == TRANSFER_IMMUTABLE && is_bulk(own->items[0].record.size))
         core->replica->chunks_until_us = core->now_us + CHUNKS_PAUSE_MS * 1000ull;
-    static const struct op_id nobody;
-    uint32_t count = own->transfer.records.count;
-    /* The sender of a durable transfer may drop its own copy next. */
-    bool is_urgent = own->transfer.reason == TRANSFER_IMMUTABLE || own->transfer.durable;
-    own->open = count;
-    for (uint32_t i = 0; i < count; i++) {
-        struct slice key = own->items[i].key;
-        const struct replica_incoming incoming = {.record = own->items[i].record,
-                                                  .in = own->frame,
-                                                  .durable = own->transfer.durable,
-                                                  .is_urgent = is_urgent};
-        if (key_is_immutable(key))
-            replica_run_immutable(core, key, &incoming, transfer_work, transfer_done, own->handle,
-                                  i);
-        else
-            replica_change(core, key, &nobody, transfer_work, transfer_done, own->handle, i);
-    }
+    pace_request(core, &own->step, PACE_LOOP,
+                 own->transfer.reason == TRANSFER_HINT ? PACE_DEGRADED : PACE_FOREGROUND,
+                 transfer_on_turn);
 }
 
 /* ---- SYNC ---- */

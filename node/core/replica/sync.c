@@ -19,6 +19,8 @@
 struct sync {
     pool_handle handle;
     uint32_t partition, purpose;
+    enum pace_priority priority;
+    struct pace_step step; /* runs while this node deals with a reply */
     node_id from;
     struct hash128 root; /* of this node's tree, as it was told */
     struct view view;    /* under which it began: one that has changed is answered STALE */
@@ -86,6 +88,7 @@ void syncs_free(struct syncs *syncs)
 
 static void sync_delete(struct core *core, struct sync *sync)
 {
+    pace_end(core, &sync->step);
     sync_clear(sync);
     pool_delete(&core->syncs->all, sync->handle);
 }
@@ -234,6 +237,13 @@ static void page_scanned(struct core *core, const struct core_event *event, stru
         page_done(core, sync, bucket_ends);
 }
 
+static void page_on_turn(struct core *core, struct pace_step *step)
+{
+    struct sync *sync = container_of(step, struct sync, step);
+    tree_scan_bucket(core, sync->partition, (uint32_t)__builtin_ctzll(sync->buckets), &sync->after,
+                     resume_to(page_scanned, sync->handle, 0));
+}
+
 static void page_answered(struct core *core, uint64_t handle, uint64_t index,
                           const struct rpc_answer *answer)
 {
@@ -253,8 +263,7 @@ static void page_answered(struct core *core, uint64_t handle, uint64_t index,
     if (!sync_admits(core, sync, sync->theirs.status, &sync->theirs.view))
         return;
     sync->page = blob_ref(answer->frame);
-    tree_scan_bucket(core, sync->partition, (uint32_t)__builtin_ctzll(sync->buckets), &sync->after,
-                     resume_to(page_scanned, sync->handle, 0));
+    pace_request(core, &sync->step, PACE_LOOP, sync->priority, page_on_turn);
 }
 
 static void sync_page(struct core *core, struct sync *sync)
@@ -266,11 +275,12 @@ static void sync_page(struct core *core, struct sync *sync)
     sync->wanted_first = sync->wanted_count = 0;
     sync->ours_first = sync->ours_count = 0;
     struct blob *params =
-        RPC_PARAMS(tree_request, {.view = sync->view,
-                                  .partition = sync->partition,
-                                  .bucket = (uint32_t)__builtin_ctzll(sync->buckets),
-                                  .after = sync->after,
-                                  .purpose = sync->purpose});
+        RPC_PARAMS(paced_tree_request, {.view = sync->view,
+                                        .partition = sync->partition,
+                                        .bucket = (uint32_t)__builtin_ctzll(sync->buckets),
+                                        .after = sync->after,
+                                        .purpose = sync->purpose,
+                                        .priority = sync->priority});
     rpc_call(core, sync->from, METHOD_TREE, params, TELL_TIMEOUT_MS, page_answered, sync->handle,
              0);
 }
@@ -287,6 +297,11 @@ static bool was_wanted(struct sync *sync, struct slice key)
             return true;
     }
     return false;
+}
+
+static void keys_on_turn(struct core *core, struct pace_step *step)
+{
+    sync_pump(core, container_of(step, struct sync, step));
 }
 
 static void fetch_answered(struct core *core, uint64_t handle, uint64_t index,
@@ -312,7 +327,7 @@ static void fetch_answered(struct core *core, uint64_t handle, uint64_t index,
     sync->fetched = blob_ref(answer->frame);
     sync->records = cursor_of(reply.records.items);
     sync->records_left = reply.records.count;
-    sync_pump(core, sync);
+    pace_request(core, &sync->step, PACE_LOOP, sync->priority, keys_on_turn);
 }
 
 static void sync_fetch(struct core *core, struct sync *sync)
@@ -322,13 +337,15 @@ static void sync_fetch(struct core *core, struct sync *sync)
     for (size_t i = 0; i < count; i++)
         wire_put_HASH(&tokens, sync->wanted[sync->wanted_first + i]);
     struct blob *params =
-        RPC_PARAMS(fetch_request, {.view = sync->view,
-                                   .partition = sync->partition,
-                                   .purpose = sync->purpose,
-                                   .tokens = {(uint32_t)count, buf_slice(&tokens)}});
+        RPC_PARAMS(paced_fetch_request, {.view = sync->view,
+                                         .partition = sync->partition,
+                                         .purpose = sync->purpose,
+                                         .tokens = {(uint32_t)count, buf_slice(&tokens)},
+                                         .priority = sync->priority});
     buf_free(&tokens);
-    rpc_call(core, sync->from, METHOD_FETCH, params, FETCH_TIMEOUT_MS, fetch_answered, sync->handle,
-             0);
+    rpc_call(core, sync->from, METHOD_FETCH, params,
+             FETCH_TIMEOUT_MS + (sync->priority == PACE_FOREGROUND ? 0 : PACE_WAIT_MAX_MS),
+             fetch_answered, sync->handle, 0);
 }
 
 /* The next key that differs, or false: none is known yet. */
@@ -363,7 +380,7 @@ static void sync_pump(struct core *core, struct sync *sync)
     uint64_t handle = sync->handle;
     sync->pumping = true;
     bool more = true;
-    while (more && sync->open < SYNC_OPEN_MAX) {
+    while (more && sync->open < SYNC_OPEN_MAX && !pace_should_yield(core, &sync->step)) {
         more = hand_over(core, sync);
         if (pool_get(&core->syncs->all, handle) == NULL) /* cancelled by the caller */
             return;
@@ -371,6 +388,11 @@ static void sync_pump(struct core *core, struct sync *sync)
     sync->pumping = false;
     if (sync->open > 0)
         return;
+    if (sync->records_left > 0 || sync->ours_first < sync->ours_count) {
+        pace_request(core, &sync->step, PACE_LOOP, sync->priority, keys_on_turn);
+        return;
+    }
+    pace_end(core, &sync->step);
     /* nothing is borrowed any more */
     blob_unref(&sync->fetched);
     for (size_t i = 0; i < sync->ours_count; i++)
@@ -471,7 +493,8 @@ static void root_answered(struct core *core, uint64_t handle, uint64_t index,
 }
 
 uint64_t sync_start(struct core *core, uint32_t partition, node_id from, uint32_t purpose,
-                    sync_differ_fn *differ, sync_done_fn *done, uint64_t handle)
+                    enum pace_priority priority, sync_differ_fn *differ, sync_done_fn *done,
+                    uint64_t handle)
 {
     pool_handle own;
     struct sync *sync = pool_new(&core->syncs->all, &own);
@@ -481,6 +504,7 @@ uint64_t sync_start(struct core *core, uint32_t partition, node_id from, uint32_
     sync->partition = partition;
     sync->from = from;
     sync->purpose = purpose;
+    sync->priority = priority;
     sync->view = view_of(core, partition);
     sync->differ = differ;
     sync->done = done;

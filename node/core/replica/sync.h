@@ -4,6 +4,8 @@
 
 #include "core/state/state.h"
 
+enum tree_purpose { TREE_COMPARE, TREE_TAKE };
+
 struct syncs;
 struct syncs *syncs_new(void);
 void syncs_free(struct syncs *syncs);
@@ -17,7 +19,8 @@ size_t syncs_open(const struct core *core); /* comparisons under way */
  * or the peer fails: done(status): OK, STALE (the newer view is known by then), MUTE (with purpose
  * 1 after everything: it gave what it has), TIMEOUT, UNAVAILABLE, BUSY ...; never while keys are
  * open, maybe from inside sync_next. At most SYNC_OPEN_MAX keys are open at once. `purpose` as in
- * tree_request. 0: too many are under way, nothing is called. */
+ * tree_request. Both nodes pace the work with `priority`, including the caller's for each key.
+ * 0: too many are under way, nothing is called. */
 #define SYNC_UNKNOWN slice_of("", 0)
 static inline bool sync_unknown(struct slice theirs)
 {
@@ -28,7 +31,8 @@ typedef void sync_differ_fn(struct core *core, uint64_t sync, uint64_t handle, s
 typedef void sync_done_fn(struct core *core, uint64_t handle, node_id from,
                           enum toystore_status status);
 uint64_t sync_start(struct core *core, uint32_t partition, node_id from, uint32_t purpose,
-                    sync_differ_fn *differ, sync_done_fn *done, uint64_t handle);
+                    enum pace_priority priority, sync_differ_fn *differ, sync_done_fn *done,
+                    uint64_t handle);
 /* Returns true if the peer has said so far that it is recovering. */
 bool sync_source_is_mute(struct core *core, uint64_t sync);
 /* Returns the reply that contains the current `theirs`, or NULL. A reference keeps it beyond

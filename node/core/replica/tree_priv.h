@@ -2,12 +2,12 @@
 #ifndef TOYSTORE_CORE_TREE_PRIV_H
 #define TOYSTORE_CORE_TREE_PRIV_H
 
+#include "core/replica/sync.h"
 #include "core/state/state.h"
 
 struct tree_serving; /* a TREE or FETCH of somebody else (tree_serve.c) */
 
 #define TREE_ROOT UINT32_MAX /* tree_request.bucket: the root and all buckets */
-enum tree_purpose { TREE_COMPARE, TREE_TAKE };
 
 extern const size_t tree_serving_size;
 struct pool *tree_servings(struct core *core);

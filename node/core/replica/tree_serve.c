@@ -16,6 +16,10 @@ struct tree_serving {
     struct rpc_origin origin;
     struct blob *frame; /* what tokens borrow from */
     uint32_t partition, purpose;
+    struct pace_step step;
+    uint32_t bucket;
+    struct hash128 after;
+    enum toystore_status failure; /* of a read */
     struct view view;
     struct cursor tokens;
     uint32_t tokens_left;
@@ -35,6 +39,7 @@ void tree_serving_clear(struct tree_serving *serving)
 
 static void serving_free(struct core *core, struct tree_serving *serving)
 {
+    pace_end(core, &serving->step);
     tree_serving_clear(serving);
     pool_delete(tree_servings(core), serving->handle);
 }
@@ -134,6 +139,13 @@ static void bucket_scanned(struct core *core, const struct core_event *event, st
     serving_free(core, serving);
 }
 
+static void bucket_on_turn(struct core *core, struct pace_step *step)
+{
+    struct tree_serving *serving = container_of(step, struct tree_serving, step);
+    tree_scan_bucket(core, serving->partition, serving->bucket, &serving->after,
+                     resume_to(bucket_scanned, serving->handle, 0));
+}
+
 /* COMPARE is a TREE for all buckets that knows a root which needs no answer. */
 static bool read_request(struct core *core, const struct rpc_request *request,
                          struct tree_request *ret, struct compare_request *compare)
@@ -183,8 +195,12 @@ static void serve_tree(struct core *core, const struct rpc_request *request)
     if (serving == NULL)
         return;
     serving->purpose = tree.purpose;
-    tree_scan_bucket(core, tree.partition, tree.bucket, &tree.after,
-                     resume_to(bucket_scanned, serving->handle, 0));
+    serving->bucket = tree.bucket;
+    serving->after = tree.after;
+    struct paced_tree_request paced;
+    bool is_paced = paced_tree_request_decode(request->params, &paced);
+    pace_request(core, &serving->step, PACE_LOOP,
+                 is_paced ? pace_priority_decode(paced.priority) : PACE_FOREGROUND, bucket_on_turn);
 }
 
 /* ---- FETCH ---- */
@@ -208,6 +224,8 @@ static void fetch_done(struct core *core, struct replica_work *work)
                                                      .settled = work->entry.settled});
         serving->record_count++;
     }
+    if (work->status != 0)
+        serving->failure = replica_status(work->status);
     fetch_next(core, serving);
 }
 
@@ -216,15 +234,20 @@ static void fetch_token(struct core *core, const struct core_event *event, struc
     struct tree_serving *serving = pool_get(tree_servings(core), resume.handle);
     struct hash128 digest;
     struct slice key;
+    if (event->status != 0 && event->status != -ENOENT)
+        serving->failure = TOYSTORE_IO;
     if (event->status == 0 && token_decode(blob_slice(event->bytes), &digest, &key))
         replica_run_raw(core, key, fetch_work, fetch_done, serving->handle, 0);
     else
         fetch_next(core, serving);
 }
 
+/* A key that could not be read must not be left out, which would say that it has gone. */
 static void fetch_answer(struct core *core, struct tree_serving *serving)
 {
     enum toystore_status status = tree_standing(core, serving->partition, &serving->view);
+    if (serving->failure != TOYSTORE_OK && status != TOYSTORE_STALE)
+        status = serving->failure;
     struct fetch_reply reply = {.status = status, .view = view_of(core, serving->partition)};
     if (tree_gives(status, serving->purpose))
         reply.records = (struct wire_list){serving->record_count, buf_slice(&serving->records)};
@@ -240,6 +263,7 @@ static void fetch_next(struct core *core, struct tree_serving *serving)
 {
     struct hash128 token;
     if (serving->tokens_left == 0 || serving->records.size >= TRANSFER_BYTES_MAX ||
+        (serving->record_count > 0 && pace_should_yield(core, &serving->step)) ||
         !wire_get_HASH(&serving->tokens, &token)) {
         fetch_answer(core, serving);
         return;
@@ -247,6 +271,11 @@ static void fetch_next(struct core *core, struct tree_serving *serving)
     serving->tokens_left--;
     disk_load(core, TOYSTORE_TOKENS, slice_of(token.bytes, sizeof token.bytes),
               resume_to(fetch_token, serving->handle, 0));
+}
+
+static void fetch_on_turn(struct core *core, struct pace_step *step)
+{
+    fetch_next(core, container_of(step, struct tree_serving, step));
 }
 
 static void serve_fetch(struct core *core, const struct rpc_request *request)
@@ -273,7 +302,10 @@ static void serve_fetch(struct core *core, const struct rpc_request *request)
     serving->purpose = fetch.purpose;
     serving->tokens = cursor_of(fetch.tokens.items);
     serving->tokens_left = fetch.tokens.count;
-    fetch_next(core, serving);
+    struct paced_fetch_request paced;
+    bool is_paced = paced_fetch_request_decode(request->params, &paced);
+    pace_request(core, &serving->step, PACE_LOOP,
+                 is_paced ? pace_priority_decode(paced.priority) : PACE_FOREGROUND, fetch_on_turn);
 }
 
 void tree_handle(struct core *core, const struct rpc_request *request)

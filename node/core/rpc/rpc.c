@@ -374,6 +374,8 @@ static struct inbound *answer_begin(struct core *core, const struct rpc_origin *
 static void count_load(struct core *core, const struct rpc_origin *origin, bool has_failed,
                        size_t reply_size)
 {
+    if (origin->is_client)
+        pace_on_client_reply(core, origin->began_us);
     if (origin->is_load)
         load_count(core, LOAD_NODE, "",
                    (struct load_sample){.read_bytes = reply_size,

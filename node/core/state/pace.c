@@ -1,50 +1,184 @@
 #include "core/state/pace.h"
 
+#include "core/state/state.h"
+
 enum {
-    PAUSE_US_MAX = 50000,
-    LEAST = 4,           /* a piece, then three times as long a pause */
-    PART = 16,           /* a piece of the window */
-    BEGIN = 2 * PART,    /* carefully */
-    SLACK_US = 1000,     /* a disk's and a scheduler's usual whims are nobody's waiting */
-    SPELL_US = 60000000, /* so long the fastest piece counts, and as long again */
-    STRETCH = 2          /* so many times the fastest: somebody waits */
+    CLIENTS_US = 2000000, /* after its last request, a client counts for so long */
+    PERIOD_US = 250000,   /* over which the clients' time is measured */
+    SLICE_US = 2000,      /* see pace_should_yield() */
+    CREDIT_US = 1000,     /* a pause that was so much too long is made up for: timers are coarse */
+    PAUSE_MAX_US = 1000000
 };
 
-static void note_least(struct pace *pace, uint64_t now_us, uint64_t took_us)
+/* How many steps run at a time. One that takes longer than `stall_us` probably waits for something
+ * else, such as a dead node, and makes way for the next. */
+static const struct {
+    unsigned alone, with_clients;
+    uint64_t stall_us;
+} lanes[PACE_LANES] = {[PACE_LOOP] = {16, 1, 20000},
+                       [PACE_DISK] = {256, 2, 1000000},
+                       [PACE_NETWORK] = {256, 2, 5000000}};
+
+/* The share of the time for background work, in percent: `of_rest` of what the clients leave, and
+ * at least `least`. */
+static const struct {
+    unsigned least, of_rest;
+} shares[] = {[PACE_NORMAL] = {10, 50}, [PACE_DEGRADED] = {25, 60}};
+
+void pacer_init(struct pacer *pacer)
 {
-    if (pace->window == 0 || now_us >= pace->spell_until_us) {
-        pace->before_us = pace->window == 0 ? took_us : pace->least_us;
-        pace->least_us = took_us;
-        pace->spell_until_us = now_us + SPELL_US;
+    *pacer = (struct pacer){0};
+    for (size_t i = 0; i < PACE_LANES; i++) {
+        list_init(&pacer->queues[i].waiting);
+        list_init(&pacer->queues[i].running);
     }
-    pace->least_us = min_u64(pace->least_us, took_us);
 }
 
-void pace_took(struct pace *pace, uint64_t now_us, uint64_t took_us, unsigned most)
+/* ---- the clients' load ---- */
+
+static bool has_clients(const struct core *core)
 {
-    note_least(pace, now_us, took_us);
-    if (pace->window == 0)
-        pace->window = BEGIN;
-    uint64_t usual_us = min_u64(pace->least_us, pace->before_us);
-    unsigned step = pace->window < PART
-                        ? 1
-                        : PART * PART / pace->window + 1; /* about one piece more a round of them */
-    if (took_us > STRETCH * usual_us + SLACK_US)
-        pace->window -= (pace->window + 7) / 8;
-    else
-        pace->window += step;
-    if (pace->window < LEAST)
-        pace->window = LEAST;
-    if (pace->window > most * PART)
-        pace->window = most * PART;
-    if (pace->window < PART)
-        pace->not_before_us =
-            now_us + min_u64(took_us * (PART - pace->window) / pace->window, PAUSE_US_MAX);
+    return core->now_us < core->pacer.clients_until_us;
 }
 
-unsigned pace_window(const struct pace *pace, unsigned most)
+static void end_period_if_due(struct core *core)
 {
-    unsigned window = pace->window == 0 ? BEGIN : pace->window;
-    window = window < PART ? 1 : window / PART;
-    return window < most ? window : most;
+    struct pacer *pacer = &core->pacer;
+    uint64_t length_us = core->now_us - pacer->period_us;
+    if (length_us < PERIOD_US)
+        return;
+    pacer->busy_percent = (unsigned)min_u64(100, 100 * pacer->busy_us / length_us);
+    pacer->period_us = core->now_us;
+    pacer->busy_us = 0;
+}
+
+void pace_on_client_request(struct core *core)
+{
+    core->pacer.clients_until_us = core->now_us + CLIENTS_US;
+}
+
+/* Time in which several requests were open counts once. */
+void pace_on_client_reply(struct core *core, uint64_t began_us)
+{
+    struct pacer *pacer = &core->pacer;
+    pacer->busy_us += core->now_us - max_u64(began_us, pacer->served_us);
+    pacer->served_us = core->now_us;
+    pace_on_client_request(core);
+    end_period_if_due(core);
+}
+
+static uint64_t share_percent(struct core *core, enum pace_priority priority)
+{
+    end_period_if_due(core);
+    return max_u64(shares[priority].least,
+                   (100 - core->pacer.busy_percent) * shares[priority].of_rest / 100);
+}
+
+/* ---- steps ---- */
+
+static struct pace_step *first_of(const struct list *steps)
+{
+    assert(!list_empty(steps));
+    return container_of(steps->next, struct pace_step, link);
+}
+
+/* Returns when the lane's first waiting step may start or, if no step may start before another has
+ * ended, when the oldest running one stalls. */
+static uint64_t next_event_us(const struct core *core, enum pace_lane lane, bool *ret_is_full)
+{
+    const struct pace_queue *queue = &core->pacer.queues[lane];
+    unsigned width = has_clients(core) ? lanes[lane].with_clients : lanes[lane].alone;
+    *ret_is_full = queue->running_count >= width;
+    if (*ret_is_full)
+        return first_of(&queue->running)->since_us + lanes[lane].stall_us;
+    if (!has_clients(core))
+        return core->now_us;
+    return min_u64(queue->ready_us, first_of(&queue->waiting)->since_us + PACE_WAIT_MAX_MS * 1000ULL);
+}
+
+static void queue_on_timer(struct core *core, struct timer *timer);
+
+static void schedule(struct core *core, enum pace_lane lane)
+{
+    struct pace_queue *queue = &core->pacer.queues[lane];
+    bool is_full;
+    if (list_empty(&queue->waiting)) {
+        timer_cancel(core, &queue->timer);
+        return;
+    }
+    uint64_t at_us = next_event_us(core, lane, &is_full);
+    if (has_clients(core))
+        at_us = min_u64(at_us, core->pacer.clients_until_us);
+    queue->timer.handle = lane;
+    timer_set(core, &queue->timer, max_u64(at_us, core->now_us), queue_on_timer);
+}
+
+static void queue_on_timer(struct core *core, struct timer *timer)
+{
+    enum pace_lane lane = (enum pace_lane)timer->handle;
+    struct pace_queue *queue = &core->pacer.queues[lane];
+    struct pace_step *step = first_of(&queue->waiting);
+    bool is_full;
+    if (next_event_us(core, lane, &is_full) > core->now_us) {
+        schedule(core, lane);
+    } else if (is_full) {
+        pace_end(core, first_of(&queue->running));
+    } else {
+        list_remove(&step->link);
+        list_push_back(&queue->running, &step->link);
+        queue->running_count++;
+        step->state = STEP_RUNNING;
+        step->since_us = core->now_us;
+        schedule(core, lane);
+        step->run(core, step);
+    }
+}
+
+static void extend_pause(struct core *core, const struct pace_step *step)
+{
+    struct pace_queue *queue = &core->pacer.queues[step->lane];
+    uint64_t cost_us = (core->now_us - step->since_us) * 100 /
+                       (share_percent(core, step->priority) * lanes[step->lane].with_clients);
+    uint64_t from_us = max_u64(queue->ready_us + CREDIT_US, step->since_us) - CREDIT_US;
+    queue->ready_us = min_u64(from_us + cost_us, core->now_us + PAUSE_MAX_US);
+}
+
+void pace_end(struct core *core, struct pace_step *step)
+{
+    if (step->state == STEP_IDLE)
+        return;
+    if (step->state == STEP_RUNNING) {
+        core->pacer.queues[step->lane].running_count--;
+        if (has_clients(core))
+            extend_pause(core, step);
+    }
+    list_remove(&step->link);
+    step->state = STEP_IDLE;
+    schedule(core, step->lane);
+}
+
+void pace_request(struct core *core, struct pace_step *step, enum pace_lane lane,
+                  enum pace_priority priority, pace_run_fn *run)
+{
+    pace_end(core, step);
+    *step = (struct pace_step){
+        .lane = lane, .priority = priority, .since_us = core->now_us, .run = run};
+    if (priority == PACE_FOREGROUND) {
+        run(core, step);
+        return;
+    }
+    step->state = STEP_WAITING;
+    list_push_back(&core->pacer.queues[lane].waiting, &step->link);
+    schedule(core, lane);
+}
+
+bool pace_should_yield(const struct core *core, const struct pace_step *step)
+{
+    return step->priority != PACE_FOREGROUND && has_clients(core) &&
+           core->now_us - step->since_us >= SLICE_US;
+}
+
+enum pace_priority pace_priority_decode(uint32_t value)
+{
+    return value <= PACE_DEGRADED ? (enum pace_priority)value : PACE_NORMAL;
 }

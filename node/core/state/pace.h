@@ -1,25 +1,74 @@
-/* pace: how much of a work that can wait (hints, repair) may be under way at once. It goes by how
- * long a piece takes against how long one takes when nothing is in its way: where that grows,
- * somebody who cannot wait is waiting, here or at the receiver, and the work gives way, at last
- * with pauses between one piece and the next; where it does not, it goes faster.
+/* pace: schedules all background work of a node behind its clients (PROTOCOL 6, "Pacing").
  *
- * Source: LEDBAT (RFC 6817): a window that is steered by the delay that it meets itself. */
+ * A job does its work in short steps, and asks here before each. Without clients, a step starts at
+ * once. With clients, few steps run at a time, and each is followed by a pause, so that background
+ * work takes a share of the time that the clients leave. That share has a lower limit. */
 #ifndef TOYSTORE_CORE_PACE_H
 #define TOYSTORE_CORE_PACE_H
 
-#include "base/base.h"
+#include "base/list.h"
+#include "core/state/timer.h"
 
-struct pace {
-    unsigned window;    /* in sixteenths of a piece; 0: not begun */
-    uint64_t least_us;  /* a piece's time, of this spell */
-    uint64_t before_us; /* the same of the spell before */
-    uint64_t spell_until_us;
-    uint64_t not_before_us; /* the next piece */
+/* What a step competes for. A step may wait for another node's PACE_LOOP or PACE_DISK only if it is
+ * of PACE_NETWORK, so two nodes never wait for each other. */
+enum pace_lane {
+    PACE_LOOP,    /* reads or writes records */
+    PACE_DISK,    /* reads a body */
+    PACE_NETWORK, /* a request that moves much data, from its start to its reply */
+    PACE_LANES
 };
 
-/* A piece took so long. */
-void pace_took(struct pace *pace, uint64_t now_us, uint64_t took_us, unsigned most);
-/* How many may be under way: 1 to `most`. */
-unsigned pace_window(const struct pace *pace, unsigned most);
+/* A step that has waited so long skips the pause, because another node may wait for it. */
+enum { PACE_WAIT_MAX_MS = 3000 };
+
+/* These values are sent in requests. */
+enum pace_priority {
+    PACE_FOREGROUND, /* a client waits for the work, so it is not paced */
+    PACE_NORMAL,
+    PACE_DEGRADED /* the work restores a lost copy, and gets a larger share */
+};
+
+struct pace_step;
+typedef void pace_run_fn(struct core *core, struct pace_step *step);
+
+/* Embed one in the job. A zeroed step is idle. */
+struct pace_step {
+    struct list link;
+    enum { STEP_IDLE, STEP_WAITING, STEP_RUNNING } state;
+    enum pace_lane lane;
+    enum pace_priority priority;
+    uint64_t since_us; /* when it began to wait, or to run */
+    pace_run_fn *run;
+};
+
+struct pacer {
+    struct pace_queue {
+        struct list waiting, running;
+        unsigned running_count;
+        uint64_t ready_us; /* the end of the pause */
+        struct timer timer;
+    } queues[PACE_LANES];
+    uint64_t clients_until_us; /* the node counts as having clients until then */
+    uint64_t served_us;        /* when the last request of a client ended */
+    uint64_t period_us, busy_us; /* the start of this period, and the clients' time in it */
+    unsigned busy_percent;       /* of the last period */
+};
+
+void pacer_init(struct pacer *pacer);
+
+/* Ends the step if it is not idle, and calls `run` when its next turn has come. Only with
+ * PACE_FOREGROUND is that before this function returns. */
+void pace_request(struct core *core, struct pace_step *step, enum pace_lane lane,
+                  enum pace_priority priority, pace_run_fn *run);
+/* Ends a running step, or cancels a waiting one. Call it before the step is freed. */
+void pace_end(struct core *core, struct pace_step *step);
+/* Returns true if a step that could do more should ask for another turn first. */
+bool pace_should_yield(const struct core *core, const struct pace_step *step);
+/* Returns the priority in a request. One of a later version counts as PACE_NORMAL. */
+enum pace_priority pace_priority_decode(uint32_t value);
+
+/* A client's request has arrived, or one that arrived at `began_us` has been answered. */
+void pace_on_client_request(struct core *core);
+void pace_on_client_reply(struct core *core, uint64_t began_us);
 
 #endif

@@ -9,6 +9,7 @@
 #include "core/state/disk.h"
 #include "core/state/limits.h"
 #include "core/state/member.h"
+#include "core/state/pace.h"
 #include "core/state/snapshot_clock.h"
 #include "core/state/timer.h"
 
@@ -140,6 +141,7 @@ struct core {
     uint64_t changed_us;      /* see timer_set_poll() */
     struct boot *boot;        /* while the disk is read at the start, then NULL */
 
+    struct pacer pacer;
     struct protocol protocol;
     struct members *members;
     struct progress_state *progress;

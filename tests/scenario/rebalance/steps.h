@@ -16,6 +16,7 @@ static inline void lose_comparing_where(unsigned from, unsigned to, bool lost)
     cluster_lose_where(METHOD_COMPARE, from, to, lost);
     cluster_lose_where(METHOD_TREE, from, to, lost);
     cluster_lose_where(METHOD_FETCH, from, to, lost);
+    cluster_lose_where(METHOD_COPY, from, to, lost);
 }
 
 /* Stops all catch-ups, anti-entropy, hinted handoff and read repair, and elects no new leader. */

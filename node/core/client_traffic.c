@@ -1,0 +1,42 @@
+#include "core/client_traffic.h"
+
+#include "rules/key.h"
+
+/* Nodes and mounts read and write these keys periodically, even when nobody uses them. */
+static bool is_housekeeping(struct slice key)
+{
+    return key_has_prefix(key, KEY_RESERVED "/config/") || key_has_prefix(key, KEY_LAYOUTS) ||
+           key_has_prefix(key, KEY_SESSIONS);
+}
+
+bool is_client_traffic(const struct rpc_request *request)
+{
+    struct get_request get; /* the first fields of several requests */
+    struct forward_request forward;
+    struct transfer_request transfer;
+    switch (request->method) {
+    case METHOD_GET:
+    case METHOD_LEASE:
+    case METHOD_WATCH:
+    case METHOD_PREPARE:
+    case METHOD_PUT:
+    case METHOD_PUT_TELL:
+        return get_request_decode(request->params, &get) && !is_housekeeping(get.key);
+    case METHOD_FORWARD:
+        return forward_request_decode(request->params, &forward) && !is_housekeeping(forward.key);
+    case METHOD_TRANSFER:
+        return transfer_request_decode(request->params, &transfer) &&
+               transfer.reason == TRANSFER_IMMUTABLE;
+    case METHOD_PART:
+    case METHOD_HEAD:
+    case METHOD_LINK:
+    case METHOD_HINT_PUT:
+    case METHOD_SYNC:
+    case METHOD_LIST:
+    case METHOD_LEASE_LIST:
+    case METHOD_SUM:
+        return true;
+    default: /* a Delta is served again as the request that it stands for */
+        return false;
+    }
+}
