@@ -15,6 +15,9 @@ test('bench_network', find_program('bash'), args: [files('run'), '--network', '-
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_large', find_program('bash'), args: [files('run'), '--large', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
+test('bench_rebalance', find_program('bash'),
+     args: [files('run'), '--rebalance', '--quick', '--cases', 'join,replace-client'],
+     suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_s3', find_program('bash'), args: [files('run'), '--s3', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_capacity', find_program('bash'), args: [files('capacity'), '8', '8', '1'], suite: 'system', timeout: 600,
