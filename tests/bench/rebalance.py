@@ -176,12 +176,12 @@ class Writer(threading.Thread):
                 f"client {period}, 99th percentile, ms": took[len(took) * 99 // 100]}
 
 
-def follow(cluster, receivers):
+def follow(cluster):
     """Waits for the rebalance. Returns the times at which the records and the bodies were complete."""
     records_at, mark, advanced_at = None, None, time.monotonic()
     while True:
         time.sleep(POLL_S)
-        reports, now = [cluster.status(number) for number in receivers], time.monotonic()
+        reports, now = [cluster.status(number) for number in cluster.nodes], time.monotonic()
         if records_at is None and all(
                 report.get("place") == "in" and report["layout_members"] == 3 and report["live_layouts"] == 1
                 and report["members_absent"] == report["partitions_unheld"] == 0 for report in reports):
@@ -196,14 +196,16 @@ def follow(cluster, receivers):
 
 
 def join(cluster):
-    return follow(cluster, [cluster.start(cluster.new_number()) for _ in range(2)])
+    for _ in range(2):
+        cluster.start(cluster.new_number())
+    return follow(cluster)
 
 
 def replace(cluster, dead):
     new = cluster.start(cluster.new_number())
     with subprocess.Popen(cluster.command("replace", f"n{dead}", f"n{new}", "--force", "--no-wait"),
                           stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as command:
-        times = follow(cluster, [new])
+        times = follow(cluster)
     if command.returncode != 0:
         sys.exit(f"toystore replace has exited with {command.returncode}")
     return times
