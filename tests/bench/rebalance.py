@@ -203,7 +203,7 @@ def join(cluster):
 
 def replace(cluster, dead):
     new = cluster.start(cluster.new_number())
-    with subprocess.Popen(cluster.command("replace", f"n{dead}", f"n{new}", "--force", "--no-wait"),
+    with subprocess.Popen(cluster.command("replace", f"n{dead}", f"n{new}", "--force"),
                           stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as command:
         times = follow(cluster)
     if command.returncode != 0:
