@@ -365,6 +365,7 @@ core_names = [
   'core/report/report_stat.c',
   'core/report/report_tolerance.c',
   'core/report/report_top.c',
+  'core/report/transfer.c',
   'core/report/workload.c',
   'core/boot.c',
   'core/core.c',

@@ -10,6 +10,7 @@
 #include "core/repair/body_status.h"
 #include "core/repair/filler.h"
 #include "core/replica/tree.h"
+#include "core/report/transfer.h"
 #include "core/view/view.h"
 
 enum {
@@ -28,6 +29,7 @@ struct workload {
     enum work_cause work;
     uint64_t started_us, advanced_us;
     uint64_t mark; /* changes whenever the work advances */
+    struct transfer transfer;
 
     /* As of the last observation: */
     uint32_t layout;
@@ -122,6 +124,8 @@ void workload_observe(struct core *core)
         workload->advanced_us = core->now_us;
     workload->mark = mark;
     workload->work = work;
+    transfer_observe(core, &workload->transfer, work == WORK_PLANNED || work == WORK_REPAIR,
+                     (struct transfer_backlog){backlog.unheld, backlog.keys_to_give});
 }
 
 void workload_report(struct core *core, struct json *json)
@@ -137,4 +141,5 @@ void workload_report(struct core *core, struct json *json)
     json_text(json, "work", words[workload->work]);
     json_u64(json, "work_idle_s", (core->now_us - workload->advanced_us) / 1000000);
     json_u64(json, "uptime_s", (core->now_us - workload->started_us) / 1000000);
+    transfer_report(core, &workload->transfer, json);
 }

@@ -1,0 +1,177 @@
+/* transfer: see transfer.h. */
+#include "core/report/transfer.h"
+
+#include "base/json.h"
+#include "core/move/move.h"
+#include "core/repair/body_status.h"
+#include "core/repair/filler.h"
+#include "core/replica/tree.h"
+#include "core/view/view.h"
+
+enum {
+    SAMPLE_INTERVAL_S = 10, /* so that the samples span two minutes */
+    /* A replacement takes two changes of the layout. Work that resumes this soon is one transfer.
+     */
+    RESUME_S = 10,
+    NEWCOMER_LAYOUTS = 2
+};
+
+static uint64_t saturating_sub(uint64_t from, uint64_t amount)
+{
+    return from - min_u64(from, amount);
+}
+
+/* Returns the layout from which the partitions move, or have moved last, or NULL. */
+static const struct layout *layout_before(const struct core *core)
+{
+    const struct layout *newest = view_newest(core);
+    return view_oldest(core) != newest ? view_oldest(core) : view_layout(core, newest->number - 1);
+}
+
+static bool is_newcomer(const struct core *core)
+{
+    uint32_t newest = view_newest(core)->number;
+    for (uint32_t age = 1; age <= NEWCOMER_LAYOUTS && age < newest; age++) {
+        const struct layout *layout = view_layout(core, newest - age);
+        if (layout == NULL || layout_find(layout, core->id) == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Estimates what an earlier process has copied. Chunks are spread evenly over the keys. */
+static void note_earlier_work(struct core *core, struct transfer *transfer)
+{
+    if (view_newest(core) == NULL || layout_before(core) == NULL)
+        return;
+    const struct body_report *report = body_status_report(core);
+    uint64_t missing = body_status_counts(core).to_fetch, heads = missing, keys = 0, gained = 0;
+    bool is_all_new = is_newcomer(core);
+    for (uint32_t partition = 0; partition < view_partition_count(core); partition++) {
+        keys += tree_key_count(core, partition);
+        if (is_all_new || !layout_owns(layout_before(core), partition, core->id))
+            gained += tree_key_count(core, partition);
+    }
+    for (size_t i = 0; i < report->disk_count; i++)
+        heads += report->disks[i].bodies;
+    double share = (double)gained / (double)max_u64(keys, 1);
+    transfer->earlier_records = gained;
+    transfer->earlier_chunks = saturating_sub((uint64_t)((double)heads * share), missing);
+}
+
+static void add_sample(struct transfer *transfer, const struct transfer_sample *sample)
+{
+    if (transfer->sample_count == TRANSFER_SAMPLES)
+        memmove(transfer->samples, transfer->samples + 1,
+                --transfer->sample_count * sizeof *transfer->samples);
+    transfer->samples[transfer->sample_count++] = *sample;
+}
+
+static void transfer_begin(struct transfer *transfer, const struct transfer_sample *sample)
+{
+    transfer->first = *sample;
+    transfer->earlier_records = transfer->earlier_chunks = transfer->sample_count = 0;
+    add_sample(transfer, sample);
+}
+
+void transfer_observe(struct core *core, struct transfer *transfer, bool is_running,
+                      struct transfer_backlog backlog)
+{
+    const struct transfer_sample previous = transfer->latest;
+    bool has_copied =
+        transfer->state != TRANSFER_UNOBSERVED && move_records_taken(core) != previous.records;
+    const struct transfer_sample now = {
+        .at_us = core->now_us,
+        .records = move_records_taken(core),
+        .copying_us = previous.copying_us + (has_copied ? core->now_us - previous.at_us : 0),
+        .chunks = filler_status(core).filled,
+        .partitions =
+            previous.partitions + saturating_sub(transfer->backlog.unheld, backlog.unheld),
+        .given =
+            previous.given + saturating_sub(transfer->backlog.keys_to_give, backlog.keys_to_give)};
+    transfer->latest = now;
+    transfer->backlog = backlog;
+    if (!is_running) {
+        if (transfer->state == TRANSFER_RUNNING) {
+            transfer->last = now;
+            transfer->state = TRANSFER_ENDED;
+        } else if (transfer->state == TRANSFER_UNOBSERVED) {
+            transfer->state = TRANSFER_NONE;
+        }
+        return;
+    }
+    if (transfer->state == TRANSFER_UNOBSERVED) {
+        transfer_begin(transfer, &now);
+        note_earlier_work(core, transfer);
+    } else if (transfer->state == TRANSFER_NONE ||
+               (transfer->state == TRANSFER_ENDED &&
+                now.at_us - transfer->last.at_us > RESUME_S * 1000000ULL)) {
+        transfer_begin(transfer, &previous); /* the work has begun between the two */
+    }
+    transfer->state = TRANSFER_RUNNING;
+    transfer->last = now;
+    if (now.at_us - transfer->samples[transfer->sample_count - 1].at_us >=
+        SAMPLE_INTERVAL_S * 1000000ULL)
+        add_sample(transfer, &now);
+}
+
+/* Each change of the layout makes a replica catch up again, also where it has all records. */
+static bool is_complete(struct core *core, uint32_t partition)
+{
+    const struct partition *state = view_partition(core, partition);
+    const struct layout *before = layout_before(core);
+    if (state->mute)
+        return false;
+    return state->held.layout == view_newest(core)->number ||
+           (before != NULL && state->held.layout >= before->number &&
+            layout_owns(before, partition, core->id));
+}
+
+/* Sums up this node's partitions in the newest layout, from `first` to before `end`. */
+static void put_share(struct core *core, struct json *json, const char *name, uint32_t first,
+                      uint32_t end)
+{
+    uint64_t owned = 0, records = 0, complete = 0, complete_records = 0;
+    for (uint32_t partition = first; partition < end; partition++) {
+        if (!layout_owns(view_newest(core), partition, core->id))
+            continue;
+        owned++;
+        records += tree_key_count(core, partition);
+        if (!is_complete(core, partition))
+            continue;
+        complete++;
+        complete_records += tree_key_count(core, partition);
+    }
+    json_open(json, name, '{');
+    json_u64(json, "owned", owned);
+    json_u64(json, "owned_records", records);
+    json_u64(json, "complete", complete);
+    json_u64(json, "complete_records", complete_records);
+    json_close(json, '}');
+}
+
+void transfer_report(struct core *core, const struct transfer *transfer, struct json *json)
+{
+    const struct transfer_sample *first = &transfer->first, *last = &transfer->last;
+    const struct transfer_sample *oldest = &transfer->samples[0];
+    json_open(json, "transfer", '{');
+    put_share(core, json, "replicated_share", 0, view_ring_size(core));
+    put_share(core, json, "coded_share", view_ring_size(core), view_partition_count(core));
+    if (transfer->state == TRANSFER_RUNNING || transfer->state == TRANSFER_ENDED) {
+        json_u64(json, "began_ago_ms", (core->now_us - first->at_us) / 1000);
+        json_u64(json, "done_records", transfer->earlier_records + last->records - first->records);
+        json_u64(json, "done_chunks", transfer->earlier_chunks + last->chunks - first->chunks);
+    }
+    if (transfer->state == TRANSFER_ENDED)
+        json_u64(json, "ended_ago_ms", (core->now_us - last->at_us) / 1000);
+    if (transfer->state == TRANSFER_RUNNING) {
+        json_u64(json, "copying_ms", (last->copying_us - first->copying_us) / 1000);
+        json_u64(json, "copying_records", last->records - first->records);
+        json_u64(json, "recent_ms", (last->at_us - oldest->at_us) / 1000);
+        json_u64(json, "recent_records", last->records - oldest->records);
+        json_u64(json, "recent_chunks", last->chunks - oldest->chunks);
+        json_u64(json, "recent_partitions", last->partitions - oldest->partitions);
+        json_u64(json, "recent_given", last->given - oldest->given);
+    }
+    json_close(json, '}');
+}
