@@ -171,7 +171,7 @@ static bool is_joining_or_leaving(const json_t *status)
 }
 
 /* A node that is down receives nothing, and the others keep its data until it returns. */
-static bool moves_data(const json_t *status)
+bool node_moves_data(const json_t *status)
 {
     const json_t *absent = json_object_get(status, "absent");
     const json_t *movements = json_object_get(status, "movements");
@@ -186,27 +186,33 @@ static bool moves_data(const json_t *status)
     return json_array_size(absent) == 0 && field_number(status, "keys_to_give") != 0;
 }
 
-bool work_has_obstacle(const struct judgement *judgement)
+const json_t *work_obstacle(const struct judgement *judgement)
 {
     static const char *const kinds[] = {"chunks_no_space", "disk_absent",     "disk_failing",
                                         "disk_full",       "disk_unmeasured", "witness_full"};
-    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
-        if (warning_count(judgement, kinds[i]) > 0)
-            return true;
-    return false;
+    for (size_t at = 0; at < json_array_size(judgement->warnings); at++)
+        for (size_t i = 0; i < ARRAY_COUNT(kinds); i++)
+            if (field_is(json_array_get(judgement->warnings, at), "id", kinds[i]))
+                return json_array_get(judgement->warnings, at);
+    return NULL;
 }
 
 const char *advise_on_work(const struct judgement *judgement, const json_t *status)
 {
     struct ring_roles roles = ring_roles_of(judgement);
+    char stall[STALL_TEXT_SIZE], advice[WARNING_LINE_SIZE];
     if (roles.witnesses > 0 && roles.data == 0 && field_number(status, "keys_to_give") != 0)
         return "it has the only copy of large files, which a witness cannot take: keep it running, "
                "and add a data node (toystored --data DIR --seed HOST)";
-    if (work_has_obstacle(judgement))
+    if (work_obstacle(judgement) != NULL)
         return "a full, absent or failing disk can hold this up, so resolve that warning first";
-    if (routine_stuck_s(judgement) > 0)
-        return "that has made no progress for over a minute: resolve any other warning, and check "
-               "the network and the logs of the nodes (journalctl -u toystored)";
+    if (stall_describe(judgement, stall)) {
+        snprintf(advice, sizeof advice,
+                 "%s: resolve any other warning, and check the network and the logs of the nodes "
+                 "(journalctl -u toystored)",
+                 stall);
+        return quote_text(advice);
+    }
     if (!routine_has_only_fresh_hints(judgement, status))
         return "this ends once the nodes have caught up (toystore status --wait 3600); if it "
                "lasts, check their network and logs";
@@ -278,7 +284,7 @@ void judge_work(struct judgement *judgement)
         if (status == NULL || (!node->is_storing && status != judgement->own) ||
             member_is_stranded(judgement, node))
             continue;
-        verdict->moves |= moves_data(status);
+        verdict->moves |= node_moves_data(status);
         verdict->is_awaited |= list_has_text(json_object_get(status, "former_members"),
                                              field_text(judgement->own, "id"));
         verdict->lacks_chunks |= field_number(status, "chunks_to_fetch") != 0;

@@ -38,6 +38,17 @@ long long routine_stuck_s(const struct judgement *judgement)
     return stuck_s >= STUCK_S ? stuck_s : 0;
 }
 
+const struct judged_member *routine_stuck_receiver(const struct judgement *judgement)
+{
+    size_t stuck_s = (size_t)routine_stuck_s(judgement);
+    for (size_t i = 0; stuck_s > 0 && i < judgement->member_count; i++) {
+        const json_t *status = judgement->members[i].status;
+        if (is_receiving(status) && field_count(status, "work_idle_s") == stuck_s)
+            return &judgement->members[i];
+    }
+    return NULL;
+}
+
 /* A hint that is older than its target's process stands for an outage, and not for load. */
 bool routine_has_only_fresh_hints(const struct judgement *judgement, const json_t *status)
 {

@@ -61,6 +61,7 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
     judge_members(&judgement);
     judge_witnesses(&judgement);
     judge_work(&judgement);
+    judge_rebalance(&judgement);
     judge_jobs(&judgement);
     judge_clock(&judgement);
     judge_buckets(&judgement);

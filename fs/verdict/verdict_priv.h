@@ -7,7 +7,7 @@
 #include "verdict/fields.h"
 #include "verdict/verdict.h"
 
-enum { NAMES_SIZE = 400, AGE_TEXT_SIZE = 40 };
+enum { NAMES_SIZE = 400, AGE_TEXT_SIZE = 40, STALL_TEXT_SIZE = 700 };
 
 /* The remedy of a warning that ends without an administrator. */
 #define WAIT_ADVICE "this ends by itself (toystore status --wait 3600 waits for that)"
@@ -134,6 +134,8 @@ void remedy_make_safe(const struct judgement *judgement, const struct judged_mem
 
 /* Returns for how long a rebalance or a fetch has made no progress, or 0 if it is not stuck. */
 long long routine_stuck_s(const struct judgement *judgement);
+/* Returns the node that has waited longest for its records or chunks, if that is too long. */
+const struct judged_member *routine_stuck_receiver(const struct judgement *judgement);
 /* Returns true if the node's hints, if it has any, are few and recent, and their targets run. */
 bool routine_has_only_fresh_hints(const struct judgement *judgement, const json_t *status);
 /* Returns true if the member has chunks to fetch, or another member has hints for it. */
@@ -188,8 +190,13 @@ const json_t *judgement_survey(const struct judgement *judgement);
 bool survey_proves_second_copy(const struct judgement *judgement);
 /* nodes.c: the remedy of a warning about the work of the node with this report */
 const char *advise_on_work(const struct judgement *judgement, const json_t *status);
-/* nodes.c: true if a warning so far is about a device that can hold up the work of any node */
-bool work_has_obstacle(const struct judgement *judgement);
+/* nodes.c: a warning so far about a device that can hold up the work of any node, or NULL */
+const json_t *work_obstacle(const struct judgement *judgement);
+/* nodes.c: true if the report shows data that moves, and does not wait for a node that is down */
+bool node_moves_data(const json_t *status);
+/* stall.c: true, with a sentence that has the measured cause, if routine_stuck_s() is not 0 */
+bool stall_describe(const struct judgement *judgement, char ret[STALL_TEXT_SIZE]);
+void judge_rebalance(struct judgement *judgement); /* sets "rebalance" while one is running */
 void judge_secrets(struct judgement *judgement);
 void judge_jobs(struct judgement *judgement);    /* also sets "backup", "mirrors" and "snapshots" */
 void write_summary(struct judgement *judgement); /* sets all fields that sum up the others */

@@ -130,7 +130,7 @@ static void judge_running_nodes(struct judgement *judgement, const struct ring_r
         if (shortfall_of(judgement, &judgement->members[i]) > worst)
             worst = shortfall_of(judgement, &judgement->members[i]);
     if (roles->data_up < 2 || worst == SHORTFALL_NONE ||
-        (worst != SHORTFALL_FETCHING && work_has_obstacle(judgement) &&
+        (worst != SHORTFALL_FETCHING && work_obstacle(judgement) != NULL &&
          survey_proves_second_copy(judgement)))
         return;
     for (size_t i = 0; i < judgement->member_count; i++) {

@@ -262,8 +262,9 @@ static unsigned delay_of(struct slice bytes, unsigned from, unsigned to)
     cluster.bytes += bytes.size;
     if (cluster.lost[frame.method] || (cluster.lost_senders[frame.method][to] & 1u << from))
         return 0;
-    bool slow = frame.method == cluster.slow.method && from == cluster.slow.from &&
-                to == cluster.slow.to && cluster.slow.ms != 0;
+    bool slow = frame.method == cluster.slow.method && cluster.slow.ms != 0 &&
+                (from == cluster.slow.from || cluster.slow.from == CLUSTER_ANY_NODE) &&
+                (to == cluster.slow.to || cluster.slow.to == CLUSTER_ANY_NODE);
     return slow ? 1000 * cluster.slow.ms : way_us(from, to);
 }
 

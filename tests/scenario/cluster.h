@@ -162,6 +162,7 @@ void cluster_delay(unsigned us);
 void cluster_spikes(unsigned percent, unsigned max_ms, uint64_t seed);
 /* Those from and to this node so much longer. */
 void cluster_far(unsigned node, unsigned us);
+enum { CLUSTER_ANY_NODE = 1000 }; /* for cluster_slow() */
 /* From now on requests of this method between the two take so long; 0: as long as all others. */
 void cluster_slow(enum wire_method method, unsigned from, unsigned to, unsigned ms);
 /* From now on each sync of the node's disk takes so long; 0: a millisecond. One runs at a time, and

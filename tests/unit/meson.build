@@ -101,6 +101,8 @@ test('trusted_clock', executable('test_trusted_clock', 'test_trusted_clock.c', i
                                  link_with: [fs_lib, wire_lib], dependencies: cmocka), suite: 'unit')
 test('verdict', executable('test_verdict', 'test_verdict.c', include_directories: include,
                            link_with: verdict_lib, dependencies: [cmocka, jansson]), suite: 'unit')
+test('estimate', executable('test_estimate', 'test_estimate.c', include_directories: include,
+                            link_with: verdict_lib, dependencies: cmocka), suite: 'unit')
 subdir('cli')
 subdir('copies')
 subdir('disks')

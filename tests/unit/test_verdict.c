@@ -206,6 +206,35 @@ static void work_is_routine_only_if_all_nodes_have_measured_it(void **state)
     expect("warning rebalance");
 }
 
+static void a_rebalance_with_an_older_node_has_no_figures(void **state)
+{
+    (void)state;
+    expect("well");
+    assert_null(json_object_get(verdict.json, "rebalance"));
+    json_object_set_new(report_of("n1"), "moving", json_true());
+    json_object_set_new(report_of("n1"), "transfer", json_object());
+    expect("warning rebalance");
+    const json_t *rebalance = json_object_get(verdict.json, "rebalance");
+    assert_string_equal(field_text(rebalance, "unknown_because"), "n2 runs an older release");
+    assert_true(json_is_null(json_object_get(rebalance, "percent_done")));
+    assert_true(json_is_null(json_object_get(rebalance, "seconds_left")));
+    assert_true(json_is_null(json_object_get(rebalance, "advancing")));
+}
+
+static void a_stuck_rebalance_names_the_full_disk(void **state)
+{
+    (void)state;
+    json_object_update_new(report_of("n2"),
+                           json_pack("{s:s, s:i, s:i, s:[{s:s, s:s, s:s}]}", "work", "planned",
+                                     "work_idle_s", 60, "partitions_unheld", 1, "troubles", "what",
+                                     "disk_full", "member", "n2", "text", "n2 is full"));
+    warning_raised("catching_up");
+    const json_t *rebalance = json_object_get(verdict.json, "rebalance");
+    assert_string_equal(field_text(rebalance, "unknown_because"),
+                        "n2 has received no records for over a minute, and n2 is full");
+    assert_true(json_is_false(json_object_get(rebalance, "advancing")));
+}
+
 static void set_trouble(const char *text, const char *remedy)
 {
     json_object_set_new(report_of("n2"), "troubles",
@@ -658,6 +687,8 @@ int main(void)
         TEST(unknown_records_are_read_again),
         TEST(only_the_older_members_are_to_be_restarted),
         TEST(work_is_routine_only_if_all_nodes_have_measured_it),
+        TEST(a_rebalance_with_an_older_node_has_no_figures),
+        TEST(a_stuck_rebalance_names_the_full_disk),
         TEST(a_name_does_not_move_the_remedy),
         TEST(a_suggested_command_names_the_node_as_one_word),
         TEST(the_interval_decides_when_a_backup_is_overdue),

@@ -1,0 +1,161 @@
+/* estimate: see estimate.h. */
+#include "verdict/estimate.h"
+
+/* A record, or the request for a body, takes about as long as this many bytes of a body. This
+ * weighs the two parts in the percentage; the remaining time does not depend on it. */
+static const double record_weight_bytes = 32768;
+/* A part that is less of the remaining work needs no rate: clients leave such parts all the time.
+ */
+static const double negligible_share = 0.01;
+/* Partitions that lack fewer of their records take the time of their comparison. */
+static const double few_records_share = 0.05;
+
+struct averages {
+    double partition_records[PARTITION_KINDS];
+    double chunks_per_record, chunk_bytes, chunk_weight;
+};
+
+/* What one node has yet to receive. */
+struct remainder {
+    double records, chunks;
+    double later_records, later_chunks; /* after the changes that wait */
+    bool mostly_compares;
+};
+
+static double larger(double a, double b)
+{
+    return a > b ? a : b;
+}
+
+static double ratio(double dividend, double divisor)
+{
+    return divisor > 0 ? dividend / divisor : 0;
+}
+
+/* After a power cut of all nodes no partition is complete, and the fullest node has to do. */
+static double average_partition(const struct estimate_node *nodes, size_t count,
+                                enum partition_kind kind)
+{
+    double records = 0, partitions = 0, fullest = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct estimate_share *share = &nodes[i].shares[kind];
+        if (nodes[i].is_witness)
+            continue;
+        records += share->complete_records;
+        partitions += share->complete;
+        fullest = larger(fullest, ratio(share->owned_records, share->owned));
+    }
+    return partitions > 0 ? records / partitions : fullest;
+}
+
+static struct averages find_averages(const struct estimate_node *nodes, size_t count)
+{
+    struct averages averages = {0};
+    double records = 0, heads = 0, chunks = 0, bytes = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (nodes[i].is_witness)
+            continue;
+        records += nodes[i].records;
+        heads += nodes[i].chunks + nodes[i].chunks_to_fetch;
+        chunks += nodes[i].chunks;
+        bytes += nodes[i].chunk_bytes;
+    }
+    for (enum partition_kind kind = 0; kind < PARTITION_KINDS; kind++)
+        averages.partition_records[kind] = average_partition(nodes, count, kind);
+    averages.chunks_per_record = ratio(heads, records);
+    averages.chunk_bytes = ratio(bytes, chunks);
+    averages.chunk_weight = record_weight_bytes + averages.chunk_bytes;
+    return averages;
+}
+
+static struct remainder find_remainder(const struct estimate_node *node,
+                                       const struct averages *averages)
+{
+    struct remainder left = {0};
+    double expected = 0, gain = 0, surplus = node->records;
+    for (enum partition_kind kind = 0; kind < PARTITION_KINDS; kind++) {
+        const struct estimate_share *share = &node->shares[kind];
+        double wanted = (share->owned - share->complete) * averages->partition_records[kind];
+        expected += wanted;
+        left.records += larger(wanted - (share->owned_records - share->complete_records), 0);
+        gain += larger(share->planned - share->owned, 0) * averages->partition_records[kind];
+        surplus -= share->owned_records;
+    }
+    /* In a replacement, the second change returns the partitions that the first has taken away. */
+    left.later_records = larger(gain - larger(surplus, 0), 0);
+    left.mostly_compares = left.records <= few_records_share * expected;
+    double chunks_per_record = node->is_witness ? 0 : averages->chunks_per_record;
+    left.chunks = left.records * chunks_per_record + (node->is_working ? node->chunks_to_fetch : 0);
+    left.later_chunks = left.later_records * chunks_per_record;
+    return left;
+}
+
+/* Returns the seconds for `amount`. Sets *is_unknown if it matters, and there is no rate. */
+static double time_for(double amount, double per_s, double negligible, bool *is_unknown)
+{
+    *is_unknown |= per_s <= 0 && amount > negligible;
+    return ratio(amount, per_s);
+}
+
+/* The changes that wait have no rate yet, so they get that of the fastest node. The handover
+ * waits for the copy, so its rate means nothing before that is nearly done. */
+static double find_seconds_left(const struct estimate_node *nodes, size_t count,
+                                const struct averages *averages, double left_weight)
+{
+    double few_records = negligible_share * left_weight / record_weight_bytes;
+    double few_chunks = negligible_share * left_weight / averages->chunk_weight;
+    double records_s = 0, chunks_s = 0, give_s = 0, later_records = 0, later_chunks = 0;
+    double best_records_per_s = 0, best_chunks_per_s = 0;
+    bool is_unknown = false;
+    for (const struct estimate_node *node = nodes; node < nodes + count; node++) {
+        struct remainder left = find_remainder(node, averages);
+        if (left.mostly_compares && node->per_s.partitions > 0)
+            records_s = larger(records_s, node->unheld / node->per_s.partitions);
+        else
+            records_s = larger(
+                records_s, time_for(left.records, node->per_s.records, few_records, &is_unknown));
+        chunks_s =
+            larger(chunks_s, time_for(left.chunks, node->per_s.chunks, few_chunks, &is_unknown));
+        if (left_weight <= negligible_share * node->records_to_give * record_weight_bytes)
+            give_s = larger(give_s, ratio(node->records_to_give, node->per_s.given));
+        later_records = larger(later_records, left.later_records);
+        later_chunks = larger(later_chunks, left.later_chunks);
+        best_records_per_s = larger(best_records_per_s, node->copying_records_per_s);
+        best_chunks_per_s = larger(best_chunks_per_s, node->per_s.chunks);
+    }
+    records_s += time_for(later_records, best_records_per_s, few_records, &is_unknown);
+    chunks_s += time_for(later_chunks, best_chunks_per_s, few_chunks, &is_unknown);
+    double seconds = larger(larger(records_s, chunks_s), give_s);
+    return is_unknown || seconds <= 0 ? ESTIMATE_UNKNOWN : seconds;
+}
+
+struct estimate estimate_rebalance(const struct estimate_node *nodes, size_t count)
+{
+    struct averages averages = find_averages(nodes, count);
+    struct estimate sum = {0};
+    double chunks_left = 0, done_weight = 0, most_recovering = 0;
+    for (const struct estimate_node *node = nodes; node < nodes + count; node++) {
+        struct remainder left = find_remainder(node, &averages);
+        double owned =
+            node->shares[PARTITIONS_REPLICATED].owned + node->shares[PARTITIONS_CODED].owned;
+        sum.records_left += left.records + left.later_records;
+        chunks_left += left.chunks + left.later_chunks;
+        sum.records_per_s += node->per_s.records;
+        sum.bytes_per_s += node->per_s.chunks * averages.chunk_bytes;
+        sum.partitions_left += node->unheld;
+        sum.records_to_give += node->records_to_give;
+        done_weight +=
+            node->done_records * record_weight_bytes + node->done_chunks * averages.chunk_weight;
+        most_recovering = larger(most_recovering, ratio(node->recovering, owned));
+    }
+    sum.bytes_left = chunks_left * averages.chunk_bytes;
+    double left_weight =
+        sum.records_left * record_weight_bytes + chunks_left * averages.chunk_weight;
+    double total_weight = done_weight + left_weight;
+    sum.done = total_weight > 0 ? done_weight / total_weight : ESTIMATE_UNKNOWN;
+    /* A recovering node may have nearly all records, but must compare each partition. */
+    if (most_recovering > 0 && (total_weight <= 0 || sum.done > 1 - most_recovering))
+        sum.done = larger(1 - most_recovering, 0);
+    sum.seconds_left = find_seconds_left(nodes, count, &averages, left_weight);
+    return sum;
+}

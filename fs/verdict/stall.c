@@ -1,0 +1,38 @@
+/* stall: describes work that has made no progress for a minute: which node lacks what, and which of
+ * the possible causes the reports show. */
+#include "verdict/verdict_priv.h"
+
+#include <stdio.h>
+
+/* Returns the name of a node of a live layout that has not answered, or NULL. */
+static const char *find_silent_node(const struct judgement *judgement)
+{
+    for (size_t i = 0; i < judgement->member_count; i++)
+        if (judgement->members[i].is_placed && judgement->members[i].status == NULL)
+            return judgement->members[i].name;
+    return json_string_value(json_array_get(json_object_get(judgement->own, "absent"), 0));
+}
+
+bool stall_describe(const struct judgement *judgement, char ret[STALL_TEXT_SIZE])
+{
+    char subject[NAMES_SIZE] = "the work has made no progress";
+    if (routine_stuck_s(judgement) == 0)
+        return false;
+    const struct judged_member *receiver = routine_stuck_receiver(judgement);
+    const json_t *obstacle = work_obstacle(judgement);
+    const char *silent = find_silent_node(judgement);
+    if (receiver != NULL)
+        snprintf(subject, sizeof subject, "%s has received no %s", quote_name(receiver->name),
+                 field_number(receiver->status, "partitions_unheld") != 0 ? "records" : "chunks");
+    if (obstacle != NULL)
+        snprintf(ret, STALL_TEXT_SIZE, "%s for over a minute, and %s", subject,
+                 field_text(obstacle, "text"));
+    else if (silent != NULL)
+        snprintf(ret, STALL_TEXT_SIZE, "%s for over a minute, and %s does not answer", subject,
+                 quote_name(silent));
+    else
+        snprintf(ret, STALL_TEXT_SIZE,
+                 "%s for over a minute, although all nodes answer and no disk is full or failing",
+                 subject);
+    return true;
+}
