@@ -91,6 +91,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'local_call.c',
   'local_path.c',
   'path_argument.c',
+  'rebalance_line.c',
   'render.c',
   'toystore.c',
   'watch.c',

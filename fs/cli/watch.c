@@ -5,12 +5,22 @@
 #include "base/quote.h"
 #include "cli/client/waiting.h"
 #include "cli/columns.h"
+#include "cli/rebalance_line.h"
 #include "verdict/fields.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 
-enum { BAR_WIDTH = 40, NAME_WIDTH = 16, TEXT_MAX = 4096, LINES_PAUSE_S = 2 };
+enum {
+    BAR_WIDTH = 40,
+    NAME_WIDTH = 16,
+    TEXT_MAX = 4096,
+    /* In a log, the pause between lines is a share of the time so far, within these bounds. */
+    PAUSE_MIN_S = 2,
+    PAUSE_MAX_S = 60,
+    PAUSE_SHARE = 30
+};
 
 uint64_t watch_now_ms(void)
 {
@@ -95,16 +105,37 @@ static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
     }
 }
 
+/* Returns the rows that the lines of `text` take on the terminal, which wraps long ones. */
+static unsigned count_rows(const char *text)
+{
+    struct winsize screen = {0};
+    unsigned rows = 0;
+    ioctl(STDOUT_FILENO, TIOCGWINSZ, &screen);
+    for (const char *end; (end = strchr(text, '\n')) != NULL; text = end + 1) {
+        char *line = base_string(slice_of(text, (size_t)(end - text)));
+        size_t width = columns_width(line);
+        rows += screen.ws_col > 0 && width > 0 ? (unsigned)((width - 1) / screen.ws_col) + 1 : 1;
+        free(line);
+    }
+    return rows;
+}
+
 void watch_show(struct watch *watch, const struct health *health)
 {
-    char out[TEXT_MAX] = "";
+    char out[TEXT_MAX] = "", progress[REBALANCE_LINE_SIZE];
     struct timespec now;
     clock_gettime(CLOCK_MONOTONIC, &now);
-    if (!watch->terminal && watch->said && now.tv_sec - watch->said_at_s < LINES_PAUSE_S)
+    if (watch->said == NULL)
+        watch->began_s = now.tv_sec;
+    uint64_t pause_s = (uint64_t)(now.tv_sec - watch->began_s) / PAUSE_SHARE;
+    pause_s = min_u64(max_u64(pause_s, PAUSE_MIN_S), PAUSE_MAX_S);
+    if (!watch->terminal && watch->said && (uint64_t)(now.tv_sec - watch->said_at_s) < pause_s)
         return;
     draw(out, watch->terminal, health->status);
     if (out[0] == 0 && health->verdict.moves && *health_condition(health) != '\0')
         add(out, health_condition(health)); /* the node that was asked takes no part in it */
+    if (rebalance_line_format(health->verdict.json, progress))
+        add(out, progress);
     if (watch->said && strcmp(watch->said, out) == 0)
         return;
     if (watch->terminal && watch->lines > 0 && watch->notices == waiting_lines())
@@ -112,9 +143,7 @@ void watch_show(struct watch *watch, const struct health *health)
     fputs(out, stdout);
     output_flush();
     watch->notices = waiting_lines();
-    watch->lines = 0;
-    for (const char *at = out; *at; at++)
-        watch->lines += *at == '\n';
+    watch->lines = count_rows(out);
     free(watch->said);
     watch->said = base_string(slice_str(out));
     watch->said_at_s = now.tv_sec;

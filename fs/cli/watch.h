@@ -14,12 +14,12 @@ struct watch {
     bool terminal;
     unsigned lines;   /* drawn last, to be drawn over */
     unsigned notices; /* waiting_lines() when they were drawn */
-    time_t said_at_s; /* by the monotonic clock */
+    time_t began_s, said_at_s; /* by the monotonic clock */
     char *said;
 };
 
-/* Shows what moves, where it is not what was shown last; in lines of a log every two seconds at
- * most. */
+/* Shows the progress, if it has changed. In a log, the pause between lines grows from 2 s to a
+ * minute. */
 void watch_show(struct watch *watch, const struct health *health);
 void watch_end(struct watch *watch);
 uint64_t watch_now_ms(void); /* monotonic */

@@ -82,7 +82,7 @@ static bool read_records(struct remote *remote, struct verdict_records *records)
            remote_run(remote, &is_read);
 }
 
-/* Leaves out the counters that the writes of clients change, unless a node is catching up. */
+/* Leaves out the counters that the writes of clients change. */
 static uint64_t mark_work(json_t *reports)
 {
     uint64_t mark = 0;
@@ -92,10 +92,12 @@ static uint64_t mark_work(json_t *reports)
         json_t *status = json_is_string(report) ? json_loads(text_of(report), JSON_ALLOW_NUL, NULL)
                                                 : json_incref(report);
         long long unheld = field_number(status, "partitions_unheld");
-        const long long counters[] = {unheld, unheld != 0 ? field_number(status, "keys") : 0,
-                                      field_number(status, "chunks_fetched"),
-                                      field_number(status, "keys_to_give"),
-                                      field_number(status, "live_layouts")};
+        const json_t *transfer = json_object_get(status, "transfer"); /* an older node has none */
+        long long records = transfer != NULL ? field_number(transfer, "done_records")
+                                             : field_number(status, "keys");
+        const long long counters[] = {
+            unheld, unheld != 0 ? records : 0, field_number(status, "chunks_fetched"),
+            field_number(status, "keys_to_give"), field_number(status, "live_layouts")};
         if (field_number(status, "keys") != 0 || unheld != 0) /* clients come and go */
             mark += hash64(slice_of(counters, sizeof counters));
         json_decref(status);

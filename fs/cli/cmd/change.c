@@ -60,8 +60,8 @@ int change_exit_of(enum toystore_status status)
 /* A node answers a forced removal with BUSY until it knows that no chunk would be lost. The last
  * such answer stands if neither it nor the nodes' work has changed for a while. */
 static bool send_change(struct remote *remote, const char *what, const char *member,
-                        const struct change_options *options, enum toystore_status *ret_status,
-                        char **ret_message)
+                        const struct change_options *options, struct watch *watch,
+                        enum toystore_status *ret_status, char **ret_message)
 {
     uint64_t end = watch_now_ms() + FORCE_NO_WAIT_MS;
     struct stall stall = {0};
@@ -78,6 +78,8 @@ static bool send_change(struct remote *remote, const char *what, const char *mem
         if (tries % WORK_POLLS == 0) {
             struct health health;
             health_ask(remote, &health);
+            if (!options->no_wait)
+                watch_show(watch, &health);
             work_mark = health.work_mark;
             limit_ms = health_obstacle(&health, OBSTACLE_FULL_STORE) != NULL ? WAITING_BLOCKED_MS
                                                                              : WAITING_STALLED_MS;
@@ -101,7 +103,9 @@ static int ask_unlogged(struct remote *remote, const char *node, const char *wha
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *message = NULL;
     int result = EXIT_DONE;
-    bool is_alive = send_change(remote, what, member, options, &status, &message);
+    struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
+    bool is_alive = send_change(remote, what, member, options, &watch, &status, &message);
+    watch_end(&watch);
     waiting_end();
     if (!is_alive) {
         cli_say("%s: %s; the node may have accepted the change, and it is safe to repeat "

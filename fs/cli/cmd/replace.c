@@ -200,21 +200,45 @@ static void say_not_joined(struct remote *remote, const char *newcomer, bool nee
     health_free(&health);
 }
 
+/* The ring admits a running newcomer only after the rebalance that is in progress. Shows that one,
+ * and returns for how many milliseconds it has not advanced; without either, the time counts on. */
+static uint64_t follow_other_rebalance(struct remote *remote, const char *newcomer,
+                                       struct watch *watch, struct stall *stall)
+{
+    struct health health;
+    uint64_t mark = stall->mark;
+    json_t *members = change_ask_report(remote, "members");
+    health_ask(remote, &health);
+    if (find_node(members, newcomer, true) != NULL && field_is_true(health.status, "moving")) {
+        watch_show(watch, &health);
+        mark = health.work_mark;
+    }
+    health_free(&health);
+    json_decref(members);
+    return stall_ms(stall, mark);
+}
+
 /* Waits until the newcomer is in the ring. With --force, removes `member` meanwhile if only that
  * lets the newcomer in. */
 static int wait_for(struct remote *remote, const char *node, const char *member,
                     const char *newcomer, const struct change_options *options, bool *ret_removed)
 {
-    uint64_t end = watch_now_ms() + (options->wait ? (uint64_t)options->wait_s : JOIN_S) * 1000;
+    uint64_t end = watch_now_ms() + (uint64_t)options->wait_s * 1000;
+    struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
+    struct stall stall = {0};
+    uint64_t stalled_ms = 0;
     bool alive = true, said = false, needs_force = false;
     int status = EXIT_DONE;
     *ret_removed = false;
     while (status == EXIT_DONE && !in_ring(remote, newcomer, &alive)) {
-        if (!alive)
-            return change_lost_node(node, remote);
-        if (watch_now_ms() >= end) {
+        if (!alive) {
+            status = change_lost_node(node, remote);
+            break;
+        }
+        if (options->wait ? watch_now_ms() >= end : stalled_ms >= JOIN_S * 1000ULL) {
             say_not_joined(remote, newcomer, needs_force);
-            return EXIT_NO;
+            status = EXIT_NO;
+            break;
         }
         if (!said)
             printf("waiting for %s to join\n", quote_name(newcomer));
@@ -234,8 +258,10 @@ static int wait_for(struct remote *remote, const char *node, const char *member,
                 status = change_request(remote, node, "remove", member, options);
             *ret_removed = true;
         }
+        stalled_ms = follow_other_rebalance(remote, newcomer, &watch, &stall);
         waiting_sleep(POLL_MS);
     }
+    watch_end(&watch);
     return status;
 }
 

@@ -2,6 +2,7 @@
  * a rebalance, or when the cluster is healthy. */
 #include "base/output.h"
 #include "cli/cli.h"
+#include "cli/rebalance_line.h"
 #include "cli/render.h"
 #include "cli/watch.h"
 #include "verdict/fields.h"
@@ -20,7 +21,9 @@ static void print_report(const struct health *health, bool as_json)
         json_object_del(json_array_get(troubles, i), "remedy");
     if (as_json)
         json_object_set_new(report, "health", verdict_for_status(health->verdict.json));
-    char *text = json_dumps(report, 0); /* with the spaces of the node's own text */
+    else
+        json_object_del(report, "transfer"); /* print_progress() shows the result */
+    char *text = json_dumps(report, 0);      /* with the spaces of the node's own text */
     if (text != NULL && (as_json || !render(text)))
         puts(quote_json(text));
     free(text);
@@ -59,6 +62,13 @@ static void print_status(const struct health *health, const struct cli *cli)
         puts(quote_text(field_text(verdict, "summary")));
         print_ages(verdict);
     }
+}
+
+static void print_progress(const struct health *health, const struct cli *cli)
+{
+    char line[REBALANCE_LINE_SIZE];
+    if (!cli->json && rebalance_line_format(health->verdict.json, line))
+        puts(quote_text(line));
 }
 
 static void print_tolerance(const json_t *tolerance)
@@ -114,6 +124,7 @@ int run_status(struct cli *cli)
         puts(quote_text(field_text(health.verdict.json, "summary")));
     else
         print_status(&health, cli);
+    print_progress(&health, cli);
     output_flush();
     health_print_warnings(&health, ALL_WARNINGS);
     bool is_healthy = health.verdict.healthy;

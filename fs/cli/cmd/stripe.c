@@ -2,15 +2,17 @@
  * is asked keeps the request only in memory, so it is repeated until a layout has the stripe. */
 #include "cli/client/change_log.h"
 #include "cli/client/cluster_version.h"
+#include "cli/client/health.h"
 #include "cli/client/waiting.h"
 #include "cli/cmd/class.h"
+#include "cli/watch.h"
 
 #include "wire/messages.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { ASK_EVERY_MS = 200, ASKS_MAX = 300 };
+enum { ASK_EVERY_MS = 200, ASKS_PER_LOOK = 10 };
 
 struct stripe {
     unsigned data; /* 0: none */
@@ -120,17 +122,26 @@ static int stripe_ask(struct cli *cli, const char *word)
     return cli_exit_of(status);
 }
 
-int config_stripe_change(struct cli *cli, const char *word)
+/* Shows a rebalance that delays the change, and updates the mark of its progress. */
+static void follow_rebalance(struct cli *cli, struct watch *watch, uint64_t *mark)
+{
+    struct health health;
+    health_ask(cli->remote, &health);
+    if (json_object_get(health.verdict.json, "rebalance") != NULL) {
+        *mark = health.work_mark;
+        if (!cli->json)
+            watch_show(watch, &health);
+    }
+    health_free(&health);
+}
+
+static int request_stripe(struct cli *cli, const char *word, struct watch *watch)
 {
     struct stripe stripe;
-    if (!cluster_version_is_known(cli))
-        return cli->exit_status;
-    if (!cluster_allows(cli, PROTOCOL_FRAMES))
-        return cli_complain("stripe", "a node or mount is too old for erasure coding; upgrade the "
-                                      "members that toystore status -v lists under "
-                                      "protocol_waits_for");
+    struct stall stall = {0};
+    uint64_t mark = 0;
     struct logged_change logged = change_describe("setting", "asked for stripe %s", word);
-    for (unsigned asks = 0; asks < ASKS_MAX; asks++) {
+    for (unsigned asks = 0; stall_ms(&stall, mark) < WAITING_BLOCKED_MS; asks++) {
         if (asks == 0) /* the later requests repeat this one */
             change_log_begin(cli->remote, &logged);
         int status = change_log_end(cli->remote, &logged, stripe_ask(cli, word));
@@ -143,10 +154,26 @@ int config_stripe_change(struct cli *cli, const char *word)
             return EXIT_DONE;
         }
         waiting_for("a layout with the stripe, which needs all nodes and no other rebalance");
+        if ((asks + 1) % ASKS_PER_LOOK == 0)
+            follow_rebalance(cli, watch, &mark);
         waiting_sleep(ASK_EVERY_MS);
     }
     cli_complain("stripe",
-                 "not set after a minute, because a rebalance is in progress or nodes are "
-                 "down; it may still be set. See toystore status, and repeat the command");
+                 "not set after a minute without progress, because a rebalance is stuck or nodes "
+                 "are down; it may still be set. See toystore status, and repeat the command");
     return EXIT_INDETERMINATE;
+}
+
+int config_stripe_change(struct cli *cli, const char *word)
+{
+    if (!cluster_version_is_known(cli))
+        return cli->exit_status;
+    if (!cluster_allows(cli, PROTOCOL_FRAMES))
+        return cli_complain("stripe", "a node or mount is too old for erasure coding; upgrade the "
+                                      "members that toystore status -v lists under "
+                                      "protocol_waits_for");
+    struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
+    int status = request_stripe(cli, word, &watch);
+    watch_end(&watch);
+    return status;
 }

@@ -17,6 +17,7 @@ cli_tests = [
   'ring_plan',
   'stalled_mount',
   'status_bars',
+  'status_progress',
   'status_verdict',
   'stored_snapshot_name',
   'top',
