@@ -67,6 +67,9 @@ static void add_verdict(struct metrics_page *page, const struct cluster_view *vi
               "Copies that the cluster keeps of each key.");
     add_gauge(page, "cluster_full_percent", json_object_get(verdict, "percent_full"),
               "Usage of the device in the cluster that will stop writes first.");
+    add_gauge(page, "cluster_rebalance_advancing",
+              json_object_get(json_object_get(verdict, "rebalance"), "advancing"),
+              "During a rebalance or recovery, 1 if it has advanced within the last minute.");
     add_warnings(page, json_object_get(verdict, "warnings"));
 }
 

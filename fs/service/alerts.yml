@@ -48,11 +48,13 @@ groups:
         expr: max by (job, id, node) (toystore_cluster_warning{id=~"secret_.*|backup_failing|mirror_failing|.*_unknown|upgrade_waits|witness_standby|clock_jumped|locked_bucket_moved|member_refused|member_too_old|role_changed|tolerance_reduced"}) > 0
         for: 30m
         annotations: {summary: "{{ $labels.job }}: warning {{ $labels.id }} {{ $labels.node }}; run toystore status"}
-      # Routine work is advisory. What remains is stuck, or a repair that takes long.
+      # Routine work is advisory, and a repair that advances may take days. What remains is stuck.
       - alert: ToystoreWorkUnfinished
-        expr: max by (job) (toystore_cluster_warning{id=~"rebalance|catching_up|fetching_chunks|member_not_ready",advisory="false"}) > 0
+        expr: >
+          max by (job) (toystore_cluster_warning{id=~"rebalance|catching_up|fetching_chunks|member_not_ready",advisory="false"}) > 0
+          unless max by (job) (toystore_cluster_rebalance_advancing) == 1
         for: 30m
-        annotations: {summary: "{{ $labels.job }}: a join or rebalance is stuck, or a node is still catching up; run toystore status"}
+        annotations: {summary: "{{ $labels.job }}: a join, rebalance or recovery is stuck; run toystore status"}
       - alert: ToystoreVerdictUnknown
         expr: max by (job) (toystore_cluster_verdict_known) == 0
         for: 5m
@@ -84,7 +86,7 @@ groups:
         expr: toystore_hints_oldest_seconds > 900
         annotations: {summary: "{{ $labels.job }}: {{ $labels.instance }} has had undelivered hints for 15 minutes"}
       - alert: ToystorePartitionsNotHeld
-        expr: toystore_partitions_unheld > 0 and toystore_moving == 0
+        expr: toystore_partitions_unheld > 0 and toystore_moving == 0 unless on (job) toystore_cluster_rebalance_advancing == 1
         for: 15m
         annotations: {summary: "{{ $labels.job }}: {{ $labels.instance }} has not caught up on some of its partitions"}
       - alert: ToystoreCopiesDamaged
