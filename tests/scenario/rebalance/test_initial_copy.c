@@ -187,7 +187,6 @@ static uint64_t copy_duration_us(bool has_client, bool has_lost_copy)
 {
     cluster_busy(10);
     cluster_start(3);
-    cluster_busy(0);
     put_keys(0, KEYS);
     if (has_lost_copy) {
         cluster_kill(2);
@@ -237,6 +236,7 @@ static int stop(void **state)
     cluster_stop();
     cluster_partitions(16);
     cluster_configure(NULL);
+    cluster_busy(0);
     cluster_keeps_past(false);
     return 0;
 }
