@@ -7,6 +7,7 @@ base_lib = static_library('base', files(
   'base/blob.c',
   'base/buf.c',
   'base/bulk.c',
+  'base/fifo.c',
   'base/hash.c',
   'base/heap.c',
   'base/json.c',

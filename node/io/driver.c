@@ -241,7 +241,7 @@ static void on_turn(uv_prepare_t *prepare)
         empty = run_actions(driver, until);
         ledger_flush(&driver->ledger);
         again = ledger_deliver(&driver->ledger);
-        again = tick(driver) || again || driver->actions.first != driver->actions.count;
+        again = tick(driver) || again || driver->actions.queue.count > 0;
     }
     tcp_flush(&driver->tcp);
     if (empty && !again) /* else there is enough to do for the next turn */

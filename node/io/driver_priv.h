@@ -53,11 +53,6 @@ struct ledger_waiter {
     uint64_t generation;  /* of the sync that has made it durable; see packs_serials_lag() */
 };
 
-struct ledger_waiters {
-    struct ledger_waiter *items;
-    size_t first, count, capacity;
-};
-
 /* Commits that become one write of the store: those of a turn, or of all turns in which large
  * values before them were still being written. Groups are written in order. */
 struct ledger_group {
@@ -68,7 +63,7 @@ struct ledger_group {
     struct body_change *changes; /* their keys belong to the batches */
     size_t change_count, change_capacity;
     struct map pending; /* space and key -> index + 1 of its last write */
-    struct ledger_waiters waiters;
+    struct fifo waiters; /* struct ledger_waiter, like the queues of the ledger */
     struct list jobs; /* large values, written beforehand on the thread pool */
     unsigned open;    /* of them; guarded by the ledger's mutex */
 };
@@ -119,9 +114,9 @@ struct ledger {
     struct buf name;                         /* room to build a key of it */
     struct start_file start;                 /* what must outlive the store */
     struct blob *start_bytes;                /* of it, for the sync that runs */
-    struct ledger_waiters done;              /* to be told */
-    struct ledger_waiters unsynced, syncing; /* durable: for the next sync, and the one that runs */
-    struct ledger_waiters held;              /* synced, but a disk's serial is not yet */
+    struct fifo done;                        /* to be told */
+    struct fifo unsynced, syncing;           /* durable: for the next sync, and the one that runs */
+    struct fifo held;                        /* synced, but a disk's serial is not yet */
     uv_work_t work;
     uv_timer_t sync_timer;
     struct ledger_names names;

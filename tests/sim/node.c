@@ -207,8 +207,8 @@ static void act_all(struct sim *sim, struct sim_node *node, struct actions *out)
 {
     struct action action;
     size_t done = 0, crash_after = node->crash_after;
-    if (out->count - out->first > ACTIONS_MAX)
-        sim_fail(sim, "node %u asks for %zu actions in one step", node->index, out->count);
+    if (out->queue.count > ACTIONS_MAX)
+        sim_fail(sim, "node %u asks for %zu actions in one step", node->index, out->queue.count);
     while (!node->stop_asked && (crash_after == 0 || done < crash_after) &&
            actions_take(out, &action)) {
         done += action.type != ACTION_LOG;

@@ -87,8 +87,8 @@ void disk_scan(struct core *core, enum toystore_space space, struct slice from, 
 static void disks_answer_body_checks(struct core *core)
 {
     struct actions *out = core->out;
-    for (size_t i = out != NULL ? out->first : 0; out != NULL && i < out->count; i++) {
-        struct action *action = &out->items[i];
+    for (size_t i = 0; out != NULL && i < out->queue.count; i++) {
+        struct action *action = fifo_at(&out->queue, i);
         if (action->type != ACTION_BODY || action->resume.fn == NULL)
             continue;
         disk_load(core, TOYSTORE_META, blob_slice(action->key), action->resume);

@@ -336,8 +336,8 @@ static struct core *raw_frame(struct buf *frame)
 
 static enum action_type next_action(struct core *core)
 {
-    struct actions *actions = core->out;
-    return actions->first < actions->count ? actions->items[actions->first].type : ACTION_READY;
+    const struct action *action = fifo_at(&core->out->queue, 0);
+    return action != NULL ? action->type : ACTION_READY;
 }
 
 static void test_garbage_closes(void **state)

@@ -9,13 +9,7 @@ struct action *core_act(struct core *core, enum action_type type)
 {
     struct actions *out = core->out;
     assert(out != NULL);
-    if (out->first == out->count)
-        out->first = out->count = 0;
-    if (out->count == out->capacity) {
-        out->capacity = out->capacity ? out->capacity * 2 : 64;
-        out->items = base_realloc(out->items, out->capacity * sizeof *out->items);
-    }
-    struct action *action = &out->items[out->count++];
+    struct action *action = fifo_push(&out->queue, sizeof *action);
     memset(action, 0, sizeof *action);
     action->type = type;
     if (type == ACTION_MEMBER || type == ACTION_CONNECT)
@@ -25,10 +19,7 @@ struct action *core_act(struct core *core, enum action_type type)
 
 bool actions_take(struct actions *actions, struct action *ret_action)
 {
-    if (actions->first == actions->count)
-        return false;
-    *ret_action = actions->items[actions->first++];
-    return true;
+    return fifo_pop(&actions->queue, ret_action, sizeof *ret_action);
 }
 
 void action_free(struct action *action)
@@ -56,8 +47,7 @@ void actions_free(struct actions *actions)
     struct action action;
     while (actions_take(actions, &action))
         action_free(&action);
-    free(actions->items);
-    *actions = (struct actions){0};
+    fifo_free(&actions->queue);
 }
 
 /* ---- batches ---- */

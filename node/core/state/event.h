@@ -5,6 +5,7 @@
 #include <toystore/toystore.h>
 
 #include "base/buf.h"
+#include "base/fifo.h"
 #include "base/list.h"
 #include "base/prng.h"
 #include "core/state/body_types.h"
@@ -206,10 +207,9 @@ struct member_copy {
     char name[NAME_SIZE_MAX + 1], host[HOST_SIZE_MAX], zone[ZONE_SIZE_MAX + 1];
 };
 
-/* A queue in order; the driver takes from the front until it is empty, then frees what it took. */
+/* The actions that the driver has not taken yet. On a busy node, the queue may never be empty. */
 struct actions {
-    struct action *items;
-    size_t first, count, capacity;
+    struct fifo queue; /* struct action */
 };
 
 bool actions_take(struct actions *actions, struct action *ret_action);

@@ -190,7 +190,8 @@ struct core {
     struct delegations *delegations;
 };
 
-struct action *core_act(struct core *core, enum action_type type); /* appended; fill it in */
+/* Appends a zeroed action. Fill it in before the next call, which may move it. */
+struct action *core_act(struct core *core, enum action_type type);
 
 #define CORE_GONE_MESSAGE                                                                          \
     "this member was removed from its cluster for good. Keep its data directory, which may have "  \

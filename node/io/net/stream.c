@@ -24,27 +24,18 @@ bool stream_is_in_large_frame(const struct stream *stream)
 
 bool stream_has_frames(const struct stream *stream)
 {
-    return stream->frames_taken < stream->frame_count;
+    return stream->frames.count > 0;
 }
 
 struct blob *stream_take_frame(struct stream *stream)
 {
-    if (!stream_has_frames(stream))
-        return NULL;
-    struct blob *frame = stream->frames[stream->frames_taken++];
-    if (stream->frames_taken == stream->frame_count)
-        stream->frames_taken = stream->frame_count = 0;
-    return frame;
+    struct blob *frame;
+    return fifo_pop(&stream->frames, (void *)&frame, sizeof(struct blob *)) ? frame : NULL;
 }
 
 static void add_frame(struct stream *stream, struct blob *frame)
 {
-    if (stream->frame_count == stream->frame_capacity) {
-        stream->frame_capacity = max_size(8, 2 * stream->frame_capacity);
-        stream->frames =
-            base_realloc(stream->frames, stream->frame_capacity * sizeof(struct blob *));
-    }
-    stream->frames[stream->frame_count++] = frame;
+    *(struct blob **)fifo_push(&stream->frames, sizeof(struct blob *)) = frame;
     stream->last_frame_size = frame->size;
 }
 
@@ -251,7 +242,7 @@ void stream_close(struct stream *stream)
         blob_unref(&frame);
     for (size_t i = 0; i < stream->out.count; i++)
         blob_unref(&stream->out.items[i].blob);
-    free(stream->frames);
+    fifo_free(&stream->frames);
     free(stream->out.items);
     buf_free(&stream->in);
     buf_free(&stream->sealed);

@@ -5,6 +5,7 @@
 #ifndef TOYSTORE_IO_NET_STREAM_H
 #define TOYSTORE_IO_NET_STREAM_H
 
+#include "base/fifo.h"
 #include "secret/guard.h"
 #include "wire/frame.h"
 
@@ -37,8 +38,7 @@ struct stream {
 
     struct buf in; /* the start of a frame whose end has not arrived */
     struct frame_scanner scanner;
-    struct blob **frames; /* received; those before `frames_taken` are gone */
-    size_t frames_taken, frame_count, frame_capacity;
+    struct fifo frames; /* received, as struct blob * */
     size_t last_frame_size;
 
     struct pieces out; /* only the loop drops these blobs, which other streams may share */

@@ -88,8 +88,8 @@ static void lent_run(struct job *job)
             continue;
     } while (stream->failure == STREAM_WORKS && !(reads && stream_has_frames(stream)) &&
              workers_now_ms() - job->started_ms < THREAD_TURN_MS && wait_for_socket(stream, reads));
-    for (size_t i = stream->frames_taken; reads && i < stream->frame_count; i++)
-        chunk_checksum_ahead(blob_slice(stream->frames[i]));
+    for (size_t i = 0; reads && i < stream->frames.count; i++)
+        chunk_checksum_ahead(blob_slice(*(struct blob **)fifo_at(&stream->frames, i)));
 }
 
 static void lent_on_done(struct job *job)

@@ -40,15 +40,9 @@ void ledger_init(struct ledger *ledger, struct driver *driver, struct toystore_s
     start_file_open(&ledger->start, store, data);
 }
 
-void ledger_waiters_add(struct ledger_waiters *waiters, struct ledger_waiter waiter)
+void ledger_waiters_add(struct fifo *waiters, struct ledger_waiter waiter)
 {
-    if (waiters->first == waiters->count)
-        waiters->first = waiters->count = 0;
-    if (waiters->count == waiters->capacity) {
-        waiters->capacity = waiters->capacity ? 2 * waiters->capacity : 64;
-        waiters->items = base_realloc(waiters->items, waiters->capacity * sizeof *waiters->items);
-    }
-    waiters->items[waiters->count++] = waiter;
+    *(struct ledger_waiter *)fifo_push(waiters, sizeof waiter) = waiter;
 }
 
 /* ---- what is not in the store yet ---- */
@@ -121,7 +115,7 @@ static void group_free(struct ledger_group *group)
     free(group->writes);
     free(group->batches);
     free(group->changes);
-    free(group->waiters.items);
+    fifo_free(&group->waiters);
     free(group);
 }
 
@@ -335,8 +329,7 @@ static int group_write(struct ledger *ledger, struct ledger_group *group)
 static void group_commit(struct ledger *ledger, struct ledger_group *group)
 {
     int status = group_write(ledger, group);
-    for (; group->waiters.first < group->waiters.count; group->waiters.first++) {
-        struct ledger_waiter waiter = group->waiters.items[group->waiters.first];
+    for (struct ledger_waiter waiter; fifo_pop(&group->waiters, &waiter, sizeof waiter);) {
         waiter.status = status;
         waiter.written = status == 0;
         ledger_waiters_add(waiter.durable && status == 0 ? &ledger->unsynced : &ledger->done,
@@ -391,8 +384,7 @@ bool ledger_deliver(struct ledger *ledger)
 {
     bool any = false;
     ledger_sync_release(ledger);
-    while (ledger->done.first < ledger->done.count) {
-        struct ledger_waiter waiter = ledger->done.items[ledger->done.first++];
+    for (struct ledger_waiter waiter; fifo_pop(&ledger->done, &waiter, sizeof waiter);) {
         any = true;
         if (waiter.purge != NULL)
             ledger_purge_synced(waiter.purge, waiter.status);
@@ -540,10 +532,10 @@ void ledger_free(struct ledger *ledger)
     ledger_purge_free(ledger);
     blob_unref(&ledger->start_bytes);
     start_file_free(&ledger->start);
-    free(ledger->done.items);
-    free(ledger->unsynced.items);
-    free(ledger->syncing.items);
-    free(ledger->held.items);
+    fifo_free(&ledger->done);
+    fifo_free(&ledger->unsynced);
+    fifo_free(&ledger->syncing);
+    fifo_free(&ledger->held);
     pthread_cond_destroy(&ledger->job_ended);
     pthread_mutex_destroy(&ledger->mutex);
     if (ledger->store != NULL)

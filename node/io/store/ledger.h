@@ -4,7 +4,7 @@
 
 #include "io/driver_priv.h"
 
-void ledger_waiters_add(struct ledger_waiters *waiters, struct ledger_waiter waiter);
+void ledger_waiters_add(struct fifo *waiters, struct ledger_waiter waiter);
 /* Logs a failed write or sync. While the errors go on, the pause between two lines grows to an hour. */
 void ledger_complain(struct ledger *ledger, const char *what, int status);
 /* Whether a commit that is not yet in the store writes this key. */

@@ -42,20 +42,16 @@ void ledger_soil(struct ledger *ledger)
 
 void ledger_sync_wanted(struct ledger *ledger)
 {
-    if (ledger->unsynced.first < ledger->unsynced.count)
+    if (ledger->unsynced.count > 0)
         begin_sync(ledger);
 }
 
 void ledger_sync_release(struct ledger *ledger)
 {
-    struct ledger_waiters *held = &ledger->held;
-    while (held->first < held->count &&
-           !packs_serials_lag(ledger->bodies.packs, held->items[held->first].generation))
-        ledger_waiters_add(&ledger->done, held->items[held->first++]);
-    if (held->first > held->count / 2) { /* under constant load, it is never empty */
-        held->count -= held->first;
-        memmove(held->items, held->items + held->first, held->count * sizeof *held->items);
-        held->first = 0;
+    for (const struct ledger_waiter *oldest; (oldest = fifo_at(&ledger->held, 0)) != NULL;) {
+        if (packs_serials_lag(ledger->bodies.packs, oldest->generation))
+            return;
+        fifo_pop(&ledger->held, fifo_push(&ledger->done, sizeof *oldest), sizeof *oldest);
     }
 }
 
@@ -84,8 +80,7 @@ static void on_synced(uv_work_t *work, int status)
     } else if (ledger->names.syncing) {
         ledger_names_synced(ledger);
     }
-    for (; ledger->syncing.first < ledger->syncing.count; ledger->syncing.first++) {
-        struct ledger_waiter waiter = ledger->syncing.items[ledger->syncing.first];
+    for (struct ledger_waiter waiter; fifo_pop(&ledger->syncing, &waiter, sizeof waiter);) {
         waiter.status =
             ledger->sync_status == 0 || ledger->sync_status == -ENOSPC ? ledger->sync_status : -EIO;
         waiter.generation = ledger->bodies.syncing;
@@ -113,10 +108,10 @@ static bool log_is_enough(const struct ledger *ledger, bool waiting)
 
 static void begin_sync(struct ledger *ledger)
 {
-    bool waiting = ledger->unsynced.first < ledger->unsynced.count;
+    bool waiting = ledger->unsynced.count > 0;
     if (ledger->sync_running || (!waiting && !ledger->dirty && !ledger->values_dirty))
         return; /* those who wait are served by the next one */
-    struct ledger_waiters empty = ledger->syncing;
+    struct fifo empty = ledger->syncing;
     ledger->syncing = ledger->unsynced;
     ledger->unsynced = empty;
     ledger->dirty = false;
@@ -137,9 +132,8 @@ static void begin_sync(struct ledger *ledger)
 
 bool ledger_busy(const struct ledger *ledger)
 {
-    return ledger->sync_running || ledger->unsynced.first < ledger->unsynced.count ||
-           ledger->held.first < ledger->held.count || ledger->done.first < ledger->done.count ||
-           !list_empty(&ledger->groups);
+    return ledger->sync_running || ledger->unsynced.count > 0 || ledger->held.count > 0 ||
+           ledger->done.count > 0 || !list_empty(&ledger->groups);
 }
 
 void ledger_close(struct ledger *ledger)
