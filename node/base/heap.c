@@ -1,5 +1,7 @@
 #include "base/heap.h"
 
+#include "base/capacity.h"
+
 #include <stdlib.h>
 
 static bool before(const struct heap_node *a, const struct heap_node *b)
@@ -40,13 +42,19 @@ static void sift_down(struct heap *heap, size_t index)
     put_at(heap, index, node);
 }
 
+static void resize(struct heap *heap, size_t capacity)
+{
+    if (capacity == heap->capacity)
+        return;
+    heap->capacity = capacity;
+    heap->nodes = base_realloc(heap->nodes, capacity * sizeof(struct heap_node *));
+}
+
 void heap_set(struct heap *heap, struct heap_node *node, uint64_t at)
 {
     heap_remove(heap, node);
-    if (heap->count == heap->capacity) {
-        heap->capacity = heap->capacity ? heap->capacity * 2 : 64;
-        heap->nodes = base_realloc(heap->nodes, heap->capacity * sizeof(struct heap_node *));
-    }
+    if (heap->count == heap->capacity)
+        resize(heap, heap->capacity ? heap->capacity * 2 : 64);
     node->at = at;
     node->order = heap->orders++;
     put_at(heap, heap->count, node);
@@ -61,6 +69,7 @@ void heap_remove(struct heap *heap, struct heap_node *node)
     assert(index < heap->count && heap->nodes[index] == node);
     node->slot = 0;
     struct heap_node *last = heap->nodes[--heap->count];
+    resize(heap, capacity_to_keep(heap->count, heap->capacity));
     if (last == node)
         return;
     put_at(heap, index, last);

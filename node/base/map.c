@@ -1,5 +1,6 @@
 #include "base/map.h"
 
+#include "base/capacity.h"
 #include "base/hash.h"
 
 #include <stdlib.h>
@@ -12,10 +13,10 @@ static struct map_entry **map_find(const struct map *map, struct slice key, uint
     return at;
 }
 
-static void map_grow(struct map *map)
+static void map_resize(struct map *map, size_t bucket_count)
 {
     struct map old = *map;
-    map->bucket_count = old.bucket_count ? old.bucket_count * 2 : 16;
+    map->bucket_count = bucket_count;
     map->buckets = base_alloc(map->bucket_count * sizeof *map->buckets);
     for (size_t i = 0; i < old.bucket_count; i++) {
         struct map_entry *entry = old.buckets[i];
@@ -30,6 +31,13 @@ static void map_grow(struct map *map)
     free(old.buckets);
 }
 
+static void map_shrink(struct map *map)
+{
+    size_t kept = capacity_to_keep(map->count, map->bucket_count);
+    if (kept < map->bucket_count)
+        map_resize(map, kept);
+}
+
 void *map_get(const struct map *map, struct slice key)
 {
     if (map->count == 0)
@@ -42,19 +50,22 @@ void map_put(struct map *map, struct slice key, void *value)
 {
     assert(value != NULL);
     if (map->count >= map->bucket_count)
-        map_grow(map);
+        map_resize(map, map->bucket_count ? map->bucket_count * 2 : 16);
     uint64_t hash = hash64(key);
     struct map_entry **at = map_find(map, key, hash);
-    if (*at == NULL) {
-        struct map_entry *entry = base_alloc(sizeof *entry + key.size);
-        entry->hash = hash;
-        entry->key_size = key.size;
-        if (key.size != 0)
-            memcpy(entry->key, key.data, key.size);
-        *at = entry;
-        map->count++;
+    if (*at != NULL) {
+        (*at)->value = value;
+        return;
     }
-    (*at)->value = value;
+    struct map_entry *entry = base_alloc(sizeof *entry + key.size);
+    entry->value = value;
+    entry->hash = hash;
+    entry->key_size = key.size;
+    if (key.size != 0)
+        memcpy(entry->key, key.data, key.size);
+    *at = entry;
+    map->count++;
+    map_shrink(map);
 }
 
 void *map_remove(struct map *map, struct slice key)
@@ -68,7 +79,8 @@ void *map_remove(struct map *map, struct slice key)
     void *value = entry->value;
     *at = entry->next;
     free(entry);
-    map->count--;
+    if (--map->count == 0)
+        map_shrink(map);
     return value;
 }
 

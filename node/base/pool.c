@@ -1,4 +1,5 @@
 #include "base/pool.h"
+#include "base/capacity.h"
 #include "base/pool_restore.h"
 
 #include <stdlib.h>
@@ -24,14 +25,39 @@ static void pool_grow(struct pool *pool)
     size_t old = pool->capacity;
     size_t grown = min_size(old ? old * 2 : 16, pool->count_max);
     pool->objects = base_realloc(pool->objects, grown * sizeof(void *));
-    pool->generations = base_realloc(pool->generations, grown * sizeof(uint32_t));
+    if (grown > pool->generation_count)
+        pool->generations = base_realloc(pool->generations, grown * sizeof(uint32_t));
+    while (pool->generation_count < grown)
+        pool->generations[pool->generation_count++] = 1;
     pool->free_slots = base_realloc(pool->free_slots, grown * sizeof(uint32_t));
     for (size_t i = grown; i-- > old;) {
         pool->objects[i] = NULL;
-        pool->generations[i] = 1;
         pool->free_slots[pool->free_count++] = (uint32_t)i;
     }
     pool->capacity = grown;
+}
+
+/* The lowest slot will be used first. */
+static void list_free_slots(struct pool *pool)
+{
+    pool->free_count = 0;
+    for (size_t i = pool->capacity; i-- > 0;)
+        if (pool->objects[i] == NULL)
+            pool->free_slots[pool->free_count++] = (uint32_t)i;
+}
+
+/* An attempt visits every slot, and an object in a high slot defeats it. It is therefore made only
+ * when it must succeed, or when enough deletions have paid for it. */
+static void pool_shrink(struct pool *pool, size_t kept)
+{
+    if (pool->count > 0 && ++pool->deletions < pool->capacity / 16)
+        return;
+    pool->deletions = 0;
+    while (pool->capacity > kept && pool->objects[pool->capacity - 1] == NULL)
+        pool->capacity--;
+    pool->objects = base_realloc(pool->objects, pool->capacity * sizeof(void *));
+    pool->free_slots = base_realloc(pool->free_slots, pool->capacity * sizeof(uint32_t));
+    list_free_slots(pool);
 }
 
 static void *object_new(struct pool *pool)
@@ -51,11 +77,12 @@ static void object_free(struct pool *pool, void *object)
 
 void *pool_new(struct pool *pool, pool_handle *ret_handle)
 {
-    if (pool->free_count == 0) {
-        if (pool->capacity == pool->count_max)
-            return NULL;
+    if (pool->count == pool->count_max)
+        return NULL;
+    if (pool->count == pool->capacity)
         pool_grow(pool);
-    }
+    else if (pool->free_count == 0)
+        list_free_slots(pool);
     uint32_t slot = pool->free_slots[--pool->free_count];
     pool->objects[slot] = object_new(pool);
     pool->count++;
@@ -80,8 +107,11 @@ void pool_delete(struct pool *pool, pool_handle handle)
     pool->objects[slot] = NULL;
     pool->generations[slot] =
         pool->generations[slot] == INT32_MAX ? 1 : pool->generations[slot] + 1;
-    pool->free_slots[pool->free_count++] = (uint32_t)slot;
-    pool->count--;
+    size_t kept = capacity_to_keep(--pool->count, pool->capacity);
+    if (slot < kept) /* a higher one would be reused at once, and never be given up */
+        pool->free_slots[pool->free_count++] = (uint32_t)slot;
+    if (kept < pool->capacity)
+        pool_shrink(pool, kept);
 }
 
 void pool_free(struct pool *pool)
@@ -107,7 +137,7 @@ bool pool_restore_begin(struct pool *pool, const uint32_t *generations, size_t c
     pool->objects = base_alloc(capacity * sizeof(void *));
     pool->generations = base_copy(generations, capacity * sizeof(uint32_t));
     pool->free_slots = base_alloc(capacity * sizeof(uint32_t));
-    pool->capacity = capacity;
+    pool->capacity = pool->generation_count = capacity;
     return true;
 }
 
@@ -124,7 +154,5 @@ void *pool_restore_object(struct pool *pool, pool_handle handle)
 void pool_restore_end(struct pool *pool)
 {
     assert(pool->free_count == 0);
-    for (size_t i = pool->capacity; i-- > 0;)
-        if (pool->objects[i] == NULL)
-            pool->free_slots[pool->free_count++] = (uint32_t)i;
+    list_free_slots(pool);
 }

@@ -1,5 +1,9 @@
 /* pool: a bounded set of equal objects, named by slot plus generation, so that a late answer
- * cannot reach a reused slot. Objects do not move. */
+ * cannot reach a reused slot. Objects do not move, and keep their slots.
+ *
+ * After a burst, new objects take the lowest slots, and the free slots above the highest object are
+ * given up (capacity.h). Only their generations remain, 4 bytes each, so that stale handles stay
+ * stale. */
 #ifndef TOYSTORE_POOL_H
 #define TOYSTORE_POOL_H
 
@@ -21,7 +25,9 @@ enum { POOL_SPARES_MAX = 16 };
 struct pool {
     void **objects; /* NULL: free slot */
     uint32_t *generations;
-    uint32_t *free_slots;
+    size_t generation_count; /* the highest capacity so far */
+    size_t deletions;        /* since the last attempt to shrink */
+    uint32_t *free_slots;    /* a stack; it may lack slots that are to be given up */
     size_t count, capacity, free_count, object_size, count_max;
     void *spares[POOL_SPARES_MAX + 1];
     size_t spare_count;
@@ -33,7 +39,7 @@ void *pool_get(const struct pool *pool, pool_handle handle); /* NULL: gone */
 void pool_delete(struct pool *pool, pool_handle handle);
 void pool_free(struct pool *pool);
 
-/* Each object that lives, in `object`, which was declared before. */
+/* Each object that lives, in `object`, which was declared before. The loop may delete objects. */
 #define POOL_EACH(object, pool)                                                                    \
     for (size_t object##_at = 0; object##_at < (pool)->capacity; object##_at++)                    \
         if ((object = (pool)->objects[object##_at]) != NULL)

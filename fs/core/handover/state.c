@@ -136,7 +136,7 @@ static void inode_state(struct state_io *io, struct inode *inode)
 /* Passes the generations of a pool's slots. Reading begins the pool's restoration. */
 static void slots_state(struct state_io *io, struct pool *pool)
 {
-    size_t capacity = state_count(io, pool->capacity);
+    size_t capacity = state_count(io, pool->generation_count);
     uint32_t *generations = base_alloc((capacity + 1) * sizeof *generations);
     for (size_t i = 0; i < capacity; i++)
         generations[i] = (uint32_t)state_number(io, state_is_read(io) ? 0 : pool->generations[i]);
