@@ -469,7 +469,8 @@ node_sources = node_client_sources + files(
   'node_offload.c',
   'secret_file.c',
   )
-toystored_sources = files('host_watch.c', 'sd_notify.c', 'toystored.c')
+memory_trim_source = files('memory_trim.c')
+toystored_sources = files('host_watch.c', 'sd_notify.c', 'toystored.c') + memory_trim_source
 toystore_map = files('libtoystore.map')
 install_headers('../include/toystore/options.def', '../include/toystore/status.def',
   '../include/toystore/store.h', '../include/toystore/toystore.h', subdir: 'toystore')

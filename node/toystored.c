@@ -4,6 +4,7 @@
 #include "host_watch.h"
 #include "sd_notify.h"
 #include "options.h"
+#include "memory_trim.h"
 #include "node_load.h"
 #include "node_thread.h"
 #include "process.h"
@@ -213,8 +214,10 @@ static void *attend_node(void *arg)
 {
     struct orderly_stop *stop = arg;
     struct pollfd wanted = {.fd = stop_wanted, .events = POLLIN};
-    while (!is_told_to_stop && poll(&wanted, 1, 1000) <= 0)
+    while (!is_told_to_stop && poll(&wanted, 1, 1000) <= 0) {
         node_leftovers_update(stop->node);
+        memory_trim_if_due();
+    }
     orderly_stop_run(stop);
     toystore_stop(stop->node);
     return NULL;

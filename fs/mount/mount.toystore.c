@@ -23,6 +23,7 @@
 #include "mount/supervision.h"
 
 #include "core/delegate/delegate.h"
+#include "memory_trim.h"
 #include "node_thread.h"
 #include "process.h"
 #include "trusted_path.h"
@@ -409,6 +410,7 @@ static void wait_for_end(struct mount *mount, const sigset_t *signals)
         if (toystore_stop_reason(mount->node)[0] || (ending && ++waited_s > limit_s))
             return;
         mount_losses_update(mount->losses);
+        memory_trim_if_due();
         if (!ending)
             node_leftovers_update(mount->node);
     }

@@ -1,5 +1,5 @@
 /* memory: file systems that share it, as the transfers of a server do, together stay within the
- * limits of one; and what the kernel has forgotten is given back. */
+ * limits of one. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -55,41 +55,6 @@ static void one_limit_holds_for_all(void **state)
     release(b, of_b);
 }
 
-/* ---- what is free ---- */
-
-static unsigned trims;
-
-/* In place of libc's. */
-int malloc_trim(size_t pad);
-int malloc_trim(size_t pad)
-{
-    (void)pad;
-    return (int)++trims;
-}
-
-static void the_kernel_forgets(unsigned count)
-{
-    for (unsigned i = 0; i < count; i++)
-        fs_forget(a, lookup(a, "f"), 1);
-    pass_ms(60000);
-}
-
-static void memory_of_what_was_forgotten_is_given_back(void **state)
-{
-    (void)state;
-    trims = 0;
-    release(a, open_file(a, "f", O_WRONLY | O_CREAT));
-    fs_forget(a, lookup(a, "f"), 2);
-    the_kernel_forgets(9000);
-    assert_int_equal(trims, 0);
-    the_kernel_forgets(9000);
-    assert_int_equal(trims, 1);
-    the_kernel_forgets(9000);
-    assert_int_equal(trims, 1);
-    the_kernel_forgets(20000); /* all at once */
-    assert_int_equal(trims, 2);
-}
-
 static int begin(void **state)
 {
     (void)state;
@@ -115,7 +80,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(one_limit_holds_for_all, begin, finish),
-        cmocka_unit_test_setup_teardown(memory_of_what_was_forgotten_is_given_back, begin, finish),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,13 +6,9 @@
  * mount points, which would be unmounted. */
 #include "fs/core/inodes/inode.h"
 
-#include <malloc.h>
 #include <stdlib.h>
 
 enum { EVICT_SCAN_MAX = 4, EVICT_MAX = 2 }; /* per lookup, while above the limit */
-/* After TRIM_COUNT inodes were freed, memory is returned to the system. The delay lets the embedded
- * node's cache entries for them expire first. */
-enum { TRIM_COUNT = 10000, TRIM_MS = 5000 };
 
 bool name_mounted(const struct fs *fs, struct slice name)
 {
@@ -71,22 +67,9 @@ void inode_count_lookup(struct inode *inode)
         evict_oldest(fs);
 }
 
-/* Returns free memory to the system. By itself, malloc releases only the top of the heap. */
-static void trim_on_timer(void *arg)
-{
-    struct inodes *inodes = arg;
-    inodes->trim_timer = 0;
-    inodes->freed = 0;
-#ifdef __GLIBC__
-    malloc_trim(0);
-#endif
-}
-
 void inode_note_freed(struct inode *inode)
 {
     struct fs *fs = inode->fs;
-    if (++fs->inodes->freed >= TRIM_COUNT && fs->inodes->trim_timer == 0)
-        fs->inodes->trim_timer = fs->face.after(fs->face.arg, TRIM_MS, trim_on_timer, fs->inodes);
     if (!list_linked(&inode->known))
         return;
     list_remove(&inode->known);

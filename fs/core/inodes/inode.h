@@ -118,9 +118,7 @@ struct inodes {
     struct list second_looks; /* rechecks of removed directories (second_look.c) */
     struct list known;        /* non-directories that the kernel caches, in LRU order */
     size_t known_count;
-    size_t freed;        /* inodes freed since the last malloc_trim() (evict.c) */
-    uint64_t trim_timer; /* 0: no malloc_trim() is scheduled */
-    struct list valued;  /* inodes that cache their value */
+    struct list valued; /* inodes that cache their value */
     size_t valued_bytes;
     struct open_retry retries[RETRIES]; /* indexed by thread id (requests/open.c) */
 };
@@ -331,8 +329,7 @@ void inode_forget_names(const struct inode *inode);
 /* Asks the kernel, asynchronously, to drop the file's dentry for `key`. */
 void inode_forget_name(const struct inode *inode, struct slice key);
 
-/* Removes an inode that is about to be freed from the LRU list. After many such inodes, schedules
- * the return of free memory to the system. */
+/* Removes an inode that is about to be freed from the LRU list. */
 void inode_note_freed(struct inode *inode);
 
 /* Returns true if dropping a dentry with this name could unmount a file system at or below it. */

@@ -37,7 +37,6 @@ void inodes_free(struct fs *fs)
         inode_hold(inode);
         inode_release(inode);
     }
-    fs_cancel_timer(fs, &inodes->trim_timer);
     second_looks_free(fs);
     unsynced_free(fs);
     parents_free(fs);
