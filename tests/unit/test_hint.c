@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #define TEST_HINTS
+#include "base/capacity.h"
 #include "replica_double.h"
 
 #include "core/coord/coord.h"
@@ -178,6 +179,10 @@ static void test_set_holds_what_was_put_in(void **state)
     assert_int_equal(set.count, 500);
     for (uint64_t i = 1; i <= 1000; i++)
         assert_int_equal(hint_set_has(&set, i * i * 64), i % 2 == 0);
+    for (uint64_t i = 4; i <= 1000; i += 2)
+        hint_set_remove(&set, i * i * 64);
+    assert_true(hint_set_has(&set, 2 * 2 * 64));
+    assert_int_equal(set.capacity, CAPACITY_KEPT);
     hint_set_free(&set);
 }
 

@@ -4,7 +4,9 @@
  * reply, so invalidating from the thread that replies would deadlock. */
 #include "mount/fuse/invalidate.h"
 
+#include "base/buf.h"
 #include "base/list.h"
+#include "base/map.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -25,11 +27,20 @@ struct invalidate_queue {
     pthread_t thread;
     pthread_mutex_t mutex; /* protects all below */
     pthread_cond_t changed;
-    struct list queue; /* of jobs, oldest first */
-    bool dropping;     /* a job has left the queue and is in progress */
-    bool ending;       /* invalidate_end() was called */
-    bool closed;       /* invalidate_close() was called */
+    struct list queue;   /* of jobs, oldest first */
+    struct map dentries; /* dentry_key() -> its job in `queue` */
+    bool dropping;       /* a job has left the queue and is in progress */
+    bool ending;         /* invalidate_end() was called */
+    bool closed;         /* invalidate_close() was called */
 };
+
+static struct buf dentry_key(const struct job *job)
+{
+    struct buf key = {0};
+    buf_append(&key, &job->node, sizeof job->node);
+    buf_append(&key, job->name, strlen(job->name));
+    return key;
+}
 
 /* Waits for the next job. Returns NULL if the thread must end. */
 static struct job *next_job(struct invalidate_queue *pages)
@@ -39,9 +50,15 @@ static struct job *next_job(struct invalidate_queue *pages)
     while (list_empty(&pages->queue) && !pages->closed)
         pthread_cond_wait(&pages->changed, &pages->mutex);
     struct list *link = pages->closed ? NULL : list_pop_front(&pages->queue);
-    pages->dropping = link != NULL;
+    struct job *job = link ? container_of(link, struct job, link) : NULL;
+    if (job != NULL && job->name != NULL) {
+        struct buf key = dentry_key(job);
+        map_remove(&pages->dentries, buf_slice(&key));
+        buf_free(&key);
+    }
+    pages->dropping = job != NULL;
     pthread_mutex_unlock(&pages->mutex);
-    return link ? container_of(link, struct job, link) : NULL;
+    return job;
 }
 
 /* Posts the job's `done`; returns false if that must be retried. Holds the mutex, so that nothing
@@ -99,10 +116,24 @@ int invalidate_new(const struct invalidate_config *config, struct invalidate_que
         *ret_pages = pages;
         return 0;
     }
+    map_free(&pages->dentries);
     pthread_cond_destroy(&pages->changed);
     pthread_mutex_destroy(&pages->mutex);
     free(pages);
     return -error;
+}
+
+/* Returns false if a job for the same dentry has not begun yet, and so does the work of both. The
+ * kernel may block the worker for as long as a directory is busy, while names keep being evicted.
+ */
+static bool claim_dentry(struct invalidate_queue *pages, struct job *job)
+{
+    struct buf key = dentry_key(job);
+    bool is_new = map_get(&pages->dentries, buf_slice(&key)) == NULL;
+    if (is_new)
+        map_put(&pages->dentries, buf_slice(&key), job);
+    buf_free(&key);
+    return is_new;
 }
 
 static void enqueue(struct invalidate_queue *pages, struct job new_job)
@@ -110,7 +141,10 @@ static void enqueue(struct invalidate_queue *pages, struct job new_job)
     struct job *job = base_copy(&new_job, sizeof new_job);
     pthread_mutex_lock(&pages->mutex);
     job->skip |= pages->ending;
-    list_push_back(&pages->queue, &job->link);
+    if (job->name == NULL || claim_dentry(pages, job))
+        list_push_back(&pages->queue, &job->link);
+    else
+        job_free(job);
     pthread_cond_signal(&pages->changed);
     pthread_mutex_unlock(&pages->mutex);
 }
@@ -173,6 +207,7 @@ void invalidate_free(struct invalidate_queue *pages)
     {
         job_free(container_of(link, struct job, link));
     }
+    map_free(&pages->dentries);
     pthread_cond_destroy(&pages->changed);
     pthread_mutex_destroy(&pages->mutex);
     free(pages);

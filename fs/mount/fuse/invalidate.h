@@ -31,7 +31,7 @@ void invalidate_call(struct invalidate_queue *pages, void (*call)(void *arg),
                      void (*done)(void *arg), void *arg);
 /* Queues the invalidation of the dentry `name` in the directory `parent`. This needs the
  * directory's kernel lock, which a lookup may hold while it waits for invalidate_pages(). So use a
- * separate `pages` for dentries. */
+ * separate `pages` for dentries. Does nothing if the same invalidation is still waiting. */
 void invalidate_dentry(struct invalidate_queue *pages, uint64_t parent, const char *name);
 /* Posts `ended` when all earlier jobs are done. Later jobs complete without calling the kernel. */
 void invalidate_end(struct invalidate_queue *pages, void (*ended)(void *ended_arg),

@@ -56,8 +56,8 @@ struct key_cache {
     uint64_t unsure;     /* no op after this sequence has an unknown outcome */
     struct list watches; /* struct key_cache_watch */
     uint64_t hits, recalls;
-    bool reports;     /* see lease_report_enable() */
-    struct buf ended; /* the hashes for lease_report_take() */
+    bool reports;      /* see lease_report_enable() */
+    struct fifo ended; /* the hashes for lease_report_take() */
     struct slot slots[SLOTS];
     struct timer expire;
     struct timer returning; /* see key_cache_return_leases() */
@@ -94,7 +94,7 @@ void key_cache_free(struct key_cache *memory)
     LIST_EACH(link, &memory->by_age)
     evict(memory, container_of(link, struct cached, link));
     map_free(&memory->cached);
-    buf_free(&memory->ended);
+    fifo_free(&memory->ended);
     free(memory);
 }
 
@@ -265,17 +265,12 @@ void lease_report_enable(struct core *core)
 static void lease_report_add(struct core *core, struct slice key)
 {
     if (core->memory->reports)
-        buf_append(&core->memory->ended, &(uint64_t){hash64(key)}, sizeof(uint64_t));
+        *(uint64_t *)fifo_push(&core->memory->ended, sizeof(uint64_t)) = hash64(key);
 }
 
 bool lease_report_take(struct core *core, uint64_t *ret)
 {
-    struct buf *ended = &core->memory->ended;
-    if (ended->size == 0)
-        return false;
-    ended->size -= sizeof *ret;
-    memcpy(ret, ended->blob->data + ended->size, sizeof *ret);
-    return true;
+    return fifo_pop(&core->memory->ended, ret, sizeof *ret);
 }
 
 /* ---- invalidation ---- */

@@ -1,6 +1,8 @@
 /* A set of hashes: linear probing, entries move back when one leaves. */
 #include "core/replica/hint_priv.h"
 
+#include "base/capacity.h"
+
 #include <stdlib.h>
 
 enum { HINT_SET_MIN = 64 };
@@ -59,8 +61,11 @@ void hint_set_remove(struct hint_set *set, uint64_t hash)
         hole = at;
     }
     set->slots[hole] = 0;
-    if (--set->count == 0)
+    size_t kept = capacity_to_keep(--set->count, set->capacity);
+    if (set->count == 0)
         hint_set_free(set);
+    else if (kept < set->capacity)
+        set_resize(set, kept);
 }
 
 void hint_set_free(struct hint_set *set)

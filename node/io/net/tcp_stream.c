@@ -7,6 +7,7 @@
 #include "io/net/tcp.h"
 
 #include "base/bulk.h"
+#include "base/capacity.h"
 #include "rules/chunk.h"
 
 #include <poll.h>
@@ -198,6 +199,27 @@ static struct blob *gather_take(struct tcp *tcp)
     return blob;
 }
 
+static void gather_release(struct tcp *tcp, struct blob **blob)
+{
+    if (tcp->gather == NULL) {
+        tcp->gather = *blob;
+        *blob = NULL;
+    }
+    blob_unref(blob);
+}
+
+/* Moves the last piece out of a gathering buffer that is mostly unused. The head of each large
+ * frame would otherwise hold a whole buffer, which the limits on unsent bytes do not count. */
+static void gather_end(struct tcp_conn *conn)
+{
+    struct piece *last = conn->out.count > 0 ? &conn->out.items[conn->out.count - 1] : NULL;
+    if (last == NULL || !last->gathering || last->size >= GATHER_SIZE / 2)
+        return;
+    struct blob *copy = blob_copy(slice_of(last->blob->data, last->size));
+    gather_release(conn->tcp, &last->blob);
+    *last = (struct piece){copy, copy->size, false};
+}
+
 /* Small pieces are gathered in one buffer: a vector of thousands costs more than the copy. */
 void tcp_conn_add(struct tcp_conn *conn, struct blob **blob)
 {
@@ -206,6 +228,7 @@ void tcp_conn_add(struct tcp_conn *conn, struct blob **blob)
     mark_dirty(conn);
     out->bytes += size;
     if (size > GATHER_MAX) {
+        gather_end(conn);
         add_piece(out, (struct piece){*blob, size, false});
         *blob = NULL;
     } else if (size > 0) {
@@ -230,15 +253,17 @@ static void refill(struct tcp_conn *conn)
     struct stream *stream = &conn->stream;
     for (size_t i = 0; i < stream->out_first; i++) {
         struct piece *piece = &stream->out.items[i];
-        if (piece->gathering && conn->tcp->gather == NULL) {
-            conn->tcp->gather = piece->blob;
-            piece->blob = NULL;
-        }
+        if (piece->gathering)
+            gather_release(conn->tcp, &piece->blob);
         blob_unref(&piece->blob);
     }
     if (stream->out.bytes > 0)
         return;
     struct pieces empty = {stream->out.items, 0, stream->out.capacity, 0};
+    if (empty.capacity > CAPACITY_KEPT) {
+        free(empty.items);
+        empty = (struct pieces){0};
+    }
     stream->out = conn->out;
     stream->out_first = 0;
     conn->out = empty;

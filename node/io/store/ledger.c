@@ -5,6 +5,7 @@
  * to the core as EVENT_LOADED, EVENT_COMMITTED, EVENT_SCANNED. */
 #include "io/store/ledger.h"
 #include "base/bulk.h"
+#include "base/capacity.h"
 #include "io/recovery/quarantine.h"
 #include "io/store/rocks.h"
 #include "io/store/stores.h"
@@ -126,9 +127,11 @@ static void group_end(struct ledger *ledger, struct ledger_group *group)
     map_free(&group->pending);
     group->pending = (struct map){0};
     ledger->bytes -= group->bytes;
+    bool is_oversized =
+        capacity_to_keep(group->write_count, group->write_capacity) < group->write_capacity;
     group->write_count = group->batch_count = group->change_count = group->bytes = 0;
     list_remove(&group->link);
-    if (ledger->spare == NULL)
+    if (ledger->spare == NULL && !is_oversized)
         ledger->spare = group;
     else
         group_free(group);

@@ -11,3 +11,5 @@ test('losses', executable('test_losses', 'test_losses.c', include_directories: [
 test('handover', executable('test_handover', 'test_handover.c', include_directories: [include, '..'],
                             link_with: [kernel_lib, wire_lib], dependencies: cmocka), suite: 'unit', timeout: 60,
      args: meson.project_source_root() / 'tests/format-handover')
+test('invalidate', executable('test_invalidate', 'test_invalidate.c', include_directories: include,
+                              link_with: kernel_lib, dependencies: [cmocka, threads]), suite: 'unit', timeout: 60)

@@ -16,3 +16,8 @@ test('directory_format', executable('test_directory_format', 'test_directory_for
 test('reopen', executable('test_reopen', 'test_reopen.c', include_directories: include,
                           link_with: store_lib, dependencies: [cmocka, rocksdb]),
      suite: 'unit', timeout: 60)
+test('container_memory', executable('test_container_memory', 'test_container_memory.c', include_directories: include,
+                                    link_with: base_lib, dependencies: cmocka), suite: 'unit', timeout: 60)
+test('busy_driver', executable('test_busy_driver', 'test_busy_driver.c', include_directories: include,
+                               link_with: io_lib, dependencies: [cmocka, uv, rocksdb]),
+     suite: 'unit', timeout: 120)
