@@ -17,6 +17,7 @@ base_lib = static_library('base', files(
   'base/prng.c',
   'base/quote.c',
   'base/record_delta.c',
+  'base/slab.c',
   'base/text.c',
   'base/utc.c',
   ), include_directories: include, dependencies: [xxhash, threads],

@@ -2,6 +2,7 @@
 
 #include "base/capacity.h"
 #include "base/hash.h"
+#include "base/slab.h"
 
 #include <stdlib.h>
 
@@ -57,7 +58,7 @@ void map_put(struct map *map, struct slice key, void *value)
         (*at)->value = value;
         return;
     }
-    struct map_entry *entry = base_alloc(sizeof *entry + key.size);
+    struct map_entry *entry = slab_alloc(map->slab, sizeof *entry + key.size);
     entry->value = value;
     entry->hash = hash;
     entry->key_size = key.size;
@@ -78,7 +79,7 @@ void *map_remove(struct map *map, struct slice key)
         return NULL;
     void *value = entry->value;
     *at = entry->next;
-    free(entry);
+    slab_release(map->slab, entry, sizeof *entry + entry->key_size);
     if (--map->count == 0)
         map_shrink(map);
     return value;
@@ -90,12 +91,12 @@ void map_free(struct map *map)
         struct map_entry *entry = map->buckets[i];
         while (entry != NULL) {
             struct map_entry *next = entry->next;
-            free(entry);
+            slab_release(map->slab, entry, sizeof *entry + entry->key_size);
             entry = next;
         }
     }
     free(map->buckets);
-    *map = (struct map){0};
+    *map = (struct map){.slab = map->slab};
 }
 
 struct map_entry *map_next(const struct map *map, struct map_entry *entry, size_t *position)

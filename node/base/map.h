@@ -7,6 +7,8 @@
 
 #include "base/base.h"
 
+struct slab;
+
 struct map_entry {
     struct map_entry *next;
     void *value;
@@ -18,6 +20,7 @@ struct map_entry {
 struct map {
     struct map_entry **buckets;
     size_t bucket_count, count;
+    struct slab *slab; /* of the entries (slab.h); may be NULL. Set it while the map is empty. */
 };
 
 void *map_get(const struct map *map, struct slice key);       /* NULL: not there */

@@ -8,6 +8,7 @@
 #ifndef TOYSTORE_FS_INODES_INODE_H
 #define TOYSTORE_FS_INODES_INODE_H
 
+#include "base/slab.h"
 #include "fs/core/content/content.h"
 #include "fs/core/entries/look.h"
 
@@ -115,6 +116,7 @@ struct inodes {
     struct map parents;   /* parent checks in progress, by prefix (dir_recreate.c) */
     struct list unsynced; /* recently put names, oldest first (unsynced.c) */
     size_t unsynced_count;
+    struct slab unsynced_slab;
     struct list second_looks; /* rechecks of removed directories (second_look.c) */
     struct list known;        /* non-directories that the kernel caches, in LRU order */
     size_t known_count;

@@ -5,30 +5,29 @@
 #include "fs/core/chunks/firm.h"
 #include "fs/core/inodes/inode_state.h"
 
-#include <stdlib.h>
-
 enum { UNSYNCED_MS = 30000, UNSYNCED_MAX = 65536 };
 
 struct unsynced {
     struct list link;
     uint64_t at_ns;
-    struct slice key;       /* owned */
+    struct slice key;       /* stored after the struct */
     struct toystore_op put; /* zero if it is not known, as after a handover */
 };
 
 static void unsynced_forget(struct fs *fs, struct unsynced *unsynced)
 {
     list_remove(&unsynced->link);
-    slice_free(unsynced->key);
-    free(unsynced);
+    slab_release(&fs->inodes->unsynced_slab, unsynced, sizeof *unsynced + unsynced->key.size);
     fs->inodes->unsynced_count--;
 }
 
 static void append(struct fs *fs, struct slice key, uint64_t at_ns)
 {
-    struct unsynced *unsynced = base_alloc(sizeof *unsynced);
+    struct unsynced *unsynced = slab_alloc(&fs->inodes->unsynced_slab, sizeof *unsynced + key.size);
+    if (key.size > 0)
+        memcpy(unsynced + 1, key.data, key.size);
     *unsynced = (struct unsynced){
-        .at_ns = at_ns, .key = slice_of(base_string(key), key.size), .put = last_put_take(fs, key)};
+        .at_ns = at_ns, .key = slice_of(unsynced + 1, key.size), .put = last_put_take(fs, key)};
     list_push_back(&fs->inodes->unsynced, &unsynced->link);
     fs->inodes->unsynced_count++;
 }

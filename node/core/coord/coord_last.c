@@ -53,7 +53,7 @@ static void drop_oldest(struct coord *coord)
     struct last_put *oldest = container_of(coord->last_order.next, struct last_put, link);
     list_remove(&oldest->link);
     map_remove(&coord->last, name_of(&oldest->name));
-    free(oldest);
+    slab_release(&coord->lasting, oldest, sizeof *oldest);
 }
 
 static void forget_oldest(struct coord *coord)
@@ -68,7 +68,7 @@ static struct last_put *last_new(struct coord *coord, struct slice line)
 {
     if (coord->last.count >= LAST_PUTS_MAX)
         forget_oldest(coord);
-    struct last_put *last = base_alloc(sizeof *last);
+    struct last_put *last = slab_alloc(&coord->lasting, sizeof *last);
     last->name = hash128(line);
     memcpy(last->session.bytes, line.data, SESSION_SIZE);
     map_put(&coord->last, name_of(&last->name), last);
@@ -91,6 +91,7 @@ void last_put_note(struct core *core, struct slice line, uint64_t sequence)
 void coord_last_init(struct coord *coord)
 {
     list_init(&coord->last_order);
+    coord->last.slab = &coord->lasting;
 }
 
 void coord_last_free_all(struct coord *coord)

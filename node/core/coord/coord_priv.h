@@ -2,6 +2,7 @@
 #ifndef TOYSTORE_CORE_COORD_PRIV_H
 #define TOYSTORE_CORE_COORD_PRIV_H
 
+#include "base/slab.h"
 #include "core/coord/coord.h"
 #include "core/rpc/rpc.h"
 #include "core/state/operation.h"
@@ -26,6 +27,7 @@ struct coord {
     struct pool puts, gets, lists, list_serves, stores, fetches, syncs, members, room_serves,
         sloppies, sums, sum_looks, uses, footprints, log_readings;
     struct map keys;  /* key -> struct coord_key: what runs and waits here, per key */
+    struct slab lasting; /* the entries of `led`, `tried` and `last`, which outlive their puts */
     struct map led;   /* key -> struct key_led */
     struct map tried; /* op -> struct op: what a caller's op was first asked with */
     struct list tried_order;

@@ -26,7 +26,7 @@ static void forget_oldest(struct coord *coord)
     uint8_t bytes[SESSION_SIZE + 8];
     list_remove(&oldest->link);
     map_remove(&coord->tried, op_key(&oldest->id, bytes));
-    free(oldest);
+    slab_release(&coord->lasting, oldest, sizeof *oldest);
 }
 
 void retry_remember(struct coord *coord, const struct op_id *id, const struct retry *retry)
@@ -40,7 +40,7 @@ void retry_remember(struct coord *coord, const struct op_id *id, const struct re
     }
     if (coord->tried.count >= COORD_TRIED_MAX)
         forget_oldest(coord);
-    struct tried *tried = base_alloc(sizeof *tried);
+    struct tried *tried = slab_alloc(&coord->lasting, sizeof *tried);
     tried->id = *id;
     tried->retry = *retry;
     list_push_back(&coord->tried_order, &tried->link);
@@ -57,6 +57,7 @@ const struct retry *retry_find(const struct coord *coord, const struct op_id *id
 void coord_retry_init(struct coord *coord)
 {
     list_init(&coord->tried_order);
+    coord->tried.slab = &coord->lasting;
 }
 
 void coord_retry_free_all(struct coord *coord)

@@ -5,12 +5,14 @@
 
 #include <cmocka.h>
 
+#include "base/blob.h"
 #include "base/capacity.h"
 #include "base/fifo.h"
 #include "base/heap.h"
 #include "base/map.h"
 #include "base/pool.h"
 #include "base/prng.h"
+#include "base/slab.h"
 
 enum { BURST = 100000, FEW = 100 };
 
@@ -208,6 +210,33 @@ static void pool_can_be_filled_again_before_it_has_shrunk(void **state)
     free(handles);
 }
 
+static void slab_objects_do_not_overlap_and_its_blocks_are_freed(void **state)
+{
+    (void)state;
+    enum { OBJECTS = 30000 };
+    static struct blob objects[OBJECTS]; /* only `data` and `size` */
+    struct slab slab = {0};
+    struct prng prng;
+    prng_seed(&prng, 1);
+    for (size_t step = 0; step < 10 * (size_t)OBJECTS; step++) {
+        bool is_last_round = step >= 9 * (size_t)OBJECTS;
+        size_t at = is_last_round ? step % OBJECTS : prng_below(&prng, OBJECTS);
+        struct blob *object = &objects[at];
+        for (size_t i = 0; i < object->size; i++)
+            if (object->data[i] != (uint8_t)at)
+                fail_msg("object %zu was overwritten", at);
+        slab_release(&slab, object->data, object->size);
+        if (is_last_round)
+            continue;
+        object->size = 1 + prng_below(&prng, 600);
+        object->data = slab_alloc(&slab, object->size);
+        assert_int_equal(object->data[0] | object->data[object->size - 1], 0);
+        memset(object->data, (uint8_t)at, object->size);
+    }
+    for (size_t i = 0; i < SLAB_SIZES; i++)
+        assert_true(!list_linked(&slab.open[i]) || list_empty(&slab.open[i]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +248,7 @@ int main(void)
         cmocka_unit_test(pool_that_never_empties_shrinks),
         cmocka_unit_test(pool_shrinks_under_a_walk_and_handles_stay_stale),
         cmocka_unit_test(pool_can_be_filled_again_before_it_has_shrunk),
+        cmocka_unit_test(slab_objects_do_not_overlap_and_its_blocks_are_freed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -28,7 +28,7 @@ void put_remember_round(struct core *core, struct coord_put *put)
     if (!led) {
         if (coord->led.count >= COORD_LED_MAX)
             coord_forget_led(coord);
-        led = base_alloc(sizeof *led);
+        led = slab_alloc(&coord->lasting, sizeof *led);
         map_put(&coord->led, put->call.key, led);
     }
     led->ballot = put->ballot;
@@ -37,14 +37,15 @@ void put_remember_round(struct core *core, struct coord_put *put)
 
 void put_stop_leading_key(struct core *core, const struct coord_put *put)
 {
-    free(map_remove(&core->coord->led, put->call.key));
+    struct key_led *led = map_remove(&core->coord->led, put->call.key);
+    slab_release(&core->coord->lasting, led, sizeof *led);
     lead_open_key(core, put->call.partition, put->call.key);
 }
 
 void coord_forget_led(struct coord *coord)
 {
     MAP_EACH(entry, &coord->led)
-    free(entry->value);
+    slab_release(&coord->lasting, entry->value, sizeof(struct key_led));
     map_free(&coord->led);
 }
 

@@ -571,4 +571,5 @@ void coord_put_free_all(struct coord *coord)
 void coord_put_init(struct coord *coord)
 {
     pool_init(&coord->puts, sizeof(struct coord_put), COORD_OPS_MAX);
+    coord->led.slab = &coord->lasting;
 }
