@@ -91,7 +91,7 @@ static void frames_before_garbage_are_kept(void **state)
     connect_streams(&from, &to, 4096);
     assert_int_equal(write(from.fd, bytes, sizeof bytes), sizeof bytes);
     stream_receive(&to, scratch, sizeof scratch);
-    assert_int_equal(to.frame_count, 1);
+    assert_int_equal(to.frames.count, 1);
     assert_int_equal(to.failure, STREAM_GARBAGE);
     stream_close(&from);
     stream_close(&to);

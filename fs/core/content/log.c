@@ -4,6 +4,7 @@
 #include "fs/core/store/keys.h"
 #include "fs/core/store/bucket_mark.h"
 #include "fs/core/store/xattr_list.h"
+#include "base/capacity.h"
 #include "rules/annex.h"
 #include "rules/content_version.h"
 
@@ -60,6 +61,11 @@ void changes_drop(struct changes *changes, size_t count)
         memmove(changes->items, changes->items + count,
                 (changes->count - count) * sizeof *changes->items);
     changes->count -= count;
+    size_t kept = capacity_to_keep(changes->count, changes->capacity);
+    if (kept < changes->capacity) {
+        changes->capacity = kept;
+        changes->items = base_realloc(changes->items, kept * sizeof *changes->items);
+    }
 }
 
 bool changes_take_back(struct changes *changes, size_t count, size_t *ret_bytes)

@@ -3,7 +3,7 @@ foreach name : ['access', 'against_mount', 'https', 'races']
        timeout: 300, env: {'BUILD': meson.project_build_root()})
 endforeach
 
-foreach name : ['deaf_reader', 'raw_client']
+foreach name : ['burst_memory', 'deaf_reader', 'raw_client']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
 
