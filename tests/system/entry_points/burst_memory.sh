@@ -3,7 +3,6 @@
 . "$(dirname "$0")/../lib.sh"
 start_cluster 1
 start_mount m --seed "$(host 1)" --host "$(host 9)"
-! grep -qE 'lib[at]san' "/proc/${pid_of[1]}/maps" || skip "a sanitizer has replaced malloc"
 head -c 30000 /dev/zero | tr '\0' x | ts 1 put large || die "put"
 
 python3 - "${pid_of[1]}" "$(host 1):3001" "${pid_of[m]}" "$(mount_address m "$(host 9)")" <<'END' || fail "status $?"
@@ -17,6 +16,7 @@ class Process:
         host, port = address.split(":")
         self.pid, self.address = pid, (host, int(port))
         self.writer = socket.create_connection(self.address)
+        self.readers = []
         self.before = self.mib()
 
     def mib(self):
@@ -26,27 +26,30 @@ class Process:
         self.writer.sendall(b"\x94\x00\x01\xadCoordinatePut\x92\xa6k%d\xc4\x01v" % next(numbers))
         assert self.writer.recv(1000)
 
-    def ask_without_reading(self):
-        reader = socket.create_connection(self.address)
-        reader.sendall(b"\x94\x00\x01\xadCoordinateGet\x91\xa5large" * 500)
-        return reader
+    def ask_without_reading(self):  # each connection holds up to 8 MiB of replies
+        if not self.readers:
+            self.readers = [socket.create_connection(self.address) for _ in range(16)]
+        for reader in self.readers:
+            reader.sendall(b"\x94\x00\x01\xadCoordinateGet\x91\xa5large" * 10)
+        self.put()
 
 
-def put_until(what, condition):
+def repeat_until(what, step, condition):
     end = time.monotonic() + 200
-    while not all(map(condition, processes)):
+    while behind := [process for process in processes if not condition(process)]:
         if time.monotonic() > end:
             sys.exit(f"{what}: MiB before and now: {[(p.before, p.mib()) for p in processes]}")
-        for process in processes:
-            process.put()
+        for process in behind:
+            step(process)
         time.sleep(0.05)
     print(what, [process.mib() for process in processes], "MiB")
 
 
 processes = [Process(*sys.argv[1:3]), Process(*sys.argv[3:5])]
-readers = [process.ask_without_reading() for process in processes for _ in range(12)]
-put_until("in the burst", lambda process: process.mib() > process.before + 80)
-for reader in readers:
-    reader.close()
-put_until("after the burst", lambda process: process.mib() < process.before + 24)
+repeat_until("in the burst", Process.ask_without_reading, lambda process: process.mib() > process.before + 80)
+for process in processes:
+    process.put()
+    for reader in process.readers:
+        reader.close()
+repeat_until("after the burst", Process.put, lambda process: process.mib() < process.before + 24)
 END
