@@ -7,6 +7,7 @@ base_lib = static_library('base', files(
   'base/blob.c',
   'base/buf.c',
   'base/bulk.c',
+  'base/fifo.c',
   'base/hash.c',
   'base/heap.c',
   'base/json.c',
@@ -16,6 +17,7 @@ base_lib = static_library('base', files(
   'base/prng.c',
   'base/quote.c',
   'base/record_delta.c',
+  'base/slab.c',
   'base/text.c',
   'base/utc.c',
   ), include_directories: include, dependencies: [xxhash, threads],
@@ -472,7 +474,8 @@ node_sources = node_client_sources + files(
   'node_offload.c',
   'secret_file.c',
   )
-toystored_sources = files('host_watch.c', 'sd_notify.c', 'toystored.c')
+memory_trim_source = files('memory_trim.c')
+toystored_sources = files('host_watch.c', 'sd_notify.c', 'toystored.c') + memory_trim_source
 toystore_map = files('libtoystore.map')
 install_headers('../include/toystore/options.def', '../include/toystore/status.def',
   '../include/toystore/store.h', '../include/toystore/toystore.h', subdir: 'toystore')

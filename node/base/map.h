@@ -1,8 +1,13 @@
-/* map: a hash table from bytes to a pointer; keys are copied. */
+/* map: a hash table from bytes to a pointer; keys are copied.
+ *
+ * The table shrinks (capacity.h) when a key is added or the last one is removed. Other removals
+ * move no entry. */
 #ifndef TOYSTORE_MAP_H
 #define TOYSTORE_MAP_H
 
 #include "base/base.h"
+
+struct slab;
 
 struct map_entry {
     struct map_entry *next;
@@ -15,6 +20,7 @@ struct map_entry {
 struct map {
     struct map_entry **buckets;
     size_t bucket_count, count;
+    struct slab *slab; /* of the entries (slab.h); may be NULL. Set it while the map is empty. */
 };
 
 void *map_get(const struct map *map, struct slice key);       /* NULL: not there */

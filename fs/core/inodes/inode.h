@@ -8,6 +8,7 @@
 #ifndef TOYSTORE_FS_INODES_INODE_H
 #define TOYSTORE_FS_INODES_INODE_H
 
+#include "base/slab.h"
 #include "fs/core/content/content.h"
 #include "fs/core/entries/look.h"
 
@@ -115,12 +116,11 @@ struct inodes {
     struct map parents;   /* parent checks in progress, by prefix (dir_recreate.c) */
     struct list unsynced; /* recently put names, oldest first (unsynced.c) */
     size_t unsynced_count;
+    struct slab unsynced_slab;
     struct list second_looks; /* rechecks of removed directories (second_look.c) */
     struct list known;        /* non-directories that the kernel caches, in LRU order */
     size_t known_count;
-    size_t freed;        /* inodes freed since the last malloc_trim() (evict.c) */
-    uint64_t trim_timer; /* 0: no malloc_trim() is scheduled */
-    struct list valued;  /* inodes that cache their value */
+    struct list valued; /* inodes that cache their value */
     size_t valued_bytes;
     struct open_retry retries[RETRIES]; /* indexed by thread id (requests/open.c) */
 };
@@ -331,8 +331,7 @@ void inode_forget_names(const struct inode *inode);
 /* Asks the kernel, asynchronously, to drop the file's dentry for `key`. */
 void inode_forget_name(const struct inode *inode, struct slice key);
 
-/* Removes an inode that is about to be freed from the LRU list. After many such inodes, schedules
- * the return of free memory to the system. */
+/* Removes an inode that is about to be freed from the LRU list. */
 void inode_note_freed(struct inode *inode);
 
 /* Returns true if dropping a dentry with this name could unmount a file system at or below it. */
