@@ -147,14 +147,19 @@ unsigned cluster_logged(unsigned node, const char *words);
 void cluster_lose(enum wire_method method, bool lost);
 /* Like cluster_lose(), but only for the requests from one node to another. */
 void cluster_lose_where(enum wire_method method, unsigned from, unsigned to, bool lost);
+/* No replica gets records that it lacks, so a new one cannot catch up. */
+static inline void cluster_lose_copying(bool lost)
+{
+    cluster_lose(METHOD_FETCH, lost);
+    cluster_lose(METHOD_COPY, lost);
+}
 /* Nobody finds out any more what the others have. */
 static inline void cluster_lose_comparing(bool lost)
 {
     cluster_lose(METHOD_ROOTS, lost);
     cluster_lose(METHOD_COMPARE, lost);
     cluster_lose(METHOD_TREE, lost);
-    cluster_lose(METHOD_FETCH, lost);
-    cluster_lose(METHOD_COPY, lost);
+    cluster_lose_copying(lost);
 }
 /* So long each message takes from now on. */
 void cluster_delay(unsigned us);

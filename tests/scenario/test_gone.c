@@ -28,7 +28,7 @@ static bool what_was_taken_by_the_gone_is_there(void)
     cluster_run_ms(2000);
     assert_int_equal(cluster_begin(), TAKES);
     assert_int_equal(cluster_begin(), LAGS);
-    cluster_slow(METHOD_FETCH, LAGS, FOUNDER, 100000);
+    cluster_lose_where(METHOD_COPY, LAGS, FOUNDER, true);
     for (unsigned ms = 0; !took_all(TAKES); ms += 10) {
         assert_true(ms < 20000);
         cluster_run_ms(10);
@@ -42,7 +42,7 @@ static bool what_was_taken_by_the_gone_is_there(void)
     assert_int_equal(cluster_change(FOUNDER, "remove", gone, true, true), TOYSTORE_OK);
     cluster_run_ms(1000);
     assert_false(took_all(LAGS));
-    cluster_slow(METHOD_FETCH, LAGS, FOUNDER, 0);
+    cluster_lose_where(METHOD_COPY, LAGS, FOUNDER, false);
     cluster_run_ms(20000);
     bool there = shows_all(FOUNDER) && shows_all(LAGS);
     cluster_stop();

@@ -76,7 +76,7 @@ static size_t hint_window(const struct core *core)
     Q("comparisons", syncs_open(c), SYNCS_MAX)                                                     \
     Q("comparisons of others", tree_servings(c)->count, RPC_INBOUND_MAX)                           \
     Q("comparisons to repair", c->entropy->syncs.count, ENTROPY_SYNCS_MAX)                         \
-    Q("keys being repaired", c->entropy->busy, ENTROPY_KEYS_MAX)                                   \
+    Q("keys being repaired", c->entropy->keys.count, ENTROPY_KEYS_MAX)                             \
     Q("refused keys", c->entropy->rechecks.count, ENTROPY_RECHECKS_MAX)                            \
     Q("requests that wait for a newer view", c->views->parked, VIEW_PARKED_MAX)                    \
     Q("who waits for a newer view", c->views->waits.count, VIEW_WAITS_MAX)                         \

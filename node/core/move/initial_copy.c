@@ -109,17 +109,21 @@ static bool find_wanted(struct core *core, const struct partition_set *among,
 
 /* Returns the node that can supply most of `wanted`, or 0. A source reads its whole database for a
  * large share of it, so few sources are cheaper than many. Receivers break ties differently. */
-static node_id best_source(const struct core *core, const struct partition_set *wanted)
+static node_id best_source(const struct core *core, const struct partition_set *wanted,
+                           node_id last_resort)
 {
     const struct layout *previous = previous_layout(core);
+    size_t first = core->id % previous->member_count;
     node_id best = 0;
     uint32_t best_count = 0;
     for (size_t i = 0; i < previous->member_count; i++) {
-        node_id id = previous->members[(core->id % previous->member_count + i) % previous->member_count].id;
+        node_id id = previous->members[(first + i) % previous->member_count].id;
         uint32_t count = 0;
         for (uint32_t p = 0; p < view_partition_count(core) && rpc_reachable(core, id); p++)
             count += partition_set_has(wanted, p) && can_supply(core, id, p);
-        if (count > best_count) {
+        if (id == last_resort && count > 0 && best == 0) {
+            best = id;
+        } else if (id != last_resort && count > best_count) {
             best = id;
             best_count = count;
         }
@@ -377,7 +381,7 @@ void initial_copy_step(struct core *core)
         if (!find_wanted(core, NULL, &wanted))
             return;
     }
-    copy->source = best_source(core, &wanted);
+    copy->source = best_source(core, &wanted, copy->failures > 0 ? copy->source : 0);
     if (copy->source == 0)
         return;
     for (uint32_t i = 0; i < view_partition_count(core); i++)

@@ -21,7 +21,7 @@ static bool has_two_layouts(unsigned node)
  * partitions that have keys. */
 static unsigned begin_join(void)
 {
-    cluster_lose(METHOD_FETCH, true);
+    cluster_lose_copying(true);
     unsigned node = cluster_begin();
     cluster_run_ms(DETECT_MS);
     assert_true(has_two_layouts(OLD) && has_two_layouts(node));
@@ -61,7 +61,7 @@ static bool put_that_was_read_survives_join(unsigned coordinator)
     assert_true(stores(OLD, "value"));
     assert_true(shows(quorum_get(OLD), "value"));
 
-    cluster_lose(METHOD_FETCH, false);
+    cluster_lose_copying(false);
     for (unsigned waited_ms = 0; has_two_layouts(joined); waited_ms++) {
         assert_true(waited_ms < SYNC_TIMEOUT_MS + REPAIR_MS);
         cluster_run_ms(1);

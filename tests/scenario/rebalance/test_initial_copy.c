@@ -185,7 +185,7 @@ static void client_on_result(void *arg, const struct toystore_result *result)
 /* Returns how long a fourth node takes to copy its records. All nodes share one processor. */
 static uint64_t copy_duration_us(bool has_client, bool has_lost_copy)
 {
-    cluster_busy(10);
+    cluster_busy(20);
     cluster_start(3);
     put_keys(0, KEYS);
     if (has_lost_copy) {

@@ -290,14 +290,14 @@ static void no_snapshot_is_listed_without_an_audit(void)
 static void snapshots_go_on_during_a_rebalance(void)
 {
     start(3);
-    cluster_lose(METHOD_FETCH, true);
+    cluster_lose_copying(true);
     for (unsigned i = 0; i < 4; i++)
         cluster_begin();
     cluster_run_ms(20000);
     assert_true(view_oldest(cluster_core(A)) != view_newest(cluster_core(A)));
     assert_int_equal(cluster_put(A, "k", "moving"), TOYSTORE_OK);
     uint64_t time_us = take(A, "s");
-    cluster_lose(METHOD_FETCH, false);
+    cluster_lose_copying(false);
     cluster_run_ms(MINUTE_MS);
     assert_true(view_oldest(cluster_core(A)) == view_newest(cluster_core(A)));
     for (unsigned node = 0; node < 7; node++) {
