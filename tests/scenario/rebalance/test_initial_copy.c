@@ -163,43 +163,42 @@ static void a_copy_is_no_acceptance(void **state)
 
 /* ---- pacing ---- */
 
-static struct {
-    bool is_running;
-    unsigned calls;
-    uint64_t began_us, longest_us;
-} client;
+enum { STEP_US = 100, SYNC_MS = 50 };
 
+static bool client_runs;
+
+/* The client always waits for a sync, so the nodes are busy with it, but need little CPU time. */
 static void client_on_result(void *arg, const struct toystore_result *result)
 {
-    if (result != NULL) {
-        assert_int_equal(result->status, TOYSTORE_OK);
-        client.longest_us = max_u64(client.longest_us, cluster_now_us() - client.began_us);
-        client.calls++;
-    }
     struct toystore_request put = put_request_of("written", "by the client");
-    client.began_us = cluster_now_us();
-    if (client.is_running)
+    put.durable = true;
+    assert_int_equal(result->status, TOYSTORE_OK);
+    if (client_runs)
         cluster_submit(0, &put, client_on_result, arg);
 }
 
-/* Returns how long a fourth node takes to copy its records. All nodes share one processor. */
+/* Returns how long a third node takes to copy records. All nodes share one processor. */
 static uint64_t copy_duration_us(bool has_client, bool has_lost_copy)
 {
-    cluster_busy(20);
-    cluster_start(3);
+    cluster_start(has_lost_copy ? 3 : 2);
     put_keys(0, KEYS);
     if (has_lost_copy) {
         cluster_kill(2);
         cluster_run_ms(DETECT_MS);
+        assert_int_equal(cluster_change(0, "remove", cluster_id(2), true, false), TOYSTORE_OK);
     }
-    client.is_running = has_client;
-    client_on_result(NULL, NULL);
+    cluster_busy(STEP_US);
+    client_runs = has_client;
+    client_on_result(NULL, &(struct toystore_result){.status = TOYSTORE_OK});
     unsigned node = cluster_begin();
-    RUN_UNTIL(move_records_taken(cluster_core(node)) > KEYS / 10);
+    for (unsigned i = 0; i <= node; i++)
+        cluster_disk(i, SYNC_MS);
+    RUN_UNTIL(move_records_taken(cluster_core(node)) > KEYS / 3);
     uint64_t began_us = cluster_now_us();
-    RUN_UNTIL(move_records_taken(cluster_core(node)) > KEYS / 2);
+    RUN_UNTIL(move_records_taken(cluster_core(node)) > KEYS * 2 / 3);
     uint64_t took_us = cluster_now_us() - began_us;
-    client.is_running = false;
+    client_runs = false;
+    cluster_busy(0);
     cluster_run_ms(DETECT_MS);
     cluster_stop();
     return took_us;
@@ -212,8 +211,8 @@ static void a_copy_yields_to_clients_and_less_so_for_a_lost_copy(void **state)
     uint64_t moving_us = copy_duration_us(true, false);
     uint64_t restoring_us = copy_duration_us(true, true);
     print_message("%llu %llu %llu\n", (unsigned long long)alone_us, (unsigned long long)moving_us, (unsigned long long)restoring_us);
-    assert_true(moving_us > 3 * alone_us);
-    assert_true(restoring_us < moving_us * 3 / 4);
+    assert_in_range(moving_us, 4 * alone_us, 15 * alone_us);
+    assert_in_range(restoring_us, 2 * alone_us, moving_us * 3 / 4);
 }
 
 /* An idle cluster's own requests must not slow background work down. */
