@@ -4,6 +4,7 @@
  * Enters from any program; leaves to the node's thread by driver_post. */
 #include "base/quote.h"
 #include "node_degraded.h"
+#include "node_waits.h"
 #include "node_leftovers.h"
 #include "node_transfers.h"
 #include "node_thread.h"
@@ -391,6 +392,26 @@ bool node_is_degraded(struct toystore *node)
     struct degraded_asked asked = {.core = driver_core(node->driver)};
     node_call_on_thread(node, read_degraded, &asked);
     return asked.is_degraded;
+}
+
+struct waits_asked {
+    const struct core *core;
+    uint64_t waited_ms;
+    char *text;
+    size_t size;
+};
+
+static void read_waits(void *arg)
+{
+    const struct waits_asked *asked = arg;
+    core_describe_waits(asked->core, asked->waited_ms, asked->text, asked->size);
+}
+
+void node_describe_waits(struct toystore *node, uint64_t waited_ms, char *ret, size_t size)
+{
+    struct waits_asked asked = {driver_core(node->driver), waited_ms, ret, size};
+    *ret = '\0';
+    node_call_on_thread(node, read_waits, &asked);
 }
 
 static void set_ask_always(void *arg)

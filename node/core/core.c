@@ -4,8 +4,10 @@
 #include "core/core.h"
 #include "core/admin_log/admin_log.h"
 #include "core/ask/ask.h"
+#include "core/ask/failed_calls.h"
 #include "core/check/check.h"
 #include "core/collect/collect.h"
+#include "core/coord/causes.h"
 #include "core/coord/lead.h"
 #include "core/delegate/delegate.h"
 #include "core/history/audit.h"
@@ -215,8 +217,9 @@ static void reply_failed(struct core *core, uint64_t call, enum toystore_status 
 
 static void leave_when_idle(struct core *core);
 
-static void call_done(struct core *core, uint64_t call, const struct toystore_result *result)
+static void call_done(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
+    uint64_t call = failed_calls_end(core, handle, result);
     assert(core->calls_open > 0);
     core->calls_open--;
     reply(core, call, result);
@@ -242,11 +245,12 @@ static void on_call(struct core *core, const struct core_event *event)
         if (!report_cluster_ask(core, reply, event->call))
             reply_failed(core, event->call, TOYSTORE_BUSY, "too many reports are in progress");
     } else {
+        uint64_t handle = failed_calls_begin(core, event->request, event->call);
         core->calls_open++;
         if (event->request->attributes.flags & REQUEST_OF_HOLDER)
-            delegate_ask(core, event->request, call_done, event->call);
+            delegate_ask(core, event->request, call_done, handle);
         else
-            ask_any(core, event->request, &(struct session){{0}}, call_done, event->call);
+            ask_any(core, event->request, &(struct session){{0}}, call_done, handle);
     }
 }
 
@@ -267,6 +271,7 @@ static void leave_now(struct core *core, struct timer *timer)
 {
     (void)timer;
     timer_cancel(core, &core->leave_timer);
+    failed_calls_flush(core);
     if (core->started)
         swim_leave(core, keeps_anything(core));
     boot_mark_clean(core);
@@ -720,6 +725,13 @@ bool core_is_degraded(const struct core *core)
         if (!oldest->members[i].witness && !rpc_reachable(core, oldest->members[i].id))
             return true;
     return false;
+}
+
+void core_describe_waits(const struct core *core, uint64_t waited_ms, char *ret, size_t size)
+{
+    char text[CAUSES_TEXT_SIZE];
+    causes_describe_node(core, core->now_us - min_u64(core->now_us, 1000 * waited_ms), text);
+    snprintf(ret, size, "%s", text);
 }
 
 unsigned core_protocol(const struct core *core)

@@ -43,6 +43,8 @@ bool core_is_replicated(const struct core *core);
 bool core_majority(const struct core *core);
 /* Returns true if a witness may be standing in for a data node that does not answer. */
 bool core_is_degraded(const struct core *core);
+/* For a caller that gives up after `waited_ms`: names the storage nodes that do not answer. */
+void core_describe_waits(const struct core *core, uint64_t waited_ms, char *ret, size_t size);
 node_id core_id(const struct core *core);
 struct session core_session(const struct core *core);
 /* JSON, as toystore_report; false: no such report. */

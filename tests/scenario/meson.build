@@ -17,6 +17,7 @@ foreach name : [
   'collect',
   'copies',
   'doubt',
+  'failed_calls',
   'follow',
   'get',
   'gone',

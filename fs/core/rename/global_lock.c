@@ -36,6 +36,13 @@ static void submit_request(struct rename_lock *turn, enum lock_op_type type,
 
 static void acquire_retry(void *arg);
 
+static void log_late(const struct rename_lock *turn, const char *cause)
+{
+    struct fs *fs = turn->fs;
+    uint64_t waited_ms = fs->config.timeout_ms + (fs_now_ns(fs) - turn->until_ns) / 1000000;
+    fs_log_late(fs, "rename", slice_str("a directory"), waited_ms, cause);
+}
+
 /* Handles the result of the lock request. That request fails quickly if the replicas do not answer,
  * so it is retried for the usual request timeout. A lock that is granted after the timeout, for
  * example because its holder died, is released, and the rename fails. */
@@ -49,12 +56,15 @@ static void acquire_on_reply(void *arg, int error, const struct lock *blocker)
         return;
     }
     if (error == 0 && fs_now_ns(turn->fs) >= turn->until_ns) {
+        log_late(turn, "other directory renames held the cluster's rename lock");
         turn->done(turn->arg, -ETIMEDOUT, NULL);
         rename_lock_release(turn);
         return;
     }
-    if (error == -ENOLCK)
+    if (error == -ENOLCK) {
+        log_late(turn, "the cluster's rename lock could not be read or written");
         error = -EIO;
+    }
     turn->done(turn->arg, error, error < 0 ? NULL : turn);
     if (error < 0)
         free(turn);

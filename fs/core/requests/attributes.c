@@ -69,6 +69,27 @@ static void get_seen(void *arg, int error, const struct seen *seen)
     inode_switch_version(inode, seen, attr_followed, op);
 }
 
+void fs_node_path(struct fs *fs, uint64_t node, struct buf *out)
+{
+    enum { NAMES_MAX = 64 }; /* outdated inodes can form a cycle */
+    struct slice names[NAMES_MAX];
+    size_t count = 0;
+    const struct inode *inode = inode_get(fs, node);
+    struct slice key = inode ? inode_key(inode) : slice_of(NULL, 0);
+    while (key.size > 0) {
+        struct slice prefix = key_parent_of(key);
+        inode = prefix.size > 0 && count + 1 < NAMES_MAX ? directory_at(fs, prefix) : NULL;
+        size_t skipped = inode ? prefix.size + 1 : 0;
+        names[count++] = slice_of(key.data + skipped, key.size - skipped);
+        key = inode ? inode_key(inode) : slice_of(NULL, 0);
+    }
+    while (count-- > 0) {
+        buf_append(out, names[count].data, names[count].size);
+        if (count > 0)
+            buf_append(out, "/", 1);
+    }
+}
+
 uint64_t fs_inode_number(struct fs *fs, uint64_t node)
 {
     const struct inode *inode = inode_get(fs, node);

@@ -245,6 +245,7 @@ bool fs_forgotten(const struct fs *fs)
 
 void fs_free(struct fs *fs)
 {
+    fs_log_late_summary(fs, true);
     list_remove(&fs->sibling);
     export_gc_stop(fs);
     free(fs->handles_left);

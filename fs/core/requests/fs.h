@@ -55,6 +55,10 @@ uint32_t fs_generation(struct fs *fs, uint64_t node); /* 0: the id is valid only
 void fs_set_free_memory(struct fs *fs, uint64_t bytes);
 /* Returns the st_ino of a node, from local memory; 0 if the node is unknown. */
 uint64_t fs_inode_number(struct fs *fs, uint64_t node);
+/* Appends the node's path below the root, for a message, from local memory. The path begins with a
+ * key prefix if an ancestor is unknown. It is empty for the root or an unknown node. */
+struct buf;
+void fs_node_path(struct fs *fs, uint64_t node, struct buf *out);
 /* Replies with the attributes of `node`, revalidated if the cached ones are too old. `handle` is 0
  * if there is none. */
 void fs_getattr(struct fs *fs, uint64_t node, uint64_t handle, fs_done_fn *done, void *arg);

@@ -10,6 +10,7 @@
 #include "fs/core/store/siblings.h"
 
 #include "base/list.h"
+#include "base/log_limit.h"
 #include "base/map.h"
 #include "base/pool.h"
 #include "base/state_table.h"
@@ -119,7 +120,8 @@ struct fs {
     void (*deleted)(struct fs *fs, const struct toystore_op *file); /* its record was */
     void (*lost)(struct fs *fs, enum loss_cause cause, struct slice key, const char *reason);
     struct inode *root;
-    struct list sibling; /* in face.leftovers; see leftovers_join() */
+    struct list sibling;         /* in face.leftovers; see leftovers_join() */
+    struct log_limit late_calls; /* see fs_log_late() */
 
     /* Each module has its own state. */
     struct {
@@ -178,6 +180,12 @@ void fs_pause(struct fs *fs, unsigned ms, void (*resume)(void *arg), void *arg);
 struct toystore_attributes fs_root_attributes(struct fs *fs, mode_t mode);
 void fs_log(struct fs *fs, int level, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Logs, at a limited rate, that a call has failed at a deadline outside the store. The store logs
+ * its own requests. */
+void fs_log_late(struct fs *fs, const char *operation, struct slice key, uint64_t waited_ms,
+                 const char *cause);
+/* Logs how many such lines were suppressed, when due, or at once if the file system `ends`. */
+void fs_log_late_summary(struct fs *fs, bool ends);
 /* Logs a transition of an operation on `key`, if tracing is on (base/state_table.h). */
 void fs_trace(struct fs *fs, struct slice key, const char *operation, const char *from,
               const char *to);

@@ -7,6 +7,7 @@
 #include "fs/core/store/prefetch.h"
 
 #include "base/hash.h"
+#include "base/quote.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -128,6 +129,9 @@ static void try_later(struct submission *submission, const struct toystore_reque
     struct fs *fs = submission->fs;
     submission->error = error;
     if (error != -EBUSY || fs_now_ns(fs) >= submission->until_ns) {
+        if (error == -EBUSY)
+            fs_log_late(fs, "request", slice_from(request->key), fs->config.timeout_ms,
+                        "it was never sent, because this process has too many requests in flight");
         fs->face.after(fs->face.arg, 0, refused, submission);
         return;
     }
@@ -380,6 +384,28 @@ void fs_log(struct fs *fs, int level, const char *format, ...)
     vsnprintf(line, sizeof line, format, args);
     va_end(args);
     fs->config.log(fs->config.arg, level, line);
+}
+
+void fs_log_late_summary(struct fs *fs, bool ends)
+{
+    char summary[LOG_LIMIT_LINE_SIZE];
+    if (fs->late_calls.suppressed > 0 &&
+        log_limit_summary(&fs->late_calls, ends ? UINT64_MAX : fs_clock_ns(fs) / 1000, summary))
+        fs_log(fs, 1, "%s", summary);
+}
+
+void fs_log_late(struct fs *fs, const char *operation, struct slice key, uint64_t waited_ms,
+                 const char *cause)
+{
+    enum { SHOWN_MAX = 160 }; /* of a longer path, the line has the end */
+    char line[LOG_LIMIT_LINE_SIZE];
+    const char *path = key.size > 0 ? quote_name_bytes(key) : "/";
+    size_t omitted = strlen(path) - min_size(strlen(path), SHOWN_MAX);
+    snprintf(line, sizeof line, "%s of %s%s failed after %.1f s: %s; see toystore status",
+             operation, omitted > 0 ? "..." : "", path + omitted, (double)waited_ms / 1000, cause);
+    fs_log_late_summary(fs, false);
+    if (log_limit_admit(&fs->late_calls, fs_clock_ns(fs) / 1000, waited_ms, line))
+        fs_log(fs, 1, "%s", line);
 }
 
 void fs_trace(struct fs *fs, struct slice key, const char *operation, const char *from,

@@ -94,6 +94,63 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
     return extra;
 }
 
+void protocol_describe(const void *bytes, size_t size, struct protocol_call *ret)
+{
+    enum { NO_NAME = -1 };
+    static const struct {
+        const char *operation;
+        int name_offset; /* in the body */
+    } kinds[] = {[FUSE_LOOKUP] = {"lookup", 0},
+                 [FUSE_GETATTR] = {"getattr", NO_NAME},
+                 [FUSE_SETATTR] = {"setattr", NO_NAME},
+                 [FUSE_READLINK] = {"readlink", NO_NAME},
+                 [FUSE_SYMLINK] = {"symlink", 0},
+                 [FUSE_MKNOD] = {"mknod", sizeof(struct fuse_mknod_in)},
+                 [FUSE_MKDIR] = {"mkdir", sizeof(struct fuse_mkdir_in)},
+                 [FUSE_UNLINK] = {"unlink", 0},
+                 [FUSE_RMDIR] = {"rmdir", 0},
+                 [FUSE_RENAME] = {"rename", sizeof(struct fuse_rename_in)},
+                 [FUSE_LINK] = {"link", sizeof(struct fuse_link_in)},
+                 [FUSE_OPEN] = {"open", NO_NAME},
+                 [FUSE_READ] = {"read", NO_NAME},
+                 [FUSE_WRITE] = {"write", NO_NAME},
+                 [FUSE_STATFS] = {"statfs", NO_NAME},
+                 [FUSE_RELEASE] = {"release", NO_NAME},
+                 [FUSE_FSYNC] = {"fsync", NO_NAME},
+                 [FUSE_SETXATTR] = {"setxattr", NO_NAME},
+                 [FUSE_GETXATTR] = {"getxattr", NO_NAME},
+                 [FUSE_LISTXATTR] = {"listxattr", NO_NAME},
+                 [FUSE_REMOVEXATTR] = {"removexattr", NO_NAME},
+                 [FUSE_FLUSH] = {"close", NO_NAME},
+                 [FUSE_OPENDIR] = {"opendir", NO_NAME},
+                 [FUSE_READDIR] = {"readdir", NO_NAME},
+                 [FUSE_FSYNCDIR] = {"fsync", NO_NAME},
+                 [FUSE_GETLK] = {"lock test", NO_NAME},
+                 [FUSE_SETLK] = {"lock", NO_NAME},
+                 [FUSE_SETLKW] = {"lock", NO_NAME},
+                 [FUSE_CREATE] = {"create", sizeof(struct fuse_create_in)},
+                 [FUSE_FALLOCATE] = {"fallocate", NO_NAME},
+                 [FUSE_READDIRPLUS] = {"readdir", NO_NAME},
+                 [FUSE_RENAME2] = {"rename", sizeof(struct fuse_rename2_in)},
+                 [FUSE_LSEEK] = {"lseek", NO_NAME},
+                 [FUSE_COPY_FILE_RANGE] = {"copy_file_range", NO_NAME}};
+    const struct fuse_in_header *header = bytes;
+    ret->operation = "request";
+    ret->node = size >= sizeof *header ? header->nodeid : 0;
+    ret->name[0] = '\0';
+    if (size < sizeof *header || header->opcode >= ARRAY_COUNT(kinds) ||
+        kinds[header->opcode].operation == NULL)
+        return;
+    ret->operation = kinds[header->opcode].operation;
+    size_t offset = sizeof *header + (size_t)kinds[header->opcode].name_offset;
+    if (kinds[header->opcode].name_offset == NO_NAME || offset >= size)
+        return;
+    const char *name = (const char *)bytes + offset;
+    size_t length = strnlen(name, min_size(size - offset, sizeof ret->name - 1));
+    memcpy(ret->name, name, length);
+    ret->name[length] = '\0';
+}
+
 size_t protocol_refuse(const void *bytes, size_t size, int error,
                        uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE])
 {

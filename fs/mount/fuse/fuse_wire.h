@@ -35,6 +35,13 @@ enum { PROTOCOL_EXPIRY_HEAD_SIZE = 32 };
 size_t protocol_expire_entry(uint64_t parent, const char *name, uint8_t *ret_message);
 /* Returns a pointer to the request's node id; NULL for FORGET, INTERRUPT, INIT and DESTROY. */
 uint64_t *protocol_node(void *bytes, size_t size);
+/* What a log line says about a request. */
+struct protocol_call {
+    const char *operation; /* static */
+    uint64_t node;
+    char name[256]; /* the entry of `node` that it concerns, or empty */
+};
+void protocol_describe(const void *bytes, size_t size, struct protocol_call *ret);
 /* Whether a request reads, changes or locks a file. */
 enum protocol_effect { PROTOCOL_READS, PROTOCOL_CHANGES, PROTOCOL_LOCKS };
 enum protocol_effect protocol_effect(void *bytes, size_t size);

@@ -7,12 +7,15 @@
 #include "mount/snapshot_fs.h"
 
 #include "base/buf.h"
+#include "fs/core/store/fs_priv.h"
 #include "node_load.h"
+#include "node_waits.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>
 
 enum { CALLER_CHECK_MS = 200, HIDDEN_GRACE_MS = 1000, SWEEP_GRACE_MS = 5000, STATFS_BLOCK = 4096 };
+enum { LATE_MS = 500 }; /* half of the shortest -o timeout */
 
 /* How long the kernel may cache the attributes that come with a lookup, in seconds. This saves
  * GETATTR requests between open and close. A reader never sees new data cut at an old size, because
@@ -98,6 +101,7 @@ struct request *request_begin(fuse_req_t req, enum reply reply, const struct fus
         request->file = *file;
     if (request->view)
         past_view_request_begin(request->view);
+    protocol_describe(ops->raw.data, ops->raw.size, &request->call);
     request->repeatable = ops->extra.repeatable;
     request->thread = (uint32_t)fuse_req_ctx(req)->pid;
     /* FORGET has no caller, and RELEASE or a writeback may name a thread that did not send it. */
@@ -107,6 +111,28 @@ struct request *request_begin(fuse_req_t req, enum reply reply, const struct fus
     list_push_back(&ops->requests, &request->link);
     fuse_req_interrupt_func(req, request_on_interrupt, request);
     return request;
+}
+
+/* Logs a request that fails with `error`, if it has waited long enough to have met a deadline. */
+static void log_if_late(const struct request *request, int error)
+{
+    const struct ops *ops = request->ops;
+    const struct protocol_call *call = &request->call;
+    if ((error != -EIO && error != -ETIMEDOUT) || request->waits)
+        return;
+    uint64_t waited_ms = (ops->face.now_ns(ops->face.arg) - request->begun_ns) / 1000000;
+    if (waited_ms < LATE_MS)
+        return;
+    char cause[256];
+    struct buf path = {0};
+    fs_node_path(request->fs, call->node, &path);
+    if (path.size > 0 && call->name[0] != '\0')
+        buf_append(&path, "/", 1);
+    buf_append(&path, call->name, strlen(call->name));
+    node_describe_waits(ops->node, waited_ms, cause, sizeof cause);
+    fs_log_late(snapshot_fs_present(ops->pasts), call->operation, buf_slice(&path), waited_ms,
+                cause);
+    buf_free(&path);
 }
 
 void ops_sweep(struct ops *ops)
@@ -120,10 +146,12 @@ void ops_sweep(struct ops *ops)
             break;
         if (request->waits)
             continue;
+        log_if_late(request, -ETIMEDOUT);
         count_load(request, &(struct fs_answer){.error = -ETIMEDOUT});
         fuse_reply_err(request->req, ETIMEDOUT);
         mark_replied(request);
     }
+    fs_log_late_summary(ops->fs, false);
 }
 
 void ops_refuse(struct ops *ops, int error)
@@ -394,6 +422,7 @@ static void request_end(struct request *request, const struct fs_answer *answer)
         fuse_reply_none(request->req);
         mark_replied(request);
     } else {
+        log_if_late(request, answer->error);
         count_load(request, answer);
         if (reply(request, answer) == -ENOENT)
             undo_answer(request, answer);

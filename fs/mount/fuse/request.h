@@ -38,6 +38,7 @@ struct request {
     struct past_view *view; /* NULL: not in a snapshot */
     fuse_req_t req;         /* NULL once answered */
     enum reply reply;
+    struct protocol_call call; /* for the log */
     struct fuse_file_info file;
     uint64_t begun_ns, timer;
     bool repeatable;         /* as in struct protocol_extra */

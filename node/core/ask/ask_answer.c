@@ -208,6 +208,10 @@ void ask_answer(struct core *core, uint64_t handle, uint64_t index, const struct
         done(core, put, &reply);
         return;
     }
+    struct forward_failure_reply failure;
+    if (good && forward_failure_reply_decode(answer->result, &failure))
+        causes_on_report(core, &put->causes, given->id, METHOD_FORWARD, failure.causes);
+    causes_on_answer(&put->causes, METHOD_FORWARD, answer, good ? reply.status : TOYSTORE_INVALID);
     if (good ? !left_no_trace(given, (enum toystore_status)reply.status) : answer->sent)
         put->maybe = true;
     if (put->op.state != ASK_GIVEN) /* the put has gone on without this reply */

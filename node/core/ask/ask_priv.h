@@ -2,6 +2,7 @@
 #ifndef TOYSTORE_CORE_ASK_PRIV_H
 #define TOYSTORE_CORE_ASK_PRIV_H
 
+#include "base/log_limit.h"
 #include "core/ask/ask.h"
 #include "core/coord/coord_priv.h"
 
@@ -17,6 +18,9 @@ struct asks {
     struct pool puts, raws, clients, timed, pasts, past_looks, gates, visits;
     struct ask_times times[ASK_KINDS];
     struct map lines; /* session and key -> struct ask_line */
+    struct pool open_calls; /* this and the next two: failed_calls.c */
+    struct log_limit failures;
+    struct timer failures_timer;
     bool refuses_simple; /* see client_refuse_simple() */
 };
 
@@ -48,6 +52,8 @@ void raw_init(struct asks *asks);
 void raw_free(struct asks *asks);
 void ask_snapshot_init(struct asks *asks);
 void ask_snapshot_free(struct asks *asks);
+void failed_calls_init(struct asks *asks);
+void failed_calls_free(struct asks *asks);
 void times_init(struct asks *asks);
 void times_free(struct asks *asks);
 

@@ -162,6 +162,7 @@ static void ask_free(struct core *core, struct ask_put *put)
     timer_cancel(core, &put->overdue);
     timer_cancel(core, &put->deadline);
     arena_free(&put->arena);
+    causes_free(&put->causes);
     pool_delete(&core->asks->puts, put->op.handle);
 }
 
@@ -181,6 +182,14 @@ static struct retry retry_of(const struct ask_put *put)
                           .unsure = put->unsure,
                           .asks_only = put->asks_only,
                           .before = put->before};
+}
+
+/* A put that is still queued waits for the first one of its session to the key. */
+static void publish_causes(struct core *core, const struct ask_put *put)
+{
+    if (put->line != NULL)
+        put = container_of(put->line->waiting.next, struct ask_put, link);
+    causes_publish(core, &put->causes, put->key, true);
 }
 
 void ask_finish(struct core *core, struct ask_put *put, struct toystore_result *result)
@@ -203,6 +212,8 @@ void ask_finish(struct core *core, struct ask_put *put, struct toystore_result *
     result->op = op_to_public(put->name.id);
     result->more = result->more || put->knows;
     result->message = "";
+    if (causes_apply_to(result->status))
+        publish_causes(core, put);
     put->done(core, put->done_handle, result);
     ask_move(core, put, ASK_DONE);
 }
@@ -390,6 +401,16 @@ static bool no_owner_left(struct core *core, struct ask_put *put,
            core->now_us - put->alone_us >= COORD_LOST_FORWARD_MS * 1000ull;
 }
 
+/* Returns true if the reachable replicas are a quorum only with this one. If it is slow as the
+ * coordinator, another coordinator would wait for it too, and the two would pre-empt each other. */
+static bool is_in_every_quorum(const struct core *core, const struct ask_put *put,
+                               const struct electorate *electorate, node_id id)
+{
+    uint32_t reachable = electorate_reachable(core, put->partition, electorate);
+    uint32_t others = reachable & ~(1u << electorate_index(electorate, id));
+    return !electorate_has(electorate, others, QUORUM_MAJORITY);
+}
+
 static void on_overdue(struct core *core, struct timer *timer);
 
 static void set_overdue_timer(struct core *core, struct ask_put *put)
@@ -453,13 +474,15 @@ static void ask_route(struct core *core, struct operation *operation)
     struct blob *params = pack_forward(core, put, given->again, ms);
     struct blob *delta =
         given->id != core->id ? sent_values_forward_delta(core, &put->request, params) : NULL;
+    causes_on_request(core, &put->causes, given->id, METHOD_FORWARD);
     rpc_call_delta(core, given->id, METHOD_FORWARD, params, delta,
                    until_ms(core, put->deadline_us, 60000) + REPLY_MS, ask_answer, put->op.handle,
                    (uint64_t)(given - put->given));
     blob_unref(&delta);
     set_overdue_timer(core, put);
     put->coordinator = given->id;
-    put->slow_us = core->now_us + 1000ull * half_ms(put, ms, REPLICA_TIMEOUT_MS);
+    bool is_needed = is_in_every_quorum(core, put, &electorate, given->id);
+    put->slow_us = core->now_us + 1000ull * half_ms(put, ms, is_needed ? ms : REPLICA_TIMEOUT_MS);
     ask_move(core, put, ASK_GIVEN);
 }
 
@@ -539,8 +562,10 @@ static void sloppy_done(struct core *core, uint64_t handle, const struct toystor
     struct ask_put *put = ask_find(core, handle);
     if (!put || put->op.state != ASK_SLOPPY)
         return;
-    if (result->status == TOYSTORE_INDETERMINATE)
+    if (result->status == TOYSTORE_INDETERMINATE) {
         put->maybe = put->stored = true;
+        causes_inherit(core, &put->causes);
+    }
     /* A coordinator that is gone may have applied the put, which then stands in its own way here:
      * a majority will know. */
     bool earlier = result->status != TOYSTORE_OK && ask_in_doubt(put);
@@ -659,8 +684,10 @@ void ask_puts_free(struct asks *asks)
 {
     for (size_t i = 0; i < asks->puts.capacity; i++) {
         struct ask_put *put = asks->puts.objects[i];
-        if (put)
-            arena_free(&put->arena);
+        if (put == NULL)
+            continue;
+        arena_free(&put->arena);
+        causes_free(&put->causes);
     }
     MAP_EACH(entry, &asks->lines)
     free(entry->value);

@@ -56,6 +56,7 @@ struct ask_put {
     struct given given[ELECTORATE_MAX];
     unsigned given_count;
     enum toystore_status last; /* why the last owner could not */
+    struct causes causes;
     struct view stale_view;
     node_id stale_from;
     node_id coordinator; /* the last one that was asked, */

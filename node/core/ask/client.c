@@ -286,6 +286,7 @@ struct asks *asks_new(void)
     raw_init(asks);
     ask_snapshot_init(asks);
     times_init(asks);
+    failed_calls_init(asks);
     pool_init(&asks->clients, sizeof(struct client), CALLS_MAX);
     return asks;
 }
@@ -299,6 +300,7 @@ void asks_free(struct asks *asks)
     raw_free(asks);
     ask_snapshot_free(asks);
     times_free(asks);
+    failed_calls_free(asks);
     pool_free(&asks->clients);
     free(asks);
 }

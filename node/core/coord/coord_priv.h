@@ -2,6 +2,7 @@
 #ifndef TOYSTORE_CORE_COORD_PRIV_H
 #define TOYSTORE_CORE_COORD_PRIV_H
 
+#include "core/coord/causes.h"
 #include "core/coord/coord.h"
 #include "core/rpc/rpc.h"
 #include "core/state/operation.h"
@@ -19,12 +20,13 @@ enum {
     SLOW_PAUSE_MS_MAX = 15000,     /* the same of rounds that wait for slow disks */
     COORD_LOST_FORWARD_MS = 300,   /* to a coordinator that cannot reach a majority either */
     COORD_SLOPPY_AFTER_MS = 3000,  /* of trying for a majority, where a put may do without */
+    SLOW_REPLICA_MS_MAX = 8000,    /* see replica_timeout_ms() */
     COORD_PATIENCE_MS = 1000       /* before a get or a put does without a quorum */
 };
 
 struct coord {
     struct pool puts, gets, lists, list_serves, stores, fetches, syncs, members, room_serves,
-        sloppies, sums, sum_looks, uses, footprints, log_readings;
+        sloppies, sums, sum_looks, uses, footprints, log_readings, chunk_copies;
     struct map keys;  /* key -> struct coord_key: what runs and waits here, per key */
     struct map led;   /* key -> struct key_led */
     struct map tried; /* op -> struct op: what a caller's op was first asked with */
@@ -45,6 +47,7 @@ struct coord {
     } witness_space; /* put/witness_space.c */
     struct list refused; /* requests that could not begin, to be answered from outside */
     struct timer refused_timer;
+    struct failure last_failure; /* causes.c */
     uint64_t uncoded_log_us; /* until then, the log does not repeat that shards cannot be stored */
 };
 
@@ -79,6 +82,7 @@ void settle_refuse(struct core *core, settle_done_fn *done, uint64_t handle, uin
     P(own)                                                                                         \
     P(sent_values)                                                                                 \
     P(name_log)                                                                                    \
+    P(chunk_copy)                                                                                  \
     P(retry)                                                                                       \
     P(get) P(list) P(store) P(fetch) P(footprint) P(sync) P(members) P(put) P(sloppy) P(sum) P(use)
 #define PART(name)                                                                                 \
@@ -145,6 +149,17 @@ static inline unsigned until_ms(const struct core *core, uint64_t deadline_us, u
 {
     uint64_t left = deadline_us > core->now_us ? (deadline_us - core->now_us) / 1000 : 0;
     return (unsigned)min_u64(max_u64(left, 1), max_ms);
+}
+
+/* Returns the timeout of a request to one replica, for an operation that began at `begun_us`. If
+ * replies have arrived late since then, it grows with each attempt. A fixed timeout would never let
+ * the operation hear a slow replica that its quorum needs. */
+static inline unsigned replica_timeout_ms(const struct core *core, uint64_t begun_us)
+{
+    uint64_t waited_ms = (core->now_us - begun_us) / 1000;
+    if (waited_ms <= REPLICA_TIMEOUT_MS || rpc_late_reply_us(core) <= begun_us)
+        return REPLICA_TIMEOUT_MS;
+    return (unsigned)min_u64(waited_ms, SLOW_REPLICA_MS_MAX);
 }
 
 #endif

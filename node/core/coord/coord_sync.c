@@ -11,9 +11,15 @@
  * lost power before it was durable. That is INDETERMINATE, at the deadline, never OK. The result's
  * entries then have the lost keys as their names.
  *
+ * A replica confirms all of its keys or none, so two replicas that lack different keys would block
+ * a Sync in which each key has a quorum. If the gets have not helped, each remaining key therefore
+ * gets a Sync of its own, a *part*. A Sync of one key sends that key to the replicas that still
+ * lack it, and so does not wait for hints, a catch-up or the filler's passes, which may take days.
+ *
  * For a file chunk, a witness counts only in place of data replicas that are down (stand_in.h).
  *
  * Enters from: ask.c. Leaves to: coord_get.c, SYNC (replica_transfer.c). */
+#include "core/coord/chunk_copy.h"
 #include "core/coord/coord_priv.h"
 #include "core/coord/get/coord_get.h"
 #include "core/coord/stand_in.h"
@@ -21,6 +27,11 @@
 #include "core/view/view.h"
 
 #include <stdlib.h>
+
+enum {
+    PARTS_MAX = CHUNK_COPIES_MAX, /* of one Sync, at a time */
+    MISSES_BEFORE_REPAIR = 2      /* after the first one, a get or the filler usually helps */
+};
 
 /* An owner of any of the keys, and what it is asked to make durable. */
 struct sync_member {
@@ -30,6 +41,7 @@ struct sync_member {
     uint32_t question; /* its number */
     bool open, synced; /* it is still to answer; it has it */
     bool down;         /* its last answer showed that */
+    bool lacks;        /* its last answer showed that it lacks one of the keys */
     bool full;         /* its last answer showed that it has no space for the keys */
 };
 
@@ -38,6 +50,7 @@ struct sync_key {
     struct op_id op; /* sequence 0: nothing */
     bool known;      /* else a get tells */
     bool lost;       /* a get did not find it, and nobody can have forgotten it */
+    enum { KEY_UNCONFIRMED, KEY_IN_PART, KEY_DURABLE } state;
 };
 
 struct coord_sync {
@@ -53,6 +66,15 @@ struct coord_sync {
     struct sync_member *members; /* at most one for each member of the live layouts */
     size_t member_count;
     uint32_t questions;
+    size_t unconfirmed; /* keys that are not KEY_DURABLE */
+    unsigned misses;    /* passes in which a replica lacked a key */
+    unsigned parts;     /* in progress */
+    size_t next_part;   /* the first key that has had no part in this pass */
+    pool_handle whole;  /* of a part: the Sync that it belongs to; otherwise 0 */
+    size_t whole_index; /* and the index of its key there */
+    unsigned copies;    /* chunk copies in progress */
+    uint64_t repair_us; /* no repair starts earlier */
+    struct causes causes;
     struct timer timer, deadline;
     uint64_t begun_us, deadline_us, stand_in_us;
 };
@@ -74,12 +96,17 @@ static void sync_end(struct core *core, struct operation *operation);
     S(PAUSE, sync_pause, TO(READ) | TO(DONE))                                                      \
     S(DONE, sync_end, 0)
 
+static bool needs_read(const struct sync_key *key)
+{
+    return !key->known && key->state != KEY_DURABLE;
+}
+
 /* Owners are asked once it is known what they must have. */
 static bool sync_holds(struct operation *operation)
 {
     const struct coord_sync *sync = container_of(operation, struct coord_sync, op);
     for (size_t k = 0; operation->state == SYNC_ASK && k < sync->request.key_count; k++)
-        if (!sync->keys[k].known)
+        if (needs_read(&sync->keys[k]))
             return false;
     return true;
 }
@@ -108,6 +135,7 @@ static void sync_members_free(struct sync_member *members, size_t count)
 static void sync_release(struct coord_sync *sync)
 {
     sync_members_free(sync->members, sync->member_count);
+    causes_free(&sync->causes);
     arena_free(&sync->arena);
 }
 
@@ -119,6 +147,24 @@ static void sync_end(struct core *core, struct operation *operation)
     sync_release(sync);
     pool_delete(&core->coord->syncs, sync->op.handle);
 }
+
+static void set_durable(struct coord_sync *sync, struct sync_key *key)
+{
+    sync->unconfirmed -= key->state != KEY_DURABLE;
+    key->state = KEY_DURABLE;
+    key->lost = false;
+}
+
+static void publish_causes(struct core *core, const struct coord_sync *sync)
+{
+    size_t k = 0;
+    while (sync->keys[k].state == KEY_DURABLE)
+        k++;
+    causes_publish(core, &sync->causes, slice_public(sync->request.keys[k]), true);
+}
+
+static void part_on_end(struct core *core, const struct coord_sync *part,
+                        enum toystore_status status);
 
 static void finish(struct core *core, struct coord_sync *sync, enum toystore_status status)
 {
@@ -132,7 +178,12 @@ static void finish(struct core *core, struct coord_sync *sync, enum toystore_sta
             entries[result.entry_count++].name = sync->request.keys[k];
     result.entries = entries;
     operation_answer(core, &sync->op, toystore_status_word(status));
-    sync->done(core, sync->done_handle, &result);
+    if (status != TOYSTORE_OK && sync->unconfirmed > 0)
+        publish_causes(core, sync);
+    if (sync->whole != 0)
+        part_on_end(core, sync, status);
+    else
+        sync->done(core, sync->done_handle, &result);
     free(entries);
     operation_move(core, &sync->op, SYNC_DONE);
 }
@@ -167,11 +218,13 @@ static void on_read(struct core *core, uint64_t handle, const struct toystore_re
         return;
     struct sync_key *key = &sync->keys[sync->read];
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
+        causes_inherit(core, &sync->causes);
         operation_move(core, &sync->op, SYNC_PAUSE);
         return;
     }
     key->known = true;
-    take_read(core, slice_public(sync->request.keys[sync->read]), key, result);
+    if (key->state != KEY_DURABLE)
+        take_read(core, slice_public(sync->request.keys[sync->read]), key, result);
     operation_move(core, &sync->op, SYNC_READ);
 }
 
@@ -179,14 +232,15 @@ static void sync_read(struct core *core, struct operation *operation)
 {
     struct coord_sync *sync = sync_of(operation);
     for (sync->read = 0; sync->read < sync->request.key_count; sync->read++)
-        if (!sync->keys[sync->read].known)
+        if (needs_read(&sync->keys[sync->read]))
             break;
     if (sync->read == sync->request.key_count) {
         operation_move(core, &sync->op, SYNC_ASK);
         return;
     }
+    /* The get ends first, so that its causes are known at the deadline. */
     coord_get_find(core, slice_public(sync->request.keys[sync->read]), &sync->keys[sync->read].op,
-                   until_ms(core, sync->deadline_us, 60000), on_read, sync->op.handle);
+                   until_ms(core, sync->deadline_us - 1000, 60000), on_read, sync->op.handle);
 }
 
 static void read_again(struct coord_sync *sync)
@@ -218,42 +272,43 @@ static struct sync_member *member_asked(const struct coord_sync *sync, uint64_t 
     return NULL;
 }
 
-static bool any_open(const struct coord_sync *sync)
+static bool awaits_answer(const struct core *core, const struct coord_sync *sync)
 {
     for (size_t i = 0; i < sync->member_count; i++)
-        if (sync->members[i].open)
+        if (sync->members[i].open && rpc_reachable(core, sync->members[i].id))
             return true;
     return false;
 }
 
-/* Have q owners of every key, in every live layout as it is now, said that it is durable? */
-static bool all_synced(struct core *core, const struct coord_sync *sync)
+/* Returns true if q replicas of the key, in every live layout, have confirmed it. */
+static bool is_confirmed(struct core *core, const struct coord_sync *sync, struct slice key)
+{
+    struct electorate electorate;
+    uint32_t mask = 0, down = core->now_us >= sync->stand_in_us ? UINT32_MAX : 0;
+    view_electorate_key(core, key, 0, 0, &electorate);
+    for (unsigned i = 0; i < electorate.member_count; i++) {
+        const struct sync_member *member = member_of(sync, electorate.members[i]);
+        if (member && member->synced)
+            mask |= 1u << i;
+        if (member && member->down)
+            down |= 1u << i;
+    }
+    if (stand_in_witnesses(&electorate, key) == 0)
+        return electorate_has(&electorate, mask, QUORUM_BODIES);
+    down |= stand_in_down(core, view_partition_of(core, key), &electorate);
+    return electorate_has_bodies(&electorate, mask, down);
+}
+
+/* Notes the keys that have become durable. Returns true if no other key is left. */
+static bool all_synced(struct core *core, struct coord_sync *sync)
 {
     /* In a newer layout, a member may be a replica of a key that it was not asked about. */
-    if (sync->layout != view_newest(core)->number)
-        return false;
-    for (size_t k = 0; k < sync->request.key_count; k++) {
-        struct electorate electorate;
-        struct slice key = slice_public(sync->request.keys[k]);
-        uint32_t mask = 0, down = core->now_us >= sync->stand_in_us ? UINT32_MAX : 0;
-        view_electorate_key(core, key, 0, 0, &electorate);
-        for (unsigned i = 0; i < electorate.member_count; i++) {
-            const struct sync_member *member = member_of(sync, electorate.members[i]);
-            if (member && member->synced)
-                mask |= 1u << i;
-            if (member && member->down)
-                down |= 1u << i;
-        }
-        if (stand_in_witnesses(&electorate, key) == 0) {
-            if (!electorate_has(&electorate, mask, QUORUM_BODIES))
-                return false;
-            continue;
-        }
-        down |= stand_in_down(core, view_partition_of(core, key), &electorate);
-        if (!electorate_has_bodies(&electorate, mask, down))
-            return false;
-    }
-    return true;
+    bool is_current = sync->layout == view_newest(core)->number;
+    for (size_t k = 0; is_current && k < sync->request.key_count; k++)
+        if (sync->keys[k].state != KEY_DURABLE &&
+            is_confirmed(core, sync, slice_public(sync->request.keys[k])))
+            set_durable(sync, &sync->keys[k]);
+    return sync->unconfirmed == 0;
 }
 
 /* A full replica that has missed a version, and has not got it from a repair soon, refuses it. */
@@ -284,7 +339,7 @@ static void again(struct core *core, struct timer *timer);
 /* Soon where nobody is left to answer. */
 static void look_again(struct core *core, struct coord_sync *sync)
 {
-    unsigned pause_ms = any_open(sync) ? REPLICA_TIMEOUT_MS : COORD_PAUSE_MS;
+    unsigned pause_ms = awaits_answer(core, sync) ? REPLICA_TIMEOUT_MS : COORD_PAUSE_MS;
     timer_set_after_ms(core, &sync->timer, sync->request.key_count ? pause_ms : 0, again);
 }
 
@@ -297,13 +352,15 @@ static void on_synced(struct core *core, uint64_t handle, uint64_t index,
         return;
     struct sync_reply reply;
     bool good = answer->status == TOYSTORE_OK && sync_reply_decode(answer->result, &reply);
+    causes_on_answer(&sync->causes, METHOD_SYNC, answer, good ? reply.status : TOYSTORE_INVALID);
     member->open = false;
+    member->lacks = good && reply.status == TOYSTORE_UNKNOWN;
     member->synced = good && reply.status == TOYSTORE_OK;
     member->down = good ? stand_in_means_down(reply.status) : answer->status != TOYSTORE_BUSY;
     member->full = good && is_refusal(core, sync, member->id, reply.status);
     if (member->synced)
         stand_in_on_answer(core, member->id);
-    sync->missed = sync->missed || (good && reply.status == TOYSTORE_UNKNOWN);
+    sync->missed = sync->missed || member->lacks;
     if (all_synced(core, sync))
         finish(core, sync, TOYSTORE_OK);
     else if (lacks_space(core, sync))
@@ -325,16 +382,29 @@ static void add_key(struct coord_sync *sync, node_id owner, size_t key)
     member->count++;
 }
 
-static bool same_question(const struct sync_member *a, const struct sync_member *b)
+/* Returns true if `asked` has all keys and versions of `wanted`. Both are in the same order. */
+static bool includes_question(const struct sync_member *asked, const struct sync_member *wanted)
 {
-    return slice_equal(buf_slice(&a->keys), buf_slice(&b->keys)) &&
-           slice_equal(buf_slice(&a->ops), buf_slice(&b->ops));
+    struct cursor keys = cursor_of(buf_slice(&asked->keys));
+    struct cursor ops = cursor_of(buf_slice(&asked->ops));
+    struct cursor wanted_keys = cursor_of(buf_slice(&wanted->keys));
+    struct cursor wanted_ops = cursor_of(buf_slice(&wanted->ops));
+    struct slice key, wanted_key;
+    struct op_id op, wanted_op;
+    while (wire_get_BYTES(&wanted_keys, &wanted_key) && wire_get_OPID(&wanted_ops, &wanted_op)) {
+        do {
+            if (!wire_get_BYTES(&keys, &key) || !wire_get_OPID(&ops, &op))
+                return false;
+        } while (!slice_equal(key, wanted_key) || !op_id_equal(&op, &wanted_op));
+    }
+    return true;
 }
 
 static void ask_member(struct core *core, struct coord_sync *sync, struct sync_member *member)
 {
     member->question = ++sync->questions;
     member->open = true;
+    causes_on_request(core, &sync->causes, member->id, METHOD_SYNC);
     rpc_call(core, member->id, METHOD_SYNC,
              RPC_PARAMS(sync_request, {.keys = {member->count, buf_slice(&member->keys)},
                                        .ops = {member->count, buf_slice(&member->ops)}}),
@@ -355,6 +425,8 @@ static void sync_ask(struct core *core, struct operation *operation)
     sync->member_count = 0;
     for (size_t k = 0; k < sync->request.key_count; k++) {
         struct electorate electorate;
+        if (sync->keys[k].state == KEY_DURABLE)
+            continue;
         view_electorate_key(core, slice_public(sync->request.keys[k]), 0, 0, &electorate);
         for (unsigned i = 0; i < electorate.member_count; i++)
             add_key(sync, electorate.members[i], k);
@@ -362,7 +434,7 @@ static void sync_ask(struct core *core, struct operation *operation)
     for (size_t i = 0; i < sync->member_count; i++) {
         struct sync_member *member = &sync->members[i];
         const struct sync_member *asked = member_in(before, before_count, member->id);
-        if (asked && (asked->open || asked->synced) && same_question(asked, member)) {
+        if (asked && (asked->open || asked->synced) && includes_question(asked, member)) {
             member->question = asked->question;
             member->open = asked->open;
             member->synced = asked->synced;
@@ -378,6 +450,105 @@ static void sync_ask(struct core *core, struct operation *operation)
         operation_move(core, &sync->op, SYNC_PAUSE);
 }
 
+/* ---- parts ---- */
+
+static struct coord_sync *sync_new(struct core *core, const struct toystore_request *request);
+
+static void start_parts(struct core *core, struct coord_sync *sync)
+{
+    while (sync->next_part < sync->request.key_count && sync->parts < PARTS_MAX) {
+        size_t index = sync->next_part++;
+        struct sync_key *key = &sync->keys[index];
+        if (key->state != KEY_UNCONFIRMED || key->lost)
+            continue;
+        struct toystore_op op = op_to_public(key->op);
+        struct toystore_request request = {.type = TOYSTORE_SYNC,
+                                           .keys = &sync->request.keys[index],
+                                           .key_count = 1,
+                                           .key_ops = &op,
+                                           .deadline_ms = until_ms(core, sync->deadline_us, 60000)};
+        struct coord_sync *part = sync_new(core, &request);
+        if (part == NULL)
+            return;
+        part->whole = sync->op.handle;
+        part->whole_index = index;
+        part->stand_in_us = sync->stand_in_us;
+        key->state = KEY_IN_PART;
+        sync->parts++;
+        operation_move(core, &part->op, SYNC_READ);
+    }
+}
+
+static void part_on_end(struct core *core, const struct coord_sync *part,
+                        enum toystore_status status)
+{
+    struct coord_sync *sync = sync_find(core, part->whole);
+    if (sync == NULL)
+        return;
+    struct sync_key *key = &sync->keys[part->whole_index];
+    sync->parts--;
+    if (status == TOYSTORE_OK)
+        set_durable(sync, key);
+    else if (key->state == KEY_IN_PART)
+        key->state = KEY_UNCONFIRMED;
+    if (sync->unconfirmed == 0)
+        finish(core, sync, TOYSTORE_OK);
+    else if (status == TOYSTORE_OK)
+        start_parts(core, sync);
+}
+
+/* ---- repair of a single key ---- */
+
+static void copy_on_done(struct core *core, uint64_t handle)
+{
+    struct coord_sync *sync = sync_find(core, handle);
+    if (sync == NULL)
+        return;
+    sync->copies--;
+    sync->repair_us = core->now_us + REPLICA_TIMEOUT_MS * 1000ULL;
+}
+
+static void repair_chunk(struct core *core, struct coord_sync *sync, struct slice key)
+{
+    for (size_t i = 0; i < sync->member_count; i++) {
+        const struct sync_member *member = &sync->members[i];
+        if (member->lacks && !member->full)
+            sync->copies += chunk_copy(core, key, member->id, copy_on_done, sync->op.handle);
+    }
+}
+
+/* A get repairs only the r replicas that it reads, and q may be larger. */
+static void repair_record(struct core *core, struct coord_sync *sync, struct slice key)
+{
+    struct view view = view_of(core, view_partition_of(core, key));
+    sync->repair_us = core->now_us + REPLICA_TIMEOUT_MS * 1000ULL;
+    for (size_t i = 0; i < sync->member_count; i++) {
+        if (!sync->members[i].synced)
+            continue;
+        rpc_call(core, sync->members[i].id, METHOD_REPAIR,
+                 RPC_PARAMS(repair_request, {.view = view, .key = key, .behind = true}),
+                 REPLICA_TIMEOUT_MS, NULL, 0, 0);
+        return;
+    }
+}
+
+static void repair(struct core *core, struct coord_sync *sync)
+{
+    struct slice key = slice_public(sync->request.keys[0]);
+    if (sync->request.key_count > 1) {
+        sync->next_part %= sync->request.key_count;
+        start_parts(core, sync);
+    } else if (sync->copies > 0 || core->now_us < sync->repair_us) {
+        return;
+    } else if (key_is_immutable(key)) {
+        repair_chunk(core, sync, key);
+    } else {
+        repair_record(core, sync, key);
+    }
+}
+
+/* ---- the next pass ---- */
+
 static void again(struct core *core, struct timer *timer)
 {
     struct coord_sync *sync = sync_find(core, timer->handle);
@@ -385,6 +556,13 @@ static void again(struct core *core, struct timer *timer)
         finish(core, sync, TOYSTORE_OK);
         return;
     }
+    if (sync->whole != 0 && sync_find(core, sync->whole) == NULL) {
+        operation_answer(core, &sync->op, "nothing");
+        operation_move(core, &sync->op, SYNC_DONE);
+        return;
+    }
+    if (sync->missed && ++sync->misses >= MISSES_BEFORE_REPAIR)
+        repair(core, sync);
     if (sync->missed)
         read_again(sync);
     operation_move(core, &sync->op, SYNC_READ);
@@ -409,26 +587,36 @@ static void name_keys(struct coord_sync *sync)
     }
 }
 
-void coord_sync(struct core *core, const struct toystore_request *request, ask_done_fn *done,
-                uint64_t handle)
+/* Returns a Sync in state NEW, or NULL if there are too many. */
+static struct coord_sync *sync_new(struct core *core, const struct toystore_request *request)
 {
     pool_handle own;
     struct coord_sync *sync = pool_new(&core->coord->syncs, &own);
-    if (!sync) {
-        ask_refuse(core, done, handle, TOYSTORE_BUSY, "too many requests");
-        return;
-    }
+    if (!sync)
+        return NULL;
     sync->op = (struct operation){.table = &sync_table, .handle = own};
-    sync->done = done;
-    sync->done_handle = handle;
     request_copy(&sync->arena, request, &sync->request);
     name_keys(sync);
+    sync->unconfirmed = request->key_count;
     unsigned deadline_ms = request->deadline_ms ? request->deadline_ms : PUT_DEADLINE_MS;
     sync->begun_us = core->now_us;
     sync->deadline_us = core->now_us + 1000ull * deadline_ms;
     sync->stand_in_us = stand_in_due_us(core->now_us, sync->deadline_us);
     sync->deadline.handle = own;
     timer_set(core, &sync->deadline, sync->deadline_us, on_deadline);
+    return sync;
+}
+
+void coord_sync(struct core *core, const struct toystore_request *request, ask_done_fn *done,
+                uint64_t handle)
+{
+    struct coord_sync *sync = sync_new(core, request);
+    if (!sync) {
+        ask_refuse(core, done, handle, TOYSTORE_BUSY, "too many requests");
+        return;
+    }
+    sync->done = done;
+    sync->done_handle = handle;
     operation_move(core, &sync->op, SYNC_READ);
 }
 

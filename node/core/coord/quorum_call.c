@@ -28,7 +28,7 @@ void *quorum_new(struct core *core, struct pool *pool, const struct quorum_kind 
     call->key = blob_slice(call->key_bytes);
     call->partition = view_partition_of(core, key);
     call->view = view_of(core, call->partition);
-    call->begun_us = core->now_us;
+    call->created_us = call->begun_us = core->now_us;
     call->deadline_us = core->now_us + 1000ull * (deadline_ms ? deadline_ms : kind->deadline_ms);
     timer_set(core, &call->deadline, call->deadline_us, kind->late);
     return call;
@@ -56,6 +56,8 @@ void quorum_answer(struct core *core, struct quorum_call *call, struct toystore_
     timer_cancel(core, &call->deadline);
     if (!result->message)
         result->message = "";
+    if (causes_apply_to(result->status))
+        causes_publish(core, &call->causes, call->key, true);
     if (call->done)
         call->done(core, call->done_handle, result);
 }
@@ -63,6 +65,7 @@ void quorum_answer(struct core *core, struct quorum_call *call, struct toystore_
 static void release(struct quorum_call *call)
 {
     tally_clear(&call->tally);
+    causes_free(&call->causes);
     blob_unref(&call->key_bytes);
     blob_unref(&call->params);
     blob_unref(&call->delta);
@@ -125,23 +128,33 @@ static unsigned timeout_ms_of(const struct core *core, const struct quorum_call 
     unsigned left_ms = until_ms(core, call->deadline_us, SYNC_TIMEOUT_MS);
     if (call->durable)
         return left_ms;
-    return call->waits_for_disk && left_ms > REPLICA_TIMEOUT_MS ? left_ms : REPLICA_TIMEOUT_MS;
+    unsigned usual_ms = replica_timeout_ms(core, call->created_us);
+    return call->waits_for_disk && left_ms > usual_ms ? left_ms : usual_ms;
+}
+
+/* Returns the RPC index of the current request to `member`. It includes the method, so that the
+ * reply to an earlier request can still be noted in the causes. */
+static uint64_t index_of(const struct quorum_call *call, unsigned member)
+{
+    return (uint64_t)call->question << 16 | (uint64_t)call->method << 8 | member;
 }
 
 void quorum_send_one(struct core *core, struct quorum_call *call, unsigned member,
                      struct blob *params)
 {
     call->asked |= 1u << member;
+    causes_on_request(core, &call->causes, call->tally.electorate.members[member], call->method);
     bool as_delta = params == call->params && (call->delta_members & 1u << member) != 0;
     rpc_call_delta(core, call->tally.electorate.members[member], call->method, params,
                    as_delta ? call->delta : NULL, timeout_ms_of(core, call), call->answered,
-                   call->op.handle, (uint64_t)call->question << 8 | member);
+                   call->op.handle, index_of(call, member));
 }
 
 void quorum_send_outsider(struct core *core, struct quorum_call *call, node_id id)
 {
+    causes_on_request(core, &call->causes, id, call->method);
     rpc_call(core, id, call->method, blob_ref(call->params), timeout_ms_of(core, call),
-             call->answered, call->op.handle, (uint64_t)call->question << 8 | QUORUM_OUTSIDER);
+             call->answered, call->op.handle, index_of(call, QUORUM_OUTSIDER));
 }
 
 void quorum_send(struct core *core, struct quorum_call *call, uint32_t members)
@@ -287,6 +300,16 @@ static void decode_reply(enum wire_method method, const struct rpc_answer *answe
         ret->status = TOYSTORE_INVALID;
 }
 
+static void note_cause(const struct core *core, struct quorum_call *call, enum wire_method method,
+                       const struct rpc_answer *answer, enum toystore_status status)
+{
+    struct repair_failure_reply failure;
+    if (method == METHOD_REPAIR && answer->status == TOYSTORE_OK &&
+        repair_failure_reply_decode(answer->result, &failure))
+        causes_on_report(core, &call->causes, answer->from, method, failure.causes);
+    causes_on_answer(&call->causes, method, answer, status);
+}
+
 static bool may_adopt_view(const struct operation *operation)
 {
     return operation->table->states[operation->state].next & 1u << QUORUM_STALE;
@@ -296,9 +319,13 @@ void *quorum_on_reply(struct core *core, struct pool *pool, uint64_t handle, uin
                       const struct rpc_answer *answer, struct replica_reply *ret_reply)
 {
     struct quorum_call *call = pool_get(pool, handle);
-    if (!call || !quorum_is_current(call, index))
+    if (!call)
         return NULL;
-    decode_reply(call->method, answer, ret_reply);
+    enum wire_method method = (enum wire_method)(index >> 8 & 0xff);
+    decode_reply(method, answer, ret_reply);
+    note_cause(core, call, method, answer, ret_reply->status);
+    if (!quorum_is_current(call, index))
+        return NULL;
     snapshot_clock_observe(core, ret_reply->view.marks);
     uint32_t bit = quorum_member(index) == QUORUM_OUTSIDER ? 0 : 1u << quorum_member(index);
     if (ret_reply->status == TOYSTORE_OK)

@@ -50,6 +50,8 @@ struct quorum_call {
                             lengthen their disk queues */
     struct timer timer, deadline;
     uint64_t begun_us, deadline_us;
+    uint64_t created_us; /* unlike `begun_us`, which a put renews with each attempt */
+    struct causes causes;
 
     /* the current attempt */
     struct view view;
@@ -127,7 +129,7 @@ static inline unsigned quorum_member(uint64_t index)
 /* Returns true if the reply with this RPC index belongs to the current request. */
 static inline bool quorum_is_current(const struct quorum_call *call, uint64_t index)
 {
-    return index >> 8 == call->question;
+    return index >> 16 == call->question;
 }
 /* Counts a reply as failed whose status was OK but whose content cannot be decoded. */
 void quorum_unreadable(struct quorum_call *call, uint64_t index);

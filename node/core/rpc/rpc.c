@@ -251,6 +251,24 @@ uint64_t rpc_late_reply_us(const struct core *core)
     return core->rpc->late_reply_us;
 }
 
+uint64_t rpc_longest_wait_us(const struct core *core, node_id id, enum wire_method *ret_method)
+{
+    uint64_t longest_us = 0;
+    *ret_method = METHOD_NONE;
+    LIST_EACH(link, &core->rpc->peers)
+    {
+        struct peer *peer = container_of(link, struct peer, link);
+        if (peer->id != id || list_empty(&peer->open))
+            continue;
+        const struct pending *oldest = container_of(peer->open.next, struct pending, link);
+        if (core->now_us - oldest->sent_us > longest_us) {
+            longest_us = core->now_us - oldest->sent_us;
+            *ret_method = (enum wire_method)oldest->method;
+        }
+    }
+    return longest_us;
+}
+
 static bool is_small(uint8_t method)
 {
     return method == METHOD_GET || method == METHOD_LEASE || method == METHOD_WATCH ||

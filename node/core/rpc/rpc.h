@@ -76,6 +76,9 @@ bool rpc_is_late(const struct core *core, node_id id);
 unsigned rpc_p95_ms(const struct core *core, node_id id);
 /* Returns when a reply last arrived for a call that had already ended; 0 if none has. */
 uint64_t rpc_late_reply_us(const struct core *core);
+/* Returns the age of the oldest request that the member has not answered, and sets its method.
+ * Returns 0 if there is none. */
+uint64_t rpc_longest_wait_us(const struct core *core, node_id id, enum wire_method *ret_method);
 
 /* ---- protocol versions: core/version/negotiate.h has the rule ---- */
 

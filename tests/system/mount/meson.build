@@ -9,6 +9,7 @@ mount_tests = [
   'dentries',
   'ends',
   'ends_with_many',
+  'failed_calls',
   'failed_changes',
   'finds',
   'full_disk',

@@ -383,6 +383,8 @@ static void take_reply(struct core *core, uint64_t handle, uint64_t index,
         if (!outsider)
             quorum_unreadable(&fetch->call, index);
     }
+    if (reply.status == TOYSTORE_OK && finding != FOUND_UNREADABLE && !outsider)
+        causes_on_status(&fetch->call.causes, answer->from, fetch->call.method, TOYSTORE_NOT_FOUND);
     note_finding(core, fetch, answer->from, finding);
     fetch->outsiders_pending -= outsider;
     if (fetch->call.op.state == FETCH_ASK)

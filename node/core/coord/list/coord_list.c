@@ -65,6 +65,7 @@ static void list_release(struct coord_list *list)
     list_forget_answers(list);
     free(list->entries);
     free(list->siblings);
+    causes_free(&list->causes);
     arena_free(&list->arena);
 }
 
@@ -94,7 +95,9 @@ void list_finish(struct core *core, struct coord_list *list, enum toystore_statu
 
 static void on_deadline(struct core *core, struct timer *timer)
 {
-    list_finish(core, list_find(core, timer->handle), TOYSTORE_UNAVAILABLE);
+    struct coord_list *list = list_find(core, timer->handle);
+    causes_publish(core, &list->causes, list->directory, false);
+    list_finish(core, list, TOYSTORE_UNAVAILABLE);
 }
 
 /* ---- the covering set ---- */
@@ -283,7 +286,11 @@ static void on_listed(struct core *core, uint64_t handle, uint64_t index,
     struct list_member *member = &list->members[index & 0xffff];
     list->open--;
     member->failed = true;
-    if (answer->status == TOYSTORE_OK && list_reply_decode(answer->result, &member->reply)) {
+    bool is_decoded =
+        answer->status == TOYSTORE_OK && list_reply_decode(answer->result, &member->reply);
+    causes_on_answer(&list->causes, METHOD_LIST, answer,
+                     is_decoded ? member->reply.status : TOYSTORE_INVALID);
+    if (is_decoded) {
         if (member->reply.status == TOYSTORE_STALE) {
             take_view(core, list, &member->reply, answer->from);
             return;
@@ -294,7 +301,10 @@ static void on_listed(struct core *core, uint64_t handle, uint64_t index,
         if (list->names != 0)
             take_lease(core, list, member, answer->result);
     }
-    if (member->failed || leaves_out(list, member))
+    bool is_partial = !member->failed && leaves_out(list, member);
+    if (is_partial)
+        causes_on_status(&list->causes, member->id, METHOD_LIST, TOYSTORE_MUTE);
+    if (member->failed || is_partial)
         list_move(core, list, LIST_COVER);
     else
         go_on(core, list);
@@ -317,8 +327,10 @@ static void ask_member(struct core *core, struct coord_list *list, size_t index)
 {
     list->members[index].asked = true;
     list->open++;
+    causes_on_request(core, &list->causes, list->members[index].id, METHOD_LIST);
     rpc_call(core, list->members[index].id, list->names != 0 ? METHOD_LEASE_LIST : METHOD_LIST,
-             pack_question(core, list), until_ms(core, list->deadline_us, REPLICA_TIMEOUT_MS),
+             pack_question(core, list),
+             until_ms(core, list->deadline_us, replica_timeout_ms(core, list->begun_us)),
              on_listed, list->op.handle, (uint64_t)list->attempt << 16 | index);
 }
 
@@ -418,6 +430,7 @@ void coord_list(struct core *core, const struct toystore_request *request, ask_d
     list->page_limit = (unsigned)min_size(list->limit + 1, LIST_ENTRIES_MAX);
     list->after = request->after ? request->after + 1 : 0;
     unsigned deadline_ms = request->deadline_ms ? request->deadline_ms : GET_DEADLINE_MS;
+    list->begun_us = core->now_us;
     list->deadline_us = core->now_us + 1000ull * deadline_ms;
     list->deadline.handle = own;
     timer_set(core, &list->deadline, list->deadline_us, on_deadline);

@@ -44,7 +44,8 @@ struct coord_list {
     bool *siblings;    /* per entry: a get must tell what stands there */
     size_t resolve_at; /* entries before it are known */
     struct timer timer, deadline;
-    uint64_t deadline_us;
+    uint64_t begun_us, deadline_us;
+    struct causes causes;
 };
 
 enum {

@@ -56,6 +56,10 @@ struct coord_put *put_find(struct core *core, uint64_t handle)
 
 void put_move(struct core *core, struct coord_put *put, unsigned state)
 {
+    if (state == PUT_LEAD || state == PUT_PROMISE || state == PUT_ADOPT)
+        causes_on_request(core, &put->call.causes, core->id, METHOD_NONE);
+    else
+        causes_on_status(&put->call.causes, core->id, METHOD_NONE, TOYSTORE_OK);
     operation_move(core, &put->call.op, state);
 }
 
@@ -165,6 +169,18 @@ void put_done_encode(struct core *core, const struct coord_put *put, struct buf 
     buf_free(&replaced);
 }
 
+/* Describes why the task has failed. One that is still queued waits for the key's running task. */
+static struct slice describe_failure(const struct core *core, const struct coord_put *put,
+                                     enum toystore_status status, char text[CAUSES_TEXT_SIZE])
+{
+    if (!causes_apply_to(status) && status != TOYSTORE_IO)
+        return slice_of(NULL, 0);
+    if (put->at != NULL)
+        put = container_of(put->at->queue.next, struct coord_put, link);
+    causes_describe(core, &put->call.causes, &put->call.key, text);
+    return slice_str(text);
+}
+
 static void reply_forward(struct core *core, struct coord_put *put, enum toystore_status status)
 {
     struct buf done = {0};
@@ -173,22 +189,26 @@ static void reply_forward(struct core *core, struct coord_put *put, enum toystor
         rpc_reply(core, &put->origin, &done);
         return;
     }
-    RPC_REPLY(core, &put->origin, forward_reply,
+    char text[CAUSES_TEXT_SIZE];
+    RPC_REPLY(core, &put->origin, forward_failure_reply,
               {.status = status,
                .view = view_of(core, put->call.partition),
                .floor_us = put->judgement.floor_us,
                .era = put->judgement.born,
-               .record = put->record ? blob_slice(put->record) : slice_of(NULL, 0)});
+               .record = put->record ? blob_slice(put->record) : slice_of(NULL, 0),
+               .causes = describe_failure(core, put, status, text)});
 }
 
 static void reply_repair(struct core *core, struct coord_put *put, enum toystore_status status)
 {
-    RPC_REPLY(core, &put->origin, replica_reply,
+    char text[CAUSES_TEXT_SIZE];
+    RPC_REPLY(core, &put->origin, repair_failure_reply,
               {.status = status,
                .view = view_of(core, put->call.partition),
                .promised = put->ballot,
                .settled = status == TOYSTORE_OK,
-               .record = status == TOYSTORE_OK ? blob_slice(put->record) : slice_of(NULL, 0)});
+               .record = status == TOYSTORE_OK ? blob_slice(put->record) : slice_of(NULL, 0),
+               .causes = describe_failure(core, put, status, text)});
 }
 
 /* A round that has settled the key answers the tasks that asked for that before it began. Rounds of
@@ -270,12 +290,13 @@ static void again(struct core *core, struct timer *timer)
         timer_set_after_ms(core, timer, COORD_PAUSE_MS, again);
 }
 
-/* A round that waits for slow disks takes seconds: two that make only short pauses cut each other
- * off for ever. */
-static uint64_t slow_pause_ms(const struct coord_put *put)
+/* A round that waits for slow disks or late replies takes seconds. Two such rounds with short
+ * pauses would pre-empt each other for ever. */
+static uint64_t slow_pause_ms(const struct core *core, const struct coord_put *put)
 {
     const struct coord_key *at = put->at;
-    return put->call.durable ? min_u64(at->lost_rounds * at->lost_round_ms, SLOW_PAUSE_MS_MAX) : 0;
+    bool is_slow = put->call.durable || rpc_late_reply_us(core) > put->call.created_us;
+    return is_slow ? min_u64(at->lost_rounds * at->lost_round_ms, SLOW_PAUSE_MS_MAX) : 0;
 }
 
 static void put_pause(struct core *core, struct operation *operation)
@@ -286,7 +307,7 @@ static void put_pause(struct core *core, struct operation *operation)
         most = COORD_PAUSE_MS;
     most = min_u64(most, COORD_PAUSE_MS_MAX);
     uint64_t least = most / 2;
-    most = max_u64(most, slow_pause_ms(put));
+    most = max_u64(most, slow_pause_ms(core, put));
     quorum_end_request(&put->call);
     timer_set(core, &put->call.timer,
               core->now_us + 1000 * least + prng_below(&core->prng, 1000 * (most - least) + 1),

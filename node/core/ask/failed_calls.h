@@ -1,0 +1,19 @@
+/* failed_calls: logs the calls of the embedding API that wait for members and then fail, at a
+ * limited rate. A mount and the HTTP and S3 servers make all their requests through that API.
+ *
+ * A line names the request, its key, the time that it waited, and its causes (coord/causes.h). */
+#ifndef TOYSTORE_CORE_ASK_FAILED_CALLS_H
+#define TOYSTORE_CORE_ASK_FAILED_CALLS_H
+
+#include "core/coord/coord.h"
+
+/* Begins to watch the call with the number `call`. Returns a handle for failed_calls_end(). At most
+ * CALLS_MAX calls may be open. */
+uint64_t failed_calls_begin(struct core *core, const struct toystore_request *request,
+                            uint64_t call);
+/* Logs the call if it has failed, and returns its number. */
+uint64_t failed_calls_end(struct core *core, uint64_t handle, const struct toystore_result *result);
+/* Logs how many lines were suppressed, without waiting for the end of their period. */
+void failed_calls_flush(struct core *core);
+
+#endif

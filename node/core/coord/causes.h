@@ -1,0 +1,74 @@
+/* causes: what the members have done with the requests of one operation, so that its failure can
+ * name them.
+ *
+ * An operation notes each request and each reply. A successful reply deletes the note of its member
+ * and method, so the notes that remain are the obstacles of all attempts. When the operation fails,
+ * they become this node's *last failure*, which ask/failed_calls.c logs. */
+#ifndef TOYSTORE_CORE_COORD_CAUSES_H
+#define TOYSTORE_CORE_COORD_CAUSES_H
+
+#include "core/rpc/rpc.h"
+#include "rules/electorate.h"
+
+enum { CAUSES_TEXT_SIZE = 240, CAUSES_KEY_SIZE = 140 };
+
+struct cause {
+    node_id member;
+    uint32_t since_ms; /* with `is_unanswered`: the node's clock at the first such request */
+    uint8_t method;    /* METHOD_NONE: this node's own commit */
+    uint8_t status;    /* of the last reply or lost connection; OK: there was neither */
+    bool is_unanswered;
+};
+
+struct causes {
+    struct cause items[ELECTORATE_MAX];
+    unsigned count;
+    node_id reporter;    /* the member that has sent `report`, or this node */
+    struct blob *report; /* the causes of a step that it has run for this operation, or NULL */
+    uint32_t report_ms;  /* how long that step took */
+};
+
+struct failure {
+    uint64_t at_us; /* 0: nothing has failed */
+    char key[CAUSES_KEY_SIZE];
+    char text[CAUSES_TEXT_SIZE];
+};
+
+void causes_free(struct causes *causes);
+
+void causes_on_request(const struct core *core, struct causes *causes, node_id member,
+                       enum wire_method method);
+/* Notes the status that the member has replied with. */
+void causes_on_status(struct causes *causes, node_id member, enum wire_method method,
+                      enum toystore_status status);
+/* Notes the end of an RPC. `status` is the one inside the reply, if the RPC has succeeded. */
+void causes_on_answer(struct causes *causes, enum wire_method method,
+                      const struct rpc_answer *answer, enum toystore_status status);
+/* Keeps the causes that a coordinator has sent with its failure, unless those of a longer attempt
+ * are known: the last attempts before a deadline are too short to show anything. Call this before
+ * causes_on_answer(). `text` is untrusted. */
+void causes_on_report(const struct core *core, struct causes *causes, node_id member,
+                      enum wire_method method, struct slice text);
+/* Keeps the causes of a nested operation. Call this in the callback that reports its failure. */
+void causes_inherit(const struct core *core, struct causes *causes);
+
+/* Writes the causes as text, which is empty if there are none. Adds the replicas of `key` that were
+ * not asked because they are unreachable. `key` may be NULL. */
+void causes_describe(const struct core *core, const struct causes *causes, const struct slice *key,
+                     char ret[CAUSES_TEXT_SIZE]);
+/* For a request that has no causes of its own: describes the storage nodes that do not answer this
+ * node now, and the last failure if it came after `since_us`. The text is never empty. */
+void causes_describe_node(const struct core *core, uint64_t since_us, char ret[CAUSES_TEXT_SIZE]);
+
+/* Returns true for a status with which an operation gives up on the members. */
+bool causes_apply_to(enum toystore_status status);
+/* Makes this node's last failure that of `key`. Call this just before the operation's callback.
+ * `has_replicas` is false for a directory listing, which asks the replicas of other keys. */
+void causes_publish(struct core *core, const struct causes *causes, struct slice key,
+                    bool has_replicas);
+const struct failure *causes_last_failure(const struct core *core);
+
+/* Writes `key` quoted for a log line, without its middle if it is too long. */
+void causes_quote_key(struct slice key, char ret[CAUSES_KEY_SIZE]);
+
+#endif

@@ -1,0 +1,190 @@
+/* chunk_copy: see chunk_copy.h.
+ *
+ * The record is read from the other replicas in turn, and then from all other storage nodes. It is
+ * stored under the view in which it was read, so a collection in between voids the copy.
+ *
+ * A witness gets only the head. So does a replica of a coded chunk, whose filler computes its
+ * shard. A clone's head goes ahead of its body, so that the replica can share a body that it has.
+ */
+#include "core/coord/chunk_copy.h"
+
+#include "core/rpc/transfer.h"
+#include "core/view/view.h"
+#include "rules/chunk.h"
+
+#include <stdlib.h>
+
+struct chunk_copy {
+    pool_handle handle;
+    chunk_copy_done_fn *done;
+    uint64_t done_handle;
+    struct blob *key;
+    uint32_t partition;
+    struct view view;
+    node_id target;
+    node_id *sources;
+    size_t source_count, next_source;
+    struct blob *whole; /* the Transfer that follows that of the head, or NULL */
+};
+
+static void copy_release(struct chunk_copy *copy)
+{
+    blob_unref(&copy->key);
+    blob_unref(&copy->whole);
+    free(copy->sources);
+}
+
+static void copy_free(struct core *core, struct chunk_copy *copy)
+{
+    copy_release(copy);
+    pool_delete(&core->coord->chunk_copies, copy->handle);
+}
+
+static void copy_end(struct core *core, struct chunk_copy *copy)
+{
+    chunk_copy_done_fn *done = copy->done;
+    uint64_t handle = copy->done_handle;
+    copy_free(core, copy);
+    done(core, handle);
+}
+
+/* ---- storing ---- */
+
+static void copy_on_stored(struct core *core, uint64_t handle, uint64_t index,
+                           const struct rpc_answer *answer)
+{
+    struct chunk_copy *copy = pool_get(&core->coord->chunk_copies, handle);
+    struct blob *whole = copy->whole;
+    (void)index;
+    if (whole == NULL || transfer_status(answer) != TOYSTORE_OK) {
+        copy_end(core, copy);
+        return;
+    }
+    copy->whole = NULL;
+    rpc_call(core, copy->target, METHOD_TRANSFER, whole, SYNC_TIMEOUT_MS, copy_on_stored, handle,
+             0);
+}
+
+static struct blob *pack_record(const struct chunk_copy *copy, struct slice record)
+{
+    struct transfer_request head = {.view = copy->view,
+                                    .partition = copy->partition,
+                                    .reason = TRANSFER_REPAIR,
+                                    .durable = true};
+    return transfer_pack(head,
+                         &(struct transfer_item){.key = blob_slice(copy->key), .record = record});
+}
+
+/* Sends the record to the target. Returns false if the record is corrupt. */
+static bool copy_store(struct core *core, struct chunk_copy *copy, struct slice bytes)
+{
+    struct arena arena = {0};
+    struct slice key = blob_slice(copy->key), head, body;
+    const struct record *record = chunk_decode(&arena, bytes);
+    size_t body_min = core->config.body_min != 0 ? core->config.body_min : BODY_SIZE_MIN;
+    bool is_valid = record != NULL;
+    if (is_valid) {
+        bool is_head_enough =
+            key_is_coded(key) || (view_is_witness(core, copy->target) && key_is_file_chunk(key));
+        bool sends_head = (is_head_enough || record->chunk.origin.size > 0) &&
+                          chunk_split(&arena, bytes, body_min, &head, &body);
+        if (sends_head && !is_head_enough)
+            copy->whole = pack_record(copy, bytes);
+        rpc_call(core, copy->target, METHOD_TRANSFER, pack_record(copy, sends_head ? head : bytes),
+                 SYNC_TIMEOUT_MS, copy_on_stored, copy->handle, 0);
+    }
+    arena_free(&arena);
+    return is_valid;
+}
+
+/* ---- reading ---- */
+
+static void copy_read(struct core *core, struct chunk_copy *copy);
+
+static void copy_on_read(struct core *core, uint64_t handle, uint64_t index,
+                         const struct rpc_answer *answer)
+{
+    struct chunk_copy *copy = pool_get(&core->coord->chunk_copies, handle);
+    struct replica_reply reply;
+    (void)index;
+    if (answer->status != TOYSTORE_OK || !replica_reply_decode(answer->result, &reply))
+        reply = (struct replica_reply){.status = TOYSTORE_UNAVAILABLE};
+    if (reply.status == TOYSTORE_OK && reply.record.size > 0 &&
+        copy_store(core, copy, reply.record))
+        return;
+    if (reply.status == TOYSTORE_STALE)
+        view_adopt(core, copy->partition, &reply.view, answer->from, REPLICA_TIMEOUT_MS, NULL, 0);
+    if (reply.status == TOYSTORE_STALE || copy->next_source == copy->source_count)
+        copy_end(core, copy);
+    else
+        copy_read(core, copy);
+}
+
+static void copy_read(struct core *core, struct chunk_copy *copy)
+{
+    rpc_call(core, copy->sources[copy->next_source++], METHOD_GET,
+             RPC_PARAMS(get_request, {.view = copy->view, .key = blob_slice(copy->key)}),
+             FETCH_TIMEOUT_MS, copy_on_read, copy->handle, 0);
+}
+
+static void add_source(const struct core *core, struct chunk_copy *copy, node_id id)
+{
+    if (id != copy->target && rpc_reachable(core, id))
+        copy->sources[copy->source_count++] = id;
+}
+
+static void list_sources(const struct core *core, struct chunk_copy *copy)
+{
+    struct electorate replicas;
+    size_t count;
+    node_id *nodes = view_everybody(core, &count);
+    view_electorate_key(core, blob_slice(copy->key), 0, 0, &replicas);
+    copy->sources = base_alloc((replicas.member_count + count) * sizeof *copy->sources);
+    /* The replicas that a rebalance adds come first in the electorate, and are the least likely to
+     * have the chunk. */
+    for (unsigned i = replicas.member_count; i-- > 0;)
+        add_source(core, copy, replicas.members[i]);
+    for (size_t i = 0; i < count; i++)
+        if (electorate_index(&replicas, nodes[i]) < 0)
+            add_source(core, copy, nodes[i]);
+    free(nodes);
+}
+
+bool chunk_copy(struct core *core, struct slice key, node_id target, chunk_copy_done_fn *done,
+                uint64_t handle)
+{
+    pool_handle own;
+    struct chunk_copy *copy = pool_new(&core->coord->chunk_copies, &own);
+    if (copy == NULL)
+        return false;
+    uint32_t partition = view_partition_of(core, key);
+    *copy = (struct chunk_copy){.handle = own,
+                                .done = done,
+                                .done_handle = handle,
+                                .key = blob_copy(key),
+                                .partition = partition,
+                                .view = view_of(core, partition),
+                                .target = target};
+    list_sources(core, copy);
+    if (copy->source_count == 0) {
+        copy_free(core, copy);
+        return false;
+    }
+    copy_read(core, copy);
+    return true;
+}
+
+void coord_chunk_copy_init(struct coord *coord)
+{
+    pool_init(&coord->chunk_copies, sizeof(struct chunk_copy), CHUNK_COPIES_MAX);
+}
+
+void coord_chunk_copy_free_all(struct coord *coord)
+{
+    struct chunk_copy *copy;
+    POOL_EACH(copy, &coord->chunk_copies)
+    {
+        copy_release(copy);
+    }
+    pool_free(&coord->chunk_copies);
+}
