@@ -3,11 +3,12 @@
  * The record is read from the other replicas in turn, and then from all other storage nodes. It is
  * stored under the view in which it was read, so a collection in between voids the copy.
  *
- * A witness gets only the head. So does a replica of a coded chunk, whose filler computes its
- * shard. A clone's head goes ahead of its body, so that the replica can share a body that it has.
- */
+ * A source is first asked for the head, because a Get omits the origin of a clone and the time of a
+ * deletion. A head with either goes ahead of the body. A witness gets only the head. So does a
+ * replica of a coded chunk, whose filler computes its shard. */
 #include "core/coord/chunk_copy.h"
 
+#include "core/members/protocol.h"
 #include "core/rpc/transfer.h"
 #include "core/view/view.h"
 #include "rules/chunk.h"
@@ -23,14 +24,12 @@ struct chunk_copy {
     struct view view;
     node_id target;
     node_id *sources;
-    size_t source_count, next_source;
-    struct blob *whole; /* the Transfer that follows that of the head, or NULL */
+    size_t source_count, source; /* the one that is being read */
 };
 
 static void copy_release(struct chunk_copy *copy)
 {
     blob_unref(&copy->key);
-    blob_unref(&copy->whole);
     free(copy->sources);
 }
 
@@ -48,83 +47,84 @@ static void copy_end(struct core *core, struct chunk_copy *copy)
     done(core, handle);
 }
 
-/* ---- storing ---- */
+/* The index of a Transfer: what follows it. */
+enum { THEN_END, THEN_BODY };
 
-static void copy_on_stored(struct core *core, uint64_t handle, uint64_t index,
+static void copy_on_read(struct core *core, uint64_t handle, uint64_t method,
+                         const struct rpc_answer *answer);
+
+static void copy_read(struct core *core, struct chunk_copy *copy, enum wire_method method)
+{
+    rpc_call(core, copy->sources[copy->source], method,
+             RPC_PARAMS(get_request, {.view = copy->view, .key = blob_slice(copy->key)}),
+             FETCH_TIMEOUT_MS, copy_on_read, copy->handle, method);
+}
+
+/* Without the method Head there are no clones, and anti-entropy supplies the time of a deletion. */
+static void copy_ask_source(struct core *core, struct chunk_copy *copy)
+{
+    bool has_head = protocol_allows(core, PROTOCOL_FRAMES) && key_is_chunk(blob_slice(copy->key));
+    copy_read(core, copy, has_head ? METHOD_HEAD : METHOD_GET);
+}
+
+static void copy_on_stored(struct core *core, uint64_t handle, uint64_t next,
                            const struct rpc_answer *answer)
 {
     struct chunk_copy *copy = pool_get(&core->coord->chunk_copies, handle);
-    struct blob *whole = copy->whole;
-    (void)index;
-    if (whole == NULL || transfer_status(answer) != TOYSTORE_OK) {
+    if (next == THEN_BODY && transfer_status(answer) == TOYSTORE_OK)
+        copy_read(core, copy, METHOD_GET);
+    else
         copy_end(core, copy);
-        return;
-    }
-    copy->whole = NULL;
-    rpc_call(core, copy->target, METHOD_TRANSFER, whole, SYNC_TIMEOUT_MS, copy_on_stored, handle,
-             0);
 }
 
-static struct blob *pack_record(const struct chunk_copy *copy, struct slice record)
+static void copy_store(struct core *core, struct chunk_copy *copy, struct slice record,
+                       unsigned next)
 {
-    struct transfer_request head = {.view = copy->view,
-                                    .partition = copy->partition,
-                                    .reason = TRANSFER_REPAIR,
-                                    .durable = true};
-    return transfer_pack(head,
-                         &(struct transfer_item){.key = blob_slice(copy->key), .record = record});
+    struct transfer_request request = {.view = copy->view,
+                                       .partition = copy->partition,
+                                       .reason = TRANSFER_REPAIR,
+                                       .durable = true};
+    struct transfer_item item = {.key = blob_slice(copy->key), .record = record};
+    rpc_call(core, copy->target, METHOD_TRANSFER, transfer_pack(request, &item), SYNC_TIMEOUT_MS,
+             copy_on_stored, copy->handle, next);
 }
 
-/* Sends the record to the target. Returns false if the record is corrupt. */
-static bool copy_store(struct core *core, struct chunk_copy *copy, struct slice bytes)
+/* Goes on with the record that a source has returned. Returns false if the record is corrupt. */
+static bool copy_take(struct core *core, struct chunk_copy *copy, enum wire_method method,
+                      struct slice bytes)
 {
     struct arena arena = {0};
-    struct slice key = blob_slice(copy->key), head, body;
+    struct slice key = blob_slice(copy->key);
     const struct record *record = chunk_decode(&arena, bytes);
-    size_t body_min = core->config.body_min != 0 ? core->config.body_min : BODY_SIZE_MIN;
     bool is_valid = record != NULL;
-    if (is_valid) {
-        bool is_head_enough =
-            key_is_coded(key) || (view_is_witness(core, copy->target) && key_is_file_chunk(key));
-        bool sends_head = (is_head_enough || record->chunk.origin.size > 0) &&
-                          chunk_split(&arena, bytes, body_min, &head, &body);
-        if (sends_head && !is_head_enough)
-            copy->whole = pack_record(copy, bytes);
-        rpc_call(core, copy->target, METHOD_TRANSFER, pack_record(copy, sends_head ? head : bytes),
-                 SYNC_TIMEOUT_MS, copy_on_stored, copy->handle, 0);
-    }
+    bool is_head = is_valid && method == METHOD_HEAD && chunk_body_size(bytes) > 0;
+    bool is_plain = is_valid && record->chunk.origin.size == 0 && record->chunk.deleted_us == 0;
+    bool needs_body = is_head && !key_is_coded(key) &&
+                      !(view_is_witness(core, copy->target) && key_is_file_chunk(key));
     arena_free(&arena);
+    if (needs_body && is_plain)
+        copy_read(core, copy, METHOD_GET);
+    else if (is_valid)
+        copy_store(core, copy, bytes, needs_body ? THEN_BODY : THEN_END);
     return is_valid;
 }
 
-/* ---- reading ---- */
-
-static void copy_read(struct core *core, struct chunk_copy *copy);
-
-static void copy_on_read(struct core *core, uint64_t handle, uint64_t index,
+static void copy_on_read(struct core *core, uint64_t handle, uint64_t method,
                          const struct rpc_answer *answer)
 {
     struct chunk_copy *copy = pool_get(&core->coord->chunk_copies, handle);
     struct replica_reply reply;
-    (void)index;
     if (answer->status != TOYSTORE_OK || !replica_reply_decode(answer->result, &reply))
         reply = (struct replica_reply){.status = TOYSTORE_UNAVAILABLE};
     if (reply.status == TOYSTORE_OK && reply.record.size > 0 &&
-        copy_store(core, copy, reply.record))
+        copy_take(core, copy, (enum wire_method)method, reply.record))
         return;
     if (reply.status == TOYSTORE_STALE)
         view_adopt(core, copy->partition, &reply.view, answer->from, REPLICA_TIMEOUT_MS, NULL, 0);
-    if (reply.status == TOYSTORE_STALE || copy->next_source == copy->source_count)
+    if (reply.status == TOYSTORE_STALE || ++copy->source == copy->source_count)
         copy_end(core, copy);
     else
-        copy_read(core, copy);
-}
-
-static void copy_read(struct core *core, struct chunk_copy *copy)
-{
-    rpc_call(core, copy->sources[copy->next_source++], METHOD_GET,
-             RPC_PARAMS(get_request, {.view = copy->view, .key = blob_slice(copy->key)}),
-             FETCH_TIMEOUT_MS, copy_on_read, copy->handle, 0);
+        copy_ask_source(core, copy);
 }
 
 static void add_source(const struct core *core, struct chunk_copy *copy, node_id id)
@@ -170,7 +170,7 @@ bool chunk_copy(struct core *core, struct slice key, node_id target, chunk_copy_
         copy_free(core, copy);
         return false;
     }
-    copy_read(core, copy);
+    copy_ask_source(core, copy);
     return true;
 }
 

@@ -3,6 +3,7 @@
 #include "../mounted.h"
 #include "../rule.h"
 #include "../../sim/body_model.h"
+#include "fs/core/store/fs_priv.h"
 #include "rules/key.h"
 #include "steps.h"
 
@@ -135,6 +136,7 @@ static bool an_fsync_survives_a_broken_connection_in_a_replacement(void)
     bool holds = true;
     start_three_and_a_client();
     struct mounted *mount = mounted_new(CLIENT);
+    mounted_fs(mount)->config.timeout_ms = LONGEST_WAIT_MS;
     assert_int_equal(mounted_mkdir(mount, "/live"), 0);
     begin_replacement(false);
     for (unsigned number = 0; number < 8 && holds; number++) {
@@ -154,6 +156,7 @@ static void a_writer_goes_on_while_the_new_node_stalls_now_and_then(void **state
     (void)state;
     start_three_and_a_client();
     struct mounted *mount = mounted_new(CLIENT);
+    mounted_fs(mount)->config.timeout_ms = LONGEST_WAIT_MS;
     assert_int_equal(mounted_mkdir(mount, "/live"), 0);
     begin_replacement(true);
     cluster_lose_where(METHOD_TRANSFER, FIRST, NEW, true); /* hints */
@@ -227,6 +230,12 @@ static void a_clone_is_synced_during_a_catch_up(void **state)
     grow_to_three();
     struct toystore_bytes key = bytes_text(name);
     assert_true(syncs(FIRST, &key, NULL, 1));
+    for (unsigned node = 0; node < 3; node++) {
+        struct entry entry;
+        struct record record;
+        assert_true(cluster_stored(node, name, &entry, &record));
+        assert_true(slice_equal(record.chunk.origin, slice_public(chunk_key(0))));
+    }
     cluster_kill(FIRST);
     assert_true(succeeds_in_time(1, (struct toystore_request){.type = TOYSTORE_FETCH, .key = key}));
     cluster_stop();
@@ -257,9 +266,9 @@ static void a_chunk_that_no_node_has_is_not_confirmed(void **state)
     (void)state;
     cluster_start(3);
     store_chunks(FIRST, 1);
-    cluster_sent(METHOD_GET);
+    cluster_sent(METHOD_HEAD);
     assert_false(syncs_chunks(FIRST, 2));
-    assert_in_range(cluster_sent(METHOD_GET), 1, 8 * DEADLINE_MS / 1000);
+    assert_in_range(cluster_sent(METHOD_HEAD), 1, 8 * DEADLINE_MS / 1000);
     cluster_stop();
 }
 
