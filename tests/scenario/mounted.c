@@ -135,6 +135,13 @@ static unsigned face_protocol(void *arg)
 
 /* ---- life ---- */
 
+static unsigned timeout_ms;
+
+void mounted_timeout(unsigned ms)
+{
+    timeout_ms = ms;
+}
+
 struct mounted *mounted_new(unsigned node)
 {
     struct mounted *mounted = base_alloc(sizeof *mounted);
@@ -142,6 +149,7 @@ struct mounted *mounted_new(unsigned node)
     mounted->cwd = FS_ROOT;
     struct fs_config config = {
         .locks = true, .ends_session = true, .quotas = heeds_quotas, .delegates = delegates};
+    config.timeout_ms = timeout_ms;
     config.face = (struct store_face){.arg = mounted,
                                       .submit = face_submit,
                                       .op_new = face_op_new,

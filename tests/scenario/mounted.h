@@ -14,6 +14,8 @@ struct mounted *mounted_new(unsigned node);
 void mounted_heed_quotas(bool heeds);
 /* Those that are made from now on have -o delegate. */
 void mounted_delegate(bool on);
+/* Those that are made from now on have this -o timeout; 0: the default. */
+void mounted_timeout(unsigned ms);
 void mounted_free(struct mounted *mounted); /* drained before */
 struct fs *mounted_fs(struct mounted *mounted);
 const struct store_face *mounted_face(const struct mounted *mounted);

@@ -3,7 +3,6 @@
 #include "../mounted.h"
 #include "../rule.h"
 #include "../../sim/body_model.h"
-#include "fs/core/store/fs_priv.h"
 #include "rules/key.h"
 #include "steps.h"
 
@@ -114,11 +113,12 @@ static void break_connections(void *arg)
     cluster_lose_where(METHOD_TRANSFER, CLIENT, SECOND, false);
 }
 
-static bool writes_and_fsyncs(struct mounted *mount, unsigned number, bool is_published_first)
+static bool writes_and_fsyncs(struct mounted *mount, const char *directory, unsigned number,
+                              bool is_published_first)
 {
-    char path[32];
+    char path[96];
     uint64_t handle, began_us = cluster_now_us();
-    snprintf(path, sizeof path, "/live/%u", number);
+    snprintf(path, sizeof path, "%s/%u", directory, number);
     assert_int_equal(mounted_open(mount, path, O_CREAT | O_WRONLY, &handle), 0);
     assert_int_equal(mounted_pwrite(mount, handle, 0, contents(number)), 0);
     if (is_published_first)
@@ -136,13 +136,12 @@ static bool an_fsync_survives_a_broken_connection_in_a_replacement(void)
     bool holds = true;
     start_three_and_a_client();
     struct mounted *mount = mounted_new(CLIENT);
-    mounted_fs(mount)->config.timeout_ms = LONGEST_WAIT_MS;
     assert_int_equal(mounted_mkdir(mount, "/live"), 0);
     begin_replacement(false);
     for (unsigned number = 0; number < 8 && holds; number++) {
         cluster_lose_where(METHOD_TRANSFER, CLIENT, SECOND, true);
         cluster_after(100000, break_connections, NULL);
-        holds = writes_and_fsyncs(mount, number, false);
+        holds = writes_and_fsyncs(mount, "/live", number, false);
         cluster_run_ms(1000);
     }
     assert_true(is_rebalancing(CLIENT));
@@ -150,20 +149,20 @@ static bool an_fsync_survives_a_broken_connection_in_a_replacement(void)
     return holds;
 }
 
-/* The new node is needed for some keys of each fsync, and misses writes to the others. */
-static void a_writer_goes_on_while_the_new_node_stalls_now_and_then(void **state)
+/* The new node is needed for some ancestors of the file, and no get brings it the others. */
+static void an_fsync_goes_on_when_the_new_node_joins_before_the_lost_one_is_removed(void **state)
 {
     (void)state;
+    char path[64] = "";
     start_three_and_a_client();
     struct mounted *mount = mounted_new(CLIENT);
-    mounted_fs(mount)->config.timeout_ms = LONGEST_WAIT_MS;
-    assert_int_equal(mounted_mkdir(mount, "/live"), 0);
+    for (unsigned depth = 0; depth < 12; depth++) {
+        snprintf(path + strlen(path), sizeof path - strlen(path), "/%u", depth);
+        assert_int_equal(mounted_mkdir(mount, path), 0);
+    }
     begin_replacement(true);
-    cluster_lose_where(METHOD_TRANSFER, FIRST, NEW, true); /* hints */
-    cluster_lose_where(METHOD_TRANSFER, SECOND, NEW, true);
-    cluster_spikes(10, 700, 1);
-    for (unsigned number = 0; number < 60; number++)
-        assert_true(writes_and_fsyncs(mount, number, number % 2 == 0));
+    for (unsigned number = 0; number < 20; number++)
+        assert_true(writes_and_fsyncs(mount, path, number, number % 2 == 0));
     assert_true(is_rebalancing(CLIENT));
     mounted_free(mount);
     cluster_stop();
@@ -352,7 +351,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         RULE_TEST(an_fsync_survives_a_broken_connection_in_a_replacement, sync_copyless),
-        cmocka_unit_test(a_writer_goes_on_while_the_new_node_stalls_now_and_then),
+        cmocka_unit_test(an_fsync_goes_on_when_the_new_node_joins_before_the_lost_one_is_removed),
         RULE_TEST(chunks_from_before_a_join_are_synced_during_the_catch_up, sync_copyless),
         RULE_TEST(chunks_are_synced_while_the_new_replicas_have_only_heads, sync_copyless),
         RULE_TEST(chunks_are_synced_during_a_decommission_with_a_node_down, sync_copyless),
@@ -362,5 +361,6 @@ int main(void)
         RULE_TEST(replicas_that_lack_different_keys_confirm_the_others, sync_partless),
         cmocka_unit_test(a_new_replica_gets_a_record_that_no_get_reads_from_it),
         cmocka_unit_test(a_slow_replica_is_waited_for)};
+    mounted_timeout(LONGEST_WAIT_MS);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
