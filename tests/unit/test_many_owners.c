@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "core/coord/chunk_copy.h"
 #include "core/coord/coord_priv.h"
 #include "core/coord/get/coord_get.h"
 #include "core/coord/stand_in.h"
@@ -98,6 +99,54 @@ bool view_uncollected(const struct core *core, struct slice key, const struct op
     (void)key;
     (void)op;
     return false;
+}
+
+bool rpc_reachable(const struct core *core, node_id id)
+{
+    (void)core, (void)id;
+    return true;
+}
+
+/* No replica lacks a key, and the log is not tested here. */
+struct view view_of(const struct core *core, uint32_t partition)
+{
+    (void)core, (void)partition;
+    return (struct view){0};
+}
+
+bool chunk_copy(struct core *core, struct slice key, node_id target, chunk_copy_done_fn *done,
+                uint64_t handle)
+{
+    (void)core, (void)key, (void)target, (void)done, (void)handle;
+    return false;
+}
+
+void causes_free(struct causes *causes)
+{
+    (void)causes;
+}
+
+void causes_on_request(const struct core *core, struct causes *causes, node_id member,
+                       enum wire_method method)
+{
+    (void)core, (void)causes, (void)member, (void)method;
+}
+
+void causes_on_answer(struct causes *causes, enum wire_method method,
+                      const struct rpc_answer *answer, enum toystore_status status)
+{
+    (void)causes, (void)method, (void)answer, (void)status;
+}
+
+void causes_inherit(const struct core *core, struct causes *causes)
+{
+    (void)core, (void)causes;
+}
+
+void causes_publish(struct core *core, const struct causes *causes, struct slice key,
+                    bool has_replicas)
+{
+    (void)core, (void)causes, (void)key, (void)has_replicas;
 }
 
 void rpc_call(struct core *core, node_id to, enum wire_method method, struct blob *params,
