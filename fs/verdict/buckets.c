@@ -41,6 +41,6 @@ void judge_buckets(struct judgement *judgement)
         warn_of(judgement, &bucket);
     if (stored->state == RECORD_UNKNOWN || cursor.bad)
         warning_add(judgement, KIND_buckets_unknown, WARNING_ADVISORY, NULL,
-                    "cannot read whether an S3 bucket with object lock was renamed" REMEDY
-                    "start the nodes that are down, and try again");
+                    "cannot read whether an S3 bucket with object lock was renamed" REMEDY "%s",
+                    advise_on_unread_record(judgement));
 }

@@ -16,7 +16,8 @@ void judge_clock(struct judgement *judgement)
         !clock_record_decode(buf_slice(&stored->value), &record)) {
         warning_add(judgement, KIND_clock_unknown, WARNING_ADVISORY, NULL,
                     "cannot read the trusted clock, so no object lock ends and no lifecycle rule "
-                    "runs" REMEDY "start the nodes that are down, and try again");
+                    "runs" REMEDY "%s",
+                    advise_on_unread_record(judgement));
         return;
     }
     int64_t passed_s = record.passed_ns / 1000000000;

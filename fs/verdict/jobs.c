@@ -306,7 +306,8 @@ void judge_jobs(struct judgement *judgement)
          intervals == NULL))
         warning_add(judgement, KIND_jobs_unknown, WARNING_ADVISORY, NULL,
                     "cannot read the records of backups and mirrors, so their state is "
-                    "unknown" REMEDY "start the nodes that are down, and try again");
+                    "unknown" REMEDY "%s",
+                    advise_on_unread_record(judgement));
     json_decref(failures);
     json_decref(intervals);
     json_object_set_new(judgement->verdict->json, "snapshots", describe_snapshots(records));

@@ -32,6 +32,14 @@ static bool is_another_node_down(const struct judgement *judgement,
     return false;
 }
 
+const char *advise_on_unread_record(const struct judgement *judgement)
+{
+    return is_another_node_down(judgement, NULL)
+               ? "start the nodes that are down, and try again"
+               : "try again; all storage nodes run, so the cause is unknown, and their logs may "
+                 "show it";
+}
+
 /* ---- nodes that have left the ring ---- */
 
 static bool is_about_broken_store(const char *what)
@@ -157,13 +165,16 @@ static const char *advise_instead_of_force(const struct judgement *judgement, co
     return NULL;
 }
 
-/* A repair needs every storage node and its disks, and frees no chunks during a rebalance. */
+/* A repair needs every storage node and its disks, and frees no chunks during a rebalance. Copies
+ * that a replacement has yet to fetch need no repair. */
 static bool repair_would_fail(const struct judgement *judgement)
 {
     for (size_t i = 0; i < judgement->member_count; i++) {
         const struct judged_member *member = &judgement->members[i];
         if (has_trouble(member, is_about_broken_store) ||
-            (member->is_storing && member->is_up && member->status == NULL))
+            (member->is_storing && member->is_up && member->status == NULL) ||
+            field_number(member->status, "partitions_unheld") != 0 ||
+            verdict_node_fetches_chunks(member->status))
             return true;
     }
     return is_another_node_down(judgement, NULL) || routine_has_planned_work(judgement);

@@ -69,7 +69,8 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
         warning_add(
             &judgement, KIND_losses_unknown, WARNING_CONDITION, NULL,
             "cannot read the record of losses: too few of its replicas answered in time" REMEDY
-            "start the nodes that are down, and try again");
+            "%s",
+            advise_on_unread_record(&judgement));
     judge_tolerance(&judgement);
     warnings_demote_routine(&judgement);
 

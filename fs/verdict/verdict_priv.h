@@ -116,6 +116,8 @@ bool member_refuses(const struct judgement *judgement, const struct judged_membe
 bool any_member_reports(const struct judgement *judgement, const char *what);
 /* Returns true if members keep each other out after a restore. They then seem dead, but run. */
 bool histories_differ(const struct judgement *judgement);
+/* Returns the remedy for a record of the cluster that could not be read. */
+const char *advise_on_unread_record(const struct judgement *judgement);
 /* Returns true if the node has left the ring, but its disk keeps it from finishing that. What it
  * reports of layouts and of its work is then outdated for good. */
 bool member_is_stranded(const struct judgement *judgement, const struct judged_member *member);

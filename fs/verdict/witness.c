@@ -166,6 +166,18 @@ static void judge_standby(struct judgement *judgement, const struct ring_roles *
                     copies, wanted);
 }
 
+/* A node joins only after the running rebalance. */
+static bool is_data_node_joining(const struct judgement *judgement)
+{
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const struct judged_member *member = &judgement->members[i];
+        if (!member_is_witness(member) && !field_is_true(member->entry, "in_ring") &&
+            field_is(member->status, "place", "joining"))
+            return true;
+    }
+    return false;
+}
+
 void judge_witnesses(struct judgement *judgement)
 {
     struct ring_roles roles = ring_roles_of(judgement);
@@ -174,11 +186,13 @@ void judge_witnesses(struct judgement *judgement)
         return;
     }
     if (roles.data < 2)
-        warning_add(judgement, KIND_one_data_node, WARNING_PLAIN, NULL,
-                    "%s" REMEDY "add a data node (toystored --data DIR --seed HOST)",
+        warning_add(judgement, KIND_one_data_node, WARNING_PLAIN, NULL, "%s" REMEDY "%s",
                     roles.data == 0 ? "there is no data node: large files cannot be stored"
                                     : "there is only one data node: large files have only one "
-                                      "copy, and writes stop if it or the witness fails");
+                                      "copy, and writes stop if it or the witness fails",
+                    is_data_node_joining(judgement)
+                        ? "this ends by itself, because a data node is waiting to join"
+                        : "add a data node (toystored --data DIR --seed HOST)");
     judge_down_nodes(judgement, &roles);
     judge_running_nodes(judgement, &roles);
 }

@@ -83,6 +83,9 @@ void check_fail_at_node(struct core *core, struct check *check, node_id node,
     const char *name = member != NULL ? member->name : "a storage node";
     if (status == TOYSTORE_IO)
         check_fail(check, "%s cannot read its store; restart it, and it repairs the store", name);
+    else if (status == TOYSTORE_TIMEOUT && members_alive(core, node))
+        check_fail(check, "%s runs, but did not answer in time; check its load and the network",
+                   name);
     else if (status == TOYSTORE_TIMEOUT || status == TOYSTORE_UNAVAILABLE)
         check_fail(check, "%s does not answer; start it, or remove it (toystore remove)", name);
     else

@@ -12,6 +12,8 @@
  * refused files can then be deleted here before they are ever stored. */
 #include "base/quote.h"
 #include "core/delegate/delegate_priv.h"
+#include "core/members/members.h"
+#include "core/view/view.h"
 #include "rules/warning_line.h"
 
 #include <stdio.h>
@@ -317,6 +319,15 @@ void delegate_each_unpublished(const struct core *core, delegate_path_fn *each, 
     }
 }
 
+static const char *advise_on_silence(const struct core *core)
+{
+    const struct layout *newest = view_newest(core);
+    for (size_t i = 0; newest != NULL && i < newest->member_count; i++)
+        if (!members_alive(core, newest->members[i].id) && !gone_is(core, newest->members[i].id))
+            return "start the nodes that are down";
+    return "no storage node is known to be down, so check the network and the nodes' logs";
+}
+
 bool delegate_describe_stall(const struct core *core, struct warning_line *ret)
 {
     const struct backlog *backlog = &core->delegations->backlog;
@@ -330,6 +341,6 @@ bool delegate_describe_stall(const struct core *core, struct warning_line *ret)
                         quote_name(core->self.name),
                         backlog->full ? "a disk is full" : "too few replicas answer",
                         backlog->full ? "free space through another mount or with toystore rm"
-                                      : "start the nodes that are down");
+                                      : advise_on_silence(core));
     return true;
 }

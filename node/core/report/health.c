@@ -158,8 +158,9 @@ static void find_slow_machine(const struct core *core, const struct health_sink 
 {
     if (core->reports->troubles->late >= LATE_CHECKS)
         health_emit(sink, HEALTH_machine_slow, &core->self,
-                    "the machine of %s is too slow for its load, and requests are waiting" REMEDY
-                    "run less on it, or give it more processors",
+                    "the machine of %s is too slow for its load: timers fire late, and requests "
+                    "are waiting" REMEDY "find out whether its processors, memory or disks are the "
+                    "limit (vmstat 1), and run less on it or add more",
                     quote_name(core->self.name));
 }
 
@@ -229,13 +230,15 @@ static void find_outside(struct core *core, const struct health_sink *sink)
                     quote_name(self->name), health_address_word(&self->rpc));
 }
 
-/* Returns a running storage node that has left or was removed and could rejoin, or NULL. */
-static const struct member *find_former_member(const struct core *core)
+/* Returns a running storage node outside the ring that could join it, or NULL. A new one joins by
+ * itself, but only after the running rebalance. */
+static const struct member *find_outside_member(const struct core *core, bool is_new)
 {
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
         if (member->storing && members_alive(core, member->id) &&
             !layout_find(view_newest(core), member->id) &&
+            view_was_in(core, member->id) != is_new &&
             !members_condition(core, member->id)->disk_full)
             return member;
     }
@@ -250,11 +253,17 @@ static void find_too_few_members(const struct core *core, const struct health_si
     if (!core->config.storing || !move_shrunk(core) ||
         (newest->witnessed && newest->data_count < 2))
         return;
-    const struct member *former = find_former_member(core);
+    const struct member *former = find_outside_member(core, false);
+    const struct member *joining =
+        view_oldest(core) != newest ? find_outside_member(core, true) : NULL;
     size_t copies = layout_owner_count(newest);
     if (newest->witnessed && copies % 2 == 0) /* or the witness would go on standby */
         copies--;
-    if (former != NULL)
+    if (joining != NULL)
+        snprintf(remedy, sizeof remedy,
+                 "this ends by itself, because %s joins after the running rebalance",
+                 quote_name(joining->name));
+    else if (former != NULL)
         snprintf(remedy, sizeof remedy,
                  "rejoin %s while its node is running: toystore --node %s join",
                  quote_name(former->name), health_address_word(&former->rpc));

@@ -7,6 +7,7 @@
 #include "core/repair/convert.h"
 #include "core/repair/filler.h"
 #include "core/replica/tree.h"
+#include "core/report/devices.h"
 #include "core/report/displaced.h"
 #include "core/report/merge_tasks.h"
 #include "core/report/corrupt_files.h"
@@ -106,14 +107,39 @@ static void find_corrupt_files(const struct core *core, const struct health_sink
                     quote_name(core->self.name), names);
 }
 
-static bool is_any_node_down(const struct core *core)
+/* A node that has handed everything over has no chunk. */
+static const struct member *find_down_source(const struct core *core)
 {
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
-        if (member->storing && !members_alive(core, member->id) && !gone_is(core, member->id))
-            return true;
+        if (member->storing && !members_alive(core, member->id) && !gone_is(core, member->id) &&
+            !view_member_is_empty(core, member))
+            return member;
     }
-    return false;
+    return NULL;
+}
+
+struct disk_cause {
+    const char *problem, *remedy;
+};
+
+/* Explains a failed write of a body by the last report of the disks. */
+static struct disk_cause find_disk_cause(const struct core *core)
+{
+    const struct body_report *report = body_status_report(core);
+    struct pool_space fullest = devices_fullest(report).space;
+    if (core->condition.disk_full ||
+        (fullest.size != 0 && fullest.free < fullest.size / SPACE_SHORT_SHARE))
+        return (struct disk_cause){"because its disks are too full",
+                                   "delete files, or add a disk (--disk) or a node"};
+    for (size_t i = 0; i < body_report_devices(report); i++) {
+        const struct disk_report *disk = &report->disks[i];
+        if (disk->write_error != 0 || disk->state == DISK_ABSENT || disk->state == DISK_FAILED)
+            return (struct disk_cause){"because a disk is failing or absent",
+                                       "reconnect or replace it, or add a disk (--disk)"};
+    }
+    return (struct disk_cause){"and the cause is unknown",
+                               "check its disks (toystore disks), and read its log"};
 }
 
 static void find_missing_chunks(const struct core *core, const struct health_sink *sink)
@@ -122,22 +148,24 @@ static void find_missing_chunks(const struct core *core, const struct health_sin
     if (body_status_counts(core).blocked == 0)
         return;
     const char *name = quote_name(self->name);
+    const struct member *down = find_down_source(core);
+    struct disk_cause cause = find_disk_cause(core);
     if (filler_status(core).no_space)
         health_emit(sink, HEALTH_chunks_no_space, self,
-                    "%s cannot fetch its missing chunks, because its disks are 95 %% full or "
-                    "failing" REMEDY "delete files, or add a disk (--disk) or a node",
-                    name);
+                    "%s cannot fetch its missing chunks, %s" REMEDY "%s", name, cause.problem,
+                    cause.remedy);
     else if (filler_status(core).paused > 0)
         health_emit(sink, HEALTH_chunks_no_space, self,
                     "%s has paused fetching %llu missing chunks, because its disks are 89 %% full "
                     "and snapshots expire early at 90 %%; it still fetches those without a spare "
                     "copy" REMEDY "delete files, or add a disk (--disk) or a node",
                     name, (unsigned long long)filler_status(core).paused);
-    else if (is_any_node_down(core))
-        health_emit(sink, HEALTH_chunks_missing, self,
-                    "%s lacks chunks that only a node that does not answer can have" REMEDY
-                    "start the nodes that are down (toystore disks shows the numbers)",
-                    name);
+    else if (down != NULL)
+        health_emit(
+            sink, HEALTH_chunks_missing, self,
+            "%s lacks chunks that it could not fetch, and %s, which may have them, is down" REMEDY
+            "start the nodes that are down (toystore disks shows the numbers)",
+            name, quote_name(down->name));
 }
 
 /* The warning about the record concerns no member, so that `status` shows it only once. */
@@ -165,14 +193,20 @@ static void find_losses(const struct core *core, const struct health_sink *sink)
     }
 }
 
+static void find_stalled_conversion(const struct core *core, const struct health_sink *sink)
+{
+    if (convert_status(core).state != CONVERT_STALLED)
+        return;
+    struct disk_cause cause = find_disk_cause(core);
+    health_emit(sink, HEALTH_conversion_stalled, &core->self,
+                "%s cannot convert its chunks to pack files, %s" REMEDY "%s; the node keeps trying",
+                quote_name(core->self.name), cause.problem, cause.remedy);
+}
+
 void health_check_data(const struct core *core, const struct health_sink *sink)
 {
     find_losses(core, sink);
     find_corrupt_files(core, sink);
     find_missing_chunks(core, sink);
-    if (convert_status(core).state == CONVERT_STALLED)
-        health_emit(sink, HEALTH_conversion_stalled, &core->self,
-                    "%s cannot convert its chunks to pack files, and keeps trying" REMEDY
-                    "free some space on its disks, and check them (toystore disks)",
-                    quote_name(core->self.name));
+    find_stalled_conversion(core, sink);
 }

@@ -5,6 +5,7 @@
 #include "core/history/history.h"
 #include "core/members/members.h"
 #include "core/repair/body_status.h"
+#include "core/replica/tree.h"
 #include "core/report/devices.h"
 #include "core/report/health_priv.h"
 #include "core/view/view.h"
@@ -45,9 +46,21 @@ static void name_device(const struct fullest *fullest, char ret[DEVICE_SIZE])
                  warning_path(fullest->path));
 }
 
+/* Returns true if this node has data that it deletes once a rebalance has copied it. */
+static bool is_handing_over(const struct core *core)
+{
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        if (!layout_owns(view_newest(core), i, core->id) && tree_key_count(core, i) != 0)
+            return true;
+    return false;
+}
+
 /* Another disk for chunks does not relieve a data directory that has none. */
 static const char *remedy_for(const struct core *core, const struct fullest *fullest)
 {
+    if (is_handing_over(core))
+        return "the running rebalance frees space on it; if that is too late, delete files or "
+               "enlarge it";
     return fullest->pool == SPACE_METADATA && !body_status_report(core)->metadata_takes_bodies
                ? "delete small files, free other space on its file system or enlarge it, or add a "
                  "node"

@@ -3,6 +3,7 @@
  * warning is not. */
 #include "core/check/check.h"
 #include "core/report/health_priv.h"
+#include "core/view/view.h"
 
 /* These warnings concern no member, so `status` shows each once. */
 static const struct member cluster;
@@ -43,7 +44,12 @@ void health_of_last_check(const struct core *core, const struct health_sink *sin
                     "the last check found %llu MiB in chunks that belong to no file" REMEDY
                     "toystore repair frees them",
                     (unsigned long long)((last->summary.unreferenced_bytes + (1 << 20) - 1) >> 20));
-    if (check_is_overdue(core))
+    if (check_is_overdue(core) && view_oldest(core) != view_newest(core))
+        health_emit(sink, HEALTH_check_overdue, &cluster,
+                    "no check of the store has been completed for two weeks, and automatic checks "
+                    "wait for the rebalance" REMEDY_COLON
+                    "wait for its end, or run toystore check");
+    else if (check_is_overdue(core))
         health_emit(sink, HEALTH_check_overdue, &cluster,
                     "no check of the store has been completed for two weeks%s%s" REMEDY_COLON
                     "%srun toystore check",

@@ -141,6 +141,30 @@ static void a_second_data_node_is_added(void **state)
     becomes_well();
 }
 
+static void a_node_that_waits_to_join_is_not_asked_for(void **state)
+{
+    (void)state;
+    judged_start(3, 1U << 2);
+    cluster_lose_comparing(true);
+    assert_int_equal(cluster_change(1, "leave", 0, false, false), TOYSTORE_OK);
+    warning_raised("one_data_node", "add a data node");
+    cluster_begin();
+    cluster_run_ms(DEAD_MS);
+    warning_raised("one_data_node", "this ends by itself");
+}
+
+static void a_new_node_is_not_asked_to_rejoin(void **state)
+{
+    (void)state;
+    judged_start(3, 0);
+    cluster_lose_comparing(true);
+    assert_int_equal(cluster_change(1, "leave", 0, false, false), TOYSTORE_OK);
+    warning_raised("few_members", "rejoin n1");
+    cluster_begin();
+    cluster_run_ms(DEAD_MS);
+    warning_raised("few_members", "n3 joins after the running rebalance");
+}
+
 static void a_witness_on_standby_gets_three_copies(void **state)
 {
     (void)state;
@@ -216,6 +240,23 @@ static void a_missing_chunk_comes_from_the_node_that_is_started(void **state)
     judged_restart(2);
     warning_ended("chunks_missing");
     becomes_well();
+}
+
+static void a_decommissioned_node_is_not_blamed_for_a_slow_fetch(void **state)
+{
+    const json_t *warning = NULL;
+    (void)state;
+    judged_start(4, 0);
+    store_one_chunk();
+    assert_int_equal(cluster_change(3, "leave", 0, false, false), TOYSTORE_OK);
+    cluster_run_ms(DEAD_MS);
+    cluster_end(3);
+    cluster_lose(METHOD_BODY, true);
+    lose_body(1);
+    cluster_run_ms(JUDGE_PATIENCE_MS);
+    assert_true(cluster_says(1, "status", "\"chunks_blocked\": 1"));
+    judge();
+    assert_int_equal(count_warnings("chunks_missing", &warning), 0);
 }
 
 static void all_replicas_of_a_lost_chunk_give_one_warning(void **state)
@@ -303,13 +344,13 @@ static void the_findings_on_a_disk_are_shown_for_a_day(void **state)
 
 /* ---- losses and checks ---- */
 
-static void the_record_of_losses_is_read_once_nodes_are_started(void **state)
+static void the_record_of_losses_is_read_again(void **state)
 {
     (void)state;
     judged_start(3, 0);
     cluster_lose(METHOD_GET, true);
     cluster_lose(METHOD_LEASE, true);
-    warning_raised("losses_unknown", "try again");
+    warning_raised("losses_unknown", "all storage nodes run, so the cause is unknown");
     cluster_lose(METHOD_GET, false);
     cluster_lose(METHOD_LEASE, false);
     warning_ended("losses_unknown");
@@ -344,15 +385,18 @@ int main(void)
         TEST(a_recovery_goes_on_once_the_replica_is_started),
         TEST(a_data_node_beside_a_witness_returns),
         TEST(a_second_data_node_is_added),
+        TEST(a_node_that_waits_to_join_is_not_asked_for),
+        TEST(a_new_node_is_not_asked_to_rejoin),
         TEST(a_witness_on_standby_gets_three_copies),
         TEST(a_witness_that_cannot_join_is_stopped),
         TEST(a_missing_chunk_comes_from_the_node_that_is_started),
+        TEST(a_decommissioned_node_is_not_blamed_for_a_slow_fetch),
         TEST(all_replicas_of_a_lost_chunk_give_one_warning),
         TEST(a_fetch_goes_on_once_there_is_space),
         TEST(a_failed_disk_is_replaced),
         TEST(a_disk_beside_a_witness_is_reconnected),
         TEST(the_findings_on_a_disk_are_shown_for_a_day),
-        TEST(the_record_of_losses_is_read_once_nodes_are_started),
+        TEST(the_record_of_losses_is_read_again),
         TEST(an_overdue_check_is_run),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -310,8 +310,10 @@ REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]
      r"\bstart\b|\breplace\b", Administrator.start_or_replace),
     ("member_unknown member_absent member_waited_for recovery_waits", "check .*network|resolve th",
      Administrator.start_or_replace),
-    ("member_unknown", "^try again", Administrator.wait),
-    ("few_members one_data_node", "add a (data )?node", Administrator.wait),  # the replacement is joining
+    ("member_unknown losses_unknown jobs_unknown clock_unknown", "^try again", Administrator.wait),
+    ("snapshots_overdue chunks_no_space", "^this ends by itself|^read the logs|^check |^reduce |^mount or",
+     Administrator.wait),  # a disk or a silent node has a warning of its own
+    ("few_members one_data_node", "add a (data )?node|^this ends", Administrator.wait),  # the replacement is joining
     ("disk_failing disk_absent disk_failed disk_unmeasured chunks_no_space", "replace|repair it|reconnect|add a disk",
      Administrator.replace_failed_drive),
     ("store_damaged", "restart the node", Administrator.restart_node),
