@@ -266,6 +266,7 @@ core_names = [
   'core/history/history_report.c',
   'core/history/holds.c',
   'core/history/keeper.c',
+  'core/history/obstacle.c',
   'core/history/overdue.c',
   'core/history/purge.c',
   'core/history/seal.c',

@@ -42,6 +42,10 @@ static bool fetch_clocks(struct cli *cli, struct stored_settings *stored)
     const json_t *clock = json_object_get(report, "clock_us");
     stored->wall_us = (uint64_t)json_integer_value(json_object_get(report, "now_us"));
     stored->clock_us = clock != NULL ? (uint64_t)json_integer_value(clock) : stored->wall_us;
+    const char *delay = json_string_value(json_object_get(report, "delay"));
+    const char *remedy = json_string_value(json_object_get(report, "delay_remedy"));
+    if (delay != NULL && remedy != NULL)
+        snprintf(stored->delay, sizeof stored->delay, "%s; %s", delay, remedy);
     bool too_old = alive && status == TOYSTORE_INVALID; /* such a node keeps no history */
     if (!alive)
         cli->exit_status = cli_finish(cli, false);

@@ -14,6 +14,7 @@ struct stored_settings {
     struct history_settings settings; /* with their snapshots, also under protocol version 4 */
     struct toystore_op version;       /* zero: the cluster has no record */
     uint64_t wall_us, clock_us;       /* the cluster's wall clock and logical clock */
+    char delay[600]; /* why the node cannot list the last minute, with the remedy; or empty */
 };
 
 /* Reads the history settings with a quorum, together with the cluster's clocks. Returns them

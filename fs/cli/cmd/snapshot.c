@@ -25,7 +25,7 @@ enum {
 struct taken {
     enum toystore_status status;
     uint64_t at_us;
-    char why[300]; /* why it failed, or why it is delayed */
+    char why[600]; /* why it failed, or why it is delayed */
 };
 
 static void take_on_result(void *arg, const struct toystore_result *result)
@@ -87,10 +87,14 @@ static bool wait_until_listed(struct cli *cli, struct taken *taken, uint64_t *re
                     history_is_named(&stored->settings, taken->at_us)
                         ? " (an interrupt does not cancel it; --release does)"
                         : "");
-        snprintf(taken->why, sizeof taken->why, "%s",
-                 stored == NULL  ? "the history settings cannot be read"
-                 : found == NULL ? "the snapshot was released before it was complete"
-                                 : "too few storage nodes have sealed it; see toystore status");
+        snprintf(
+            taken->why, sizeof taken->why, "%s",
+            stored == NULL  ? "the history settings cannot be read"
+            : found == NULL ? "the snapshot was released before it was complete"
+            : stored->delay[0] != '\0'
+                ? stored->delay
+                : "the snapshot was not listed in time, and this node does not know the cause; "
+                  "see toystore status");
         bool is_late = found != NULL && stored->clock_us > taken->at_us + LATE_US;
         free(stored);
         if (listed || found == NULL || overdue) {

@@ -8,7 +8,9 @@
  *   FINISHED   it is recorded as audited, and becomes IDLE
  *
  * A partition returns to IDLE unfinished if its view changes, or if a key cannot be settled.
- * An Audit request is answered when the pass ends, or after REPLY_MS with what is done so far. */
+ * A replica that is still copying the partition is compared only while no majority is left without
+ * it. An Audit request is answered when the pass ends, or after REPLY_MS with what is done so far.
+ */
 #include "core/history/audit_priv.h"
 #include "core/replica/audited.h"
 #include "core/view/view.h"
@@ -22,7 +24,8 @@ struct audit_call {
     struct rpc_origin origin;
     uint64_t at_us;
     struct timer timer;
-    struct audit_reply reply; /* done.data is set once the reply only waits for its commit */
+    struct audit_obstacle_reply
+        reply; /* done.data is set once the reply only waits for its commit */
     uint8_t done[PARTITIONS_MAX];
 };
 
@@ -40,7 +43,7 @@ void audit_free(struct audit *audit)
     for (size_t i = 0; i < SETTLER_ROUNDS_MAX; i++)
         blob_unref(&audit->settling[i].key);
     pool_free(&audit->calls);
-    pool_free(&audit->keys);
+    audit_compare_free(audit);
     pool_free(&audit->rounds);
     free(audit->partitions);
     free(audit);
@@ -61,7 +64,7 @@ static void call_on_saved(struct core *core, const struct core_event *event, str
     struct audit_call *call = pool_get(&core->history->audit->calls, resume.handle);
     struct buf out = {0};
     call->reply.status = event->status == 0 ? TOYSTORE_OK : TOYSTORE_IO;
-    audit_reply_encode(&out, &call->reply);
+    audit_obstacle_reply_encode(&out, &call->reply);
     rpc_reply(core, &call->origin, &out);
     pool_delete(&core->history->audit->calls, call->handle);
 }
@@ -71,9 +74,12 @@ static void call_answer(struct core *core, struct timer *timer)
     struct audit_call *call = container_of(timer, struct audit_call, timer);
     for (uint32_t i = 0; i < view_ring_size(core); i++)
         call->done[i] = is_done(core, i, call->at_us);
-    call->reply = (struct audit_reply){.view = view_of(core, 0),
-                                       .busy = core->history->audit->target_us != 0,
-                                       .done = slice_of(call->done, view_ring_size(core))};
+    struct obstacle obstacle = audit_own_obstacle(core);
+    call->reply = (struct audit_obstacle_reply){.view = view_of(core, 0),
+                                                .cause = obstacle.cause,
+                                                .member = obstacle.member,
+                                                .busy = core->history->audit->target_us != 0,
+                                                .done = slice_of(call->done, view_ring_size(core))};
     audited_save(core, resume_to(call_on_saved, call->handle, 0));
 }
 
@@ -111,8 +117,8 @@ static bool partition_holds(struct operation *operation)
 {
     const struct audit_partition *partition = audit_partition_of(operation);
     bool is_comparing = operation->state == AUDIT_PROBED || operation->state == AUDIT_COMPARING;
-    return ((partition->behind | partition->compared | partition->tried) & ~partition->fenced) ==
-               0 &&
+    return ((partition->behind | partition->copying | partition->compared | partition->tried) &
+            ~partition->fenced) == 0 &&
            !(partition->is_learner && is_comparing) &&
            (!partition->failed || operation->state == AUDIT_IDLE);
 }
@@ -153,6 +159,19 @@ static void partition_advance(struct core *core, uint32_t number)
     }
 }
 
+/* A comparison with a replica that is copying can take hours, and no later time is audited before
+ * the pass ends. It is therefore given up as soon as another replica has answered. */
+static void partition_shorten(struct core *core, uint32_t number)
+{
+    struct audit_partition *partition = &core->history->audit->partitions[number];
+    struct electorate electorate;
+    view_electorate(core, number, 0, 0, &electorate);
+    if (audit_needs_copying(core, partition, &electorate))
+        return;
+    audit_compare_cancel(core, number);
+    operation_move(core, &partition->operation, partition->failed ? AUDIT_IDLE : AUDIT_PROBED);
+}
+
 static void pass_end(struct core *core)
 {
     struct audit *audit = core->history->audit;
@@ -176,6 +195,8 @@ static void pass_step(struct core *core, struct timer *timer)
     for (uint32_t i = 0; i < view_ring_size(core); i++) {
         struct audit_partition *partition = &audit->partitions[i];
         struct operation *operation = &partition->operation;
+        if (operation->state == AUDIT_COMPARING && partition->is_long)
+            partition_shorten(core, i);
         if (operation->state == AUDIT_PROBED || operation->state == AUDIT_COMPARED) {
             struct view view = view_of(core, i);
             if (!view_at_least(&partition->view, &view) || view_mute(core, i))
@@ -212,16 +233,27 @@ static void pass_begin(struct core *core)
         if (self < 0 || view_mute(core, i) || is_done(core, i, audit->target_us))
             continue;
         assert(partition->operation.state == AUDIT_IDLE);
-        *partition = (struct audit_partition){.operation = {.table = &partition_table, .handle = i},
-                                              .view = view_of(core, i),
-                                              .fenced = 1U << self,
-                                              .compared = 1U << self,
-                                              .is_learner = audited_is_learner(core, i)};
+        *partition =
+            (struct audit_partition){.operation = {.table = &partition_table, .handle = i},
+                                     .view = view_of(core, i),
+                                     .fenced = 1U << self,
+                                     .copying = audited_is_copying(core, i) ? 1U << self : 0,
+                                     .compared = 1U << self,
+                                     .is_learner = audited_is_learner(core, i)};
         operation_move(core, &partition->operation,
                        partition->is_learner ? AUDIT_COMPARED : AUDIT_PROBED);
     }
     audit_probe(core);
     audit_wake(core);
+}
+
+static bool has_long_comparison(const struct core *core)
+{
+    const struct audit_partition *partitions = core->history->audit->partitions;
+    for (uint32_t i = 0; i < view_ring_size(core); i++)
+        if (partitions[i].operation.state == AUDIT_COMPARING && partitions[i].is_long)
+            return true;
+    return false;
 }
 
 bool audit_admit(struct core *core, const struct rpc_request *request, const struct view *view)
@@ -263,4 +295,6 @@ void audit_handle(struct core *core, const struct rpc_request *request)
     audit->urgent = in.urgent;
     if (audit->target_us == 0)
         pass_begin(core);
+    else if (audit->probes == 0 && has_long_comparison(core))
+        audit_probe(core);
 }

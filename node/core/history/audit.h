@@ -3,6 +3,7 @@
 #ifndef TOYSTORE_CORE_AUDIT_H
 #define TOYSTORE_CORE_AUDIT_H
 
+#include "core/history/obstacle.h"
 #include "core/rpc/rpc.h"
 
 struct audit;
@@ -19,6 +20,10 @@ void audit_round(struct core *core, enum seal_step step, uint64_t at_us, members
                  uint64_t handle);
 /* Returns true if a snapshot at `at_us` has the audit that it needs to be listed. */
 bool audit_covers(const struct core *core, uint64_t at_us);
+/* Returns why the last replies to a round of this node were too few. */
+struct obstacle audit_obstacle(const struct core *core);
+/* Returns true, with that obstacle, if a running round has lasted for several seconds. */
+bool audit_is_delayed(const struct core *core, struct obstacle *ret_obstacle);
 
 /* Starts the Paxos rounds that are due for the keys of replica/unsettled.h. */
 void settler_run(struct core *core);

@@ -5,6 +5,7 @@
  * the fence is settled by a Paxos round, which leaves the chosen record on this node. */
 #include "core/coord/coord.h"
 #include "core/history/audit_priv.h"
+#include "core/members/members.h"
 #include "core/replica/audited.h"
 #include "core/replica/hint.h"
 #include "core/replica/sync.h"
@@ -14,17 +15,28 @@
 
 #include <stdlib.h>
 
-/* A key that differs. The slices belong to the comparison. */
+/* A key that differs. It may outlive a comparison that is cancelled. */
 struct audit_key {
     uint64_t sync;
     uint32_t partition;
     struct slice theirs;
+    struct blob *records; /* contains `theirs` */
     bool agrees;
 };
 
 void audit_compare_init(struct audit *audit)
 {
     pool_init(&audit->keys, sizeof(struct audit_key), (size_t)AUDIT_SYNCS_MAX * SYNC_OPEN_MAX);
+}
+
+void audit_compare_free(struct audit *audit)
+{
+    struct audit_key *key;
+    POOL_EACH(key, &audit->keys)
+    {
+        blob_unref(&key->records);
+    }
+    pool_free(&audit->keys);
 }
 
 /* Returns the bit of `peer` in the partition's electorate; 0 if it is no replica, or if the view is
@@ -39,27 +51,54 @@ static uint32_t peer_bit(struct core *core, uint32_t number, node_id peer)
     return same && index >= 0 ? 1U << index : 0;
 }
 
+/* ---- failures ---- */
+
+static void note_failure(struct core *core, node_id peer, enum toystore_status status)
+{
+    core->history->audit->failure = obstacle_of_status(core, peer, status);
+    core->history->audit->failed_us = core->now_us;
+}
+
+/* A failure that goes on is seen again within one timeout. */
+struct obstacle audit_own_obstacle(const struct core *core)
+{
+    const struct audit *audit = core->history->audit;
+    struct obstacle found = {audit->syncs > 0 ? CAUSE_COMPARING : CAUSE_UNKNOWN, core->id};
+    if (core->now_us < audit->failed_us + 2 * AUDIT_TIMEOUT_MS * 1000ULL)
+        obstacle_prefer(&found, audit->failure);
+    return found;
+}
+
 /* ---- roots ---- */
+
+static bool is_uncompared(const struct audit_partition *partition)
+{
+    return partition->operation.state == AUDIT_PROBED ||
+           partition->operation.state == AUDIT_COMPARING;
+}
 
 static void probe_on_reply(struct core *core, uint64_t pass, uint64_t peer,
                            const struct rpc_answer *answer)
 {
     struct audit *audit = core->history->audit;
-    struct audit_reply reply;
+    struct audit_reply reply = {.status = TOYSTORE_UNKNOWN};
     if (pass != audit->pass)
         return;
     audit->probes--;
     audit_wake(core);
-    if (!audit_reply_take(core, answer, peer, &reply))
+    if (!audit_reply_take(core, answer, peer, &reply)) {
+        note_failure(core, peer, audit_reply_status(answer, &reply));
         return;
+    }
     for (uint32_t i = 0; i < view_ring_size(core); i++) {
         struct audit_partition *partition = &audit->partitions[i];
         uint8_t says = reply.done.data[i];
-        if (partition->operation.state != AUDIT_PROBED || says == AUDIT_PEER_UNFIT)
+        if (!is_uncompared(partition) || says == AUDIT_PEER_UNFIT)
             continue;
         uint32_t bit = peer_bit(core, i, peer);
         partition->fenced |= bit;
         partition->behind |= says == AUDIT_PEER_BEHIND ? bit : 0;
+        partition->copying |= says == AUDIT_PEER_COPYING ? bit : 0;
         partition->compared |= says == AUDIT_PEER_EQUAL ? bit : 0;
     }
 }
@@ -91,11 +130,12 @@ void audit_probe(struct core *core)
     struct map probes = {0};
     for (uint32_t i = 0; i < view_ring_size(core); i++) {
         struct electorate electorate;
-        if (audit->partitions[i].operation.state != AUDIT_PROBED)
+        if (!is_uncompared(&audit->partitions[i]))
             continue;
         view_electorate(core, i, 0, 0, &electorate);
         for (unsigned at = 0; at < electorate.member_count; at++)
-            if (electorate.members[at] != core->id && rpc_reachable(core, electorate.members[at]))
+            if ((audit->partitions[i].fenced >> at & 1) == 0 &&
+                electorate.members[at] != core->id && rpc_reachable(core, electorate.members[at]))
                 probe_add(core, &probes, electorate.members[at], i);
     }
     audit->probes = probes.count;
@@ -123,6 +163,8 @@ static enum audit_peer standing_of(struct core *core, const struct roots_item *i
         return AUDIT_PEER_UNFIT;
     if (view_of(core, number).epoch == item->epoch && memcmp(&root, &item->root, sizeof root) == 0)
         return AUDIT_PEER_EQUAL;
+    if (audited_is_copying(core, number) && protocol_allows(core, PROTOCOL_COPYING_REPLICAS))
+        return AUDIT_PEER_COPYING;
     return view_holds(core, number) && !replica_hinted(core) ? AUDIT_PEER_DIFFERS
                                                              : AUDIT_PEER_BEHIND;
 }
@@ -173,11 +215,12 @@ static void key_on_settled(struct core *core, uint64_t handle, uint64_t index,
                            enum toystore_status status)
 {
     struct audit *audit = core->history->audit;
-    const struct audit_key *key = pool_get(&audit->keys, handle);
+    struct audit_key *key = pool_get(&audit->keys, handle);
     uint64_t sync = key->sync;
     (void)index;
-    if (status != TOYSTORE_OK)
+    if (status != TOYSTORE_OK && audit->partitions[key->partition].sync == sync)
         audit->partitions[key->partition].failed = true;
+    blob_unref(&key->records);
     pool_delete(&audit->keys, handle);
     sync_next(core, sync);
 }
@@ -215,8 +258,15 @@ static void sync_on_differs(struct core *core, uint64_t sync, uint64_t number, s
         return;
     }
     struct audit_key *key = pool_new(&audit->keys, &handle);
-    assert(key != NULL);
-    *key = (struct audit_key){.sync = sync, .partition = (uint32_t)number, .theirs = theirs};
+    if (key == NULL) { /* keys of cancelled comparisons are still open */
+        audit->partitions[number].failed = true;
+        sync_next(core, sync);
+        return;
+    }
+    *key = (struct audit_key){.sync = sync,
+                              .partition = (uint32_t)number,
+                              .theirs = theirs,
+                              .records = blob_ref(sync_records(core, sync))};
     replica_run(core, name, key_work, key_done, handle, 0);
 }
 
@@ -225,11 +275,33 @@ static void sync_on_done(struct core *core, uint64_t number, node_id peer,
 {
     struct audit *audit = core->history->audit;
     struct audit_partition *partition = &audit->partitions[number];
-    if (status == TOYSTORE_OK && !partition->failed)
+    if (status != TOYSTORE_OK)
+        note_failure(core, peer, status);
+    else if (!partition->failed)
         partition->compared |= peer_bit(core, (uint32_t)number, peer);
     operation_move(core, &partition->operation, partition->failed ? AUDIT_IDLE : AUDIT_PROBED);
     audit->syncs--;
     audit_wake(core);
+}
+
+void audit_compare_cancel(struct core *core, uint32_t number)
+{
+    struct audit *audit = core->history->audit;
+    sync_cancel(core, audit->partitions[number].sync);
+    audit->partitions[number].sync = 0;
+    audit->syncs--;
+}
+
+/* A full replica may be unable to store the keys that its audit settles. */
+bool audit_needs_copying(const struct core *core, const struct audit_partition *partition,
+                         const struct electorate *electorate)
+{
+    uint32_t others = partition->fenced & ~partition->copying;
+    for (unsigned i = 0; partition->copying != 0 && i < electorate->member_count; i++)
+        if (members_condition(core, electorate->members[i])->disk_full)
+            others &= ~(1U << i);
+    return electorate_has(electorate, partition->fenced, QUORUM_MAJORITY) &&
+           !electorate_has(electorate, others, QUORUM_MAJORITY);
 }
 
 bool audit_compare(struct core *core, uint32_t number, const struct electorate *electorate)
@@ -238,6 +310,12 @@ bool audit_compare(struct core *core, uint32_t number, const struct electorate *
     struct audit_partition *partition = &audit->partitions[number];
     uint32_t left =
         partition->fenced & electorate->layouts[0].mask & ~partition->compared & ~partition->tried;
+    uint32_t self = peer_bit(core, number, core->id);
+    bool needs_copying = audit_needs_copying(core, partition, electorate);
+    if (!needs_copying && (partition->copying & self) != 0)
+        return false;
+    if (!needs_copying || (left & ~partition->copying) != 0)
+        left &= ~partition->copying;
     if ((left & ~partition->behind) != 0)
         left &= ~partition->behind;
     if (left == 0)
@@ -249,8 +327,9 @@ bool audit_compare(struct core *core, uint32_t number, const struct electorate *
                                          hints_count(core, electorate->members[best]))
             best = i;
     partition->tried |= 1U << best;
-    bool started = sync_start(core, number, electorate->members[best], 0, sync_on_differs,
-                              sync_on_done, number) != 0;
-    audit->syncs += started;
-    return started;
+    partition->is_long = (partition->copying & (self | 1U << best)) != 0;
+    partition->sync = sync_start(core, number, electorate->members[best], 0, sync_on_differs,
+                                 sync_on_done, number);
+    audit->syncs += partition->sync != 0;
+    return partition->sync != 0;
 }

@@ -2,6 +2,7 @@
  * the question until a majority of every partition is done (PROTOCOL 12). It gives up when no node
  * has been working for IDLE_MS; the snapshot is then not listed. */
 #include "core/history/audit_priv.h"
+#include "core/members/members.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
@@ -48,23 +49,92 @@ bool audit_reply_take(struct core *core, const struct rpc_answer *answer, node_i
            ret->view.oldest == view.oldest && ret->view.newest == view.newest;
 }
 
-/* done[i] is the reply of answers[i], or empty. */
-static bool has_majorities(const struct core *core, const struct rpc_answer *answers,
-                           const struct slice *done, size_t count)
+enum toystore_status audit_reply_status(const struct rpc_answer *answer,
+                                        const struct audit_reply *reply)
 {
+    if (answer->status != TOYSTORE_OK)
+        return answer->status;
+    return reply->status != TOYSTORE_OK ? (enum toystore_status)reply->status : TOYSTORE_STALE;
+}
+
+struct obstacle audit_obstacle(const struct core *core)
+{
+    return core->history->audit->obstacle;
+}
+
+bool audit_is_delayed(const struct core *core, struct obstacle *ret_obstacle)
+{
+    const struct audit_round *round;
+    *ret_obstacle = audit_obstacle(core);
+    POOL_EACH(round, &core->history->audit->rounds)
+    {
+        if (core->now_us > round->began_us + URGENT_MS * 1000ULL)
+            return true;
+    }
+    return false;
+}
+
+/* What one node has answered. */
+struct auditor {
+    node_id id;
+    bool busy;
+    struct slice done;        /* empty if the answer is of no use */
+    struct obstacle obstacle; /* for the partitions that it has not audited */
+};
+
+static struct auditor auditor_of(struct core *core, const struct rpc_answer *answer)
+{
+    struct audit_reply reply = {.status = TOYSTORE_UNKNOWN};
+    struct audit_obstacle_reply longer;
+    struct auditor auditor = {.id = answer->from, .obstacle.member = answer->from};
+    if (!audit_reply_take(core, answer, answer->from, &reply)) {
+        auditor.obstacle =
+            obstacle_of_status(core, answer->from, audit_reply_status(answer, &reply));
+        return auditor;
+    }
+    auditor.done = reply.done;
+    auditor.busy = reply.busy;
+    if (audit_obstacle_reply_decode(answer->result, &longer))
+        auditor.obstacle = obstacle_from_wire(longer.cause, longer.member);
+    return auditor;
+}
+
+static struct obstacle obstacle_of_replica(const struct core *core, uint32_t partition, node_id id,
+                                           const struct auditor *auditors, size_t count)
+{
+    if (rpc_reachable(core, id) && !view_reachable(core, partition, id))
+        return (struct obstacle){CAUSE_RECOVERING, id};
+    for (size_t i = 0; i < count; i++)
+        if (auditors[i].id == id)
+            return auditors[i].obstacle;
+    return obstacle_of_status(core, id, TOYSTORE_UNAVAILABLE);
+}
+
+/* Returns false with an obstacle among the replicas of a partition that lacks its majority. */
+static bool has_majorities(const struct core *core, const struct auditor *auditors, size_t count,
+                           struct obstacle *ret_obstacle)
+{
+    bool has_all = true;
+    *ret_obstacle = (struct obstacle){0};
     for (uint32_t partition = 0; partition < view_ring_size(core); partition++) {
         struct electorate electorate;
         uint32_t audited = 0;
         view_electorate(core, partition, 0, 0, &electorate);
         for (size_t i = 0; i < count; i++) {
-            int index = electorate_index(&electorate, answers[i].from);
-            if (index >= 0 && done[i].size > 0 && done[i].data[partition] != 0)
+            int index = electorate_index(&electorate, auditors[i].id);
+            if (index >= 0 && auditors[i].done.size > 0 && auditors[i].done.data[partition] != 0)
                 audited |= 1U << index;
         }
-        if (!electorate_has(&electorate, audited, QUORUM_MAJORITY))
-            return false;
+        if (electorate_has(&electorate, audited, QUORUM_MAJORITY))
+            continue;
+        has_all = false;
+        for (unsigned i = 0; i < electorate.member_count; i++)
+            if ((audited >> i & 1) == 0 && !gone_is(core, electorate.members[i]))
+                obstacle_prefer(
+                    ret_obstacle,
+                    obstacle_of_replica(core, partition, electorate.members[i], auditors, count));
     }
-    return true;
+    return has_all;
 }
 
 static void round_ask(struct core *core, struct timer *timer);
@@ -74,18 +144,15 @@ static void round_on_replies(struct core *core, uint64_t handle, const struct rp
 {
     struct audit *audit = core->history->audit;
     struct audit_round *round = pool_get(&audit->rounds, handle);
-    struct slice *done = base_alloc(count * sizeof *done);
+    struct auditor *auditors = base_alloc(count * sizeof *auditors);
     bool busy = false;
     for (size_t i = 0; i < count; i++) {
-        struct audit_reply reply;
-        if (!audit_reply_take(core, &answers[i], answers[i].from, &reply))
-            continue;
-        done[i] = reply.done;
-        busy = busy || reply.busy;
+        auditors[i] = auditor_of(core, &answers[i]);
+        busy = busy || auditors[i].busy;
     }
-    if (has_majorities(core, answers, done, count))
+    if (has_majorities(core, auditors, count, &audit->obstacle))
         audit->covered_us = max_u64(audit->covered_us, round->at_us);
-    free(done);
+    free(auditors);
     if (busy)
         round->worked_us = core->now_us;
     if (audit_covers(core, round->at_us) || core->now_us > round->worked_us + IDLE_MS * 1000ULL ||

@@ -13,12 +13,13 @@
 
 enum { FLUSH_PATIENCE_MS = 2000 };
 
-enum progress { UNASKED, OPEN, SUCCEEDED, FAILED, SILENT };
+enum progress { UNASKED, OPEN, SUCCEEDED, FAILED, SILENT, RECOVERING };
 
 struct barrier_node {
     node_id id;
     enum progress flush, verify; /* a flush succeeds only if the node is intact */
     struct journal_mark mark;    /* of its flush; ms 0: none */
+    struct obstacle obstacle;    /* why it has not verified */
 };
 
 struct barrier {
@@ -101,7 +102,8 @@ static size_t count_verifications(const struct barrier *barrier, enum progress p
     return count;
 }
 
-/* A sloppy put can be on any w nodes, so fewer than w may be left out, unless they are silent. */
+/* A sloppy put can be on any w nodes, so fewer than w may be left out, unless they are silent.
+ * A node that has lost state may not have the put any more, so it counts like a silent one. */
 static bool enough_have_verified(const struct core *core, const struct barrier *barrier)
 {
     node_id *ids = base_alloc(barrier->count * sizeof *ids);
@@ -110,10 +112,24 @@ static bool enough_have_verified(const struct core *core, const struct barrier *
         if (barrier->nodes[i].verify == SUCCEEDED)
             ids[count++] = barrier->nodes[i].id;
     size_t others = barrier->count - count;
+    size_t excused =
+        count_verifications(barrier, SILENT) + count_verifications(barrier, RECOVERING);
     bool enough = seal_blocks_every_quorum(core, ids, count) &&
-                  (others < view_newest(core)->w || others == count_verifications(barrier, SILENT));
+                  (others < view_newest(core)->w || others == excused);
     free(ids);
     return enough;
+}
+
+/* The barrier can usually do without a silent or recovering node, so a node that has failed to
+ * verify comes first. */
+static struct obstacle find_obstacle(const struct barrier *barrier)
+{
+    struct obstacle found = {0};
+    bool has_failed = count_verifications(barrier, FAILED) > 0;
+    for (size_t i = 0; i < barrier->count; i++)
+        if (has_failed ? barrier->nodes[i].verify == FAILED : barrier->nodes[i].verify != SUCCEEDED)
+            obstacle_prefer(&found, barrier->nodes[i].obstacle);
+    return found;
 }
 
 static void barrier_finish(struct core *core, struct barrier *barrier, bool passed)
@@ -121,13 +137,14 @@ static void barrier_finish(struct core *core, struct barrier *barrier, bool pass
     bool all_intact = count_flushes(barrier, SUCCEEDED) == barrier->count;
     barrier_done_fn *done = barrier->done;
     uint64_t at_us = barrier->at_us;
+    struct obstacle obstacle = find_obstacle(barrier);
     for (size_t i = 0; passed && i < barrier->count; i++)
         if (barrier->nodes[i].mark.ms != 0 && (all_intact || barrier->nodes[i].verify == SUCCEEDED))
             ask_node(core, barrier, i, BARRIER_RELEASE, NULL);
     timer_cancel(core, &barrier->patience);
     free(barrier->nodes);
     pool_delete(&core->history->barriers, barrier->handle);
-    done(core, at_us, passed);
+    done(core, at_us, passed ? NULL : &obstacle);
 }
 
 static void barrier_check(struct core *core, struct barrier *barrier)
@@ -148,7 +165,21 @@ static enum progress progress_of(const struct rpc_answer *answer, struct barrier
     if (answer->status == TOYSTORE_UNAVAILABLE)
         return SILENT;
     bool decoded = answer->status == TOYSTORE_OK && barrier_reply_decode(answer->result, ret_reply);
+    if (decoded && ret_reply->status == TOYSTORE_MUTE)
+        return RECOVERING;
     return decoded && ret_reply->status == TOYSTORE_OK ? SUCCEEDED : FAILED;
+}
+
+/* An older node answers UNAVAILABLE without saying what it has waited for. */
+static struct obstacle obstacle_of(const struct core *core, node_id id,
+                                   const struct rpc_answer *answer, enum toystore_status status)
+{
+    struct barrier_obstacle_reply reply;
+    if (answer->status != TOYSTORE_OK)
+        return obstacle_of_status(core, id, answer->status);
+    if (barrier_obstacle_reply_decode(answer->result, &reply) && reply.member != 0)
+        return obstacle_from_wire(reply.cause, reply.member);
+    return obstacle_of_status(core, id, status == TOYSTORE_UNAVAILABLE ? TOYSTORE_UNKNOWN : status);
 }
 
 static void barrier_on_verified(struct core *core, uint64_t handle, uint64_t index,
@@ -160,6 +191,7 @@ static void barrier_on_verified(struct core *core, uint64_t handle, uint64_t ind
         return;
     struct barrier_node *node = &barrier->nodes[index];
     node->verify = progress_of(answer, &reply);
+    node->obstacle = obstacle_of(core, node->id, answer, (enum toystore_status)reply.status);
     if (node->verify == FAILED && !members_alive(core, node->id))
         node->verify = SILENT;
     barrier_check(core, barrier);
@@ -170,6 +202,8 @@ static void barrier_verify(struct core *core, struct barrier *barrier)
     for (size_t i = 0; !barrier->verifies && i < barrier->count; i++) {
         bool alive = members_alive(core, barrier->nodes[i].id);
         barrier->nodes[i].verify = alive ? OPEN : SILENT;
+        barrier->nodes[i].obstacle =
+            obstacle_of_status(core, barrier->nodes[i].id, TOYSTORE_TIMEOUT);
         if (alive)
             ask_node(core, barrier, i, BARRIER_VERIFY, barrier_on_verified);
     }

@@ -7,10 +7,15 @@
 #include "core/state/body_store.h"
 #include "core/view/view.h"
 
-void barrier_answer(struct core *core, struct history_call *call, enum toystore_status status)
+void barrier_answer(struct core *core, struct history_call *call, enum toystore_status status,
+                    struct obstacle obstacle)
 {
-    RPC_REPLY(core, &call->origin, barrier_reply,
-              {.status = status, .start = call->mark.start, .mark_ms = call->mark.ms});
+    RPC_REPLY(core, &call->origin, barrier_obstacle_reply,
+              {.status = status,
+               .start = call->mark.start,
+               .mark_ms = call->mark.ms,
+               .cause = obstacle.cause,
+               .member = obstacle.member});
     history_call_free(core, call);
 }
 
@@ -41,7 +46,8 @@ static void flush_on_last_report(struct core *core, const struct core_event *eve
                                  struct resume resume)
 {
     barrier_answer(core, history_call_find(core, resume.handle),
-                   status_after(resume, is_intact(core, event), TOYSTORE_UNKNOWN));
+                   status_after(resume, is_intact(core, event), TOYSTORE_UNKNOWN),
+                   (struct obstacle){0});
 }
 
 static void flush_on_store(struct core *core, const struct core_event *event, struct resume resume)
@@ -85,7 +91,7 @@ void history_handle_barrier(struct core *core, const struct rpc_request *request
     call->origin = request->origin;
     if (in.step == BARRIER_RELEASE) {
         journal_release(core, (struct journal_mark){in.start, in.mark_ms});
-        barrier_answer(core, call, TOYSTORE_OK);
+        barrier_answer(core, call, TOYSTORE_OK, (struct obstacle){0});
         return;
     }
     /* This node may have missed the fence, and must not complete a put behind its mark. */

@@ -50,7 +50,7 @@ struct warning_line;
 bool history_describe_expiry(const struct core *core, struct warning_line *ret);
 /* The same for the snapshots that have lost versions, unless that has been acknowledged. */
 bool history_describe_gaps(const struct core *core, struct warning_line *ret);
-/* The same for an automatic snapshot that is overdue, with the probable cause and its remedy. */
+/* The same for an automatic snapshot that is overdue, with the observed cause and its remedy. */
 bool history_describe_overdue(const struct core *core, struct warning_line *ret);
 
 /* Any snapshot may have changed, because replicas have lost or merged versions of unknown keys.

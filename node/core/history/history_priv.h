@@ -6,6 +6,7 @@
 #include "core/coord/coord_priv.h"
 #include "core/history/audit.h"
 #include "core/history/history.h"
+#include "core/history/obstacle.h"
 #include "core/history/verify.h"
 #include "core/members/protocol.h"
 #include "rules/history_edit.h"
@@ -36,7 +37,8 @@ struct settings_cache {
     uint64_t joined_at;                 /* `reads` when this node last entered a layout */
     uint64_t off_until_us;              /* monotonic; 0: the plan does not rely on "off" */
     bool reading;
-    bool founds; /* this node has yet to write the first settings */
+    enum toystore_status status; /* of the last read */
+    bool founds;                 /* this node has yet to write the first settings */
     struct list waiting, next;
     struct confirmed_time confirmed[RETENTION_CONFIRMED_MAX];
     size_t confirmed_count;
@@ -79,13 +81,14 @@ void settings_updates_free(struct settings_updates *updates);
 /* ---- seal.c: the steps that go to all storage nodes ---- */
 
 struct seal_outcome {
-    size_t asked, done;  /* nodes; `done` have answered OK */
-    size_t too_late;     /* nodes that have refused a SEAL_CONFIRM */
-    node_id absent;      /* one that has given no usable answer, or 0 */
-    node_id clock_ahead; /* one whose wall clock is over 5 s ahead of the cluster's, or 0 */
-    uint64_t highest_us; /* the highest stamp in the replies */
-    uint32_t layout;     /* the newest in the replies */
-    bool fenced;         /* every write quorum has a node among `done`, with no sloppy put left */
+    size_t asked, done;       /* nodes; `done` have answered OK */
+    size_t too_late;          /* nodes that have refused a SEAL_CONFIRM */
+    struct obstacle absent;   /* a node that has given no usable answer; member 0: none */
+    struct obstacle unfenced; /* why `fenced` is false */
+    node_id clock_ahead;      /* one whose wall clock is over 5 s ahead of the cluster's, or 0 */
+    uint64_t highest_us;      /* the highest stamp in the replies */
+    uint32_t layout;          /* the newest in the replies */
+    bool fenced; /* every write quorum has a node among `done`, with no sloppy put left */
 };
 
 /* Returns the storage nodes of the live layouts, at least one. The caller frees the array. */
@@ -103,7 +106,8 @@ bool seal_blocks_every_quorum(const struct core *core, const node_id *nodes, siz
 
 /* ---- barrier.c, barrier_serve.c: making a sealed snapshot durable ---- */
 
-typedef void barrier_done_fn(struct core *core, uint64_t at_us, bool durable);
+/* `failure` is NULL if the snapshot is durable. */
+typedef void barrier_done_fn(struct core *core, uint64_t at_us, const struct obstacle *failure);
 
 void barriers_init(struct pool *barriers);
 void barriers_free(struct pool *barriers);
@@ -114,7 +118,8 @@ void barrier_begin(struct core *core, uint64_t at_us, barrier_done_fn *done);
  * former ones that are still running. The caller frees the array. */
 node_id *barrier_members(const struct core *core, size_t *ret_count);
 /* Answers a Barrier request, and frees `call`. */
-void barrier_answer(struct core *core, struct history_call *call, enum toystore_status status);
+void barrier_answer(struct core *core, struct history_call *call, enum toystore_status status,
+                    struct obstacle obstacle);
 
 /* ---- requests of clients ---- */
 
@@ -187,11 +192,7 @@ struct keeper {
     bool busy;
     uint64_t next_us; /* monotonic: no attempt begins earlier */
     struct history_clocks clocks;
-    enum keeper_step {
-        KEEPER_FENCE,
-        KEEPER_BARRIER,
-        KEEPER_LIST
-    } reached; /* by the last attempt */
+    struct stoppage stoppage; /* of the last attempt, while a minute waits to be sealed */
 };
 void keeper_tick(struct core *core);
 bool keeper_is_first(const struct core *core);
@@ -202,6 +203,8 @@ struct overdue {
     bool is_overdue;
 };
 void overdue_tick(struct core *core);
+/* Returns what this node has last observed to stop a minute from being listed. */
+struct stoppage overdue_stoppage(const struct core *core);
 
 struct space {
     bool busy;

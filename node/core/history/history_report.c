@@ -85,6 +85,18 @@ static void put_snapshot(const struct history_settings *settings, const struct s
     json_close(json, '}');
 }
 
+/* A command that waits for a minute to be listed names this cause when it gives up. */
+static void put_stoppage(const struct core *core, struct json *json)
+{
+    struct stoppage stoppage = overdue_stoppage(core);
+    struct stoppage_text text;
+    if (!core->config.storing || stoppage.step == STEP_NONE)
+        return;
+    stoppage_describe(core, stoppage, &text);
+    json_text(json, "delay", text.problem);
+    json_text(json, "delay_remedy", text.remedy);
+}
+
 void history_moments(struct core *core, struct json *json)
 {
     const struct history_settings *known = settings_current(core);
@@ -98,6 +110,7 @@ void history_moments(struct core *core, struct json *json)
              max_u64(snapshot_clock_now_us(core), core->snapshot_clock.marks.clock_us));
     json_u64(json, "forget_serial", settings->forget_serial);
     put_space(core, settings, json);
+    put_stoppage(core, json);
     json_open(json, "moments", '[');
     for (size_t i = 0; i < settings->snapshot_count; i++)
         if (settings->snapshots[i].state == SNAPSHOT_SEALED)

@@ -40,16 +40,29 @@ static bool advance(struct core *core, uint64_t handle, struct history_settings 
 static void keeper_on_updated(struct core *core, uint64_t handle, enum toystore_status status)
 {
     struct keeper *keeper = &core->history->keeper;
-    (void)handle, (void)status; /* the next tick sees whether the minute is still open */
+    (void)handle; /* the next tick sees whether the minute is still open */
+    if (keeper->clocks.sealed_us != 0)
+        keeper->stoppage = status == TOYSTORE_OK
+                               ? (struct stoppage){STEP_NONE, {0}}
+                               : (struct stoppage){STEP_LIST, obstacle_of_settings(core, status)};
     keeper->busy = false;
     keeper->next_us = core->now_us + min_u64(SECOND_US, core->retention.minute_us / GRACE_SHARE);
 }
 
-static void keeper_on_durable(struct core *core, uint64_t at_us, bool durable)
+/* Old snapshots expire even if the minute cannot be listed. */
+static void keeper_on_stopped(struct core *core, enum obstacle_step step, struct obstacle obstacle)
 {
-    core->history->keeper.clocks.sealed_us = durable ? at_us : 0;
-    if (durable)
-        core->history->keeper.reached = KEEPER_LIST;
+    core->history->keeper.stoppage = (struct stoppage){step, obstacle};
+    settings_update(core, advance, keeper_on_updated, 0);
+}
+
+static void keeper_on_durable(struct core *core, uint64_t at_us, const struct obstacle *failure)
+{
+    if (failure != NULL) {
+        keeper_on_stopped(core, STEP_BARRIER, *failure);
+        return;
+    }
+    core->history->keeper.clocks.sealed_us = at_us;
     settings_update(core, advance, keeper_on_updated, 0);
 }
 
@@ -57,13 +70,15 @@ static void keeper_on_fenced(struct core *core, uint64_t at_us, const struct rpc
                              size_t count)
 {
     struct seal_outcome outcome = seal_evaluate(core, answers, count);
-    outcome.fenced = outcome.fenced && audit_covers(core, at_us);
     core->history->keeper.clocks = (struct history_clocks){.highest_us = outcome.highest_us};
-    core->history->keeper.reached = outcome.fenced ? KEEPER_BARRIER : KEEPER_FENCE;
-    if (outcome.fenced && protocol_allows(core, PROTOCOL_DURABLE_SNAPSHOTS))
+    if (!audit_covers(core, at_us))
+        keeper_on_stopped(core, STEP_AUDIT, audit_obstacle(core));
+    else if (!outcome.fenced)
+        keeper_on_stopped(core, STEP_FENCE, outcome.unfenced);
+    else if (protocol_allows(core, PROTOCOL_DURABLE_SNAPSHOTS))
         barrier_begin(core, at_us, keeper_on_durable);
     else
-        keeper_on_durable(core, at_us, outcome.fenced);
+        keeper_on_durable(core, at_us, NULL);
 }
 
 void keeper_tick(struct core *core)
@@ -80,8 +95,10 @@ void keeper_tick(struct core *core)
     bool overdue = now_us > settings->closed_us + minute_us + grace_us * (1 + 2 * rank(core));
     bool behind = keeper_is_first(core) && history_is_behind(settings, core_cluster_us(core),
                                                              core->snapshot_clock.marks.clock_us);
-    if (!overdue && !behind && settings->generation != 0)
+    if (!overdue && !behind && settings->generation != 0) {
+        keeper->stoppage = (struct stoppage){STEP_NONE, {0}};
         return;
+    }
     keeper->busy = true;
     seal_round(core, SEAL_FENCE_MINUTE, at_us, keeper_on_fenced, at_us);
 }

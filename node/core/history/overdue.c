@@ -50,27 +50,15 @@ void overdue_tick(struct core *core)
     overdue->is_overdue = step_us != 0 && core->now_us > overdue->due_us + GRACE_S * SECOND_US;
 }
 
-struct overdue_cause {
-    const char *problem, *remedy;
-};
-
-static struct overdue_cause cause_of(const struct core *core)
+struct stoppage overdue_stoppage(const struct core *core)
 {
-    static const struct overdue_cause causes[] = {
-        [KEEPER_FENCE] = {"too few replicas take part",
-                          "start the nodes that are down, and replace full or failing disks"},
-        [KEEPER_BARRIER] = {"recent writes cannot be made durable on enough replicas",
-                            "start the nodes that are down, and free or replace full or failing "
-                            "disks"},
-        [KEEPER_LIST] = {"the list of snapshots cannot be written",
-                         "start the nodes that are down, and free space in their data "
-                         "directories"}};
     const struct settings_cache *cache = &core->history->cache;
+    struct obstacle obstacle;
     if (cache->loaded_by == 0 || core->now_us > cache->loaded_asked_us + UNREAD_S * SECOND_US)
-        return (struct overdue_cause){
-            "their settings cannot be read",
-            "start the nodes that are down, and check the network and the nodes' logs"};
-    return causes[core->history->keeper.reached];
+        return (struct stoppage){STEP_READ, obstacle_of_settings(core, cache->status)};
+    if (audit_is_delayed(core, &obstacle))
+        return (struct stoppage){STEP_AUDIT, obstacle};
+    return core->history->keeper.stoppage;
 }
 
 bool history_describe_overdue(const struct core *core, struct warning_line *ret)
@@ -83,7 +71,8 @@ bool history_describe_overdue(const struct core *core, struct warning_line *ret)
         if (settings->snapshots[i].previous_us != 0)
             history_time_text(settings->minute_us, settings->snapshots[i].time_us, time);
     bool has_one = time[0] != '\0';
-    struct overdue_cause cause = cause_of(core);
+    struct stoppage_text cause;
+    stoppage_describe(core, overdue_stoppage(core), &cause);
     warning_line_format(ret, "automatic snapshots are overdue%s%s%s, because %s" REMEDY "%s",
                         has_one ? " (the last one is of " : "", time, has_one ? " UTC)" : "",
                         cause.problem, cause.remedy);

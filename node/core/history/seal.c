@@ -228,33 +228,57 @@ static void learn_clocks(struct core *core, const struct rpc_answer *answers, si
             swim_clock_reported(core, answers[i].from, in.wall_us);
 }
 
+/* Returns a storage node that has not been asked, because it cannot be reached. */
+static struct obstacle find_unreachable(struct core *core)
+{
+    struct obstacle found = {0};
+    size_t count;
+    node_id *ids = seal_members(core, false, &count);
+    for (size_t i = 0; i < count; i++)
+        if (!rpc_reachable(core, ids[i]))
+            obstacle_prefer(&found, obstacle_of_status(core, ids[i], TOYSTORE_UNAVAILABLE));
+    free(ids);
+    return found;
+}
+
 struct seal_outcome seal_evaluate(struct core *core, const struct rpc_answer *answers, size_t count)
 {
     learn_clocks(core, answers, count);
     struct seal_outcome outcome = {.asked = count};
     node_id *done = base_alloc(count * sizeof *done);
-    bool undelivered = false;
+    node_id undelivered = 0, newer = 0;
     for (size_t i = 0; i < count; i++) {
         struct seal_reply in;
+        node_id from = answers[i].from;
         if (answers[i].status != TOYSTORE_OK || !seal_reply_decode(answers[i].result, &in)) {
-            outcome.absent = answers[i].from;
+            obstacle_prefer(&outcome.absent, obstacle_of_status(core, from, answers[i].status));
             continue;
         }
         if (in.status == TOYSTORE_OK)
-            done[outcome.done++] = answers[i].from;
+            done[outcome.done++] = from;
         else if (in.status == TOYSTORE_TOO_LATE)
             outcome.too_late++;
+        else if (in.status == TOYSTORE_NOT_FOUND)
+            obstacle_prefer(&outcome.absent, (struct obstacle){CAUSE_RETURNED, from});
         else
-            outcome.absent = answers[i].from;
+            obstacle_prefer(&outcome.absent,
+                            obstacle_of_status(core, from, (enum toystore_status)in.status));
         if (in.wall_us > core_cluster_us(core) + HYBRID_AHEAD_US_MAX)
-            outcome.clock_ahead = answers[i].from;
+            outcome.clock_ahead = from;
         snapshot_clock_observe(core, (struct snapshot_marks){.clock_us = in.clock_us});
         outcome.layout = (uint32_t)max_u64(outcome.layout, in.layout);
-        undelivered = undelivered || in.undelivered;
+        undelivered = in.undelivered ? from : undelivered;
+        newer = in.layout > view_newest(core)->number ? from : newer;
     }
     outcome.highest_us = core->snapshot_clock.marks.clock_us;
-    outcome.fenced = !undelivered && outcome.layout <= view_newest(core)->number &&
-                     seal_blocks_every_quorum(core, done, outcome.done);
+    if (!seal_blocks_every_quorum(core, done, outcome.done))
+        outcome.unfenced = outcome.absent.member != 0 ? outcome.absent : find_unreachable(core);
+    else if (undelivered != 0)
+        outcome.unfenced = (struct obstacle){CAUSE_SLOPPY, undelivered};
+    else if (newer != 0)
+        outcome.unfenced = (struct obstacle){CAUSE_LAYOUT, newer};
+    else
+        outcome.fenced = true;
     free(done);
     return outcome;
 }

@@ -180,6 +180,7 @@ static void read_end(struct core *core, enum toystore_status status)
 {
     struct settings_cache *cache = &core->history->cache;
     struct list *link;
+    cache->status = status;
     while ((link = list_pop_front(&cache->waiting)) != NULL) {
         struct settings_waiter waiter = *container_of(link, struct settings_waiter, link);
         free(container_of(link, struct settings_waiter, link));

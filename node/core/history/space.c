@@ -8,7 +8,9 @@
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
 #include "core/replica/retained.h"
+#include "core/replica/tree.h"
 #include "core/state/body_store.h"
+#include "core/view/holders.h"
 #include "core/view/view.h"
 
 #include <stdio.h>
@@ -34,11 +36,12 @@ uint64_t space_kept_bytes(const struct core *core, const struct history_settings
     return retained_bytes_for(core, &plan);
 }
 
+/* A former replica keeps a partition until the new ones have caught up, which may take days. */
 uint64_t space_cluster_bytes(const struct core *core, uint64_t own_bytes)
 {
     uint64_t owned = 0;
     for (uint32_t i = 0; own_bytes != 0 && i < view_ring_size(core); i++)
-        owned += view_owner(core, i, core->id);
+        owned += view_owner(core, i, core->id) || tree_key_count(core, i) != 0;
     return owned == 0 ? 0 : own_bytes * view_ring_size(core) / owned;
 }
 
@@ -185,11 +188,35 @@ static size_t expire_for(const struct core *core, struct history_settings *setti
     return expired;
 }
 
+/* Returns true if the member has joined with the newest layout, and has not caught up yet. */
+static bool is_newcomer(const struct core *core, node_id id)
+{
+    const struct layout *newest = view_newest(core);
+    const struct layout *before = view_layout(core, newest->number - 1);
+    if (before == NULL || layout_find(before, id) != NULL)
+        return false;
+    for (uint32_t i = 0; i < view_ring_size(core); i++)
+        if (layout_owns(newest, i, id) && !holder_took(core, id, i))
+            return true;
+    return false;
+}
+
 /* Every node estimates the total from its own share. One decides, so that the estimate that happens
- * to be highest does not always win. */
+ * to be highest does not always win. A newcomer does not have its share yet. */
+static bool decides_limit(const struct core *core)
+{
+    const struct layout *newest = view_newest(core);
+    for (size_t i = 0; core->history->in_layout && i < newest->member_count; i++) {
+        node_id id = newest->members[i].id;
+        if (members_alive(core, id) && !is_newcomer(core, id))
+            return id == core->id;
+    }
+    return keeper_is_first(core);
+}
+
 static bool must_limit(struct core *core, const struct history_settings *settings, count_fn *count)
 {
-    return keeper_is_first(core) && is_over_limit(core, settings, count);
+    return is_over_limit(core, settings, count) && decides_limit(core);
 }
 
 static bool expire_edit(struct core *core, uint64_t handle, struct history_settings *settings)

@@ -30,7 +30,7 @@ struct take {
     unsigned tries;
     enum history_refusal refusal;
     enum toystore_status status;
-    char delayed[200];
+    char delayed[STOPPAGE_TEXT_SIZE];
     char unpublished[200]; /* why a delegating mount may still have a backlog */
 };
 
@@ -94,6 +94,19 @@ static struct snapshot_owner owner_of(const struct core *core, const struct take
 
 /* ---- the end ---- */
 
+static void fail_for_settings(struct core *core, const struct take *take)
+{
+    struct stoppage_text text;
+    char message[2 * STOPPAGE_TEXT_SIZE + 2];
+    enum obstacle_step step = take->snapshot.at_us == 0 ? STEP_READ : STEP_LIST;
+    stoppage_describe(core, (struct stoppage){step, obstacle_of_settings(core, take->status)},
+                      &text);
+    snprintf(message, sizeof message, "%s; %s", text.problem, text.remedy);
+    history_call_fail(core, take->call,
+                      take->status == STATUS_UNPUBLISHED ? TOYSTORE_UNAVAILABLE : take->status,
+                      message);
+}
+
 static void take_done(struct core *core, struct operation *operation)
 {
     struct take *take = take_of(operation);
@@ -109,9 +122,7 @@ static void take_done(struct core *core, struct operation *operation)
     else if (take->unpublished[0] != '\0')
         history_call_fail(core, call, take->status, take->unpublished);
     else if (take->status != TOYSTORE_OK)
-        history_call_fail(core, call,
-                          take->status == STATUS_UNPUBLISHED ? TOYSTORE_UNAVAILABLE : take->status,
-                          "the snapshot cannot be recorded: too few replicas answered");
+        fail_for_settings(core, take);
     else
         history_call_fail(core, call, TOYSTORE_CONFLICT, history_refusal_text(take->refusal));
     buf_free(&value);
@@ -166,6 +177,13 @@ static void fall_back(struct core *core, const char *before, node_id member, con
     move(core, TAKE_AWAIT);
 }
 
+static void fall_back_for(struct core *core, enum obstacle_step step, struct obstacle obstacle)
+{
+    struct stoppage_text text;
+    stoppage_describe(core, (struct stoppage){step, obstacle}, &text);
+    fall_back(core, text.problem, 0, "");
+}
+
 static void try_again(struct core *core, const char *reason)
 {
     struct take *take = running(core);
@@ -193,13 +211,13 @@ static void take_list(struct core *core, struct operation *operation)
     settings_update(core, list_edit, take_on_last_update, 0);
 }
 
-static void take_on_durable(struct core *core, uint64_t at_us, bool durable)
+static void take_on_durable(struct core *core, uint64_t at_us, const struct obstacle *failure)
 {
     (void)at_us;
-    if (durable)
+    if (failure == NULL)
         move(core, TAKE_LIST);
     else
-        fall_back(core, "recent writes are not yet durable on enough replicas", 0, "");
+        fall_back_for(core, STEP_BARRIER, *failure);
 }
 
 static void take_sync(struct core *core, struct operation *operation)
@@ -212,12 +230,12 @@ static void take_on_fenced(struct core *core, uint64_t handle, const struct rpc_
 {
     struct seal_outcome outcome = seal_evaluate(core, answers, count);
     (void)handle;
-    if (outcome.absent != 0)
-        fall_back(core, "storage node ", outcome.absent, " has not confirmed the snapshot");
+    if (outcome.absent.member != 0)
+        fall_back_for(core, STEP_CONFIRM, outcome.absent);
     else if (outcome.layout != running(core)->layout || view_newest(core)->number != outcome.layout)
         try_again(core, "storage nodes are joining or leaving"); /* one may not have confirmed */
     else if (!audit_covers(core, running(core)->snapshot.at_us))
-        fall_back(core, "too few replicas could compare their data", 0, "");
+        fall_back_for(core, STEP_AUDIT, audit_obstacle(core));
     else if (!outcome.fenced)
         try_again(core, "some writes have not reached their replicas yet");
     else
@@ -268,8 +286,8 @@ static void take_on_confirmed(struct core *core, uint64_t handle, const struct r
     (void)handle;
     /* The replies may have corrected the cluster's time. */
     take->snapshot.time_us = core_cluster_us(core) + take->due_us - core->now_us;
-    if (outcome.absent != 0)
-        fall_back(core, "storage node ", outcome.absent, " does not answer");
+    if (outcome.absent.member != 0)
+        fall_back_for(core, STEP_CONFIRM, outcome.absent);
     else if (outcome.clock_ahead != 0)
         fall_back(core, "the clock of ", outcome.clock_ahead, " is more than 5 s ahead");
     else if (outcome.too_late != 0)

@@ -4,6 +4,8 @@
 #include "core/history/history_priv.h"
 #include "core/view/view.h"
 
+enum { ANSWER_MS = SYNC_TIMEOUT_MS - 2000 }; /* before the request times out */
+
 void verify_init(struct verify *verify)
 {
     list_init(&verify->waiting);
@@ -35,41 +37,50 @@ static void walk_scan(struct core *core)
     blob_unref(&verify->after);
 }
 
+/* A recovering node answers at once, because the barrier cannot count on it. It walks all the same,
+ * or its journal would grow for as long as it recovers. */
 static void walk_begin(struct core *core)
 {
     struct verify *verify = &core->history->verify;
     struct list *link;
+    verify->is_walking = false;
     while ((link = list_pop_front(&verify->next)) != NULL) {
         struct history_call *call = container_of(link, struct history_call, link);
-        if (is_recovering(core)) {
-            barrier_answer(core, call, TOYSTORE_MUTE);
-            continue;
-        }
         verify->mark = call->mark;
-        list_push_back(&verify->waiting, link);
+        verify->is_walking = true;
+        if (is_recovering(core))
+            barrier_answer(core, call, TOYSTORE_MUTE, (struct obstacle){0});
+        else
+            list_push_back(&verify->waiting, link);
     }
     verify->began_us = core->now_us;
-    verify->given_up = 0;
-    if (!list_empty(&verify->waiting))
+    verify->given_up = verify->skipped = 0;
+    if (verify->is_walking)
         walk_scan(core);
 }
 
-static void walk_end(struct core *core, enum toystore_status status)
+static void walk_end(struct core *core, const struct obstacle *failure)
 {
     struct verify *verify = &core->history->verify;
+    enum toystore_status status = verify->skipped > 0 ? TOYSTORE_MUTE : TOYSTORE_OK;
+    struct obstacle obstacle = {0};
+    struct stoppage_text text;
     struct list *link;
-    if (status != TOYSTORE_OK)
-        core_log(core, LOG_WARNING,
-                 "a snapshot is delayed, because recent writes cannot be made durable on enough "
-                 "replicas; see toystore status");
-    else if (verify->given_up > 0)
+    if (failure != NULL) {
+        status = TOYSTORE_UNAVAILABLE;
+        obstacle = *failure;
+        stoppage_describe(core, (struct stoppage){STEP_BARRIER, obstacle}, &text);
+        core_log(core, LOG_WARNING, "a snapshot is delayed, because %s; %s", text.problem,
+                 text.remedy);
+    } else if (verify->given_up > 0) {
         core_log(core, LOG_INFO,
                  "a snapshot does not wait for %llu recent writes that are incomplete, lost, or "
                  "refused by full disks",
                  (unsigned long long)verify->given_up);
+    }
     blob_unref(&verify->after);
     while ((link = list_pop_front(&verify->waiting)) != NULL)
-        barrier_answer(core, container_of(link, struct history_call, link), status);
+        barrier_answer(core, container_of(link, struct history_call, link), status, obstacle);
     walk_begin(core);
 }
 
@@ -77,7 +88,7 @@ static void walk_on_rows(struct core *core, const struct core_event *event, stru
 {
     (void)resume;
     if (event->status != 0) {
-        walk_end(core, TOYSTORE_IO);
+        walk_end(core, &(struct obstacle){CAUSE_DISK_ERROR, core->id});
         return;
     }
     if (event->more && event->pair_count > 0)
@@ -85,18 +96,30 @@ static void walk_on_rows(struct core *core, const struct core_event *event, stru
     verify_page_begin(core, event);
 }
 
-void verify_on_page(struct core *core, bool verified)
+void verify_on_page(struct core *core, const struct obstacle *failure)
 {
-    if (verified && core->history->verify.after != NULL)
+    if (failure == NULL && core->history->verify.after != NULL)
         walk_scan(core);
     else
-        walk_end(core, verified ? TOYSTORE_OK : TOYSTORE_UNAVAILABLE);
+        walk_end(core, failure);
+}
+
+static void call_on_deadline(struct core *core, struct timer *timer)
+{
+    struct history_call *call = container_of(timer, struct history_call, timer);
+    const struct verify_page *page = core->history->verify.page;
+    struct obstacle obstacle = {CAUSE_VERIFYING, core->id};
+    if (page != NULL)
+        obstacle_prefer(&obstacle, verify_page_obstacle(core, page));
+    list_remove(&call->link);
+    barrier_answer(core, call, TOYSTORE_UNAVAILABLE, obstacle);
 }
 
 void verify_journal(struct core *core, struct history_call *call)
 {
     struct verify *verify = &core->history->verify;
     list_push_back(&verify->next, &call->link);
-    if (list_empty(&verify->waiting))
+    timer_set_after_ms(core, &call->timer, ANSWER_MS, call_on_deadline);
+    if (!verify->is_walking)
         walk_begin(core);
 }

@@ -4,6 +4,7 @@
 #ifndef TOYSTORE_CORE_HISTORY_VERIFY_H
 #define TOYSTORE_CORE_HISTORY_VERIFY_H
 
+#include "core/history/obstacle.h"
 #include "core/replica/journal.h"
 #include "core/state/state.h"
 
@@ -13,23 +14,29 @@ struct verify_page;
 struct verify {
     struct list waiting, next; /* calls for the running walk, and those that came later */
     struct journal_mark mark;  /* of the running walk */
+    bool is_walking;
     uint64_t began_us;
     uint64_t squeezed_us;     /* when a node that is short of space last took a repair */
     struct blob *after;       /* the last row of the page; NULL: it is the last page */
     struct verify_page *page; /* NULL: none is open */
     uint32_t pages;           /* counts them, so that late replies are ignored */
     uint64_t given_up;        /* keys of this walk that cannot get enough durable copies */
+    uint64_t skipped;         /* keys of this walk in partitions that are recovering */
 };
 
 void verify_init(struct verify *verify);
 void verify_free(struct verify *verify);
-/* Verifies the entries before call->mark, and then answers the Barrier request `call`. */
+/* Verifies the entries before call->mark, and then answers the Barrier request `call`. If that
+ * takes too long for the request, answers with the obstacle, and goes on. */
 void verify_journal(struct core *core, struct history_call *call);
 
 /* Opens a page with the journal's rows of EVENT_SCANNED. Calls verify_on_page() once, possibly
  * before it returns. */
 void verify_page_begin(struct core *core, const struct core_event *rows);
 void verify_page_free(struct verify_page *page);
-void verify_on_page(struct core *core, bool verified);
+/* Returns what the open page is waiting for. */
+struct obstacle verify_page_obstacle(const struct core *core, const struct verify_page *page);
+/* `failure` is NULL if the page is verified. */
+void verify_on_page(struct core *core, const struct obstacle *failure);
 
 #endif

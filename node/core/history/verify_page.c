@@ -1,7 +1,8 @@
 /* verify_page: makes one page of the journal's keys as durable as an fsync would; see verify.h.
  *
  * Normal path: the node reads its own records, and asks each replica with one Durable request which
- * of them it has fsynced. A key is verified once a quorum of every live layout has.
+ * of them it has fsynced. A key is verified once a quorum of every live layout has, or
+ * a quorum of the layout in which it was written: a rebalance copies it like all older data.
  * The other keys are repaired and asked for again, in passes: a chunk's head is sent to the
  * replicas that lack it, which fetch the body, and a register is read by quorum and synced. A key
  * is given up if it cannot be repaired: see is_lost() and is_beyond_repair(). */
@@ -46,6 +47,7 @@ struct page_node {
     uint32_t *asked; /* the keys of the open request */
     uint32_t asked_count;
     bool short_of_space;
+    enum toystore_status status; /* of its last answer */
 };
 
 struct verify_page {
@@ -73,7 +75,7 @@ static struct verify_page *page_find(struct core *core, uint64_t number)
     return page != NULL && page->number == number ? page : NULL;
 }
 
-static void page_end(struct core *core, struct verify_page *page, bool verified)
+static void page_end(struct core *core, struct verify_page *page, const struct obstacle *failure)
 {
     struct verify *verify = &core->history->verify;
     struct batch batch = {0};
@@ -87,7 +89,7 @@ static void page_end(struct core *core, struct verify_page *page, bool verified)
     timer_cancel(core, &page->pass);
     verify_page_free(page);
     verify->page = NULL;
-    verify_on_page(core, verified);
+    verify_on_page(core, failure);
 }
 
 /* ---- judging a key ---- */
@@ -178,19 +180,67 @@ static bool has_bodies(const struct core *core, const struct verify_page *page,
     return electorate_has_bodies(replicas, good, down);
 }
 
-static void judge_key(const struct core *core, const struct verify_page *page, struct page_key *key)
+static uint32_t good_replicas(const struct verify_page *page, const struct page_key *key,
+                              const struct electorate *replicas)
 {
-    struct electorate replicas;
     uint32_t good = 0;
-    view_electorate_key(core, key->entry.key, 0, 0, &replicas);
     for (size_t n = 0; n < page->node_count; n++) {
-        int index = electorate_index(&replicas, page->nodes[n].id);
+        int index = electorate_index(replicas, page->nodes[n].id);
         if (index >= 0 && counts(key, &key->copies[n]))
             good |= 1u << index;
     }
-    bool has_witness = key->sources > 0 && stand_in_witnesses(&replicas, key->entry.key) != 0;
-    if (has_witness ? has_bodies(core, page, key, &replicas, good)
-                    : electorate_has(&replicas, good, QUORUM_BODIES))
+    return good;
+}
+
+static bool is_durable(const struct core *core, const struct verify_page *page,
+                       const struct page_key *key, const struct electorate *replicas)
+{
+    uint32_t good = good_replicas(page, key, replicas);
+    if (key->sources > 0 && stand_in_witnesses(replicas, key->entry.key) != 0)
+        return has_bodies(core, page, key, replicas, good);
+    return electorate_has(replicas, good, QUORUM_BODIES);
+}
+
+static bool have_all_answered(const struct verify_page *page, const struct page_key *key,
+                              const struct electorate *replicas)
+{
+    unsigned answered = 0;
+    for (size_t n = 0; n < page->node_count; n++)
+        answered += electorate_index(replicas, page->nodes[n].id) >= 0 &&
+                    key->copies[n].result != DURABLE_UNKNOWN;
+    return answered == replicas->member_count;
+}
+
+/* Returns true if the key was written before the newest layout, and is as durable as a Sync at that
+ * time would have made it. The entry of a copy does not say in which layout that was. It passes
+ * over each layout of which all replicas answer: any that has acknowledged the put has its own
+ * entry. */
+static bool was_durable(const struct core *core, const struct verify_page *page,
+                        const struct page_key *key)
+{
+    uint32_t partition = view_partition_of(core, key->entry.key);
+    for (uint32_t number = key->entry.layout; number != 0; number--) {
+        const struct layout *layout = view_layout(core, number);
+        struct electorate replicas;
+        if (layout == NULL) /* from before this node came; the replicas that answered know it */
+            return key->entry.is_copy && number < key->entry.layout;
+        if (partition >= layout_partition_count(layout))
+            return false;
+        electorate_init(&replicas, layout, layout, partition, 0, 0);
+        if (number < view_newest(core)->number && is_durable(core, page, key, &replicas))
+            return true;
+        if (!key->entry.is_copy || !have_all_answered(page, key, &replicas))
+            return false;
+    }
+    return false;
+}
+
+static void judge_key(const struct core *core, const struct verify_page *page, struct page_key *key)
+{
+    struct electorate replicas;
+    view_electorate_key(core, key->entry.key, 0, 0, &replicas);
+    uint32_t good = good_replicas(page, key, &replicas);
+    if (is_durable(core, page, key, &replicas) || was_durable(core, page, key))
         key->state = KEY_VERIFIED;
     else if (is_lost(core, page, key) || is_beyond_repair(core, page, key, &replicas, good))
         key->state = KEY_GIVEN_UP;
@@ -206,8 +256,60 @@ static bool page_check(struct core *core, struct verify_page *page)
         open += page->keys[i].state == KEY_OPEN;
     }
     if (open == 0)
-        page_end(core, page, true);
+        page_end(core, page, NULL);
     return open == 0;
+}
+
+/* ---- what a page waits for ---- */
+
+static struct obstacle obstacle_of_copy(const struct core *core, const struct page_node *node,
+                                        const struct copy *copy)
+{
+    if (!rpc_reachable(core, node->id) ||
+        (copy->result == DURABLE_UNKNOWN && node->asked_count > 0))
+        return obstacle_of_status(core, node->id, TOYSTORE_TIMEOUT);
+    if (copy->result == DURABLE_UNKNOWN)
+        return obstacle_of_status(core, node->id, node->status);
+    enum obstacle_cause cause = copy->result == DURABLE_ON_ABSENT_DISK ? CAUSE_DISK_ABSENT
+                                : node->short_of_space                 ? CAUSE_NO_SPACE
+                                : copy->result == DURABLE_LACKS_BODY   ? CAUSE_FETCHING
+                                                                       : CAUSE_LACKS_WRITE;
+    return (struct obstacle){cause, node->id};
+}
+
+/* A node that is down, and that the repair can do without, is not what the key waits for. */
+static struct obstacle obstacle_of_key(const struct core *core, const struct verify_page *page,
+                                       const struct page_key *key)
+{
+    struct obstacle all = {0}, of_running = {0};
+    struct electorate replicas;
+    uint32_t running = 0;
+    view_electorate_key(core, key->entry.key, 0, 0, &replicas);
+    for (size_t n = 0; n < page->node_count; n++) {
+        const struct page_node *node = &page->nodes[n];
+        int index = electorate_index(&replicas, node->id);
+        bool is_running = members_alive(core, node->id);
+        running |= index >= 0 && is_running ? 1U << index : 0;
+        if (index < 0 || counts(key, &key->copies[n]) ||
+            ((replicas.witnesses >> index & 1) != 0 && key->copies[n].result == DURABLE_LACKS_BODY))
+            continue;
+        obstacle_prefer(&all, obstacle_of_copy(core, node, &key->copies[n]));
+        if (is_running)
+            obstacle_prefer(&of_running, obstacle_of_copy(core, node, &key->copies[n]));
+    }
+    bool has_no_source =
+        of_running.cause == CAUSE_FETCHING && count_sources(page, key) < key->sources;
+    return has_no_source || !electorate_has(&replicas, running, QUORUM_BODIES) ? all : of_running;
+}
+
+/* A page that has only just asked is not waiting for anything. */
+struct obstacle verify_page_obstacle(const struct core *core, const struct verify_page *page)
+{
+    struct obstacle found = {0};
+    for (size_t i = 0; page->passes > FETCH_AFTER_PASSES && i < page->key_count; i++)
+        if (page->keys[i].state == KEY_OPEN)
+            obstacle_prefer(&found, obstacle_of_key(core, page, &page->keys[i]));
+    return found;
 }
 
 /* ---- asking ---- */
@@ -235,6 +337,8 @@ static void page_on_reply(struct core *core, uint64_t number, uint64_t n,
         copy->result = good ? result : DURABLE_UNKNOWN;
     }
     node->short_of_space = good && reply.short_of_space;
+    node->status =
+        answer->status != TOYSTORE_OK ? answer->status : (enum toystore_status)reply.status;
     node->asked_count = 0;
     page_check(core, page);
 }
@@ -450,7 +554,8 @@ static void page_on_pass(struct core *core, struct timer *timer)
     if (page_check(core, page))
         return;
     if (core->now_us > page->deadline_us || core->stopping) {
-        page_end(core, page, false);
+        struct obstacle obstacle = verify_page_obstacle(core, page);
+        page_end(core, page, &obstacle);
         return;
     }
     page_repair(core, page);
@@ -477,6 +582,7 @@ static void take_record(struct core *core, struct page_key *key, struct replica_
             key->ballot = record.reg.ballot;
         else if (!key->has_sloppy)
             key->state = KEY_VERIFIED;
+        key->entry.layout = key->has_sloppy ? 0 : key->ballot.era.layout;
     }
 }
 
@@ -496,7 +602,8 @@ static void page_on_loaded(struct core *core, struct replica_work *work)
     if (page == NULL)
         return;
     if (work->status != 0) {
-        page_end(core, page, false);
+        struct obstacle obstacle = obstacle_of_status(core, core->id, replica_status(work->status));
+        page_end(core, page, &obstacle);
         return;
     }
     take_record(core, &page->keys[work->index], work);
@@ -515,12 +622,16 @@ void verify_page_begin(struct core *core, const struct core_event *rows)
     for (size_t i = 0; i < rows->pair_count; i++) {
         struct page_key key = {.row = arena_copy(&page->arena, rows->pairs[i].key)};
         char error[160];
-        if (journal_decode(core, verify->mark, key.row, &key.entry) &&
-            key_check(key.entry.key, error, sizeof error) == TOYSTORE_OK)
+        if (!journal_decode(core, verify->mark, key.row, rows->pairs[i].value, &key.entry) ||
+            key_check(key.entry.key, error, sizeof error) != TOYSTORE_OK)
+            continue;
+        if (view_mute(core, view_partition_of(core, key.entry.key)))
+            verify->skipped++;
+        else
             page->keys[page->key_count++] = key;
     }
     if (page->key_count == 0) {
-        page_end(core, page, true);
+        page_end(core, page, NULL);
         return;
     }
     page_set_nodes(core, page);

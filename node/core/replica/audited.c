@@ -64,6 +64,19 @@ bool audited_is_learner(struct core *core, uint32_t partition)
            !layout_owns(view_oldest(core), partition, core->id);
 }
 
+bool audited_is_copying(struct core *core, uint32_t partition)
+{
+    uint32_t held = view_partition(core, partition)->held.layout;
+    if (!layout_owns(view_oldest(core), partition, core->id))
+        return false;
+    for (uint32_t number = view_oldest(core)->number; number > held; number--) {
+        const struct layout *layout = view_layout(core, number);
+        if (layout == NULL || !layout_owns(layout, partition, core->id))
+            return true;
+    }
+    return held == 0;
+}
+
 void audited_raise(struct core *core, uint32_t partition, uint64_t at_us)
 {
     core->audited->audited_us[partition] =

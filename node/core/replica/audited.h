@@ -20,6 +20,9 @@ struct audit_progress audited_progress(struct core *core, uint32_t partition);
 /* Returns true while this node is a learner: the partition is moving to it, and it has not caught
  * up. The replicas of the older layout audit the partition instead. */
 bool audited_is_learner(struct core *core, uint32_t partition);
+/* Returns true if this node is a replica of the oldest live layout, but has not caught up since it
+ * became one. Comparing it with another replica is as much work as that catch-up. */
+bool audited_is_copying(struct core *core, uint32_t partition);
 /* Notes that the partition is audited, or skipped, up to `at_us`. audited_save() stores that. */
 void audited_raise(struct core *core, uint32_t partition, uint64_t at_us);
 void audited_skip(struct core *core, uint32_t partition, uint64_t at_us);

@@ -1,12 +1,15 @@
-/* journal: see journal.h. A row is named PREFIX, start, time, key, and has no value. The time is
- * rounded down, so that a busy key gets few rows. Rows of earlier starts have no usable time, and
- * count as made at the first mark of this start. */
+/* journal: see journal.h. A row is named PREFIX, start, time, key. The time is rounded down, so
+ * that a busy key gets few rows. Rows of earlier starts have no usable time, and count as made at
+ * the first mark of this start. The value of a chunk's row has the entry's `layout` and `is_copy`.
+ * It is empty for a register, whose ballot names its layout, and in the rows of older releases. */
 #include "core/replica/journal.h"
 
 #include "core/members/protocol.h"
 #include "core/replica/replica_priv.h"
+#include "core/view/view.h"
 #include "rules/chunk.h"
 #include "rules/key.h"
+#include "wire/values.h"
 
 #define PREFIX "journal/"
 
@@ -61,16 +64,21 @@ static bool is_recent(const struct core *core, uint64_t stamp_us)
     return stamp_us + OLD_MS * 1000ull > sealed_us;
 }
 
+static bool is_chunk(struct replica_work *work, struct slice bytes)
+{
+    const struct record *record = chunk_decode(&work->arena, bytes);
+    return record != NULL && record->reg.version.kind != TOYSTORE_TOMBSTONE;
+}
+
 /* Returns true if a writer has sent the chunk itself, and not its deletion. */
 static bool is_put(struct replica_work *work)
 {
-    const struct record *sent =
-        work->from_writer ? chunk_decode(&work->arena, work->incoming) : NULL;
-    return sent != NULL && sent->reg.version.kind != TOYSTORE_TOMBSTONE;
+    return work->from_writer && is_chunk(work, work->incoming);
 }
 
 /* A copy of older data, as in a rebalance, gets no entry. It is durable already, and the rules for
- * catch-ups and bodies keep it so. A recent copy gets one, because its source may stop. */
+ * catch-ups and bodies keep it so. A recent copy gets one, because its source may stop. The
+ * deletion of a stored chunk gets none: a snapshot needs only the chunk. */
 static bool needs_entry(const struct core *core, struct replica_op *op)
 {
     struct replica_work *work = &op->work;
@@ -79,10 +87,21 @@ static bool needs_entry(const struct core *core, struct replica_op *op)
     if (key_is_immutable(work->key)) {
         const struct record *chunk = chunk_decode(&work->arena, work->entry.record);
         return chunk != NULL && chunk->reg.version.kind != TOYSTORE_TOMBSTONE &&
-               (is_put(work) || is_recent(core, chunk->reg.version.time_us));
+               (is_put(work) || (is_recent(core, chunk->reg.version.time_us) &&
+                                 (op->was_damaged || !is_chunk(work, op->before))));
     }
     return snapshot_covers_key(work->key) &&
            (work->record.sloppy_count > 0 || is_recent(core, work->record.reg.since_us));
+}
+
+/* A recovering replica may have acknowledged the chunk, and lost that entry. Its copy therefore
+ * counts as a put. */
+static void append_origin(const struct core *core, struct replica_work *work, struct buf *out)
+{
+    if (!key_is_immutable(work->key) || view_newest(core) == NULL)
+        return;
+    wire_put_U32(out, view_newest(core)->number);
+    wire_put_BOOL(out, !is_put(work) && !view_mute(core, view_partition_of(core, work->key)));
 }
 
 void journal_note(struct core *core, struct replica_op *op)
@@ -91,12 +110,15 @@ void journal_note(struct core *core, struct replica_op *op)
     if (!protocol_allows(core, PROTOCOL_DURABLE_SNAPSHOTS) || retention_is_off(&core->retention) ||
         !needs_entry(core, op))
         return;
-    struct buf row = {0};
+    struct buf row = {0}, value = {0};
     journal->written_ms = max_u64(journal->floor_ms, now_ms(core) / ROUNDING_MS * ROUNDING_MS);
     append_head(&row, this_start(core), journal->written_ms);
     buf_append(&row, op->work.key.data, op->work.key.size);
-    batch_put(&op->work.batch, TOYSTORE_META, buf_slice(&row), slice_str(""));
+    append_origin(core, &op->work, &value);
+    batch_put(&op->work.batch, TOYSTORE_META, buf_slice(&row),
+              value.size > 0 ? buf_slice(&value) : slice_str(""));
     buf_free(&row);
+    buf_free(&value);
 }
 
 /* ---- reading ---- */
@@ -133,7 +155,7 @@ void journal_scan(struct core *core, struct journal_mark mark, struct slice afte
 }
 
 bool journal_decode(const struct core *core, struct journal_mark mark, struct slice row,
-                    struct journal_entry *ret_entry)
+                    struct slice value, struct journal_entry *ret_entry)
 {
     if (row.size < HEAD_SIZE)
         return false;
@@ -141,6 +163,9 @@ bool journal_decode(const struct core *core, struct journal_mark mark, struct sl
     uint64_t ms = head.start == mark.start ? head.ms : core->replica->journal.first_mark_ms - 1;
     *ret_entry = (struct journal_entry){.key = slice_of(row.data + HEAD_SIZE, row.size - HEAD_SIZE),
                                         .is_old = ms + OLD_MS < mark.ms};
+    struct cursor cursor = cursor_of(value);
+    if (!wire_get_U32(&cursor, &ret_entry->layout) || !wire_get_BOOL(&cursor, &ret_entry->is_copy))
+        ret_entry->layout = 0;
     return ms < mark.ms;
 }
 
@@ -154,7 +179,8 @@ static void drop_on_page(struct core *core, const struct core_event *event, stru
     (void)resume;
     for (size_t i = 0; i < event->pair_count; i++) {
         struct journal_entry entry;
-        if (journal_decode(core, mark, event->pairs[i].key, &entry) && entry.is_old)
+        if (journal_decode(core, mark, event->pairs[i].key, event->pairs[i].value, &entry) &&
+            entry.is_old)
             batch_remove(&batch, TOYSTORE_META, event->pairs[i].key);
     }
     /* If this fails, the next start deletes the rows. */

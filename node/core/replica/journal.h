@@ -16,7 +16,9 @@ struct journal_mark {
 
 struct journal_entry {
     struct slice key;
-    bool is_old; /* its put has ended, and a running replica has synced the write unasked */
+    bool is_old;     /* its put has ended, and a running replica has synced the write unasked */
+    uint32_t layout; /* the newest one when the entry was made; 0: not known */
+    bool is_copy;    /* the put may have been acknowledged in an earlier layout */
 };
 
 struct journal {
@@ -37,7 +39,7 @@ void journal_scan(struct core *core, struct journal_mark mark, struct slice afte
                   struct resume resume);
 /* Returns false if the row is no entry before `mark`. ret_entry->key points into `row`. */
 bool journal_decode(const struct core *core, struct journal_mark mark, struct slice row,
-                    struct journal_entry *ret_entry);
+                    struct slice value, struct journal_entry *ret_entry);
 
 /* Notes that all acknowledged writes before `mark` are durable on enough replicas, and deletes the
  * old ones among their entries in the background. A younger entry stays, because its put may have

@@ -5,6 +5,10 @@
 #include "../warning.h"
 #include "take.h"
 
+#include "rules/warning_line.h"
+
+#include <stdio.h>
+
 #define HOUR_US (60 * HISTORY_MINUTE_US)
 
 static void with_small_bodies(unsigned node, struct core_config *config)
@@ -86,7 +90,17 @@ static void snapshots_go_on_while_chunks_are_written(void **state)
 
 /* ---- the warning ---- */
 
-static void assert_warning_comes_and_goes(enum wire_method lost, const char *cause)
+static void assert_names(const char *step, const char *cause, const char *remedy)
+{
+    struct warning_line line;
+    assert_true(history_describe_overdue(cluster_core(0), &line));
+    if (strstr(line.text, step) == NULL || strstr(line.text, cause) == NULL ||
+        strstr(warning_line_remedy(&line), remedy) != warning_line_remedy(&line))
+        fail_msg("%s", line.text);
+    assert_true(cluster_says(0, "moments", cause));
+}
+
+static void assert_warning_comes_and_goes(enum wire_method lost, const char *step)
 {
     start(3);
     cluster_lose(lost, true);
@@ -94,7 +108,7 @@ static void assert_warning_comes_and_goes(enum wire_method lost, const char *cau
     cluster_run_ms(90000);
     for (unsigned node = 0; node < 3; node++)
         warning_raised(node, "snapshots_overdue");
-    assert_true(cluster_says(0, "status", cause));
+    assert_names(step, " does not answer", "check that node's log");
     cluster_lose(lost, false);
     cluster_run_ms(45000);
     for (unsigned node = 0; node < 3; node++)
@@ -110,7 +124,83 @@ static void a_failing_barrier_is_reported(void **state)
 static void a_failing_fence_is_reported(void **state)
 {
     (void)state;
-    assert_warning_comes_and_goes(METHOD_SEAL, "too few replicas take part");
+    assert_warning_comes_and_goes(METHOD_SEAL, "cannot be sealed");
+}
+
+static void a_failing_audit_is_reported(void **state)
+{
+    (void)state;
+    assert_warning_comes_and_goes(METHOD_AUDIT, "too few replicas have compared");
+}
+
+/* All nodes answer the node that seals, but not each other. */
+static void a_failing_comparison_is_reported(void **state)
+{
+    (void)state;
+    assert_warning_comes_and_goes(METHOD_AUDIT_ROOTS, "too few replicas have compared");
+}
+
+/* A read does not say why it has failed, and both replicas answer. */
+static void an_unknown_cause_is_not_guessed(void **state)
+{
+    (void)state;
+    start(2);
+    cluster_fail_syncs(1, true);
+    cluster_run_ms(5 * MINUTE_MS);
+    assert_names("cannot be read", "the cause is unknown", "read the logs");
+}
+
+/* Node 1 is down, but the snapshot waits for node 2, to which a recent chunk is being copied. */
+static void the_replica_that_a_write_waits_for_is_named(void **state)
+{
+    (void)state;
+    start(3);
+    cluster_lose(METHOD_BODY, true);
+    cluster_lose_where(METHOD_TRANSFER, 0, 2, true);
+    store_chunk(0);
+    cluster_kill(1);
+    cluster_lose_where(METHOD_TRANSFER, 0, 2, false);
+    cluster_run_ms(5 * MINUTE_MS);
+    assert_names("cannot be made durable", "n2 is still fetching", "this ends by itself");
+}
+
+static void the_node_that_is_down_is_named(void **state)
+{
+    (void)state;
+    start(2);
+    cluster_kill(1);
+    cluster_run_ms(5 * MINUTE_MS);
+    assert_names("cannot be read", "n1 is down", "start that node");
+}
+
+static void assert_delayed_because(const char *cause)
+{
+    struct snapshot_reply reply;
+    char text[STOPPAGE_TEXT_SIZE];
+    const struct toystore_result *result = snapshot_call(
+        0, (struct snapshot_request){.action = SNAPSHOT_TAKE, .name = slice_str("s")});
+    assert_int_equal(result->status, TOYSTORE_OK);
+    assert_true(snapshot_reply_decode(slice_public(result->versions[0].value), &reply));
+    snprintf(text, sizeof text, "%.*s", (int)reply.delayed.size, (const char *)reply.delayed.data);
+    assert_string_equal(text, cause);
+}
+
+static void a_named_snapshot_names_a_stopped_node(void **state)
+{
+    (void)state;
+    start(3);
+    cluster_kill(2);
+    cluster_run_ms(MINUTE_MS);
+    assert_delayed_because("not all storage nodes have confirmed the snapshot: n2 is down");
+}
+
+static void a_named_snapshot_names_a_failing_disk(void **state)
+{
+    (void)state;
+    start(3);
+    cluster_fail_syncs(2, true);
+    assert_delayed_because(
+        "not all storage nodes have confirmed the snapshot: n2 reports a disk error");
 }
 
 static void unknown_settings_are_not_off(void **state)
@@ -122,7 +212,7 @@ static void unknown_settings_are_not_off(void **state)
     cluster_restart(0);
     assert_quiet_for(3);
     cluster_run_ms(90000);
-    assert_true(cluster_says(0, "status", "overdue, because their settings cannot be read"));
+    assert_true(cluster_says(0, "status", "overdue, because the list of snapshots cannot be read"));
 }
 
 static void a_long_outage_of_all_nodes_is_no_warning(void **state)
@@ -209,6 +299,13 @@ int main(void)
         TEST(snapshots_go_on_while_chunks_are_written),
         TEST(a_failing_barrier_is_reported),
         TEST(a_failing_fence_is_reported),
+        TEST(a_failing_audit_is_reported),
+        TEST(a_failing_comparison_is_reported),
+        TEST(an_unknown_cause_is_not_guessed),
+        TEST(the_replica_that_a_write_waits_for_is_named),
+        TEST(the_node_that_is_down_is_named),
+        TEST(a_named_snapshot_names_a_stopped_node),
+        TEST(a_named_snapshot_names_a_failing_disk),
         TEST(unknown_settings_are_not_off),
         TEST(a_long_outage_of_all_nodes_is_no_warning),
         TEST(a_suspended_node_does_not_warn),
