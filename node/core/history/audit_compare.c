@@ -328,8 +328,9 @@ bool audit_compare(struct core *core, uint32_t number, const struct electorate *
             best = i;
     partition->tried |= 1U << best;
     partition->is_long = (partition->copying & (self | 1U << best)) != 0;
-    partition->sync = sync_start(core, number, electorate->members[best], 0, sync_on_differs,
-                                 sync_on_done, number);
+    partition->sync = sync_start(core, number, electorate->members[best], TREE_COMPARE,
+                                 partition->is_long ? PACE_DEGRADED : PACE_FOREGROUND,
+                                 sync_on_differs, sync_on_done, number);
     audit->syncs += partition->sync != 0;
     return partition->sync != 0;
 }
