@@ -581,7 +581,7 @@ static void pump(struct core *core)
 {
     struct filler *filler = core->filler;
     bool gives_up = core->stopping || (filler->state != PASS_IDLE && filler->pass.no_space);
-    while (gives_up && !list_empty(&filler->hurried))
+    while (core->stopping && !list_empty(&filler->hurried))
         fill_delete(filler, fill_pop(&filler->hurried));
     while (gives_up && !list_empty(&filler->queue))
         fill_delete(filler, fill_pop(&filler->queue));
