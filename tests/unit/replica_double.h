@@ -74,6 +74,13 @@ struct partition *view_partition(struct core *core, uint32_t partition)
     return &world.partitions[core->id][partition];
 }
 
+const struct layout *view_layout(const struct core *core, uint32_t number)
+{
+    (void)core;
+    (void)number;
+    return NULL;
+}
+
 bool view_mute(const struct core *core, uint32_t partition)
 {
     return world.partitions[core->id][partition].mute;
