@@ -95,6 +95,12 @@ bool holder_unheld(const struct core *core, struct slice key, node_id id,
     return record->has_register && id == world.unheld;
 }
 
+bool holder_is_filling(const struct core *core, node_id id, uint32_t partition)
+{
+    (void)core, (void)id, (void)partition;
+    return false;
+}
+
 bool view_reachable(const struct core *core, uint32_t partition, node_id id)
 {
     (void)core;

@@ -12,7 +12,9 @@
 enum { SCANS_MAX = 256, PAGE_KEYS_MAX = 1000, PAGE_BYTES_MAX = 512 << 10 };
 
 struct scan_serve {
+    pool_handle handle;
     struct rpc_origin origin;
+    struct pace_step step;
     struct arena arena;
     struct slice from, to;
     struct scan_item *items;
@@ -52,6 +54,7 @@ static void serve_reply(struct core *core, pool_handle handle)
                .items = {(uint32_t)serve->count, buf_slice(&items)}});
     buf_free(&items);
     buf_free(&next);
+    pace_end(core, &serve->step);
     arena_free(&serve->arena);
     pool_delete(&core->checker->scans, handle);
 }
@@ -161,6 +164,13 @@ static void serve_on_scanned(struct core *core, const struct core_event *event,
         serve_reply(core, resume.handle);
 }
 
+static void serve_on_turn(struct core *core, struct pace_step *step)
+{
+    const struct scan_serve *serve = container_of(step, struct scan_serve, step);
+    disk_scan(core, TOYSTORE_RECORDS, serve->from, serve->to, PAGE_KEYS_MAX,
+              resume_to(serve_on_scanned, serve->handle, 0));
+}
+
 void scan_handle(struct core *core, const struct rpc_request *request)
 {
     struct scan_request scan;
@@ -177,8 +187,8 @@ void scan_handle(struct core *core, const struct rpc_request *request)
     serve->origin = request->origin;
     serve->from = arena_copy(&serve->arena, scan.from);
     serve->to = arena_copy(&serve->arena, scan.to);
-    disk_scan(core, TOYSTORE_RECORDS, scan.from, scan.to, PAGE_KEYS_MAX,
-              resume_to(serve_on_scanned, handle, 0));
+    serve->handle = handle;
+    pace_request(core, &serve->step, PACE_LOOP, PACE_NORMAL, serve_on_turn);
 }
 
 void writers_handle(struct core *core, const struct rpc_request *request)

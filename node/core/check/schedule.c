@@ -8,6 +8,7 @@
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/move/move.h"
+#include "core/view/holders.h"
 #include "core/view/view.h"
 #include "rules/fork.h"
 #include "wire/values.h"
@@ -85,11 +86,20 @@ static bool is_due(const struct core *core)
     return may_repeat && unchecked_s(core) >= interval_s;
 }
 
+/* A layout is finished before its new replicas have their records. */
+static bool is_filling(const struct core *core, node_id id)
+{
+    for (uint32_t i = 0; i < view_partition_count(core); i++)
+        if (holder_is_filling(core, id, i))
+            return true;
+    return false;
+}
+
 static bool is_moving(const struct core *core)
 {
     const struct layout *newest = view_newest(core);
     for (size_t i = 0; i < newest->member_count; i++)
-        if (gone_is(core, newest->members[i].id))
+        if (gone_is(core, newest->members[i].id) || is_filling(core, newest->members[i].id))
             return true;
     return view_oldest(core)->number != newest->number;
 }

@@ -23,6 +23,7 @@ struct convert {
     enum { PAGE_MORE, PAGE_LAST, PAGE_FAILED } page;
     unsigned open;
     struct timer timer;
+    struct pace_step step;
 };
 
 struct convert *convert_new(void)
@@ -58,6 +59,7 @@ static void page_on_committed(struct core *core, const struct core_event *event,
 {
     struct convert *convert = core->convert;
     (void)resume;
+    pace_end(core, &convert->step);
     if (event->status != 0 || convert->page == PAGE_FAILED) {
         convert->status.state = CONVERT_STALLED;
         retry_later(core);
@@ -121,10 +123,20 @@ static void page_on_scanned(struct core *core, const struct core_event *event, s
     page_continue(core);
 }
 
+static void page_on_turn(struct core *core, struct pace_step *step)
+{
+    const struct convert *convert = container_of(step, struct convert, step);
+    struct buf from = {0};
+    buf_append(&from, convert->after.bytes, sizeof convert->after.bytes);
+    buf_append(&from, "", 1);
+    disk_scan(core, TOYSTORE_TOKENS, buf_slice(&from), slice_of(NULL, 0), CONVERT_SCAN,
+              resume_to(page_on_scanned, 0, 0));
+    buf_free(&from);
+}
+
 static void page_on_timer(struct core *core, struct timer *timer)
 {
     struct convert *convert = core->convert;
-    struct buf from = {0};
     (void)timer;
     if (core->stopping)
         return;
@@ -134,11 +146,7 @@ static void page_on_timer(struct core *core, struct timer *timer)
     }
     if (convert->status.state == CONVERT_WAITING)
         convert->status.state = CONVERT_RUNNING;
-    buf_append(&from, convert->after.bytes, sizeof convert->after.bytes);
-    buf_append(&from, "", 1);
-    disk_scan(core, TOYSTORE_TOKENS, buf_slice(&from), slice_of(NULL, 0), CONVERT_SCAN,
-              resume_to(page_on_scanned, 0, 0));
-    buf_free(&from);
+    pace_request(core, &convert->step, PACE_DISK, PACE_NORMAL, page_on_turn);
 }
 
 void convert_start(struct core *core)

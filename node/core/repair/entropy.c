@@ -10,6 +10,7 @@
 #include "core/replica/replica.h"
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
+#include "core/view/holders.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
@@ -297,7 +298,8 @@ static bool partition_pump(struct core *core, uint32_t number)
         return true;
     for (unsigned i = 0; i < electorate.member_count; i++) {
         if ((open >> i & 1) == 0 || !view_reachable(core, number, electorate.members[i]) ||
-            hints_travel(core, electorate.members[i]))
+            hints_travel(core, electorate.members[i]) ||
+            holder_is_filling(core, electorate.members[i], number))
             continue;
         return compare_with(core, number, &electorate, i);
     }

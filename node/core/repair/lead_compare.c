@@ -7,6 +7,7 @@
 #include "core/coord/lead_priv.h"
 #include "core/replica/sync.h"
 #include "core/replica/tree.h"
+#include "core/view/holders.h"
 #include "rules/key.h"
 
 static void settled_beforehand(struct core *core, uint64_t sync, uint64_t index,
@@ -81,8 +82,10 @@ static void compare_begin(struct core *core, struct led *led)
     for (unsigned i = 0; i < led->peer_count; i++) {
         if (memcmp(&root, &led->peers[i].root, sizeof root) == 0)
             continue;
-        led->syncs[i] = sync_start(core, partition, led->peers[i].id, TREE_COMPARE, PACE_FOREGROUND,
-                                   differs, compared, led_handle(core, partition));
+        bool is_long = holder_is_filling(core, led->peers[i].id, partition);
+        led->syncs[i] = sync_start(core, partition, led->peers[i].id, TREE_COMPARE,
+                                   is_long ? PACE_DEGRADED : PACE_FOREGROUND, differs, compared,
+                                   led_handle(core, partition));
         led->syncs_open++;
         core->lead->syncs_open++;
     }

@@ -65,6 +65,15 @@ bool holder_holds(const struct core *core, node_id id, uint32_t partition)
            holder->epochs[partition] >= view_of(core, partition).epoch;
 }
 
+bool holder_is_filling(const struct core *core, node_id id, uint32_t partition)
+{
+    const struct layout *newest = view_newest(core);
+    const struct layout *previous = view_layout(core, newest->number - 1);
+    return previous != NULL && partition < layout_partition_count(previous) &&
+           layout_owns(newest, partition, id) && !layout_owns(previous, partition, id) &&
+           !holder_took(core, id, partition);
+}
+
 bool holder_unheld(const struct core *core, struct slice key, node_id id,
                    const struct record *record, const struct record *own)
 {

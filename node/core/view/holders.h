@@ -36,6 +36,9 @@ bool holder_holds(const struct core *core, node_id id, uint32_t partition);
 /* The same in the present layout, in the epoch that it knows: it may not have heard of one that
  * this node alone has noted. */
 bool holder_took(const struct core *core, node_id id, uint32_t partition);
+/* Returns true if the partition is new to this replica, which has not said that it has caught up.
+ * It then lacks most keys, and gets them far more cheaply by itself than through any repair. */
+bool holder_is_filling(const struct core *core, node_id id, uint32_t partition);
 /* Is its register above the own one and of an older layout, and this member has not taken the
  * partition in the present one? What came along with it alone was never compared with what was
  * accepted beside it, so a copy of it is no acceptance. */

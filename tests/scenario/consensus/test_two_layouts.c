@@ -23,7 +23,7 @@ static unsigned begin_join(void)
 {
     cluster_lose_copying(true);
     unsigned node = cluster_begin();
-    cluster_run_ms(DETECT_MS);
+    cluster_run_ms(6 * TELL_TIMEOUT_MS); /* until it has given up the initial copy */
     assert_true(has_two_layouts(OLD) && has_two_layouts(node));
     assert_true(layout_owns(view_newest(cluster_core(OLD)), key_partition(OLD), cluster_id(node)));
     return node;

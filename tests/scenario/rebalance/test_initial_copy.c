@@ -59,6 +59,21 @@ static void a_join_needs_few_requests(void **state)
     assert_int_equal(key_count(node), key_count(0));
 }
 
+/* The two other replicas finish the rebalance at once, and then find that their trees differ. */
+static void anti_entropy_leaves_a_new_replica_alone(void **state)
+{
+    (void)state;
+    cluster_start(2);
+    put_keys(0, 200);
+    cluster_lose(METHOD_COPY, true);
+    unsigned node = cluster_begin();
+    cluster_run_ms(2 * REPAIR_MS);
+    assert_false(is_rebalancing(0));
+    assert_in_range(key_count(node), 0, 10);
+    cluster_lose(METHOD_COPY, false);
+    assert_copied_in_batches(node);
+}
+
 static void weigh_little(unsigned node, struct core_config *config)
 {
     if (node == 3)
@@ -183,9 +198,10 @@ static uint64_t copy_duration_us(bool has_client, bool has_lost_copy)
     cluster_start(has_lost_copy ? 3 : 2);
     put_keys(0, KEYS);
     if (has_lost_copy) {
+        node_id lost = cluster_id(2);
         cluster_kill(2);
         cluster_run_ms(DETECT_MS);
-        assert_int_equal(cluster_change(0, "remove", cluster_id(2), true, false), TOYSTORE_OK);
+        assert_int_equal(cluster_change(0, "remove", lost, true, false), TOYSTORE_OK);
     }
     cluster_busy(STEP_US);
     client_runs = has_client;
@@ -244,6 +260,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_join_needs_few_requests, stop),
+        cmocka_unit_test_teardown(anti_entropy_leaves_a_new_replica_alone, stop),
         cmocka_unit_test_teardown(so_does_a_small_share, stop),
         cmocka_unit_test_teardown(it_resumes_after_a_crash_of_the_receiver, stop),
         cmocka_unit_test_teardown(it_resumes_after_a_crash_of_the_source, stop),
