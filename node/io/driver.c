@@ -174,6 +174,7 @@ static bool run_actions(struct driver *driver, uint64_t until)
     for (unsigned i = 1; actions_take(&driver->actions, &action); i++) {
         carry_out(driver, &action);
         action_free(&action);
+        driver->actions_done++;
         if (i % 32 == 0 && now_us() > until)
             return false;
     }
@@ -244,8 +245,7 @@ static void on_turn(uv_prepare_t *prepare)
         again = tick(driver) || again || driver->actions.queue.count > 0;
     }
     tcp_flush(&driver->tcp);
-    if (empty && !again) /* else there is enough to do for the next turn */
-        again = tcp_go_on(&driver->tcp);
+    again = tcp_go_on(&driver->tcp) || again;
     if (!empty || again || embed_looks_out(&driver->embed))
         uv_idle_start(&driver->more, on_more);
     else

@@ -30,6 +30,7 @@ enum {
     UNACKED_TIMEOUT_MS = 6000,     /* a peer whose kernel is silent for so long is gone */
     UNREAD_TIMEOUT_MS = 300000,    /* and one whose program reads nothing for so long */
     FRAMES_PER_TURN = 256,         /* of one connection */
+    ACTIONS_BACKLOG = 4096,        /* queued: an inbound peer gets only its share of a round */
     OUT_PAUSE_BYTES = 8 << 20,     /* answers unsent: an inbound peer is not read any more */
     OUT_BYTES_MAX = 96 << 20,      /* unsent: a connection whose peer does not read is closed */
     BATCH_BYTES_MAX = 8 << 20,     /* a store write that is this large does not grow */
@@ -192,7 +193,8 @@ void tcp_connect(struct tcp *tcp, uint64_t id, const struct address *to);
 void tcp_send(struct tcp *tcp, uint64_t id, struct blob **head, struct blob **body);
 void tcp_close(struct tcp *tcp, uint64_t id);
 void tcp_flush(struct tcp *tcp);
-/* After a turn: frames that were too many for it. False: there were none. */
+/* After a turn: gives the core the waiting frames of each connection whose round has ended
+ * (tcp_stream.c). Returns false if there were none. */
 bool tcp_go_on(struct tcp *tcp);
 bool tcp_unsent(const struct tcp *tcp);
 void tcp_close_all(struct tcp *tcp);
@@ -267,6 +269,7 @@ struct driver {
     struct guard *guard; /* NULL: everybody is let in */
     struct core *core;
     struct actions actions;
+    uint64_t actions_done; /* carried out since the start */
     struct ledger ledger;
     struct tcp tcp;
     struct udp udp;

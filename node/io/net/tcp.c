@@ -384,8 +384,13 @@ bool tcp_go_on(struct tcp *tcp)
 {
     struct list now;
     list_init(&now);
-    for (struct list *link; (link = list_pop_front(&tcp->waiting)) != NULL;)
+    LIST_EACH(link, &tcp->waiting)
+    {
+        if (!tcp_conn_round_has_ended(container_of(link, struct tcp_conn, turn)))
+            continue;
+        list_remove(link);
         list_push_back(&now, link);
+    }
     bool any = !list_empty(&now);
     while (!list_empty(&now))
         tcp_conn_go_on(container_of(now.next, struct tcp_conn, turn));

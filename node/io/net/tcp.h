@@ -25,6 +25,9 @@ struct tcp_conn {
     bool unread;          /* the peer's window is closed: UNREAD_TIMEOUT_MS holds */
     bool has_large_input; /* the socket probably has a part of a large frame */
 
+    uint64_t round_end;    /* the driver's `actions_done` at which the round ends (tcp_stream.c) */
+    unsigned round_frames; /* given to the core in this round, counted up to FRAMES_PER_TURN */
+
     /* While a bulk thread has the stream, the loop uses only its `fd` and whether it has `tls`. */
     struct job job;
     bool is_lent;
@@ -59,6 +62,8 @@ bool tcp_conn_check_guard(struct tcp_conn *conn);
 
 /* Queues bytes to send, and takes the reference. `*blob` may be NULL. */
 void tcp_conn_add(struct tcp_conn *conn, struct blob **blob);
+/* Returns true if the actions that were queued at the start of its round have been carried out. */
+bool tcp_conn_round_has_ended(const struct tcp_conn *conn);
 /* Gives the core one turn's share of the received frames. */
 void tcp_conn_go_on(struct tcp_conn *conn);
 /* Ends the connection's turn: sends, and then lends the stream, polls it, or closes it. */

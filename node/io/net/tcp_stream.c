@@ -3,7 +3,12 @@
  * The loop sends and receives small frames itself. For a large frame it lends the whole stream to
  * a bulk thread, which also does the TLS and the checksum, and does not touch the stream until the
  * thread returns it. A thread keeps a stream for a few milliseconds at most, so a slow peer cannot
- * occupy it. Nothing is read while received frames wait for the core. */
+ * occupy it. Nothing is read while received frames wait for the core.
+ *
+ * A connection's *round* begins when it gives frames to the core, and ends when the actions that
+ * were then queued have been carried out. While the action queue is long, an inbound connection
+ * gives the core FRAMES_PER_TURN frames per round. That bounds its replies in the queue, and does
+ * not delay a connection that sends less. Replies to this node's own requests are always read. */
 #include "io/net/tcp.h"
 
 #include "base/bulk.h"
@@ -110,6 +115,39 @@ static void lent_on_done(struct job *job)
 
 /* ---- receiving ---- */
 
+bool tcp_conn_round_has_ended(const struct tcp_conn *conn)
+{
+    return conn->tcp->driver->actions_done >= conn->round_end;
+}
+
+static bool must_wait_for_round(const struct tcp_conn *conn)
+{
+    return conn->round_frames == FRAMES_PER_TURN && (conn->id & CONN_INBOUND) != 0 &&
+           conn->tcp->driver->actions.queue.count >= ACTIONS_BACKLOG;
+}
+
+/* A peer that sends thousands of requests at once would otherwise have all their replies in memory
+ * before it could be found not to read them. */
+static void deliver_frames(struct tcp_conn *conn)
+{
+    struct driver *driver = conn->tcp->driver;
+    struct stream *stream = &conn->stream;
+    bool begins_round = tcp_conn_round_has_ended(conn);
+    if (begins_round)
+        conn->round_frames = 0;
+    for (unsigned i = 0; i < FRAMES_PER_TURN && stream_has_frames(stream); i++) {
+        if (conn->paused || must_wait_for_round(conn))
+            break;
+        struct core_event event = {
+            .type = EVENT_FRAME, .conn = conn->id, .bytes = stream_take_frame(stream)};
+        driver_event(driver, &event);
+        blob_unref(&event.bytes);
+        conn->round_frames += conn->round_frames < FRAMES_PER_TURN;
+    }
+    if (begins_round && conn->round_frames > 0)
+        conn->round_end = driver->actions_done + driver->actions.queue.count;
+}
+
 void tcp_conn_go_on(struct tcp_conn *conn)
 {
     struct stream *stream = &conn->stream;
@@ -121,14 +159,7 @@ void tcp_conn_go_on(struct tcp_conn *conn)
             return;
         tcp_conn_opened(conn);
     }
-    /* A peer that sends thousands of requests at once would otherwise have all their replies in
-     * memory before it could be found not to read them. */
-    for (unsigned i = 0; i < FRAMES_PER_TURN && !conn->paused && stream_has_frames(stream); i++) {
-        struct core_event event = {
-            .type = EVENT_FRAME, .conn = conn->id, .bytes = stream_take_frame(stream)};
-        driver_event(conn->tcp->driver, &event);
-        blob_unref(&event.bytes);
-    }
+    deliver_frames(conn);
     if (stream_has_frames(stream) && !conn->paused)
         wait_for_turn(conn);
     mark_dirty(conn);
