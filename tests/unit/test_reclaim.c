@@ -6,6 +6,8 @@
 
 #include "fs_calls.h"
 #include "fs/core/chunks/file_record.h"
+#include "fs/core/chunks/reclaim.h"
+#include "fs/core/chunks/segments.h"
 
 enum { SIZE = 1 << 20, CHUNKS = SIZE / CHUNK_SIZE_MAX, LONG_MS = 30 * 60 * 1000 };
 
@@ -365,6 +367,162 @@ static void the_end_of_a_mount_deletes_at_once(void **state)
     assert_int_equal(count_of(CHUNKS_ROOM), CHUNKS);
 }
 
+/* ---- the backlog ---- */
+
+enum { ONE_CHUNK = 33 << 10 };
+
+static size_t backlog_versions(void)
+{
+    size_t count = 0;
+    LIST_EACH(link, &a->chunks->garbage)
+    count++;
+    return count;
+}
+
+static bool is_chunk_deletion(const struct toystore_request *request)
+{
+    return request->type == TOYSTORE_STORE && request->change == TOYSTORE_DELETE;
+}
+
+/* Reports the deletion of files that had one chunk each, without the cost of writing them. */
+static void add_deleted_files(size_t count)
+{
+    static const struct extent_map nothing;
+    for (size_t i = 0; i < count; i++) {
+        struct toystore_op file = double_op_new(NULL);
+        struct segment chunk = {.chunk = double_op_new(NULL)}, *items[] = {&chunk};
+        struct segments gone = {.items = items, .count = 1};
+        reclaim_replaced(a, &file,
+                         &(struct replaced_record){.old = file, .gone = &gone, .map = &nothing});
+    }
+}
+
+static void overwrite_files(unsigned count)
+{
+    for (unsigned i = 0; i < 2 * count; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "f%u", i % count);
+        write_large(a, name, i < count ? one : two, ONE_CHUNK);
+    }
+}
+
+static void one_sync_serves_many_files(void **state)
+{
+    (void)state;
+    overwrite_files(100);
+    size_t syncs = store.syncs;
+    pass_ms(10000);
+    assert_int_equal(count_of(CHUNKS_ROOM), 100);
+    assert_in_range(store.syncs - syncs, 1, 4);
+    MAP_EACH(entry, &store.versions)
+    {
+        const struct double_version *version = entry->value;
+        if (begins(map_key(entry), CHUNKS_ROOM) && version->kind != TOYSTORE_TOMBSTONE)
+            assert_non_null(map_get(&store.durable, map_key(entry)));
+    }
+}
+
+static struct file_key unsyncable;
+
+/* Not a reason to hold the answer: it only decides the outcome of each SYNC. */
+static bool fail_syncs_of_one_record(const struct toystore_request *request)
+{
+    store.sync_fails = TOYSTORE_OK;
+    for (size_t i = 0; request->type == TOYSTORE_SYNC && i < request->key_count; i++)
+        if (slice_equal(slice_from(request->keys[i]), file_key_slice(&unsyncable)))
+            store.sync_fails = TOYSTORE_UNAVAILABLE;
+    return false;
+}
+
+static void a_record_that_cannot_be_synced_keeps_only_its_own_chunks(void **state)
+{
+    (void)state;
+    overwrite_files(100);
+    const struct double_version *name = map_get(&store.versions, slice_str("f50"));
+    file_record_key(&unsyncable, &name->attributes.file);
+    store.holds = fail_syncs_of_one_record;
+    pass_ms(60000);
+    assert_int_equal(count_of(CHUNKS_ROOM), 101);
+}
+
+/* The client could delete 100 files a second, and the disk deletes 20 chunks. */
+static void lasting_deletion_does_not_outrun_a_slow_disk(void **state)
+{
+    (void)state;
+    size_t most = 0, files = 0;
+    store.deleting = NULL;
+    store.holds = is_chunk_deletion;
+    last.given = true;
+    for (unsigned step = 0; step < 6000; step++) {
+        if (last.given) {
+            assert_int_equal(last.answer.error, 0);
+            write_large(a, "f", one, ONE_CHUNK);
+            fs_unlink(a, FS_ROOT, "f", keep, NULL);
+            files++;
+        }
+        if (step % 5 == 0 && !list_empty(&store.held))
+            let_one_go();
+        pass_ms(10);
+        most = max_size(most, backlog_versions());
+    }
+    let_all_go();
+    pass_ms(10000);
+    assert_int_equal(ended(), 0);
+    assert_in_range(most, 1000, 1600);
+    assert_true(files > 2000);
+    assert_int_equal(count_of(CHUNKS_ROOM), 0);
+}
+
+static void expect_delayed_success(void)
+{
+    pass_ms(500);
+    assert_false(last.given);
+    pass_ms(600);
+    assert_int_equal(ended(), 0);
+}
+
+static void a_hung_disk_delays_only_calls_that_add_to_the_backlog(void **state)
+{
+    (void)state;
+    overwrite_files(3);
+    store.holds = is_chunk_deletion;
+    add_deleted_files(2000);
+    pass_ms(7000);
+    write_large(a, "new", one, ONE_CHUNK);
+    uint64_t handle = open_file(a, "new", O_WRONLY);
+    assert_int_equal(write_at(a, handle, ONE_CHUNK, "appended", 0), 0);
+    assert_int_equal(flush(a, handle), 0);
+    fs_write(a, handle, 0, slice_of(two, 2 * (size_t)ONE_CHUNK), 0, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    fs_flush(a, handle, keep, NULL);
+    expect_delayed_success();
+    release(a, handle);
+    fs_unlink(a, FS_ROOT, "f0", keep, NULL);
+    expect_delayed_success();
+    fs_rename(a, FS_ROOT, "f1", FS_ROOT, "f2", 0, keep, NULL);
+    expect_delayed_success();
+    let_all_go();
+    pass_ms(10000);
+    check_large(b, "new", two, 2 * (size_t)ONE_CHUNK);
+    assert_int_equal(count_of(CHUNKS_ROOM), 2);
+}
+
+static void the_backlog_is_bounded_while_nothing_can_be_synced(void **state)
+{
+    (void)state;
+    store.sync_fails = TOYSTORE_UNAVAILABLE;
+    for (unsigned second = 0; second < 24; second++) {
+        add_deleted_files(1000);
+        pass_ms(1000);
+    }
+    pass_ms(6000);
+    assert_in_range(backlog_versions(), 1000, 16384);
+    store.sync_fails = TOYSTORE_OK;
+    store.deleting = NULL;
+    pass_ms(LONG_MS);
+    assert_int_equal(backlog_versions(), 0);
+}
+
 static int begin(void **state)
 {
     (void)state;
@@ -414,6 +572,11 @@ int main(void)
         TEST(an_unlinked_file_leaves_nothing),
         TEST(the_end_of_a_mount_does_not_wait_for_who_is_away),
         TEST(the_end_of_a_mount_deletes_at_once),
+        TEST(one_sync_serves_many_files),
+        TEST(a_record_that_cannot_be_synced_keeps_only_its_own_chunks),
+        TEST(lasting_deletion_does_not_outrun_a_slow_disk),
+        TEST(a_hung_disk_delays_only_calls_that_add_to_the_backlog),
+        TEST(the_backlog_is_bounded_while_nothing_can_be_synced),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

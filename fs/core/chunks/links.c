@@ -329,6 +329,13 @@ static void doubt_on_resume(void *arg, int error)
     update_begin(update);
 }
 
+static void doubt_on_delayed(void *arg)
+{
+    struct update *update = arg;
+    if (!links_hold(update->fs, &update->version.file, doubt_on_resume, update))
+        doubt_on_resume(update, 0);
+}
+
 void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,
                          links_done_fn *done, void *arg)
 {
@@ -336,6 +343,8 @@ void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice ke
     update->edit = edit_doubt;
     update->may_be_gone = true;
     leftovers_note_name(fs, &file->file, key);
+    if (!is_bucket(&file->file) && reclaim_delays(fs, doubt_on_delayed, update))
+        return;
     if (!links_hold(fs, &file->file, doubt_on_resume, update))
         update_begin(update);
 }

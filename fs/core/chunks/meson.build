@@ -16,6 +16,7 @@ fs_names += [
   'core/chunks/link_count.c',
   'core/chunks/links.c',
   'core/chunks/reclaim.c',
+  'core/chunks/reclaim_throttle.c',
   'core/chunks/record_load.c',
   'core/chunks/segments.c',
   'core/chunks/transfer_queue.c',

@@ -11,14 +11,22 @@
  * before, the old one would be shown. Where one of both fails nothing is deleted. A crash in
  * between leaves chunks that nothing names.
  *
+ * Remains wait in a heap until they are due, and then in a queue for their next request, so no
+ * event walks the whole backlog. One SYNC serves many files. If deletion falls behind, the calls
+ * that make garbage are delayed (reclaim_throttle.h). If that does not help, because requests hang
+ * or fail, remains beyond RECLAIM_OVERDUE_MAX become notes (store/leftovers.h).
+ *
  * Enters from content/publish_record.c (a record was replaced) and chunks/burial.c (it was
  * deleted); leaves to store/submit.c. */
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/chunks/extent_map.h"
 #include "fs/core/chunks/extent_state.h"
 #include "fs/core/chunks/file_record.h"
+#include "fs/core/chunks/reclaim_throttle.h"
 #include "fs/core/chunks/record_load.h"
 #include "fs/core/chunks/segments.h"
+
+#include "base/heap.h"
 
 #include <stdlib.h>
 
@@ -26,10 +34,27 @@ enum {
     RECLAIM_DELAY_MS = 5000,
     RECLAIM_JOIN_MS = 1000, /* what versions of a file leave in this time goes together */
     RECLAIM_STEP_MS = 1000,
-    RECLAIM_OPEN_MAX = 16,   /* requests under way */
+    RECLAIM_OPEN_MAX = 16,   /* reads and deletes in flight */
+    RECLAIM_SYNCS_MAX = 16,  /* SYNCs in flight */
+    RECLAIM_BATCH_MAX = 64,  /* file records in one SYNC, which reads deleted ones in sequence */
     RECLAIM_KEYS_MAX = 2000, /* of one SYNC, and those of a page: a frame holds no more */
     RECLAIM_TRIES = 12,      /* of one version's: then it is left, after some ten minutes */
-    RECLAIM_PAUSE_MAX_MS = 60000
+    RECLAIM_PAUSE_MAX_MS = 60000,
+    RECLAIM_BEHIND_OVERDUE = 1024,   /* overdue remains at which calls are delayed */
+    RECLAIM_BEHIND_PIECES = 1 << 18, /* or pieces of all remains */
+    RECLAIM_OVERDUE_MAX = 16384
+};
+
+/* The index of a file system's remains. It exists while there are any. */
+struct backlog {
+    struct heap waiting;  /* remains, by the time at which they are examined next */
+    struct list to_sync;  /* due remains that need a SYNC */
+    struct list ready;    /* due remains that need a read or a delete */
+    struct list unnamed;  /* remains for which reclaim_unnamed_wait() waits */
+    struct map files;     /* file record key -> struct list of its remains, oldest first */
+    size_t overdue;       /* remains */
+    unsigned syncs;       /* in flight */
+    struct reclaim_throttle throttle;
 };
 
 /* A chunk or page to be deleted. */
@@ -44,6 +69,11 @@ struct piece {
 struct remains {
     struct list link; /* in fs->chunks->garbage */
     struct fs *fs;
+    struct backlog *backlog;
+    struct heap_node waiting;
+    struct list queued;       /* in `to_sync` or `ready`; never while it is in the heap */
+    struct list of_file;      /* in `files`, unless it is unnamed */
+    struct list unnamed_link; /* in `unnamed` */
     struct toystore_op file;
     uint64_t begun_ns; /* when the first one was replaced */
     uint64_t since_ns; /* and the last one */
@@ -58,17 +88,121 @@ struct remains {
     struct toystore_op asked_record;   /* `record` when a look began */
     unsigned open;                     /* requests under way */
     unsigned tries;
+    bool is_overdue; /* it has been due, and no open file needs it */
+    bool asked_all;  /* `asked` is all that is left to sync */
     bool unnamed; /* of no version at all: nobody else knows of it */
     bool anchored; /* this mount has durably put a version that uses none of the garbage */
     bool synced;  /* what is in its place */
     bool durable; /* and it was still there afterwards: the garbage may go */
 };
 
+static struct backlog *backlog_of(const struct fs *fs)
+{
+    const struct list *all = &fs->chunks->garbage;
+    return list_empty(all) ? NULL : container_of(all->next, struct remains, link)->backlog;
+}
+
+static struct backlog *backlog_new(struct fs *fs)
+{
+    struct backlog *backlog = base_alloc(sizeof *backlog);
+    list_init(&backlog->to_sync);
+    list_init(&backlog->ready);
+    list_init(&backlog->unnamed);
+    reclaim_throttle_init(&backlog->throttle, fs);
+    return backlog;
+}
+
+static void backlog_free(struct backlog *backlog)
+{
+    assert(backlog->overdue == 0 && backlog->files.count == 0);
+    reclaim_throttle_release(&backlog->throttle, true);
+    heap_free(&backlog->waiting);
+    map_free(&backlog->files);
+    free(backlog);
+}
+
+static struct remains *remains_new(struct fs *fs, const struct toystore_op *file)
+{
+    struct backlog *backlog = backlog_of(fs);
+    struct remains *remains = base_alloc(sizeof *remains);
+    *remains = (struct remains){.fs = fs,
+                                .backlog = backlog ? backlog : backlog_new(fs),
+                                .file = *file,
+                                .begun_ns = fs_clock_ns(fs)};
+    list_init(&remains->garbage);
+    list_push_back(&fs->chunks->garbage, &remains->link);
+    return remains;
+}
+
+/* Returns the file's remains, linked by `of_file`, or NULL if it has none. */
+static struct list *remains_of_file(const struct fs *fs, const struct toystore_op *file)
+{
+    const struct backlog *backlog = backlog_of(fs);
+    struct file_key key;
+    file_record_key(&key, file);
+    return backlog ? map_get(&backlog->files, file_key_slice(&key)) : NULL;
+}
+
+static void join_file(struct remains *remains)
+{
+    struct list *all = remains_of_file(remains->fs, &remains->file);
+    if (all == NULL) {
+        struct file_key key;
+        file_record_key(&key, &remains->file);
+        all = base_alloc(sizeof *all);
+        list_init(all);
+        map_put(&remains->backlog->files, file_key_slice(&key), all);
+    }
+    list_push_back(all, &remains->of_file);
+}
+
+static void leave_file(struct remains *remains)
+{
+    bool is_last = list_linked(&remains->of_file) && remains->of_file.next == remains->of_file.prev;
+    list_remove(&remains->of_file);
+    if (is_last) {
+        struct file_key key;
+        file_record_key(&key, &remains->file);
+        free(map_remove(&remains->backlog->files, file_key_slice(&key)));
+    }
+}
+
+static void set_overdue(struct remains *remains, bool is_overdue)
+{
+    remains->backlog->overdue -= remains->is_overdue;
+    remains->backlog->overdue += is_overdue;
+    remains->is_overdue = is_overdue;
+}
+
+/* Returns true if no more requests will be started for these remains. */
+static bool is_over(const struct remains *remains)
+{
+    return list_empty(&remains->garbage) || remains->tries >= RECLAIM_TRIES;
+}
+
+/* Must follow every change of the remains: reclaim_run() examines them again when they are due. */
+static void schedule(struct remains *remains)
+{
+    struct backlog *backlog = remains->backlog;
+    list_remove(&remains->queued);
+    heap_set(&backlog->waiting, &remains->waiting, is_over(remains) ? 0 : remains->due_ns);
+    list_remove(&remains->unnamed_link);
+    if (remains->unnamed && remains->tries == 0)
+        list_push_back(&backlog->unnamed, &remains->unnamed_link);
+}
+
+static void piece_free(struct piece *piece)
+{
+    piece->remains->backlog->throttle.removed++;
+    free(piece);
+}
+
 static void reclaim_add(struct remains *remains, const struct segment *segment)
 {
     struct piece *piece = base_alloc(sizeof *piece);
     *piece = (struct piece){.remains = remains, .op = segment->chunk, .page = segment->page};
     list_push_back(&remains->garbage, &piece->link);
+    remains->backlog->throttle.added++;
 }
 
 static void note_garbage(const struct remains *remains)
@@ -85,7 +219,7 @@ static void forget_garbage(struct remains *remains)
 {
     struct list *link;
     while ((link = list_pop_front(&remains->garbage)) != NULL)
-        free(container_of(link, struct piece, link));
+        piece_free(container_of(link, struct piece, link));
 }
 
 /* Pieces that remain were given up, and are left to requests/leftover_sweep.c. */
@@ -95,11 +229,18 @@ static void remains_free(struct remains *remains)
     forget_garbage(remains);
     extent_map_free(&remains->needed);
     segments_free(&remains->asked);
+    set_overdue(remains, false);
+    leave_file(remains);
+    heap_remove(&remains->backlog->waiting, &remains->waiting);
+    list_remove(&remains->queued);
+    list_remove(&remains->unnamed_link);
     list_remove(&remains->link);
+    if (list_empty(&remains->fs->chunks->garbage))
+        backlog_free(remains->backlog);
     free(remains);
 }
 
-/* Adds `more`, 1 or -1, to the requests in flight for these remains and for the mount. */
+/* Adds `more`, 1 or -1, to the reads and deletes in flight for these remains and for the mount. */
 static void count_requests(struct remains *remains, int more)
 {
     remains->open += (unsigned)more;
@@ -121,10 +262,14 @@ static void failed(struct remains *remains)
 {
     struct fs *fs = remains->fs;
     uint64_t now_ns = fs_clock_ns(fs);
+    if (remains->tries >= RECLAIM_TRIES)
+        return;
     if (reclaim_is_hurried(fs)) {
         LIST_EACH(link, &fs->chunks->garbage)
         {
-            container_of(link, struct remains, link)->tries = RECLAIM_TRIES;
+            struct remains *other = container_of(link, struct remains, link);
+            other->tries = RECLAIM_TRIES;
+            schedule(other);
         }
     } else if (remains->due_ns <= now_ns) { /* of requests that fail together one counts */
         uint64_t pause_ms = (uint64_t)RECLAIM_STEP_MS << ++remains->tries;
@@ -132,45 +277,92 @@ static void failed(struct remains *remains)
     }
 }
 
-static void reclaim_synced(void *arg, const struct toystore_result *result)
+/* One SYNC, for the remains of different files. */
+struct sync_batch {
+    size_t count, key_count;
+    struct remains *members[RECLAIM_BATCH_MAX];
+};
+
+static void batch_on_synced(void *arg, const struct toystore_result *result)
 {
-    struct remains *remains = arg;
-    count_requests(remains, -1);
-    if (result->status == TOYSTORE_INDETERMINATE) { /* it is lost: what is in its place now? */
-        extent_map_free(&remains->needed);
-        remains->durable_record = (struct toystore_op){0};
-        remains->own = remains->anchored = false;
-        failed(remains);
-    } else if (result->status != TOYSTORE_OK) {
-        failed(remains);
-    } else {
-        for (size_t i = 0; i < remains->asked.count; i++)
-            remains->asked.items[i]->synced = true;
-        remains->synced = remains->asked.count < RECLAIM_KEYS_MAX - 1;
+    struct sync_batch *batch = arg;
+    struct fs *fs = batch->members[0]->fs;
+    batch->members[0]->backlog->syncs--;
+    for (size_t i = 0; i < batch->count; i++) {
+        struct remains *remains = batch->members[i];
+        remains->open--;
+        /* The version is lost, so find out what is in its place. The other members of a batch
+         * still need their pieces synced: the retries single out the lost one. */
+        if (result->status == TOYSTORE_INDETERMINATE && batch->count == 1) {
+            extent_map_free(&remains->needed);
+            remains->durable_record = (struct toystore_op){0};
+            remains->own = remains->anchored = false;
+        }
+        if (result->status != TOYSTORE_OK) {
+            failed(remains);
+        } else {
+            for (size_t j = 0; j < remains->asked.count; j++)
+                remains->asked.items[j]->synced = true;
+            remains->synced = remains->asked_all;
+        }
+        segments_free(&remains->asked);
+        schedule(remains);
     }
-    segments_free(&remains->asked);
-    reclaim_run(remains->fs);
+    free(batch);
+    reclaim_run(fs);
 }
 
-/* The record, and as many of its pieces as one request takes. */
-static void sync(struct remains *remains)
+/* One key fails a whole SYNC, so each retry is in a smaller batch: 64, 8, then 1. */
+static size_t batch_size_max(const struct remains *remains)
 {
-    struct segments *asked = &remains->asked;
-    extent_map_unsynced(&remains->needed, RECLAIM_KEYS_MAX - 1, asked);
-    size_t count = 1 + asked->count;
+    return remains->tries < 2 ? (size_t)RECLAIM_BATCH_MAX >> (3 * remains->tries) : 1;
+}
+
+/* Takes remains from the front of the queue, with as many of their pieces as one request takes. */
+static void batch_fill(struct sync_batch *batch, struct backlog *backlog)
+{
+    struct map records = {0};
+    size_t size_max = RECLAIM_BATCH_MAX;
+    while (!list_empty(&backlog->to_sync) && batch->key_count + 1 < RECLAIM_KEYS_MAX) {
+        struct remains *remains = container_of(backlog->to_sync.next, struct remains, queued);
+        struct file_key key;
+        file_record_key(&key, &remains->file);
+        size_max = min_size(size_max, batch_size_max(remains));
+        if (batch->count >= size_max || map_get(&records, file_key_slice(&key)))
+            break;
+        map_put(&records, file_key_slice(&key), remains);
+        list_remove(&remains->queued);
+        size_t limit = RECLAIM_KEYS_MAX - 1 - batch->key_count;
+        extent_map_unsynced(&remains->needed, limit, &remains->asked);
+        remains->asked_all = remains->asked.count < limit;
+        remains->open++;
+        batch->members[batch->count++] = remains;
+        batch->key_count += 1 + remains->asked.count;
+    }
+    map_free(&records);
+}
+
+static void sync_next_batch(struct fs *fs, struct backlog *backlog)
+{
+    struct sync_batch *batch = base_alloc(sizeof *batch);
+    batch_fill(batch, backlog);
+    size_t count = batch->key_count;
     struct file_key *texts = base_alloc(count * sizeof *texts);
     struct toystore_bytes *keys = base_alloc(count * sizeof *keys);
     struct toystore_op *ops = base_alloc(count * sizeof *ops);
-    file_record_key(&texts[0], &remains->file);
-    ops[0] = remains->durable_record; /* deleted: what a quorum shows */
-    for (size_t i = 1; i < count; i++)
-        segment_key(asked->items[i - 1], &texts[i]);
+    for (size_t i = 0, at = 0; i < batch->count; i++) {
+        const struct remains *remains = batch->members[i];
+        ops[at] = remains->durable_record; /* deleted: what a quorum shows */
+        file_record_key(&texts[at++], &remains->file);
+        for (size_t j = 0; j < remains->asked.count; j++)
+            segment_key(remains->asked.items[j], &texts[at++]);
+    }
     for (size_t i = 0; i < count; i++)
         keys[i] = bytes_of(file_key_slice(&texts[i]));
-    count_requests(remains, 1);
+    backlog->syncs++;
     struct toystore_request request = {
         .type = TOYSTORE_SYNC, .key = keys[0], .keys = keys, .key_count = count, .key_ops = ops};
-    fs_submit(remains->fs, &request, reclaim_synced, remains);
+    fs_submit(fs, &request, batch_on_synced, batch);
     free(ops);
     free(keys);
     free(texts);
@@ -179,14 +371,15 @@ static void sync(struct remains *remains)
 /* So are, for what earlier versions have left, those that this one was built over. */
 static void now_durable(struct remains *remains)
 {
-    LIST_EACH(link, &remains->fs->chunks->garbage)
-    {
-        struct remains *earlier = container_of(link, struct remains, link);
-        if (earlier == remains)
-            break;
-        if (earlier->own && remains->own && op_equal(&earlier->file, &remains->file) &&
-            op_equal(&earlier->record, &remains->record))
+    const struct list *all = remains_of_file(remains->fs, &remains->file);
+    assert(all != NULL);
+    for (struct list *link = all->next; link != &remains->of_file; link = link->next) {
+        struct remains *earlier = container_of(link, struct remains, of_file);
+        if (!earlier->durable && earlier->own && remains->own &&
+            op_equal(&earlier->record, &remains->record)) {
             earlier->synced = earlier->durable = true;
+            schedule(earlier);
+        }
     }
     remains->durable = true;
 }
@@ -238,6 +431,7 @@ static void check_on_loaded(void *arg, int error)
     file_record_free(&check->record);
     blob_unref(&check->value);
     free(check);
+    schedule(remains);
     reclaim_run(remains->fs);
 }
 
@@ -276,6 +470,7 @@ static void reclaim_looked(void *arg, const struct toystore_result *result)
     } else if (ours) {
         now_durable(remains);
     } /* else overtaken: by one of ours, or by who was faster */
+    schedule(remains);
     reclaim_run(remains->fs);
 }
 
@@ -294,11 +489,12 @@ static void deleted(void *arg, const struct toystore_result *result)
     struct remains *remains = piece->remains;
     count_requests(remains, -1);
     if (result->status == TOYSTORE_OK) {
-        free(piece);
+        piece_free(piece);
     } else {
         list_push_back(&remains->garbage, &piece->link);
         failed(remains);
     }
+    schedule(remains);
     reclaim_run(remains->fs);
 }
 
@@ -326,20 +522,93 @@ static void reclaim_due(void *arg)
     reclaim_run(fs);
 }
 
-static void go_on(struct remains *remains)
+/* Returns true, and puts the remains back into the heap, if an open file still uses them. */
+static bool waits_for_open_file(struct remains *remains)
 {
     struct fs *fs = remains->fs;
-    bool at_once = reclaim_is_hurried(fs);
-    if (!at_once && (fs_clock_ns(fs) < remains->due_ns ||
-                     (!remains->unnamed && fs->shows(fs, &remains->file, remains->since_ns))))
+    if (remains->unnamed || reclaim_is_hurried(fs) ||
+        !fs->shows(fs, &remains->file, remains->since_ns))
+        return false;
+    set_overdue(remains, false);
+    heap_set(&remains->backlog->waiting, &remains->waiting,
+             fs_clock_ns(fs) + RECLAIM_STEP_MS * 1000000ull);
+    return true;
+}
+
+/* Frees due remains, or queues them for their next request. If they have to wait for a request in
+ * flight, its end schedules them again. */
+static void examine(struct remains *remains)
+{
+    struct backlog *backlog = remains->backlog;
+    heap_remove(&backlog->waiting, &remains->waiting);
+    if (remains->open > 0 && (is_over(remains) || !remains->durable))
         return;
-    if (!remains->synced && remains->open == 0)
-        sync(remains);
-    else if (!remains->durable && remains->open == 0)
-        reclaim_look_again(remains);
-    while (remains->durable && fs->chunks->reclaiming < RECLAIM_OPEN_MAX &&
-           !list_empty(&remains->garbage))
-        delete_one(remains);
+    if (!is_over(remains) && waits_for_open_file(remains))
+        return;
+    bool overflows = !remains->is_overdue && backlog->overdue >= RECLAIM_OVERDUE_MAX &&
+                     remains->open == 0 && !reclaim_is_hurried(remains->fs);
+    if (is_over(remains) || overflows) {
+        remains_free(remains);
+        return;
+    }
+    set_overdue(remains, true);
+    list_push_back(remains->synced || remains->durable ? &backlog->ready : &backlog->to_sync,
+                   &remains->queued);
+}
+
+static void examine_due(struct fs *fs)
+{
+    uint64_t until_ns = reclaim_is_hurried(fs) ? UINT64_MAX : fs_clock_ns(fs);
+    for (const struct backlog *backlog; (backlog = backlog_of(fs)) != NULL;) {
+        struct heap_node *first = heap_first(&backlog->waiting);
+        if (first == NULL || first->at > until_ns)
+            break;
+        examine(container_of(first, struct remains, waiting));
+    }
+}
+
+/* Remains take turns, so that a huge file does not hold up the others. */
+static void start_requests(struct fs *fs, struct backlog *backlog)
+{
+    while (backlog->syncs < RECLAIM_SYNCS_MAX && !list_empty(&backlog->to_sync))
+        sync_next_batch(fs, backlog);
+    while (fs->chunks->reclaiming < RECLAIM_OPEN_MAX && !list_empty(&backlog->ready)) {
+        struct remains *remains = container_of(backlog->ready.next, struct remains, queued);
+        list_remove(&remains->queued);
+        if (!remains->durable) {
+            reclaim_look_again(remains);
+        } else if (!waits_for_open_file(remains)) {
+            delete_one(remains);
+            if (!list_empty(&remains->garbage))
+                list_push_back(&backlog->ready, &remains->queued);
+        }
+    }
+}
+
+bool reclaim_is_behind(const struct fs *fs)
+{
+    const struct backlog *backlog = backlog_of(fs);
+    return backlog != NULL && !reclaim_is_hurried(fs) &&
+           (backlog->overdue >= RECLAIM_BEHIND_OVERDUE ||
+            backlog->throttle.added - backlog->throttle.removed >= RECLAIM_BEHIND_PIECES);
+}
+
+/* A call waits only for requests that are in flight, never for a pause after a failure. */
+static bool must_delay_calls(const struct fs *fs, const struct backlog *backlog)
+{
+    return reclaim_is_behind(fs) && !fs->chunks->is_reclaim_held &&
+           fs->chunks->reclaiming + backlog->syncs > 0;
+}
+
+bool reclaim_delays(struct fs *fs, void (*resume)(void *arg), void *arg)
+{
+    struct backlog *backlog = backlog_of(fs);
+    bool delays = backlog != NULL && must_delay_calls(fs, backlog);
+    if (delays)
+        reclaim_throttle_wait(&backlog->throttle, resume, arg);
+    else if (backlog != NULL)
+        reclaim_throttle_pass(&backlog->throttle);
+    return delays;
 }
 
 /* What was stored, and is let go of without ever having been named by a file record that was put: a
@@ -349,11 +618,8 @@ static struct remains *unnamed_of(struct fs *fs, const struct toystore_op *file)
     struct remains *last = container_of(fs->chunks->garbage.prev, struct remains, link);
     if (!list_empty(&fs->chunks->garbage) && last->unnamed && op_equal(&last->file, file))
         return last;
-    struct remains *remains = base_alloc(sizeof *remains);
-    *remains =
-        (struct remains){.fs = fs, .file = *file, .unnamed = true, .synced = true, .durable = true};
-    list_init(&remains->garbage);
-    list_push_back(&fs->chunks->garbage, &remains->link);
+    struct remains *remains = remains_new(fs, file);
+    remains->unnamed = remains->synced = remains->durable = true;
     return remains;
 }
 
@@ -364,6 +630,7 @@ static void take_unnamed(struct fs *fs)
         struct remains *remains = unnamed_of(fs, &segment->file);
         list_remove(&segment->cached);
         reclaim_add(remains, segment);
+        schedule(remains);
         free(segment);
     }
 }
@@ -382,25 +649,18 @@ void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg)
 
 void reclaim_run(struct fs *fs)
 {
-    bool deleting_unnamed = false;
     take_unnamed(fs);
     if (fs->chunks->is_reclaim_held)
         return;
-    LIST_EACH(link, &fs->chunks->garbage)
-    {
-        struct remains *remains = container_of(link, struct remains, link);
-        bool over = list_empty(&remains->garbage) || remains->tries >= RECLAIM_TRIES;
-        if (remains->unnamed && remains->tries == 0 && (remains->open > 0 || !over))
-            deleting_unnamed = true;
-        if (remains->open == 0 && over)
-            remains_free(remains);
-        else if (fs->chunks->reclaiming < RECLAIM_OPEN_MAX && !over)
-            go_on(remains);
+    examine_due(fs);
+    struct backlog *backlog = backlog_of(fs);
+    if (backlog != NULL) {
+        start_requests(fs, backlog);
+        reclaim_throttle_release(&backlog->throttle, !must_delay_calls(fs, backlog));
+        if (backlog->waiting.count > 0 && fs->chunks->timer == 0)
+            fs->chunks->timer = fs->face.after(fs->face.arg, RECLAIM_STEP_MS, reclaim_due, fs);
     }
-    bool idle = fs->chunks->reclaiming == 0 && !list_empty(&fs->chunks->garbage);
-    if (idle && fs->chunks->timer == 0)
-        fs->chunks->timer = fs->face.after(fs->face.arg, RECLAIM_STEP_MS, reclaim_due, fs);
-    if (!deleting_unnamed)
+    if (backlog == NULL || list_empty(&backlog->unnamed))
         waitq_wake(&fs->chunks->unnamed_waiters, 0);
     if (fs->chunks->finished && fs->chunks->burials == 0 && list_empty(&fs->chunks->garbage)) {
         void (*done)(void *arg) = fs->chunks->finished;
@@ -434,6 +694,8 @@ void reclaim_free(struct fs *fs)
 {
     fs_cancel_timer(fs, &fs->chunks->timer);
     take_unnamed(fs);
+    if (backlog_of(fs) != NULL)
+        reclaim_throttle_discard(&backlog_of(fs)->throttle);
     while (!list_empty(&fs->chunks->garbage))
         remains_free(container_of(fs->chunks->garbage.next, struct remains, link));
 }
@@ -446,11 +708,13 @@ static struct remains *follow(struct fs *fs, const struct toystore_op *file,
                               const struct replaced_record *replaced)
 {
     struct remains *last = NULL;
-    LIST_EACH(link, &fs->chunks->garbage)
+    struct list *all = remains_of_file(fs, file);
+    if (all == NULL)
+        return NULL;
+    LIST_EACH(link, all)
     {
-        struct remains *remains = container_of(link, struct remains, link);
-        if (!remains->own || remains->durable || !op_equal(&remains->file, file) ||
-            !op_equal(&remains->record, &replaced->old))
+        struct remains *remains = container_of(link, struct remains, of_file);
+        if (!remains->own || remains->durable || !op_equal(&remains->record, &replaced->old))
             continue;
         remains->record = replaced->now;
         remains->anchored = remains->anchored || replaced->durable;
@@ -462,23 +726,17 @@ static struct remains *follow(struct fs *fs, const struct toystore_op *file,
     return joins ? last : NULL;
 }
 
-static struct remains *remains_new(struct fs *fs, const struct toystore_op *file)
-{
-    struct remains *remains = base_alloc(sizeof *remains);
-    *remains = (struct remains){.fs = fs, .file = *file, .own = true, .begun_ns = fs_clock_ns(fs)};
-    list_init(&remains->garbage);
-    list_push_back(&fs->chunks->garbage, &remains->link);
-    return remains;
-}
-
 void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
                       const struct replaced_record *replaced)
 {
     struct remains *remains = follow(fs, file, replaced);
     if (replaced->gone->count == 0)
         return;
-    if (remains == NULL)
+    if (remains == NULL) {
         remains = remains_new(fs, file);
+        remains->own = true;
+        join_file(remains);
+    }
     remains->since_ns = fs_clock_ns(fs);
     remains->due_ns = remains->since_ns + RECLAIM_DELAY_MS * 1000000ull;
     remains->record = remains->durable_record = replaced->now;
@@ -487,6 +745,7 @@ void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
         reclaim_add(remains, replaced->gone->items[i]);
     extent_map_free(&remains->needed);
     extent_map_copy(&remains->needed, replaced->map);
+    schedule(remains);
     reclaim_run(fs);
 }
 
@@ -494,11 +753,12 @@ void reclaim_adopt(struct fs *fs, const struct toystore_op *file, struct toystor
                    const struct leftover_piece *pieces, size_t count)
 {
     struct remains *remains = remains_new(fs, file);
-    remains->own = false;
+    join_file(remains);
     remains->since_ns = UINT64_MAX;
     remains->record = remains->durable_record = record;
     for (size_t i = 0; i < count; i++)
         reclaim_add(remains, &(struct segment){.chunk = pieces[i].op, .page = pieces[i].is_page});
+    schedule(remains);
     reclaim_run(fs);
 }
 
@@ -508,6 +768,8 @@ void reclaim_hold(struct fs *fs, bool is_held)
 {
     bool resumes = fs->chunks->is_reclaim_held && !is_held;
     fs->chunks->is_reclaim_held = is_held;
+    if (is_held && backlog_of(fs) != NULL)
+        reclaim_throttle_release(&backlog_of(fs)->throttle, true);
     if (resumes)
         reclaim_run(fs);
 }
@@ -544,6 +806,10 @@ static void remains_state(struct state_io *io, struct remains *remains)
     }
     state_end(io, group);
     segment_table_free(&table);
+    if (state_is_read(io) && !remains->unnamed)
+        join_file(remains);
+    if (state_is_read(io))
+        schedule(remains);
 }
 
 void reclaim_state(struct state_io *io, struct fs *fs)

@@ -26,6 +26,11 @@ void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg);
 void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg);
 /* Returns true if cleanups must not pause, because the file system or its process is ending. */
 bool reclaim_is_hurried(const struct fs *fs);
+/* Returns true if deletion has fallen behind. */
+bool reclaim_is_behind(const struct fs *fs);
+/* Backpressure for a call that makes garbage. Returns false if the call may continue. Otherwise
+ * returns true, and calls `resume` from the event loop within 1 s. */
+bool reclaim_delays(struct fs *fs, void (*resume)(void *arg), void *arg);
 /* Deletes pieces that were given up earlier, unless the file record uses any of them. `record` is
  * the version that was just read, or none. */
 void reclaim_adopt(struct fs *fs, const struct toystore_op *file, struct toystore_op record,

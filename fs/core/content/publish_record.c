@@ -193,8 +193,9 @@ void publish_rival(struct publication *publication)
 
 /* ---- the put ---- */
 
-/* Schedules the deletion of the chunks and pages that only the replaced version, `old`, used. */
-static void replaced(struct publication *publication, const struct toystore_op *old, bool sloppy)
+/* Schedules the deletion of the chunks and pages that only the replaced version, `old`, used.
+ * Returns true if there are any. */
+static bool replaced(struct publication *publication, const struct toystore_op *old, bool sloppy)
 {
     struct content *content = publication->content;
     struct published *base = &content->base;
@@ -206,8 +207,15 @@ static void replaced(struct publication *publication, const struct toystore_op *
                          &(struct replaced_record){*old, base->record_op, &gone,
                                                    &publication->target.extents,
                                                    publication->durable});
+    bool has_garbage = !sloppy && gone.count > 0;
     segments_free(&gone);
     base->at_ns = fs_now_ns(content->fs); /* behind that: nothing here shows what was replaced */
+    return has_garbage;
+}
+
+static void record_on_delayed(void *arg)
+{
+    publish_end(arg, 0);
 }
 
 /* Marks the new chunks and pages as used by a record, so that they outlive their segments. */
@@ -253,10 +261,10 @@ static void record_put(void *arg, const struct toystore_result *result)
     struct toystore_op old = base->record_op;
     publish_stands(publication, file_key_slice(&key), result);
     base->record_op = result->op;
-    if (publication->replaces)
-        replaced(publication, &old, result->sloppy);
+    bool has_garbage = publication->replaces && replaced(publication, &old, result->sloppy);
     if (base->reference && !base->name_pending) {
-        publish_end(publication, 0);
+        if (!has_garbage || !reclaim_delays(publication->fs, record_on_delayed, publication))
+            publish_end(publication, 0);
         return;
     }
     if (!op_none(&old) && !op_equal(&old, &publication->put_record))

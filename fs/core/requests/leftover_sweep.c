@@ -188,7 +188,7 @@ static void pieces_on_record(struct leftover_sweep *sweep, struct leftover *left
 {
     struct leftover taken = *leftover;
     bool exists = result->status == TOYSTORE_OK && result->version_count > 0;
-    if (find_user(sweep, &leftover->file) != NULL)
+    if (find_user(sweep, &leftover->file) != NULL || reclaim_is_behind(sweep->fs))
         return;
     leftover->pieces = NULL;
     leftovers_remove(&sweep->leftovers, leftover);

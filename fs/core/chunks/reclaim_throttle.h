@@ -1,0 +1,28 @@
+/* reclaim_throttle: delays the calls that make garbage while its deletion has fallen behind.
+ *
+ * A delayed call continues once twice as many pieces have left the backlog as were added since the
+ * previous call, so the backlog shrinks while calls go on. No call waits for more than 1 s. */
+#ifndef TOYSTORE_FS_CHUNKS_RECLAIM_THROTTLE_H
+#define TOYSTORE_FS_CHUNKS_RECLAIM_THROTTLE_H
+
+#include "fs/core/store/fs_priv.h"
+
+struct reclaim_throttle {
+    struct fs *fs;
+    uint64_t added, removed; /* pieces that have entered and left the backlog */
+    uint64_t charged;        /* `added` when the last call passed or began to wait */
+    struct list calls;       /* oldest first */
+    uint64_t timer;
+};
+
+void reclaim_throttle_init(struct reclaim_throttle *throttle, struct fs *fs);
+/* Makes a call wait. Calls `resume` once, from the event loop. */
+void reclaim_throttle_wait(struct reclaim_throttle *throttle, void (*resume)(void *arg), void *arg);
+/* Notes that a call continues without waiting. */
+void reclaim_throttle_pass(struct reclaim_throttle *throttle);
+/* Resumes the calls for which enough pieces were removed, or all calls if `all`. */
+void reclaim_throttle_release(struct reclaim_throttle *throttle, bool all);
+/* Forgets the waiting calls without resuming them. */
+void reclaim_throttle_discard(struct reclaim_throttle *throttle);
+
+#endif
