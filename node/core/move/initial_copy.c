@@ -16,7 +16,7 @@
 #include <stdlib.h>
 
 enum {
-    BATCH_RECORDS = 128, /* that are stored in one step */
+    BATCH_RECORDS = 48,  /* that are stored in one step */
     FAILURES_MAX = 5     /* in a row, by a source that is running */
 };
 

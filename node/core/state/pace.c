@@ -15,7 +15,7 @@ enum {
 static const struct {
     unsigned alone, with_clients;
     uint64_t stall_us;
-} lanes[PACE_LANES] = {[PACE_LOOP] = {16, 1, 20000},
+} lanes[PACE_LANES] = {[PACE_LOOP] = {16, 1, 200000},
                        [PACE_DISK] = {256, 2, 1000000},
                        [PACE_NETWORK] = {256, 2, 5000000}};
 

@@ -74,6 +74,23 @@ static void anti_entropy_leaves_a_new_replica_alone(void **state)
     assert_copied_in_batches(node);
 }
 
+/* With one node down, only the new replica could make a leader's majority. */
+static void a_new_replica_follows_no_leader_before_it_has_caught_up(void **state)
+{
+    (void)state;
+    cluster_start(2);
+    put_keys(0, 200);
+    cluster_lose(METHOD_COPY, true);
+    unsigned node = cluster_begin();
+    cluster_run_ms(DETECT_MS);
+    assert_false(is_rebalancing(0));
+    cluster_kill(1);
+    cluster_run_ms(2 * REPAIR_MS);
+    for (uint32_t i = 0; i < view_partition_count(cluster_core(node)); i++)
+        assert_true(ballot_none(&view_partition(cluster_core(node), i)->promised));
+    put_value(0, "without a leader");
+}
+
 static void weigh_little(unsigned node, struct core_config *config)
 {
     if (node == 3)
@@ -261,6 +278,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_join_needs_few_requests, stop),
         cmocka_unit_test_teardown(anti_entropy_leaves_a_new_replica_alone, stop),
+        cmocka_unit_test_teardown(a_new_replica_follows_no_leader_before_it_has_caught_up, stop),
         cmocka_unit_test_teardown(so_does_a_small_share, stop),
         cmocka_unit_test_teardown(it_resumes_after_a_crash_of_the_receiver, stop),
         cmocka_unit_test_teardown(it_resumes_after_a_crash_of_the_source, stop),
