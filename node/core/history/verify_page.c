@@ -22,7 +22,8 @@ enum {
     PAUSE_MAX_MS = 1000,
     SPACE_PATIENCE_MS = 3000, /* for a node that is short of space to take a repair all the same */
     FETCH_AFTER_PASSES = 8,   /* until then, the replicas that have a body may make up the quorum */
-    REPAIRS_MAX = 32
+    REPAIRS_MAX = 32,
+    PACED_MS = 120000 /* see priority_of() */
 };
 
 /* What one node has of one key. */
@@ -57,6 +58,7 @@ struct verify_page {
     struct page_node *nodes;
     size_t key_count, node_count, repairs;
     size_t loads_begun, loaded; /* of this node's own records */
+    struct pace_step step;      /* of those loads */
     unsigned passes;
     struct timer pass;
     uint64_t deadline_us;
@@ -67,6 +69,13 @@ void verify_page_free(struct verify_page *page)
     if (page != NULL)
         arena_free(&page->arena);
     free(page);
+}
+
+/* A walk that yields to its clients could fall behind their writes for ever. */
+static enum pace_priority priority_of(const struct core *core)
+{
+    bool is_late = core->now_us - core->history->verify.began_us > PACED_MS * 1000ULL;
+    return is_late ? PACE_FOREGROUND : PACE_DEGRADED;
 }
 
 static struct verify_page *page_find(struct core *core, uint64_t number)
@@ -87,6 +96,7 @@ static void page_end(struct core *core, struct verify_page *page, const struct o
     if (batch.count > 0)
         disk_commit(core, &batch, false, (struct resume){0});
     timer_cancel(core, &page->pass);
+    pace_end(core, &page->step);
     verify_page_free(page);
     verify->page = NULL;
     verify_on_page(core, failure);
@@ -380,8 +390,10 @@ static void page_ask(struct core *core, struct verify_page *page, size_t n)
     }
     if (node->asked_count > 0)
         rpc_call(core, node->id, METHOD_DURABLE,
-                 RPC_PARAMS(durable_request, {.items = {node->asked_count, buf_slice(&items)},
-                                              .fetches = page->passes >= FETCH_AFTER_PASSES}),
+                 RPC_PARAMS(paced_durable_request,
+                            {.items = {node->asked_count, buf_slice(&items)},
+                             .fetches = page->passes >= FETCH_AFTER_PASSES,
+                             .priority = priority_of(core)}),
                  SYNC_TIMEOUT_MS, page_on_reply, page->number, n);
     buf_free(&items);
 }
@@ -546,6 +558,15 @@ static bool has_current_nodes(const struct core *core, const struct verify_page 
     return is_current;
 }
 
+/* A new replica says at once that it lacks the keys. Those that make up the quorum take longer. */
+static bool awaits_answers(const struct core *core, const struct verify_page *page)
+{
+    for (size_t n = 0; n < page->node_count && page->passes < FETCH_AFTER_PASSES; n++)
+        if (page->nodes[n].asked_count > 0 && rpc_reachable(core, page->nodes[n].id))
+            return true;
+    return false;
+}
+
 static void page_on_pass(struct core *core, struct timer *timer)
 {
     struct verify_page *page = container_of(timer, struct verify_page, pass);
@@ -558,9 +579,11 @@ static void page_on_pass(struct core *core, struct timer *timer)
         page_end(core, page, &obstacle);
         return;
     }
-    page_repair(core, page);
-    for (size_t n = 0; n < page->node_count; n++)
-        page_ask(core, page, n);
+    if (!awaits_answers(core, page)) {
+        page_repair(core, page);
+        for (size_t n = 0; n < page->node_count; n++)
+            page_ask(core, page, n);
+    }
     timer_set_after_ms(core, timer, min_u64(PAUSE_MIN_MS * ++page->passes, PAUSE_MAX_MS),
                        page_on_pass);
 }
@@ -596,6 +619,12 @@ static void page_load_next(struct core *core, struct verify_page *page)
     replica_read(core, page->keys[i].entry.key, only_read, page_on_loaded, page->number, i);
 }
 
+static void page_on_turn(struct core *core, struct pace_step *step)
+{
+    for (unsigned i = 0; i < DURABLE_LOADS_MAX; i++)
+        page_load_next(core, container_of(step, struct verify_page, step));
+}
+
 static void page_on_loaded(struct core *core, struct replica_work *work)
 {
     struct verify_page *page = page_find(core, work->handle);
@@ -607,9 +636,14 @@ static void page_on_loaded(struct core *core, struct replica_work *work)
         return;
     }
     take_record(core, &page->keys[work->index], work);
-    page_load_next(core, page);
-    if (++page->loaded < page->key_count)
+    if (!pace_should_yield(core, &page->step))
+        page_load_next(core, page);
+    if (++page->loaded < page->key_count) {
+        if (page->loaded == page->loads_begun)
+            pace_request(core, &page->step, PACE_LOOP, priority_of(core), page_on_turn);
         return;
+    }
+    pace_end(core, &page->step);
     page->deadline_us = core->now_us + SYNC_TIMEOUT_MS * 1000ull;
     timer_set(core, &page->pass, core->now_us, page_on_pass);
 }
@@ -635,6 +669,5 @@ void verify_page_begin(struct core *core, const struct core_event *rows)
         return;
     }
     page_set_nodes(core, page);
-    for (unsigned i = 0; i < DURABLE_LOADS_MAX; i++)
-        page_load_next(core, page);
+    pace_request(core, &page->step, PACE_LOOP, priority_of(core), page_on_turn);
 }

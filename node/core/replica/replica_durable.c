@@ -75,6 +75,7 @@ static void only_read(struct core *core, struct replica_work *work)
 }
 
 static void durable_next_key(struct core *core, struct replica_request *request);
+static void durable_on_turn(struct core *core, struct pace_step *step);
 
 static void durable_on_key(struct core *core, struct replica_work *work)
 {
@@ -85,10 +86,15 @@ static void durable_on_key(struct core *core, struct replica_work *work)
         : key_is_immutable(work->key)
             ? chunk_result(core, work, request->durable.fetches)
             : register_result(core, work, &request->durable_items[work->index].ballot);
-    durable_next_key(core, request);
-    if (--request->open == 0)
+    if (!pace_should_yield(core, &request->step))
+        durable_next_key(core, request);
+    if (--request->open == 0) {
+        pace_end(core, &request->step);
         disk_commit(core, &nothing, true,
                     resume_to(durable_on_synced, request->handle, request->durable.items.count));
+    } else if (request->begun + request->open == request->durable.items.count) {
+        pace_request(core, &request->step, PACE_LOOP, request->step.priority, durable_on_turn);
+    }
 }
 
 static void durable_next_key(struct core *core, struct replica_request *request)
@@ -102,6 +108,12 @@ static void durable_next_key(struct core *core, struct replica_request *request)
         replica_run_immutable(core, key, &synced, only_read, durable_on_key, request->handle, i);
     else
         replica_read(core, key, only_read, durable_on_key, request->handle, i);
+}
+
+static void durable_on_turn(struct core *core, struct pace_step *step)
+{
+    for (unsigned i = 0; i < DURABLE_LOADS_MAX; i++)
+        durable_next_key(core, container_of(step, struct replica_request, step));
 }
 
 static bool durable_decode(struct slice params, struct replica_request *own)
@@ -131,6 +143,9 @@ void replica_serve_durable(struct core *core, const struct rpc_request *request)
         replica_request_free(core, own);
         return;
     }
-    for (unsigned i = 0; i < DURABLE_LOADS_MAX; i++)
-        durable_next_key(core, own);
+    struct paced_durable_request paced;
+    bool is_paced = paced_durable_request_decode(request->params, &paced);
+    pace_request(core, &own->step, PACE_LOOP,
+                 is_paced ? pace_priority_decode(paced.priority) : PACE_FOREGROUND,
+                 durable_on_turn);
 }

@@ -243,7 +243,6 @@ static void a_copy_yields_to_clients_and_less_so_for_a_lost_copy(void **state)
     uint64_t alone_us = copy_duration_us(false, false);
     uint64_t moving_us = copy_duration_us(true, false);
     uint64_t restoring_us = copy_duration_us(true, true);
-    print_message("%llu %llu %llu\n", (unsigned long long)alone_us, (unsigned long long)moving_us, (unsigned long long)restoring_us);
     assert_in_range(moving_us, 4 * alone_us, 15 * alone_us);
     assert_in_range(restoring_us, 2 * alone_us, moving_us * 3 / 4);
 }
