@@ -31,7 +31,8 @@ foreach name, speaks : {'toystored_old': [1, 1], 'toystored_next': [1, 9], 'toys
   endif
 endforeach
 other_versions += executable('mount_old', build_by_default: plain,
-  objects: [mount_toystore.extract_objects(mount_sources), toystored_old.extract_objects(versioned)],
+  objects: [mount_toystore.extract_objects(mount_sources + memory_trim_source),
+            toystored_old.extract_objects(versioned)],
   link_with: http_libs + [fs_lib, kernel_lib] + node_libs, dependencies: [fuse] + http_deps + versioned_deps)
 other_versions += executable('toystore_old', cli_hello_source, build_by_default: plain,
   objects: [toystore_cli.extract_objects(cli_sources), cli_objects, toystored_old.extract_objects(versioned[3])],
