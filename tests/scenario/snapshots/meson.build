@@ -1,4 +1,5 @@
-foreach name : ['durable', 'late_put', 'overdue', 'rebalance', 'sloppy_put', 'stalled_put', 'stamps']
+foreach name : ['durable', 'late_put', 'overdue', 'sloppy_put', 'stalled_put', 'stamps',
+                'while_moving']
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
   scenarios += {'snapshots/' + name: program}
