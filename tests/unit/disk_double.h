@@ -32,6 +32,7 @@ static struct disk_double {
     struct disk_action *queue;
     size_t first, count;
     int fail;                 /* the next commit's status */
+    int fail_records;         /* that of all loads of records */
     int fail_scans;           /* that of all scans, which then find nothing */
     size_t commits, durables; /* made so far */
     size_t writes, loads;
@@ -194,6 +195,8 @@ static bool disks_step(struct core *core)
                                    .resume = action.resume,
                                    .bytes = blob_ref(value),
                                    .status = value ? 0 : -ENOENT};
+        if (action.space == TOYSTORE_RECORDS && disk->fail_records != 0)
+            event.status = disk->fail_records;
         disk->loads++;
         action.resume.fn(core, &event, action.resume);
         blob_unref(&event.bytes);

@@ -191,6 +191,17 @@ static void test_a_damaged_promise_differs_from_nothing(void **state)
     assert_int_equal(seen.ours_only, 1);
 }
 
+static void test_a_record_that_the_source_cannot_read_fails_the_comparison(void **state)
+{
+    (void)state;
+    put(2, 1, 1);
+    disks[2].fail_records = -EIO;
+    compare(view_partition_of(&world.cores[1], slice_str("dir/1")), TREE_TAKE);
+    world_run();
+    assert_int_equal(seen.done, 1);
+    assert_int_equal(seen.status, TOYSTORE_IO);
+}
+
 static void test_cancel_in_the_middle(void **state)
 {
     (void)state;
@@ -216,6 +227,7 @@ int main(void)
         TEST(many_keys_come_in_pages_and_a_few_at_a_time),
         TEST(a_mute_giver_gives_only_to_who_takes),
         TEST(a_damaged_promise_differs_from_nothing),
+        TEST(a_record_that_the_source_cannot_read_fails_the_comparison),
         TEST(cancel_in_the_middle),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

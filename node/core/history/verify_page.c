@@ -390,10 +390,9 @@ static void page_ask(struct core *core, struct verify_page *page, size_t n)
     }
     if (node->asked_count > 0)
         rpc_call(core, node->id, METHOD_DURABLE,
-                 RPC_PARAMS(paced_durable_request,
-                            {.items = {node->asked_count, buf_slice(&items)},
-                             .fetches = page->passes >= FETCH_AFTER_PASSES,
-                             .priority = priority_of(core)}),
+                 RPC_PARAMS(paced_durable_request, {.items = {node->asked_count, buf_slice(&items)},
+                                                    .fetches = page->passes >= FETCH_AFTER_PASSES,
+                                                    .priority = priority_of(core)}),
                  SYNC_TIMEOUT_MS, page_on_reply, page->number, n);
     buf_free(&items);
 }

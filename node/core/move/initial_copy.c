@@ -16,8 +16,8 @@
 #include <stdlib.h>
 
 enum {
-    BATCH_RECORDS = 48,  /* that are stored in one step */
-    FAILURES_MAX = 5     /* in a row, by a source that is running */
+    BATCH_RECORDS = 48, /* that are stored in one step */
+    FAILURES_MAX = 5    /* in a row, by a source that is running */
 };
 
 struct initial_copy {
@@ -67,8 +67,7 @@ static bool is_wanted(struct core *core, uint32_t partition)
     const struct partition *own = view_partition(core, partition);
     bool has_ended = copy->layout == newest->number && partition_set_has(&copy->ended, partition);
     return own->held.layout != newest->number && !own->mute && !has_ended && previous != NULL &&
-           !move_is_catching_up(core, partition) &&
-           partition < layout_partition_count(previous) &&
+           !move_is_catching_up(core, partition) && partition < layout_partition_count(previous) &&
            layout_owns(newest, partition, core->id) && !layout_owns(previous, partition, core->id);
 }
 
@@ -262,8 +261,9 @@ static void batch_on_turn(struct core *core, struct pace_step *step)
         }
         copy->open++;
         if (key_is_immutable(item->key))
-            replica_run_immutable(core, item->key, &(struct replica_incoming){.record = item->record},
-                                  record_work, record_on_done, 0, i);
+            replica_run_immutable(core, item->key,
+                                  &(struct replica_incoming){.record = item->record}, record_work,
+                                  record_on_done, 0, i);
         else
             replica_change(core, item->key, &nobody, record_work, record_on_done, 0, i);
     }
@@ -323,7 +323,8 @@ static void request_on_reply(struct core *core, uint64_t handle, uint64_t index,
     enum toystore_status status = answer->status;
     (void)handle, (void)index;
     if (status == TOYSTORE_OK)
-        status = copy_reply_decode(answer->result, &copy->page) ? copy->page.status : TOYSTORE_INVALID;
+        status =
+            copy_reply_decode(answer->result, &copy->page) ? copy->page.status : TOYSTORE_INVALID;
     if (status == TOYSTORE_STALE)
         view_fetch(core, copy->source);
     if (status == TOYSTORE_NO_METHOD || status == TOYSTORE_IO) {

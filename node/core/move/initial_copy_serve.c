@@ -14,10 +14,10 @@
 enum {
     SERVES_MAX = 256,
     PAGE_BYTES = 512 << 10,
-    PAGE_US = 1000000,           /* then the page is sent, however little it has */
-    COPIED_SIZE_MAX = 64 << 10,  /* a larger one is left to the catch-up */
-    SEQUENTIAL_SHARE = 16,       /* a lookup costs as much as scanning so many records */
-    SCAN_BYTES = 128 << 10,      /* of records in one scan, if they are like the previous ones */
+    PAGE_US = 1000000,          /* then the page is sent, however little it has */
+    COPIED_SIZE_MAX = 64 << 10, /* a larger one is left to the catch-up */
+    SEQUENTIAL_SHARE = 16,      /* a lookup costs as much as scanning so many records */
+    SCAN_BYTES = 128 << 10,     /* of records in one scan, if they are like the previous ones */
     SCAN_ROWS_MIN = 32,
     SCAN_ROWS_MAX = 1024
 };
@@ -79,7 +79,7 @@ static void serve_reply(struct core *core, struct copy_serve *serve, enum toysto
 static void set_position(struct copy_serve *serve, enum order order, struct slice next)
 {
     serve->position.size = 0;
-    buf_append(&serve->position, &(uint8_t){order}, 1);
+    buf_append(&serve->position, &(uint8_t){(uint8_t)order}, 1);
     buf_append(&serve->position, next.data, next.size);
 }
 
@@ -105,7 +105,8 @@ static void add_record(struct core *core, struct copy_serve *serve, struct slice
         view_partition(core, partition)->mute || stored.size > COPIED_SIZE_MAX ||
         entry_decode(stored, &entry) != 0 || entry.record.size == 0)
         return;
-    transfer_item_encode(&serve->records, &(struct transfer_item){key, entry.record, entry.settled});
+    transfer_item_encode(&serve->records,
+                         &(struct transfer_item){key, entry.record, entry.settled});
     serve->record_count++;
 }
 
@@ -141,7 +142,8 @@ static void records_on_scanned(struct core *core, const struct core_event *event
     read_continue(core, serve);
 }
 
-static void lookup_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
+static void lookup_on_loaded(struct core *core, const struct core_event *event,
+                             struct resume resume)
 {
     struct copy_serve *serve = pool_get(&core->move->copy_serves, resume.handle);
     if (event->status == 0)

@@ -43,10 +43,10 @@ struct fill {
     uint64_t id; /* of the body, as a lost part */
     enum { FILL_QUEUED, FILL_RUNNING } state;
     enum pace_priority priority; /* PACE_FOREGROUND: it was hurried */
-    bool unanswered;     /* a node that may have the body did not say */
-    bool on_absent_disk; /* a node has a shard that it cannot read now */
-    bool is_listed;      /* by the running pass; otherwise it was only hurried */
-    bool is_urgent;      /* it has no spare copy, and is stored even if snapshots then expire */
+    bool unanswered;             /* a node that may have the body did not say */
+    bool on_absent_disk;         /* a node has a shard that it cannot read now */
+    bool is_listed;              /* by the running pass; otherwise it was only hurried */
+    bool is_urgent; /* it has no spare copy, and is stored even if snapshots then expire */
 };
 
 struct lost_keys {
@@ -66,7 +66,7 @@ struct filler {
     unsigned running;
     struct fill *next;        /* counts as running, but waits for its turn; or NULL */
     uint32_t complete_layout; /* the last one in which this node has had all its bodies */
-    struct blob *after; /* the position in the list */
+    struct blob *after;       /* the position in the list */
     struct timer timer;
     uint64_t began_us, not_before_us;
     unsigned retry_ms;         /* 0: the last pass left nothing that it should have filled */
@@ -437,7 +437,7 @@ static void fill_on_head(struct core *core, struct replica_work *work)
         ask_next(core, fill);
 }
 
-/* A body that goes missing after this node has had them all is a lost copy, and not a moving one. */
+/* A body that goes missing after this node has had them all is a lost copy. */
 static enum pace_priority priority_of(struct core *core, struct slice key)
 {
     return core->filler->complete_layout == view_newest(core)->number
@@ -454,8 +454,8 @@ static struct fill *fill_queue(struct core *core, struct slice key)
     struct fill *fill = map_get(&filler->by_key, key);
     if (fill != NULL || (fill = pool_new(&filler->fills, &handle)) == NULL)
         return fill;
-    *fill = (struct fill){
-        .handle = handle, .key = blob_copy(key), .priority = priority_of(core, key)};
+    *fill =
+        (struct fill){.handle = handle, .key = blob_copy(key), .priority = priority_of(core, key)};
     map_put(&filler->by_key, key, fill);
     list_push_back(&filler->queue, &fill->link);
     return fill;
