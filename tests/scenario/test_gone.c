@@ -29,6 +29,7 @@ static bool what_was_taken_by_the_gone_is_there(void)
     assert_int_equal(cluster_begin(), TAKES);
     assert_int_equal(cluster_begin(), LAGS);
     cluster_lose_where(METHOD_COPY, LAGS, FOUNDER, true);
+    cluster_slow(METHOD_FETCH, LAGS, FOUNDER, 100000);
     for (unsigned ms = 0; !took_all(TAKES); ms += 10) {
         assert_true(ms < 20000);
         cluster_run_ms(10);
@@ -42,8 +43,8 @@ static bool what_was_taken_by_the_gone_is_there(void)
     assert_int_equal(cluster_change(FOUNDER, "remove", gone, true, true), TOYSTORE_OK);
     cluster_run_ms(1000);
     assert_false(took_all(LAGS));
-    cluster_lose_where(METHOD_COPY, LAGS, FOUNDER, false);
-    cluster_run_ms(20000);
+    cluster_slow(METHOD_FETCH, LAGS, FOUNDER, 0);
+    cluster_run_ms(20000 + 6 * TELL_TIMEOUT_MS); /* it first gives up the initial copy */
     bool there = shows_all(FOUNDER) && shows_all(LAGS);
     cluster_stop();
     cluster_copies(0);

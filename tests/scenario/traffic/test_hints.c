@@ -24,6 +24,7 @@ static bool few_parcels_are_in_flight(void)
         assert_int_equal(cluster_put(leader, key, "1"), TOYSTORE_OK);
     }
     assert_true(hints_count(cluster_core(leader), 0) >= KEYS);
+    cluster_run_ms(3000); /* the pacer would hold the parcels back for the writer */
     cluster_lose_comparing(true);
     cluster_slow(METHOD_TRANSFER, leader, absent, ANSWER_MS);
     cluster_sent(METHOD_TRANSFER);
