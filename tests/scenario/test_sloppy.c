@@ -38,6 +38,31 @@ static void two_owners_dead_still_takes_puts(void **state)
     cluster_stop();
 }
 
+static void a_hint_outlasts_a_corrupt_only_copy(void **state)
+{
+    (void)state;
+    unsigned owners[CLUSTER_MAX];
+    cluster_copies(1);
+    cluster_start(3);
+    cluster_copies(0);
+    cluster_owners("k", owners);
+    unsigned owner = owners[0], other = (owner + 1) % 3;
+    assert_int_equal(cluster_put(owner, "k", "1"), TOYSTORE_OK);
+    cluster_kill(owner);
+    cluster_run_ms(20000);
+    assert_int_equal(cluster_put(other, "k", "2"), TOYSTORE_OK);
+    cluster_corrupt(owner, "k");
+    cluster_restart(owner);
+    cluster_run_ms(120000);
+    assert_int_not_equal(cluster_get(owner, "k")->status, TOYSTORE_OK);
+    assert_int_equal(cluster_put(owner, "k", "3"), TOYSTORE_OK);
+    cluster_run_ms(120000);
+    for (unsigned node = 0; node < 3; node++)
+        assert_int_equal(hints_count(cluster_core(node), 0), 0);
+    assert_int_equal(cluster_get(owner, "k")->version_count, 2);
+    cluster_stop();
+}
+
 /* Otherwise a snapshot is sealed, and changes when the put reaches its replicas. */
 static void snapshots_wait_for_a_sloppy_put_after_a_restart(void **state)
 {
@@ -736,6 +761,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_owners_dead_still_takes_puts),
+        cmocka_unit_test(a_hint_outlasts_a_corrupt_only_copy),
         cmocka_unit_test(a_cut_off_put_is_asked_for_until_a_majority_knows),
         cmocka_unit_test(snapshots_wait_for_a_sloppy_put_after_a_restart),
         cmocka_unit_test(a_put_that_no_replica_answers_is_private),

@@ -6,6 +6,8 @@
 #include "core/coord/coord.h"
 #include "core/move/move.h"
 #include "core/replica/hint.h"
+#include "core/replica/hint_priv.h"
+#include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
 #include "core/view/view.h"
 #include "rules/key.h"
@@ -399,12 +401,30 @@ static const char *not_given_up(struct sim *sim, const struct sim_node *node)
     return NULL;
 }
 
+/* Returns the number of the node's hints that a corrupt only copy refuses. They stay until a put
+ * or delete has replaced it (PROTOCOL 7). */
+static uint64_t count_refused_hints(const struct sim *sim, const struct sim_node *node)
+{
+    const struct disk_space *hints = &node->disk.spaces[TOYSTORE_HINTS];
+    uint64_t count = 0;
+    for (size_t at = 0; at < hints->count; at++) {
+        node_id id;
+        struct slice key;
+        if (!hint_pair_key(blob_slice(hints->pairs[at].key), &id, &key) ||
+            !replica_sole_owner(node->core, key))
+            continue;
+        for (unsigned i = 0; i < sim->node_count; i++)
+            count += sim->nodes[i].id == id && check_is_damaged(&sim->nodes[i], key);
+    }
+    return count;
+}
+
 /* Every key that anybody keeps: equal at all its owners. A hint that waits is a sloppy put that a
  * read may miss. (On a disk that was full a hint may outlive its delivery: the node knows.) */
 const char *check_replicas(struct sim *sim)
 {
     for (unsigned i = 0; i < sim->node_count; i++)
-        if (hints_count(sim->nodes[i].core, 0) != 0)
+        if (hints_count(sim->nodes[i].core, 0) > count_refused_hints(sim, &sim->nodes[i]))
             return say(sim, "hints wait", i, (unsigned)hints_count(sim->nodes[i].core, 0));
     if (!net_drained(sim))
         return "requests are on their way";
