@@ -291,6 +291,7 @@ core_names = [
   'core/sweep/sweep_file.c',
   'core/sweep/sweep_repair.c',
   'core/repair/body_status.c',
+  'core/repair/drain_pace.c',
   'core/repair/chunk_use.c',
   'core/repair/convert.c',
   'core/repair/filler.c',

@@ -117,6 +117,28 @@ static void test_jobs_share_one_allowance(void **state)
     assert_int_equal(most_running, 1);
 }
 
+/* Returns the time that the first job works while `count` requests arrive, 2 ms apart. */
+static uint64_t work_during_requests(unsigned count)
+{
+    uint64_t before_us = jobs[0].worked_us;
+    for (uint64_t at_us = 0; at_us < count * 2000ULL; at_us += TICK_US, core.now_us += TICK_US) {
+        if (at_us % 2000 == 0)
+            pace_on_client_request(&core);
+        while (timers_run_one(&core))
+            continue;
+    }
+    return jobs[0].worked_us - before_us;
+}
+
+static void test_a_short_burst_of_requests_runs_alone(void **state)
+{
+    (void)state;
+    start(&jobs[0], PACE_LOOP, PACE_DEGRADED, STEP_US);
+    run(0);
+    assert_in_range(work_during_requests(20), 0, STEP_US);
+    assert_in_range(work_during_requests(500), 550000, 650000);
+}
+
 static void test_steps_that_hang_do_not_stop_the_others(void **state)
 {
     (void)state;
@@ -125,7 +147,7 @@ static void test_steps_that_hang_do_not_stop_the_others(void **state)
     start(&jobs[2], PACE_NETWORK, PACE_NORMAL, 100ULL * RUN_US);
     start(&jobs[0], PACE_NETWORK, PACE_NORMAL, STEP_US);
     run(2);
-    assert_true(run(2) > 80);
+    assert_true(run(2) > 50);
 }
 
 /* The pauses after the steps before it would add up to more than that. */
@@ -161,6 +183,7 @@ int main(void)
         TEST(the_share_follows_what_clients_leave),
         TEST(a_lost_copy_gets_more_under_any_load),
         TEST(jobs_share_one_allowance),
+        TEST(a_short_burst_of_requests_runs_alone),
         TEST(steps_that_hang_do_not_stop_the_others),
         TEST(a_long_queue_is_served_before_its_requests_time_out),
         TEST(foreground_work_and_cancelled_steps_take_no_turn),

@@ -102,14 +102,21 @@ static void page_scanned(struct core *core, const struct core_event *event, stru
         next_page(core);
 }
 
+static void page_on_turn(struct core *core, struct pace_step *step)
+{
+    struct collect *collect = container_of(step, struct collect, drop_step);
+    grave_scan(core, collect->drop_partition, blob_slice(collect->drop_after),
+               resume_to(page_scanned, 0, 0));
+}
+
 static void next_page(struct core *core)
 {
     struct collect *collect = core->collect;
     if (collect->drop_more) {
-        grave_scan(core, collect->drop_partition, blob_slice(collect->drop_after),
-                   resume_to(page_scanned, 0, 0));
+        pace_request(core, &collect->drop_step, PACE_LOOP, PACE_NORMAL, page_on_turn);
         return;
     }
+    pace_end(core, &collect->drop_step);
     core_log(core, LOG_DEBUG,
              "collected the tombstones of partition %u in era %u.%u; %llu keys in total",
              collect->drop_partition,

@@ -67,6 +67,7 @@ struct collect {
     struct blob *drop_after;
     bool drop_more;
     unsigned drops_open;
+    struct pace_step drop_step; /* one page */
     struct grave_counts drop_kept;
 };
 

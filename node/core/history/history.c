@@ -142,7 +142,8 @@ static void tick(struct core *core, struct timer *timer)
     purge_tick(core);
     if (core->now_us >= history->sweep_us) {
         history->sweep_us = core->now_us + SWEEP_S * SECOND_US;
-        retained_sweep(core, trim_register);
+        /* On a disk that is short of space, clients' writes depend on what the sweep frees. */
+        retained_sweep(core, trim_register, space_is_short(core) ? PACE_FOREGROUND : PACE_DEGRADED);
     }
 }
 

@@ -211,7 +211,7 @@ struct space {
     uint64_t next_us;                        /* monotonic, like the other times */
     struct pool_space reported[SPACE_POOLS]; /* by the body store */
     bool metadata_takes_bodies;
-    bool has_absent_disk, has_draining_disk;
+    bool has_absent_disk;
     struct shortage {
         uint64_t since_us; /* 0: the pool has free space */
         size_t spared;     /* automatic snapshots that a brief shortage leaves */
@@ -221,6 +221,7 @@ struct space {
     uint64_t limiting; /* snapshots that the running update expires for the limit */
 };
 void space_tick(struct core *core);
+bool space_is_short(const struct core *core);
 /* Estimates the bytes that all nodes together keep for snapshots, without replication, if this node
  * keeps `own_bytes`. */
 uint64_t space_cluster_bytes(const struct core *core, uint64_t own_bytes);

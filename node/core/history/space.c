@@ -97,14 +97,9 @@ void history_on_disk_report(struct core *core, const struct body_report *report)
     struct space *space = &core->history->space;
     memcpy(space->reported, report->pools, sizeof space->reported);
     space->metadata_takes_bodies = report->metadata_takes_bodies;
-    bool was_draining = space->has_draining_disk;
-    space->has_absent_disk = space->has_draining_disk = false;
-    for (size_t i = 0; i < report->disk_count; i++) {
+    space->has_absent_disk = false;
+    for (size_t i = 0; i < report->disk_count; i++)
         space->has_absent_disk |= report->disks[i].state == DISK_ABSENT;
-        space->has_draining_disk |= report->disks[i].state == DISK_DRAINING;
-    }
-    if (space->has_draining_disk && !was_draining)
-        body_update_drains(core);
 }
 
 static struct pool_space pool_space(const struct core *core, enum space_pool pool)
@@ -124,6 +119,11 @@ static bool is_short(const struct core *core, enum space_pool pool)
         return false;
     struct pool_space space = pool_space(core, pool);
     return !core->history->space.has_absent_disk && space.free < space.size / SPACE_SHORT_SHARE;
+}
+
+bool space_is_short(const struct core *core)
+{
+    return is_short(core, SPACE_METADATA) || is_short(core, SPACE_BODIES);
 }
 
 static void note_shortages(struct core *core, const struct history_settings *settings)
@@ -340,8 +340,6 @@ static bool may_matter(const struct core *core, enum space_pool pool)
 void space_tick(struct core *core)
 {
     struct space *space = &core->history->space;
-    if (space->has_draining_disk)
-        body_update_drains(core);
     if (space->busy || core->now_us < space->next_us ||
         core->history->cache.settings.minute_us == 0)
         return;

@@ -3,6 +3,7 @@
 #include "core/repair/body_status.h"
 
 #include "core/losses/losses.h"
+#include "core/repair/drain_pace.h"
 #include "core/repair/filler.h"
 
 #include <stdlib.h>
@@ -22,6 +23,7 @@ struct body_status {
     uint64_t filled; /* the filler's count at the last report */
     uint64_t fills;  /* fetched bodies that may be repairs, and are not counted as such yet */
     struct pool refreshes;
+    struct drain_pace drain_pace;
 };
 
 struct body_status *body_status_new(void)
@@ -92,6 +94,12 @@ void body_status_on_report(struct core *core, const struct body_report *report)
     status->report = *report;
     status->has_report = true;
     count_repairs(status, filler_status(core));
+    drain_pace_on_report(core);
+}
+
+struct drain_pace *body_status_drain_pace(struct core *core)
+{
+    return &core->body_status->drain_pace;
 }
 
 const struct body_report *body_status_report(const struct core *core)

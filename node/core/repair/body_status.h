@@ -23,6 +23,7 @@ struct body_counts {
 struct body_status *body_status_new(void);
 void body_status_free(struct body_status *status);
 void body_status_on_report(struct core *core, const struct body_report *report);
+struct drain_pace *body_status_drain_pace(struct core *core);
 
 /* Returns the body store's last report, which is all zero before the first one. */
 const struct body_report *body_status_report(const struct core *core);

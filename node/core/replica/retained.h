@@ -9,6 +9,7 @@
 #define TOYSTORE_CORE_RETAINED_H
 
 #include "core/replica/replica.h"
+#include "core/state/pace.h"
 #include "rules/retention.h"
 
 #define META_RETAINED    "retained/"
@@ -70,8 +71,8 @@ void retained_sweep_continue(struct core *core);
 
 /* Starts a sweep, which frees the deleted chunks and old versions that no snapshot in
  * core->retention needs. Does nothing if a sweep or a survey is running, or the retention plan is
- * unknown. */
-void retained_sweep(struct core *core, retained_trim_fn *trim);
+ * unknown. `priority` also applies to a sweep that is running. */
+void retained_sweep(struct core *core, retained_trim_fn *trim, enum pace_priority priority);
 /* Makes the next sweep visit every note, as is needed after `history --forget`. */
 void retained_sweep_all(struct core *core);
 /* Returns true if no sweep is running and none has anything to do. */

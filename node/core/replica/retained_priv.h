@@ -57,11 +57,13 @@ enum {
 struct retained_sweep {
     enum { SWEEP_IDLE, SWEEP_DUE, SWEEP_ALL_V4, SWEEP_ALL } state;
     retained_trim_fn *trim;
-    uint64_t pin_us;    /* SWEEP_DUE: the snapshot whose notes are being visited */
-    struct blob *after; /* the last note that was read */
-    bool more;          /* notes follow it */
-    uint64_t changes;   /* retained->changes when the scan was started */
-    size_t open;        /* notes of this page that are being visited */
+    uint64_t pin_us;       /* SWEEP_DUE: the snapshot whose notes are being visited */
+    struct blob *after;    /* the last note that was read */
+    bool more;             /* notes follow it */
+    uint64_t changes;      /* retained->changes when the scan was started */
+    size_t open;           /* notes of this page that are being visited */
+    struct pace_step step; /* one page */
+    enum pace_priority priority;
     struct retained_note notes[RETAINED_PAGE_NOTES];
     struct blob *note_keys[RETAINED_PAGE_NOTES];
 };

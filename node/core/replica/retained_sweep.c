@@ -45,6 +45,7 @@ void retained_sweep_continue(struct core *core)
     struct retained_sweep *sweep = &core->retained->sweep;
     if (--sweep->open > 0)
         return;
+    pace_end(core, &sweep->step);
     if (core->stopping)
         enter(core, SWEEP_IDLE, 0);
     else if (sweep->more)
@@ -204,9 +205,9 @@ static void on_page(struct core *core, const struct core_event *event, struct re
     retained_sweep_continue(core);
 }
 
-static void scan(struct core *core)
+static void scan_on_turn(struct core *core, struct pace_step *step)
 {
-    struct retained_sweep *sweep = &core->retained->sweep;
+    struct retained_sweep *sweep = container_of(step, struct retained_sweep, step);
     struct buf from = {0}, to = {0};
     if (sweep->state == SWEEP_ALL_V4) {
         buf_append(&from, META_RETAINED_V4, strlen(META_RETAINED_V4));
@@ -227,9 +228,17 @@ static void scan(struct core *core)
     buf_free(&to);
 }
 
-void retained_sweep(struct core *core, retained_trim_fn *trim)
+/* The lane is that of the network, because a trim waits for other nodes. */
+static void scan(struct core *core)
+{
+    struct retained_sweep *sweep = &core->retained->sweep;
+    pace_request(core, &sweep->step, PACE_NETWORK, sweep->priority, scan_on_turn);
+}
+
+void retained_sweep(struct core *core, retained_trim_fn *trim, enum pace_priority priority)
 {
     struct retained *retained = core->retained;
+    retained->sweep.priority = priority;
     if (retained->sweep.state != SWEEP_IDLE || retained_survey_runs(core) || !core->retention.known)
         return;
     if (!retained->marking_begun && protocol_allows(core, PROTOCOL_BODIES)) {

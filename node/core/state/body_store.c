@@ -73,9 +73,9 @@ void body_drain(struct core *core, struct slice path, struct resume resume)
     request(core, BODY_DRAIN, path, BODY_SPARES_SNAPSHOTS, resume);
 }
 
-void body_update_drains(struct core *core)
+void body_continue_drains(struct core *core, struct resume resume)
 {
-    body_drain(core, slice_of(NULL, 0), (struct resume){0});
+    body_drain(core, slice_of(NULL, 0), resume);
 }
 
 void batch_body(struct batch *batch, enum body_change_kind kind, struct slice key, uint64_t ticket)

@@ -60,12 +60,13 @@ void body_list_missing(struct core *core, struct slice after, size_t limit, stru
 /* Starts to verify all bodies at full speed. body_report.scrub_asked is set until that is done. */
 void body_scrub(struct core *core);
 
-/* Starts to move all bodies off the disk at `path`, also after a restart. Errors in EVENT_BODY:
+/* Marks the disk at `path` as being drained, also after a restart. Errors in EVENT_BODY:
  * -ENOENT if there is no such disk, -ENOSPC if the other disks would run so short that snapshots
  * expire, or with history off, if they would be too full for background work. */
 void body_drain(struct core *core, struct slice path, struct resume resume);
-/* Tells the running drains whether history is off now, by a BODY_DRAIN without a path. */
-void body_update_drains(struct core *core);
+/* Moves a few bodies off each disk that is being drained, by a BODY_DRAIN without a path. Nothing
+ * else moves them. EVENT_BODY has -EAGAIN if no drain can go on at once. One call at a time. */
+void body_continue_drains(struct core *core, struct resume resume);
 
 /* Sets the batch's one body change. The batch must also have a write. */
 void batch_body(struct batch *batch, enum body_change_kind kind, struct slice key, uint64_t ticket);

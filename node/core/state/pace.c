@@ -7,7 +7,9 @@ enum {
     PERIOD_US = 250000,   /* over which the clients' time is measured */
     SLICE_US = 2000,      /* see pace_should_yield() */
     CREDIT_US = 1000,     /* a pause that was so much too long is made up for: timers are coarse */
-    PAUSE_MAX_US = 1000000
+    PAUSE_MAX_US = 1000000,
+    QUIET_US = 8000, /* without a request or reply, after which a burst is over */
+    HOLD_MAX_US = 40000
 };
 
 /* How many steps run at a time. One that takes longer than `stall_us` probably waits for something
@@ -52,8 +54,22 @@ static void end_period_if_due(struct core *core)
     pacer->busy_us = 0;
 }
 
+/* One file operation is a burst of requests, each of which could wait for a step. Steps are
+ * therefore held back at the start of a burst, but for at most half of the time. They
+ * make up for it afterwards. */
+static void hold_for_burst(struct pacer *pacer, uint64_t now_us)
+{
+    bool was_quiet = now_us + CLIENTS_US >= pacer->clients_until_us + QUIET_US;
+    if (was_quiet && now_us >= 2 * pacer->hold_until_us - pacer->hold_from_us)
+        pacer->hold_from_us = now_us;
+    else if (now_us >= pacer->hold_until_us)
+        return;
+    pacer->hold_until_us = min_u64(now_us + QUIET_US, pacer->hold_from_us + HOLD_MAX_US);
+}
+
 void pace_on_client_request(struct core *core)
 {
+    hold_for_burst(&core->pacer, core->now_us);
     core->pacer.clients_until_us = core->now_us + CLIENTS_US;
 }
 
@@ -93,7 +109,8 @@ static uint64_t next_event_us(const struct core *core, enum pace_lane lane, bool
         return first_of(&queue->running)->since_us + lanes[lane].stall_us;
     if (!has_clients(core))
         return core->now_us;
-    return min_u64(queue->ready_us, first_of(&queue->waiting)->since_us + PACE_WAIT_MAX_MS * 1000ULL);
+    uint64_t overdue_us = first_of(&queue->waiting)->since_us + PACE_WAIT_MAX_MS * 1000ULL;
+    return max_u64(min_u64(queue->ready_us, overdue_us), core->pacer.hold_until_us);
 }
 
 static void queue_on_timer(struct core *core, struct timer *timer);
@@ -139,7 +156,8 @@ static void extend_pause(struct core *core, const struct pace_step *step)
     struct pace_queue *queue = &core->pacer.queues[step->lane];
     uint64_t cost_us = (core->now_us - step->since_us) * 100 /
                        (share_percent(core, step->priority) * lanes[step->lane].with_clients);
-    uint64_t from_us = max_u64(queue->ready_us + CREDIT_US, step->since_us) - CREDIT_US;
+    uint64_t credit_us = CREDIT_US + core->pacer.hold_until_us - core->pacer.hold_from_us;
+    uint64_t from_us = max_u64(queue->ready_us + credit_us, step->since_us) - credit_us;
     queue->ready_us = min_u64(from_us + cost_us, core->now_us + PAUSE_MAX_US);
 }
 
@@ -175,7 +193,7 @@ void pace_request(struct core *core, struct pace_step *step, enum pace_lane lane
 bool pace_should_yield(const struct core *core, const struct pace_step *step)
 {
     return step->priority != PACE_FOREGROUND && has_clients(core) &&
-           core->now_us - step->since_us >= SLICE_US;
+           (core->now_us - step->since_us >= SLICE_US || core->now_us < core->pacer.hold_until_us);
 }
 
 enum pace_priority pace_priority_decode(uint32_t value)

@@ -2,7 +2,8 @@
  *
  * A job does its work in short steps, and asks here before each. Without clients, a step starts at
  * once. With clients, few steps run at a time, and each is followed by a pause, so that background
- * work takes a share of the time that the clients leave. That share has a lower limit. */
+ * work takes a share of the time that the clients leave. That share has a lower limit. No step
+ * starts during a short burst of requests. */
 #ifndef TOYSTORE_CORE_PACE_H
 #define TOYSTORE_CORE_PACE_H
 
@@ -52,6 +53,7 @@ struct pacer {
     uint64_t served_us;        /* when the last request of a client ended */
     uint64_t period_us, busy_us; /* the start of this period, and the clients' time in it */
     unsigned busy_percent;       /* of the last period */
+    uint64_t hold_from_us, hold_until_us; /* the last time in which no step could start */
 };
 
 void pacer_init(struct pacer *pacer);

@@ -122,6 +122,8 @@ static void packs_request(struct bodies *bodies, const struct action *action)
             stage_begin(request);
         else if (call->kind == BODY_FLUSH)
             flush_begin(request);
+        else if (call->kind == BODY_DRAIN && blob_slice(action->key).size == 0)
+            drain_step_begin(request);
         else if (call->kind == BODY_DRAIN)
             request_finish(request, drain_begin(packs, blob_slice(action->key), call->flags));
         else
@@ -345,6 +347,8 @@ void packs_close(struct bodies *bodies)
         rollback_save(packs);
     packs->state = PACKS_CLOSED;
     finish_all(&packs->listings);
+    if (packs->drain_step != NULL)
+        request_finish(packs->drain_step, -ESHUTDOWN);
     for (size_t i = 0; i < JOB_PRIORITIES; i++)
         finish_all(&packs->stages[i]);
     for (size_t i = 0; i < packs->disk_count; i++) {

@@ -292,7 +292,9 @@ struct packs {
     struct disk_label label; /* of this node's disks, without a number */
     bool quarantine;         /* aside-DATE exists */
     bool history_is_off;     /* as of the last BODY_DRAIN, so drains have no snapshots to spare */
-    bool was_repaired;       /* at this start */
+    struct request *drain_step; /* answered when the moves that it began have ended */
+    unsigned drain_step_open;
+    bool was_repaired; /* at this start */
     enum index_standing standing;
     struct {
         enum rollback_state state;
@@ -617,7 +619,9 @@ int disk_purged(const struct disk *disk, uint64_t generation);
 void scrub_ask(struct disk *disk);
 void scrub_on_tick(struct disk *disk, uint64_t elapsed_ms);
 void scrub_advance(struct disk *disk);
-/* Serves BODY_DRAIN. Its `flags` apply to all drains, and with an empty `path` it starts none. */
+/* Serves BODY_DRAIN without a path: see body_continue_drains(). */
+void drain_step_begin(struct request *request);
+/* Serves BODY_DRAIN with a path. Its `flags` apply to all drains. */
 int drain_begin(struct packs *packs, struct slice path, unsigned flags);
 /* Writes to `text` why the disk's drain cannot finish. Leaves `text` alone if nothing hinders
  * it. */

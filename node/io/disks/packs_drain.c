@@ -1,7 +1,7 @@
 /* packs_drain: moves all bodies off a disk. Each is read, staged durably on another disk, and
  * attached there unless a commit has changed it meanwhile. Passes over the index repeat until the
- * disk is empty. An unreadable body is left to be fetched from other nodes. The only stored state
- * is a flag in the disk's row. */
+ * disk is empty, in steps that the core asks for. An unreadable body is left to be fetched from
+ * other nodes. The only stored state is a flag in the disk's row. */
 #include <stdio.h>
 
 #include "io/disks/packs.h"
@@ -25,8 +25,6 @@ int drain_begin(struct packs *packs, struct slice path, unsigned flags)
 {
     struct disk *disk = NULL;
     packs->history_is_off = (flags & BODY_SPARES_SNAPSHOTS) == 0;
-    if (path.size == 0)
-        return 0;
     while (path.size > 1 && path.data[path.size - 1] == '/')
         path.size--;
     for (size_t i = 0; i < packs->disk_count; i++) {
@@ -77,6 +75,24 @@ void drain_problem(const struct disk *disk, char *text, size_t size)
                  "toystore status");
 }
 
+static bool can_move(const struct disk *disk)
+{
+    return disk->packs->state == PACKS_ACTIVE && disk->drain.state == DRAIN_ON &&
+           disk->health != HEALTH_UNREADABLE;
+}
+
+static void step_release(struct packs *packs)
+{
+    struct request *step = packs->drain_step;
+    int status = -EAGAIN;
+    if (--packs->drain_step_open > 0)
+        return;
+    for (size_t i = 0; i < packs->disk_count; i++)
+        status = can_move(packs->disks[i]) ? 0 : status;
+    packs->drain_step = NULL;
+    request_finish(step, status);
+}
+
 /* ---- one body ---- */
 
 static void move_end(struct disk *disk, int status)
@@ -88,6 +104,7 @@ static void move_end(struct disk *disk, int status)
     if (status < 0 && status != -ENODATA && status != -ENOENT && drain->state == DRAIN_ON)
         drain->state = DRAIN_PAUSED;
     drain_advance(disk);
+    step_release(disk->packs);
 }
 
 static void move_on_staged(struct request *request, int status)
@@ -147,9 +164,8 @@ static bool is_empty(const struct disk *disk)
 static void moves_begin(struct disk *disk)
 {
     struct drain *drain = &disk->drain;
-    struct index_page page = {.limit = MOVES_MAX - drain->moving};
+    struct index_page page = {.limit = MOVES_MAX};
     int status = bodies_page(disk, &drain->next, UINT32_MAX, &page);
-    drain->moving += MOVES_MAX; /* keeps drain_advance() out while the moves begin */
     for (size_t i = 0; i < page.count && status == 0; i++) {
         struct slice key;
         if (!location_decode(page.pairs[i], &drain->next, &key)) {
@@ -161,32 +177,37 @@ static void moves_begin(struct disk *disk)
             read->source = drain->next;
             read->done = move_on_read;
             drain->moving++;
+            disk->packs->drain_step_open++;
             read_begin(read);
         }
         drain->next.offset++;
     }
-    drain->moving -= MOVES_MAX;
     if (status < 0 || !page.more) {
         drain->next = (struct place){0};
-        drain->state = DRAIN_PAUSED;
+        drain->state = drain->state == DRAIN_ON ? DRAIN_PAUSED : drain->state;
     }
     index_page_free(&page);
+}
+
+void drain_step_begin(struct request *request)
+{
+    struct packs *packs = request->packs;
+    assert(packs->drain_step == NULL);
+    packs->history_is_off = (request->flags & BODY_SPARES_SNAPSHOTS) == 0;
+    packs->drain_step = request;
+    packs->drain_step_open = 1;
+    for (size_t i = 0; i < packs->disk_count; i++)
+        if (can_move(packs->disks[i]))
+            moves_begin(packs->disks[i]);
+    step_release(packs);
 }
 
 void drain_advance(struct disk *disk)
 {
     struct drain *drain = &disk->drain;
-    if (drain->state == DRAIN_OFF || drain->state == DRAIN_DONE)
+    if (drain->state == DRAIN_OFF || drain->state == DRAIN_DONE || !is_empty(disk))
         return;
-    if (is_empty(disk)) {
-        drain->state = DRAIN_DONE;
-        disk_release(disk, HEALTH_UNREADABLE);
-        packs_log(disk->packs, 2, "disk %s is drained, and takes no more chunks", disk->path);
-        return;
-    }
-    /* A new pass would find the bodies that are still moving. */
-    bool pass_begins = drain->next.pack == 0 && drain->next.offset == 0;
-    if (drain->state == DRAIN_ON && disk->health != HEALTH_UNREADABLE &&
-        drain->moving <= (pass_begins ? 0 : MOVES_MAX / 2))
-        moves_begin(disk);
+    drain->state = DRAIN_DONE;
+    disk_release(disk, HEALTH_UNREADABLE);
+    packs_log(disk->packs, 2, "disk %s is drained, and takes no more chunks", disk->path);
 }

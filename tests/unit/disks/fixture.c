@@ -208,6 +208,8 @@ void sync_store(void)
 void tick(void)
 {
     packs_tick(fixture.bodies, fixture.wall_s);
+    while (continue_drains() == 0)
+        continue;
     settle();
     sync_store();
 }
@@ -309,6 +311,13 @@ int call(enum body_call_kind kind, const char *disk, uint64_t ticket)
     unsigned flags = kind == BODY_DRAIN ? BODY_SPARES_SNAPSHOTS : 0;
     return request((struct action){.body_call = {.kind = kind, .flags = flags, .ticket = ticket}},
                    slice_str(path_of(disk)));
+}
+
+int continue_drains(void)
+{
+    return request(
+        (struct action){.body_call = {.kind = BODY_DRAIN, .flags = BODY_SPARES_SNAPSHOTS}},
+        slice_str(""));
 }
 
 size_t count_listed(void)

@@ -52,6 +52,7 @@ void put_range(unsigned count, unsigned flags); /* 0 to count - 1 */
 int load(unsigned number);                      /* also compares the content */
 int check(unsigned number, unsigned flags);
 int call(enum body_call_kind kind, const char *disk, uint64_t ticket);
+int continue_drains(void); /* one step; tick() takes all that are possible */
 size_t count_listed(void); /* by BODY_LIST_MISSING, in small pages */
 
 struct body_report *report(void);

@@ -314,6 +314,23 @@ static void a_drain_survives_a_crash(void **state)
     assert_int_equal(disk_report("a")->state, DISK_OK);
 }
 
+static void a_drain_moves_only_in_the_steps_that_it_is_given(void **state)
+{
+    (void)state;
+    start("a");
+    put_range(COUNT, 0);
+    stop();
+    start("ab");
+    assert_int_equal(call(BODY_DRAIN, "a", 0), 0);
+    settle();
+    assert_int_equal(disk_report("a")->bodies, COUNT);
+    assert_int_equal(continue_drains(), 0);
+    settle();
+    assert_in_range(disk_report("a")->bodies, 1, COUNT - 1);
+    drain("a");
+    assert_int_equal(continue_drains(), -EAGAIN);
+}
+
 static void a_drain_waits_for_an_unreadable_body(void **state)
 {
     (void)state;
@@ -468,6 +485,7 @@ int main(void)
         TEST(a_dropped_disk_is_drained_without_being_written),
         TEST(wrong_directories_are_refused),
         TEST(a_drain_survives_a_crash),
+        TEST(a_drain_moves_only_in_the_steps_that_it_is_given),
         TEST(a_drain_waits_for_an_unreadable_body),
         TEST(space_counts_each_file_system_once),
         TEST(background_work_stops_before_snapshots_expire),
