@@ -11,16 +11,10 @@
  * lost power before it was durable. That is INDETERMINATE, at the deadline, never OK. The result's
  * entries then have the lost keys as their names.
  *
- * A replica confirms all of its keys or none, so two replicas that lack different keys would block
- * a Sync in which each key has a quorum. If the gets have not helped, each remaining key therefore
- * gets a Sync of its own, a *part*. A Sync of one key sends that key to the replicas that still
- * lack it, and so does not wait for hints, a catch-up or the filler's passes, which may take days.
- *
  * For a file chunk, a witness counts only in place of data replicas that are down (stand_in.h).
  *
- * Enters from: ask.c. Leaves to: coord_get.c, SYNC (replica_transfer.c). */
-#include "core/coord/chunk_copy.h"
-#include "core/coord/coord_priv.h"
+ * Enters from: ask.c. Leaves to: coord_get.c, coord_sync_repair.c, SYNC (replica_transfer.c). */
+#include "core/coord/coord_sync_priv.h"
 #include "core/coord/get/coord_get.h"
 #include "core/coord/stand_in.h"
 #include "core/members/members.h"
@@ -28,58 +22,7 @@
 
 #include <stdlib.h>
 
-enum {
-    PARTS_MAX = CHUNK_COPIES_MAX, /* of one Sync, at a time */
-    MISSES_BEFORE_REPAIR = 2      /* after the first one, a get or the filler usually helps */
-};
-
-/* An owner of any of the keys, and what it is asked to make durable. */
-struct sync_member {
-    node_id id;
-    struct buf keys, ops;
-    uint32_t count;
-    uint32_t question; /* its number */
-    bool open, synced; /* it is still to answer; it has it */
-    bool down;         /* its last answer showed that */
-    bool lacks;        /* its last answer showed that it lacks one of the keys */
-    bool full;         /* its last answer showed that it has no space for the keys */
-};
-
-/* What must be at the owners of a key. */
-struct sync_key {
-    struct op_id op; /* sequence 0: nothing */
-    bool known;      /* else a get tells */
-    bool lost;       /* a get did not find it, and nobody can have forgotten it */
-    enum { KEY_UNCONFIRMED, KEY_IN_PART, KEY_DURABLE } state;
-};
-
-struct coord_sync {
-    struct operation op;
-    uint32_t layout; /* the newest one when the members were asked */
-    ask_done_fn *done;
-    uint64_t done_handle;
-    struct arena arena;
-    struct toystore_request request;
-    struct sync_key *keys;
-    size_t read;                 /* the key that a get is under way for */
-    bool missed;                 /* an owner has not what it should have */
-    struct sync_member *members; /* at most one for each member of the live layouts */
-    size_t member_count;
-    uint32_t questions;
-    size_t unconfirmed; /* keys that are not KEY_DURABLE */
-    unsigned misses;    /* passes in which a replica lacked a key */
-    unsigned parts;     /* in progress */
-    size_t next_part;   /* the first key that has had no part in this pass */
-    pool_handle whole;  /* of a part: the Sync that it belongs to; otherwise 0 */
-    size_t whole_index; /* and the index of its key there */
-    unsigned copies;    /* chunk copies in progress */
-    uint64_t repair_us; /* no repair starts earlier */
-    struct causes causes;
-    struct timer timer, deadline;
-    uint64_t begun_us, deadline_us, stand_in_us;
-};
-
-enum { SYNC_NEW, SYNC_READ, SYNC_ASK, SYNC_PAUSE, SYNC_DONE };
+enum { MISSES_BEFORE_REPAIR = 2 }; /* after the first one, a get or the filler usually helps */
 
 #define STATE(name) SYNC_##name
 #define TO(name)    (1u << SYNC_##name)
@@ -118,11 +61,6 @@ static struct coord_sync *sync_of(struct operation *operation)
     return container_of(operation, struct coord_sync, op);
 }
 
-static struct coord_sync *sync_find(struct core *core, uint64_t handle)
-{
-    return pool_get(&core->coord->syncs, handle);
-}
-
 static void sync_members_free(struct sync_member *members, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -148,7 +86,7 @@ static void sync_end(struct core *core, struct operation *operation)
     pool_delete(&core->coord->syncs, sync->op.handle);
 }
 
-static void set_durable(struct coord_sync *sync, struct sync_key *key)
+void coord_sync_set_durable(struct coord_sync *sync, struct sync_key *key)
 {
     sync->unconfirmed -= key->state != KEY_DURABLE;
     key->state = KEY_DURABLE;
@@ -163,10 +101,7 @@ static void publish_causes(struct core *core, const struct coord_sync *sync)
     causes_publish(core, &sync->causes, slice_public(sync->request.keys[k]), true);
 }
 
-static void part_on_end(struct core *core, const struct coord_sync *part,
-                        enum toystore_status status);
-
-static void finish(struct core *core, struct coord_sync *sync, enum toystore_status status)
+void coord_sync_finish(struct core *core, struct coord_sync *sync, enum toystore_status status)
 {
     bool lost = status == TOYSTORE_INDETERMINATE;
     struct toystore_result result = {
@@ -181,7 +116,7 @@ static void finish(struct core *core, struct coord_sync *sync, enum toystore_sta
     if (status != TOYSTORE_OK && sync->unconfirmed > 0)
         publish_causes(core, sync);
     if (sync->whole != 0)
-        part_on_end(core, sync, status);
+        coord_sync_part_on_end(core, sync, status);
     else
         sync->done(core, sync->done_handle, &result);
     free(entries);
@@ -194,7 +129,7 @@ static void on_deadline(struct core *core, struct timer *timer)
     bool lost = false;
     for (size_t k = 0; k < sync->request.key_count; k++)
         lost = lost || sync->keys[k].lost;
-    finish(core, sync, lost ? TOYSTORE_INDETERMINATE : TOYSTORE_UNAVAILABLE);
+    coord_sync_finish(core, sync, lost ? TOYSTORE_INDETERMINATE : TOYSTORE_UNAVAILABLE);
 }
 
 /* ---- what must be there ---- */
@@ -307,7 +242,7 @@ static bool all_synced(struct core *core, struct coord_sync *sync)
     for (size_t k = 0; is_current && k < sync->request.key_count; k++)
         if (sync->keys[k].state != KEY_DURABLE &&
             is_confirmed(core, sync, slice_public(sync->request.keys[k])))
-            set_durable(sync, &sync->keys[k]);
+            coord_sync_set_durable(sync, &sync->keys[k]);
     return sync->unconfirmed == 0;
 }
 
@@ -362,9 +297,9 @@ static void on_synced(struct core *core, uint64_t handle, uint64_t index,
         stand_in_on_answer(core, member->id);
     sync->missed = sync->missed || member->lacks;
     if (all_synced(core, sync))
-        finish(core, sync, TOYSTORE_OK);
+        coord_sync_finish(core, sync, TOYSTORE_OK);
     else if (lacks_space(core, sync))
-        finish(core, sync, TOYSTORE_NO_SPACE);
+        coord_sync_finish(core, sync, TOYSTORE_NO_SPACE);
     else if (sync->op.state == SYNC_PAUSE)
         look_again(core, sync);
 }
@@ -445,106 +380,9 @@ static void sync_ask(struct core *core, struct operation *operation)
     sync_members_free(before, before_count);
     if (sync->request.key_count != 0 &&
         all_synced(core, sync)) /* by now: the owners have changed */
-        finish(core, sync, TOYSTORE_OK);
+        coord_sync_finish(core, sync, TOYSTORE_OK);
     else
         operation_move(core, &sync->op, SYNC_PAUSE);
-}
-
-/* ---- parts ---- */
-
-static struct coord_sync *sync_new(struct core *core, const struct toystore_request *request);
-
-static void start_parts(struct core *core, struct coord_sync *sync)
-{
-    while (sync->next_part < sync->request.key_count && sync->parts < PARTS_MAX) {
-        size_t index = sync->next_part++;
-        struct sync_key *key = &sync->keys[index];
-        if (key->state != KEY_UNCONFIRMED || key->lost)
-            continue;
-        struct toystore_op op = op_to_public(key->op);
-        struct toystore_request request = {.type = TOYSTORE_SYNC,
-                                           .keys = &sync->request.keys[index],
-                                           .key_count = 1,
-                                           .key_ops = &op,
-                                           .deadline_ms = until_ms(core, sync->deadline_us, 60000)};
-        struct coord_sync *part = sync_new(core, &request);
-        if (part == NULL)
-            return;
-        part->whole = sync->op.handle;
-        part->whole_index = index;
-        part->stand_in_us = sync->stand_in_us;
-        key->state = KEY_IN_PART;
-        sync->parts++;
-        operation_move(core, &part->op, SYNC_READ);
-    }
-}
-
-static void part_on_end(struct core *core, const struct coord_sync *part,
-                        enum toystore_status status)
-{
-    struct coord_sync *sync = sync_find(core, part->whole);
-    if (sync == NULL)
-        return;
-    struct sync_key *key = &sync->keys[part->whole_index];
-    sync->parts--;
-    if (status == TOYSTORE_OK)
-        set_durable(sync, key);
-    else if (key->state == KEY_IN_PART)
-        key->state = KEY_UNCONFIRMED;
-    if (sync->unconfirmed == 0)
-        finish(core, sync, TOYSTORE_OK);
-    else if (status == TOYSTORE_OK)
-        start_parts(core, sync);
-}
-
-/* ---- repair of a single key ---- */
-
-static void copy_on_done(struct core *core, uint64_t handle)
-{
-    struct coord_sync *sync = sync_find(core, handle);
-    if (sync == NULL)
-        return;
-    sync->copies--;
-    sync->repair_us = core->now_us + REPLICA_TIMEOUT_MS * 1000ULL;
-}
-
-static void repair_chunk(struct core *core, struct coord_sync *sync, struct slice key)
-{
-    for (size_t i = 0; i < sync->member_count; i++) {
-        const struct sync_member *member = &sync->members[i];
-        if (member->lacks && !member->full)
-            sync->copies += chunk_copy(core, key, member->id, copy_on_done, sync->op.handle);
-    }
-}
-
-/* A get repairs only the r replicas that it reads, and q may be larger. */
-static void repair_record(struct core *core, struct coord_sync *sync, struct slice key)
-{
-    struct view view = view_of(core, view_partition_of(core, key));
-    sync->repair_us = core->now_us + REPLICA_TIMEOUT_MS * 1000ULL;
-    for (size_t i = 0; i < sync->member_count; i++) {
-        if (!sync->members[i].synced)
-            continue;
-        rpc_call(core, sync->members[i].id, METHOD_REPAIR,
-                 RPC_PARAMS(repair_request, {.view = view, .key = key, .behind = true}),
-                 REPLICA_TIMEOUT_MS, NULL, 0, 0);
-        return;
-    }
-}
-
-static void repair(struct core *core, struct coord_sync *sync)
-{
-    struct slice key = slice_public(sync->request.keys[0]);
-    if (sync->request.key_count > 1) {
-        sync->next_part %= sync->request.key_count;
-        start_parts(core, sync);
-    } else if (sync->copies > 0 || core->now_us < sync->repair_us) {
-        return;
-    } else if (key_is_immutable(key)) {
-        repair_chunk(core, sync, key);
-    } else {
-        repair_record(core, sync, key);
-    }
 }
 
 /* ---- the next pass ---- */
@@ -553,7 +391,7 @@ static void again(struct core *core, struct timer *timer)
 {
     struct coord_sync *sync = sync_find(core, timer->handle);
     if (sync->request.key_count == 0) {
-        finish(core, sync, TOYSTORE_OK);
+        coord_sync_finish(core, sync, TOYSTORE_OK);
         return;
     }
     if (sync->whole != 0 && sync_find(core, sync->whole) == NULL) {
@@ -562,7 +400,7 @@ static void again(struct core *core, struct timer *timer)
         return;
     }
     if (sync->missed && ++sync->misses >= MISSES_BEFORE_REPAIR)
-        repair(core, sync);
+        coord_sync_repair(core, sync);
     if (sync->missed)
         read_again(sync);
     operation_move(core, &sync->op, SYNC_READ);
@@ -587,8 +425,7 @@ static void name_keys(struct coord_sync *sync)
     }
 }
 
-/* Returns a Sync in state NEW, or NULL if there are too many. */
-static struct coord_sync *sync_new(struct core *core, const struct toystore_request *request)
+struct coord_sync *coord_sync_new(struct core *core, const struct toystore_request *request)
 {
     pool_handle own;
     struct coord_sync *sync = pool_new(&core->coord->syncs, &own);
@@ -610,7 +447,7 @@ static struct coord_sync *sync_new(struct core *core, const struct toystore_requ
 void coord_sync(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                 uint64_t handle)
 {
-    struct coord_sync *sync = sync_new(core, request);
+    struct coord_sync *sync = coord_sync_new(core, request);
     if (!sync) {
         ask_refuse(core, done, handle, TOYSTORE_BUSY, "too many requests");
         return;

@@ -1,6 +1,6 @@
 /* verify: checks that each key in this node's journal is durable on enough replicas, and repairs
  * those that are not (PROTOCOL 12, "Durability"). verify.c walks through the journal, and
- * verify_page.c deals with one page of it. */
+ * verify_page.c deals with one page of it, by the rules in verify_judge.c. */
 #ifndef TOYSTORE_CORE_HISTORY_VERIFY_H
 #define TOYSTORE_CORE_HISTORY_VERIFY_H
 

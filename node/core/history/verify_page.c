@@ -5,8 +5,10 @@
  * a quorum of the layout in which it was written: a rebalance copies it like all older data.
  * The other keys are repaired and asked for again, in passes: a chunk's head is sent to the
  * replicas that lack it, which fetch the body, and a register is read by quorum and synced. A key
- * is given up if it cannot be repaired: see is_lost() and is_beyond_repair(). */
-#include "core/coord/stand_in.h"
+ * is given up if it cannot be repaired: see verify_judge.c. */
+#include "core/history/verify_page.h"
+
+#include "core/coord/coord.h"
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
 #include "core/replica/replica_priv.h"
@@ -20,48 +22,8 @@
 enum {
     PAUSE_MIN_MS = 20,
     PAUSE_MAX_MS = 1000,
-    SPACE_PATIENCE_MS = 3000, /* for a node that is short of space to take a repair all the same */
-    FETCH_AFTER_PASSES = 8,   /* until then, the replicas that have a body may make up the quorum */
     REPAIRS_MAX = 32,
     PACED_MS = 120000 /* see priority_of() */
-};
-
-/* What one node has of one key. */
-struct copy {
-    enum durable_result result;
-    enum { NOT_SENT, SENDING, SENT } record; /* this node's record, as a repair */
-    bool sent_before_question;
-};
-
-struct page_key {
-    struct slice row;
-    struct journal_entry entry;
-    enum { KEY_OPEN, KEY_VERIFIED, KEY_GIVEN_UP } state;
-    struct ballot ballot; /* of the register; none once a sync has dealt with it */
-    unsigned sources;     /* bodies that make up the chunk; 0: the record has it all */
-    bool has_sloppy, syncing;
-    struct copy *copies; /* for each node */
-};
-
-struct page_node {
-    node_id id;
-    uint32_t *asked; /* the keys of the open request */
-    uint32_t asked_count;
-    bool short_of_space;
-    enum toystore_status status; /* of its last answer */
-};
-
-struct verify_page {
-    struct arena arena;
-    uint32_t number, layout;
-    struct page_key *keys;
-    struct page_node *nodes;
-    size_t key_count, node_count, repairs;
-    size_t loads_begun, loaded; /* of this node's own records */
-    struct pace_step step;      /* of those loads */
-    unsigned passes;
-    struct timer pass;
-    uint64_t deadline_us;
 };
 
 void verify_page_free(struct verify_page *page)
@@ -102,224 +64,18 @@ static void page_end(struct core *core, struct verify_page *page, const struct o
     verify_on_page(core, failure);
 }
 
-/* ---- judging a key ---- */
-
-/* A tombstone may have overtaken a chunk that a snapshot needs. It counts once the replica has been
- * offered the chunk. A ballot says nothing about sloppy puts, so they are sent too. */
-static bool counts(const struct page_key *key, const struct copy *copy)
-{
-    return copy->result == DURABLE_HAS
-               ? !key->has_sloppy || copy->sent_before_question
-               : copy->result == DURABLE_TOMBSTONE && copy->sent_before_question;
-}
-
-static unsigned count_sources(const struct verify_page *page, const struct page_key *key)
-{
-    unsigned count = 0;
-    for (size_t n = 0; n < page->node_count; n++)
-        count += key->copies[n].result == DURABLE_HAS;
-    return count;
-}
-
-/* Returns true if too few bodies exist to read the chunk: it is lost, or its writer has not
- * finished. A silent node or an absent disk may have one, and is waited for until the entry is old.
- * By then the node has synced the body unasked, unless it has stopped. */
-static bool is_lost(const struct core *core, const struct verify_page *page,
-                    const struct page_key *key)
-{
-    unsigned possible = count_sources(page, key);
-    for (size_t n = 0; n < page->node_count; n++) {
-        enum durable_result result = key->copies[n].result;
-        if (result == DURABLE_UNKNOWN && rpc_reachable(core, page->nodes[n].id))
-            possible++;
-        else if (result == DURABLE_UNKNOWN || result == DURABLE_ON_ABSENT_DISK)
-            possible += !key->entry.is_old;
-    }
-    return possible < key->sources;
-}
-
-/* Returns true if a key that a full replica refuses need not wait for a silent one. A read could
- * miss a register that only a minority has, so it waits until that node has synced it unasked. A
- * chunk is read from any body, and further writes would keep such entries young for ever. */
-static bool can_skip_silent(const struct verify_page *page, const struct page_key *key)
-{
-    return key->entry.is_old || (key_is_immutable(key->entry.key) &&
-                                 count_sources(page, key) >= max_u64(key->sources, 1));
-}
-
-/* Returns true if no replica outside `good` can take the key: each is short of space, gone, silent,
- * or a witness that has the head. */
-static bool is_beyond_repair(const struct core *core, const struct verify_page *page,
-                             const struct page_key *key, const struct electorate *replicas,
-                             uint32_t good)
-{
-    const struct verify *verify = &core->history->verify;
-    uint32_t witnesses = stand_in_witnesses(replicas, key->entry.key);
-    bool has_full = false;
-    bool has_silent = false;
-    for (size_t n = 0; n < page->node_count; n++) {
-        int index = electorate_index(replicas, page->nodes[n].id);
-        enum durable_result result = key->copies[n].result;
-        if (index < 0 || (good >> index & 1) != 0 ||
-            ((witnesses >> index & 1) != 0 && result == DURABLE_LACKS_BODY))
-            continue;
-        if (result != DURABLE_UNKNOWN && page->nodes[n].short_of_space)
-            has_full = true;
-        else if (!rpc_reachable(core, page->nodes[n].id))
-            has_silent = true;
-        else
-            return false;
-    }
-    return (!has_silent || (has_full && can_skip_silent(page, key))) &&
-           core->now_us >
-               max_u64(verify->began_us, verify->squeezed_us) + SPACE_PATIENCE_MS * 1000ULL;
-}
-
-/* Applies the rule of a Sync to a chunk of which witnesses have only the head (PROTOCOL 25). */
-static bool has_bodies(const struct core *core, const struct verify_page *page,
-                       const struct page_key *key, const struct electorate *replicas, uint32_t good)
-{
-    uint32_t down = stand_in_down(core, view_partition_of(core, key->entry.key), replicas);
-    if (core->now_us > core->history->verify.began_us + STAND_IN_PATIENCE_MS * 1000ULL)
-        down = UINT32_MAX;
-    for (size_t n = 0; n < page->node_count; n++) {
-        int index = electorate_index(replicas, page->nodes[n].id);
-        if (index >= 0 && key->copies[n].result == DURABLE_LACKS_BODY)
-            good |= replicas->witnesses & 1U << index;
-    }
-    return electorate_has_bodies(replicas, good, down);
-}
-
-static uint32_t good_replicas(const struct verify_page *page, const struct page_key *key,
-                              const struct electorate *replicas)
-{
-    uint32_t good = 0;
-    for (size_t n = 0; n < page->node_count; n++) {
-        int index = electorate_index(replicas, page->nodes[n].id);
-        if (index >= 0 && counts(key, &key->copies[n]))
-            good |= 1u << index;
-    }
-    return good;
-}
-
-static bool is_durable(const struct core *core, const struct verify_page *page,
-                       const struct page_key *key, const struct electorate *replicas)
-{
-    uint32_t good = good_replicas(page, key, replicas);
-    if (key->sources > 0 && stand_in_witnesses(replicas, key->entry.key) != 0)
-        return has_bodies(core, page, key, replicas, good);
-    return electorate_has(replicas, good, QUORUM_BODIES);
-}
-
-static bool have_all_answered(const struct verify_page *page, const struct page_key *key,
-                              const struct electorate *replicas)
-{
-    unsigned answered = 0;
-    for (size_t n = 0; n < page->node_count; n++)
-        answered += electorate_index(replicas, page->nodes[n].id) >= 0 &&
-                    key->copies[n].result != DURABLE_UNKNOWN;
-    return answered == replicas->member_count;
-}
-
-/* Returns true if the key was written before the newest layout, and is as durable as a Sync at that
- * time would have made it. The entry of a copy does not say in which layout that was. It passes
- * over each layout of which all replicas answer: any that has acknowledged the put has its own
- * entry. */
-static bool was_durable(const struct core *core, const struct verify_page *page,
-                        const struct page_key *key)
-{
-    uint32_t partition = view_partition_of(core, key->entry.key);
-    for (uint32_t number = key->entry.layout; number != 0; number--) {
-        const struct layout *layout = view_layout(core, number);
-        struct electorate replicas;
-        if (layout == NULL) /* from before this node came; the replicas that answered know it */
-            return key->entry.is_copy && number < key->entry.layout;
-        if (partition >= layout_partition_count(layout))
-            return false;
-        electorate_init(&replicas, layout, layout, partition, 0, 0);
-        if (number < view_newest(core)->number && is_durable(core, page, key, &replicas))
-            return true;
-        if (!key->entry.is_copy || !have_all_answered(page, key, &replicas))
-            return false;
-    }
-    return false;
-}
-
-static void judge_key(const struct core *core, const struct verify_page *page, struct page_key *key)
-{
-    struct electorate replicas;
-    view_electorate_key(core, key->entry.key, 0, 0, &replicas);
-    uint32_t good = good_replicas(page, key, &replicas);
-    if (is_durable(core, page, key, &replicas) || was_durable(core, page, key))
-        key->state = KEY_VERIFIED;
-    else if (is_lost(core, page, key) || is_beyond_repair(core, page, key, &replicas, good))
-        key->state = KEY_GIVEN_UP;
-}
-
 /* Judges the open keys. Returns true if none is left; the page is then gone. */
 static bool page_check(struct core *core, struct verify_page *page)
 {
     size_t open = 0;
     for (size_t i = 0; i < page->key_count; i++) {
         if (page->keys[i].state == KEY_OPEN)
-            judge_key(core, page, &page->keys[i]);
+            verify_judge_key(core, page, &page->keys[i]);
         open += page->keys[i].state == KEY_OPEN;
     }
     if (open == 0)
         page_end(core, page, NULL);
     return open == 0;
-}
-
-/* ---- what a page waits for ---- */
-
-static struct obstacle obstacle_of_copy(const struct core *core, const struct page_node *node,
-                                        const struct copy *copy)
-{
-    if (!rpc_reachable(core, node->id) ||
-        (copy->result == DURABLE_UNKNOWN && node->asked_count > 0))
-        return obstacle_of_status(core, node->id, TOYSTORE_TIMEOUT);
-    if (copy->result == DURABLE_UNKNOWN)
-        return obstacle_of_status(core, node->id, node->status);
-    enum obstacle_cause cause = copy->result == DURABLE_ON_ABSENT_DISK ? CAUSE_DISK_ABSENT
-                                : node->short_of_space                 ? CAUSE_NO_SPACE
-                                : copy->result == DURABLE_LACKS_BODY   ? CAUSE_FETCHING
-                                                                       : CAUSE_LACKS_WRITE;
-    return (struct obstacle){cause, node->id};
-}
-
-/* A node that is down, and that the repair can do without, is not what the key waits for. */
-static struct obstacle obstacle_of_key(const struct core *core, const struct verify_page *page,
-                                       const struct page_key *key)
-{
-    struct obstacle all = {0}, of_running = {0};
-    struct electorate replicas;
-    uint32_t running = 0;
-    view_electorate_key(core, key->entry.key, 0, 0, &replicas);
-    for (size_t n = 0; n < page->node_count; n++) {
-        const struct page_node *node = &page->nodes[n];
-        int index = electorate_index(&replicas, node->id);
-        bool is_running = members_alive(core, node->id);
-        running |= index >= 0 && is_running ? 1U << index : 0;
-        if (index < 0 || counts(key, &key->copies[n]) ||
-            ((replicas.witnesses >> index & 1) != 0 && key->copies[n].result == DURABLE_LACKS_BODY))
-            continue;
-        obstacle_prefer(&all, obstacle_of_copy(core, node, &key->copies[n]));
-        if (is_running)
-            obstacle_prefer(&of_running, obstacle_of_copy(core, node, &key->copies[n]));
-    }
-    bool has_no_source =
-        of_running.cause == CAUSE_FETCHING && count_sources(page, key) < key->sources;
-    return has_no_source || !electorate_has(&replicas, running, QUORUM_BODIES) ? all : of_running;
-}
-
-/* A page that has only just asked is not waiting for anything. */
-struct obstacle verify_page_obstacle(const struct core *core, const struct verify_page *page)
-{
-    struct obstacle found = {0};
-    for (size_t i = 0; page->passes > FETCH_AFTER_PASSES && i < page->key_count; i++)
-        if (page->keys[i].state == KEY_OPEN)
-            obstacle_prefer(&found, obstacle_of_key(core, page, &page->keys[i]));
-    return found;
 }
 
 /* ---- asking ---- */
@@ -365,7 +121,7 @@ static bool concerns(const struct core *core, const struct verify_page *page,
 static bool is_answered(const struct verify_page *page, const struct page_key *key,
                         const struct copy *copy)
 {
-    return counts(key, copy) &&
+    return verify_copy_counts(key, copy) &&
            (key->sources == 0 || copy->result != DURABLE_HAS || page->passes <= FETCH_AFTER_PASSES);
 }
 
@@ -381,9 +137,10 @@ static void page_ask(struct core *core, struct verify_page *page, size_t n)
         if (key->state != KEY_OPEN || is_answered(page, key, copy) ||
             !concerns(core, page, key, node->id))
             continue;
-        bool has_counted = counts(key, copy);
+        bool has_counted = verify_copy_counts(key, copy);
         copy->sent_before_question = copy->record == SENT;
-        if (counts(key, copy) && !has_counted) /* that answer is from before the repair */
+        if (verify_copy_counts(key, copy) &&
+            !has_counted) /* that answer is from before the repair */
             copy->result = DURABLE_UNKNOWN;
         durable_item_encode(&items, &(struct durable_item){key->entry.key, key->ballot});
         node->asked[node->asked_count++] = i;
@@ -501,7 +258,7 @@ static bool needs_record(const struct verify_page *page, const struct page_key *
     if (!key_is_immutable(key->entry.key))
         return key->has_sloppy;
     return (copy->result == DURABLE_LACKS || copy->result == DURABLE_TOMBSTONE) &&
-           count_sources(page, key) >= key->sources;
+           verify_count_sources(page, key) >= key->sources;
 }
 
 static void page_repair(struct core *core, struct verify_page *page)

@@ -1,18 +1,13 @@
-/* filler: walks the body store's list of missing bodies, several at a time. For each it reads the
- * head, asks the replicas and then all other storage nodes in turn, verifies the body against the
- * head, fsyncs it, and attaches it if the head is still there. A body that nobody supplies stays
- * listed, and the next pass tries again. For a coded chunk it gathers k shards, decodes and
- * verifies the value, and computes this node's own shard. A pass ends by asking orphans.c which of
- * the bodies that it could not fetch are needed at all.
- *
- * Whatever has asked for a body, only fill_on_spare_copies() lets it make snapshots expire. */
+/* filler: walks the body store's list of missing bodies, and fetches several at a time
+ * (filler_fetch.c). A body that nobody supplies stays listed, and the next pass tries again. A pass
+ * ends by asking orphans.c which of the bodies that it could not fetch are needed at all. */
 #include "core/repair/filler.h"
 
 #include "core/losses/acknowledged.h"
 #include "core/members/members.h"
 #include "core/move/move.h"
+#include "core/repair/filler_priv.h"
 #include "core/repair/orphans.h"
-#include "core/repair/spare_copies.h"
 #include "core/replica/replica_priv.h"
 #include "core/state/body_store.h"
 #include "core/view/view.h"
@@ -30,53 +25,6 @@ enum {
     RETRY_MIN_MS = 1000,
     RETRY_MAX_MS = 30000,
     RETRY_PASSES = 4 /* the pause after a failed pass is at least this many times its duration */
-};
-
-struct fill {
-    struct list link; /* in filler->queue or filler->hurried, until it starts */
-    struct pace_step step;
-    pool_handle handle;
-    struct blob *key, *head, *frame; /* `frame` contains the body that is being stored */
-    struct shard_set *shards;        /* NULL until the first shard arrives */
-    node_id *sources;
-    size_t source_count, next_source;
-    uint64_t id; /* of the body, as a lost part */
-    enum { FILL_QUEUED, FILL_RUNNING } state;
-    enum pace_priority priority; /* PACE_FOREGROUND: it was hurried */
-    bool unanswered;             /* a node that may have the body did not say */
-    bool on_absent_disk;         /* a node has a shard that it cannot read now */
-    bool is_listed;              /* by the running pass; otherwise it was only hurried */
-    bool is_urgent; /* it has no spare copy, and is stored even if snapshots then expire */
-};
-
-struct lost_keys {
-    struct blob *keys[FILLER_LOST_MAX];
-    size_t count;
-    struct blob **unreadable; /* see filler_unreadable_key(); NULL while there are none */
-    size_t unreadable_count;
-    struct buf unreadable_ids, acknowledged_ids;
-    struct blob *waiting; /* see filler_waiting_key() */
-};
-
-struct filler {
-    enum { PASS_IDLE, PASS_LISTING, PASS_FILLING, PASS_ENDING, PASS_EXAMINING } state;
-    struct pool fills;
-    struct map by_key; /* key -> struct fill, queued or running */
-    struct list queue, hurried;
-    unsigned running;
-    struct fill *next;        /* counts as running, but waits for its turn; or NULL */
-    uint32_t complete_layout; /* the last one in which this node has had all its bodies */
-    struct blob *after;       /* the position in the list */
-    struct timer timer;
-    uint64_t began_us, not_before_us;
-    unsigned retry_ms;         /* 0: the last pass left nothing that it should have filled */
-    uint64_t missing, corrupt; /* in the last report */
-    uint32_t layout;           /* the newest one at the last report */
-    uint64_t changes;          /* see filler_status.is_outdated */
-    uint64_t pass_changes, judged_changes;          /* when this pass began, and the last one */
-    enum { AGAIN_NO, AGAIN_SOON, AGAIN_NOW } again; /* was asked for during this pass */
-    struct filler_status status, pass;              /* of the last pass, and of this one */
-    struct lost_keys lost, pass_lost;
 };
 
 static void pump(struct core *core);
@@ -104,7 +52,7 @@ static void lost_clear(struct lost_keys *lost)
     blob_unref(&lost->waiting);
 }
 
-static void note_unreadable(struct filler *filler, const struct fill *fill)
+void filler_note_unreadable(struct filler *filler, const struct fill *fill)
 {
     struct lost_keys *lost = &filler->pass_lost;
     if (filler->state == PASS_IDLE || lost->unreadable_count == FILLER_UNREADABLE_MAX)
@@ -115,18 +63,7 @@ static void note_unreadable(struct filler *filler, const struct fill *fill)
     lost_parts_append(&lost->unreadable_ids, fill->id);
 }
 
-static uint64_t id_of_body(struct slice key, struct slice head)
-{
-    struct arena arena = {0};
-    struct slice origin = chunk_decode(&arena, head)->chunk.origin;
-    uint64_t id = lost_part_id(origin.size > 0 ? origin : key);
-    arena_free(&arena);
-    return id;
-}
-
-/* Returns true if the loss of the body is acknowledged, and then counts it. Every node was asked
- * for it before that, so a node that is down now has no copy either. */
-static bool note_if_acknowledged(struct core *core, const struct fill *fill)
+bool filler_note_if_acknowledged(struct core *core, const struct fill *fill)
 {
     struct filler *filler = core->filler;
     if (!acknowledged_has(core, fill->id))
@@ -165,7 +102,7 @@ void filler_free(struct filler *filler)
     free(filler);
 }
 
-/* ---- one body ---- */
+/* ---- the outcome of a fill ---- */
 
 static void fill_delete(struct filler *filler, struct fill *fill)
 {
@@ -174,7 +111,7 @@ static void fill_delete(struct filler *filler, struct fill *fill)
     pool_delete(&filler->fills, fill->handle);
 }
 
-static void fill_end(struct core *core, struct fill *fill)
+void fill_end(struct core *core, struct fill *fill)
 {
     pace_end(core, &fill->step);
     core->filler->running--;
@@ -193,7 +130,7 @@ static bool is_only_in_snapshots(const struct fill *fill)
     return deleted;
 }
 
-static void note_waiting(struct filler *filler, struct blob *key)
+void filler_note_waiting(struct filler *filler, struct blob *key)
 {
     if (filler->pass_lost.waiting == NULL && filler->state != PASS_IDLE)
         filler->pass_lost.waiting = blob_ref(key);
@@ -214,13 +151,13 @@ static void count_unfetched(struct core *core, const struct unfetched *chunk)
             filler->again = AGAIN_NOW;
     } else if (chunk->cause == UNFETCHED_UNANSWERED) {
         pass->unavailable++;
-        note_waiting(filler, chunk->key);
+        filler_note_waiting(filler, chunk->key);
     } else if (pass->lost++ < FILLER_LOST_MAX) {
         lost->keys[lost->count++] = blob_ref(chunk->key);
     }
 }
 
-static void fill_fail(struct core *core, struct fill *fill)
+void fill_fail(struct core *core, struct fill *fill)
 {
     struct filler *filler = core->filler;
     struct unfetched chunk = {.key = fill->key, .is_deleted = is_only_in_snapshots(fill)};
@@ -230,12 +167,12 @@ static void fill_fail(struct core *core, struct fill *fill)
      * It must not hold up a decommission. */
     if (chunk.cause == UNFETCHED_NOWHERE && chunk.is_deleted && key_is_coded(blob_slice(fill->key)))
         replica_note_undecodable(core, blob_slice(fill->key));
-    if (note_if_acknowledged(core, fill)) {
+    if (filler_note_if_acknowledged(core, fill)) {
         fill_end(core, fill);
         return;
     }
     if (chunk.cause == UNFETCHED_NOWHERE)
-        note_unreadable(filler, fill);
+        filler_note_unreadable(filler, fill);
     if (filler->state == PASS_IDLE || filler->state == PASS_EXAMINING)
         wake(core);
     else if (chunk.is_deleted && !fill->unanswered)
@@ -243,198 +180,6 @@ static void fill_fail(struct core *core, struct fill *fill)
     else if (!orphans_add(core, &chunk))
         count_unfetched(core, &chunk);
     fill_end(core, fill);
-}
-
-static void only_read(struct core *core, struct replica_work *work)
-{
-    (void)core, (void)work;
-}
-
-static void fill_on_store(struct core *core, struct replica_work *work)
-{
-    (void)work;
-    core->filler->status.filled_mark = received_note(core);
-}
-
-static void ask_next(struct core *core, struct fill *fill);
-
-static void fill_on_spare_copies(struct core *core, uint64_t handle,
-                                 const struct rpc_answer *answers, size_t count)
-{
-    struct fill *fill = pool_get(&core->filler->fills, handle);
-    if (spare_copies_exist(blob_slice(fill->head), answers, count) ||
-        spare_copies_are_undecided(core, blob_slice(fill->key), answers, count)) {
-        core->filler->pass.paused += fill->is_listed;
-        note_waiting(core->filler, fill->key);
-        fill_end(core, fill);
-        return;
-    }
-    fill->is_urgent = true;
-    fill->next_source = 0;
-    blob_unref(&fill->frame);
-    ask_next(core, fill);
-}
-
-/* Storing the body would make snapshots expire, so it waits unless it has no spare copy. */
-static void fill_pause(struct core *core, struct fill *fill)
-{
-    if (!spare_copies_ask(core, blob_slice(fill->key), fill_on_spare_copies, fill->handle))
-        fill_on_spare_copies(core, fill->handle, NULL, 0);
-}
-
-static void fill_on_stored(struct core *core, struct replica_work *work)
-{
-    struct filler *filler = core->filler;
-    struct fill *fill = pool_get(&filler->fills, work->handle);
-    if (work->status == -EDQUOT && !fill->is_urgent) {
-        fill_pause(core, fill);
-        return;
-    }
-    if (work->status == 0)
-        filler->status.filled += work->has_body;
-    else if (work->status == -EBUSY)
-        filler->pass.unavailable++;
-    else
-        filler->pass.no_space = true;
-    if (work->status != 0)
-        note_waiting(filler, fill->key);
-    fill_end(core, fill);
-}
-
-/* Returns this node's shard once enough others have arrived, and otherwise NULL. */
-static struct blob *own_shard(const struct core *core, struct fill *fill, const struct record *head,
-                              struct slice shard, struct blob *in)
-{
-    struct buf own = {0};
-    int point = view_point(core, core->id);
-    if (fill->shards == NULL)
-        fill->shards = base_alloc(sizeof *fill->shards);
-    if (point < 0 || !shard_set_add(fill->shards, head, shard, in))
-        return NULL;
-    struct blob *value = shard_set_decode(fill->shards, head);
-    shard_set_clear(fill->shards);
-    if (value == NULL)
-        return NULL;
-    shard_encode(&own, blob_slice(value), head->chunk.stripe, (uint8_t)point);
-    blob_unref(&value);
-    return buf_take(&own);
-}
-
-/* Returns true if the reply's `*body` completes the fill. It is then the body to store, and lies in
- * fill->frame. */
-static bool take_body(const struct core *core, struct fill *fill, struct slice *body,
-                      struct blob *in)
-{
-    struct arena arena = {0};
-    const struct record *head = chunk_decode(&arena, blob_slice(fill->head));
-    if (head->chunk.stripe != 0) {
-        fill->frame = own_shard(core, fill, head, *body, in);
-        *body = blob_slice(fill->frame);
-    } else if (chunk_body_fits(head, *body)) {
-        fill->frame = blob_ref(in);
-    }
-    arena_free(&arena);
-    return fill->frame != NULL;
-}
-
-static void fill_on_reply(struct core *core, uint64_t handle, uint64_t index,
-                          const struct rpc_answer *answer)
-{
-    struct fill *fill = pool_get(&core->filler->fills, handle);
-    struct body_reply reply;
-    (void)index;
-    if (answer->status != TOYSTORE_OK || !body_reply_decode(answer->result, &reply))
-        reply = (struct body_reply){.status = TOYSTORE_UNAVAILABLE};
-    if (reply.status != TOYSTORE_OK || !take_body(core, fill, &reply.body, answer->frame)) {
-        fill->on_absent_disk |= reply.status == TOYSTORE_IO;
-        fill->unanswered |= reply.status != TOYSTORE_OK && reply.status != TOYSTORE_NOT_FOUND &&
-                            reply.status != TOYSTORE_IO;
-        ask_next(core, fill);
-        return;
-    }
-    const struct replica_incoming fetched = {.record = blob_slice(fill->head),
-                                             .body = reply.body,
-                                             .in = fill->frame,
-                                             .durable = true,
-                                             .background = true,
-                                             .is_urgent = fill->is_urgent};
-    replica_run_immutable(core, blob_slice(fill->key), &fetched, fill_on_store, fill_on_stored,
-                          handle, 0);
-}
-
-static void ask_next(struct core *core, struct fill *fill)
-{
-    while (fill->next_source < fill->source_count && !core->stopping) {
-        node_id source = fill->sources[fill->next_source++];
-        if (members_alive(core, source)) {
-            struct paced_body_request request = {blob_slice(fill->key), fill->priority};
-            rpc_call(core, source, METHOD_BODY, rpc_pack_paced_body_request(&request),
-                     BODY_TIMEOUT_MS, fill_on_reply, fill->handle, 0);
-            return;
-        }
-        fill->unanswered = true;
-    }
-    fill->unanswered |= core->stopping;
-    fill_fail(core, fill);
-}
-
-static bool may_have_body(const struct core *core, const struct fill *fill, node_id id)
-{
-    return id != core->id && !gone_is(core, id) &&
-           !(view_is_witness(core, id) && key_is_file_chunk(blob_slice(fill->key)));
-}
-
-/* Lists in fill->sources the nodes to ask for the body. First come the other replicas, starting at
- * one that depends on the key, so that they share the load. Then come all other storage nodes: a
- * former replica or a fallback node may have the only copy. */
-static void list_sources(struct core *core, struct fill *fill, const struct electorate *replicas)
-{
-    uint64_t first = hash64(blob_slice(fill->key));
-    fill->sources = base_alloc((replicas->member_count + members_count(core)) * sizeof(node_id));
-    for (unsigned i = 0; i < replicas->member_count; i++) {
-        node_id id = replicas->members[i];
-        if (may_have_body(core, fill, id))
-            fill->sources[fill->source_count++] = id;
-    }
-    if (fill->source_count > 1) {
-        node_id chosen = fill->sources[first % fill->source_count];
-        fill->sources[first % fill->source_count] = fill->sources[0];
-        fill->sources[0] = chosen;
-    }
-    for (size_t i = 0; i < members_count(core); i++) {
-        const struct member *member = members_at(core, i);
-        if (member->storing && !view_member_is_empty(core, member) &&
-            may_have_body(core, fill, member->id) && electorate_index(replicas, member->id) < 0)
-            fill->sources[fill->source_count++] = member->id;
-    }
-}
-
-static void fill_on_head(struct core *core, struct replica_work *work)
-{
-    struct fill *fill = pool_get(&core->filler->fills, work->handle);
-    struct electorate replicas;
-    view_electorate_key(core, work->key, 0, 0, &replicas);
-    core->filler->pass.unavailable += work->status != 0 || work->damaged;
-    bool lacks = work->status == 0 && !work->has_body && chunk_body_size(work->entry.record) > 0;
-    if (lacks)
-        fill->id = id_of_body(work->key, work->entry.record);
-    if (!lacks || electorate_index(&replicas, core->id) < 0 ||
-        replica_is_undecodable(core, work->key)) {
-        bool is_given_up = lacks && replica_is_undecodable(core, work->key);
-        core->filler->pass.skipped += lacks && !is_given_up;
-        if (is_given_up && !note_if_acknowledged(core, fill)) {
-            core->filler->pass.abandoned++;
-            note_unreadable(core->filler, fill);
-        }
-        fill_end(core, fill);
-        return;
-    }
-    fill->head = blob_copy(work->entry.record);
-    list_sources(core, fill, &replicas);
-    if (core->filler->pass.paused > 0) /* saves fetching it in vain */
-        fill_pause(core, fill);
-    else
-        ask_next(core, fill);
 }
 
 /* A body that goes missing after this node has had them all is a lost copy. */
@@ -554,10 +299,8 @@ static void pass_on_examined(struct core *core, const struct unfetched *chunks, 
 
 static void fill_on_turn(struct core *core, struct pace_step *step)
 {
-    static const struct replica_incoming listed = {.listed = true, .background = true};
     struct fill *fill = container_of(step, struct fill, step);
-    replica_run_immutable(core, blob_slice(fill->key), &listed, only_read, fill_on_head,
-                          fill->handle, 0);
+    fill_fetch(core, fill);
     if (core->filler->next == fill) {
         core->filler->next = NULL;
         pump(core);

@@ -1,0 +1,107 @@
+/* coord_sync_repair: helps a Sync whose replicas lack some of its keys.
+ *
+ * A replica confirms all of its keys or none, so two replicas that lack different keys would block
+ * a Sync in which each key has a quorum. If the gets have not helped, each remaining key therefore
+ * gets a Sync of its own, a *part*. A Sync of one key sends that key to the replicas that still
+ * lack it, and so does not wait for hints, a catch-up or the filler's passes, which may take days.
+ */
+#include "core/coord/chunk_copy.h"
+#include "core/coord/coord_sync_priv.h"
+#include "core/view/view.h"
+
+enum { PARTS_MAX = CHUNK_COPIES_MAX }; /* of one Sync, at a time */
+
+/* ---- parts ---- */
+
+static void start_parts(struct core *core, struct coord_sync *sync)
+{
+    while (sync->next_part < sync->request.key_count && sync->parts < PARTS_MAX) {
+        size_t index = sync->next_part++;
+        struct sync_key *key = &sync->keys[index];
+        if (key->state != KEY_UNCONFIRMED || key->lost)
+            continue;
+        struct toystore_op op = op_to_public(key->op);
+        struct toystore_request request = {.type = TOYSTORE_SYNC,
+                                           .keys = &sync->request.keys[index],
+                                           .key_count = 1,
+                                           .key_ops = &op,
+                                           .deadline_ms = until_ms(core, sync->deadline_us, 60000)};
+        struct coord_sync *part = coord_sync_new(core, &request);
+        if (part == NULL)
+            return;
+        part->whole = sync->op.handle;
+        part->whole_index = index;
+        part->stand_in_us = sync->stand_in_us;
+        key->state = KEY_IN_PART;
+        sync->parts++;
+        operation_move(core, &part->op, SYNC_READ);
+    }
+}
+
+void coord_sync_part_on_end(struct core *core, const struct coord_sync *part,
+                            enum toystore_status status)
+{
+    struct coord_sync *sync = sync_find(core, part->whole);
+    if (sync == NULL)
+        return;
+    struct sync_key *key = &sync->keys[part->whole_index];
+    sync->parts--;
+    if (status == TOYSTORE_OK)
+        coord_sync_set_durable(sync, key);
+    else if (key->state == KEY_IN_PART)
+        key->state = KEY_UNCONFIRMED;
+    if (sync->unconfirmed == 0)
+        coord_sync_finish(core, sync, TOYSTORE_OK);
+    else if (status == TOYSTORE_OK)
+        start_parts(core, sync);
+}
+
+/* ---- repair of a single key ---- */
+
+static void copy_on_done(struct core *core, uint64_t handle)
+{
+    struct coord_sync *sync = sync_find(core, handle);
+    if (sync == NULL)
+        return;
+    sync->copies--;
+    sync->repair_us = core->now_us + REPLICA_TIMEOUT_MS * 1000ULL;
+}
+
+static void repair_chunk(struct core *core, struct coord_sync *sync, struct slice key)
+{
+    for (size_t i = 0; i < sync->member_count; i++) {
+        const struct sync_member *member = &sync->members[i];
+        if (member->lacks && !member->full)
+            sync->copies += chunk_copy(core, key, member->id, copy_on_done, sync->op.handle);
+    }
+}
+
+/* A get repairs only the r replicas that it reads, and q may be larger. */
+static void repair_record(struct core *core, struct coord_sync *sync, struct slice key)
+{
+    struct view view = view_of(core, view_partition_of(core, key));
+    sync->repair_us = core->now_us + REPLICA_TIMEOUT_MS * 1000ULL;
+    for (size_t i = 0; i < sync->member_count; i++) {
+        if (!sync->members[i].synced)
+            continue;
+        rpc_call(core, sync->members[i].id, METHOD_REPAIR,
+                 RPC_PARAMS(repair_request, {.view = view, .key = key, .behind = true}),
+                 REPLICA_TIMEOUT_MS, NULL, 0, 0);
+        return;
+    }
+}
+
+void coord_sync_repair(struct core *core, struct coord_sync *sync)
+{
+    struct slice key = slice_public(sync->request.keys[0]);
+    if (sync->request.key_count > 1) {
+        sync->next_part %= sync->request.key_count;
+        start_parts(core, sync);
+    } else if (sync->copies > 0 || core->now_us < sync->repair_us) {
+        return;
+    } else if (key_is_immutable(key)) {
+        repair_chunk(core, sync, key);
+    } else {
+        repair_record(core, sync, key);
+    }
+}
