@@ -48,21 +48,45 @@ static double average_partition(const struct estimate_node *nodes, size_t count,
     return partitions > 0 ? records / partitions : fullest;
 }
 
+static bool has_all_records(const struct estimate_node *node)
+{
+    for (enum partition_kind kind = 0; kind < PARTITION_KINDS; kind++)
+        if (node->shares[kind].complete < node->shares[kind].owned)
+            return false;
+    return true;
+}
+
+/* Records are copied in key order, in which chunks lie together. A node that has only some of its
+ * records is therefore no sample, unless there is no other. */
+static double find_chunks_per_record(const struct estimate_node *nodes, size_t count)
+{
+    double records = 0, heads = 0, sample_records = 0, sample_heads = 0;
+    for (const struct estimate_node *node = nodes; node < nodes + count; node++) {
+        if (node->is_witness)
+            continue;
+        records += node->records;
+        heads += node->chunks + node->chunks_to_fetch;
+        if (!has_all_records(node))
+            continue;
+        sample_records += node->records;
+        sample_heads += node->chunks + node->chunks_to_fetch;
+    }
+    return sample_records > 0 ? sample_heads / sample_records : ratio(heads, records);
+}
+
 static struct averages find_averages(const struct estimate_node *nodes, size_t count)
 {
     struct averages averages = {0};
-    double records = 0, heads = 0, chunks = 0, bytes = 0;
+    double chunks = 0, bytes = 0;
     for (size_t i = 0; i < count; i++) {
         if (nodes[i].is_witness)
             continue;
-        records += nodes[i].records;
-        heads += nodes[i].chunks + nodes[i].chunks_to_fetch;
         chunks += nodes[i].chunks;
         bytes += nodes[i].chunk_bytes;
     }
     for (enum partition_kind kind = 0; kind < PARTITION_KINDS; kind++)
         averages.partition_records[kind] = average_partition(nodes, count, kind);
-    averages.chunks_per_record = ratio(heads, records);
+    averages.chunks_per_record = find_chunks_per_record(nodes, count);
     averages.chunk_bytes = ratio(bytes, chunks);
     averages.chunk_weight = record_weight_bytes + averages.chunk_bytes;
     return averages;
@@ -85,7 +109,11 @@ static struct remainder find_remainder(const struct estimate_node *node,
     left.later_records = larger(gain - larger(surplus, 0), 0);
     left.mostly_compares = left.records <= few_records_share * expected;
     double chunks_per_record = node->is_witness ? 0 : averages->chunks_per_record;
-    left.chunks = left.records * chunks_per_record + (node->is_working ? node->chunks_to_fetch : 0);
+    double heads = larger((node->records + left.records) * chunks_per_record - node->chunks -
+                              node->chunks_to_fetch,
+                          0);
+    left.chunks = (heads < left.records ? heads : left.records) +
+                  (node->is_working ? node->chunks_to_fetch : 0);
     left.later_chunks = left.later_records * chunks_per_record;
     return left;
 }

@@ -170,6 +170,18 @@ static bool is_joining_or_leaving(const json_t *status)
     return field_is(status, "place", "leaving") || field_is(status, "place", "joining");
 }
 
+/* "partitions_unheld" also counts those that the node is giving away. */
+long long node_partitions_awaited(const json_t *status)
+{
+    const json_t *transfer = json_object_get(status, "transfer");
+    if (transfer == NULL || json_object_get(status, "partitions_held") == NULL)
+        return field_number(status, "partitions_unheld");
+    long long awaited = field_number(json_object_get(transfer, "replicated_share"), "owned") +
+                        field_number(json_object_get(transfer, "coded_share"), "owned") -
+                        field_number(status, "partitions_held");
+    return awaited > 0 ? awaited : 0;
+}
+
 /* A node that is down receives nothing, and the others keep its data until it returns. */
 bool node_moves_data(const json_t *status)
 {

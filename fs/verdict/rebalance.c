@@ -137,7 +137,7 @@ static struct estimate_node read_node(const struct judged_member *member, size_t
         .shares = {read_share(transfer, "replicated_share"), read_share(transfer, "coded_share")},
         .records = amount(status, "keys"),
         .records_to_give = amount(status, "keys_to_give"),
-        .unheld = amount(status, "partitions_unheld"),
+        .unheld = (double)node_partitions_awaited(status),
         .recovering = amount(status, "partitions_recovering"),
         .chunks_to_fetch = amount(status, "chunks_to_fetch")};
     for (size_t i = 0; i < json_array_size(disks); i++) {

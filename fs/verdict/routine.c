@@ -15,8 +15,7 @@ static bool has_work(const json_t *status)
 
 static bool is_receiving(const json_t *status)
 {
-    return field_number(status, "partitions_unheld") != 0 ||
-           field_number(status, "chunks_to_fetch") != 0;
+    return node_partitions_awaited(status) != 0 || field_number(status, "chunks_to_fetch") != 0;
 }
 
 /* A node that receives data must advance itself. The other nodes wait for such nodes, or for each

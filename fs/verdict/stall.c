@@ -23,7 +23,7 @@ bool stall_describe(const struct judgement *judgement, char ret[STALL_TEXT_SIZE]
     const char *silent = find_silent_node(judgement);
     if (receiver != NULL)
         snprintf(subject, sizeof subject, "%s has received no %s", quote_name(receiver->name),
-                 field_number(receiver->status, "partitions_unheld") != 0 ? "records" : "chunks");
+                 node_partitions_awaited(receiver->status) != 0 ? "records" : "chunks");
     if (obstacle != NULL)
         snprintf(ret, STALL_TEXT_SIZE, "%s for over a minute, and %s", subject,
                  field_text(obstacle, "text"));

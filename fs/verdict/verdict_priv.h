@@ -196,6 +196,8 @@ const char *advise_on_work(const struct judgement *judgement, const json_t *stat
 const json_t *work_obstacle(const struct judgement *judgement);
 /* nodes.c: true if the report shows data that moves, and does not wait for a node that is down */
 bool node_moves_data(const json_t *status);
+/* Returns the number of its partitions in the newest layout on which the node has not caught up. */
+long long node_partitions_awaited(const json_t *status);
 /* stall.c: true, with a sentence that has the measured cause, if routine_stuck_s() is not 0 */
 bool stall_describe(const struct judgement *judgement, char ret[STALL_TEXT_SIZE]);
 void judge_rebalance(struct judgement *judgement); /* sets "rebalance" while one is running */

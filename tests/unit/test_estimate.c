@@ -56,6 +56,17 @@ static void the_bodies_of_records_that_have_not_arrived_count(void **state)
     assert_near(estimate.seconds_left, 0.998 * chunks / 100);
 }
 
+static void chunks_may_come_first_or_last_in_key_order(void **state)
+{
+    (void)state;
+    struct estimate_node node = receiver(1, 0.3, 0.1);
+    node.chunks_to_fetch = 0.9 * chunks;
+    assert_near(beside_source(node).bytes_left, 0.9 * chunks * chunk_bytes);
+    node = receiver(1, 0.3, 0);
+    node.chunks_to_fetch = 0;
+    assert_near(beside_source(node).bytes_left, chunks * chunk_bytes);
+}
+
 static void progress_grows_through_both_parts(void **state)
 {
     (void)state;
@@ -148,6 +159,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_bodies_of_records_that_have_not_arrived_count),
+        cmocka_unit_test(chunks_may_come_first_or_last_in_key_order),
         cmocka_unit_test(progress_grows_through_both_parts),
         cmocka_unit_test(the_slowest_node_and_part_decide),
         cmocka_unit_test(a_part_without_a_rate_has_no_end),

@@ -137,6 +137,26 @@ static void a_stuck_rebalance_has_no_end_but_a_cause(void **state)
     assert_true(json_is_false(json_object_get(rebalance(), "advancing")));
 }
 
+/* They have partitions that they never catch up on, and wait for the receiver. */
+static void nodes_that_give_partitions_away_are_not_stuck(void **state)
+{
+    (void)state;
+    static char key[16], value[30000];
+    judged_start(3, 0);
+    memset(value, 'v', sizeof value - 1);
+    for (unsigned i = 0; i < 1500; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        assert_int_equal(cluster_put(0, key, value), TOYSTORE_OK);
+    }
+    cluster_slow(METHOD_COPY, CLUSTER_ANY_NODE, CLUSTER_ANY_NODE, BODY_MS);
+    begin_node();
+    cluster_run_ms(80000);
+    judge();
+    assert_in_range(field_number(rebalance(), "percent_done"), 10, 90);
+    assert_true(field_is_true(rebalance(), "advancing"));
+    assert_true(has_end());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -145,6 +165,7 @@ int main(void)
         TEST(a_node_leaves),
         TEST(the_copies_are_raised),
         TEST(a_receiver_that_restarts_keeps_its_progress),
+        TEST(nodes_that_give_partitions_away_are_not_stuck),
         TEST(a_stuck_rebalance_has_no_end_but_a_cause),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
