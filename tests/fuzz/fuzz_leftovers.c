@@ -12,7 +12,7 @@ void fuzz_one(struct slice bytes)
     leftovers_decode(&first, bytes);
     leftovers_encode(&first, &encoded);
     assert(leftovers_decode(&second, buf_slice(&encoded)) == 0);
-    assert(second.by_id.count == first.by_id.count);
+    assert(second.by_id.count == first.by_id.count && second.piece_count == first.piece_count);
     leftovers_encode(&second, &again);
     assert(again.size <= encoded.size);
     buf_free(&encoded);

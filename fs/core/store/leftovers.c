@@ -67,12 +67,19 @@ void leftovers_remove(struct leftovers *leftovers, struct leftover *leftover)
     list_remove(&leftover->link);
     slice_free(leftover->key);
     slice_free(leftover->late.key);
+    leftovers->piece_count -= leftover->piece_count;
     free(leftover->pieces);
     free(leftover);
 }
 
-static void add_piece(struct leftover *leftover, struct leftover_piece piece)
+static void add_piece(struct leftovers *leftovers, struct leftover *leftover,
+                      struct leftover_piece piece)
 {
+    if (leftovers->piece_count >= LEFTOVERS_MAX) {
+        leftovers->dropped++;
+        return;
+    }
+    leftovers->piece_count++;
     if (leftover->piece_count == leftover->piece_capacity) {
         leftover->piece_capacity = max_size(4, 2 * leftover->piece_capacity);
         leftover->pieces =
@@ -153,7 +160,7 @@ void leftovers_note_piece(struct fs *fs, const struct toystore_op *file,
 {
     struct leftover *leftover = note(fs, LEFTOVER_PIECES, file, slice_of(NULL, 0), FIRST_RETRY_MS);
     if (leftover != NULL)
-        add_piece(leftover, piece);
+        add_piece(fs->face.leftovers, leftover, piece);
 }
 
 void leftovers_note_session(struct fs *fs)
@@ -220,7 +227,7 @@ static void decode_one(struct leftovers *leftovers, struct state_io *io)
         struct leftover_piece piece = {0};
         piece_state(io, &piece);
         if (state_require(io, !op_none(&piece.op)))
-            add_piece(leftover, piece);
+            add_piece(leftovers, leftover, piece);
     }
 }
 

@@ -17,7 +17,7 @@
 
 #include "base/buf.h"
 
-enum { LEFTOVERS_MAX = 1 << 20 }; /* further ones are left to a repair */
+enum { LEFTOVERS_MAX = 1 << 20 }; /* notes, and pieces; further ones are left to a repair */
 
 /* These numbers are stored. */
 enum leftover_kind {
@@ -59,7 +59,8 @@ struct leftovers {
     struct map by_id;
     struct list queue;
     struct list file_systems; /* by their `sibling`; see leftovers_join() */
-    uint64_t dropped;         /* notes beyond LEFTOVERS_MAX */
+    size_t piece_count;       /* of all notes */
+    uint64_t dropped;         /* notes and pieces beyond LEFTOVERS_MAX */
     bool is_hurried;          /* the process is about to end: no cleanup pauses or is repeated */
     void (*on_added)(struct leftovers *leftovers); /* may be NULL */
 };

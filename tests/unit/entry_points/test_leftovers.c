@@ -215,10 +215,31 @@ static void a_mount_has_the_files_of_its_uploads_open(void **state)
     store_close();
 }
 
+/* As when a file is rewritten for days, while every deletion fails. */
+static void the_pieces_of_one_note_are_bounded(void **state)
+{
+    static struct fs fs;
+    struct leftovers leftovers;
+    struct toystore_op file = {.session = {1}, .sequence = 1};
+    (void)state;
+    leftovers_init(&leftovers);
+    fs.face = double_face;
+    fs.face.leftovers = &leftovers;
+    for (unsigned round = 0; round < 2; round++) {
+        for (size_t i = 0; i < LEFTOVERS_MAX + 10; i++)
+            leftovers_note_piece(&fs, &file, (struct leftover_piece){file, false});
+        struct leftover *note = leftovers_find(&leftovers, LEFTOVER_PIECES, &file, slice_str(""));
+        assert_int_equal(note->piece_count, LEFTOVERS_MAX);
+        leftovers_remove(&leftovers, note);
+    }
+    leftovers_destroy(&leftovers);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_removal_is_finished),
+        cmocka_unit_test(the_pieces_of_one_note_are_bounded),
         cmocka_unit_test(a_failed_upload_leaves_no_record),
         cmocka_unit_test(a_put_that_may_replace_an_inline_file_keeps_its_record),
         cmocka_unit_test(a_mount_has_the_files_of_its_uploads_open),
