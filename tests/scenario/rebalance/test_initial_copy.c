@@ -128,6 +128,20 @@ static void assert_rest_is_copied(unsigned node)
     assert_true(cluster_received_bytes(node) < (size_t)KEYS * VALUE_SIZE * 3 / 4);
 }
 
+static void assert_has_its_keys(unsigned node)
+{
+    RUN_UNTIL(has_caught_up(node) && !is_rebalancing(node));
+    for (unsigned i = 0; i < KEYS; i++) {
+        char key[16];
+        struct entry entry;
+        struct record record;
+        snprintf(key, sizeof key, "k%u", i);
+        struct core *core = cluster_core(node);
+        if (view_owner(core, view_partition_of(core, slice_str(key)), core->id))
+            assert_true(cluster_stored(node, key, &entry, &record) && record.has_register);
+    }
+}
+
 static void it_resumes_after_a_crash_of_the_receiver(void **state)
 {
     (void)state;
@@ -136,6 +150,28 @@ static void it_resumes_after_a_crash_of_the_receiver(void **state)
     cluster_restart(node);
     assert_rest_is_copied(node);
     assert_int_equal(key_count(node), key_count(0));
+}
+
+static void it_resumes_after_a_power_cut(void **state)
+{
+    (void)state;
+    unsigned node = interrupt_join(2);
+    cluster_power_cut(node);
+    cluster_restart(node);
+    assert_has_its_keys(node);
+}
+
+/* The image has an earlier position, and lacks the records behind it. */
+static void a_receiver_that_is_rolled_back_gets_everything(void **state)
+{
+    (void)state;
+    unsigned node = interrupt_join(2);
+    cluster_take_image(node);
+    RUN_UNTIL(key_count(node) > KEYS * 9 / 10);
+    cluster_kill(node);
+    cluster_restore_image(node);
+    cluster_restart_machine(node);
+    assert_has_its_keys(node);
 }
 
 static void it_resumes_after_a_crash_of_the_source(void **state)
@@ -280,6 +316,8 @@ int main(void)
         cmocka_unit_test_teardown(a_new_replica_follows_no_leader_before_it_has_caught_up, stop),
         cmocka_unit_test_teardown(so_does_a_small_share, stop),
         cmocka_unit_test_teardown(it_resumes_after_a_crash_of_the_receiver, stop),
+        cmocka_unit_test_teardown(it_resumes_after_a_power_cut, stop),
+        cmocka_unit_test_teardown(a_receiver_that_is_rolled_back_gets_everything, stop),
         cmocka_unit_test_teardown(it_resumes_after_a_crash_of_the_source, stop),
         cmocka_unit_test_teardown(a_catch_up_follows_a_copy_that_keeps_failing, stop),
         cmocka_unit_test_teardown(a_copy_is_no_acceptance, stop),
