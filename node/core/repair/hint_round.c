@@ -2,7 +2,6 @@
  * after a change of the view. Enters from gossip and the view; leaves to hint_deliver.c. */
 #include "core/replica/hint.h"
 #include "core/replica/hint_priv.h"
-#include "core/view/view.h"
 
 static void sweep(struct hint_owner *owner)
 {
@@ -12,20 +11,10 @@ static void sweep(struct hint_owner *owner)
     }
 }
 
-/* Such a node may never be reachable again, so its hints must not wait for that. */
-static bool is_former_member(const struct core *core, node_id id)
-{
-    return view_newest(core) != NULL && layout_find(view_newest(core), id) == NULL &&
-           layout_find(view_oldest(core), id) == NULL;
-}
-
 static void round_fire(struct core *core, struct timer *timer)
 {
-    for (size_t i = 0; i < core->hints->owner_count; i++) {
-        if (is_former_member(core, core->hints->owners[i]->id))
-            sweep(core->hints->owners[i]);
+    for (size_t i = 0; i < core->hints->owner_count; i++)
         hint_pass(core, core->hints->owners[i]);
-    }
     timer_set_after_ms(core, timer, max_u64(core->config.handoff_interval_ms, 1), round_fire);
 }
 

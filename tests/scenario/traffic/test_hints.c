@@ -51,37 +51,16 @@ static void change_view(struct core *core, const struct core_event *event, struc
     hints_view_changed(core);
 }
 
-static void start_without_a_node(void)
+/* The first pass waits for the pacer. It may have judged some hints by the old view. */
+static void a_change_of_the_view_during_a_pass_starts_another(void **state)
 {
+    (void)state;
     cluster_start(3);
     assert_int_equal(cluster_put(0, "k", "1"), TOYSTORE_OK);
     absent_id = cluster_id(2);
     cluster_kill(2);
     cluster_run_ms(20000);
     cluster_resume(0, resume_to(add_hint, 0, 0));
-}
-
-/* No further change of the view follows. */
-static void a_late_hint_for_a_removed_node_is_dropped(void **state)
-{
-    (void)state;
-    start_without_a_node();
-    assert_int_equal(cluster_change(0, "remove", absent_id, true, false), TOYSTORE_OK);
-    cluster_run_ms(60000);
-    for (unsigned round = 0; round < 2; round++) {
-        cluster_resume(0, resume_to(add_hint, 0, 0));
-        assert_int_equal(hints_count(cluster_core(0), absent_id), 1);
-        cluster_run_ms(60000);
-        assert_int_equal(hints_count(cluster_core(0), absent_id), 0);
-    }
-    cluster_stop();
-}
-
-/* The first pass waits for the pacer. It may have judged some hints by the old view. */
-static void a_change_of_the_view_during_a_pass_starts_another(void **state)
-{
-    (void)state;
-    start_without_a_node();
     struct core *core = cluster_core(0);
     const struct hint_lane *lane = &hint_owner_find(core->hints, absent_id)->lanes[HINT_SMALL];
     core->pacer.hold_until_us = core->pacer.clients_until_us = cluster_now_us() + 500000;
@@ -99,7 +78,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         RULE_TEST(few_parcels_are_in_flight, queue_flood),
-        cmocka_unit_test(a_late_hint_for_a_removed_node_is_dropped),
         cmocka_unit_test(a_change_of_the_view_during_a_pass_starts_another),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
