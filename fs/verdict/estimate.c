@@ -107,7 +107,10 @@ static struct remainder find_remainder(const struct estimate_node *node,
     }
     /* In a replacement, the second change returns the partitions that the first has taken away. */
     left.later_records = larger(gain - larger(surplus, 0), 0);
-    left.mostly_compares = left.records <= few_records_share * expected;
+    /* After a copy of the records, the comparison finds the trees equal, and takes little time. */
+    left.mostly_compares =
+        left.records <= few_records_share * expected &&
+        (node->recovering > 0 || node->done_records <= few_records_share * node->records);
     double chunks_per_record = node->is_witness ? 0 : averages->chunks_per_record;
     double heads = larger((node->records + left.records) * chunks_per_record - node->chunks -
                               node->chunks_to_fetch,

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { RATE_MIN_MS = 1000, PERCENT_MAX = 99 };
+enum { RATE_MIN_MS = 1000, RATE_MIN_SHARE = 200, PERCENT_MAX = 99 };
 
 static const double number_max = 1e18; /* fits a json_int_t */
 
@@ -126,6 +126,15 @@ static struct estimate_share read_share(const json_t *transfer, const char *name
                                    .complete_records = amount(share, "complete_records")};
 }
 
+/* Returns 0 if too little of the work that is `left` has been measured. A few partitions may be
+ * done long before the others begin. */
+static double read_rate(const json_t *transfer, const char *name, double left)
+{
+    const json_t *recent = json_object_get(transfer, name);
+    double count = amount(recent, "count"), ms = amount(recent, "ms");
+    return ms >= RATE_MIN_MS && count * RATE_MIN_SHARE >= left ? 1000 * count / ms : 0;
+}
+
 /* A transfer that has ended belongs to this rebalance if it ended at most `age_ms` ago. */
 static struct estimate_node read_node(const struct judged_member *member, size_t age_ms)
 {
@@ -151,12 +160,12 @@ static struct estimate_node read_node(const struct judged_member *member, size_t
     if (field_count(transfer, "copying_ms") > 0)
         node.copying_records_per_s =
             1000 * amount(transfer, "copying_records") / amount(transfer, "copying_ms");
+    node.per_s.partitions = read_rate(transfer, "recent_partitions", node.unheld);
+    node.per_s.given = read_rate(transfer, "recent_given", node.records_to_give);
     if (field_count(transfer, "recent_ms") >= RATE_MIN_MS) {
         double seconds = amount(transfer, "recent_ms") / 1000;
         node.per_s.records = amount(transfer, "recent_records") / seconds;
         node.per_s.chunks = amount(transfer, "recent_chunks") / seconds;
-        node.per_s.partitions = amount(transfer, "recent_partitions") / seconds;
-        node.per_s.given = amount(transfer, "recent_given") / seconds;
     }
     return node;
 }
@@ -214,7 +223,7 @@ void judge_rebalance(struct judgement *judgement)
     bool is_known = !find_unknown_node(judgement, reason);
     bool is_stuck = stall_describe(judgement, reason);
     if (reason[0] == '\0' && estimate.seconds_left < 0)
-        snprintf(reason, sizeof reason, "no rate has been measured yet");
+        snprintf(reason, sizeof reason, "a part of the work has no measured rate yet");
     int percent = estimate.done < 1 ? (int)(estimate.done * 100) : PERCENT_MAX;
     json_object_set_new(
         judgement->verdict->json, "rebalance",

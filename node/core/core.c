@@ -642,6 +642,7 @@ static void on_view_changed(struct core *core)
     lead_view_changed(core);
     move_view_changed(core);
     hints_view_changed(core);
+    convert_on_view_changed(core);
     entropy_view_changed(core);
     history_on_view_changed(core);
     admin_log_on_view_changed(core);

@@ -136,6 +136,14 @@ static void a_recovery_is_measured_in_partitions(void **state)
     assert_near(beside_source(node).seconds_left, 75 * partitions);
 }
 
+static void one_early_partition_does_not_delay_the_end_of_a_copy(void **state)
+{
+    (void)state;
+    struct estimate_node node = receiver(1, 0.99, 0.99);
+    node.per_s.partitions = 0.001;
+    assert_near(beside_source(node).seconds_left, 0.01 * chunks / 100);
+}
+
 static void the_handover_comes_last(void **state)
 {
     (void)state;
@@ -166,6 +174,7 @@ int main(void)
         cmocka_unit_test(a_chunk_that_the_source_has_missed_hides_no_end),
         cmocka_unit_test(both_steps_of_a_replacement_count),
         cmocka_unit_test(a_recovery_is_measured_in_partitions),
+        cmocka_unit_test(one_early_partition_does_not_delay_the_end_of_a_copy),
         cmocka_unit_test(the_handover_comes_last),
         cmocka_unit_test(a_witness_fetches_no_bodies),
     };

@@ -157,6 +157,13 @@ void convert_start(struct core *core)
         page_on_timer(core, NULL);
 }
 
+void convert_on_view_changed(struct core *core)
+{
+    struct convert *convert = core->convert;
+    if (core->started && convert->status.state == CONVERT_WAITING)
+        timer_set(core, &convert->timer, core->now_us, page_on_timer);
+}
+
 struct convert_status convert_status(const struct core *core)
 {
     struct convert_status status = core->convert->status;

@@ -21,6 +21,8 @@ struct convert *convert_new(void);
 void convert_free(struct convert *convert);
 void convert_restore(struct core *core, struct slice value); /* reads back META_CONVERT */
 void convert_start(struct core *core);
+/* Lets a new node finish while it is still empty, before a rebalance fills it. */
+void convert_on_view_changed(struct core *core);
 struct convert_status convert_status(const struct core *core);
 
 #endif

@@ -74,6 +74,15 @@ static void transfer_begin(struct transfer *transfer, const struct transfer_samp
     add_sample(transfer, sample);
 }
 
+static void observe_onset(struct transfer_onset *onset, bool has_backlog_grown, uint64_t now_us,
+                          uint64_t count)
+{
+    if (has_backlog_grown || (!onset->has_advanced && count == onset->count))
+        *onset = (struct transfer_onset){.at_us = now_us, .count = count};
+    else
+        onset->has_advanced = true;
+}
+
 void transfer_observe(struct core *core, struct transfer *transfer, bool is_running,
                       struct transfer_backlog backlog)
 {
@@ -89,6 +98,10 @@ void transfer_observe(struct core *core, struct transfer *transfer, bool is_runn
             previous.partitions + saturating_sub(transfer->backlog.unheld, backlog.unheld),
         .given =
             previous.given + saturating_sub(transfer->backlog.keys_to_give, backlog.keys_to_give)};
+    observe_onset(&transfer->catching_up, backlog.unheld > transfer->backlog.unheld, now.at_us,
+                  now.partitions);
+    observe_onset(&transfer->giving, backlog.keys_to_give > transfer->backlog.keys_to_give,
+                  now.at_us, now.given);
     transfer->latest = now;
     transfer->backlog = backlog;
     if (!is_running) {
@@ -150,6 +163,16 @@ static void put_share(struct core *core, struct json *json, const char *name, ui
     json_close(json, '}');
 }
 
+/* Reports how far a counter has advanced since the oldest sample or its onset, whichever is later. */
+static void put_recent(struct json *json, const char *name, const struct transfer_onset *onset,
+                       uint64_t oldest_us, uint64_t oldest_count, uint64_t last_us, uint64_t count)
+{
+    json_open(json, name, '{');
+    json_u64(json, "count", count - max_u64(onset->count, oldest_count));
+    json_u64(json, "ms", (last_us - max_u64(onset->at_us, oldest_us)) / 1000);
+    json_close(json, '}');
+}
+
 void transfer_report(struct core *core, const struct transfer *transfer, struct json *json)
 {
     const struct transfer_sample *first = &transfer->first, *last = &transfer->last;
@@ -170,8 +193,10 @@ void transfer_report(struct core *core, const struct transfer *transfer, struct 
         json_u64(json, "recent_ms", (last->at_us - oldest->at_us) / 1000);
         json_u64(json, "recent_records", last->records - oldest->records);
         json_u64(json, "recent_chunks", last->chunks - oldest->chunks);
-        json_u64(json, "recent_partitions", last->partitions - oldest->partitions);
-        json_u64(json, "recent_given", last->given - oldest->given);
+        put_recent(json, "recent_partitions", &transfer->catching_up, oldest->at_us,
+                   oldest->partitions, last->at_us, last->partitions);
+        put_recent(json, "recent_given", &transfer->giving, oldest->at_us, oldest->given, last->at_us,
+                   last->given);
     }
     json_close(json, '}');
 }

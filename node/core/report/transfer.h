@@ -23,6 +23,13 @@ struct transfer_backlog {
     uint64_t unheld, keys_to_give;
 };
 
+/* When a counter began to advance, since its backlog last grew. A rate that included the wait
+ * before that would be far too low. */
+struct transfer_onset {
+    uint64_t at_us, count;
+    bool has_advanced;
+};
+
 /* Starts out zeroed. */
 struct transfer {
     enum { TRANSFER_UNOBSERVED, TRANSFER_NONE, TRANSFER_RUNNING, TRANSFER_ENDED } state;
@@ -31,6 +38,7 @@ struct transfer {
     uint64_t earlier_records, earlier_chunks;   /* copied before a restart */
     struct transfer_sample samples[TRANSFER_SAMPLES]; /* oldest first */
     size_t sample_count;
+    struct transfer_onset catching_up, giving;
 };
 
 void transfer_observe(struct core *core, struct transfer *transfer, bool is_running,

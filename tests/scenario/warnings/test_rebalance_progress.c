@@ -2,6 +2,8 @@
  * expected end comes true (PROTOCOL 20). */
 #include "judged.h"
 
+#include "core/repair/convert.h"
+
 enum {
     CHUNKS = 1200,
     BODY_MS = 3000,
@@ -149,7 +151,9 @@ static void nodes_that_give_partitions_away_are_not_stuck(void **state)
         assert_int_equal(cluster_put(0, key, value), TOYSTORE_OK);
     }
     cluster_slow(METHOD_COPY, CLUSTER_ANY_NODE, CLUSTER_ANY_NODE, BODY_MS);
-    begin_node();
+    unsigned node = begin_node();
+    cluster_run_ms(1000);
+    assert_int_equal(convert_status(cluster_core(node)).state, CONVERT_DONE);
     cluster_run_ms(80000);
     judge();
     assert_in_range(field_number(rebalance(), "percent_done"), 10, 90);
