@@ -2,26 +2,29 @@
 
 #include "rules/key.h"
 
-/* Nodes and mounts read and write these keys periodically, even when nobody uses them. */
+/* Nodes, mounts and commands that wait read these keys periodically, even when nobody uses files.
+ */
 static bool is_housekeeping(struct slice key)
 {
     return key_has_prefix(key, KEY_RESERVED "/config/") || key_has_prefix(key, KEY_LAYOUTS) ||
-           key_has_prefix(key, KEY_SESSIONS);
+           key_has_prefix(key, KEY_SESSIONS) || slice_equal(key, slice_str(KEY_BACKUP));
 }
 
 bool is_client_traffic(const struct rpc_request *request)
 {
     struct get_request get; /* the first fields of several requests */
+    struct put_request put;
     struct forward_request forward;
     struct transfer_request transfer;
     switch (request->method) {
     case METHOD_GET:
     case METHOD_LEASE:
     case METHOD_WATCH:
-    case METHOD_PREPARE:
-    case METHOD_PUT:
-    case METHOD_PUT_TELL:
         return get_request_decode(request->params, &get) && !is_housekeeping(get.key);
+    case METHOD_PUT: /* a round that only settles a key, as in a catch-up, is on nobody's behalf */
+    case METHOD_PUT_TELL:
+        return put_request_decode(request->params, &put) && put.on_behalf.sequence != 0 &&
+               !is_housekeeping(put.key);
     case METHOD_FORWARD:
         return forward_request_decode(request->params, &forward) && !is_housekeeping(forward.key);
     case METHOD_TRANSFER:

@@ -11,6 +11,7 @@
 #include "core/replica/replica_priv.h"
 #include "core/replica/retained.h"
 #include "core/replica/tree.h"
+#include "core/view/holders.h"
 #include "rules/key.h"
 
 #include <stdlib.h>
@@ -221,12 +222,12 @@ static void record_work(struct core *core, struct replica_work *work)
         record_take(&work->arena, item->record, view_collected(core, work->key), &theirs) != 0 ||
         replica_gone(core, partition, work, &theirs))
         return;
+    struct ballot promised = holder_promised(core, partition);
     audited_forget(core, partition);
     if (key_is_immutable(work->key))
         retained_immutable(core, work);
     else
-        replica_store(work, &view_partition(core, partition)->promised, &theirs, item->settled,
-                      true);
+        replica_store(work, &promised, &theirs, item->settled, true);
 }
 
 static void batch_continue(struct core *core, struct initial_copy *copy);

@@ -39,6 +39,9 @@ bool holder_took(const struct core *core, node_id id, uint32_t partition);
 /* Returns true if the partition is new to this replica, which has not said that it has caught up.
  * It then lacks most keys, and gets them far more cheaply by itself than through any repair. */
 bool holder_is_filling(const struct core *core, node_id id, uint32_t partition);
+/* Returns the partition's promise, for records that this node copies. A new replica ignores one
+ * from an earlier membership, whose layout has ended: it would need a round for each older key. */
+struct ballot holder_promised(struct core *core, uint32_t partition);
 /* Is its register above the own one and of an older layout, and this member has not taken the
  * partition in the present one? What came along with it alone was never compared with what was
  * accepted beside it, so a copy of it is no acceptance. */

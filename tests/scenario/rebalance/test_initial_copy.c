@@ -110,6 +110,24 @@ static void so_does_a_small_share(void **state)
     assert_in_range(key_count(node), 20, KEYS / 17);
 }
 
+/* The restart leaves a promise to a new leader, which is above the ballots of all records. */
+static void a_partition_that_returns_needs_no_rounds(void **state)
+{
+    (void)state;
+    cluster_start(3);
+    put_keys(0, KEYS);
+    cluster_end(0);
+    cluster_run_ms(DETECT_MS);
+    cluster_restart(0);
+    cluster_run_ms(REPAIR_MS);
+    unsigned node = cluster_join();
+    RUN_UNTIL(key_count(0) + key_count(1) + key_count(2) + key_count(node) < 3 * KEYS + 100);
+    cluster_sent(METHOD_PREPARE);
+    begin_decommission(node, 0);
+    RUN_UNTIL(has_caught_up(0) && has_caught_up(1) && has_caught_up(2));
+    assert_in_range(cluster_sent(METHOD_PREPARE), 0, 100);
+}
+
 static unsigned interrupt_join(unsigned nodes)
 {
     cluster_start(nodes);
@@ -315,6 +333,7 @@ int main(void)
         cmocka_unit_test_teardown(anti_entropy_leaves_a_new_replica_alone, stop),
         cmocka_unit_test_teardown(a_new_replica_follows_no_leader_before_it_has_caught_up, stop),
         cmocka_unit_test_teardown(so_does_a_small_share, stop),
+        cmocka_unit_test_teardown(a_partition_that_returns_needs_no_rounds, stop),
         cmocka_unit_test_teardown(it_resumes_after_a_crash_of_the_receiver, stop),
         cmocka_unit_test_teardown(it_resumes_after_a_power_cut, stop),
         cmocka_unit_test_teardown(a_receiver_that_is_rolled_back_gets_everything, stop),
