@@ -35,12 +35,14 @@ static void add(char out[TEXT_MAX], const char *line)
     snprintf(out + used, TEXT_MAX - used, "%s\n", quote_text(line));
 }
 
+/* A new replica copies all its partitions at once, and completes none until the end. The bar
+ * therefore shows at least `least_percent`. */
 static void add_bar(char out[TEXT_MAX], bool terminal, const char *name, long long done,
-                    long long all)
+                    long long all, size_t least_percent)
 {
     char line[256], bar[BAR_WIDTH + 1];
-    int full = all > 0 ? (int)(done * BAR_WIDTH / all) : 0;
-    for (int i = 0; i < BAR_WIDTH; i++)
+    size_t full = max_size(all > 0 ? (size_t)(done * BAR_WIDTH / all) : 0, least_percent * BAR_WIDTH / 100);
+    for (size_t i = 0; i < BAR_WIDTH; i++)
         bar[i] = i < full ? '#' : '.';
     bar[BAR_WIDTH] = 0;
     name = quote_name(name);
@@ -68,8 +70,10 @@ static void add_absence(char out[TEXT_MAX], const json_t *own, const char *name)
     }
 }
 
-static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
+static void draw(char out[TEXT_MAX], bool terminal, const struct health *health)
 {
+    const json_t *own = health->status, *absent = json_object_get(own, "absent");
+    size_t percent = field_count(json_object_get(health->verdict.json, "rebalance"), "percent_done");
     size_t index;
     json_t *item;
     char line[256 + VERDICT_WAIT_SIZE], wait[VERDICT_WAIT_SIZE];
@@ -86,7 +90,8 @@ static void draw(char out[TEXT_MAX], bool terminal, const json_t *own)
         if (field_text(item, "name")[0] == 0) /* it was removed, and takes nothing */
             continue;
         add_bar(out, terminal, field_text(item, "name"), field_number(item, "partitions_taken"),
-                field_number(item, "partitions_owned"));
+                field_number(item, "partitions_owned"),
+                list_has_text(absent, field_text(item, "name")) ? 0 : percent);
         add_absence(out, own, field_text(item, "name"));
     }
     if (verdict_node_fetches_chunks(own)) {
@@ -131,7 +136,7 @@ void watch_show(struct watch *watch, const struct health *health)
     pause_s = min_u64(max_u64(pause_s, PAUSE_MIN_S), PAUSE_MAX_S);
     if (!watch->terminal && watch->said && (uint64_t)(now.tv_sec - watch->said_at_s) < pause_s)
         return;
-    draw(out, watch->terminal, health->status);
+    draw(out, watch->terminal, health);
     if (out[0] == 0 && health->verdict.moves && *health_condition(health) != '\0')
         add(out, health_condition(health)); /* the node that was asked takes no part in it */
     if (rebalance_line_format(health->verdict.json, progress))
