@@ -74,10 +74,25 @@ static bool takes_register(const struct change *change)
             ballot_compare(&change->is.reg.ballot, &change->was.reg.ballot) > 0);
 }
 
+/* A promise to a partition's leader ends with a layout in which the node is no replica of it. */
+static bool has_lapsed(const struct change *change)
+{
+    const struct core *core = change->node->core;
+    for (uint32_t number = change->noted.promised.era.layout + 1;
+         number < view_newest(core)->number; number++) {
+        const struct layout *layout = view_layout(core, number);
+        if (layout != NULL && change->partition < layout_partition_count(layout) &&
+            !layout_owns(layout, change->partition, core_id(core)))
+            return true;
+    }
+    return false;
+}
+
 static void check_promise(struct sim *sim, const struct change *change)
 {
     const struct ballot *own = &change->before.promised, *all = &change->noted.promised;
-    const struct ballot *promised = ballot_compare(own, all) > 0 ? own : all;
+    const struct ballot *promised =
+        ballot_compare(own, all) > 0 || has_lapsed(change) ? own : all;
     struct era collected = view_partition(change->node->core, change->partition)->collected;
     if (takes_register(change) && !change->after.settled &&
         ballot_compare(&change->is.reg.ballot, promised) < 0)

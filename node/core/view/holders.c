@@ -77,7 +77,7 @@ bool holder_is_filling(const struct core *core, node_id id, uint32_t partition)
 struct ballot holder_promised(struct core *core, uint32_t partition)
 {
     struct ballot promised = view_partition(core, partition)->promised;
-    bool is_void = promised.era.layout < view_newest(core)->number &&
+    bool is_void = promised.era.layout + 1 < view_newest(core)->number &&
                    holder_is_filling(core, core->id, partition);
     return is_void ? (struct ballot){0} : promised;
 }
