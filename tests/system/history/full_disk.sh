@@ -17,7 +17,8 @@ leave_free 30
 wait_for 60 status_says "expired early" || die "no snapshot expires on a full disk"
 logs_expiry() { toystore log | grep -E "node n1 +expiry +expired [0-9]+ snapshots? early"; }
 wait_for 30 logs_expiry || fail "toystore log lacks the early expiry"
-has_space() { [ "$(df --output=avail -B1M "$work/d1" | tail -n 1)" -gt 100 ]; }
+# Expiry stops at 10 % free. A snapshot from the middle of a slow deletion may then keep some chunks.
+has_space() { [ "$(df --output=avail -B1M "$work/d1" | tail -n 1)" -gt 40 ]; }
 wait_for 60 has_space || fail "the space does not come back"
 rm "$work/d1/filler"
 stop_node 1
