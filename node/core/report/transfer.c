@@ -163,7 +163,8 @@ static void put_share(struct core *core, struct json *json, const char *name, ui
     json_close(json, '}');
 }
 
-/* Reports how far a counter has advanced since the oldest sample or its onset, whichever is later. */
+/* Reports how far a counter has advanced since the oldest sample or its onset, whichever is later.
+ */
 static void put_recent(struct json *json, const char *name, const struct transfer_onset *onset,
                        uint64_t oldest_us, uint64_t oldest_count, uint64_t last_us, uint64_t count)
 {
@@ -195,8 +196,8 @@ void transfer_report(struct core *core, const struct transfer *transfer, struct 
         json_u64(json, "recent_chunks", last->chunks - oldest->chunks);
         put_recent(json, "recent_partitions", &transfer->catching_up, oldest->at_us,
                    oldest->partitions, last->at_us, last->partitions);
-        put_recent(json, "recent_given", &transfer->giving, oldest->at_us, oldest->given, last->at_us,
-                   last->given);
+        put_recent(json, "recent_given", &transfer->giving, oldest->at_us, oldest->given,
+                   last->at_us, last->given);
     }
     json_close(json, '}');
 }
