@@ -76,6 +76,20 @@ static bool is_put(struct replica_work *work)
     return work->from_writer && is_chunk(work, work->incoming);
 }
 
+/* Returns true if the register is from a finished layout, or from an earlier one in which this node
+ * is no replica. While a layout is live, a barrier waits for a node that has acknowledged the put.
+ * It is finished only when a quorum of the next one has fsynced the register. */
+static bool is_inherited(const struct core *core, const struct replica_work *work)
+{
+    const struct layout *oldest = view_oldest(core);
+    uint32_t number = work->record.reg.ballot.era.layout;
+    uint32_t partition = view_partition_of(core, work->key);
+    if (oldest == NULL || number >= view_newest(core)->number)
+        return false;
+    return number < oldest->number || (partition < layout_partition_count(oldest) &&
+                                       !layout_owns(oldest, partition, core->id));
+}
+
 /* A copy of older data, as in a rebalance, gets no entry. It is durable already, and the rules for
  * catch-ups and bodies keep it so. A recent copy gets one, because its source may stop. The
  * deletion of a stored chunk gets none: a snapshot needs only the chunk. */
@@ -91,7 +105,8 @@ static bool needs_entry(const struct core *core, struct replica_op *op)
                                  (op->was_damaged || !is_chunk(work, op->before))));
     }
     return snapshot_covers_key(work->key) &&
-           (work->record.sloppy_count > 0 || is_recent(core, work->record.reg.since_us));
+           (work->record.sloppy_count > 0 ||
+            (is_recent(core, work->record.reg.since_us) && !is_inherited(core, work)));
 }
 
 /* A recovering replica may have acknowledged the chunk, and lost that entry. Its copy therefore

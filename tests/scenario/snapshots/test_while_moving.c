@@ -6,6 +6,7 @@
 #include "take.h"
 
 #include "core/move/move_priv.h"
+#include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
 #include "rules/key.h"
 
@@ -199,6 +200,23 @@ static bool three_joins_that_copy_only_heads(void)
     for (unsigned i = 0; i < 3; i++)
         cluster_join();
     return snapshots_go_on();
+}
+
+static bool has_journaled(unsigned node)
+{
+    return cluster_core(node)->replica->journal.written_ms != 0;
+}
+
+static void a_new_replica_does_not_verify_the_registers_that_it_copies(void)
+{
+    start(1);
+    put_keys(RECENT);
+    unsigned second = cluster_join();
+    EXPECT(key_count(second) >= RECENT);
+    EXPECT(!has_journaled(second));
+    put_keys(1);
+    EXPECT(has_journaled(second));
+    EXPECT(snapshots_go_on());
 }
 
 static bool recent_chunks_are_deleted_during_a_join(void)
@@ -450,6 +468,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         RULE_TEST(a_join_that_copies_nothing, barrier_new_layout),
         RULE_TEST(three_joins_that_copy_only_heads, copy_new_layout),
+        STORY(a_new_replica_does_not_verify_the_registers_that_it_copies, 0),
         RULE_TEST(recent_chunks_are_deleted_during_a_join, barrier_new_layout),
         RULE_TEST(more_copies, barrier_new_layout),
         RULE_TEST(a_data_node_and_a_witness_join, barrier_new_layout),
