@@ -17,15 +17,33 @@ static bool reports_absent(const struct judgement *judgement, const struct judge
            list_has_text(json_object_get(reporter->status, "absent"), name);
 }
 
-static json_t *list_absent_names(const struct judgement *judgement)
+/* A member that was removed for good stays absent until the rebalance has replaced its copies.
+ * Reports list it by its id. */
+static bool is_removed(const struct judgement *judgement, const char *name)
+{
+    for (size_t i = 0; i < judgement->member_count; i++) {
+        const json_t *leaving = json_object_get(judgement->members[i].status, "leaving");
+        for (size_t at = 0; at < json_array_size(leaving); at++)
+            if (field_is(json_array_get(leaving, at), "id", name) &&
+                field_is_true(json_array_get(leaving, at), "removed"))
+                return true;
+    }
+    return false;
+}
+
+/* Returns the absent members that were removed for good, or the others. */
+static json_t *list_absent_names(const struct judgement *judgement, bool are_removed)
 {
     json_t *names = json_array();
     for (size_t i = 0; i < judgement->member_count; i++) {
-        const json_t *absent = json_object_get(judgement->members[i].status, "absent");
-        for (size_t at = 0; at < json_array_size(absent); at++)
-            if (reports_absent(judgement, &judgement->members[i],
-                               text_of(json_array_get(absent, at))))
+        const struct judged_member *reporter = &judgement->members[i];
+        const json_t *absent = json_object_get(reporter->status, "absent");
+        for (size_t at = 0; at < json_array_size(absent); at++) {
+            const char *name = text_of(json_array_get(absent, at));
+            if (reports_absent(judgement, reporter, name) &&
+                is_removed(judgement, name) == are_removed)
                 names_insert(names, json_array_get(absent, at));
+        }
     }
     return names;
 }
@@ -172,6 +190,21 @@ static void warn_of_lost(struct judgement *judgement, const struct lost_nodes *l
         warn_of_one(judgement, lost->last, text_of(json_array_get(lost->names, 0)));
 }
 
+static void warn_of_removed(struct judgement *judgement)
+{
+    char names[NAMES_SIZE];
+    json_t *removed = list_absent_names(judgement, true);
+    size_t count = json_array_size(removed);
+    format_names(removed, names);
+    if (count > 0)
+        warning_add(judgement, KIND_member_absent, WARNING_CONDITION, NULL,
+                    "%s %s removed for good, and data lacks a copy until the rebalance has "
+                    "finished" REMEDY
+                    "this ends by itself, unless another warning names an obstacle",
+                    names, count == 1 ? "was" : "were");
+    json_decref(removed);
+}
+
 /* Adds the nodes that `name` stands for to `lost`. If they have all answered the collector, marks
  * them instead. A node that refuses the others has a warning already. */
 static void resolve_name(struct judgement *judgement, json_t *name, struct lost_nodes *lost)
@@ -214,13 +247,14 @@ static bool is_decommissioned(const struct judgement *judgement, const struct ju
 
 void judge_absent_nodes(struct judgement *judgement)
 {
-    json_t *absent = list_absent_names(judgement);
+    json_t *absent = list_absent_names(judgement, false);
     struct lost_nodes lost = {.names = json_array()};
     snprintf(judgement->verdict->down, sizeof judgement->verdict->down, "%s",
              text_of(json_array_get(absent, 0)));
     for (size_t i = 0; i < json_array_size(absent); i++)
         resolve_name(judgement, json_array_get(absent, i), &lost);
     warn_of_lost(judgement, &lost);
+    warn_of_removed(judgement);
     warning_add_for_marked(judgement, KIND_member_absent, WARNING_CONDITION, "runs, but does",
                            "run, but do", " not answer all other nodes" REMEDY NETWORK_ADVICE);
     for (size_t i = 0; i < judgement->member_count; i++) {

@@ -10,7 +10,7 @@ static const char *find_silent_node(const struct judgement *judgement)
     for (size_t i = 0; i < judgement->member_count; i++)
         if (judgement->members[i].is_placed && judgement->members[i].status == NULL)
             return judgement->members[i].name;
-    return json_string_value(json_array_get(json_object_get(judgement->own, "absent"), 0));
+    return judgement->verdict->down[0] != '\0' ? judgement->verdict->down : NULL;
 }
 
 bool stall_describe(const struct judgement *judgement, char ret[STALL_TEXT_SIZE])

@@ -62,7 +62,8 @@ static bool explain_wait(const struct core *core, const struct survey_result *re
     else if (result->fetching.node != 0)
         snprintf(message, size,
                  "%s has yet to fetch or verify %llu chunks, and this member may have the last "
-                 "copy of some; wait until it has (see toystore disks), or add --accept-loss",
+                 "copy of some; wait until it has (see toystore disks); --accept-loss is only for "
+                 "chunks that it cannot get",
                  name_of(core, result->fetching), (unsigned long long)result->fetching.chunks);
     else if (tolerance_keeps_all(&result->now))
         return false;
@@ -74,7 +75,8 @@ static bool explain_wait(const struct core *core, const struct survey_result *re
     else
         snprintf(message, size,
                  "the other replicas differ, so this member may have the last copy of some "
-                 "writes; wait until they have caught up, or add --accept-loss");
+                 "writes; wait until they have caught up; --accept-loss is only for replicas that "
+                 "cannot");
     return true;
 }
 

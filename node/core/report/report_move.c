@@ -93,6 +93,8 @@ void report_movements(struct core *core, struct json *json)
             continue;
         json_open(json, NULL, '{');
         put_who(core, json, id);
+        if (gone_is(core, id))
+            json_bool(json, "removed", true);
         json_close(json, '}');
     }
     json_close(json, ']');

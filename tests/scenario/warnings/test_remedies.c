@@ -5,7 +5,7 @@
 #include "core/check/check.h"
 #include "core/swim/swim_priv.h"
 
-enum { DAY_MS = 86400000 };
+enum { MINUTE_MS = 60000, DAY_MS = 86400000 };
 
 static void change(unsigned node, const char *what, node_id member, bool force)
 {
@@ -40,6 +40,28 @@ static void a_lost_node_is_replaced_as_printed(void **state)
     cluster_begin();
     cluster_run_ms(DEAD_MS);
     change(0, "remove", lost, true);
+    becomes_well();
+}
+
+static void a_removed_node_is_not_to_be_replaced_again(void **state)
+{
+    const json_t *warning;
+    (void)state;
+    judged_start(3, 0);
+    for (char key[] = "a"; key[0] <= 'z'; key[0]++)
+        assert_int_equal(cluster_put(0, key, "v"), TOYSTORE_OK);
+    node_id lost = cluster_id(2);
+    cluster_kill(2);
+    cluster_lose_copying(true);
+    cluster_begin();
+    cluster_run_ms(DEAD_MS);
+    assert_int_equal(cluster_change(0, "remove", lost, true, true), TOYSTORE_OK);
+    cluster_run_ms(4 * MINUTE_MS);
+    warning_raised("member_absent", "this ends by itself");
+    assert_int_equal(count_warnings("member_absent", &warning), 1);
+    const char *stall = field_text(json_object_get(verdict.json, "rebalance"), "unknown_because");
+    assert_non_null(strstr(stall, "although all nodes answer"));
+    cluster_lose_copying(false);
     becomes_well();
 }
 
@@ -378,6 +400,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_node_that_is_down_is_started_again),
         TEST(a_lost_node_is_replaced_as_printed),
+        TEST(a_removed_node_is_not_to_be_replaced_again),
         TEST(a_dead_node_outside_the_ring_is_removed_for_good),
         TEST(a_node_that_has_left_joins_again),
         TEST(too_few_nodes_keep_fewer_copies),

@@ -302,7 +302,7 @@ REMEDIES: list[tuple[str, str, Callable[[Administrator, Machine, Advice], None]]
      "conversion_running",
      "ends by itself|this ends once|resolve (any other|that|the disk's) warning", Administrator.wait),
     ("check_findings space_leaked", "^once all nodes run", Administrator.wait),
-    ("merge_unfinished data_lost", "^this ends by itself", Administrator.wait),
+    ("merge_unfinished data_lost member_absent", "^this ends by itself", Administrator.wait),
     ("disk_changed disk_outdated bad_sectors copies_mending names_mending client_unknown machine_slow change_waiting",
      "", Administrator.wait),
     ("member_absent recovery_waits member_waited_for single_copy chunks_missing losses_unknown jobs_unknown "
