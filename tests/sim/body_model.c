@@ -201,6 +201,7 @@ bool body_model_serve(struct body_model *model, const struct disk *index,
         model->scrubbed += index->spaces[DISK_BODIES].count;
         return body_model_scrub(model);
     case BODY_DRAIN:
+        model->drain_steps++;
         ret_event->status = -ENOENT;
         break;
     case BODY_MEASURE:
