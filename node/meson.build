@@ -383,7 +383,9 @@ core_names = [
   'core/boot.c',
   'core/client_traffic.c',
   'core/core.c',
+  'core/dispatch.c',
   'core/index_standing.c',
+  'core/modules.c',
   ]
 core_sources = files(core_names)
 core_lib = static_library('core', core_sources, include_directories: include,

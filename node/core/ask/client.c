@@ -2,7 +2,7 @@
  * and whole requests of the embedding API by Call, from bytes to a request and from its
  * result to bytes.
  *
- * Enters from: core.c. Leaves to: ask.c, and back with the one reply. */
+ * Enters from: dispatch.c. Leaves to: ask.c, and back with the one reply. */
 #include "core/ask/ask_priv.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* move_raise: RAISE at an owner (PROTOCOL 7): the epochs are noted, fsynced, before it answers what
  * it has noted; epoch 0 only asks. It says, too, where it is mute.
- * Enters from core.c; leaves to view_raise.c and back to the one who recovers. */
+ * Enters from dispatch.c; leaves to view_raise.c and back to the one who recovers. */
 #include <stdlib.h>
 
 #include "core/move/move_priv.h"

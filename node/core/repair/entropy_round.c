@@ -1,6 +1,6 @@
 /* entropy_round: a round that a person asks for (`toystore repair`): every partition is compared
  * with every other owner, and every own copy is read again; then how far it is. Enters from
- * core.c and report.c; leaves to entropy.c, entropy_scrub.c and back to who asked. */
+ * dispatch.c and report.c; leaves to entropy.c, entropy_scrub.c and back to who asked. */
 #include "base/json.h"
 #include "core/repair/body_status.h"
 #include "core/repair/entropy_priv.h"

@@ -19,7 +19,7 @@ struct rpc_request;
 /* Why a session is retired. A silent process may only be asleep, and gets time to return. */
 enum session_end { SESSION_SILENT, SESSION_ENDED };
 
-/* What a room tells those above it, which it does not know: core.c says who hears it. */
+/* What a room tells those above it, which it does not know: modules.c says who hears it. */
 struct core_hooks {
     /* A member's request, new or parked: to the handler of its method. */
     void (*request)(struct core *core, const struct rpc_request *request);

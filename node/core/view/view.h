@@ -81,7 +81,7 @@ bool view_owner(const struct core *core, uint32_t partition, node_id id); /* in 
 
 /* At a replica. ADMIT_OK: go on. ADMIT_STALE: the sender knows less; answer STALE with view_of.
  * ADMIT_PARKED: this node knows less; it notes the sender's view, fsynced (fetching layouts from
- * the sender when it must), and then core.c runs the request again: return at once. */
+ * the sender when it must), and then dispatch.c runs the request again: return at once. */
 enum admit { ADMIT_OK, ADMIT_STALE, ADMIT_PARKED };
 enum admit view_admit(struct core *core, uint32_t partition, const struct view *theirs,
                       const struct rpc_request *request);

@@ -1,7 +1,7 @@
 /* coord_list_serve: LIST at a member: one range of its listing index, for the partitions that it
  * owns and is not mute for. Tombstones are given too: the newest of several members' answers wins.
  *
- * Enters from: core.c. Leaves to: a scan of TOYSTORE_LISTING, then the reply. */
+ * Enters from: dispatch.c. Leaves to: a scan of TOYSTORE_LISTING, then the reply. */
 #include "core/coord/coord_priv.h"
 #include "core/lease/grant.h"
 #include "core/replica/grave.h"

@@ -1,6 +1,6 @@
 /* coord_put: a coordinator's tasks on one key (PROTOCOL 4): the door, the queue, the answer.
  *
- * Enters from: FORWARD and REPAIR (core.c), coord_settle.
+ * Enters from: FORWARD and REPAIR (dispatch.c), coord_settle.
  * Leaves to: coord_leader.c and coord_round.c, which run it; then rpc_reply or the caller's done.
  */
 #include "core/coord/put/coord_put.h"
