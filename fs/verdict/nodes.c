@@ -251,6 +251,9 @@ static void add_first_task(struct judgement *judgement, struct judged_member *no
     const json_t *leaving = json_array_get(json_object_get(status, "leaving"), 0);
     const json_t *receiving = json_array_get(json_object_get(status, "movements"), 0);
     const char *advice = advise_on_work(judgement, status);
+    if (add_count(judgement, node, "partitions_uncounted", KIND_catching_up, "has", "partition",
+                  "left to count, as after a crash or an upgrade"))
+        return;
     if (field_is_true(status, "moving"))
         warning_add(judgement, KIND_rebalance, WARNING_WORK, node,
                     "%s: a rebalance is in progress" REMEDY "%s", quote_name(node->name), advice);

@@ -78,7 +78,8 @@ static bool is_node_routine(const struct judgement *judgement, const json_t *sta
     return (field_is(status, "work", "none") || field_is(status, "work", "minor")) &&
            (field_is_true(status, "ready") || field_is(status, "place", "left")) &&
            field_number(status, "leases_forgotten_ms") == 0 &&
-           field_number(status, "partitions_uncompared") == 0;
+           field_number(status, "partitions_uncompared") == 0 &&
+           field_number(status, "partitions_uncounted") == 0;
 }
 
 /* Returns true if a write that one data node has missed is still on two others. */

@@ -2,7 +2,7 @@
  * forgotten (PROTOCOL 7, Forgetting and Copies of a directory).
  *
  * Steps, each begun by the result of the one before: scan META, handing each pair to its module;
- * scan TOKENS into the hash trees; note the new start (nonce, not clean), fsynced, BEFORE anything
+ * load the summary and the hints; note the new start (nonce, not clean), fsynced, BEFORE anything
  * is answered; greet the members, which know whether the directory was set back; then start the
  * modules. A node that stores nothing begins with the last step. */
 #include "core/check/check.h"
@@ -25,6 +25,7 @@
 #include "core/replica/grave.h"
 #include "core/replica/hint.h"
 #include "core/replica/audited.h"
+#include "core/replica/journal.h"
 #include "core/replica/retained.h"
 #include "core/replica/unsettled.h"
 #include "core/replica/tree.h"
@@ -33,6 +34,7 @@
 #include "core/report/merge_tasks.h"
 #include "core/retire/retire.h"
 #include "core/state/state.h"
+#include "core/summary.h"
 #include "core/swim/known_clients.h"
 #include "core/swim/swim.h"
 #include "core/view/lineage.h"
@@ -51,7 +53,10 @@ enum { SCAN_PAIRS = 4096, GREETING_MS = 2000 };
 struct boot {
     bool lost;             /* META is older than the last start: config.start stands for it */
     bool older;            /* and that is certain, and not only assumed after a repair */
-    struct batch restored; /* what of that is to be stored again */
+    struct batch restored; /* what of that is to be stored again, and what is to be removed */
+    struct buf summary;
+    size_t next_index; /* of `indexes`, the first that the scan of META has not skipped */
+    unsigned reads;    /* of step 2, that have not ended */
     bool found_identity, found_boot;
     bool clean;
     struct blob *clients; /* META_CLIENTS */
@@ -82,9 +87,28 @@ static void put_mark(const struct core *core, struct batch *batch, bool clean)
     batch_put_blob(batch, TOYSTORE_META, slice_str(META_BOOT), buf_take(&out));
 }
 
+static void on_summarized(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)resume;
+    if (event->status < 0)
+        core_log(core, LOG_WARNING,
+                 "cannot store the hash trees: %s; the next start rebuilds them in the background",
+                 strerror(-event->status));
+    core_stop(core, 0, "stopped");
+}
+
+/* All earlier commits have ended by now, and the later ones were refused. */
 static void on_clean(struct core *core, const struct core_event *event, struct resume resume)
 {
     (void)resume;
+    if (core->greets && !core->has_failed_commit && view_partition_count(core) > 0) {
+        struct batch batch = {0};
+        summary_put(core, &batch);
+        core->clean_marked = false; /* for this one commit */
+        disk_commit(core, &batch, true, resume_to(on_summarized, 0, 0));
+        core->clean_marked = true;
+        return;
+    }
     if (event->status < 0)
         core_log(core, LOG_WARNING, "cannot record the clean shutdown in the data directory: %s",
                  strerror(-event->status));
@@ -268,9 +292,34 @@ static void note_start(struct core *core)
     disk_commit(core, &batch, true, resume_to(on_noted, 0, 0));
 }
 
-/* ---- step 2: the digests of what is stored, into the trees ---- */
+/* ---- step 2: what memory keeps about the indexes ---- */
 
-static void scan_tokens(struct core *core, struct slice after);
+static void on_read(struct core *core)
+{
+    if (--core->boot->reads > 0)
+        return;
+    if (trees_unknown_count(core) > 0)
+        core_log(core, LOG_INFO,
+                 "no current hash trees were stored, as after a crash or an upgrade: the node "
+                 "serves while it rebuilds them");
+    note_start(core);
+}
+
+/* A repair or a partial restore may have kept the summary, and lost what it describes. */
+static void read_indexes(struct core *core)
+{
+    struct boot *boot = core->boot;
+    bool is_whole = !boot->lost && !core->config.store_repaired;
+    boot->reads = 1;
+    if (view_partition_count(core) > 0) {
+        boot->reads += RECOUNT_IDS;
+        trees_size(core, view_ring_size(core));
+        summary_load(core, is_whole ? buf_slice(&boot->summary) : slice_of(NULL, 0), on_read);
+    }
+    hints_restore(core, on_read);
+}
+
+/* ---- step 1: the node's own state, each pair to its module ---- */
 
 static bool scan_failed(struct core *core, const struct core_event *event)
 {
@@ -280,45 +329,16 @@ static bool scan_failed(struct core *core, const struct core_event *event)
     return event->status < 0;
 }
 
-static void on_tokens(struct core *core, const struct core_event *event, struct resume resume)
-{
-    (void)resume;
-    if (scan_failed(core, event))
-        return;
-    for (size_t i = 0; i < event->pair_count; i++)
-        tree_restore(core, event->pairs[i].key, event->pairs[i].value);
-    if (event->more && event->pair_count > 0)
-        scan_tokens(core, event->pairs[event->pair_count - 1].key);
-    else {
-        hints_restore(core);
-        note_start(core);
-    }
-}
-
-/* The least key above `after` is that with a zero byte more. */
-static void scan_after(struct core *core, enum toystore_space space, struct slice after,
-                       void (*fn)(struct core *, const struct core_event *, struct resume))
-{
-    struct buf from = {0};
-    if (after.size > 0) {
-        buf_append(&from, after.data, after.size);
-        buf_append(&from, "", 1);
-    }
-    disk_scan(core, space, buf_slice(&from), slice_of(NULL, 0), SCAN_PAIRS, resume_to(fn, 0, 0));
-    buf_free(&from);
-}
-
-static void scan_tokens(struct core *core, struct slice after)
-{
-    scan_after(core, TOYSTORE_TOKENS, after, on_tokens);
-}
-
-/* ---- step 1: the node's own state, each pair to its module ---- */
-
 static bool has_prefix(struct slice key, const char *prefix)
 {
     size_t size = strlen(prefix);
     return key.size >= size && memcmp(key.data, prefix, size) == 0;
+}
+
+static void take_summary(struct boot *boot, struct slice key, struct slice value)
+{
+    buf_append(&boot->summary, value.data, value.size);
+    batch_remove(&boot->restored, TOYSTORE_META, key);
 }
 
 static bool restore_pair(struct core *core, struct slice key, struct slice value)
@@ -371,9 +391,9 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         return retire_sweep_restore(core, value);
     else if (has_prefix(key, "session/"))
         retire_restore(core, key, value);
-    else if (has_prefix(key, "grave/"))
-        grave_restore(core, key, value);
-    else if (has_prefix(key, META_RETAINED) || has_prefix(key, META_RETAINED_V4))
+    else if (has_prefix(key, META_SUMMARY))
+        take_summary(boot, key, value);
+    else if (has_prefix(key, META_RETAINED_V4))
         retained_restore(core, key, value);
     else if (has_prefix(key, META_UNSETTLED))
         unsettled_restore(core, key);
@@ -427,10 +447,14 @@ static bool restore_or_stop(struct core *core, struct slice key, struct slice va
     return false;
 }
 
-static void scan_meta(struct core *core, struct slice after);
+/* The prefixes in META that grow with the store, in order. The scan skips them. */
+static const char *const indexes[] = {META_GRAVE, META_JOURNAL, META_RETAINED};
+
+static void scan_meta(struct core *core, struct slice from);
 
 static void on_meta(struct core *core, const struct core_event *event, struct resume resume)
 {
+    struct buf next = {0};
     (void)resume;
     if (scan_failed(core, event))
         return;
@@ -438,17 +462,26 @@ static void on_meta(struct core *core, const struct core_event *event, struct re
         if (!restore_or_stop(core, event->pairs[i].key, event->pairs[i].value))
             return;
     if (event->more && event->pair_count > 0) {
-        scan_meta(core, event->pairs[event->pair_count - 1].key);
+        struct slice last = event->pairs[event->pair_count - 1].key;
+        buf_append(&next, last.data, last.size);
+        buf_append(&next, "", 1); /* the least key above it */
+    } else if (core->boot->next_index < ARRAY_COUNT(indexes)) {
+        const char *skipped = indexes[core->boot->next_index++];
+        buf_append(&next, skipped, strlen(skipped));
+        next.blob->data[next.size - 1]++; /* the least key above all with that prefix */
+    } else {
+        read_indexes(core);
         return;
     }
-    if (view_partition_count(core) > 0)
-        trees_size(core, view_ring_size(core));
-    scan_tokens(core, slice_of(NULL, 0));
+    scan_meta(core, buf_slice(&next));
+    buf_free(&next);
 }
 
-static void scan_meta(struct core *core, struct slice after)
+static void scan_meta(struct core *core, struct slice from)
 {
-    scan_after(core, TOYSTORE_META, after, on_meta);
+    size_t index = core->boot->next_index;
+    struct slice to = slice_str(index < ARRAY_COUNT(indexes) ? indexes[index] : "");
+    disk_scan(core, TOYSTORE_META, from, to, SCAN_PAIRS, resume_to(on_meta, 0, 0));
 }
 
 /* ---- step 0: has META lost the last start? ---- */
@@ -527,6 +560,7 @@ void boot_free(struct core *core)
     if (core->boot != NULL) {
         batch_free(&core->boot->restored);
         blob_unref(&core->boot->clients);
+        buf_free(&core->boot->summary);
     }
     free(core->boot);
     core->boot = NULL;

@@ -168,6 +168,7 @@ static void on_event(struct core *core, const struct core_event *event)
             body_status_on_report(core, event->bodies);
             history_on_disk_report(core, event->bodies);
         }
+        core->has_failed_commit |= event->type == EVENT_COMMITTED && event->status < 0;
         if (event->resume.fn != NULL)
             event->resume.fn(core, event, event->resume);
         else if (event->type == EVENT_ROOM && core->started)

@@ -47,6 +47,7 @@ static bool needs_store(enum wire_method method)
     case METHOD_TRANSFER:
     case METHOD_LEAD:
     case METHOD_TREE:
+    case METHOD_SUBTREE:
     case METHOD_COMPARE:
     case METHOD_ROOTS:
     case METHOD_AUDIT:
@@ -114,6 +115,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_HEAD] = replica_handle,
     [METHOD_LEAD] = lead_handle,
     [METHOD_TREE] = tree_handle,
+    [METHOD_SUBTREE] = tree_handle,
     [METHOD_COMPARE] = tree_handle,
     [METHOD_ROOTS] = entropy_handle_roots,
     [METHOD_AUDIT] = audit_handle,

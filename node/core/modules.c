@@ -143,6 +143,7 @@ static const struct core_hooks hooks = {
     .unmerged = move_record_unmerged_loss,
     .self_changed = swim_update_self,
     .partitions = trees_size,
+    .trees_rebuilt = move_wake,
     .view_changed = on_view_changed,
     .collected = collect_heard,
     .damaged = on_damaged,

@@ -27,6 +27,7 @@ fuzz_targets = {
   'record': [wire_lib],
   'right': [rules_lib],
   'secret': [secret_lib, base_lib],
+  'summary': [core_lib],
   'swim': [core_lib],
   'verdict': [verdict_lib],
   'xattr': [fs_lib, wire_lib],

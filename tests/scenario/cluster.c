@@ -1107,6 +1107,11 @@ static void keep(void *arg, struct toystore_bytes value)
     cluster.stored = blob_copy(slice_of(value.data, value.size));
 }
 
+struct toystore_store *cluster_store(unsigned node)
+{
+    return cluster.nodes[node].store;
+}
+
 void cluster_corrupt(unsigned node, const char *key)
 {
     struct toystore_store *store = cluster.nodes[node].store;
@@ -1256,6 +1261,7 @@ unsigned cluster_join_client(void)
 void cluster_end(unsigned node)
 {
     cluster.nodes[node].may_stop = true;
+    cluster.nodes[node].stopped = false;
     step(node, &(struct core_event){.type = EVENT_LEAVE});
     while (!cluster.nodes[node].stopped)
         assert_true(advance(UINT64_MAX));

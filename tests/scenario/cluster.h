@@ -117,6 +117,7 @@ void cluster_cut(unsigned a, unsigned b);
 void cluster_heal(void);
 
 struct core *cluster_core(unsigned node);
+struct toystore_store *cluster_store(unsigned node);
 /* Calls `resume` within a step of the node, where it may start operations. */
 void cluster_resume(unsigned node, struct resume resume);
 node_id cluster_id(unsigned node);

@@ -424,6 +424,10 @@ static uint64_t count_refused_hints(const struct sim *sim, const struct sim_node
 const char *check_replicas(struct sim *sim)
 {
     for (unsigned i = 0; i < sim->node_count; i++)
+        for (enum recount_id id = 0; id < RECOUNT_IDS; id++)
+            if (recount_is_running(sim->nodes[i].core, id))
+                return say(sim, "still recounts an index", i, id);
+    for (unsigned i = 0; i < sim->node_count; i++)
         if (hints_count(sim->nodes[i].core, 0) > count_refused_hints(sim, &sim->nodes[i]))
             return say(sim, "hints wait", i, (unsigned)hints_count(sim->nodes[i].core, 0));
     if (!net_drained(sim))

@@ -72,6 +72,8 @@ void node_init(struct sim *sim, unsigned index, bool storing, unsigned seed_of)
     config->collect_min = sim->plan.collect_min;
     config->body_min = sim->plan.body_min;
     config->all_deltas = sim->seed % 4 >= 2; /* most simulated values are small */
+    config->all_trees_deep = sim->seed % 5 == 3; /* and most simulated stores */
+    config->slow_recount_ms = sim->seed % 3 == 2 ? 20 : 0;
     config->takes_parts = true;
     config->keeps_past = true;
     config->on_disk = storing;

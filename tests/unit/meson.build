@@ -66,6 +66,7 @@ unit_tests = {
   'swim': [core_lib],
   'sync': [core_lib],
   'text': [base_lib],
+  'token_range': [core_lib],
   'told': [fs_lib, wire_lib],
   'transfer_queue': [fs_lib, wire_lib],
   'two_mounts': [fs_lib, wire_lib],

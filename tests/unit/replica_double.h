@@ -141,6 +141,11 @@ void disk_room(struct core *core, struct resume resume)
     fail_msg("no test of a replica measures its disk");
 }
 
+uint32_t view_partition_slots(const struct core *core)
+{
+    return view_partition_count(core);
+}
+
 uint32_t view_partition_count(const struct core *core)
 {
     (void)core;
@@ -328,10 +333,11 @@ void hint_note_sloppy(struct core *core, node_id owner)
     (void)owner;
 }
 
-bool hints_travel(const struct core *core, node_id id)
+bool hints_travel(const struct core *core, node_id id, uint64_t least)
 {
     (void)core;
     (void)id;
+    (void)least;
     return false;
 }
 #endif

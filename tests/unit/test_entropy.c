@@ -27,11 +27,6 @@ const struct layout *view_newest(const struct core *core)
     return view_oldest(core);
 }
 
-uint32_t view_partition_slots(const struct core *core)
-{
-    return view_partition_count(core);
-}
-
 void view_electorate(const struct core *core, uint32_t partition, unsigned w, unsigned r,
                      struct electorate *ret)
 {

@@ -394,6 +394,11 @@ static void test_a_fallbacks_sloppy_put_moves_on_to_the_new_owners(void **state)
     assert_int_equal(stored(3, TOYSTORE_RECORDS), 0);
 }
 
+static void on_restored(struct core *core)
+{
+    assert_int_equal(hints_count(core, 0), 3);
+}
+
 static void test_restored_counts(void **state)
 {
     (void)state;
@@ -405,7 +410,7 @@ static void test_restored_counts(void **state)
     hints_end(world.cores[1].hints);
     hints_free(world.cores[1].hints);
     world.cores[1].hints = hints_new(&world.cores[1]);
-    hints_restore(&world.cores[1]);
+    hints_restore(&world.cores[1], on_restored);
     world_run();
     assert_int_equal(hints_count(&world.cores[1], 3), 2);
     assert_int_equal(hints_count(&world.cores[1], 0), 3);

@@ -11,6 +11,7 @@
 #include "core/members/members.h"
 #include "core/move/initial_copy.h"
 #include "core/move/move_hold.h"
+#include "core/replica/tree.h"
 #include "core/retire/retire.h"
 
 enum { PARTITIONS = 256, MEMBERS = 3, FAILS_AFTER_MS = 500 };
@@ -89,6 +90,13 @@ bool initial_copy_is_pending(struct core *core, uint32_t partition)
 enum pace_priority move_priority(struct core *core, uint32_t partition)
 {
     return PACE_NORMAL;
+}
+
+bool tree_is_known(const struct core *core, uint32_t partition)
+{
+    (void)core;
+    (void)partition;
+    return true;
 }
 
 uint64_t sync_start(struct core *core, uint32_t partition, node_id with, uint32_t purpose,

@@ -439,13 +439,10 @@ static void test_with_one_owner_a_put_replaces_a_damaged_copy(void **state)
     assert_int_equal(put(9).status, TOYSTORE_OK);
     assert_int_equal(get().status, TOYSTORE_OK);
     struct disk_pair *pair = &disks[2].spaces[TOYSTORE_TOKENS].pairs[0];
-    struct core rebuilt = {.id = 3, .trees = trees_new()};
-    trees_size(&rebuilt, PARTITIONS);
-    tree_restore(&rebuilt, blob_slice(pair->key), blob_slice(pair->value));
-    uint32_t p = view_partition_of(&rebuilt, KEY);
-    struct hash128 a = tree_root(&rebuilt, p), b = tree_root(&world.cores[2], p);
-    assert_memory_equal(&a, &b, sizeof a);
-    trees_free(rebuilt.trees);
+    struct hash128 digest, root = tree_root(&world.cores[2], view_partition_of(&world.cores[2], KEY));
+    struct slice key;
+    assert_true(token_decode(blob_slice(pair->value), &digest, &key));
+    assert_memory_equal(&digest, &root, sizeof root);
 }
 
 static void test_immutable_keys(void **state)

@@ -95,9 +95,12 @@ static uint64_t mark_work(json_t *reports)
         const json_t *transfer = json_object_get(status, "transfer"); /* an older node has none */
         long long records = transfer != NULL ? field_number(transfer, "done_records")
                                              : field_number(status, "keys");
-        const long long counters[] = {
-            unheld, unheld != 0 ? records : 0, field_number(status, "chunks_fetched"),
-            field_number(status, "keys_to_give"), field_number(status, "live_layouts")};
+        const long long counters[] = {unheld,
+                                      unheld != 0 ? records : 0,
+                                      field_number(status, "chunks_fetched"),
+                                      field_number(status, "keys_to_give"),
+                                      field_number(status, "live_layouts"),
+                                      field_number(status, "partitions_uncounted")};
         if (field_number(status, "keys") != 0 || unheld != 0) /* clients come and go */
             mark += hash64(slice_of(counters, sizeof counters));
         json_decref(status);

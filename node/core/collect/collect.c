@@ -40,15 +40,32 @@ bool collect_sized(struct core *core)
         collect->asked = base_alloc(count);
         collect->to_drop = base_alloc(count);
         collect->not_before_us = base_alloc(count * sizeof *collect->not_before_us);
-        /* What a crash has left: what is of no older era than was collected stays. */
+    }
+    /* What a crash has left: what is of no older era than was collected stays. */
+    if (!collect->knows_drops && count != 0 && graves_are_counted(core)) {
+        collect->knows_drops = true;
         for (uint32_t p = 0; p < count; p++) {
             struct grave_counts counts = grave_counts(core, p);
-            collect->to_drop[p] =
+            collect->to_drop[p] |=
                 core->config.storing && counts.old + counts.fresh + counts.covered != 0;
         }
     }
     collect->partition_count = view_partition_count(core);
     return core->config.storing && collect->partition_count != 0;
+}
+
+bool collect_has_drops(const struct core *core)
+{
+    const struct collect *collect = core->collect;
+    bool has_drops = !collect->knows_drops || collect->dropping;
+    for (uint32_t p = 0; p < collect->partition_count; p++)
+        has_drops = has_drops || collect->to_drop[p];
+    return has_drops;
+}
+
+void collect_skip_drops(struct core *core)
+{
+    core->collect->knows_drops = true;
 }
 
 /* ---- what is due ---- */
@@ -151,7 +168,8 @@ static void step(struct core *core, struct timer *timer)
     collect_drop_step(core);
     if (core->collect->batch)
         collect_batch_step(core);
-    else if (view_oldest(core) == view_newest(core) && !view_learning(core))
+    else if (view_oldest(core) == view_newest(core) && !view_learning(core) &&
+             graves_are_counted(core) && trees_unknown_count(core) == 0)
         begin(core);
 }
 
@@ -203,6 +221,7 @@ void collect_report(struct core *core, struct json *json)
         struct grave_counts counts = grave_counts(core, p);
         waiting += counts.old + counts.fresh;
     }
+    waiting = max_u64(waiting, !graves_are_counted(core)); /* 0 would say that none is left */
     json_u64(json, "tombstones", waiting);
     json_u64(json, "tombstones_collected", core->collect->collected);
     json_open(json, "tombstones_wait_for", '[');

@@ -10,6 +10,10 @@ struct collect;
 struct collect *collect_new(void);
 void collect_free(struct collect *collect);
 void collect_start(struct core *core);
+/* Returns true if collected tombstones may still be on the disk. A start looks for them, unless
+ * collect_skip_drops() tells it that the last process has left none. */
+bool collect_has_drops(const struct core *core);
+void collect_skip_drops(struct core *core);
 /* COLLECT. */
 void collect_handle(struct core *core, const struct rpc_request *request);
 /* Another owner says that the partition was collected in `era`. */

@@ -61,6 +61,7 @@ struct collect {
     unsigned settles_open;
     /* collect_drop.c */
     uint8_t *to_drop; /* a partition: is to be gone through */
+    bool knows_drops; /* to_drop includes what the last process has left */
     bool drop_failed; /* of the one being gone through: something stays that should not */
     bool dropping;
     uint32_t drop_partition;

@@ -98,6 +98,8 @@ static enum collect_missing missing(struct core *core, const struct collect_item
         return tree_key_count(core, partition) != 0 ? COLLECT_DATA : COLLECT_NOTHING;
     if (!view_holds(core, partition))
         return COLLECT_UNHELD;
+    if (!tree_is_known(core, partition) || !graves_are_counted(core))
+        return COLLECT_UNHELD;
     if (grave_counts(core, partition).covered != 0) {
         settle_covered(core, partition);
         return COLLECT_COVERED;
@@ -167,7 +169,8 @@ void collect_heard(struct core *core, uint32_t number, struct era era)
     partition->collected = era;
     partition->collected_at = core->sequence;
     if (collect_sized(core)) {
-        partition->forgets = !partition->mute && grave_counts(core, number).covered != 0;
+        partition->forgets = !partition->mute &&
+                             (!graves_are_counted(core) || grave_counts(core, number).covered != 0);
         view_save_partition(core, number, &batch);
         disk_commit(core, &batch, false, (struct resume){0});
         collect_drop(core, number);

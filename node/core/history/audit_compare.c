@@ -64,6 +64,8 @@ struct obstacle audit_own_obstacle(const struct core *core)
 {
     const struct audit *audit = core->history->audit;
     struct obstacle found = {audit->syncs > 0 ? CAUSE_COMPARING : CAUSE_UNKNOWN, core->id};
+    if (trees_unknown_count(core) > 0)
+        found.cause = CAUSE_RECOVERING;
     if (core->now_us < audit->failed_us + 2 * AUDIT_TIMEOUT_MS * 1000ULL)
         obstacle_prefer(&found, audit->failure);
     return found;
@@ -159,7 +161,8 @@ static enum audit_peer standing_of(struct core *core, const struct roots_item *i
 {
     uint32_t number = item->partition;
     struct hash128 root = tree_root(core, number);
-    if (!view_owner(core, number, core->id) || view_mute(core, number))
+    if (!view_owner(core, number, core->id) || view_mute(core, number) ||
+        !tree_is_known(core, number))
         return AUDIT_PEER_UNFIT;
     if (view_of(core, number).epoch == item->epoch && memcmp(&root, &item->root, sizeof root) == 0)
         return AUDIT_PEER_EQUAL;

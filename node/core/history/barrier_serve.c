@@ -25,8 +25,8 @@ static bool is_intact(struct core *core, const struct core_event *room)
 {
     uint32_t layout = view_newest(core)->number;
     if ((core->forgot && !journal_was_released(core)) || tree_any_marked(core) ||
-        view_oldest(core)->number != layout || room->bodies == NULL || room->bodies->missing > 0 ||
-        room->bodies->unverified > 0)
+        trees_unknown_count(core) > 0 || view_oldest(core)->number != layout ||
+        room->bodies == NULL || room->bodies->missing > 0 || room->bodies->unverified > 0)
         return false;
     for (uint32_t partition = 0; partition < view_partition_count(core); partition++)
         if (view_mute(core, partition) || (view_partition(core, partition)->held.layout != layout &&

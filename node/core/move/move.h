@@ -58,6 +58,7 @@ enum pace_priority move_priority(struct core *core, uint32_t partition);
 uint64_t move_records_taken(const struct core *core);
 /* After the disk was read: founds a cluster, or waits to be taken into one; starts holds and
  * recoveries that are due. */
+void move_wake(struct core *core); /* looks at what is due, soon */
 void move_start(struct core *core);
 /* founding.c: tells of options that are not what the cluster was founded with. */
 void founding_compare(struct core *core);

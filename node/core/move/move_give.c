@@ -270,7 +270,7 @@ static size_t owners_to_ask(struct core *core, const struct give *give,
 static void give_try(struct core *core, uint32_t partition)
 {
     pool_handle handle;
-    if (tree_key_count(core, partition) == 0)
+    if (tree_key_count(core, partition) == 0 || !tree_is_known(core, partition))
         return;
     bool may = give_is_allowed(core, partition);
     if (!may && (!only_dead_lack(core, partition) || move_only_keeps(core, partition)))

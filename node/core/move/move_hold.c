@@ -10,6 +10,7 @@
 #include "core/members/members.h"
 #include "core/move/initial_copy.h"
 #include "core/replica/sync.h"
+#include "core/replica/tree.h"
 #include "core/retire/retire.h"
 
 /* ---- whom to take from ---- */
@@ -305,7 +306,8 @@ static void commit_held(struct core *core)
 
 static bool due(struct core *core, uint32_t partition)
 {
-    if (core->move->not_before_us[partition] > core->now_us || view_holds(core, partition))
+    if (core->move->not_before_us[partition] > core->now_us || view_holds(core, partition) ||
+        !tree_is_known(core, partition))
         return false;
     if (view_partition(core, partition)->mute)
         return move_approved(core, partition);

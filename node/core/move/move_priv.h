@@ -173,7 +173,6 @@ void move_fork_on_view_changed(struct core *core);
 bool move_resume(struct core *core, char *reason, size_t reason_size);
 /* move.c */
 bool move_in_cluster(const struct core *core); /* or it is creating one */
-void move_wake(struct core *core); /* looks at what is due, soon */
 /* move_choose.c */
 struct copies {
     uint32_t n, w, r;

@@ -48,7 +48,8 @@ void entropy_free(struct entropy *entropy)
 bool entropy_compares(struct core *core, uint32_t partition, struct electorate *ret)
 {
     if (view_oldest(core) != view_newest(core) || view_partition(core, partition)->mute ||
-        !view_owner(core, partition, core->id) || !view_holds(core, partition))
+        !view_owner(core, partition, core->id) || !view_holds(core, partition) ||
+        !tree_is_known(core, partition))
         return false;
     view_electorate(core, partition, 0, 0, ret);
     return true;
@@ -142,6 +143,16 @@ static bool entropy_sized(struct core *core)
     return core->config.storing && entropy->partition_count > 0;
 }
 
+/* Summaries carry a tree from start to start, so a wrong one would otherwise stay for ever. */
+static void verify_trees_if_due(struct core *core)
+{
+    struct entropy *entropy = core->entropy;
+    if (core->now_us - entropy->verified_us < TREES_VERIFY_DAYS * 86400000000ULL)
+        return;
+    entropy->verified_us = core->now_us;
+    trees_verify(core);
+}
+
 static void tick_fire(struct core *core, struct timer *timer)
 {
     struct entropy *entropy = core->entropy;
@@ -152,6 +163,7 @@ static void tick_fire(struct core *core, struct timer *timer)
         entropy_probes_send(core);
         entropy_pump(core);
         scrub_tick(core);
+        verify_trees_if_due(core);
     }
     timer_set_after_ms(core, timer, max_u64(core->config.handoff_interval_ms, 1), tick_fire);
 }
@@ -159,7 +171,8 @@ static void tick_fire(struct core *core, struct timer *timer)
 void entropy_start(struct core *core)
 {
     core->entropy->started = true;
-    core->entropy->started_us = core->now_us;
+    core->entropy->started_us = core->entropy->verified_us = core->now_us;
+    core->entropy->returned_us = core->now_us;
     tick_fire(core, &core->entropy->tick);
 }
 
@@ -173,6 +186,7 @@ void entropy_on_member(struct core *core, node_id id)
         if (id == core->id || !view_owner(core, i, id) || !entropy_compares(core, i, &electorate))
             continue;
         int peer = electorate_index(&electorate, id);
+        entropy->returned_us = core->now_us;
         entropy->partitions[i].due |= 1u << peer;
         entropy->partitions[i].tried &= ~(1u << peer);
     }
@@ -288,6 +302,17 @@ static bool compare_with(struct core *core, uint32_t number, const struct electo
     return true;
 }
 
+/* A comparison reads a whole bucket for each difference. Hints name the keys, so in a large
+ * partition even a few of them go first. */
+static bool awaits_hints(const struct core *core, uint32_t number, node_id peer)
+{
+    const struct entropy *entropy = core->entropy;
+    if (!tree_is_deep(core, number) || entropy->partitions[number].asked != 0)
+        return hints_travel(core, peer, HINTS_MANY);
+    return hints_travel(core, peer, 1) ||
+           core->now_us < entropy->returned_us + ENTROPY_RETURN_MS * 1000ull;
+}
+
 /* One peer of a partition at a time. False: as many comparisons are under way as may be. */
 static bool partition_pump(struct core *core, uint32_t number)
 {
@@ -298,7 +323,7 @@ static bool partition_pump(struct core *core, uint32_t number)
         return true;
     for (unsigned i = 0; i < electorate.member_count; i++) {
         if ((open >> i & 1) == 0 || !view_reachable(core, number, electorate.members[i]) ||
-            hints_travel(core, electorate.members[i]) ||
+            awaits_hints(core, number, electorate.members[i]) ||
             holder_is_filling(core, electorate.members[i], number))
             continue;
         return compare_with(core, number, &electorate, i);

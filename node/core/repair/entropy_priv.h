@@ -13,6 +13,8 @@ enum {
     ENTROPY_FULL_TICKS = 300,   /* and one that is not, this seldom */
     ENTROPY_RECHECKS_MAX = 256, /* refused keys that wait for their second look */
     ENTROPY_BEHIND_MS = 60000,  /* after a start, as long as comparing may be waited for */
+    ENTROPY_RETURN_MS = 3000,   /* for the hints to reach a replica that has returned */
+    TREES_VERIFY_DAYS = 7,
     ENTROPY_PAUSE_MS = 200,     /* before it */
     ENTROPY_TRANSIT_MS = 30000, /* as long as a new chunk may be on its way to a replica */
     ENTROPY_KEYS_MAX = ENTROPY_SYNCS_MAX * SYNC_OPEN_MAX, /* differences being dealt with */
@@ -67,6 +69,8 @@ struct scrub {
 struct entropy {
     struct timer tick;
     uint64_t started_us;
+    uint64_t returned_us; /* when this node or another replica last came back */
+    uint64_t verified_us; /* when the trees were last checked against the stored keys */
     unsigned ticks;
     uint32_t cursor, partition_count;
     uint32_t layout; /* the only one that is live, when the view changed last; or 0 */

@@ -14,6 +14,7 @@
 
 static void begin(struct core *core)
 {
+    trees_verify(core);
     entropy_ask_all(core);
     core_log(core, LOG_INFO, "starting a round of repair, as requested");
     entropy_pump(core);
@@ -94,7 +95,8 @@ static void reply(struct core *core, const struct rpc_origin *origin, bool outda
     json_u64(&json, "left", progress.left);
     json_u64(&json, "absent", progress.absent);
     json_u64(&json, "recovering", progress.recovering);
-    json_bool(&json, "reading", progress.reading || report->scrub_asked || outdated);
+    json_bool(&json, "reading", progress.reading || report->scrub_asked || outdated ||
+                                    recount_is_running(core, RECOUNT_TREES));
     json_u64(&json, "read_permille",
              min_u64(report->scrub_asked && !progress.reading ? 1000 : progress.permille,
                      body_scrub_permille(report)));

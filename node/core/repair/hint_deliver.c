@@ -116,6 +116,7 @@ static void pass_scan(struct core *core, struct hint_lane *lane)
     struct buf from = {0};
     struct blob *first = hint_pair(id, blob_slice(lane->after));
     struct blob *end = hint_pair(id + 1, slice_of(NULL, 0));
+    lane->advanced_us = core->now_us;
     if (lane->queue_first == lane->queue_count)
         lane->queue_first = lane->queue_count = 0;
     buf_append(&from, first->data, first->size);
@@ -144,7 +145,6 @@ static void lane_pass(struct core *core, struct hint_lane *lane)
     lane->passing = true;
     lane->stop = lane->more = lane->added = false;
     lane->found = 0;
-    lane->began_us = core->now_us;
     pass_scan(core, lane);
 }
 

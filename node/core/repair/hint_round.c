@@ -34,12 +34,12 @@ void hints_on_member(struct core *core, node_id id)
         hint_pass(core, owner);
 }
 
-bool hints_travel(const struct core *core, node_id id)
+bool hints_travel(const struct core *core, node_id id, uint64_t least)
 {
     const struct hint_owner *owner = hint_owner_find(core->hints, id);
     const struct hint_lane *lane = owner != NULL ? &owner->lanes[HINT_SMALL] : NULL;
-    return lane != NULL && owner->keys.count >= HINTS_MANY && lane->passing && !lane->stop &&
-           core->now_us <= lane->began_us + HINTS_FIRST_MS * 1000ull;
+    return lane != NULL && owner->keys.count >= least && lane->passing && !lane->stop &&
+           core->now_us <= lane->advanced_us + HINTS_FIRST_MS * 1000ull;
 }
 
 void hints_view_changed(struct core *core)

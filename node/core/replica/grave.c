@@ -11,7 +11,6 @@
 #include "rules/key.h"
 #include "wire/values.h"
 
-#define META_GRAVE "grave/"
 enum {
     GRAVE_HEAD_SIZE = sizeof META_GRAVE - 1 + 2,
     GRAVE_SCAN_MAX = 256,
@@ -26,6 +25,7 @@ struct grave_slot {
 struct graves {
     struct grave_slot slots[2 * PARTITIONS_MAX];
     uint64_t listed;
+    bool is_loaded; /* from a summary */
 };
 
 struct graves *graves_new(void)
@@ -120,6 +120,12 @@ static bool same(const struct grave *a, const struct grave *b)
     return a->kind == b->kind && era_compare(a->era, b->era) == 0;
 }
 
+static void value_encode(struct buf *out, const struct grave *grave)
+{
+    wire_put_U32(out, grave->kind);
+    wire_put_ERA(out, grave->era);
+}
+
 void grave_write(struct core *core, struct slice key, const struct grave *before,
                  const struct grave *after, struct batch *batch)
 {
@@ -130,8 +136,7 @@ void grave_write(struct core *core, struct slice key, const struct grave *before
         batch_remove(batch, TOYSTORE_META, blob_slice(pair));
     } else {
         struct buf value = {0};
-        wire_put_U32(&value, after->kind);
-        wire_put_ERA(&value, after->era);
+        value_encode(&value, after);
         batch_put_blob(batch, TOYSTORE_META, blob_slice(pair), buf_take(&value));
     }
     blob_unref(&pair);
@@ -196,18 +201,30 @@ static void count(struct grave_slot *slot, const struct grave *grave, bool comes
     }
 }
 
+/* Returns false if a recount has yet to count the key. */
+static bool note_change(struct core *core, struct slice key, const struct grave *after)
+{
+    struct blob *pair = pair_key(view_partition_of(core, key), key);
+    struct buf value = {0};
+    value_encode(&value, after);
+    bool is_counted = recount_note(recount_of(core, RECOUNT_GRAVES), key, blob_slice(pair),
+                                   after->kind != GRAVE_NONE ? &value : NULL);
+    buf_free(&value);
+    blob_unref(&pair);
+    return is_counted;
+}
+
 void grave_follow(struct core *core, struct slice key, const struct grave *before,
                   const struct grave *after)
 {
-    if (same(before, after))
+    if (same(before, after) || (!graves_are_counted(core) && !note_change(core, key, after)))
         return;
     struct grave_slot *slot = slot_of(core, view_partition_of(core, key));
     count(slot, before, false);
     count(slot, after, true);
 }
 
-/* Layouts are read later: all count as old until a collection has looked at them. */
-void grave_restore(struct core *core, struct slice meta_key, struct slice value)
+static void count_pair(struct core *core, struct slice meta_key, struct slice value)
 {
     struct slice key;
     struct grave grave;
@@ -217,11 +234,13 @@ void grave_restore(struct core *core, struct slice meta_key, struct slice value)
     }
     uint32_t partition =
         (uint32_t)meta_key.data[GRAVE_HEAD_SIZE - 2] << 8 | meta_key.data[GRAVE_HEAD_SIZE - 1];
-    if (partition >= 2 * PARTITIONS_MAX)
-        return;
-    struct grave_slot *slot = &core->graves->slots[partition];
-    slot->covered += grave.kind == GRAVE_COVERED;
-    slot->total += grave.kind != GRAVE_COVERED;
+    if (partition < view_partition_slots(core))
+        count(slot_of(core, partition), &grave, true);
+}
+
+bool graves_are_counted(const struct core *core)
+{
+    return !recount_is_running(core, RECOUNT_GRAVES);
 }
 
 struct grave_counts grave_counts(struct core *core, uint32_t partition)
@@ -244,7 +263,47 @@ uint64_t graves_listed(const struct core *core)
 void grave_counted(struct core *core, uint32_t partition, const struct grave_counts *counts)
 {
     struct grave_slot *slot = slot_of(core, partition);
+    if (!graves_are_counted(core))
+        return;
     slot->total = counts->old + counts->fresh;
     slot->fresh = counts->fresh;
     slot->covered = counts->covered;
+}
+
+/* ---- in the summary: the counts of every partition ---- */
+
+void graves_save(const struct core *core, struct buf *out)
+{
+    for (uint32_t i = 0; graves_are_counted(core) && i < view_partition_slots(core); i++) {
+        const struct grave_slot *slot = &core->graves->slots[i];
+        wire_put_ERA(out, slot->era);
+        wire_put_U32(out, slot->total);
+        wire_put_U32(out, slot->fresh);
+        wire_put_U32(out, slot->covered);
+    }
+}
+
+void graves_load(struct core *core, struct slice section)
+{
+    struct graves *graves = core->graves;
+    struct cursor cursor = cursor_of(section);
+    graves->is_loaded = true;
+    for (uint32_t i = 0; graves->is_loaded && i < view_partition_slots(core); i++) {
+        struct grave_slot *slot = &graves->slots[i];
+        graves->is_loaded = wire_get_ERA(&cursor, &slot->era) &&
+                            wire_get_U32(&cursor, &slot->total) &&
+                            wire_get_U32(&cursor, &slot->fresh) &&
+                            wire_get_U32(&cursor, &slot->covered);
+    }
+    if (!graves->is_loaded)
+        memset(graves->slots, 0, view_partition_slots(core) * sizeof *graves->slots);
+}
+
+void graves_recount(struct core *core, recount_done_fn *on_first_page)
+{
+    static const struct recount_index index = {RECOUNT_GRAVES, TOYSTORE_META, count_pair, NULL};
+    if (core->graves->is_loaded)
+        on_first_page(core);
+    else
+        recount_prefix(core, &index, META_GRAVE, on_first_page);
 }

@@ -5,7 +5,10 @@
 #ifndef TOYSTORE_CORE_GRAVE_H
 #define TOYSTORE_CORE_GRAVE_H
 
+#include "core/replica/recount.h"
 #include "core/replica/replica.h"
+
+#define META_GRAVE "grave/"
 
 enum grave_kind {
     GRAVE_NONE,
@@ -37,7 +40,13 @@ void grave_write(struct core *core, struct slice key, const struct grave *before
 /* The counts follow it (or go back: with the two exchanged). */
 void grave_follow(struct core *core, struct slice key, const struct grave *before,
                   const struct grave *after);
-void grave_restore(struct core *core, struct slice meta_key, struct slice value);
+
+/* See core/summary.h. */
+void graves_save(const struct core *core, struct buf *out);
+void graves_load(struct core *core, struct slice section);
+void graves_recount(struct core *core, recount_done_fn *on_first_page);
+/* Returns false during a recount, when the counts are too low. */
+bool graves_are_counted(const struct core *core);
 
 /* The pairs of a partition behind `after`, in order: EVENT_SCANNED. */
 void grave_scan(struct core *core, uint32_t partition, struct slice after, struct resume resume);

@@ -256,6 +256,7 @@ static void restored(struct core *core, const struct core_event *event, struct r
     (void)resume;
     if (event->status != 0) {
         core_log(core, LOG_ERROR, "cannot read the stored hints: %s", strerror(-event->status));
+        core->hints->on_restored(core);
         return;
     }
     for (size_t i = 0; i < event->pair_count; i++) {
@@ -266,6 +267,8 @@ static void restored(struct core *core, const struct core_event *event, struct r
     }
     if (event->more && event->pair_count > 0)
         restore_from(core, event->pairs[event->pair_count - 1].key);
+    else
+        core->hints->on_restored(core);
 }
 
 static void restore_from(struct core *core, struct slice after)
@@ -279,7 +282,8 @@ static void restore_from(struct core *core, struct slice after)
     buf_free(&from);
 }
 
-void hints_restore(struct core *core)
+void hints_restore(struct core *core, void (*done)(struct core *core))
 {
+    core->hints->on_restored = done;
     restore_from(core, slice_of(NULL, 0));
 }

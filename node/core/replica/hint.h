@@ -16,9 +16,11 @@ void hint_note_sloppy(struct core *core, node_id owner);
  * is sealed now would gain them later. A replica that takes none is waited for a minute at most. */
 bool hints_sloppy_undelivered(struct core *core);
 void hints_start(struct core *core);   /* begins the rounds of delivery, every handoff interval */
-void hints_restore(struct core *core); /* counts what is on disk */
+/* Counts what is on disk. */
+void hints_restore(struct core *core, void (*done)(struct core *core));
 void hints_on_member(struct core *core, node_id id);    /* it is back: deliver now */
-bool hints_travel(const struct core *core, node_id id); /* replica_hinted() of it is true soon */
+/* Returns true while at least `least` hints are being delivered to the member. */
+bool hints_travel(const struct core *core, node_id id, uint64_t least);
 void hints_view_changed(struct core *core); /* entries of former owners die or move on */
 /* Whom a hint is kept for under this key; returns how many. */
 size_t hints_of_key(const struct core *core, struct slice key, node_id *ret_owners, size_t max);

@@ -35,7 +35,7 @@ struct hint_lane {
     bool passing, more, stop;
     bool wanted; /* another pass was asked for meanwhile */
     bool added;  /* since the pass began */
-    uint64_t began_us;
+    uint64_t advanced_us; /* when the pass began, or last read hints from the disk */
     size_t found; /* less those that it has removed */
     struct hint_key *queue;
     size_t queue_first, queue_count, queue_size;
@@ -82,6 +82,7 @@ struct hints {
     size_t owner_count;
     struct pool parcels;
     struct timer round;
+    void (*on_restored)(struct core *core);
     bool started;
 };
 

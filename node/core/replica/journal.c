@@ -11,7 +11,7 @@
 #include "rules/key.h"
 #include "wire/values.h"
 
-#define PREFIX "journal/"
+#define PREFIX META_JOURNAL
 
 enum {
     PREFIX_SIZE = sizeof PREFIX - 1,

@@ -8,6 +8,8 @@
 
 #include "core/state/disk.h"
 
+#define META_JOURNAL "journal/"
+
 /* Divides the entries into those made before a point in time, and later ones. */
 struct journal_mark {
     uint64_t start; /* identifies this start of the node */

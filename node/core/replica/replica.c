@@ -73,6 +73,8 @@ void replica_free(struct replica *replica)
     }
     LIST_EACH(link, &replica->refused)
     refusal_free(container_of(link, struct refusal, link));
+    for (size_t i = 0; i < RECOUNT_IDS; i++)
+        recount_end(&replica->recounts[i]);
     map_free(&replica->keys);
     map_free(&replica->undecodable);
     pool_free(&replica->ops);

@@ -254,7 +254,7 @@ static void tree_change(struct core *core, const struct replica_op *op,
                         const struct hash128 *before, const struct hash128 *after)
 {
     if (op->digest_changed)
-        tree_update(core, view_partition_of(core, op->work.key), &op->token_id, before, after);
+        tree_update(core, op->work.key, &op->token_id, before, after);
 }
 
 void replica_tree_follow(struct core *core, const struct replica_op *op)

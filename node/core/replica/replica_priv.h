@@ -5,6 +5,7 @@
 #include "core/replica/grave.h"
 #include "core/replica/journal.h"
 #include "core/replica/received.h"
+#include "core/replica/recount.h"
 #include "core/replica/replica.h"
 #include "core/rpc/rpc.h"
 #include "core/state/state.h"
@@ -86,7 +87,7 @@ struct replica {
     uint64_t conflicts;       /* records that have got a second version since the start */
     uint64_t failure_told_us; /* when the log has said that a write failed */
     uint64_t failures;        /* since then */
-    uint64_t hinted_from_us;  /* hints have come since then, without a pause */
+    uint64_t hinted_from_us;  /* hints have come since then without a pause, but few of them */
     uint64_t hinted_us;       /* the last of them */
     uint64_t hinted;          /* how many */
     uint64_t chunks_until_us; /* see replica_receives_chunks() */
@@ -94,6 +95,7 @@ struct replica {
     uint64_t undecodable_until_us;
     struct journal journal;
     struct received received;
+    struct recount recounts[RECOUNT_IDS];
 };
 
 static inline struct replica_op *replica_op_of(struct replica_work *work)

@@ -8,6 +8,7 @@
 #include "core/replica/hint.h"
 #include "core/replica/retained.h"
 #include "core/replica/replica_priv.h"
+#include "core/replica/tree.h"
 #include "core/replica/unsettled.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
@@ -68,6 +69,7 @@ bool replica_admit(struct core *core, const struct rpc_request *request, uint32_
     if (!admit_view(core, request, partition, view))
         return false;
     if (view_mute(core, partition)) {
+        tree_hurry(core, partition); /* its recovery needs the tree */
         reply_status(core, request, partition, TOYSTORE_MUTE);
         return false;
     }

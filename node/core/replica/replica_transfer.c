@@ -108,6 +108,8 @@ static void note_hints(struct core *core, uint32_t count)
         replica->hinted_from_us = core->now_us;
         replica->hinted = 0;
     }
+    if ((replica->hinted + count) / HINT_QUEUE_MAX > replica->hinted / HINT_QUEUE_MAX)
+        replica->hinted_from_us = core->now_us; /* a backlog, and not a trickle */
     replica->hinted_us = core->now_us;
     replica->hinted += count;
 }

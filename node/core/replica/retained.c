@@ -67,12 +67,28 @@ static void count(struct retained *retained, struct slice key, const struct reta
         free(map_remove(&retained->buckets, name));
 }
 
+static void note_encode(struct slice item, const struct retained_note *note, struct buf *key,
+                        struct buf *value);
+
+/* Returns false if a recount has yet to count the note. */
+static bool tell_recount(struct core *core, struct slice item, const struct retained_change *change)
+{
+    struct buf key = {0}, value = {0};
+    note_encode(item, &change->note, &key, &value);
+    bool is_counted = recount_note(recount_of(core, RECOUNT_RETAINED), item, buf_slice(&key),
+                                   change->adds ? &value : NULL);
+    buf_free(&key);
+    buf_free(&value);
+    return is_counted;
+}
+
 void retained_on_commit(struct core *core, const struct replica_op *op)
 {
     /* Removals first: a note that is filed anew stays in the set of chunks. */
     for (int adds = 0; adds < 2; adds++)
         for (const struct retained_change *change = op->retained; change; change = change->next)
-            if (change->adds == adds)
+            if (change->adds == adds &&
+                (retained_is_counted(core) || tell_recount(core, op->work.key, change)))
                 count(core->retained, op->work.key, &change->note, change->adds);
 }
 
@@ -154,17 +170,23 @@ static void note_change(struct replica_work *work, struct retained_note note, bo
     op->retained = change;
 }
 
+static void note_encode(struct slice item, const struct retained_note *note, struct buf *key,
+                        struct buf *value)
+{
+    retained_pin_key(key, retained_pin(note));
+    append_big_endian(key, note->since_us);
+    buf_append(key, item.data, item.size);
+    wire_put_U64(value, note->span.first_us);
+    wire_put_U64(value, note->deleted_us);
+    wire_put_U64(value, note->bytes);
+    if (note->marked != 0 || note->gap != 0)
+        wire_put_U64(value, note->marked + 2 * note->gap);
+}
+
 void retained_note_add(struct replica_work *work, struct retained_note note)
 {
     struct buf key = {0}, value = {0};
-    retained_pin_key(&key, retained_pin(&note));
-    append_big_endian(&key, note.since_us);
-    buf_append(&key, work->key.data, work->key.size);
-    wire_put_U64(&value, note.span.first_us);
-    wire_put_U64(&value, note.deleted_us);
-    wire_put_U64(&value, note.bytes);
-    if (note.marked != 0 || note.gap != 0)
-        wire_put_U64(&value, note.marked + 2 * note.gap);
+    note_encode(work->key, &note, &key, &value);
     batch_put_blob(&work->batch, TOYSTORE_META, buf_slice(&key), buf_take(&value));
     buf_free(&key);
     note_change(work, note, true);

@@ -8,6 +8,7 @@
 #ifndef TOYSTORE_CORE_RETAINED_H
 #define TOYSTORE_CORE_RETAINED_H
 
+#include "core/replica/recount.h"
 #include "core/replica/replica.h"
 #include "core/state/pace.h"
 #include "rules/retention.h"
@@ -39,6 +40,13 @@ enum chunk_life retained_chunk_life(struct replica_work *work, struct slice reco
 enum toystore_status retained_undelete(struct replica_work *work);
 
 /* ---- counting ---- */
+
+/* See core/summary.h. */
+void retained_save(const struct core *core, struct buf *out);
+void retained_load(struct core *core, struct slice section);
+void retained_recount(struct core *core, recount_done_fn *on_first_page);
+/* Returns false during a recount, when the figures below are too low and no sweep runs. */
+bool retained_is_counted(const struct core *core);
 
 size_t retained_chunk_count(const struct core *core);
 uint64_t retained_bytes(const struct core *core);

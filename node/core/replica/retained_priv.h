@@ -92,6 +92,7 @@ struct retained {
                            version 5; a set */
     bool marking_begun; /* a sweep has set out to mark those */
     uint64_t changes;   /* counts added notes */
+    bool is_loaded;     /* the buckets are from a summary */
     bool visit_all;     /* the next sweep visits every note */
     struct retained_sweep sweep;
     struct retained_survey survey;

@@ -239,6 +239,8 @@ void retained_sweep(struct core *core, retained_trim_fn *trim, enum pace_priorit
 {
     struct retained *retained = core->retained;
     retained->sweep.priority = priority;
+    if (!retained_is_counted(core))
+        return;
     if (retained->sweep.state != SWEEP_IDLE || retained_survey_runs(core) || !core->retention.known)
         return;
     if (!retained->marking_begun && protocol_allows(core, PROTOCOL_BODIES)) {
@@ -260,5 +262,6 @@ bool retained_is_swept(const struct core *core)
 {
     uint64_t pin_us;
     return core->retention.known && core->retained->sweep.state == SWEEP_IDLE &&
-           !core->retained->visit_all && !find_due_pin(core, 0, &pin_us);
+           retained_is_counted(core) && !core->retained->visit_all &&
+           !find_due_pin(core, 0, &pin_us);
 }

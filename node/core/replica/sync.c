@@ -1,13 +1,16 @@
 /* sync: compares this node's copy of a partition with another's by their hash trees and reports
  * every key that differs, in both directions (Dynamo 4.7).
  *
- * ROOT tells the own root and is told all bucket digests, where it differs; for each bucket that
- * differs PAGE reads some of their tokens and SCAN as many of ours, up to where both are known;
+ * ROOT tells the own root and is told all bucket digests, where it differs. SPLIT narrows a large
+ * bucket down to the small ranges that differ (token_range.h). For each range that differs
+ * PAGE reads some of their tokens and SCAN as many of ours, up to where both are known;
  * FETCH reads the records of theirs that differ. Then the keys are handed to the caller,
  * SYNC_OPEN_MAX at a time, and the next page is asked for when all of these are dealt with. Enters
- * from sync_start; leaves to rpc (TREE, FETCH), the disk, and the caller's differ and done.
+ * from sync_start; leaves to rpc (TREE, SUBTREE, FETCH), the disk, and the caller's differ and done.
  */
 #include "core/replica/sync.h"
+#include "core/members/protocol.h"
+#include "core/replica/token_range.h"
 #include "core/replica/tree.h"
 #include "core/replica/tree_priv.h"
 #include "core/retire/retire.h"
@@ -29,10 +32,11 @@ struct sync {
     uint64_t done_handle;
     enum toystore_status ends; /* with; MUTE once the giver has said so */
 
-    uint64_t buckets; /* bits: still to be looked at; the lowest is the present one */
+    struct range_stack ranges; /* still to be looked at; the top is the present one */
     struct hash128 after;
-    struct blob *page; /* their tokens: the answer to TREE */
+    struct blob *page; /* their tokens: the answer to TREE, or to SUBTREE */
     struct tree_reply theirs;
+    struct slice their_digests;
 
     struct hash128 wanted[TREE_ITEMS_MAX]; /* theirs that differ; fetched from wanted_first on */
     size_t wanted_first, wanted_count;
@@ -45,8 +49,6 @@ struct sync {
     unsigned open; /* keys that the caller deals with */
     bool pumping;
 };
-
-_Static_assert(TREE_BUCKETS == 64, "buckets are bits of a word");
 
 enum { ROOT_COMPARED, ROOT_TOLD }; /* how the root was asked for: rpc_call's index */
 
@@ -74,6 +76,8 @@ static void sync_clear(struct sync *sync)
         blob_unref(&sync->ours[i]);
     blob_unref(&sync->page);
     blob_unref(&sync->fetched);
+    free(sync->ranges.ranges);
+    sync->ranges = (struct range_stack){0};
 }
 
 void syncs_free(struct syncs *syncs)
@@ -134,16 +138,65 @@ static bool sync_admits(struct core *core, struct sync *sync, uint32_t status,
     return false;
 }
 
-/* ---- PAGE and SCAN ---- */
-
 static void sync_pump(struct core *core, struct sync *sync);
-static void sync_page(struct core *core, struct sync *sync);
+
+static const struct token_range *present_range(const struct sync *sync)
+{
+    return &sync->ranges.ranges[sync->ranges.count - 1];
+}
+
+/* ---- SPLIT ---- */
+
+static void split_scanned(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct sync *sync = pool_get(&core->syncs->all, resume.handle);
+    struct range_digests ours;
+    if (sync == NULL)
+        return;
+    if (event->status != 0) {
+        sync_finish(core, sync, TOYSTORE_IO);
+        return;
+    }
+    struct token_range range = sync->ranges.ranges[--sync->ranges.count];
+    range_digest(&range, event, &ours);
+    range_push_differences(&sync->ranges, &range, &ours, sync->their_digests);
+    blob_unref(&sync->page);
+    sync_pump(core, sync);
+}
+
+static void split_on_turn(struct core *core, struct pace_step *step)
+{
+    struct sync *sync = container_of(step, struct sync, step);
+    range_scan(core, present_range(sync), &sync->after, RANGE_ROWS_MAX,
+               resume_to(split_scanned, sync->handle, 0));
+}
+
+static void split_answered(struct core *core, uint64_t handle, uint64_t index,
+                           const struct rpc_answer *answer)
+{
+    (void)index;
+    struct sync *sync = pool_get(&core->syncs->all, handle);
+    struct subtree_reply reply;
+    if (sync == NULL)
+        return;
+    if (answer->status != TOYSTORE_OK || !subtree_reply_decode(answer->result, &reply)) {
+        sync_finish(core, sync, answer->status != TOYSTORE_OK ? answer->status : TOYSTORE_INVALID);
+        return;
+    }
+    if (!sync_admits(core, sync, reply.status, &reply.view))
+        return;
+    sync->page = blob_ref(answer->frame);
+    sync->their_digests = reply.digests;
+    pace_request(core, &sync->step, PACE_LOOP, sync->priority, split_on_turn);
+}
+
+/* ---- PAGE and SCAN ---- */
 
 static void page_done(struct core *core, struct sync *sync, bool bucket_ends)
 {
     blob_unref(&sync->page);
     if (bucket_ends) {
-        sync->buckets &= sync->buckets - 1;
+        sync->ranges.count--;
         sync->after = (struct hash128){{0}};
     }
     sync_pump(core, sync);
@@ -240,8 +293,8 @@ static void page_scanned(struct core *core, const struct core_event *event, stru
 static void page_on_turn(struct core *core, struct pace_step *step)
 {
     struct sync *sync = container_of(step, struct sync, step);
-    tree_scan_bucket(core, sync->partition, (uint32_t)__builtin_ctzll(sync->buckets), &sync->after,
-                     resume_to(page_scanned, sync->handle, 0));
+    range_scan(core, present_range(sync), &sync->after, TREE_ITEMS_MAX,
+               resume_to(page_scanned, sync->handle, 0));
 }
 
 static void page_answered(struct core *core, uint64_t handle, uint64_t index,
@@ -268,21 +321,23 @@ static void page_answered(struct core *core, uint64_t handle, uint64_t index,
 
 static void sync_page(struct core *core, struct sync *sync)
 {
-    if (sync->buckets == 0) {
+    if (sync->ranges.count == 0) {
         sync_finish(core, sync, sync->ends);
         return;
     }
     sync->wanted_first = sync->wanted_count = 0;
     sync->ours_first = sync->ours_count = 0;
-    struct blob *params =
-        RPC_PARAMS(paced_tree_request, {.view = sync->view,
-                                        .partition = sync->partition,
-                                        .bucket = (uint32_t)__builtin_ctzll(sync->buckets),
-                                        .after = sync->after,
-                                        .purpose = sync->purpose,
-                                        .priority = sync->priority});
-    rpc_call(core, sync->from, METHOD_TREE, params, TELL_TIMEOUT_MS, page_answered, sync->handle,
-             0);
+    const struct token_range *range = present_range(sync);
+    struct blob *params = RPC_PARAMS(range_request, {.view = sync->view,
+                                                     .partition = sync->partition,
+                                                     .bucket = range->bucket,
+                                                     .after = sync->after,
+                                                     .purpose = sync->purpose,
+                                                     .priority = sync->priority,
+                                                     .first = range->first,
+                                                     .last = range->last});
+    rpc_call(core, sync->from, range->is_split ? METHOD_SUBTREE : METHOD_TREE, params,
+             TELL_TIMEOUT_MS, range->is_split ? split_answered : page_answered, sync->handle, 0);
 }
 
 /* ---- FETCH, and handing over ---- */
@@ -452,6 +507,25 @@ static void root_ask_older(struct core *core, struct sync *sync)
              ROOT_TOLD);
 }
 
+static bool push_differing_buckets(struct core *core, struct sync *sync,
+                                   const struct wire_list *digests)
+{
+    struct cursor cursor = cursor_of(digests->items);
+    struct hash128 theirs[TREE_BUCKETS];
+    for (uint32_t i = 0; i < TREE_BUCKETS; i++)
+        if (digests->count != TREE_BUCKETS || !wire_get_HASH(&cursor, &theirs[i]))
+            return false;
+    for (uint32_t i = TREE_BUCKETS; i-- > 0;) {
+        struct hash128 ours = tree_bucket(core, sync->partition, i);
+        struct token_range range = range_of_bucket(core, sync->partition, i);
+        range.is_split =
+            protocol_allows(core, PROTOCOL_SUBTREES) && tree_is_deep(core, sync->partition);
+        if (token_compare(&theirs[i], &ours) != 0)
+            range_push(&sync->ranges, range);
+    }
+    return true;
+}
+
 static void root_answered(struct core *core, uint64_t handle, uint64_t index,
                           const struct rpc_answer *answer)
 {
@@ -479,17 +553,10 @@ static void root_answered(struct core *core, uint64_t handle, uint64_t index,
         sync_pump(core, sync); /* equal to what this node had when it asked */
         return;
     }
-    struct cursor cursor = cursor_of(reply.items.items);
-    for (uint32_t i = 0; i < TREE_BUCKETS; i++) {
-        struct hash128 theirs, ours = tree_bucket(core, sync->partition, i);
-        if (reply.items.count != TREE_BUCKETS || !wire_get_HASH(&cursor, &theirs)) {
-            sync_finish(core, sync, TOYSTORE_INVALID);
-            return;
-        }
-        if (token_compare(&theirs, &ours) != 0)
-            sync->buckets |= 1ull << i;
-    }
-    sync_pump(core, sync);
+    if (push_differing_buckets(core, sync, &reply.items))
+        sync_pump(core, sync);
+    else
+        sync_finish(core, sync, TOYSTORE_INVALID);
 }
 
 uint64_t sync_start(struct core *core, uint32_t partition, node_id from, uint32_t purpose,
@@ -497,7 +564,7 @@ uint64_t sync_start(struct core *core, uint32_t partition, node_id from, uint32_
                     uint64_t handle)
 {
     pool_handle own;
-    struct sync *sync = pool_new(&core->syncs->all, &own);
+    struct sync *sync = tree_is_known(core, partition) ? pool_new(&core->syncs->all, &own) : NULL;
     if (sync == NULL)
         return 0;
     sync->handle = own;

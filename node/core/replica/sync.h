@@ -20,7 +20,7 @@ size_t syncs_open(const struct core *core); /* comparisons under way */
  * 1 after everything: it gave what it has), TIMEOUT, UNAVAILABLE, BUSY ...; never while keys are
  * open, maybe from inside sync_next. At most SYNC_OPEN_MAX keys are open at once. `purpose` as in
  * tree_request. Both nodes pace the work with `priority`, including the caller's for each key.
- * 0: too many are under way, nothing is called. */
+ * 0: too many are under way or the tree is unknown, and nothing is called. */
 #define SYNC_UNKNOWN slice_of("", 0)
 static inline bool sync_unknown(struct slice theirs)
 {

@@ -3,23 +3,12 @@
  * change is taken out and put in without reading anything else, and the order does not matter. */
 #include "core/replica/tree.h"
 
+#include "core/replica/token_range.h"
 #include "core/replica/tree_priv.h"
-#include "core/state/state.h"
+#include "core/replica/tree_state.h"
 #include "rules/chunk.h"
 
 #include <stdlib.h>
-
-struct tree {
-    uint64_t count;
-    struct hash128 root, buckets[TREE_BUCKETS];
-};
-
-struct trees {
-    uint32_t partitions;
-    struct tree **trees; /* NULL: nothing in this partition */
-    struct map marked;   /* tokens of keys that were found damaged */
-    struct pool servings;
-};
 
 struct trees *trees_new(void)
 {
@@ -37,9 +26,11 @@ void trees_free(struct trees *trees)
 {
     if (trees == NULL)
         return;
-    for (uint32_t i = 0; i < 2 * trees->partitions; i++)
-        free(trees->trees[i]);
-    free(trees->trees);
+    for (uint32_t i = 0; i < 2 * trees->partitions; i++) {
+        free(trees->slots[i].tree);
+        free(trees->slots[i].rebuilt);
+    }
+    free(trees->slots);
     map_free(&trees->marked);
     for (size_t i = 0; i < trees->servings.capacity; i++)
         tree_serving_clear(trees->servings.objects[i]);
@@ -54,7 +45,7 @@ void trees_size(struct core *core, uint32_t partitions)
         return;
     assert(trees->partitions == 0); /* Q is the cluster's, for ever */
     trees->partitions = partitions;
-    trees->trees = base_alloc((size_t)2 * partitions * sizeof *trees->trees);
+    trees->slots = base_alloc((size_t)2 * partitions * sizeof *trees->slots);
 }
 
 /* ---- digests ---- */
@@ -118,8 +109,8 @@ bool tree_marked(const struct core *core, const struct hash128 *token)
            map_get(&core->trees->marked, slice_of(token->bytes, sizeof token->bytes)) != NULL;
 }
 
-static void follow_mark(struct core *core, const struct hash128 *token,
-                        const struct hash128 *before, const struct hash128 *after)
+void tree_follow_mark(struct core *core, const struct hash128 *token, const struct hash128 *before,
+                      const struct hash128 *after)
 {
     struct hash128 mark = token_damaged(core, token);
     struct slice name = slice_of(token->bytes, sizeof token->bytes);
@@ -129,103 +120,94 @@ static void follow_mark(struct core *core, const struct hash128 *token,
         map_remove(&core->trees->marked, name);
 }
 
-/* ---- ranges ---- */
-
-/* TREE_BUCKETS buckets a partition: the ring cut that much finer. */
-static uint32_t bucket_of(const struct hash128 *token, uint32_t partition, uint32_t partitions)
-{
-    return partition_of(token, partitions * TREE_BUCKETS) - partition * TREE_BUCKETS;
-}
-
-/* The next token there could be; the last one has none. */
-static bool token_after(struct hash128 *token)
-{
-    for (size_t i = sizeof token->bytes; i-- > 0;) {
-        if (++token->bytes[i] != 0)
-            return true;
-    }
-    return false;
-}
-
-void tree_scan_bucket(struct core *core, uint32_t partition, uint32_t bucket,
-                      const struct hash128 *after, struct resume resume)
-{
-    uint32_t cells = core->trees->partitions * TREE_BUCKETS;
-    uint32_t cell = partition * TREE_BUCKETS + bucket;
-    struct hash128 first, end, next = *after;
-    partition_first_token(cell, cells, &first);
-    bool last = !partition_first_token(cell + 1, cells, &end);
-    bool empty = !token_after(&next);
-    if (memcmp(&next, &first, sizeof first) > 0)
-        first = next;
-    struct slice from = slice_of(first.bytes, sizeof first.bytes);
-    struct slice to = last ? slice_of(NULL, 0) : slice_of(end.bytes, sizeof end.bytes);
-    if (empty || (!last && slice_compare(from, to) > 0))
-        to = from;
-    disk_scan(core, TOYSTORE_TOKENS, from, to, TREE_ITEMS_MAX, resume);
-}
-
 /* ---- the trees ---- */
 
-static struct tree *tree_of(struct core *core, uint32_t partition)
+void tree_apply(const struct trees *trees, struct tree **tree, const struct hash128 *token,
+                const struct hash128 *before, const struct hash128 *after)
 {
-    struct trees *trees = core->trees;
-    assert(partition < 2 * trees->partitions);
-    if (trees->trees[partition] == NULL)
-        trees->trees[partition] = base_alloc(sizeof(struct tree));
-    return trees->trees[partition];
-}
-
-static const struct tree *tree_look(const struct core *core, uint32_t partition)
-{
-    const struct trees *trees = core->trees;
-    return partition < 2 * trees->partitions ? trees->trees[partition] : NULL;
-}
-
-void tree_update(struct core *core, uint32_t partition, const struct hash128 *token,
-                 const struct hash128 *before, const struct hash128 *after)
-{
-    struct tree *tree = tree_of(core, partition);
-    struct hash128 *bucket = &tree->buckets[bucket_of(token, partition, core->trees->partitions)];
+    /* TREE_BUCKETS buckets a partition: the ring cut that much finer. */
+    uint32_t bucket = partition_of(token, trees->partitions * TREE_BUCKETS) % TREE_BUCKETS;
     const struct hash128 *changes[2] = {before, after};
-    follow_mark(core, token, before, after);
+    if (*tree == NULL)
+        *tree = base_alloc(sizeof **tree);
     for (size_t i = 0; i < 2; i++) {
         if (changes[i] == NULL)
             continue;
-        hash128_xor(bucket, changes[i]);
-        hash128_xor(&tree->root, changes[i]);
+        hash128_xor(&(*tree)->buckets[bucket], changes[i]);
+        hash128_xor(&(*tree)->root, changes[i]);
     }
-    tree->count += (after != NULL);
-    tree->count -= (before != NULL);
+    (*tree)->count += (after != NULL);
+    (*tree)->count -= (before != NULL);
 }
 
-void tree_restore(struct core *core, struct slice token, struct slice value)
+void tree_update(struct core *core, struct slice key, const struct hash128 *token,
+                 const struct hash128 *before, const struct hash128 *after)
 {
-    struct hash128 id, digest;
-    struct slice key;
-    if (token.size != sizeof id.bytes || core->trees->partitions == 0 ||
-        !token_decode(value, &digest, &key)) {
-        core_log(core, LOG_ERROR, "a malformed token was found in the store");
-        return;
-    }
-    memcpy(id.bytes, token.data, sizeof id.bytes);
-    tree_update(core, partition_of(&id, core->trees->partitions), &id, NULL, &digest);
+    struct trees *trees = core->trees;
+    tree_follow_mark(core, token, before, after);
+    tree_apply(trees, &trees->slots[partition_of(token, trees->partitions)].tree, token, before,
+               after);
+    if (recount_is_running(core, RECOUNT_TREES))
+        tree_rebuild_follow(core, key, token, before, after);
+}
+
+void tree_install(struct trees *trees, uint32_t partition, struct tree *tree)
+{
+    struct tree_slot *slot = &trees->slots[partition];
+    if (slot->state != TREE_FOREIGN && tree != NULL)
+        trees->typical_count[partition >= trees->partitions] = tree->count;
+    trees->unknown_count -= slot->state >= TREE_UNKNOWN;
+    free(slot->tree);
+    slot->tree = tree;
+    slot->state = TREE_CURRENT;
+}
+
+static const struct tree_slot *slot_of(const struct core *core, uint32_t partition)
+{
+    static const struct tree_slot empty;
+    const struct trees *trees = core->trees;
+    return partition < 2 * trees->partitions ? &trees->slots[partition] : &empty;
+}
+
+bool tree_is_known(const struct core *core, uint32_t partition)
+{
+    return slot_of(core, partition)->state < TREE_UNKNOWN;
+}
+
+uint32_t trees_unknown_count(const struct core *core)
+{
+    return core->trees->unknown_count;
 }
 
 struct hash128 tree_root(const struct core *core, uint32_t partition)
 {
-    const struct tree *tree = tree_look(core, partition);
-    return tree ? tree->root : (struct hash128){0};
+    const struct tree *tree = slot_of(core, partition)->tree;
+    struct hash128 root = tree ? tree->root : (struct hash128){0};
+    if (!tree_is_known(core, partition))
+        hash128_xor(&root, &core->trees->salt);
+    return root;
 }
 
 struct hash128 tree_bucket(const struct core *core, uint32_t partition, uint32_t bucket)
 {
-    const struct tree *tree = tree_look(core, partition);
+    const struct tree *tree = slot_of(core, partition)->tree;
+    assert(tree_is_known(core, partition));
     return tree ? tree->buckets[bucket] : (struct hash128){0};
 }
 
 uint64_t tree_key_count(const struct core *core, uint32_t partition)
 {
-    const struct tree *tree = tree_look(core, partition);
-    return tree ? tree->count : 0;
+    const struct trees *trees = core->trees;
+    const struct tree_slot *slot = slot_of(core, partition);
+    if (slot->state < TREE_UNKNOWN)
+        return slot->tree ? slot->tree->count : 0;
+    if (slot->state == TREE_FOREIGN)
+        return 1;
+    return max_u64(trees->typical_count[partition >= trees->partitions], 1);
+}
+
+bool tree_is_deep(const struct core *core, uint32_t partition)
+{
+    return core->config.all_trees_deep ||
+           tree_key_count(core, partition) > (uint64_t)TREE_BUCKETS * RANGE_LIST_KEYS;
 }

@@ -4,6 +4,7 @@
 #ifndef TOYSTORE_CORE_TREE_H
 #define TOYSTORE_CORE_TREE_H
 
+#include "core/replica/recount.h"
 #include "core/rpc/rpc.h"
 #include "wire/record.h"
 
@@ -11,13 +12,33 @@ struct trees;
 struct trees *trees_new(void);
 void trees_free(struct trees *trees);
 void trees_size(struct core *core, uint32_t partitions); /* once Q is known */
-/* From a stored pair of TOYSTORE_TOKENS at the start. */
-void tree_restore(struct core *core, struct slice token, struct slice value);
 /* A key's digest changed; NULL: no such key before or after. */
-void tree_update(struct core *core, uint32_t partition, const struct hash128 *token,
+void tree_update(struct core *core, struct slice key, const struct hash128 *token,
                  const struct hash128 *before, const struct hash128 *after);
+
+/* After a start without a summary, a tree is *unknown* until it has been rebuilt. Its root then
+ * differs from every other, and its count is an estimate that is never 0. Its marks of damage are
+ * incomplete, and it takes part in no comparison. A known tree stays known. */
+bool tree_is_known(const struct core *core, uint32_t partition);
+uint32_t trees_unknown_count(const struct core *core);
 struct hash128 tree_root(const struct core *core, uint32_t partition);
 uint64_t tree_key_count(const struct core *core, uint32_t partition);
+/* Returns true if its buckets have so many keys that a comparison splits them (token_range.h). */
+bool tree_is_deep(const struct core *core, uint32_t partition);
+
+/* ---- tree_summary.c and tree_rebuild.c; see core/summary.h ---- */
+
+void trees_save(const struct core *core, struct buf *out);
+void trees_load(struct core *core, struct slice section);
+void trees_rebuild(struct core *core, recount_done_fn *on_first_page);
+/* A client waits for the partition: if its tree is unknown, it is rebuilt next. */
+void tree_hurry(struct core *core, uint32_t partition);
+/* Rebuilds all trees beside those in use, and replaces any that differ. Does nothing during a
+ * rebuild. */
+void trees_verify(struct core *core);
+
+/* ---- digests ---- */
+
 /* Over the key, the canonical record, never over promise or settled. */
 struct hash128 tree_digest(struct slice key, struct slice record);
 /* A value of TOYSTORE_TOKENS: the digest, then the key. */
@@ -35,7 +56,7 @@ size_t tree_marked_count(const struct core *core);
 /* The tokens of `max` of them at most; how many. */
 size_t tree_marks(const struct core *core, struct hash128 *ret, size_t max);
 
-/* TREE and FETCH: what others read to compare with, and to take from, this node. */
+/* TREE, SUBTREE and FETCH: what others read to compare with, and to take from, this node. */
 void tree_handle(struct core *core, const struct rpc_request *request);
 
 #endif

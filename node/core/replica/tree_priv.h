@@ -14,8 +14,5 @@ struct pool *tree_servings(struct core *core);
 void tree_serving_clear(struct tree_serving *serving);
 
 struct hash128 tree_bucket(const struct core *core, uint32_t partition, uint32_t bucket);
-/* Reads TREE_ITEMS_MAX tokens of the bucket behind `after` (zero: from its first). */
-void tree_scan_bucket(struct core *core, uint32_t partition, uint32_t bucket,
-                      const struct hash128 *after, struct resume resume);
 
 #endif

@@ -1,9 +1,10 @@
-/* TREE, COMPARE and FETCH at the giver: what others read to compare with this node's copy of a
+/* TREE, COMPARE, SUBTREE and FETCH at the giver: what others read to compare with this node's copy of a
  * partition, and to take from it. The view is noted before anything is given (PROTOCOL 7 hold); a
  * mute giver says so, to those that take together with what it has, to others instead of it. Enters
  * from dispatch.c; leaves to the disk or the keys' queues, and to the reply. */
 #include "core/lease/grant.h"
 #include "core/replica/replica_priv.h"
+#include "core/replica/token_range.h"
 #include "core/replica/tree.h"
 #include "core/replica/tree_priv.h"
 #include "core/retire/retire.h"
@@ -17,7 +18,7 @@ struct tree_serving {
     struct blob *frame; /* what tokens borrow from */
     uint32_t partition, purpose;
     struct pace_step step;
-    uint32_t bucket;
+    struct token_range range;
     struct hash128 after;
     enum toystore_status failure; /* of a read */
     struct view view;
@@ -139,21 +140,52 @@ static void bucket_scanned(struct core *core, const struct core_event *event, st
     serving_free(core, serving);
 }
 
-static void bucket_on_turn(struct core *core, struct pace_step *step)
+static void subtree_scanned(struct core *core, const struct core_event *event, struct resume resume)
+{
+    struct tree_serving *serving = pool_get(tree_servings(core), resume.handle);
+    enum toystore_status status = tree_standing(core, serving->partition, &serving->view);
+    struct range_digests digests = {0};
+    if (event->status == 0 && tree_gives(status, serving->purpose))
+        range_digest(&serving->range, event, &digests);
+    RPC_REPLY(core, &serving->origin, subtree_reply,
+              {.status = event->status ? TOYSTORE_IO : status,
+               .view = view_of(core, serving->partition),
+               .digests = slice_of(digests.of_part, (size_t)digests.count * RANGE_DIGEST_SIZE)});
+    serving_free(core, serving);
+}
+
+static void range_on_turn(struct core *core, struct pace_step *step)
 {
     struct tree_serving *serving = container_of(step, struct tree_serving, step);
-    tree_scan_bucket(core, serving->partition, serving->bucket, &serving->after,
-                     resume_to(bucket_scanned, serving->handle, 0));
+    bool is_split = serving->range.is_split;
+    range_scan(core, &serving->range, &serving->after, is_split ? RANGE_ROWS_MAX : TREE_ITEMS_MAX,
+               resume_to(is_split ? subtree_scanned : bucket_scanned, serving->handle, 0));
+}
+
+/* Returns the request's bucket, or the part of it that the request names. */
+static struct token_range range_of(const struct core *core, const struct rpc_request *request,
+                                   const struct tree_request *tree)
+{
+    struct token_range range = range_of_bucket(core, tree->partition, tree->bucket);
+    struct range_request part;
+    if (range_request_decode(request->params, &part) && range.first <= part.first &&
+        part.first <= part.last && part.last <= range.last) {
+        range.first = part.first;
+        range.last = part.last;
+    }
+    range.is_split = request->method == METHOD_SUBTREE;
+    return range;
 }
 
 /* COMPARE is a TREE for all buckets that knows a root which needs no answer. */
 static bool read_request(struct core *core, const struct rpc_request *request,
                          struct tree_request *ret, struct compare_request *compare)
 {
-    if (request->method == METHOD_TREE)
+    if (request->method != METHOD_COMPARE)
         return tree_request_decode(request->params, ret) &&
                ret->partition < view_partition_count(core) &&
-               (ret->bucket < TREE_BUCKETS || ret->bucket == TREE_ROOT);
+               (ret->bucket < TREE_BUCKETS ||
+                (ret->bucket == TREE_ROOT && request->method == METHOD_TREE));
     if (!compare_request_decode(request->params, compare))
         return false;
     *ret = (struct tree_request){.view = compare->view,
@@ -176,8 +208,14 @@ static void serve_tree(struct core *core, const struct rpc_request *request)
         return;
     enum toystore_status status =
         admit == ADMIT_STALE ? TOYSTORE_STALE : tree_standing(core, tree.partition, &tree.view);
-    if (gives_too_early(core, tree.purpose))
+    if (gives_too_early(core, tree.purpose) ||
+        (tree_gives(status, tree.purpose) && !tree_is_known(core, tree.partition)))
         status = TOYSTORE_BUSY;
+    if (!tree_gives(status, tree.purpose) && request->method == METHOD_SUBTREE) {
+        RPC_REPLY(core, &request->origin, subtree_reply,
+                  {.status = status, .view = view_of(core, tree.partition)});
+        return;
+    }
     if (!tree_gives(status, tree.purpose)) {
         tree_answer(core, &request->origin, tree.partition, (struct tree_reply){.status = status});
         return;
@@ -195,12 +233,12 @@ static void serve_tree(struct core *core, const struct rpc_request *request)
     if (serving == NULL)
         return;
     serving->purpose = tree.purpose;
-    serving->bucket = tree.bucket;
+    serving->range = range_of(core, request, &tree);
     serving->after = tree.after;
     struct paced_tree_request paced;
     bool is_paced = paced_tree_request_decode(request->params, &paced);
     pace_request(core, &serving->step, PACE_LOOP,
-                 is_paced ? pace_priority_decode(paced.priority) : PACE_FOREGROUND, bucket_on_turn);
+                 is_paced ? pace_priority_decode(paced.priority) : PACE_FOREGROUND, range_on_turn);
 }
 
 /* ---- FETCH ---- */

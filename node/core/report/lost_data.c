@@ -476,7 +476,8 @@ void lost_data_update(struct core *core)
     size_t bodies = filler_unreadable_count(core);
     uint64_t missing = body_status_report(core)->missing;
     expire_unused(core);
-    bool is_complete = marks <= MARKS_MAX && missing <= bodies + filler_status(core).acknowledged;
+    bool is_complete = trees_unknown_count(core) == 0 && marks <= MARKS_MAX &&
+                       missing <= bodies + filler_status(core).acknowledged;
     lost->is_running = collect(core, min_size(marks, MARKS_MAX), is_complete) &&
                        lost->mark_count + lost->count > 0;
     if (lost->is_running)

@@ -16,6 +16,7 @@
 #include "core/repair/entropy.h"
 #include "core/replica/grave.h"
 #include "core/replica/hint.h"
+#include "core/replica/retained.h"
 #include "core/replica/tree.h"
 #include "core/report/corrupt_files.h"
 #include "core/report/gap_log.h"
@@ -183,6 +184,16 @@ static uint64_t count_live_keys(struct core *core, uint32_t partition)
     return keys - min_u64(keys, (uint64_t)graves.old + graves.fresh);
 }
 
+/* The other indexes are not counted by partition, so they count as one. */
+static uint64_t count_uncounted(const struct core *core)
+{
+    uint64_t count = 0;
+    for (uint32_t p = 0; p < view_partition_count(core); p++)
+        count += !tree_is_known(core, p);
+    return max_u64(count, trees_unknown_count(core) > 0 || !graves_are_counted(core) ||
+                              !retained_is_counted(core));
+}
+
 static struct partition_counts count_partitions(struct core *core)
 {
     struct partition_counts counts = {0};
@@ -277,6 +288,7 @@ static void report_status(struct core *core, struct json *json, const struct sur
     json_u64(json, "partitions_held", counts.held);
     json_u64(json, "partitions_unheld", counts.owned - counts.held);
     json_u64(json, "partitions_recovering", counts.mute);
+    json_u64(json, "partitions_uncounted", count_uncounted(core));
     json_u64(json, "write_counter", progress_own(core).writes);
     if (newest != NULL && newest->witnessed)
         json_u64(json, "partitions_uncompared", counts.uncompared);

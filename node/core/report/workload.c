@@ -116,6 +116,7 @@ void workload_observe(struct core *core)
                                  workload->layout,
                                  view_oldest(core) != NULL ? view_oldest(core)->number : 0,
                                  backlog.unheld,
+                                 trees_unknown_count(core),
                                  backlog.keys_to_give,
                                  move_records_taken(core),
                                  workload->fetched};

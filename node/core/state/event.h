@@ -248,6 +248,8 @@ struct core_config {
     bool takes_parts;  /* the driver: values of batches may come in two parts */
     uint32_t body_min; /* a chunk's value of this size or more is a body; 0: BODY_SIZE_MIN */
     bool all_deltas;   /* sends a delta wherever one is possible, even if it saves nothing */
+    bool all_trees_deep;      /* for tests: comparisons split even the smallest buckets */
+    uint32_t slow_recount_ms; /* for tests: a recount reads two rows at this interval */
     unsigned protocol; /* the highest protocol version to speak; 0: all that this build does */
 };
 

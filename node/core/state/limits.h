@@ -46,7 +46,7 @@ enum {
                                   second one would only wait for the next sync of a slow disk */
     HINTS_MANY = 1000,           /* from so many on comparing waits for them */
     HINTS_PAUSE_MS = 1000,       /* without any, those that came were all */
-    HINTS_FIRST_MS = 60000,      /* so long it waits */
+    HINTS_FIRST_MS = 60000,      /* so long it waits for each HINT_QUEUE_MAX of them */
     FETCH_TIMEOUT_MS = 5000,   /* one Fetch: some MiB over a slow line */
     BODY_TIMEOUT_MS = 30000,   /* one Body, which waits behind the clients of a disk */
     PUT_DEADLINE_MS = 5000,

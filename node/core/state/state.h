@@ -45,6 +45,8 @@ struct core_hooks {
     void (*self_changed)(struct core *core);
     /* Q is known. */
     void (*partitions)(struct core *core, uint32_t count);
+    /* Some hash trees have become known. */
+    void (*trees_rebuilt)(struct core *core);
     /* See view_changed. */
     void (*view_changed)(struct core *core);
     /* Tombstones of the partition that are older than this era were collected. */
@@ -133,6 +135,7 @@ struct core {
     size_t nonce_count;
     bool forgot;       /* this start may have lost accepts and promises (PROTOCOL 7 Forgetting) */
     bool has_user_writes; /* this process has committed a name, a directory or a file record */
+    bool has_failed_commit; /* memory may no longer match the store, so no summary is stored */
     bool clean_marked; /* the directory is marked clean: no commit any more */
     size_t calls_open; /* EVENT_CALLs not yet answered */
     struct timer leave_timer;

@@ -1,0 +1,58 @@
+/* recount: reads an index in the background to rebuild what memory keeps about it, while the node
+ * goes on writing that index (PROTOCOL 6, "Starting").
+ *
+ * Each row is counted once, as it stands when the recount passes it. From then on the owner of the
+ * index follows the row's changes itself. A scan may or may not see the writes that overlap with
+ * it, so the owner also notes each write here, and the note overrides the scan. */
+#ifndef TOYSTORE_CORE_RECOUNT_H
+#define TOYSTORE_CORE_RECOUNT_H
+
+#include "core/state/state.h"
+
+typedef void recount_done_fn(struct core *core);
+
+enum recount_id { RECOUNT_TREES, RECOUNT_GRAVES, RECOUNT_RETAINED, RECOUNT_IDS };
+
+struct recount_index {
+    enum recount_id id;
+    enum toystore_space space;
+    void (*count)(struct core *core, struct slice row, struct slice value);
+    /* Called after each page, and must call recount_read() or recount_end(). If it is NULL, the
+     * recount reads to the end of its range. */
+    void (*on_page)(struct core *core);
+};
+
+/* A zeroed recount is not running. */
+struct recount {
+    const struct recount_index *index;
+    struct blob *next, *end; /* the rows that are left; both are NULL after the last page */
+    struct map notes;        /* by row */
+    recount_done_fn *on_first_page;
+    struct pace_step step;
+    struct timer pause;
+};
+
+struct recount *recount_of(const struct core *core, enum recount_id id);
+
+/* `on_first_page` may be NULL. Writes that are under way have no notes, so there must be none, or
+ * they must end before the first recount_read(). */
+void recount_begin(struct core *core, const struct recount_index *index,
+                   recount_done_fn *on_first_page);
+/* Sets the rows to read, between two pages. An empty `end` is the end of the space. */
+void recount_seek(struct recount *recount, struct slice from, struct slice end);
+/* Reads the next page. A read error stops the node. */
+void recount_read(struct core *core, struct recount *recount, enum pace_priority priority);
+/* Begins a recount of all rows whose names start with `prefix`, and reads its first page. */
+void recount_prefix(struct core *core, const struct recount_index *index, const char *prefix,
+                    recount_done_fn *on_first_page);
+/* Also frees a recount whose core is being freed. */
+void recount_end(struct recount *recount);
+
+bool recount_is_running(const struct core *core, enum recount_id id);
+
+/* Notes that an operation on `key` sets `row` to `value`, or removes it if that is NULL. A failed
+ * write is undone by another note. Returns true if the recount has passed the row. */
+bool recount_note(struct recount *recount, struct slice key, struct slice row,
+                  const struct buf *value);
+
+#endif

@@ -1,0 +1,51 @@
+/* token_range: the levels of a hash tree below its buckets (PROTOCOL 6, "Comparing trees").
+ *
+ * They are not stored. A range of tokens is cut into RANGE_PARTS equal parts, whose digests both
+ * replicas compute from one scan of TOYSTORE_TOKENS. */
+#ifndef TOYSTORE_CORE_TOKEN_RANGE_H
+#define TOYSTORE_CORE_TOKEN_RANGE_H
+
+#include "core/state/state.h"
+
+enum {
+    RANGE_PARTS = 32,
+    RANGE_DIGEST_SIZE = 8,
+    RANGE_ROWS_MAX = 8192, /* of one scan for digests */
+    RANGE_LIST_KEYS = 16   /* listing so many keys is cheaper than another level */
+};
+
+/* A token's *position* is the 64 bits that decide its partition. */
+struct token_range {
+    uint32_t partition, bucket;
+    uint64_t first, last; /* positions */
+    bool is_split;        /* it is compared by the digests of its parts, and not key by key */
+};
+
+struct token_range range_of_bucket(const struct core *core, uint32_t partition, uint32_t bucket);
+/* Scans up to `limit` tokens of the range behind `after`, which is zero at first. */
+void range_scan(struct core *core, const struct token_range *range, const struct hash128 *after,
+                size_t limit, struct resume resume);
+
+struct range_digests {
+    unsigned count; /* of the first parts, which the scan has covered */
+    uint8_t of_part[RANGE_PARTS][RANGE_DIGEST_SIZE];
+    uint32_t keys[RANGE_PARTS];
+};
+
+/* `scan` is the result of range_scan() from the start of the range. */
+void range_digest(const struct token_range *range, const struct core_event *scan,
+                  struct range_digests *ret);
+
+/* The ranges that a comparison has yet to look at. */
+struct range_stack {
+    struct token_range *ranges;
+    size_t count, capacity;
+};
+
+void range_push(struct range_stack *stack, struct token_range range);
+/* Pushes the parts of `range` that may differ, the lowest last. `theirs` has the digests of the
+ * other replica's first parts. */
+void range_push_differences(struct range_stack *stack, const struct token_range *range,
+                            const struct range_digests *ours, struct slice theirs);
+
+#endif
