@@ -55,6 +55,7 @@ struct boot {
     bool older;            /* and that is certain, and not only assumed after a repair */
     struct batch restored; /* what of that is to be stored again, and what is to be removed */
     struct buf summary;
+    struct summary opened;
     size_t next_index; /* of `indexes`, the first that the scan of META has not skipped */
     unsigned reads;    /* of step 2, that have not ended */
     bool found_identity, found_boot;
@@ -87,26 +88,12 @@ static void put_mark(const struct core *core, struct batch *batch, bool clean)
     batch_put_blob(batch, TOYSTORE_META, slice_str(META_BOOT), buf_take(&out));
 }
 
-static void on_summarized(struct core *core, const struct core_event *event, struct resume resume)
-{
-    (void)resume;
-    if (event->status < 0)
-        core_log(core, LOG_WARNING,
-                 "cannot store the hash trees: %s; the next start rebuilds them in the background",
-                 strerror(-event->status));
-    core_stop(core, 0, "stopped");
-}
-
 /* All earlier commits have ended by now, and the later ones were refused. */
 static void on_clean(struct core *core, const struct core_event *event, struct resume resume)
 {
     (void)resume;
     if (core->greets && !core->has_failed_commit && view_partition_count(core) > 0) {
-        struct batch batch = {0};
-        summary_put(core, &batch);
-        core->clean_marked = false; /* for this one commit */
-        disk_commit(core, &batch, true, resume_to(on_summarized, 0, 0));
-        core->clean_marked = true;
+        summary_store_and_stop(core);
         return;
     }
     if (event->status < 0)
@@ -294,6 +281,14 @@ static void note_start(struct core *core)
 
 /* ---- step 2: what memory keeps about the indexes ---- */
 
+static bool scan_failed(struct core *core, const struct core_event *event)
+{
+    if (event->status < 0)
+        core_stop(core, event->status, "cannot read the data directory: %s",
+                  strerror(-event->status));
+    return event->status < 0;
+}
+
 static void on_read(struct core *core)
 {
     if (--core->boot->reads > 0)
@@ -305,29 +300,43 @@ static void on_read(struct core *core)
     note_start(core);
 }
 
+static void load_indexes(struct core *core)
+{
+    core->boot->reads += RECOUNT_IDS;
+    summary_load(core, &core->boot->opened, on_read);
+    hints_restore(core, on_read);
+}
+
+static void on_partitions(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)resume;
+    if (scan_failed(core, event))
+        return;
+    assert(!event->more);
+    for (size_t i = 0; i < event->pair_count; i++)
+        views_restore(core, event->pairs[i].key, event->pairs[i].value);
+    load_indexes(core);
+}
+
 /* A repair or a partial restore may have kept the summary, and lost what it describes. */
 static void read_indexes(struct core *core)
 {
     struct boot *boot = core->boot;
     bool is_whole = !boot->lost && !core->config.store_repaired;
     boot->reads = 1;
-    if (view_partition_count(core) > 0) {
-        boot->reads += RECOUNT_IDS;
-        trees_size(core, view_ring_size(core));
-        summary_load(core, is_whole ? buf_slice(&boot->summary) : slice_of(NULL, 0), on_read);
+    if (view_partition_count(core) == 0) {
+        hints_restore(core, on_read);
+        return;
     }
-    hints_restore(core, on_read);
+    trees_size(core, view_ring_size(core));
+    struct slice stored = is_whole ? buf_slice(&boot->summary) : slice_of(NULL, 0);
+    if (summary_open(core, stored, &boot->opened))
+        load_indexes(core);
+    else
+        summary_scan_partitions(core, resume_to(on_partitions, 0, 0));
 }
 
 /* ---- step 1: the node's own state, each pair to its module ---- */
-
-static bool scan_failed(struct core *core, const struct core_event *event)
-{
-    if (event->status < 0)
-        core_stop(core, event->status, "cannot read the data directory: %s",
-                  strerror(-event->status));
-    return event->status < 0;
-}
 
 static bool has_prefix(struct slice key, const char *prefix)
 {
@@ -363,7 +372,7 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         forks_restore(core, key, value);
     else if (slice_equal(key, slice_str(META_GONE)))
         gone_restore(core, value);
-    else if (has_prefix(key, "layout") || has_prefix(key, "partition/"))
+    else if (has_prefix(key, "layout"))
         views_restore(core, key, value);
     else if (slice_equal(key, slice_str("changes")))
         move_restore(core, value);
@@ -447,8 +456,8 @@ static bool restore_or_stop(struct core *core, struct slice key, struct slice va
     return false;
 }
 
-/* The prefixes in META that grow with the store, in order. The scan skips them. */
-static const char *const indexes[] = {META_GRAVE, META_JOURNAL, META_RETAINED};
+/* The scan skips these prefixes, which are in order: the summary stands for their many rows. */
+static const char *const indexes[] = {META_GRAVE, META_JOURNAL, META_PARTITION, META_RETAINED};
 
 static void scan_meta(struct core *core, struct slice from);
 
@@ -485,6 +494,8 @@ static void scan_meta(struct core *core, struct slice from)
 }
 
 /* ---- step 0: has META lost the last start? ---- */
+
+const char *const core_start_prefixes[] = {META_BOOT, META_IDENTITY, "layout", NULL};
 
 bool core_start_keeps(struct slice key)
 {

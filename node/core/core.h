@@ -32,6 +32,8 @@ void core_set_secrets(struct core *core, const struct secret_ids *secrets);
 /* Of TOYSTORE_META: a driver keeps a copy of these pairs where the loss of the store does not reach,
  * as new as the last durable commit, and gives it back as core_config.start. */
 bool core_start_keeps(struct slice key);
+/* Each of those keys begins with one of these. The list ends with NULL. */
+extern const char *const core_start_prefixes[];
 
 /* For drivers and reports; the core does not change. */
 bool core_ready(const struct core *core);

@@ -1,12 +1,13 @@
 /* summary: see summary.h. The stored form is a format number, the nonce of the start, whether
- * collected tombstones were left to drop, one string for each index, and a checksum of all that. An
- * empty string stands for an index that was not known. */
+ * all collected tombstones were dropped, a string with the partitions' rows, one for each index,
+ * and a checksum of all that. An empty string stands for an index that was not known. */
 #include "core/summary.h"
 
 #include "core/collect/collect.h"
 #include "core/replica/grave.h"
 #include "core/replica/retained.h"
 #include "core/replica/tree.h"
+#include "core/view/view.h"
 
 #include <stdio.h>
 
@@ -24,12 +25,26 @@ static const struct {
                           {graves_save, graves_load, graves_recount},
                           {retained_save, retained_load, retained_recount}};
 
-void summary_put(const struct core *core, struct batch *batch)
+void summary_scan_partitions(struct core *core, struct resume resume)
 {
-    struct buf out = {0};
+    disk_scan(core, TOYSTORE_META, slice_str(META_PARTITION), slice_str(META_PARTITION "\xff"),
+              2 * (size_t)PARTITIONS_MAX, resume);
+}
+
+/* ---- at a stop ---- */
+
+void summary_put(const struct core *core, const struct core_event *partitions, struct batch *batch)
+{
+    struct buf out = {0}, rows = {0};
+    for (size_t i = 0; i < partitions->pair_count; i++) {
+        wire_put_BYTES(&rows, partitions->pairs[i].key);
+        wire_put_BYTES(&rows, partitions->pairs[i].value);
+    }
     wire_put_U32(&out, SUMMARY_FORMAT);
     wire_put_U64(&out, core->nonces[0]);
-    wire_put_BOOL(&out, collect_has_drops(core));
+    wire_put_BOOL(&out, !collect_has_drops(core));
+    wire_put_BYTES(&out, buf_slice(&rows));
+    buf_free(&rows);
     for (size_t i = 0; i < RECOUNT_IDS; i++) {
         struct buf section = {0};
         indexes[i].save(core, &section);
@@ -47,35 +62,76 @@ void summary_put(const struct core *core, struct batch *batch)
     buf_free(&out);
 }
 
+static void store_on_ended(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)resume;
+    if (event->status < 0)
+        core_log(core, LOG_WARNING,
+                 "cannot store the hash trees: %s; the next start rebuilds them in the background",
+                 strerror(-event->status));
+    core_stop(core, 0, "stopped");
+}
+
+static void store_on_partitions(struct core *core, const struct core_event *event,
+                                struct resume resume)
+{
+    struct batch batch = {0};
+    if (event->status < 0 || event->more) {
+        store_on_ended(core, event, resume);
+        return;
+    }
+    summary_put(core, event, &batch);
+    core->clean_marked = false; /* for this one commit */
+    disk_commit(core, &batch, true, resume_to(store_on_ended, 0, 0));
+    core->clean_marked = true;
+}
+
+void summary_store_and_stop(struct core *core)
+{
+    summary_scan_partitions(core, resume_to(store_on_partitions, 0, 0));
+}
+
+/* ---- at a start ---- */
+
 /* Every release records a new nonce at each start, before it writes anything else. A summary with
  * the newest nonce has therefore seen every write. */
-static bool open_current(const struct core *core, struct slice stored, struct cursor *ret)
+static bool is_current(const struct core *core, struct cursor *cursor)
 {
     uint32_t format;
     uint64_t nonce;
-    if (stored.size < CHECKSUM_SIZE || core->nonce_count == 0)
+    return core->nonce_count > 0 && wire_get_U32(cursor, &format) && format == SUMMARY_FORMAT &&
+           wire_get_U64(cursor, &nonce) && nonce == core->nonces[0];
+}
+
+bool summary_open(const struct core *core, struct slice stored, struct summary *ret)
+{
+    struct summary summary;
+    *ret = (struct summary){0};
+    if (stored.size < CHECKSUM_SIZE)
         return false;
     stored.size -= CHECKSUM_SIZE;
     struct hash128 checksum = hash128(stored);
-    *ret = cursor_of(stored);
-    return memcmp(checksum.bytes, stored.data + stored.size, CHECKSUM_SIZE) == 0 &&
-           wire_get_U32(ret, &format) && format == SUMMARY_FORMAT && wire_get_U64(ret, &nonce) &&
-           nonce == core->nonces[0];
+    struct cursor cursor = cursor_of(stored);
+    if (memcmp(checksum.bytes, stored.data + stored.size, CHECKSUM_SIZE) != 0 ||
+        !is_current(core, &cursor) || !wire_get_BOOL(&cursor, &summary.has_no_drops) ||
+        !wire_get_BYTES(&cursor, &summary.partitions))
+        return false;
+    for (size_t i = 0; i < RECOUNT_IDS; i++)
+        if (!wire_get_BYTES(&cursor, &summary.sections[i]))
+            return false;
+    *ret = summary;
+    return true;
 }
 
-void summary_load(struct core *core, struct slice stored, recount_done_fn *on_first_page)
+void summary_load(struct core *core, const struct summary *summary, recount_done_fn *on_first_page)
 {
-    struct cursor cursor;
-    bool has_drops = true;
-    bool is_current = open_current(core, stored, &cursor) && wire_get_BOOL(&cursor, &has_drops);
-    if (!has_drops)
+    struct cursor rows = cursor_of(summary->partitions);
+    for (struct slice key, value; wire_get_BYTES(&rows, &key) && wire_get_BYTES(&rows, &value);)
+        views_restore(core, key, value);
+    if (summary->has_no_drops)
         collect_skip_drops(core);
-    for (size_t i = 0; i < RECOUNT_IDS; i++) {
-        struct slice section;
-        if (!is_current || !wire_get_BYTES(&cursor, &section))
-            section = slice_str("");
-        indexes[i].load(core, section);
-    }
+    for (size_t i = 0; i < RECOUNT_IDS; i++)
+        indexes[i].load(core, summary->sections[i]);
     for (size_t i = 0; i < RECOUNT_IDS; i++)
         indexes[i].recount(core, on_first_page);
 }

@@ -1,6 +1,6 @@
 /* summary: what memory keeps about the indexes of the store: the hash trees, and the counts of
- * tombstones and retained items. A clean stop stores it, so that the next start reads no index
- * (PROTOCOL 6, "Starting").
+ * tombstones and retained items, with the states of the partitions. A clean stop stores it, so that
+ * the next start reads no index (PROTOCOL 6, "Starting").
  *
  * The stored summary is a cache. It names the start that wrote it, and is used only by the very
  * next one. Whatever it does not supply is recounted in the background. */
@@ -12,12 +12,28 @@
 /* The rows of TOYSTORE_META whose values, in order, make up the stored summary. */
 #define META_SUMMARY "summary/"
 
-/* Adds those rows to the batch. No commit may be under way, and none may follow. */
-void summary_put(const struct core *core, struct batch *batch);
+/* Reads all rows of TOYSTORE_META with this prefix, which view.c writes. */
+#define META_PARTITION "partition/"
+void summary_scan_partitions(struct core *core, struct resume resume);
 
-/* Loads what it can of `stored`, which may be empty, and begins to recount the rest. Calls
- * `on_first_page` RECOUNT_IDS times: for each index, once it is known or one page is read. Must
- * be called before this start has its nonce. */
-void summary_load(struct core *core, struct slice stored, recount_done_fn *on_first_page);
+/* Stores the summary if it can, and stops the node. The directory must be marked clean, and all
+ * commits must have ended. */
+void summary_store_and_stop(struct core *core);
+/* Adds the rows to the batch. `partitions` is the result of summary_scan_partitions(). */
+void summary_put(const struct core *core, const struct core_event *partitions, struct batch *batch);
+
+/* The parts of a stored summary, which they borrow from. A zeroed one supplies nothing. */
+struct summary {
+    bool has_no_drops;       /* see collect_has_drops() */
+    struct slice partitions; /* a copy of their rows */
+    struct slice sections[RECOUNT_IDS];
+};
+
+/* Returns false, and a zeroed summary, unless the last start has written `stored`. Must be called
+ * before this start has its nonce. */
+bool summary_open(const struct core *core, struct slice stored, struct summary *ret);
+/* Loads what the summary has, and begins to recount the rest. Calls `on_first_page` RECOUNT_IDS
+ * times: for each index, once it is known or one page of it is read. */
+void summary_load(struct core *core, const struct summary *summary, recount_done_fn *on_first_page);
 
 #endif

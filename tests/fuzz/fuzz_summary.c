@@ -31,11 +31,18 @@ static void on_first_page(struct core *core)
     (void)core;
 }
 
+static void load(struct core *core, struct slice stored)
+{
+    struct summary summary;
+    summary_open(core, stored, &summary);
+    summary_load(core, &summary, on_first_page);
+}
+
 void fuzz_one(struct slice bytes)
 {
     struct batch batch = {0};
     struct core *core = open_core();
-    summary_load(core, bytes, on_first_page);
+    load(core, bytes);
     close_core(core);
 
     core = open_core();
@@ -43,11 +50,11 @@ void fuzz_one(struct slice bytes)
     graves_load(core, bytes);
     retained_load(core, bytes);
     uint32_t unknown = trees_unknown_count(core);
-    summary_put(core, &batch);
+    summary_put(core, &(struct core_event){0}, &batch);
     close_core(core);
 
     core = open_core();
-    summary_load(core, blob_slice(batch.writes[0].value), on_first_page);
+    load(core, blob_slice(batch.writes[0].value));
     assert(batch.count > 1 || trees_unknown_count(core) == unknown);
     batch_free(&batch);
     close_core(core);
@@ -75,7 +82,7 @@ void fuzz_example(struct prng *prng, struct buf *out)
             wire_put_U64(out, i == 0 ? 2 : prng_below(prng, 3));
         break;
     default:
-        summary_put(core, &batch);
+        summary_put(core, &(struct core_event){0}, &batch);
         buf_append(out, batch.writes[0].value->data, batch.writes[0].value->size);
     }
     batch_free(&batch);

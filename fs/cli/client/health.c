@@ -198,6 +198,12 @@ const json_t *health_find(const struct health *health, const char *id)
     return NULL;
 }
 
+/* A node that is removed for good is reported as absent, but nothing waits for it. */
+static bool is_of_removed(const struct health *health, const char *id)
+{
+    return strcmp(id, "member_absent") == 0 && health->verdict.down[0] == '\0';
+}
+
 const json_t *health_obstacle(const struct health *health, enum obstacle kind)
 {
     static const struct {
@@ -219,7 +225,7 @@ const json_t *health_obstacle(const struct health *health, enum obstacle kind)
                      {"change_waiting", OBSTACLE_ANY},
                      {"copies_damaged", OBSTACLE_ANY}};
     for (size_t i = 0; i < ARRAY_COUNT(obstacles) && obstacles[i].kind <= kind; i++)
-        if (health_find(health, obstacles[i].id) != NULL)
+        if (health_find(health, obstacles[i].id) != NULL && !is_of_removed(health, obstacles[i].id))
             return health_find(health, obstacles[i].id);
     return NULL;
 }

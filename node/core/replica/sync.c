@@ -6,7 +6,8 @@
  * PAGE reads some of their tokens and SCAN as many of ours, up to where both are known;
  * FETCH reads the records of theirs that differ. Then the keys are handed to the caller,
  * SYNC_OPEN_MAX at a time, and the next page is asked for when all of these are dealt with. Enters
- * from sync_start; leaves to rpc (TREE, SUBTREE, FETCH), the disk, and the caller's differ and done.
+ * from sync_start; leaves to rpc (TREE, SUBTREE, FETCH), the disk, and the caller's differ and
+ * done.
  */
 #include "core/replica/sync.h"
 #include "core/members/protocol.h"

@@ -1,7 +1,7 @@
-/* TREE, COMPARE, SUBTREE and FETCH at the giver: what others read to compare with this node's copy of a
- * partition, and to take from it. The view is noted before anything is given (PROTOCOL 7 hold); a
- * mute giver says so, to those that take together with what it has, to others instead of it. Enters
- * from dispatch.c; leaves to the disk or the keys' queues, and to the reply. */
+/* TREE, COMPARE, SUBTREE and FETCH at the giver: what others read to compare with this node's copy
+ * of a partition, and to take from it. The view is noted before anything is given (PROTOCOL 7
+ * hold); a mute giver says so, to those that take together with what it has, to others instead of
+ * it. Enters from dispatch.c; leaves to the disk or the keys' queues, and to the reply. */
 #include "core/lease/grant.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/token_range.h"

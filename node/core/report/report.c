@@ -538,7 +538,8 @@ void report_handle(struct core *core, const struct rpc_request *request)
     bool collects = slice_equal(ask.what, slice_str("collect"));
     if (collects)
         collect_asked(core);
-    if (slice_equal(ask.what, slice_str("status")) && slice_equal(ask.argument, slice_str("tolerance")))
+    if (slice_equal(ask.what, slice_str("status")) &&
+        slice_equal(ask.argument, slice_str("tolerance")))
         body_status_refresh(core, &request->origin, tolerance_on_measured);
     else if (collects || slice_equal(ask.what, slice_str("status")))
         body_status_refresh(core, &request->origin, status_on_measured);

@@ -54,14 +54,14 @@ enum event_type {
     EVENT_SCANNED,   /* resume, status, pairs, more */
     EVENT_ROOM, /* resume (or none: unasked), status, room_size, room_free, damaged, names_missing,
                    aside, bodies */
-    EVENT_PURGED, /* resume, status, aside: see disk_purge() */
-    EVENT_BODY,   /* resume, status, bytes or ticket: see body_store.h */
+    EVENT_PURGED,      /* resume, status, aside: see disk_purge() */
+    EVENT_BODY,        /* resume, status, bytes or ticket: see body_store.h */
     EVENT_FILE_RESULT, /* resume, result: answers ACTION_FILE_REQUEST */
     EVENT_WORKED,      /* work: answers ACTION_WORK */
-    EVENT_CALL, /* call, request: from the embedding API */
-    EVENT_CHANGE, /* call, change: answered like EVENT_CALL, once the wish is durable */
-    EVENT_LEAVE   /* end well: nothing new is taken, calls under way are answered, the others
-                     are told, the directory is marked clean, then ACTION_STOP with status 0 */
+    EVENT_CALL,        /* call, request: from the embedding API */
+    EVENT_CHANGE,      /* call, change: answered like EVENT_CALL, once the wish is durable */
+    EVENT_LEAVE        /* end well: nothing new is taken, calls under way are answered, the others
+                          are told, the directory is marked clean, then ACTION_STOP with status 0 */
 };
 
 /* What is to change in the layout: messages.def, change_request. */
@@ -81,8 +81,8 @@ struct core_event {
     uint64_t conn;
     struct address from;
     bool client_only; /* OPENED: who calls has a client's certificate, and is never a member */
-    const char
-        *right; /* OPENED: he may do this alone (rules/access_scope.h); NULL: all that clients may */
+    const char *
+        right; /* OPENED: he may do this alone (rules/access_scope.h); NULL: all that clients may */
     struct blob *bytes; /* borrowed: the core takes a reference of its own if it keeps it */
     struct resume resume;
     int status;
@@ -124,11 +124,11 @@ enum action_type {
     ACTION_UNNAMED,  /* file, key: a client has taken this name from a file in chunks */
     ACTION_FILE_REQUEST, /* resume, request: a simple put or delete that needs the file layer
                             (fs/vfs/simple.h) */
-    ACTION_CHANGED,  /* changed, in key: what somebody else did in a directory that is followed */
-    ACTION_READY,    /* the node serves */
-    ACTION_LOG,      /* level (0 error .. 3 debug), text */
-    ACTION_STOP      /* status (0 after EVENT_LEAVE, else negative errno), text: the node must end
-                        now, and says why; given once */
+    ACTION_CHANGED, /* changed, in key: what somebody else did in a directory that is followed */
+    ACTION_READY,   /* the node serves */
+    ACTION_LOG,     /* level (0 error .. 3 debug), text */
+    ACTION_STOP     /* status (0 after EVENT_LEAVE, else negative errno), text: the node must end
+                       now, and says why; given once */
 };
 
 /* Decides whether a full disk may refuse a batch. */
@@ -220,7 +220,7 @@ void actions_free(struct actions *actions);
 
 struct core_config {
     bool storing;
-    bool witness; /* a storage node without the bodies of file chunks (PROTOCOL 25) */
+    bool witness;               /* a storage node without the bodies of file chunks (PROTOCOL 25) */
     struct address rpc, gossip; /* where others find this node */
     char name[NAME_SIZE_MAX + 1], cluster_name[NAME_SIZE_MAX + 1], zone[ZONE_SIZE_MAX + 1];
     char release[NAME_SIZE_MAX + 1]; /* the version of the program, for reports */
@@ -238,16 +238,16 @@ struct core_config {
     uint32_t expect;  /* create a cluster once so many empty nodes answer; 0: only without seeds */
     char boot_id[40]; /* the kernel's, or whatever changes when unsynced writes may be gone */
     bool keeps_past;  /* a cluster that it founds does */
-    bool on_disk;  /* the store has a disk of its own, that may run full */
+    bool on_disk;     /* the store has a disk of its own, that may run full */
     bool store_repaired;           /* the store was corrupt when it was opened */
     bool repair_was_lossless;      /* and its repair is known to have kept all fsynced data */
     const struct scan_pair *start; /* see core_start_keeps; borrowed, to the end of the start */
     size_t start_count;
     uint64_t random_seed; /* from the kernel's entropy; the simulator's from its seed */
     int log_level;
-    bool takes_parts;  /* the driver: values of batches may come in two parts */
-    uint32_t body_min; /* a chunk's value of this size or more is a body; 0: BODY_SIZE_MIN */
-    bool all_deltas;   /* sends a delta wherever one is possible, even if it saves nothing */
+    bool takes_parts;         /* the driver: values of batches may come in two parts */
+    uint32_t body_min;        /* a chunk's value of this size or more is a body; 0: BODY_SIZE_MIN */
+    bool all_deltas;          /* sends a delta wherever one is possible, even if it saves nothing */
     bool all_trees_deep;      /* for tests: comparisons split even the smallest buckets */
     uint32_t slow_recount_ms; /* for tests: a recount reads two rows at this interval */
     unsigned protocol; /* the highest protocol version to speak; 0: all that this build does */

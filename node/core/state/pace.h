@@ -49,8 +49,8 @@ struct pacer {
         uint64_t ready_us; /* the end of the pause */
         struct timer timer;
     } queues[PACE_LANES];
-    uint64_t clients_until_us; /* the node counts as having clients until then */
-    uint64_t served_us;        /* when the last request of a client ended */
+    uint64_t clients_until_us;   /* the node counts as having clients until then */
+    uint64_t served_us;          /* when the last request of a client ended */
     uint64_t period_us, busy_us; /* the start of this period, and the clients' time in it */
     unsigned busy_percent;       /* of the last period */
     uint64_t hold_from_us, hold_until_us; /* the last time in which no step could start */

@@ -86,7 +86,8 @@ struct core_hooks {
     bool (*end_delegation)(struct core *core, struct slice key);
     /* See delegate_has_backlog(). */
     bool (*has_backlog)(const struct core *core);
-    /* Counts the partitions that a requested repair has yet to compare with replicas that answer. */
+    /* Counts the partitions that a requested repair has yet to compare with replicas that answer.
+     */
     uint32_t (*uncompared)(struct core *core);
 };
 
@@ -133,11 +134,11 @@ struct core {
     bool greets;                   /* the start is durable, so Hello is served; before `started` */
     uint64_t *nonces;              /* of this directory's starts, newest first */
     size_t nonce_count;
-    bool forgot;       /* this start may have lost accepts and promises (PROTOCOL 7 Forgetting) */
-    bool has_user_writes; /* this process has committed a name, a directory or a file record */
+    bool forgot; /* this start may have lost accepts and promises (PROTOCOL 7 Forgetting) */
+    bool has_user_writes;   /* this process has committed a name, a directory or a file record */
     bool has_failed_commit; /* memory may no longer match the store, so no summary is stored */
-    bool clean_marked; /* the directory is marked clean: no commit any more */
-    size_t calls_open; /* EVENT_CALLs not yet answered */
+    bool clean_marked;      /* the directory is marked clean: no commit any more */
+    size_t calls_open;      /* EVENT_CALLs not yet answered */
     struct timer leave_timer;
     struct list disk_answers; /* see disk.c */
     struct list works;        /* see work.c */

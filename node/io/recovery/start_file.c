@@ -116,8 +116,13 @@ void start_file_open(struct start_file *start, struct toystore_store *store, con
     start->directory = directory;
     read_newest(start);
     decode_pairs(start);
-    store->ops->scan(store, TOYSTORE_META, (struct toystore_bytes){0}, (struct toystore_bytes){0},
-                     add_stored, start);
+    for (const char *const *prefix = core_start_prefixes; *prefix != NULL; prefix++) {
+        struct blob *end = blob_copy(slice_str(*prefix));
+        end->data[end->size - 1]++;
+        store->ops->scan(store, TOYSTORE_META, bytes_of(slice_str(*prefix)),
+                         bytes_of(blob_slice(end)), add_stored, start);
+        blob_unref(&end);
+    }
     start->dirty = false;
 }
 
