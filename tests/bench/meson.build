@@ -6,6 +6,11 @@ executable('rpc_load', 'rpc_load.c', include_directories: include, link_with: [s
 executable('swim_table', 'swim_table.c', include_directories: [include, include_directories('..')],
            link_with: core_lib, dependencies: cmocka)
 executable('ring_table', 'ring_table.c', include_directories: include, link_with: core_lib)
+executable('scale_store', 'scale_store.c', 'scale_keys.c', include_directories: include,
+           link_with: [fs_lib, core_lib, store_lib], dependencies: [rocksdb, threads])
+shared_module('count_rows', 'count_rows.c', dependencies: rocksdb.partial_dependency(compile_args: true))
+test('bench_scale', find_program('bash'), args: [files('scale'), '--quick'], suite: 'system', timeout: 600,
+     env: {'BUILD': meson.project_build_root()})
 test('bench_past', find_program('bash'), args: [files('past'), '1'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})
 # Every row of the table, in small: that all works, not how fast.
@@ -17,6 +22,8 @@ test('bench_large', find_program('bash'), args: [files('run'), '--large', '--qui
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_rebalance', find_program('bash'),
      args: [files('run'), '--rebalance', '--quick', '--cases', 'join,replace-client'],
+     suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
+test('bench_rebuild', find_program('bash'), args: [files('run'), '--rebuild', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_s3', find_program('bash'), args: [files('run'), '--s3', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})

@@ -126,6 +126,15 @@ static void value_encode(struct buf *out, const struct grave *grave)
     wire_put_ERA(out, grave->era);
 }
 
+void grave_row(uint32_t partition, struct slice key, const struct grave *grave, struct buf *name,
+               struct buf *value)
+{
+    struct blob *pair = pair_key(partition, key);
+    buf_append(name, pair->data, pair->size);
+    value_encode(value, grave);
+    blob_unref(&pair);
+}
+
 void grave_write(struct core *core, struct slice key, const struct grave *before,
                  const struct grave *after, struct batch *batch)
 {
@@ -204,13 +213,12 @@ static void count(struct grave_slot *slot, const struct grave *grave, bool comes
 /* Returns false if a recount has yet to count the key. */
 static bool note_change(struct core *core, struct slice key, const struct grave *after)
 {
-    struct blob *pair = pair_key(view_partition_of(core, key), key);
-    struct buf value = {0};
-    value_encode(&value, after);
-    bool is_counted = recount_note(recount_of(core, RECOUNT_GRAVES), key, blob_slice(pair),
+    struct buf name = {0}, value = {0};
+    grave_row(view_partition_of(core, key), key, after, &name, &value);
+    bool is_counted = recount_note(recount_of(core, RECOUNT_GRAVES), key, buf_slice(&name),
                                    after->kind != GRAVE_NONE ? &value : NULL);
+    buf_free(&name);
     buf_free(&value);
-    blob_unref(&pair);
     return is_counted;
 }
 

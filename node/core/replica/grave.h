@@ -34,6 +34,9 @@ struct grave grave_of_bytes(struct slice key, const struct ballot *promised, str
  * a key of which this one has nothing. */
 bool grave_collected(struct core *core, uint32_t partition, const struct record *record);
 
+/* Appends the name and the value of the key's pair. */
+void grave_row(uint32_t partition, struct slice key, const struct grave *grave, struct buf *name,
+               struct buf *value);
 /* The write that makes the index say `after` instead of `before`. */
 void grave_write(struct core *core, struct slice key, const struct grave *before,
                  const struct grave *after, struct batch *batch);

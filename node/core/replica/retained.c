@@ -67,14 +67,11 @@ static void count(struct retained *retained, struct slice key, const struct reta
         free(map_remove(&retained->buckets, name));
 }
 
-static void note_encode(struct slice item, const struct retained_note *note, struct buf *key,
-                        struct buf *value);
-
 /* Returns false if a recount has yet to count the note. */
 static bool tell_recount(struct core *core, struct slice item, const struct retained_change *change)
 {
     struct buf key = {0}, value = {0};
-    note_encode(item, &change->note, &key, &value);
+    retained_note_encode(item, &change->note, &key, &value);
     bool is_counted = recount_note(recount_of(core, RECOUNT_RETAINED), item, buf_slice(&key),
                                    change->adds ? &value : NULL);
     buf_free(&key);
@@ -170,8 +167,8 @@ static void note_change(struct replica_work *work, struct retained_note note, bo
     op->retained = change;
 }
 
-static void note_encode(struct slice item, const struct retained_note *note, struct buf *key,
-                        struct buf *value)
+void retained_note_encode(struct slice item, const struct retained_note *note, struct buf *key,
+                          struct buf *value)
 {
     retained_pin_key(key, retained_pin(note));
     append_big_endian(key, note->since_us);
@@ -186,7 +183,7 @@ static void note_encode(struct slice item, const struct retained_note *note, str
 void retained_note_add(struct replica_work *work, struct retained_note note)
 {
     struct buf key = {0}, value = {0};
-    note_encode(work->key, &note, &key, &value);
+    retained_note_encode(work->key, &note, &key, &value);
     batch_put_blob(&work->batch, TOYSTORE_META, buf_slice(&key), buf_take(&value));
     buf_free(&key);
     note_change(work, note, true);

@@ -107,6 +107,9 @@ void retained_note_add(struct replica_work *work, struct retained_note note);
  * stored. */
 void retained_note_remove(struct replica_work *work, struct slice meta_key,
                           struct retained_note note);
+/* Appends the key and the value under which the note of `item` is stored. */
+void retained_note_encode(struct slice item, const struct retained_note *note, struct buf *key,
+                          struct buf *value);
 /* Decodes a stored note into *ret_note, and the key of its item into *ret_key. Returns false if it
  * is malformed. A note of protocol version 4 has no span and no bytes. */
 bool retained_note_decode(struct slice meta_key, struct slice value, struct retained_note *ret_note,

@@ -25,6 +25,9 @@ foreach name : cluster_tests
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300, env: system_env)
 endforeach
 
+test('many_nodes', bash, args: [files('many_nodes.sh')], suite: 'system', timeout: 900, is_parallel: false,
+     env: system_env)
+
 # Three nodes with every read checked, then five that may put sloppily: a minute, fifteen with --long.
 torture = {'torture': ['40', '', '3'], 'torture_five': ['20', '', '5']}
 foreach name, arguments : torture

@@ -1,0 +1,153 @@
+"""scale.py BUILD WORK [options] [JOB...]: builds the stores, runs the jobs and prints the table of tests/bench/scale."""
+
+import argparse
+import contextlib
+import os
+import shutil
+import sys
+import time
+
+from large_cluster import run
+from scale_cluster import Cluster, CutOff, Failed, MemoryGroups, link_tree
+from scale_jobs import JOBS, SNAPSHOT, Bench
+
+SPACE_PER_FILE = 1250  # the store, and a second one that a rebalance or a salvage writes
+MEMORY_GROWTH_MAX = 1.2
+
+parser = argparse.ArgumentParser(prog="tests/bench/scale")
+parser.add_argument("build")
+parser.add_argument("work")
+parser.add_argument("jobs", nargs="*")
+parser.add_argument("--files", default="2000000,20000000", type=lambda text: [int(size) for size in text.split(",")])
+parser.add_argument("--keep")
+parser.add_argument("--seconds", type=int)
+parser.add_argument("--list", action="store_true")
+parser.add_argument("--quick", action="store_true")
+options = parser.parse_intermixed_args()
+sizes = [2000] if options.quick else options.files
+stores = os.path.abspath(options.keep or f"{options.work}/stores")
+
+
+def say(text):
+    print(text, file=sys.stderr, flush=True)
+
+
+def open_cluster(directory):
+    return contextlib.closing(Cluster(options.build, directory, None if options.quick else MemoryGroups()))
+
+
+def run_nodes(directory, count, action=None):
+    """Starts the nodes, and stops them cleanly once they have settled."""
+    with open_cluster(directory) as cluster:
+        for number in range(1, count + 1):
+            cluster.start(number)
+        cluster.settle()
+        if action:
+            action(cluster)
+        cluster.stop(*cluster.nodes)
+
+
+def build_store(files, place):
+    """Makes PLACE/1 and PLACE/3: clusters of one and three nodes, which share their tables."""
+    began, draft, tool = time.monotonic(), f"{place}.draft", f"{options.build}/tests/bench/scale_store"
+    shutil.rmtree(draft, ignore_errors=True)
+    os.makedirs(f"{draft}/1")
+    os.mkdir(f"{draft}/tables")
+    run_nodes(f"{draft}/1", 1, lambda cluster: cluster.command("snapshot", SNAPSHOT))
+    shutil.copytree(f"{draft}/1", f"{draft}/3")
+    run_nodes(f"{draft}/3", 3)
+    run(tool, "write", f"{draft}/1/n1", f"{draft}/tables", files)
+    for count in 1, 3:
+        for number in range(1, count + 1):
+            link_tree(f"{draft}/tables", f"{draft}/moving")
+            run(tool, "add", f"{draft}/{count}/n{number}", f"{draft}/moving")
+            os.rmdir(f"{draft}/moving")
+        run_nodes(f"{draft}/{count}", count)
+    shutil.rmtree(f"{draft}/tables")
+    os.rename(draft, place)
+    say(f"built {files} files in {time.monotonic() - began:.0f} s: {run('du', '-sh', place).split()[0]}")
+
+
+def run_job(name, files, place):
+    """Returns the costs by row, and whether the job has failed."""
+    function, nodes = JOBS[name]
+    directory = f"{options.work}/job"
+    link_tree(f"{place}/{nodes}", directory)
+    has_failed = False
+    with open_cluster(directory) as cluster:
+        try:
+            for number in range(1, nodes + 1):
+                cluster.start(number)
+            cluster.settle()
+            function(Bench(cluster, files, options))
+        except CutOff:
+            pass
+        except Failed as failure:
+            say(f"{name} has failed with {files} files: {failure}")
+            has_failed = True
+    shutil.rmtree(directory)
+    for row, cost in cluster.costs.items():
+        say(f"{row}, {files} files: " + ", ".join(f"{cell(value)} {field}" for field, value in cost.items()))
+    return cluster.costs, has_failed
+
+
+def cell(value):
+    if isinstance(value, str):
+        return value
+    return f"{value:.2g}" if value < 10 else f"{value:.0f}"
+
+
+def print_table(costs):
+    fields = list(next(iter(next(iter(costs.values())).values())))
+    rows = [["job", "files", *fields], ["---"] * (len(fields) + 2)]
+    rows += [[row, str(files), *map(cell, cost.values())] for row in costs for files, cost in costs[row].items()]
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    for row in rows:
+        print("| " + " | ".join(text.ljust(width) for text, width in zip(row, widths)) + " |")
+
+
+def memory_grows(costs):
+    growing = [row for row, by_size in costs.items() if sizes[0] in by_size and sizes[-1] in by_size
+               and by_size[sizes[-1]]["node, MiB"] > MEMORY_GROWTH_MAX * by_size[sizes[0]]["node, MiB"]]
+    for row in growing:
+        print(f"A node's peak memory grows by over 20 %: {row}")
+    return bool(growing)
+
+
+def check_space():
+    os.makedirs(stores, exist_ok=True)
+    needed = SPACE_PER_FILE * max(sizes)
+    kept = int(run("du", "-sb", stores).split()[0])
+    say(f"This needs up to {needed / 1e9:.3g} GB in {stores}" + (f" and {options.work}." if options.keep else "."))
+    if os.stat(stores).st_dev != os.stat(options.work).st_dev:
+        sys.exit("The jobs run on hard links of the stores, so set TMPDIR to the file system of --keep.")
+    if shutil.disk_usage(stores).free + kept < needed:
+        sys.exit("There is not so much free space. Set TMPDIR to another file system, or choose smaller --files.")
+
+
+def main():
+    if options.list:
+        print(*JOBS)
+        return 0
+    if not set(options.jobs) <= set(JOBS) or any(size <= 0 or size % 1000 for size in sizes):
+        parser.error(f"the jobs are {', '.join(JOBS)}; the sizes must be multiples of 1000")
+    check_space()
+    costs, has_failed = {}, False
+    for files in sizes:
+        place = f"{stores}/{files}"
+        if not os.path.exists(place):
+            build_store(files, place)
+        for name in options.jobs or JOBS:
+            rows, failed = run_job(name, files, place)
+            has_failed |= failed
+            for row, cost in rows.items():
+                costs.setdefault(row, {})[files] = cost
+        if not options.keep:
+            shutil.rmtree(place)
+    if costs:
+        print_table(costs)
+    return int(memory_grows(costs) or has_failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
