@@ -85,7 +85,8 @@ def replace_disk(cluster):
 
 
 def percentile_ms(writer, call, first, last):
-    took = sorted(took for name, began, took in writer.calls if name == call and first <= began + took and began <= last)
+    took = sorted(took for name, began, took in writer.calls
+                  if name == call and first <= began + took and began <= last)
     return f"{1000 * took[len(took) * 99 // 100]:.0f}" if took else ""
 
 

@@ -1,4 +1,4 @@
-"""scale.py BUILD WORK [options] [JOB...]: builds the stores, runs the jobs and prints the table of tests/bench/scale."""
+"""scale.py BUILD WORK [options] [JOB...]: builds the stores, and measures the jobs of tests/bench/scale."""
 
 import argparse
 import contextlib
