@@ -9,6 +9,7 @@
 #include "directory.h"
 #include "host.h"
 #include "io/store/rocks.h"
+#include "io/store/stores.h"
 #include "options.h"
 #include "release.h"
 #include "trusted_path.h"
@@ -131,6 +132,24 @@ static int check_directories(const struct toystore_config *config, const struct 
     return status;
 }
 
+static void log_cache_sizes(const struct driver_options *options)
+{
+    char line[300];
+    struct cache_budget budget = cache_budget_of_process();
+    cache_budget_describe(&budget, line, sizeof line);
+    if (options->log != NULL && options->core.log_level >= 2)
+        options->log(options->arg, 2, line);
+    if (options->log == NULL || budget.limits.memory_bytes == 0 ||
+        budget.bytes <= budget.limits.memory_bytes / 2)
+        return;
+    snprintf(line, sizeof line,
+             "the database's caches may take %llu of the %llu MiB that this process can use, so it "
+             "may run out of memory; lower --cache-size, or raise the memory limit",
+             (unsigned long long)(budget.bytes >> 20),
+             (unsigned long long)(budget.limits.memory_bytes >> 20));
+    options->log(options->arg, 1, line);
+}
+
 static int open_once(const struct toystore_config *config, const struct options_more *more,
                      const struct driver_options *callbacks, struct driver **ret_driver,
                      char *error, size_t error_size)
@@ -182,6 +201,8 @@ static int open_once(const struct toystore_config *config, const struct options_
         snprintf(error, error_size, "--witness: a witness stores records; add --data");
         return -EINVAL;
     }
+    if (opened.store != NULL && opened.store->ops == &store_rocksdb)
+        log_cache_sizes(&options);
     options.store = opened.store;
     options.note_protocol = opened.labelled ? directory_note_protocol : NULL;
     options.note_duplicate = opened.labelled ? directory_note_duplicate : NULL;
@@ -207,6 +228,7 @@ int node_open(const struct toystore_config *config, const struct options_more *m
 {
     struct driver_options for_warnings = *callbacks;
     options_warn(config, more, log_warning, &for_warnings);
+    cache_budget_override((uint64_t)more->cache_mib << 20);
     int status = open_once(config, more, callbacks, ret_driver, error, error_size);
     /* The index of bodies is read after the store has opened. Opening it again repairs it. */
     if (status == -EUCLEAN && config->data != NULL && rocks_is_marked(config->data))

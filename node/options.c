@@ -222,9 +222,10 @@ enum more_type {
     MORE_FILE,   /* made absolute */
     MORE_FLAG,   /* FLAG_NO or FLAG_YES */
     MORE_NUMBER, /* 1 to `high` */
+    MORE_MIB,    /* MIB_MIN to `high` */
     MORE_DIRS    /* up to `high` absolute paths */
 };
-enum { DIR_SIZE_MAX = 255 };
+enum { DIR_SIZE_MAX = 255, MIB_MIN = 16 };
 
 static const struct more_line {
     const char *name, *argument, *help;
@@ -253,12 +254,16 @@ static char ***more_dirs(struct options_more *more, const struct more_line *line
     return (char ***)(void *)((char *)more + line->offset);
 }
 
+static bool more_is_number(const struct more_line *line)
+{
+    return line->type == MORE_NUMBER || line->type == MORE_MIB || line->type == MORE_FLAG;
+}
+
 static bool more_given(struct options_more *more, const struct more_line *line)
 {
     if (line->type == MORE_DIRS)
         return *more_dirs(more, line) != NULL;
-    return line->type == MORE_NUMBER || line->type == MORE_FLAG ? *more_number(more, line) != 0
-                                                                : *more_text(more, line) != NULL;
+    return more_is_number(line) ? *more_number(more, line) != 0 : *more_text(more, line) != NULL;
 }
 
 void options_more_free(struct options_more *more)
@@ -269,7 +274,7 @@ void options_more_free(struct options_more *more)
             for (size_t j = 0; dirs != NULL && dirs[j] != NULL; j++)
                 free(dirs[j]);
             free(dirs);
-        } else if (more_lines[i].type != MORE_NUMBER && more_lines[i].type != MORE_FLAG) {
+        } else if (!more_is_number(&more_lines[i])) {
             free(*more_text(more, &more_lines[i]));
         }
     }
@@ -322,6 +327,14 @@ static int set_more(struct options_more *more, const struct more_line *line, con
     if (line->type == MORE_NUMBER)
         return parse_number(line->name, value, 1, line->high, more_number(more, line), error,
                             error_size);
+    if (line->type == MORE_MIB) {
+        if (parse_number(line->name, value, MIB_MIN, line->high, more_number(more, line), error,
+                         error_size) == 0)
+            return 0;
+        return refuse(error, error_size,
+                      "--%s %.60s: must be a number of MiB from %d to %u, without a unit",
+                      line->name, value, MIB_MIN, line->high);
+    }
     if (*value == '\0')
         return refuse(error, error_size, "--%s: must not be empty", line->name);
     if (line->type == MORE_DIRS)

@@ -27,6 +27,7 @@ struct options_more {
     char *advertise;
     char **disks; /* absolute paths, then NULL; NULL: none */
     unsigned advertise_rpc_port, advertise_gossip_port, expect; /* 0: not given */
+    unsigned cache_mib;                                         /* 0: not given */
     enum { FLAG_NOT_GIVEN, FLAG_NO, FLAG_YES } witness;
 };
 
@@ -40,7 +41,7 @@ int options_take(struct toystore_config *config, struct options_more *more, int 
 /* Reads the file, if there is one, below what the command line gave, then checks the whole. */
 int options_finish(struct toystore_config *config, struct options_more *more, char *error,
                    size_t error_size);
-/* Like toystore_new(), and also applies --expect, --witness and the --advertise options (libtoystore.c). */
+/* Like toystore_new(), and also applies the options in `more` that concern the node (libtoystore.c). */
 int node_new(const struct toystore_config *config, const struct options_more *more,
              struct toystore **ret_node, char *error, size_t error_size);
 /* Calls `warn` with a line for each value that is valid, but probably not what the user meant. */

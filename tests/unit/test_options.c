@@ -77,6 +77,8 @@ static void what_is_wrong_names_the_option(void **state)
         {"--seed", "a:7946:b"},
         {"--data", NULL},
         {"--log-level", "loud"},
+        {"--cache-size", "15"},
+        {"--cache-size", "2G"},
         {"--strict-quorum=maybe", NULL},
     };
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {

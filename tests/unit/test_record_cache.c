@@ -8,12 +8,14 @@
 
 #include "io/store/record_cache.h"
 
+enum { CACHE_SIZE = 4 << 20 };
+
 static struct record_cache cache;
 
 static int setup(void **state)
 {
     (void)state;
-    record_cache_init(&cache);
+    record_cache_init(&cache, CACHE_SIZE);
     cache.now_s = 1000;
     return 0;
 }
@@ -80,11 +82,11 @@ static void what_was_not_used_for_longest_makes_room(void **state)
     char key[16];
     put("used", "x");
     put("unused", "x");
-    for (size_t put_size = 0; put_size < 2 * RECORD_CACHE_SIZE; put_size += sizeof large) {
+    for (size_t put_size = 0; put_size < 2 * CACHE_SIZE; put_size += sizeof large) {
         snprintf(key, sizeof key, "%zu", put_size);
         record_cache_put(&cache, slice_str(key), slice_of(large, sizeof large));
         assert_true(knows(key) && knows("used"));
-        assert_in_range(cache.size, sizeof large, RECORD_CACHE_SIZE);
+        assert_in_range(cache.size, sizeof large, CACHE_SIZE);
     }
     assert_false(knows("unused"));
     assert_false(knows("0"));

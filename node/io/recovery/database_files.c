@@ -197,6 +197,19 @@ bool database_has_data(const char *path)
     return any;
 }
 
+uint64_t database_bytes(const char *path, const char *suffix)
+{
+    uint64_t bytes = 0;
+    struct stat st;
+    DIR *folder = opendir(path);
+    for (struct dirent *item; folder != NULL && (item = readdir(folder)) != NULL;)
+        if (ends_with(item->d_name, suffix) && fstatat(dirfd(folder), item->d_name, &st, 0) == 0)
+            bytes += (uint64_t)st.st_size;
+    if (folder != NULL)
+        closedir(folder);
+    return bytes;
+}
+
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     (void)st, (void)type, (void)at;

@@ -32,9 +32,9 @@ static void cached_free(struct record_cache *cache, struct cached *cached)
     free(cached);
 }
 
-void record_cache_init(struct record_cache *cache)
+void record_cache_init(struct record_cache *cache, size_t limit)
 {
-    *cache = (struct record_cache){0};
+    *cache = (struct record_cache){.limit = limit};
     list_init(&cache->order);
 }
 
@@ -43,7 +43,10 @@ void record_cache_clear(struct record_cache *cache)
     MAP_EACH(entry, &cache->entries)
     free(entry->value);
     map_free(&cache->entries);
-    record_cache_init(cache);
+    cache->entries = (struct map){0};
+    cache->size = 0;
+    list_init(&cache->order);
+    memset(cache->marks, 0, sizeof cache->marks);
 }
 
 bool record_cache_get(struct record_cache *cache, struct slice key, struct slice *ret_value)
@@ -88,7 +91,7 @@ void record_cache_put(struct record_cache *cache, struct slice key, struct slice
     cached->size = value.size;
     if (value.size > 0)
         memcpy(cached->bytes + key.size, value.data, value.size);
-    while (cache->size > RECORD_CACHE_SIZE)
+    while (cache->size > atomic_load_explicit(&cache->limit, memory_order_relaxed))
         cached_free(cache, container_of(cache->order.next, struct cached, link));
 }
 

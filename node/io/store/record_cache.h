@@ -3,11 +3,12 @@
 #ifndef TOYSTORE_IO_STORE_RECORD_CACHE_H
 #define TOYSTORE_IO_STORE_RECORD_CACHE_H
 
+#include <stdatomic.h>
+
 #include "base/list.h"
 #include "base/map.h"
 
 enum {
-    RECORD_CACHE_SIZE = 14 << 20,
     /* Entries expire so that reads, including those of the scrub, can find bit rot on the disk. */
     RECORD_CACHE_SECONDS = 600,
     RECORD_CACHE_MARKS = 1 << 15,
@@ -17,11 +18,12 @@ struct record_cache {
     struct map entries;
     struct list order;                  /* least recently used first */
     size_t size;                        /* in bytes, including overhead */
+    atomic_size_t limit;                /* of `size`; any thread may set it, for the next put */
     uint64_t now_s;                     /* the caller sets this before each call */
     uint16_t marks[RECORD_CACHE_MARKS]; /* fingerprints of recently read keys, by hash */
 };
 
-void record_cache_init(struct record_cache *cache);
+void record_cache_init(struct record_cache *cache, size_t limit);
 void record_cache_clear(struct record_cache *cache);
 /* Looks up the key, marks it as recently used, and returns true if it is cached. *ret_value is
  * valid until the next call; its data is NULL if the key is known to be absent. */

@@ -8,14 +8,23 @@
 #include <stdatomic.h>
 #include <toystore/store.h>
 
+#include "io/store/cache_budget.h"
 #include "io/store/log_sync.h"
 #include "base/base.h"
 
 /* One family a space, and one for the names of value files: (space, key) -> reference. */
 enum { ROCKS_FILES = TOYSTORE_SPACES, ROCKS_FAMILIES };
 
+/* Owned by rocks_options.c. */
+struct rocks_sizes {
+    struct cache_budget budget;
+    uint64_t workspace;      /* see rocks_workspace() */
+    uint64_t memtable_bytes; /* of each family */
+};
+
 struct rocks {
     char *path;
+    struct rocks_sizes sizes;
     rocksdb_t *db; /* NULL: could not be opened again after an error */
     rocksdb_column_family_handle_t *families[ROCKS_FAMILIES];
     rocksdb_options_t *options;
@@ -43,6 +52,9 @@ const char *rocks_family_name(size_t family);
 /* rocks_options.c */
 void rocks_options_make(struct rocks *rocks); /* rocks->path must be set */
 void rocks_options_free(struct rocks *rocks);
+/* Fits the block cache and the memtables to the size of the tables. May write to the disk. Any
+ * thread that does not hold the lock, one at a time. */
+void rocks_resize(struct rocks *rocks, uint64_t table_bytes);
 /* The most free space that a compaction needs on a disk of this size. */
 uint64_t rocks_workspace(uint64_t disk_bytes);
 /* Whether the linked RocksDB supports this format of tables. Does not touch the disk. */

@@ -1,23 +1,28 @@
 /* rocks_options: the options that a database is opened with: file formats, sizes, the merge
  * operator. */
 #include <libgen.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
 
 #include "base/record_delta.h"
+#include "io/recovery/database_files.h"
 #include "io/store/rocks.h"
 #include "io/recovery/sst_repair.h"
 
 enum {
-    BLOCK_CACHE_SIZE = 12 << 20,
     METADATA_BLOCK_SIZE = 4 << 10,
-    MEMTABLES_SIZE = 16 << 20, /* of all families together; an idle node stays small */
-    MEMTABLE_SIZE = 4 << 20,
+    /* The top level of a table's index and filter stays in the block cache while it is open. */
+    TABLE_BYTES_PER_PINNED_BYTE = 4096,
+    PINNED_PER_TABLE_MAX = 24 << 10,
+    MEMTABLE_MIN = 4 << 20,
+    MEMTABLE_DATABASE_SHARE = 8,
+    LEVEL_1_MAX = 128 << 20, /* about the size of level 0, with which it is rewritten each time */
+    TABLE_CACHE_SHARD_BITS = 4, /* each shard rounds its part of the open tables up */
     ARENA_BLOCK_SIZE = 256 << 10,
-    WAL_SIZE_MAX = 64 << 20, /* seldom written families hold no more log than this */
+    WAL_SIZE_MAX = 64 << 20, /* the most that a start after a crash replays */
     WAL_BYTES_PER_SYNC = 1 << 20,
     COMPACTION_READ_SIZE = 256 << 10, /* else each block is read by itself */
-    OPEN_FILES_MAX = 512,
     CHECKSUM_XXH3 = 4,
     WORKSPACE_MIN = 8 << 20,
     SMALL_DISK_WORKSPACE = 256 << 20,
@@ -75,19 +80,70 @@ static uint64_t workspace_at(const char *path)
     return max_u64(WORKSPACE_MIN, rocks_workspace(disk_bytes));
 }
 
-/* Sets the sizes of memtables, tables, levels and logs so that one compaction fits into
- * `workspace`, the bytes that a full disk keeps free: a compaction writes its output before it
- * deletes its input. From 32 GiB of disk on, tables and levels have RocksDB's default sizes. */
-static void set_sizes(rocksdb_options_t *options, uint64_t workspace)
+/* Larger memtables mean fewer compactions. But a flush must fit into the reserve of a full disk,
+ * which is no larger than the database, and a small node should stay small. */
+static uint64_t memtable_size(const struct rocks_sizes *sizes, uint64_t table_bytes)
 {
-    uint64_t memtable = min_u64(MEMTABLE_SIZE, workspace / 16);
+    uint64_t bytes = MEMTABLE_MIN;
+    while (2 * bytes <= table_bytes / MEMTABLE_DATABASE_SHARE)
+        bytes *= 2;
+    uint64_t all = cache_budget_split(&sizes->budget, UINT64_MAX).memtables_bytes;
+    return min_u64(bytes, min_u64(all / 2, sizes->workspace / 16));
+}
+
+/* Pinned blocks come on top of the budget, or those of thousands of tables would fill the cache. */
+static uint64_t block_cache_size(const struct rocks_sizes *sizes, uint64_t table_bytes)
+{
+    return cache_budget_split(&sizes->budget, table_bytes).block_bytes +
+           min_u64(table_bytes / TABLE_BYTES_PER_PINNED_BYTE,
+                   (uint64_t)sizes->budget.open_tables * PINNED_PER_TABLE_MAX);
+}
+
+static bool set_memtable_size(struct rocks *rocks, uint64_t bytes)
+{
+    char number[24], *text = NULL;
+    snprintf(number, sizeof number, "%llu", (unsigned long long)bytes);
+    for (size_t i = 0; i < ROCKS_FAMILIES && text == NULL; i++)
+        rocksdb_set_options_cf(rocks->db, rocks->families[i], 1,
+                               (const char *[]){"write_buffer_size"}, (const char *[]){number},
+                               &text);
+    rocksdb_options_set_write_buffer_size(rocks->options, bytes); /* for the next opening */
+    bool is_set = text == NULL;
+    rocksdb_free(text);
+    return is_set;
+}
+
+void rocks_resize(struct rocks *rocks, uint64_t table_bytes)
+{
+    struct rocks_sizes *sizes = &rocks->sizes;
+    uint64_t memtable = memtable_size(sizes, table_bytes);
+    rocksdb_cache_set_capacity(rocks->cache, block_cache_size(sizes, table_bytes));
+    /* A size that wavers around a step must not rewrite the OPTIONS file each time. */
+    bool is_fitting = memtable <= sizes->memtable_bytes &&
+                      sizes->memtable_bytes <= memtable_size(sizes, table_bytes + table_bytes / 4);
+    if (is_fitting || atomic_load(&rocks->failed) || rocks_read_begin(rocks) < 0)
+        return;
+    if (set_memtable_size(rocks, memtable))
+        sizes->memtable_bytes = memtable;
+    rocks_read_end(rocks);
+}
+
+/* Sets the sizes of memtables, tables, levels and logs so that one compaction fits into the
+ * workspace, the bytes that a full disk keeps free: a compaction writes its output before it
+ * deletes its input. From 32 GiB of disk on, tables have RocksDB's default size. */
+static void set_sizes(rocksdb_options_t *options, const struct rocks_sizes *sizes)
+{
+    uint64_t workspace = sizes->workspace, memtable = sizes->memtable_bytes;
+    uint64_t memtables = cache_budget_split(&sizes->budget, UINT64_MAX).memtables_bytes;
     rocksdb_options_set_write_buffer_size(options, memtable);
-    rocksdb_options_set_db_write_buffer_size(options, MEMTABLES_SIZE);
+    rocksdb_options_set_db_write_buffer_size(options, memtables);
     rocksdb_options_set_max_write_buffer_number(options, 4);
     rocksdb_options_set_arena_block_size(options, min_u64(ARENA_BLOCK_SIZE, memtable / 16));
     rocksdb_options_set_max_total_wal_size(options, min_u64(WAL_SIZE_MAX, workspace / 4));
     rocksdb_options_set_target_file_size_base(options, workspace / 32);
-    rocksdb_options_set_max_bytes_for_level_base(options, workspace / 8);
+    rocksdb_options_set_max_bytes_for_level_base(options, min_u64(LEVEL_1_MAX, workspace / 8));
+    rocksdb_options_set_max_open_files(options, (int)sizes->budget.open_tables);
+    rocksdb_options_set_table_cache_numshardbits(options, TABLE_CACHE_SHARD_BITS);
     /* A compaction may exceed this limit by one table's overlap, which has the same limit. */
     rocksdb_options_set_max_compaction_bytes(options, workspace / 5);
     if (workspace >= SMALL_DISK_WORKSPACE)
@@ -171,19 +227,23 @@ static void set_table_options(struct rocks *rocks)
 void rocks_options_make(struct rocks *rocks)
 {
     rocksdb_options_t *options = rocks->options = rocksdb_options_create();
-    rocks->cache = rocksdb_cache_create_lru(BLOCK_CACHE_SIZE);
+    struct rocks_sizes *sizes = &rocks->sizes;
+    uint64_t table_bytes = database_bytes(rocks->path, ".sst");
+    sizes->budget = cache_budget_of_process();
+    sizes->workspace = workspace_at(rocks->path);
+    sizes->memtable_bytes = memtable_size(sizes, table_bytes);
+    rocks->cache = rocksdb_cache_create_lru(block_cache_size(sizes, table_bytes));
     rocks->table = rocksdb_block_based_options_create();
     pin_formats(options, rocks->table);
     set_table_options(rocks);
     rocksdb_options_set_block_based_table_factory(options, rocks->table);
-    set_sizes(options, workspace_at(rocks->path));
+    set_sizes(options, sizes);
     rocksdb_options_set_merge_operator(
         options, rocksdb_mergeoperator_create(NULL, merge_destroy, merge_deltas, keep_deltas, NULL,
                                               merge_name));
     rocksdb_options_set_paranoid_checks(options, 1);
     rocksdb_options_set_wal_bytes_per_sync(options, WAL_BYTES_PER_SYNC);
     rocksdb_options_compaction_readahead_size(options, COMPACTION_READ_SIZE);
-    rocksdb_options_set_max_open_files(options, OPEN_FILES_MAX);
     rocksdb_options_set_keep_log_file_num(options, 2);
     /* Headers only: RocksDB aborts the process when it adds a line to its text log after a write
      * to it failed, as happens on a full disk. */

@@ -42,7 +42,9 @@ static inline struct rocksdb_store *rocksdb_of(struct toystore_store *store)
 int rocksdb_store_open(const char *directory, char *error, size_t error_size,
                        struct toystore_store **ret_store);
 int rocksdb_store_repair(const char *directory, char *error, size_t error_size);
-/* The parts of the two above. */
+/* Fits the caches and memtables to the size of the database. Threads as for rocks_resize(). */
+void rocksdb_store_resize(struct rocksdb_store *self);
+/* The parts of opening and repairing. */
 int rocksdb_take_lock(const char *directory, int *ret_fd, char *error, size_t error_size);
 /* -EPROTO if the directory, a table or a log has a format that a repair would misread. */
 int rocksdb_check_formats(const char *directory, char *error, size_t error_size);

@@ -239,13 +239,22 @@ static int sweep_at_start(struct rocksdb_store *self, const char *directory, boo
     return status;
 }
 
+void rocksdb_store_resize(struct rocksdb_store *self)
+{
+    uint64_t table_bytes = rocks_table_bytes(&self->rocks);
+    struct cache_sizes sizes = cache_budget_split(&self->rocks.sizes.budget, table_bytes);
+    atomic_store(&self->cache.limit, sizes.record_bytes);
+    if (table_bytes != 0) /* 0 may mean that the database is being reopened */
+        rocks_resize(&self->rocks, table_bytes);
+}
+
 int rocksdb_store_open(const char *directory, char *error, size_t error_size,
                        struct toystore_store **ret_store)
 {
     char database[PATH_MAX], values_mark[PATH_MAX];
     struct rocksdb_store *self = base_alloc(sizeof *self);
     self->store.ops = &store_rocksdb;
-    record_cache_init(&self->cache);
+    record_cache_init(&self->cache, 0);
     int status = rocksdb_take_lock(directory, &self->lock_fd, error, error_size);
     if (status < 0)
         goto free_self;
@@ -264,6 +273,7 @@ int rocksdb_store_open(const char *directory, char *error, size_t error_size,
     }
     if (is_foreign)
         unlink(values_mark);
+    rocksdb_store_resize(self);
     *ret_store = &self->store;
     return 0;
 

@@ -13,6 +13,9 @@ test('garbage', executable('test_garbage', 'test_garbage.c', include_directories
 test('directory_format', executable('test_directory_format', 'test_directory_format.c', include_directories: include,
                                     link_with: node_libs, dependencies: [cmocka] + node_deps),
      suite: 'unit', timeout: 60)
+test('cache_budget', executable('test_cache_budget', 'test_cache_budget.c', include_directories: include,
+                                link_with: store_lib, dependencies: [cmocka, rocksdb]),
+     suite: 'unit', timeout: 120)
 test('reopen', executable('test_reopen', 'test_reopen.c', include_directories: include,
                           link_with: store_lib, dependencies: [cmocka, rocksdb]),
      suite: 'unit', timeout: 60)

@@ -1,0 +1,17 @@
+/* machine_limits: how much memory and how many file descriptors this process may use. */
+#ifndef TOYSTORE_IO_STORE_MACHINE_LIMITS_H
+#define TOYSTORE_IO_STORE_MACHINE_LIMITS_H
+
+#include "base/base.h"
+
+struct machine_limits {
+    uint64_t memory_bytes; /* 0: unknown */
+    uint64_t descriptors;
+};
+
+/* The memory is the least of the machine's and the limits of the process's cgroup and all its
+ * visible ancestors: memory.max and memory.high, or memory.limit_in_bytes with cgroup v1. Files
+ * that are missing or malformed set no limit. `root` precedes each path; it is "" but in tests. */
+struct machine_limits machine_limits_read(const char *root);
+
+#endif
