@@ -402,6 +402,7 @@ secret_lib = static_library('secret', files(
 
 # Storage adapters apart: tests of stores link neither the core nor libuv.
 store_sources = files(
+  'io/recovery/clean_stop.c',
   'io/recovery/database_files.c',
   'io/recovery/log_mark.c',
   'io/recovery/quarantine.c',

@@ -1,6 +1,8 @@
 /* database_files: see database_files.h. */
 #include "io/recovery/database_files.h"
 
+#include "base/hash.h"
+
 #include <dirent.h>
 #include <fcntl.h>
 #include <ftw.h>
@@ -208,6 +210,28 @@ uint64_t database_bytes(const char *path, const char *suffix)
     if (folder != NULL)
         closedir(folder);
     return bytes;
+}
+
+int database_fingerprint(const char *path, uint64_t *ret_fingerprint)
+{
+    struct stat st;
+    DIR *folder = opendir(path);
+    if (folder == NULL)
+        return -errno;
+    *ret_fingerprint = 0;
+    errno = 0;
+    for (struct dirent *item; (item = readdir(folder)) != NULL; errno = 0) {
+        if (item->d_name[0] == '.')
+            continue;
+        if (fstatat(dirfd(folder), item->d_name, &st, 0) < 0)
+            break;
+        const uint64_t facts[] = {st.st_ino, (uint64_t)st.st_size, (uint64_t)st.st_mtim.tv_sec,
+                                  (uint64_t)st.st_mtim.tv_nsec};
+        *ret_fingerprint += hash64_of_two(slice_str(item->d_name), slice_of(facts, sizeof facts), 0);
+    }
+    int status = -errno;
+    closedir(folder);
+    return status;
 }
 
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)

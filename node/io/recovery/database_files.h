@@ -25,6 +25,10 @@ bool database_has_data(const char *path);
 /* Returns the size of the database's files whose names end in `suffix`; 0 if there is no database. */
 uint64_t database_bytes(const char *path, const char *suffix);
 
+/* Stores a hash of the names, inode numbers, sizes and modification times of the entries of the
+ * directory `path`. Hard links to the files leave it as it is. Returns 0 or a negative errno. */
+int database_fingerprint(const char *path, uint64_t *ret_fingerprint);
+
 /* Recursively removes a working directory that this process, or an earlier one, created. */
 int database_remove(const char *path);
 

@@ -96,19 +96,19 @@ static struct footer read_footer(int folder, const char *name)
     return read ? parse_footer(bytes, st.st_size) : (struct footer){.kind = FOOTER_OTHER};
 }
 
-int sst_check_formats(const char *database, char *error, size_t error_size)
+int sst_check_formats(const char *database, uint32_t *ret_latest, char *error, size_t error_size)
 {
-    uint32_t readable = TABLE_FORMAT;
+    *ret_latest = TABLE_FORMAT;
     int status = 0;
     DIR *folder = opendir(database);
     if (folder == NULL)
         return 0; /* a new database, or an error that opening it will report */
     for (struct dirent *item; status == 0 && (item = readdir(folder)) != NULL;) {
         struct footer footer = read_footer(dirfd(folder), item->d_name);
-        if (footer.kind != FOOTER_NEWER || footer.version <= readable)
+        if (footer.kind != FOOTER_NEWER || footer.version <= *ret_latest)
             continue;
         if (footer.version <= FORMAT_PLAUSIBLE_MAX && rocks_reads_table_format(footer.version)) {
-            readable = footer.version;
+            *ret_latest = footer.version;
             continue;
         }
         snprintf(error, error_size, "db/%s has table format %u" ROCKS_TOO_NEW, item->d_name,

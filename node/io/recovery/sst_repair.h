@@ -10,8 +10,9 @@ enum { TABLE_FORMAT = 5 };
 
 /* Checks the format version of every table file of the database. Returns -EPROTO, with the file's
  * name in `error`, if a table has a later format that the linked RocksDB cannot read. RocksDB
- * itself calls such a table corrupt, and a repair would drop it. */
-int sst_check_formats(const char *database, char *error, size_t error_size);
+ * itself calls such a table corrupt, and a repair would drop it. Otherwise no table is later
+ * than *ret_latest. */
+int sst_check_formats(const char *database, uint32_t *ret_latest, char *error, size_t error_size);
 
 /* Replaces each table that is recognisably of TABLE_FORMAT, but has a few wrong bytes in its
  * version or magic number, by a corrected copy. Other tables, and other links to a replaced file,

@@ -21,6 +21,9 @@ enum {
     TABLE_CACHE_SHARD_BITS = 4, /* each shard rounds its part of the open tables up */
     ARENA_BLOCK_SIZE = 256 << 10,
     WAL_SIZE_MAX = 64 << 20, /* the most that a start after a crash replays */
+    /* RocksDB would let it grow to 1 GiB, all of which a start reads. It must have room for the list
+     * of all tables, about 200 bytes each, or every change would begin a new one. */
+    MANIFEST_SIZE_MAX = 16 << 20,
     WAL_BYTES_PER_SYNC = 1 << 20,
     COMPACTION_READ_SIZE = 256 << 10, /* else each block is read by itself */
     CHECKSUM_XXH3 = 4,
@@ -244,6 +247,7 @@ void rocks_options_make(struct rocks *rocks)
     rocksdb_options_set_paranoid_checks(options, 1);
     rocksdb_options_set_wal_bytes_per_sync(options, WAL_BYTES_PER_SYNC);
     rocksdb_options_compaction_readahead_size(options, COMPACTION_READ_SIZE);
+    rocksdb_options_set_max_manifest_file_size(options, MANIFEST_SIZE_MAX);
     rocksdb_options_set_keep_log_file_num(options, 2);
     /* Headers only: RocksDB aborts the process when it adds a line to its text log after a write
      * to it failed, as happens on a full disk. */

@@ -23,7 +23,11 @@ struct rocksdb_store {
     struct rocks rocks;
     struct value_files files;
     atomic_bool is_mark_due; /* VALUES_MARK may not cover every committed value file */
+    /* The number of this run's first value file, plus those that were committed or unstaged. Unless
+     * that is files.next at the close, some may be unreferenced. */
+    atomic_ullong settled_files;
     int lock_fd;
+    uint32_t table_format; /* no table has a later one */
     bool has_files[ROCKS_FAMILIES];  /* a space may have value files: writes look for them */
     bool names_lost;                 /* the listing lacks names: to read it is -EUCLEAN */
     rocksdb_writebatch_t *batch;     /* empty, with the room that the last ones took; or NULL */

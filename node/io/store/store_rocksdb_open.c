@@ -1,13 +1,17 @@
-/* store_rocksdb_open: opening, checking and sweeping the store on disk.
+/* store_rocksdb_open: opens and closes the store on disk.
  *
- * Enters from node/directory.c; leaves to io/store/rocks.c and io/store/value_files.c. */
+ * After a crash, a start replays the log, checks the format of every table, and sweeps the value
+ * files. A clean stop leaves a short log and a note (io/recovery/clean_stop.h) instead. */
 #include <dirent.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/quote.h"
+#include "io/recovery/clean_stop.h"
 #include "io/recovery/database_files.h"
 #include "io/store/lock_file.h"
 #include "io/recovery/log_mark.h"
@@ -15,6 +19,8 @@
 #include "io/recovery/wal_repair.h"
 #include "io/store/store_rocksdb.h"
 #include "io/recovery/sst_repair.h"
+
+enum { REPLAY_AFTER_STOP_MAX = 4 << 20 }; /* bytes of log */
 
 /* *ret_known: the file is there, so the database was once complete. */
 static int check_format(const char *directory, bool *ret_known, char *error, size_t error_size)
@@ -151,24 +157,36 @@ int rocksdb_check_formats(const char *directory, char *error, size_t error_size)
 {
     char path[PATH_MAX];
     bool has_format;
+    uint32_t table_format;
     snprintf(path, sizeof path, "%s/db", directory);
     int status = check_format(directory, &has_format, error, error_size);
     if (status == 0)
-        status = sst_check_formats(path, error, error_size);
+        status = sst_check_formats(path, &table_format, error, error_size);
     return status == 0 ? wal_check_formats(path, error, error_size) : status;
 }
 
-int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *error,
-                       size_t error_size)
+/* RocksDB opens most tables only when it needs them, so it would notice a later format too late. */
+static int check_tables(struct rocksdb_store *self, const char *path, const struct clean_stop *stop,
+                        char *error, size_t error_size)
+{
+    if (stop == NULL || (stop->table_format > TABLE_FORMAT &&
+                         !rocks_reads_table_format((uint32_t)stop->table_format)))
+        return sst_check_formats(path, &self->table_format, error, error_size);
+    self->table_format = (uint32_t)stop->table_format;
+    return 0;
+}
+
+/* `stop` is NULL unless the last stop was clean. */
+static int open_parts(struct rocksdb_store *self, const char *directory,
+                      const struct clean_stop *stop, char *error, size_t error_size)
 {
     char path[PATH_MAX];
     bool has_format;
     int status = check_format(directory, &has_format, error, error_size);
     bool known = has_format || was_complete(directory);
     snprintf(path, sizeof path, "%s/db", directory);
-    /* RocksDB opens most tables only when it needs them, so it would notice too late. */
-    if (status == 0 && known)
-        status = sst_check_formats(path, error, error_size);
+    if (status == 0)
+        status = check_tables(self, path, stop, error, error_size);
     if (status == 0 && known)
         status = check_database(path, error, error_size);
     if (status == 0 && known)
@@ -183,7 +201,7 @@ int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *
     }
     snprintf(path, sizeof path, "%s/db", directory);
     status = rocks_open(&self->rocks, path, known ? ROCKS_OLD : ROCKS_NEW, error, error_size);
-    if (status == -EUCLEAN && wal_check_formats(path, error, error_size) < 0)
+    if (status == -EUCLEAN && rocksdb_check_formats(directory, error, error_size) < 0)
         status = -EPROTO;
     if (status == -EUCLEAN && log_mark_torn(path))
         status = rocks_open(&self->rocks, path, ROCKS_TORN, error, error_size);
@@ -196,6 +214,12 @@ int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *
     if (status < 0)
         rocksdb_close_parts(self);
     return status;
+}
+
+int rocksdb_open_parts(struct rocksdb_store *self, const char *directory, char *error,
+                       size_t error_size)
+{
+    return open_parts(self, directory, NULL, error, error_size);
 }
 
 static int check_mark(const char *directory, char *error, size_t error_size)
@@ -219,15 +243,37 @@ int rocksdb_take_lock(const char *directory, int *ret_fd, char *error, size_t er
     return status;
 }
 
+/* Sets what the sweep would set, with one seek for each space. */
+static int skip_sweep(struct rocksdb_store *self, const struct clean_stop *stop)
+{
+    int status = 0;
+    self->files.next = stop->next_value_file;
+    for (char space = 0; space < TOYSTORE_SPACES && status == 0; space++) {
+        const char end = (char)(space + 1);
+        rocksdb_readoptions_t *read = rocksdb_readoptions_create();
+        rocksdb_readoptions_set_iterate_upper_bound(read, &end, 1);
+        rocksdb_iterator_t *at =
+            rocksdb_create_iterator_cf(self->rocks.db, read, self->rocks.families[ROCKS_FILES]);
+        rocksdb_iter_seek(at, &space, 1);
+        if (rocksdb_iter_valid(at))
+            self->is_mark_due = self->has_files[(size_t)space] = true;
+        status = rocksdb_iterator_status(self, ROCKS_FILES, at);
+        rocksdb_iter_destroy(at);
+        rocksdb_readoptions_destroy(read);
+    }
+    return status;
+}
+
 /* Only a database that is known to be current has its unreferenced value files deleted, as the
  * leftovers of a crash. While a quarantine exists, the databases may be exchanged. */
-static int sweep_at_start(struct rocksdb_store *self, const char *directory, bool is_foreign)
+static int sweep_at_start(struct rocksdb_store *self, const char *directory, bool is_foreign,
+                          const struct clean_stop *stop)
 {
     char aside[PATH_MAX];
     if (quarantine_newest(directory, aside))
         return rocksdb_sweep_files(self, aside);
     if (!is_foreign)
-        return rocksdb_sweep_files(self, NULL);
+        return stop != NULL ? skip_sweep(self, stop) : rocksdb_sweep_files(self, NULL);
     int status = quarantine_create(directory,
                                    "Value files of a database that another one has replaced. Remove "
                                    "this directory once you have checked that no data is missing.",
@@ -261,18 +307,21 @@ int rocksdb_store_open(const char *directory, char *error, size_t error_size,
     snprintf(database, sizeof database, "%s/db", directory);
     snprintf(values_mark, sizeof values_mark, "%s/values" VALUES_MARK, directory);
     bool is_foreign = !log_mark_restore(database, values_mark);
+    struct clean_stop note;
+    const struct clean_stop *stop = clean_stop_read(directory, &note) ? &note : NULL;
     status = check_mark(directory, error, error_size);
     if (status == 0)
-        status = rocksdb_open_parts(self, directory, error, error_size);
+        status = open_parts(self, directory, stop, error, error_size);
     if (status < 0)
         goto release_lock;
-    status = sweep_at_start(self, directory, is_foreign);
+    status = sweep_at_start(self, directory, is_foreign, stop);
     if (status < 0) {
         snprintf(error, error_size, "%s/values: %s", directory, strerror(-status));
         goto close_parts;
     }
     if (is_foreign)
         unlink(values_mark);
+    self->settled_files = self->files.next;
     rocksdb_store_resize(self);
     *ret_store = &self->store;
     return 0;
@@ -286,11 +335,45 @@ free_self:
     return status;
 }
 
+/* Writes the memtables to tables, so that the next start need not replay the log. If that fails,
+ * the log stays. */
+static void shorten_log(struct rocks *rocks)
+{
+    char *text = NULL;
+    struct statvfs disk;
+    uint64_t log_bytes = database_bytes(rocks->path, ".log");
+    if (log_bytes <= REPLAY_AFTER_STOP_MAX || statvfs(rocks->path, &disk) < 0 ||
+        (uint64_t)disk.f_bavail * disk.f_frsize < 2 * log_bytes)
+        return;
+    rocksdb_flushoptions_t *flush = rocksdb_flushoptions_create();
+    for (size_t i = 0; i < ROCKS_FAMILIES && text == NULL; i++) {
+        /* A flush would otherwise wait for compactions while level 0 is crowded. */
+        rocksdb_set_options_cf(rocks->db, rocks->families[i], 1,
+                               (const char *[]){"disable_auto_compactions"},
+                               (const char *[]){"true"}, &text);
+        if (text == NULL)
+            rocksdb_flush_cf(rocks->db, flush, rocks->families[i], &text);
+    }
+    rocksdb_flushoptions_destroy(flush);
+    rocksdb_free(text);
+}
+
 void rocksdb_store_close(struct toystore_store *store)
 {
     struct rocksdb_store *self = rocksdb_of(store);
-    rocksdb_store_sync(store); /* best effort: what was promised durable is so already */
+    char directory[PATH_MAX];
+    snprintf(directory, sizeof directory, "%s", self->rocks.path);
+    bool is_sound = rocksdb_store_sync(store) == 0 && self->rocks.db != NULL &&
+                    atomic_load(&self->rocks.damaged) == 0;
+    /* A disk that has failed meanwhile may have kept value files that were to be removed. */
+    bool is_clean = is_sound && atomic_load(&self->rocks.openings) == 0 &&
+                    self->settled_files == self->files.next;
+    struct clean_stop note = {self->files.next, self->table_format};
+    if (is_sound)
+        shorten_log(&self->rocks);
     rocksdb_close_parts(self);
+    if (is_clean)
+        clean_stop_write(dirname(directory), &note);
     lock_file_release(&self->lock_fd);
     record_cache_clear(&self->cache);
     garbage_clear(&self->garbage);

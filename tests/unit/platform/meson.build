@@ -16,6 +16,9 @@ test('directory_format', executable('test_directory_format', 'test_directory_for
 test('cache_budget', executable('test_cache_budget', 'test_cache_budget.c', include_directories: include,
                                 link_with: store_lib, dependencies: [cmocka, rocksdb]),
      suite: 'unit', timeout: 120)
+test('store_start', executable('test_store_start', 'test_store_start.c', include_directories: include,
+                               link_with: store_lib, dependencies: [cmocka, rocksdb]),
+     suite: 'unit', timeout: 120)
 test('reopen', executable('test_reopen', 'test_reopen.c', include_directories: include,
                           link_with: store_lib, dependencies: [cmocka, rocksdb]),
      suite: 'unit', timeout: 60)
