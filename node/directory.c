@@ -14,6 +14,7 @@
 #include "base/quote.h"
 #include "io/recovery/quarantine.h"
 #include "io/recovery/reindex.h"
+#include "io/recovery/salvage.h"
 #include "io/store/rocks.h"
 #include "io/store/stores.h"
 #include "unmounted.h"
@@ -331,28 +332,42 @@ static int open_when_free(const struct toystore_store_ops *ops, const char *data
     }
 }
 
+static void log_progress(void *arg, const char *line)
+{
+    say(arg, "%s", line);
+}
+
 static int open_store(const struct toystore_store_ops *ops, const char *data,
                       const struct driver_options *callbacks, struct opened_store *ret, char *error,
                       size_t error_size)
 {
-    char reason[300] = "", aside[600];
+    char reason[300] = "", aside[600], marker[PATH_MAX];
+    struct driver_options for_progress = *callbacks;
+    struct repair_progress progress = {.report = log_progress, .arg = &for_progress};
     int status = open_when_free(ops, data, callbacks, reason, sizeof reason, &ret->store);
     if (status == -EUCLEAN && ops->repair != NULL) {
         say(callbacks, "--data %s is corrupt (%s); salvaging the readable data", data, reason);
-        status = ops->repair(data, reason, sizeof reason);
+        status = ops == &store_rocksdb
+                     ? rocksdb_repair_with_progress(data, &progress, reason, sizeof reason)
+                     : ops->repair(data, reason, sizeof reason);
         if (status == 0)
             status = ops->open(data, reason, sizeof reason, &ret->store);
         ret->repaired = status == 0;
         if (status == 0 && quarantine_find(data, aside, sizeof aside))
             say(callbacks, "the old database is kept in %s", aside);
-        if (status == 0)
-            status = reindex(ret->store);
-        if (status < 0 && ret->repaired)
+    }
+    /* The process that repaired it may have ended before it had corrected the indexes, or could
+     * tell the core. Each repair replaces the marker, and with it the checkpoint. */
+    bool is_marked = data != NULL && is_there(data, ROCKS_REPAIRED);
+    ret->repaired = ret->repaired || is_marked;
+    ret->lossless = is_marked && is_there(data, ROCKS_LOSSLESS);
+    if (status == 0 && ret->repaired) {
+        reason[0] = '\0';
+        snprintf(marker, sizeof marker, "%s/" ROCKS_REPAIRED, is_marked ? data : "");
+        status = reindex(ret->store, is_marked ? marker : NULL, &progress);
+        if (status < 0)
             ret->store->ops->close(ret->store);
     }
-    /* The process that repaired it may have ended before it could say so. */
-    ret->repaired = ret->repaired || (data != NULL && is_there(data, ROCKS_REPAIRED));
-    ret->lossless = ret->repaired && data != NULL && is_there(data, ROCKS_LOSSLESS);
     if (status != 0)
         snprintf(error, error_size, "--data %s: %s", data ? data : "(none)",
                  reason[0] ? reason : strerror(-status));

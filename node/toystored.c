@@ -16,6 +16,7 @@
 #include "../fs/s3/orderly_stop.h"
 #include "../fs/s3/server.h"
 #include "../fs/vfs/trusted_clock.h"
+#include "io/recovery/progress.h"
 #include "secret/secrets.h"
 
 #include <limits.h>
@@ -117,6 +118,9 @@ static void log_to_journal(void *arg, int level, const char *line)
     fprintf(stderr, "<%d>%s\n", priorities[level < 0 || level > 3 ? 3 : level], quote_text(line));
     if (level <= 1 && !atomic_load(&serving))
         notify_status(line);
+    /* For a unit with a start timeout: five minutes from the last progress. */
+    if (strncmp(line, REPAIR_PROGRESS_PREFIX, strlen(REPAIR_PROGRESS_PREFIX)) == 0)
+        notify_send("EXTEND_TIMEOUT_USEC=300000000");
 }
 
 /* Options that nobody gave. The data goes below the directory that systemd made for the service. A

@@ -1,20 +1,23 @@
 /* index_rebuild: makes the index of bodies consistent after a repair of the database, which may
  * have lost any row. The derived rows are written again from the places. A head without a place
  * becomes a missing body, and all packs are marked to be searched for such bodies. If this is
- * interrupted, the next start repeats it. */
-#include "core/replica/tree.h"
+ * interrupted, the next start repeats it. All walks are in the order of the keys, so their lookups
+ * mostly find the block of the previous one. */
 #include "io/disks/packs.h"
 #include "io/disks/sharing.h"
+#include "io/recovery/progress.h"
 #include "io/store/stores.h"
 #include "io/store/value_files.h"
 #include "rules/key.h"
 #include "wire/record.h"
 
-enum { UPDATE_ROWS = 4096 };
+enum { UPDATE_ROWS = 4096, PAGE_KEYS = 1024 };
 
 struct rebuild {
     struct index_update update;
     bool is_witness;
+    struct repair_progress progress;
+    uint64_t rows;
 };
 
 /* A witness has only the head of a file chunk, and nothing would ever remove its rows. */
@@ -26,6 +29,11 @@ static bool belongs_in_index(struct index_update *update, struct slice key)
 
 static int commit_if_large(struct index_update *update)
 {
+    struct rebuild *rebuild = container_of(update, struct rebuild, update);
+    rebuild->rows++;
+    if (progress_is_due(&rebuild->progress, 1))
+        progress_report(&rebuild->progress, "rebuilding the index of chunks: %llu rows",
+                        (unsigned long long)rebuild->rows);
     return update->rows.count < UPDATE_ROWS ? 0 : update_commit(update, 0, NULL, 0);
 }
 
@@ -67,16 +75,11 @@ static struct sharing sharing_of(const struct index_update *update)
     return (struct sharing){update->packs->host.store, ROCKSDB_BODY_INDEX, true};
 }
 
-static int restore_sharing(void *arg, struct slice token, struct slice value)
+static int restore_sharing(struct index_update *update, struct slice key)
 {
-    struct index_update *update = arg;
     struct sharing sharing = sharing_of(update);
     struct blob *origin = NULL;
-    struct hash128 digest;
-    struct slice key;
-    (void)token;
-    if (token_decode(value, &digest, &key) && key_is_immutable(key) &&
-        belongs_in_index(update, key))
+    if (belongs_in_index(update, key))
         record_kind(sharing.store, key, &origin);
     if (origin != NULL)
         sharing_add(&sharing, &update->rows, key, blob_slice(origin),
@@ -103,21 +106,14 @@ static int restore_place(void *arg, struct slice row, struct slice value)
     return commit_if_large(update);
 }
 
-/* Lists a chunk's body as missing if its head has no place in the index. It is called for each row
- * of the tokens, because a scan of those reads no value file. */
-static int want_body(void *arg, struct slice token, struct slice value)
+/* Lists a chunk's body as missing if its head has no place in the index. */
+static int want_body(struct index_update *update, struct slice key)
 {
-    struct index_update *update = arg;
-    struct hash128 digest;
-    struct slice key;
     struct place place;
-    (void)token;
-    if (!token_decode(value, &digest, &key) || !key_is_immutable(key) ||
-        !belongs_in_index(update, key))
-        return 0;
     struct blob *origin = NULL;
-    if (record_kind(update->packs->host.store, key, &origin) != RECORD_HEAD)
-        return 0;
+    if (!belongs_in_index(update, key) ||
+        record_kind(update->packs->host.store, key, &origin) != RECORD_HEAD)
+        return commit_if_large(update);
     key = origin != NULL ? blob_slice(origin) : key;
     int status = update_find(update, key, &place);
     if (status == 0 && place.state == PLACE_NONE)
@@ -133,10 +129,57 @@ static int walk_rows(struct index_update *update, enum toystore_space space, str
     return update_commit(update, status, NULL, 0);
 }
 
+struct key_page {
+    struct blob *keys[PAGE_KEYS], *next;
+    size_t count;
+};
+
+static bool page_on_key(void *arg, struct toystore_bytes key, struct toystore_bytes value)
+{
+    struct key_page *page = arg;
+    (void)value;
+    *(page->count < PAGE_KEYS ? &page->keys[page->count++] : &page->next) =
+        blob_copy(slice_from(key));
+    return page->next == NULL;
+}
+
+/* Calls `visit` for the key of each chunk and page. A scan of keys reads no value file. */
+static int walk_chunks(struct index_update *update,
+                       int (*visit)(struct index_update *update, struct slice key))
+{
+    static const char *const prefixes[] = {KEY_CHUNKS, KEY_PAGES};
+    struct toystore_store *store = update->packs->host.store;
+    int status = 0;
+    for (size_t i = 0; i < ARRAY_COUNT(prefixes); i++) {
+        struct blob *from = blob_copy(slice_str(prefixes[i])), *end = blob_copy(blob_slice(from));
+        end->data[end->size - 1]++;
+        while (from != NULL && status == 0) {
+            struct key_page page = {0};
+            status = store->ops->scan_keys(store, TOYSTORE_RECORDS, bytes_of(blob_slice(from)),
+                                           bytes_of(blob_slice(end)), page_on_key, &page);
+            for (size_t at = 0; at < page.count; at++) {
+                status = status == 0 ? visit(update, blob_slice(page.keys[at])) : status;
+                blob_unref(&page.keys[at]);
+            }
+            blob_unref(&from);
+            from = page.next;
+        }
+        blob_unref(&from);
+        blob_unref(&end);
+    }
+    return update_commit(update, status, NULL, 0);
+}
+
+static void log_progress(void *arg, const char *line)
+{
+    const struct packs *packs = arg;
+    packs->host.log(packs->host.arg, 1, line);
+}
+
 int index_rebuild(struct packs *packs, bool is_witness)
 {
     static const uint8_t kinds[] = {ROW_MISSING, ROW_LOCATION, ROW_PLACE};
-    struct rebuild rebuild = {.update.packs = packs, .is_witness = is_witness};
+    struct rebuild rebuild = {.update.packs = packs, .is_witness = is_witness, .progress = {log_progress, packs}};
     struct index_update *update = &rebuild.update;
     packs->missing = 0;
     for (size_t i = 0; i < packs->disk_count; i++)
@@ -151,11 +194,11 @@ int index_rebuild(struct packs *packs, bool is_witness)
     if (status == 0)
         status = walk_rows(update, ROCKSDB_BODY_INDEX, slice_of(kinds + 1, 1), remove_row);
     if (status == 0)
-        status = walk_rows(update, TOYSTORE_TOKENS, slice_of(NULL, 0), restore_sharing);
+        status = walk_chunks(update, restore_sharing);
     if (status == 0)
         status = walk_rows(update, ROCKSDB_BODY_INDEX, slice_of(kinds + 2, 1), restore_place);
     if (status == 0)
-        status = walk_rows(update, TOYSTORE_TOKENS, slice_of(NULL, 0), want_body);
+        status = walk_chunks(update, want_body);
     for (size_t i = 0; i < packs->disk_count && status == 0; i++) {
         struct disk *disk = packs->disks[i];
         disk->must_list = disk->pack_count > 0 || packs->missing > 0;

@@ -1,6 +1,4 @@
-/* reindex: see reindex.h.
- *
- * Enters from node/directory.c and io/store/ledger_names.c; leaves to the store. */
+/* reindex: the steps of reindex.h for single keys, and the rebuild of the listing index. */
 #include "io/recovery/reindex.h"
 
 #include <stdlib.h>
@@ -12,7 +10,7 @@
 #include "io/store/stores.h"
 #include "wire/record.h"
 
-enum { PAGE_KEYS = 1024, NAMES_KEYS = 64 };
+enum { NAMES_KEYS = 64 };
 
 static void keep(void *arg, struct toystore_bytes value)
 {
@@ -27,15 +25,17 @@ static bool one(void *arg, struct toystore_bytes key, struct toystore_bytes valu
     return false;
 }
 
-static bool has(struct toystore_store *store, enum toystore_space space, struct slice key)
+/* Returns 1 if the key exists, 0 if it does not, or the store's error. */
+static int has(struct toystore_store *store, enum toystore_space space, struct slice key)
 {
     bool found = false;
     struct buf next = {0};
     buf_append(&next, key.data, key.size);
     buf_append(&next, "", 1);
-    store->ops->scan_keys(store, space, bytes_of(key), bytes_of(buf_slice(&next)), one, &found);
+    int status =
+        store->ops->scan_keys(store, space, bytes_of(key), bytes_of(buf_slice(&next)), one, &found);
     buf_free(&next);
-    return found;
+    return status < 0 ? status : found;
 }
 
 static int put(struct toystore_store *store, enum toystore_space space, struct slice key,
@@ -67,35 +67,37 @@ static int put_token(struct toystore_store *store, struct slice key, const struc
 
 /* ---- records without an index ---- */
 
-static void listing_key(struct buf *out, struct slice key)
+void reindex_listing_key(struct buf *out, struct slice key)
 {
     struct slice name = key_name(key);
     key_listing(out, key_parent(key), key_cookie(name), name);
 }
 
-static bool lacks_token(struct toystore_store *store, struct slice key)
+/* These two return 1 also if the key needs no such entry. */
+static int has_token(struct toystore_store *store, struct slice key)
 {
     struct hash128 token = key_token(key);
-    return !key_has_prefix(key, KEY_LAYOUTS) &&
-           !has(store, TOYSTORE_TOKENS, slice_of(token.bytes, sizeof token.bytes));
+    if (key_has_prefix(key, KEY_LAYOUTS))
+        return 1;
+    return has(store, TOYSTORE_TOKENS, slice_of(token.bytes, sizeof token.bytes));
 }
 
-static bool lacks_listing(struct toystore_store *store, struct slice key)
+static int has_listing(struct toystore_store *store, struct slice key)
 {
     if (!listing_wanted(key))
-        return false;
+        return 1;
     struct buf index = {0};
-    listing_key(&index, key);
-    bool lacks = !has(store, TOYSTORE_LISTING, buf_slice(&index));
+    reindex_listing_key(&index, key);
+    int found = has(store, TOYSTORE_LISTING, buf_slice(&index));
     buf_free(&index);
-    return lacks;
+    return found;
 }
 
 static int put_listing(struct toystore_store *store, struct slice key, const struct record *record)
 {
     struct buf index = {0}, value = {0};
     struct listing listing;
-    listing_key(&index, key);
+    reindex_listing_key(&index, key);
     listing_of(record, &listing);
     listing_encode(&value, &listing);
     int status = put(store, TOYSTORE_LISTING, buf_slice(&index), buf_slice(&value));
@@ -105,7 +107,7 @@ static int put_listing(struct toystore_store *store, struct slice key, const str
 }
 
 static int index_record(struct toystore_store *store, struct slice key, struct slice stored,
-                        struct arena *arena)
+                        bool lacks_token, bool lacks_listing, struct arena *arena)
 {
     struct entry entry;
     struct record record = {0};
@@ -116,21 +118,24 @@ static int index_record(struct toystore_store *store, struct slice key, struct s
         return 0; /* a promise alone is in no index */
     if (whole)
         digest = tree_digest(key, entry.record);
-    int status = lacks_token(store, key) ? put_token(store, key, &digest) : 0;
-    if (status == 0 && whole && lacks_listing(store, key))
+    int status = lacks_token ? put_token(store, key, &digest) : 0;
+    if (status == 0 && whole && lacks_listing)
         status = put_listing(store, key, &record);
     return status;
 }
 
-static int check_record(struct toystore_store *store, struct slice key)
+int reindex_record(struct toystore_store *store, struct slice key)
 {
     struct blob *stored = NULL;
     struct arena arena = {0};
-    if (!lacks_token(store, key) && !lacks_listing(store, key))
+    int token = has_token(store, key), listing = has_listing(store, key);
+    if (token < 0 || listing < 0)
+        return token < 0 ? token : listing;
+    if (token > 0 && listing > 0)
         return 0;
     int status = store->ops->get(store, TOYSTORE_RECORDS, bytes_of(key), keep, &stored);
     if (status == 0 || status == -EUCLEAN)
-        status = index_record(store, key, blob_slice(stored), &arena);
+        status = index_record(store, key, blob_slice(stored), token == 0, listing == 0, &arena);
     blob_unref(&stored);
     arena_free(&arena);
     return status;
@@ -138,15 +143,17 @@ static int check_record(struct toystore_store *store, struct slice key)
 
 /* ---- tokens without a record ---- */
 
-static int check_token(struct toystore_store *store, struct slice value)
+int reindex_token(struct toystore_store *store, struct slice key)
 {
-    struct hash128 digest;
-    struct slice key;
-    if (!token_decode(value, &digest, &key) || has(store, TOYSTORE_RECORDS, key))
-        return 0;
-    digest = digest_of_damaged();
-    int status = put(store, TOYSTORE_RECORDS, key, slice_str("lost")); /* decodes as damaged */
-    return status == 0 ? put_token(store, key, &digest) : status;
+    int status = has(store, TOYSTORE_RECORDS, key);
+    if (status != 0)
+        return status < 0 ? status : 0;
+    /* The token goes first: once the record exists, a restart would leave the old digest. */
+    struct hash128 digest = digest_of_damaged();
+    status = put_token(store, key, &digest);
+    if (status == 0)
+        status = put(store, TOYSTORE_RECORDS, key, slice_str("lost")); /* decodes as damaged */
+    return status < 0 ? status : 1;
 }
 
 /* ---- names alone ---- */
@@ -179,7 +186,7 @@ static int name_token(struct toystore_store *store, struct slice value)
 
 /* Keys of records, or values of tokens. */
 struct page {
-    struct blob *items[PAGE_KEYS];
+    struct blob *items[NAMES_KEYS];
     size_t count, limit;
     struct blob *last; /* key */
 };
@@ -243,23 +250,6 @@ static int walk_page(struct toystore_store *store, enum toystore_space space, si
     blob_unref(&page->last);
     free(page);
     return status;
-}
-
-static int walk(struct toystore_store *store, enum toystore_space space, check_fn *check)
-{
-    struct buf from = {0};
-    int status;
-    do
-        status = walk_page(store, space, PAGE_KEYS, check, &from);
-    while (status == 0 && from.size > 0);
-    buf_free(&from);
-    return status;
-}
-
-int reindex(struct toystore_store *store)
-{
-    int status = walk(store, TOYSTORE_RECORDS, check_record);
-    return status == 0 ? walk(store, TOYSTORE_TOKENS, check_token) : status;
 }
 
 int reindex_names(struct toystore_store *store, struct reindex_names *names)

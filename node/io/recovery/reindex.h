@@ -7,10 +7,18 @@
 #include <toystore/store.h>
 
 #include "base/buf.h"
+#include "io/recovery/progress.h"
 
-/* Walks all records and tokens of the store, and repairs the index entries that disagree with them.
+/* Scans all records and indexes of the store, and repairs the entries that disagree. It goes on
+ * from the file `checkpoint`, unless that is NULL, and does nothing once that says that it is done.
  * Returns 0 or the store's error. */
-int reindex(struct toystore_store *store);
+int reindex(struct toystore_store *store, const char *checkpoint, struct repair_progress *progress);
+
+/* The steps for one key. The first recreates a record's token and listing entry if they are lost.
+ * The second is for a key with a token: it returns 1 if the record was lost, and is now corrupt. */
+int reindex_record(struct toystore_store *store, struct slice key);
+int reindex_token(struct toystore_store *store, struct slice key);
+void reindex_listing_key(struct buf *out, struct slice key);
 
 /* Rebuilds the listing index entries of the next few keys. Returns 1 if more remain, 0 when the
  * index is complete, or the store's error, after which the next call retries the same keys. */

@@ -1,15 +1,26 @@
-/* salvage: a database in which bits have flipped is copied, as far as it can be read, to a new one,
- * which takes its place. RocksDB itself has no way out of a damaged block: every compaction that
- * meets it fails, and then writes do. */
+/* salvage: replaces a corrupt database with one that has all its readable data. RocksDB itself has
+ * no way out of a damaged block: every compaction that meets it fails, and then writes do. */
 #ifndef TOYSTORE_IO_SALVAGE_H
 #define TOYSTORE_IO_SALVAGE_H
 
+#include "io/recovery/progress.h"
 #include "io/store/rocks.h"
-/* PATH must not be open. Afterwards it holds what could be read, and OLD, which must not be there,
- * what it was, untouched. `used`: it was found damaged in use, so that its tables are not to be
- * trusted. `*ret_lossless` is true only if it is certain that nothing was left out. Errors as
- * rocks_open. */
-int salvage(const char *path, const char *old, bool used, bool *ret_lossless, char *error,
+
+struct salvage_request {
+    const char *path; /* the database, which must not be open */
+    const char *old;  /* where the damaged one goes, untouched; must not exist */
+    /* It was found damaged in use, or a repair was interrupted, so its tables must be read. */
+    bool suspects_tables;
+    const char *finding; /* what RocksDB said then, or "" */
+    struct repair_progress *progress;
+};
+
+/* `*ret_lossless` is true only if it is certain that nothing was left out. Errors as rocks_open(),
+ * and `path` is then unchanged. If the process ends, the next call goes on from a checkpoint. */
+int salvage(const struct salvage_request *request, bool *ret_lossless, char *error,
             size_t error_size);
+/* The repair of store_rocksdb, with reports (store_rocksdb_repair.c). */
+int rocksdb_repair_with_progress(const char *directory, struct repair_progress *progress,
+                                 char *error, size_t error_size);
 
 #endif

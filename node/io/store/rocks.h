@@ -52,6 +52,8 @@ const char *rocks_family_name(size_t family);
 /* rocks_options.c */
 void rocks_options_make(struct rocks *rocks); /* rocks->path must be set */
 void rocks_options_free(struct rocks *rocks);
+/* Returns options for reading, which the caller destroys. Every iterator needs them. */
+rocksdb_readoptions_t *rocks_read_options_new(void);
 /* Fits the block cache and the memtables to the size of the tables. May write to the disk. Any
  * thread that does not hold the lock, one at a time. */
 void rocks_resize(struct rocks *rocks, uint64_t table_bytes);

@@ -227,6 +227,15 @@ static void set_table_options(struct rocks *rocks)
                                                   rocksdb_filterpolicy_create_bloom_full(10));
 }
 
+/* We delete no ranges. If an iterator of RocksDB 7.8 looks for such deletions, it ignores an error at
+ * the start of a table, and skips the rest of that level: it omits keys, and shows older versions. */
+rocksdb_readoptions_t *rocks_read_options_new(void)
+{
+    rocksdb_readoptions_t *options = rocksdb_readoptions_create();
+    rocksdb_readoptions_set_ignore_range_deletions(options, 1);
+    return options;
+}
+
 void rocks_options_make(struct rocks *rocks)
 {
     rocksdb_options_t *options = rocks->options = rocksdb_options_create();
@@ -256,7 +265,7 @@ void rocks_options_make(struct rocks *rocks)
      * error: the caller must know before it goes on with less (ROCKS_SKIP_DAMAGE). */
     rocksdb_options_set_wal_recovery_mode(options,
                                           rocksdb_tolerate_corrupted_tail_records_recovery);
-    rocks->read = rocksdb_readoptions_create();
+    rocks->read = rocks_read_options_new();
     rocks->write = rocksdb_writeoptions_create();
 }
 

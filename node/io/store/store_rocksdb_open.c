@@ -120,7 +120,7 @@ int rocksdb_sweep_files(struct rocksdb_store *self, const char *aside)
 {
     struct numbers live = {0};
     static const char end = TOYSTORE_SPACES; /* ROCKSDB_BODY_INDEX follows */
-    rocksdb_readoptions_t *read = rocksdb_readoptions_create();
+    rocksdb_readoptions_t *read = rocks_read_options_new();
     rocksdb_readoptions_set_iterate_upper_bound(read, &end, 1);
     rocksdb_iterator_t *at =
         rocksdb_create_iterator_cf(self->rocks.db, read, self->rocks.families[ROCKS_FILES]);
@@ -250,7 +250,7 @@ static int skip_sweep(struct rocksdb_store *self, const struct clean_stop *stop)
     self->files.next = stop->next_value_file;
     for (char space = 0; space < TOYSTORE_SPACES && status == 0; space++) {
         const char end = (char)(space + 1);
-        rocksdb_readoptions_t *read = rocksdb_readoptions_create();
+        rocksdb_readoptions_t *read = rocks_read_options_new();
         rocksdb_readoptions_set_iterate_upper_bound(read, &end, 1);
         rocksdb_iterator_t *at =
             rocksdb_create_iterator_cf(self->rocks.db, read, self->rocks.families[ROCKS_FILES]);
