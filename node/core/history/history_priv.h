@@ -216,7 +216,16 @@ struct space {
         uint64_t since_us; /* 0: the pool has free space */
         size_t spared;     /* automatic snapshots that a brief shortage leaves */
     } shortages[SPACE_POOLS];
-    uint64_t survey_began_us, survey_ended_us;
+    struct last_survey {
+        uint64_t ended_us, took_us;
+        bool is_partial;
+        enum {
+            SURVEY_UNDECIDED,
+            SURVEY_USED,   /* snapshots were expired for space */
+            SURVEY_IN_VAIN /* they take too little of the short pools */
+        } outcome;
+        uint64_t counted_bytes; /* SURVEY_IN_VAIN: what the counters had promised */
+    } last_survey;
     uint64_t expiring; /* by the update under way, for lack of space */
     uint64_t limiting; /* snapshots that the running update expires for the limit */
 };

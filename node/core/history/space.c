@@ -3,7 +3,10 @@
  * to a short disk, after all others, but not to the limit.
  *
  * The counters of retained items only say whether expiry might help. Before anything expires, a
- * survey measures what it would really free, and the disks are measured again. */
+ * survey measures what it would really free, and the disks are measured again.
+ *
+ * For a shortage, the survey stops once the oldest snapshots are known to be worth expiring, and
+ * only those go. Its work thus follows what is freed, not what is kept. */
 #include "core/admin_log/admin_log.h"
 #include "core/history/history_priv.h"
 #include "core/members/members.h"
@@ -26,7 +29,8 @@ enum {
     STEP_S = 3,
     /* The pause after a survey is this many times its duration. */
     SHORT_PAUSE_FACTOR = 4,
-    LIMIT_PAUSE_FACTOR = 50
+    LIMIT_PAUSE_FACTOR = 50,
+    IN_VAIN_PAUSE_FACTOR = 50
 };
 
 uint64_t space_kept_bytes(const struct core *core, const struct history_settings *settings)
@@ -56,21 +60,30 @@ static uint64_t count_at_most(const struct core *core, const struct retention *p
     return retained_bytes_for(core, plan);
 }
 
-/* Returns the bytes that this node would free if all sealed snapshots without a name expired. Held
- * snapshots count only in a single pool, which stands for a shortage. */
-static uint64_t expirable_bytes(const struct core *core, const struct history_settings *settings,
-                                count_fn *count, enum space_pool pool)
+/* The plan of the snapshots that cannot expire early. */
+static void plan_kept(const struct history_settings *settings, bool with_held, struct retention *ret)
 {
-    struct retention plan;
-    history_retention(settings, &plan);
-    uint64_t all = count(core, &plan, pool);
-    plan.time_count = 0;
+    history_retention(settings, ret);
+    ret->time_count = 0;
     for (size_t i = 0; i < settings->snapshot_count; i++) {
         const struct snapshot *snapshot = &settings->snapshots[i];
         if (history_is_named(settings, snapshot->at_us) || snapshot->state != SNAPSHOT_SEALED ||
-            (pool == SPACE_POOLS && history_is_held(settings, snapshot->at_us)))
-            retention_insert(&plan, snapshot->at_us, snapshot->complete);
+            (with_held && history_is_held(settings, snapshot->at_us)))
+            retention_insert(ret, snapshot->at_us, snapshot->complete);
     }
+}
+
+/* Returns the bytes that this node would free if all sealed snapshots without a name expired. Held
+ * snapshots count only in a single pool, which stands for a shortage, and not after a partial
+ * survey: they go last, so all the snapshots that it has not measured would go before them. */
+static uint64_t expirable_bytes(const struct core *core, const struct history_settings *settings,
+                                count_fn *count, enum space_pool pool)
+{
+    bool is_partial = count == retained_surveyed_bytes && core->history->space.last_survey.is_partial;
+    struct retention plan;
+    history_retention(settings, &plan);
+    uint64_t all = count(core, &plan, pool);
+    plan_kept(settings, pool == SPACE_POOLS || is_partial, &plan);
     return all - count(core, &plan, pool);
 }
 
@@ -249,6 +262,8 @@ static void space_on_updated(struct core *core, uint64_t handle, enum toystore_s
         core_log(core, LOG_WARNING,
                  "the disk is almost full: %llu of the oldest snapshots were expired early",
                  (unsigned long long)space->expiring);
+    if (status == TOYSTORE_OK && space->expiring > 0)
+        space->last_survey.outcome = SURVEY_USED;
     if (status == TOYSTORE_OK) {
         admin_log_on_expiry(core, EXPIRY_FOR_LIMIT, space->limiting);
         admin_log_on_expiry(core, EXPIRY_FOR_SPACE, space->expiring);
@@ -258,10 +273,23 @@ static void space_on_updated(struct core *core, uint64_t handle, enum toystore_s
     space->next_us = core->now_us + STEP_S * SECOND_US;
 }
 
+static bool may_help(const struct core *core, const struct history_settings *settings,
+                     count_fn *count)
+{
+    return is_worth_expiring(core, settings, count, SPACE_METADATA) ||
+           is_worth_expiring(core, settings, count, SPACE_BODIES);
+}
+
 static void decide(struct core *core)
 {
     struct space *space = &core->history->space;
     const struct history_settings *settings = settings_current(core);
+    if (settings != NULL && !space->last_survey.is_partial &&
+        may_help(core, settings, count_at_most) &&
+        !may_help(core, settings, retained_surveyed_bytes)) {
+        space->last_survey.outcome = SURVEY_IN_VAIN;
+        space->last_survey.counted_bytes = retained_bytes(core);
+    }
     space->busy = settings != NULL && (must_limit(core, settings, retained_surveyed_bytes) ||
                                        allowance(core, settings, SPACE_METADATA) > 0 ||
                                        allowance(core, settings, SPACE_BODIES) > 0);
@@ -276,11 +304,35 @@ enum { MEASURED_BEFORE_SURVEY, MEASURED_AFTER_SURVEY };
 static void space_on_measured(struct core *core, const struct core_event *event,
                               struct resume resume);
 
-static void space_on_surveyed(struct core *core, bool is_complete)
+/* Returns true if the survey so far is enough to decide on the pool's shortage. */
+static bool is_measured(const struct core *core, const struct history_settings *settings,
+                        enum space_pool pool)
+{
+    return is_worth_expiring(core, settings, count_at_most, pool) &&
+           (is_worth_expiring(core, settings, retained_surveyed_bytes, pool) ||
+            free_bytes(core, settings, pool) >= pool_space(core, pool).size / SPACE_SHORT_SHARE);
+}
+
+/* A survey for the limit must measure everything, but serves a shortage that begins meanwhile. */
+static bool survey_wants_more(struct core *core, enum pace_priority *ret_priority)
+{
+    const struct history_settings *settings = settings_current(core);
+    if (settings == NULL)
+        return false;
+    note_shortages(core, settings);
+    if (is_measured(core, settings, SPACE_METADATA) || is_measured(core, settings, SPACE_BODIES))
+        return false;
+    bool is_for_shortage = may_help(core, settings, count_at_most);
+    *ret_priority = is_for_shortage ? PACE_DEGRADED : PACE_NORMAL;
+    return is_for_shortage || must_limit(core, settings, count_at_most);
+}
+
+static void space_on_surveyed(struct core *core, enum retained_survey_end end, uint64_t took_us)
 {
     struct space *space = &core->history->space;
-    space->survey_ended_us = core->now_us;
-    if (!is_complete)
+    space->last_survey = (struct last_survey){
+        .ended_us = core->now_us, .took_us = took_us, .is_partial = end != SURVEY_COMPLETE};
+    if (end == SURVEY_FAILED)
         space->busy = false;
     else if (core->config.on_disk)
         disk_room(core, resume_to(space_on_measured, 0, MEASURED_AFTER_SURVEY));
@@ -290,9 +342,21 @@ static void space_on_surveyed(struct core *core, bool is_complete)
 
 static bool has_paused(const struct core *core, uint64_t factor)
 {
-    const struct space *space = &core->history->space;
-    uint64_t took_us = space->survey_ended_us - space->survey_began_us;
-    return core->now_us >= space->survey_ended_us + max_u64(factor * took_us, STEP_S * SECOND_US);
+    const struct last_survey *last = &core->history->space.last_survey;
+    return core->now_us >= last->ended_us + max_u64(factor * last->took_us, STEP_S * SECOND_US);
+}
+
+/* A survey that was in vain is repeated soon only once the snapshots have grown. */
+static uint64_t short_pause_factor(const struct core *core)
+{
+    const struct last_survey *last = &core->history->space.last_survey;
+    if (last->outcome != SURVEY_IN_VAIN)
+        return last->outcome == SURVEY_USED ? 0 : SHORT_PAUSE_FACTOR;
+    for (enum space_pool pool = 0; pool < SPACE_POOLS; pool++)
+        if (is_short(core, pool) &&
+            retained_bytes(core) > last->counted_bytes + pool_space(core, pool).size / WORTH_SHARE)
+            return SHORT_PAUSE_FACTOR;
+    return IN_VAIN_PAUSE_FACTOR;
 }
 
 static void survey_if_needed(struct core *core)
@@ -303,17 +367,18 @@ static void survey_if_needed(struct core *core)
     if (settings == NULL)
         return;
     note_shortages(core, settings);
-    bool is_needed = is_worth_expiring(core, settings, count_at_most, SPACE_METADATA) ||
-                     is_worth_expiring(core, settings, count_at_most, SPACE_BODIES);
     space->busy =
-        (is_needed && has_paused(core, SHORT_PAUSE_FACTOR)) ||
+        (may_help(core, settings, count_at_most) && has_paused(core, short_pause_factor(core))) ||
         (must_limit(core, settings, count_at_most) && has_paused(core, LIMIT_PAUSE_FACTOR));
     if (!space->busy)
         return;
-    space->survey_began_us = core->now_us;
-    retained_survey(core,
-                    1U << SPACE_METADATA | (space->metadata_takes_bodies ? 1U << SPACE_BODIES : 0),
-                    space_on_surveyed);
+    struct retained_query request = {
+        .metadata_pools = 1U << SPACE_METADATA | (space->metadata_takes_bodies ? 1U << SPACE_BODIES : 0),
+        .wants_more = survey_wants_more,
+        .done = space_on_surveyed};
+    plan_kept(settings, false, &request.kept);
+    space->last_survey.is_partial = true; /* while it runs */
+    retained_survey(core, &request);
 }
 
 static void space_on_measured(struct core *core, const struct core_event *event,

@@ -52,12 +52,25 @@ bool retained_has_gap(const struct core *core, uint64_t at_us, bool complete);
 
 /* ---- retained_survey.c ---- */
 
-/* Measures the space that each retained item really takes, and calls `done` later; `is_complete`
- * is false if the result must not be used. `metadata_pools` has a bit for each enum space_pool that
- * holds the records. Only one survey may be under way. */
-typedef void retained_surveyed_fn(struct core *core, bool is_complete);
-void retained_survey(struct core *core, unsigned metadata_pools, retained_surveyed_fn *done);
-/* Like retained_bytes_for(), by the last survey, in one pool or with SPACE_POOLS on all disks. */
+enum retained_survey_end {
+    SURVEY_FAILED,  /* the result must not be used */
+    SURVEY_STOPPED, /* it lacks the items of the newer snapshots */
+    SURVEY_COMPLETE
+};
+struct retained_query {
+    unsigned metadata_pools; /* a bit for each enum space_pool that holds the records */
+    struct retention kept;   /* the items that these snapshots show are left out */
+    /* Called after every RETAINED_ROUND_NOTES notes. Returns false if the result so far is enough,
+     * and otherwise sets the priority of the next round. The first round is not paced. */
+    bool (*wants_more)(struct core *core, enum pace_priority *ret_priority);
+    /* `took_us` does not include the wait for a sweep. */
+    void (*done)(struct core *core, enum retained_survey_end end, uint64_t took_us);
+};
+enum { RETAINED_ROUND_NOTES = 1024 };
+/* Measures the space that the retained items really take, those of the oldest snapshot first, and
+ * calls `done` later. Only one survey may be under way. */
+void retained_survey(struct core *core, const struct retained_query *request);
+/* Like retained_bytes_for(), by the latest survey so far, in one pool or with SPACE_POOLS on all disks. */
 uint64_t retained_surveyed_bytes(const struct core *core, const struct retention *plan,
                                  enum space_pool pool);
 
@@ -70,7 +83,7 @@ typedef void retained_trim_fn(struct core *core, struct slice key);
 void retained_sweep_continue(struct core *core);
 
 /* Starts a sweep, which frees the deleted chunks and old versions that no snapshot in
- * core->retention needs. Does nothing if a sweep or a survey is running, or the retention plan is
+ * core->retention needs. Does nothing if a sweep or the first round of a survey is running, or the retention plan is
  * unknown. `priority` also applies to a sweep that is running. */
 void retained_sweep(struct core *core, retained_trim_fn *trim, enum pace_priority priority);
 /* Makes the next sweep visit every note, as is needed after `history --forget`. */

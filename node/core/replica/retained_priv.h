@@ -70,15 +70,19 @@ struct retained_sweep {
 
 struct retained_survey {
     enum { SURVEY_IDLE, SURVEY_WAITING /* for the sweep */, SURVEY_RUNNING } state;
-    retained_surveyed_fn *done;
-    unsigned metadata_pools;
+    struct retained_query request;
+    struct pace_step step; /* one page */
+    enum pace_priority priority;
+    uint64_t began_us;
+    uint64_t pages;       /* that are done */
+    unsigned sample_bits; /* `shared` has the origins whose hashes end in so many zero bits */
     struct map buckets; /* the result, by struct retained_bucket_key */
     struct map shared;  /* origin -> struct shared_body */
     struct blob *after; /* the last note that was read, if more follow */
     bool has_failed;
     size_t open; /* requests to the body store for this page */
     struct {
-        struct blob *key;
+        struct blob *key, *origin;
         struct retained_bucket_key bucket;
         uint64_t bytes;
         struct shared_body *shared; /* whose keys are being counted */
@@ -98,8 +102,8 @@ struct retained {
 };
 
 void retained_survey_free(struct retained_survey *survey);
-/* Starts a survey that waits, if the sweep is idle. Returns true if a survey is running. */
-bool retained_survey_runs(struct core *core);
+/* Starts a survey that waits, if the sweep is idle. Returns true if no sweep may start. */
+bool retained_survey_excludes_sweep(struct core *core);
 
 void retained_note_add(struct replica_work *work, struct retained_note note);
 /* Adds the removal of `note` to the work's batch. `meta_key` is the key under which it is

@@ -1,14 +1,24 @@
 /* retained_survey: measures the space that freeing the retained items would give back.
  *
  * The counters of retained.c are only an upper bound: a note does not know on which disk its body
- * lies, whether the body is there at all, or whether other chunks share it. The survey reads all
+ * lies, whether the body is there at all, or whether other chunks share it. The survey reads the
  * notes, a page at a time, and asks the body store about each chunk. A shared body counts once, and
- * only if every key that has it is retained. No sweep runs meanwhile, so no note is seen twice. */
+ * only if every key that has it is retained.
+ *
+ * No sweep runs during the first round. Later one may, or a long survey would keep space from being
+ * freed. It files notes only under older snapshots, so the survey may miss a note, but sees none
+ * twice. */
+#include "base/hash.h"
 #include "core/replica/retained_priv.h"
 #include "core/state/body_store.h"
 #include "rules/key.h"
 
 #include <stdlib.h>
+
+/* With more incomplete shared bodies, the survey follows a random sample of at least half as many,
+ * and scales their sizes up. */
+enum { SHARED_BODIES_MAX = 1 << 15 };
+enum { ROUND_PAGES = RETAINED_ROUND_NOTES / RETAINED_PAGE_NOTES };
 
 /* All measured items with the same span and pin. */
 struct survey_bucket {
@@ -38,6 +48,7 @@ static void forget_page(struct retained_survey *survey)
 {
     for (size_t i = 0; i < RETAINED_PAGE_NOTES; i++) {
         blob_unref(&survey->page[i].key);
+        blob_unref(&survey->page[i].origin);
         survey->page[i].shared = NULL;
     }
 }
@@ -69,7 +80,7 @@ static void add(struct retained_survey *survey, struct retained_bucket_key key,
 static void add_metadata(struct retained_survey *survey, struct retained_bucket_key key,
                          uint64_t bytes)
 {
-    add(survey, key, (struct body_usage){.bytes = bytes, .pools = survey->metadata_pools});
+    add(survey, key, (struct body_usage){.bytes = bytes, .pools = survey->request.metadata_pools});
 }
 
 /* Returns a key that every plan needs which needs `a` or `b`. A pin of 0 is needed by none. */
@@ -96,21 +107,58 @@ uint64_t retained_surveyed_bytes(const struct core *core, const struct retention
     return bytes;
 }
 
-/* ---- pages ---- */
+/* ---- shared bodies ---- */
 
-static void finish(struct core *core)
+static bool is_in_sample(const struct retained_survey *survey, struct slice origin)
 {
-    struct retained_survey *survey = &core->retained->survey;
+    return (hash64(origin) & ((1ULL << survey->sample_bits) - 1)) == 0;
+}
+
+static void count_body(struct retained_survey *survey, struct slice origin, struct shared_body *body)
+{
+    body->usage.bytes <<= survey->sample_bits;
+    add(survey, body->key, body->usage);
+    free(map_remove(&survey->shared, origin));
+}
+
+/* Counts and forgets the page's bodies of which all keys have been seen. */
+static void count_shared(struct retained_survey *survey)
+{
+    for (size_t i = 0; i < RETAINED_PAGE_NOTES; i++) {
+        if (survey->page[i].origin == NULL)
+            continue;
+        struct slice origin = blob_slice(survey->page[i].origin);
+        struct shared_body *body = map_get(&survey->shared, origin);
+        if (body == NULL)
+            continue;
+        if (body->keys_seen == body->usage.keys)
+            count_body(survey, origin, body);
+    }
+}
+
+static void halve_sample(struct retained_survey *survey)
+{
+    struct map kept = {0};
+    survey->sample_bits++;
     MAP_EACH(entry, &survey->shared)
     {
-        const struct shared_body *body = entry->value;
-        if (body->keys_seen == body->usage.keys)
-            add(survey, body->key, body->usage);
+        if (is_in_sample(survey, map_key(entry)))
+            map_put(&kept, map_key(entry), entry->value);
+        else
+            free(entry->value);
     }
+    map_free(&survey->shared);
+    survey->shared = kept;
+}
+
+/* ---- pages ---- */
+
+static void finish(struct core *core, enum retained_survey_end end)
+{
+    struct retained_survey *survey = &core->retained->survey;
     free_values(&survey->shared);
     survey->state = SURVEY_IDLE;
-    /* The notes of a partition that has moved away meanwhile stand for nothing. */
-    survey->done(core, !survey->has_failed && !core->stopping && !core->retained->visit_all);
+    survey->request.done(core, end, core->now_us - survey->began_us);
 }
 
 static void page_continue(struct core *core)
@@ -118,11 +166,21 @@ static void page_continue(struct core *core)
     struct retained_survey *survey = &core->retained->survey;
     if (--survey->open > 0)
         return;
+    pace_end(core, &survey->step);
+    count_shared(survey);
+    if (survey->shared.count > SHARED_BODIES_MAX)
+        halve_sample(survey);
     forget_page(survey);
-    if (survey->after != NULL && !survey->has_failed && !core->stopping)
-        scan(core);
+    bool ends_round = ++survey->pages % ROUND_PAGES == 0;
+    /* The notes of a partition that has moved away meanwhile stand for nothing. */
+    if (survey->has_failed || core->stopping || core->retained->visit_all)
+        finish(core, SURVEY_FAILED);
+    else if (survey->after == NULL)
+        finish(core, SURVEY_COMPLETE);
+    else if (ends_round && !survey->request.wants_more(core, &survey->priority))
+        finish(core, SURVEY_STOPPED);
     else
-        finish(core);
+        scan(core);
 }
 
 static void survey_on_counted(struct core *core, const struct core_event *event,
@@ -139,6 +197,9 @@ static void add_shared(struct core *core, size_t index, struct slice origin)
 {
     struct retained_survey *survey = &core->retained->survey;
     struct shared_body *body = map_get(&survey->shared, origin);
+    if (!is_in_sample(survey, origin))
+        return;
+    survey->page[index].origin = blob_copy(origin);
     if (body == NULL) {
         body = survey->page[index].shared = base_alloc(sizeof *body);
         map_put(&survey->shared, origin, body);
@@ -165,6 +226,17 @@ static void survey_on_measured(struct core *core, const struct core_event *event
     page_continue(core);
 }
 
+/* Skips the remaining notes of a pin whose snapshot is kept. */
+static void skip_pin(struct retained_survey *survey, uint64_t pin)
+{
+    struct buf key = {0};
+    if (survey->after == NULL || !retained_pin_is_needed(&survey->request.kept, pin, pin, NULL))
+        return;
+    retained_pin_key(&key, pin + 1);
+    blob_unref(&survey->after);
+    survey->after = buf_take(&key);
+}
+
 static void survey_on_page(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct retained_survey *survey = &core->retained->survey;
@@ -181,6 +253,10 @@ static void survey_on_page(struct core *core, const struct core_event *event, st
         if (!retained_note_decode(event->pairs[i].key, event->pairs[i].value, &note, &key))
             continue;
         struct retained_bucket_key bucket = {note.span.first_us, retained_pin(&note)};
+        if (i == count - 1)
+            skip_pin(survey, bucket.pin);
+        if (retained_pin_is_needed(&survey->request.kept, bucket.first_us, bucket.pin, NULL))
+            continue;
         if (!key_is_immutable(key)) {
             add_metadata(survey, bucket, note.bytes);
             continue;
@@ -194,9 +270,9 @@ static void survey_on_page(struct core *core, const struct core_event *event, st
     page_continue(core);
 }
 
-static void scan(struct core *core)
+static void scan_on_turn(struct core *core, struct pace_step *step)
 {
-    const struct blob *after = core->retained->survey.after;
+    const struct blob *after = container_of(step, struct retained_survey, step)->after;
     struct buf from = {0}, to = {0};
     if (after == NULL) {
         retained_pin_key(&from, 0);
@@ -211,24 +287,34 @@ static void scan(struct core *core)
     buf_free(&to);
 }
 
-bool retained_survey_runs(struct core *core)
+static void scan(struct core *core)
 {
-    struct retained *retained = core->retained;
-    if (retained->survey.state == SURVEY_WAITING && retained->sweep.state == SWEEP_IDLE &&
-        !retained->visit_all) {
-        retained->survey.state = SURVEY_RUNNING;
-        scan(core);
-    }
-    return retained->survey.state == SURVEY_RUNNING;
+    struct retained_survey *survey = &core->retained->survey;
+    pace_request(core, &survey->step, PACE_LOOP, survey->priority, scan_on_turn);
 }
 
-void retained_survey(struct core *core, unsigned metadata_pools, retained_surveyed_fn *done)
+bool retained_survey_excludes_sweep(struct core *core)
+{
+    struct retained *retained = core->retained;
+    struct retained_survey *survey = &retained->survey;
+    if (survey->state == SURVEY_WAITING && retained->sweep.state == SWEEP_IDLE &&
+        !retained->visit_all) {
+        survey->state = SURVEY_RUNNING;
+        survey->began_us = core->now_us;
+        scan(core);
+    }
+    /* A sweep would clear `visit_all` before the survey has seen it. */
+    return survey->state == SURVEY_RUNNING && (survey->pages < ROUND_PAGES || retained->visit_all);
+}
+
+void retained_survey(struct core *core, const struct retained_query *request)
 {
     struct retained_survey *survey = &core->retained->survey;
     assert(survey->state == SURVEY_IDLE);
     retained_survey_free(survey);
-    survey->state = SURVEY_WAITING;
-    survey->metadata_pools = metadata_pools;
-    survey->done = done;
-    retained_survey_runs(core);
+    *survey = (struct retained_survey){
+        .state = SURVEY_WAITING, .request = *request, .priority = PACE_FOREGROUND};
+    survey->request.kept.forgotten = NULL; /* borrowed, and not used here */
+    survey->request.kept.forgotten_count = 0;
+    retained_survey_excludes_sweep(core);
 }

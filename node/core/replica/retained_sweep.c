@@ -239,7 +239,7 @@ void retained_sweep(struct core *core, retained_trim_fn *trim, enum pace_priorit
 {
     struct retained *retained = core->retained;
     retained->sweep.priority = priority;
-    if (retained->sweep.state != SWEEP_IDLE || retained_survey_runs(core) || !core->retention.known)
+    if (retained->sweep.state != SWEEP_IDLE || retained_survey_excludes_sweep(core) || !core->retention.known)
         return;
     if (!retained->marking_begun && protocol_allows(core, PROTOCOL_BODIES)) {
         retained->marking_begun = true;

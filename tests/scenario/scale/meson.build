@@ -1,0 +1,6 @@
+# Jobs whose work must not grow with the store.
+program = executable('scenario_early_expiry', 'test_early_expiry.c', include_directories: include,
+                     link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads],
+                     link_args: '-Wl,--wrap=body_measure')
+scenarios += {'scale/early_expiry': program}
+test('scenario_early_expiry', program, suite: 'scenario', timeout: 120)
