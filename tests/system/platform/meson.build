@@ -2,7 +2,7 @@
 only_families = executable('only_families', 'only_families.c', build_by_default: plain)
 test('service_sockets', find_program('bash'), args: [files('service_sockets.sh')], suite: 'system',
      timeout: 120, env: {'BUILD': meson.project_build_root()}, depends: only_families)
-foreach name : ['advertise', 'expect', 'foreign_paths', 'full_of_small_files']
+foreach name : ['advertise', 'cache_size', 'expect', 'foreign_paths', 'full_of_small_files']
   test(name, find_program('bash'), args: [files(name + '.sh')], suite: 'system', timeout: 300,
        env: {'BUILD': meson.project_build_root()})
 endforeach
