@@ -73,7 +73,7 @@ static void explain_shortage(struct salvage *self)
              "repairing its database needs up to %llu MiB of free space, and the disk has %llu "
              "MiB; free some or enlarge the disk, and start again. If other nodes have the data, "
              "you can replace this node instead. The database is unchanged",
-             (unsigned long long)((needed >> 20) + 1), (unsigned long long)(available >> 20));
+             (unsigned long long)(needed >> 20) + 1, (unsigned long long)(available >> 20));
 }
 
 /* ---- copying ---- */

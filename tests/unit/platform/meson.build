@@ -30,3 +30,7 @@ test('container_memory', executable('test_container_memory', 'test_container_mem
 test('busy_driver', executable('test_busy_driver', 'test_busy_driver.c', include_directories: include,
                                link_with: io_lib, dependencies: [cmocka, uv, rocksdb]),
      suite: 'unit', timeout: 120)
+test('survey_sample', executable('test_survey_sample', 'test_survey_sample.c', include_directories: include,
+                                 link_with: core_lib, dependencies: cmocka,
+                                 link_args: ['-Wl,--wrap=disk_scan', '-Wl,--wrap=body_measure']),
+     suite: 'unit', timeout: 60)
