@@ -23,7 +23,11 @@ struct rocksdb_store {
     struct rocks rocks;
     struct value_files files;
     atomic_bool is_mark_due; /* VALUES_MARK may not cover every committed value file */
+    /* The number of this run's first value file, plus those that were committed or unstaged. Unless
+     * that is files.next at the close, some may be unreferenced. */
+    atomic_ullong settled_files;
     int lock_fd;
+    uint32_t table_format; /* no table has a later one */
     bool has_files[ROCKS_FAMILIES];  /* a space may have value files: writes look for them */
     bool names_lost;                 /* the listing lacks names: to read it is -EUCLEAN */
     rocksdb_writebatch_t *batch;     /* empty, with the room that the last ones took; or NULL */
@@ -42,7 +46,9 @@ static inline struct rocksdb_store *rocksdb_of(struct toystore_store *store)
 int rocksdb_store_open(const char *directory, char *error, size_t error_size,
                        struct toystore_store **ret_store);
 int rocksdb_store_repair(const char *directory, char *error, size_t error_size);
-/* The parts of the two above. */
+/* Fits the caches and memtables to the size of the database. Threads as for rocks_resize(). */
+void rocksdb_store_resize(struct rocksdb_store *self);
+/* The parts of opening and repairing. */
 int rocksdb_take_lock(const char *directory, int *ret_fd, char *error, size_t error_size);
 /* -EPROTO if the directory, a table or a log has a format that a repair would misread. */
 int rocksdb_check_formats(const char *directory, char *error, size_t error_size);
