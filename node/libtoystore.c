@@ -4,6 +4,7 @@
  * Enters from any program; leaves to the node's thread by driver_post. */
 #include "base/quote.h"
 #include "node_degraded.h"
+#include "node_facts.h"
 #include "node_waits.h"
 #include "node_leftovers.h"
 #include "node_transfers.h"
@@ -96,6 +97,11 @@ static void on_file_request(void *arg, const struct toystore_request *request,
     simple_change(&face, request, done, done_arg);
 }
 
+static bool has_cleanups(void *sweep)
+{
+    return leftover_sweep_has_cleanups(sweep);
+}
+
 /* ---- beginning and end ---- */
 
 int toystore_new(const struct toystore_config *config, struct toystore **ret_node, char *error,
@@ -136,6 +142,7 @@ int node_new(const struct toystore_config *config, const struct options_more *mo
     node->data = config->data ? text_path(config->data) : NULL;
     node->sweep = base_alloc(sizeof *node->sweep);
     leftover_sweep_init(node->sweep, backend_node(&node->self));
+    node_set_cleanups(node, has_cleanups, node->sweep);
     if (access(SECRET_FILE, R_OK) == 0)
         status = toystore_secret_file(node, SECRET_FILE, error, error_size);
     if (status != 0) {

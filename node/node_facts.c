@@ -2,6 +2,7 @@
 #include "node_facts.h"
 
 #include "core/ask/ask.h"
+#include "core/retire/clean_end.h"
 #include "core/state/state.h"
 #include "node_thread.h"
 
@@ -20,4 +21,9 @@ struct node_facts node_facts(struct toystore *node)
 void node_refuse_simple(struct toystore *node, bool refuses)
 {
     client_refuse_simple(driver_core(node->driver), refuses);
+}
+
+void node_set_cleanups(struct toystore *node, bool (*has_cleanups)(void *arg), void *arg)
+{
+    clean_end_set_cleanups(driver_core(node->driver), has_cleanups, arg);
 }

@@ -16,5 +16,7 @@ struct node_facts {
 struct node_facts node_facts(struct toystore *node);
 /* See client_refuse_simple(). */
 void node_refuse_simple(struct toystore *node, bool refuses);
+/* See clean_end_set_cleanups(). This one may be called before the node runs. */
+void node_set_cleanups(struct toystore *node, bool (*has_cleanups)(void *arg), void *arg);
 
 #endif

@@ -10,6 +10,13 @@ static bool is_housekeeping(struct slice key)
            key_has_prefix(key, KEY_SESSIONS) || slice_equal(key, slice_str(KEY_BACKUP));
 }
 
+/* The sweep reads one of these for each large file, and must not take itself for a client. A client
+ * that reads them also reads a name, or chunks. */
+static bool describes_file(struct slice key)
+{
+    return key_has_prefix(key, KEY_FILES) || key_has_prefix(key, KEY_PAGES);
+}
+
 bool is_client_traffic(const struct rpc_request *request)
 {
     struct get_request get; /* the first fields of several requests */
@@ -18,6 +25,8 @@ bool is_client_traffic(const struct rpc_request *request)
     struct transfer_request transfer;
     switch (request->method) {
     case METHOD_GET:
+        return get_request_decode(request->params, &get) && !is_housekeeping(get.key) &&
+               !describes_file(get.key);
     case METHOD_LEASE:
     case METHOD_WATCH:
         return get_request_decode(request->params, &get) && !is_housekeeping(get.key);

@@ -17,6 +17,7 @@
 #include "core/report/health.h"
 #include "core/report/lost_data.h"
 #include "core/report/report_cluster.h"
+#include "core/retire/retire.h"
 #include "core/state/work.h"
 #include "core/swim/swim.h"
 #include "core/view/view.h"
@@ -109,8 +110,10 @@ static void leave_now(struct core *core, struct timer *timer)
     (void)timer;
     timer_cancel(core, &core->leave_timer);
     failed_calls_flush(core);
-    if (core->started)
+    if (core->started) {
+        session_leave(core);
         swim_leave(core, keeps_anything(core));
+    }
     boot_mark_clean(core);
 }
 

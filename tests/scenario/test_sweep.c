@@ -304,12 +304,12 @@ static void it_is_remembered(void **state)
     cluster_end(client);
     cluster_run_ms(SWEPT_MS);
     for (unsigned node = 0; node < 2; node++) {
-        assert_true(cluster_core(node)->retire->swept[0]);
+        assert_int_equal(cluster_core(node)->retire->marks[0], MARK_SWEPT);
         cluster_kill(node);
         cluster_restart(node);
         cluster_run_ms(2000);
         assert_true(retire_noted(cluster_core(node), &session));
-        assert_true(cluster_core(node)->retire->swept[0]);
+        assert_int_equal(cluster_core(node)->retire->marks[0], MARK_SWEPT);
     }
     cluster_stop();
 }

@@ -382,20 +382,22 @@ static uint64_t site_still_ms(struct site *site)
     const long long scrub[] = {number(p, "read"), number(p, "read_permille"),
                                number(p, "chunks_scrubbed")};
     const long long rest[] = {number(p, "left"), number(p, "mended"), number(p, "chunks_swept"),
-                              number(p, "chunks_to_fetch"), field_is(p, "sweep", "running")};
+                              number(p, "chunks_to_fetch"), field_is(p, "sweep", "running"),
+                              number(p, "sweep_read")};
     struct slice counters =
         field_is_true(p, "reading") ? slice_of(scrub, sizeof scrub) : slice_of(rest, sizeof rest);
     return stall_ms(&site->stall, hash64(counters));
 }
 
 /* Returns true, after adding the cause to site->troubles, if the node's round cannot finish. A
- * replica that answers but cannot store is neither absent nor recovering. The search for
- * unreferenced chunks reports no progress, so only a broken store ends the wait for it. */
+ * replica that answers but cannot store is neither absent nor recovering. An older node
+ * reports no progress of its sweep, so only a broken store ends the wait for that. */
 static bool is_stuck(struct round *round, struct site *site)
 {
     const json_t *p = site->progress;
     bool scrubs = field_is_true(p, "reading");
     bool frees = field_is(p, "sweep", "running");
+    bool hides_progress = frees && json_object_get(p, "sweep_read") == NULL;
     uint64_t still_ms = site_still_ms(site);
     if (still_ms >= HEALTH_MS)
         look_for_obstacles(round);
@@ -403,7 +405,7 @@ static bool is_stuck(struct round *round, struct site *site)
     if (scrubs && !field_is(obstacle, "node", text(p, "name")))
         obstacle = NULL; /* a scrub needs no other node */
     if (obstacle != NULL ? still_ms < STILL_S * UINT64_C(1000)
-                         : frees || still_ms < WAITING_STALLED_MS)
+                         : hides_progress || still_ms < WAITING_STALLED_MS)
         return false;
     if (site->troubles == NULL)
         site->troubles = json_array();

@@ -205,8 +205,10 @@ void fs_handover_release_leftovers(struct fs *fs)
     {
         struct leftover *leftover = container_of(link, struct leftover, link);
         struct toystore_op file = links_file(&leftover->file);
-        if (fs_has_file_open(fs, &file))
-            leftovers_remove(leftovers, leftover);
+        if (!fs_has_file_open(fs, &file))
+            continue;
+        leftovers_remove(leftovers, leftover);
+        leftovers->has_forgotten = true;
     }
     list_remove(&fs->sibling);
     fs->face.leftovers = NULL;

@@ -342,6 +342,19 @@ enum sweep_progress leftover_sweep_progress(struct leftover_sweep *sweep)
     return works ? SWEEP_WORKS : SWEEP_AT_REST;
 }
 
+bool leftover_sweep_has_cleanups(const struct leftover_sweep *sweep)
+{
+    const struct leftovers *leftovers = &sweep->leftovers;
+    LIST_EACH(link, &leftovers->file_systems)
+    {
+        const struct chunks *chunks = container_of(link, struct fs, sibling)->chunks;
+        bool has_garbage = !list_empty(&chunks->garbage) || !list_empty(&chunks->unnamed);
+        if (chunks->burials > 0 || (has_garbage && !chunks->is_reclaim_held))
+            return true;
+    }
+    return leftovers->by_id.count > 0 || leftovers->has_forgotten;
+}
+
 void leftover_sweep_collect(struct leftovers *leftovers)
 {
     LIST_EACH(link, &leftovers->file_systems)

@@ -38,6 +38,10 @@ enum sweep_progress {
 /* Returns the progress of the background work in all file systems but a mount's own. */
 enum sweep_progress leftover_sweep_progress(struct leftover_sweep *sweep);
 
+/* Returns true if the process has not finished some cleanup. Those that a handover passes on are
+ * the next worker's. */
+bool leftover_sweep_has_cleanups(const struct leftover_sweep *sweep);
+
 /* Adds notes for the chunks that still wait for their deletion in any file system. */
 void leftover_sweep_collect(struct leftovers *leftovers);
 

@@ -43,6 +43,7 @@ static struct leftover *add(struct leftovers *leftovers, enum leftover_kind kind
         return leftover;
     if (leftovers->by_id.count >= LEFTOVERS_MAX) {
         leftovers->dropped++;
+        leftovers->has_forgotten = true;
         return NULL;
     }
     struct buf id = {0};
@@ -77,6 +78,7 @@ static void add_piece(struct leftovers *leftovers, struct leftover *leftover,
 {
     if (leftovers->piece_count >= LEFTOVERS_MAX) {
         leftovers->dropped++;
+        leftovers->has_forgotten = true;
         return;
     }
     leftovers->piece_count++;

@@ -61,6 +61,7 @@ struct leftovers {
     struct list file_systems; /* by their `sibling`; see leftovers_join() */
     size_t piece_count;       /* of all notes */
     uint64_t dropped;         /* notes and pieces beyond LEFTOVERS_MAX */
+    bool has_forgotten;       /* a note was dropped or given up, at any time */
     bool is_hurried;          /* the process is about to end: no cleanup pauses or is repeated */
     void (*on_added)(struct leftovers *leftovers); /* may be NULL */
 };

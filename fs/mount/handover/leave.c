@@ -13,6 +13,7 @@
 
 #include "core/lease/key_cache.h"
 #include "core/members/members.h"
+#include "core/retire/clean_end.h"
 #include "core/state/state.h"
 #include "node_thread.h"
 #include "secret/secrets.h"
@@ -65,6 +66,7 @@ static void describe_member(void *arg)
     own->incarnation = core->self.incarnation;
     memcpy(own->session.session, core->session.bytes, sizeof own->session.session);
     own->cluster = slice_of(core->self.cluster, sizeof core->self.cluster);
+    own->is_clean = clean_end_is_proven(core);
     own->protocol = core->protocol.speaks;
     own->rpc_port = toystore_rpc_port(node);
     own->gossip_port = toystore_gossip_port(node);

@@ -44,6 +44,7 @@ static void member_state(struct state_io *io, struct handover_member *member)
         state_require(io, member->seeds[i] != NULL);
     }
     STATE_FIELD(io, member->has_lost);
+    STATE_FIELD(io, member->is_clean);
     state_end(io, group);
 }
 

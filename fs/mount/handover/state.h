@@ -32,6 +32,7 @@ struct handover_member {
     char *seeds[TOYSTORE_SEEDS_MAX]; /* owned: other storage nodes that are alive */
     size_t seed_count;
     bool has_lost; /* the mount has lost data, which its exit status must show */
+    bool is_clean; /* the session needs no sweep (core/retire/clean_end.h) */
 };
 
 /* The FUSE session. Numbers in arrays have the machine's byte order. */

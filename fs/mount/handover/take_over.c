@@ -297,7 +297,7 @@ static void serve(void *arg)
     if (!core->config.storing) { /* a storage node retires its earlier sessions itself */
         struct session old;
         memcpy(old.bytes, member->session.session, sizeof old.bytes);
-        retire_now(core, &old, core->self.name);
+        retire_now(core, &old, core->self.name, member->is_clean ? SESSION_CLEAN : SESSION_ENDED);
     }
     snprintf(message, sizeof message, "%.900s", has_failed ? takeover->failure : release_version);
     snprintf(line, sizeof line, "%s %s",

@@ -10,6 +10,7 @@
 #include "core/lease/dir_cache.h"
 #include "core/coord/stand_in.h"
 #include "core/members/protocol.h"
+#include "core/retire/clean_end.h"
 #include "core/retire/retire.h"
 #include "core/view/view.h"
 #include "rules/judge.h"
@@ -214,6 +215,7 @@ void ask_finish(struct core *core, struct ask_put *put, struct toystore_result *
     result->message = "";
     if (causes_apply_to(result->status))
         publish_causes(core, put);
+    clean_end_on_put(core, &put->request, result);
     put->done(core, put->done_handle, result);
     ask_move(core, put, ASK_DONE);
 }

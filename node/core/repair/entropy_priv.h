@@ -18,8 +18,7 @@ enum {
     ENTROPY_KEYS_MAX = ENTROPY_SYNCS_MAX * SYNC_OPEN_MAX, /* differences being dealt with */
     SCRUB_TICK_KEYS = 32,       /* records read again in one tick, and in one scan */
     SCRUB_TICK_BYTES = 2 << 20, /* what was read beyond these is paid by ticks without */
-    SCRUB_ASKED_SCANS = 64,     /* scans in one tick of a pass that a person waits for */
-    SCRUB_ASKED_BYTES = 64 << 20,
+    SCRUB_READS_MAX = 16,       /* records that are read at a time */
     SCRUB_SAVE_SCANS = 16, /* the cursor is kept after so many */
     SCRUB_REST_TICKS = 60, /* between two passes */
     SCRUB_DAYS = 25 /* longest time from the end of a pass to the end of the next, with a margin
@@ -53,13 +52,16 @@ struct entropy_sync {
 
 /* Where the scrub is (entropy_scrub.c). */
 struct scrub {
-    struct hash128 after;
-    bool running;
-    bool asked, restart; /* a pass that somebody waits for; it begins with the next scan */
-    bool ends;           /* such a pass has its last keys still to read */
-    unsigned rest, scans, unsaved;
+    struct hash128 after, before; /* the last token of this step, and of the previous one */
+    struct pace_step step;
+    bool running;        /* a step waits for its turn, or reads */
+    bool asked, restart; /* a pass that somebody waits for; it begins with the next step */
+    bool is_last;        /* this step ends the pass */
+    bool failed;         /* this step is repeated at the next tick */
+    unsigned rest, unsaved, reads;
     uint64_t bytes, keys_read, passes;
-    double keys_owed; /* still to read now, to end this pass within SCRUB_DAYS; negative: ahead */
+    double owed; /* the share of all tokens still to read now, to end this pass within SCRUB_DAYS;
+                    negative: ahead */
     struct blob *keys[SCRUB_TICK_KEYS];
     size_t first, count;
 };

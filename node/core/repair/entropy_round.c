@@ -44,7 +44,7 @@ void entropy_progress(struct core *core, struct entropy_progress *ret)
 {
     struct entropy *entropy = core->entropy;
     const struct scrub *scrub = &entropy->scrub;
-    *ret = (struct entropy_progress){.reading = scrub->asked || scrub->ends,
+    *ret = (struct entropy_progress){.reading = scrub->asked,
                                      .permille = scrub_permille(scrub),
                                      .read = scrub->keys_read,
                                      .passes = scrub->passes};

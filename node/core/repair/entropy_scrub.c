@@ -2,37 +2,33 @@
  * replicas are intact. A corrupt record is repaired like one that a client's read finds
  * (replica.c). The position survives a restart. The body store scrubs the bodies of chunks.
  *
- * A small store is read at a fixed low rate, a large one as fast as it takes to end a pass within
- * SCRUB_DAYS. A pass that `toystore repair` has asked for goes faster still. */
+ * A step reads a few records, in a turn from the pacer. A small store gets one step per tick, and a
+ * large one as many as it takes to end a pass within SCRUB_DAYS. Tokens are hashes, so the position
+ * shows the progress without a count of the keys. A pass that `toystore repair` has asked for takes
+ * every turn that it can get. */
 #include "core/repair/entropy_priv.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
 #include "core/view/view.h"
 
-static void scrub_next(struct core *core);
-static void scrub_scan(struct core *core);
+/* A pass that is half a day behind its schedule does not rest, and gets a larger share. */
+static const double BEHIND = 0.5 / SCRUB_DAYS;
 
-static void scrub_work(struct core *core, struct replica_work *work)
+static void read_more(struct core *core);
+static void step_on_turn(struct core *core, struct pace_step *step);
+
+/* Returns the share of all tokens that sort before this one. */
+static double share_before(const struct hash128 *token)
 {
-    core->entropy->scrub.bytes += work->entry.record.size;
-    core->entropy->scrub.keys_read++;
+    double share = 0;
+    for (size_t i = 6; i-- > 0;)
+        share = (share + token->bytes[i]) / 256;
+    return share;
 }
 
-/* What could not be read was logged there. */
-static void scrub_done(struct core *core, struct replica_work *work)
+unsigned scrub_permille(const struct scrub *scrub)
 {
-    struct scrub *scrub = &core->entropy->scrub;
-    scrub->keys_owed--;
-    if (work->damaged && (scrub->asked || scrub->ends))
-        entropy_ask(core, view_partition_of(core, work->key));
-    scrub_next(core);
-}
-
-static void scrub_end(struct scrub *scrub)
-{
-    while (scrub->first < scrub->count)
-        blob_unref(&scrub->keys[scrub->first++]);
-    scrub->running = false;
+    return scrub->restart ? 0 : (unsigned)(share_before(&scrub->after) * 1000);
 }
 
 static void save_cursor(struct core *core)
@@ -51,40 +47,89 @@ void scrub_restore(struct core *core, struct slice value)
         memcpy(core->entropy->scrub.after.bytes, value.data, value.size);
 }
 
-static void scan_over(struct core *core)
+void scrub_free(struct scrub *scrub)
 {
-    struct scrub *scrub = &core->entropy->scrub;
-    scrub_end(scrub);
-    scrub->ends = false;
-    if (core->stopping)
-        return;
-    if (++scrub->unsaved >= SCRUB_SAVE_SCANS || scrub->rest > 0)
-        save_cursor(core);
-    if (scrub->rest > 0)
-        scrub->keys_owed = 0;
-    if (scrub->keys_owed >= 1 ||
-        (scrub->asked && scrub->scans < SCRUB_ASKED_SCANS && scrub->bytes < SCRUB_ASKED_BYTES))
-        scrub_scan(core);
+    while (scrub->first < scrub->count)
+        blob_unref(&scrub->keys[scrub->first++]);
 }
 
-static void scrub_next(struct core *core)
+/* ---- a step ---- */
+
+static void step_request(struct core *core)
 {
     struct scrub *scrub = &core->entropy->scrub;
-    if (scrub->first == scrub->count || core->stopping) {
-        scan_over(core);
+    scrub->running = true;
+    pace_request(core, &scrub->step, PACE_LOOP, scrub->owed >= BEHIND ? PACE_DEGRADED : PACE_NORMAL,
+                 step_on_turn);
+}
+
+static void pass_end(struct scrub *scrub)
+{
+    scrub->after = (struct hash128){{0}};
+    scrub->rest = SCRUB_REST_TICKS;
+    scrub->owed = 0;
+    scrub->bytes = 0;
+    scrub->asked = scrub->restart;
+    scrub->passes++;
+}
+
+static void step_end(struct core *core)
+{
+    struct scrub *scrub = &core->entropy->scrub;
+    pace_end(core, &scrub->step);
+    scrub_free(scrub);
+    scrub->running = false;
+    if (scrub->failed || core->stopping) {
+        scrub->after = scrub->before;
         return;
     }
-    struct blob *key = scrub->keys[scrub->first];
-    scrub->keys[scrub->first++] = NULL;
-    replica_run_raw(core, blob_slice(key), scrub_work, scrub_done, 0, 0);
-    blob_unref(&key);
+    scrub->owed -= share_before(&scrub->after) - share_before(&scrub->before);
+    if (scrub->is_last)
+        pass_end(scrub);
+    if (++scrub->unsaved >= SCRUB_SAVE_SCANS || scrub->is_last)
+        save_cursor(core);
+    if (scrub->asked || scrub->owed > 0)
+        step_request(core);
 }
 
-static void scrub_scanned(struct core *core, const struct core_event *event, struct resume resume)
+static void record_on_loaded(struct core *core, struct replica_work *work)
+{
+    core->entropy->scrub.bytes += work->entry.record.size;
+    core->entropy->scrub.keys_read++;
+}
+
+/* The replica has logged a record that it could not read. It has not tried one that it refused. */
+static void record_on_done(struct core *core, struct replica_work *work)
+{
+    struct scrub *scrub = &core->entropy->scrub;
+    scrub->reads--;
+    scrub->failed = scrub->failed || work->status == -EBUSY;
+    if (work->damaged && scrub->asked)
+        entropy_ask(core, view_partition_of(core, work->key));
+    read_more(core);
+}
+
+static void read_more(struct core *core)
+{
+    struct scrub *scrub = &core->entropy->scrub;
+    while (scrub->first < scrub->count && scrub->reads < SCRUB_READS_MAX && !core->stopping) {
+        struct blob **key = &scrub->keys[scrub->first++];
+        scrub->reads++;
+        replica_run_raw(core, blob_slice(*key), record_on_loaded, record_on_done, 0, 0);
+        blob_unref(key);
+    }
+    if (scrub->reads == 0)
+        step_end(core);
+}
+
+/* A key that has been dropped since the scan is read as an empty record. */
+static void step_on_tokens(struct core *core, const struct core_event *event, struct resume resume)
 {
     (void)resume;
     struct scrub *scrub = &core->entropy->scrub;
     scrub->first = scrub->count = 0;
+    scrub->failed = event->status != 0;
+    scrub->is_last = !event->more;
     for (size_t i = 0; i < event->pair_count; i++) {
         struct hash128 digest;
         struct slice key, token = event->pairs[i].key;
@@ -93,83 +138,43 @@ static void scrub_scanned(struct core *core, const struct core_event *event, str
         if (token_decode(event->pairs[i].value, &digest, &key))
             scrub->keys[scrub->count++] = blob_copy(key);
     }
-    if (event->status != 0) {
-        scrub->scans = SCRUB_ASKED_SCANS; /* the next tick reads on from here */
-        scrub->keys_owed = 0;
-    } else if (!event->more) {            /* a pass is done; the next begins after a rest */
-        scrub->after = (struct hash128){{0}};
-        scrub->rest = SCRUB_REST_TICKS;
-        scrub->ends = scrub->asked;
-        scrub->asked = false;
-        scrub->passes++;
-    }
-    if (scrub->restart) { /* asked for while this scan was under way */
-        scrub->after = (struct hash128){{0}};
-        scrub->rest = 0;
-        scrub->asked = true;
-        scrub->restart = false;
-    }
-    scrub_next(core);
+    read_more(core);
 }
 
-/* Returns the share of this node's keys that one tick must read. */
-static double keys_per_tick(const struct core *core)
+static void step_on_turn(struct core *core, struct pace_step *step)
 {
-    uint64_t keys = 0;
-    for (uint32_t i = 0; i < view_partition_count(core); i++)
-        keys += tree_key_count(core, i);
-    return (double)keys * core->config.handoff_interval_ms / ((double)SCRUB_DAYS * 86400000);
+    struct scrub *scrub = container_of(step, struct scrub, step);
+    struct buf from = {0};
+    if (scrub->restart) {
+        scrub->after = (struct hash128){{0}};
+        scrub->owed = 0;
+        scrub->restart = false;
+    }
+    scrub->before = scrub->after;
+    buf_append(&from, scrub->after.bytes, sizeof scrub->after.bytes);
+    buf_append(&from, "", 1); /* the next token there could be */
+    disk_scan(core, TOYSTORE_TOKENS, buf_slice(&from), slice_of(NULL, 0), SCRUB_TICK_KEYS,
+              resume_to(step_on_tokens, 0, 0));
+    buf_free(&from);
 }
+
+/* ---- the schedule ---- */
 
 void scrub_tick(struct core *core)
 {
     struct scrub *scrub = &core->entropy->scrub;
-    scrub->bytes -= min_u64(scrub->bytes, scrub->asked ? SCRUB_ASKED_BYTES : SCRUB_TICK_BYTES);
-    scrub->scans = 0;
-    if (scrub->rest > 0 && !scrub->asked)
-        scrub->rest--;
-    scrub->keys_owed += keys_per_tick(core);
-    bool behind = scrub->keys_owed >= (double)SCRUB_TICK_KEYS;
-    if (behind)
-        scrub->rest = 0;
-    bool waits = (scrub->rest > 0 && !scrub->asked) || scrub->bytes > 0;
-    if (!scrub->running && !core->stopping && (behind || !waits))
-        scrub_scan(core);
+    scrub->bytes -= min_u64(scrub->bytes, SCRUB_TICK_BYTES);
+    scrub->owed += core->config.handoff_interval_ms / ((double)SCRUB_DAYS * 86400000);
+    scrub->rest = scrub->rest == 0 || scrub->owed >= BEHIND ? 0 : scrub->rest - 1;
+    bool is_due = scrub->rest == 0 && (scrub->bytes == 0 || scrub->owed > 0);
+    if (!scrub->running && !core->stopping && (scrub->asked || is_due))
+        step_request(core);
 }
 
 void scrub_begin(struct core *core)
 {
     struct scrub *scrub = &core->entropy->scrub;
-    scrub->asked = true;
-    scrub->rest = 0;
-    scrub->bytes = 0;
-    if (scrub->running)
-        scrub->restart = true; /* the scan under way would move what is set here */
-    else
-        scrub->after = (struct hash128){{0}};
-    scrub_tick(core);
-}
-
-unsigned scrub_permille(const struct scrub *scrub)
-{
-    unsigned high = (unsigned)scrub->after.bytes[0] << 8 | scrub->after.bytes[1];
-    return high * 1000 / 65536;
-}
-
-static void scrub_scan(struct core *core)
-{
-    struct scrub *scrub = &core->entropy->scrub;
-    scrub->running = true;
-    scrub->scans++;
-    struct buf from = {0};
-    buf_append(&from, scrub->after.bytes, sizeof scrub->after.bytes);
-    buf_append(&from, "", 1); /* the next token there could be */
-    disk_scan(core, TOYSTORE_TOKENS, buf_slice(&from), slice_of(NULL, 0), SCRUB_TICK_KEYS,
-              resume_to(scrub_scanned, 0, 0));
-    buf_free(&from);
-}
-
-void scrub_free(struct scrub *scrub)
-{
-    scrub_end(scrub);
+    scrub->asked = scrub->restart = true;
+    if (!scrub->running && !core->stopping)
+        step_request(core);
 }

@@ -29,9 +29,11 @@ void retire_free(struct retire *retire)
         return;
     retire_tell_free(retire);
     map_free(&retire->earlier_sessions);
+    map_free(&retire->clean_sessions);
+    map_free(&retire->end.unpublished);
     map_free(&retire->noted);
     free(retire->list);
-    free(retire->swept);
+    free(retire->marks);
     free(retire->swept_us);
     free(retire->again);
     free(retire);
@@ -110,12 +112,13 @@ void retire_note(struct core *core, const struct session *session)
     if (retire->count == retire->capacity) {
         retire->capacity = retire->capacity ? retire->capacity * 2 : 64;
         retire->list = base_realloc(retire->list, retire->capacity * sizeof *retire->list);
-        retire->swept = base_realloc(retire->swept, retire->capacity * sizeof *retire->swept);
+        retire->marks = base_realloc(retire->marks, retire->capacity * sizeof *retire->marks);
         retire->swept_us =
             base_realloc(retire->swept_us, retire->capacity * sizeof *retire->swept_us);
         retire->again = base_realloc(retire->again, retire->capacity * sizeof *retire->again);
     }
-    retire->swept[retire->count] = retire->again[retire->count] = false;
+    retire->marks[retire->count] = MARK_NOTED;
+    retire->again[retire->count] = false;
     retire->swept_us[retire->count] = 0;
     retire->list[retire->count++] = *session;
     map_put(&retire->noted, session_slice(session), retire);
@@ -131,7 +134,9 @@ void retire_restore(struct core *core, struct slice meta_key, struct slice value
         return;
     retire_note(core, &session);
     size_t at = core->retire->count - 1;
-    core->retire->swept[at] = core->retire->again[at] = slice_equal(value, slice_str("2"));
+    bool is_mark = value.size == 1 && value.data[0] >= '1' && value.data[0] < '1' + MARKS_COUNT;
+    core->retire->marks[at] = is_mark ? (uint8_t)(value.data[0] - '1') : MARK_NOTED;
+    core->retire->again[at] = core->retire->marks[at] != MARK_NOTED;
     core->retire->swept_us[at] = core->now_us;
 }
 
@@ -146,7 +151,7 @@ void retire_add(struct batch *batch, const struct session *session, enum retire_
         *at++ = digits[session->bytes[i] & 15];
     }
     batch_put(batch, TOYSTORE_META, slice_of(name, (size_t)(at - name)),
-              slice_str(mark == MARK_SWEPT ? "2" : "1"));
+              slice_of(&(char){(char)('1' + mark)}, 1));
 }
 
 static void recorded(struct core *core, const struct core_event *event, struct resume resume)

@@ -55,10 +55,12 @@ void retire_handle_ended(struct core *core, const struct rpc_request *request);
 void retire_due(struct core *core, const struct session *session, const char *name,
                 enum session_end end);
 /* Like retire_due() for a process that has ended, and of which only this member may know. */
-void retire_now(struct core *core, const struct session *session, const char *name);
+void retire_now(struct core *core, const struct session *session, const char *name,
+                enum session_end end);
 void retire_report(struct core *core, struct json *json);
 
-/* Reads back "swept" of TOYSTORE_META: the layout in which the sessions were that are marked. */
+/* Reads back "swept" of TOYSTORE_META: the layout in which the marks of the sessions hold, and the
+ * position of the sweep. */
 bool retire_sweep_restore(struct core *core, struct slice value);
 #define META_SWEPT "swept"
 /* Sweeps the chunks of every session, for a repair. This also finds those that another process had
@@ -75,6 +77,8 @@ void session_stores(struct core *core, const struct session *session);
 bool session_is_own(const struct core *core, const struct session *session);
 /* On a storage node, records the sessions that the next start must retire. */
 void session_save(struct core *core);
+/* Decides whether this process ends cleanly, for its last gossip and for its next start. */
+void session_leave(struct core *core);
 /* Reads back "sessions" of TOYSTORE_META. */
 bool session_restore(struct core *core, struct slice value);
 /* Those of earlier processes: once the layout is known. */

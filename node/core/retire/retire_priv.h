@@ -19,16 +19,30 @@ enum {
     SWEEP_RETRY_PROBES = 60,      /* what could not be judged is looked at again after, ... */
     SWEEP_RETRY_DOUBLINGS = 6,    /* ... then after twice as long, so many times */
     SWEEP_AGAIN_PROBES = 3600,    /* for so long a session is swept again in a new layout */
+    SWEEP_DEFERRED_PROBES = 30 * 86400, /* a session that has ended cleanly is swept after */
     SWEEP_SCAN = 16,              /* keys read after one seek */
     SWEEP_REPAIR_SCAN = 256,      /* the same in a repair, which needs every key */
     SWEEP_RECENT_MS = 6000,       /* a writer frees the version that it replaced within this time */
-    SWEEP_STEP_SCANS = 64,        /* seeks in one step */
-    SWEEP_PIECES_MAX = 16384      /* chunks and pages being judged together */
+    SWEEP_BATCH_SCANS = 64,       /* seeks whose chunks and pages are judged together */
+    SWEEP_FILES_MAX = 8,          /* files that are judged at a time */
+    SWEEP_KEPT_FILES_MAX = 1024,  /* files that a retry revisits; with more, it visits all */
+    REPAIR_WAIT_MS = 15000        /* for a fence, or for a member that has just returned */
 };
 
 enum { SESSION_KEY_SIZE = sizeof KEY_SESSIONS + 2 * SESSION_SIZE };
-/* The `extra` of a session's record, if the session was retired as SESSION_ENDED. */
+/* The `extra` of a session's record, if it was retired as SESSION_ENDED or SESSION_CLEAN. */
 #define SESSION_ENDED_MARK "ended"
+#define SESSION_CLEAN_MARK "clean"
+
+/* What the sweep of this node has to do for a retired session. Stored as the digits from "1". */
+enum retire_mark {
+    MARK_NOTED,    /* it is not due, or its record has yet to be read */
+    MARK_SWEPT,    /* nothing: no orphan of it is left here */
+    MARK_DEFERRED, /* it starts no pass for a month, but joins the next one */
+    MARK_SWEEPING, /* it needs a pass from the stored position on, or else from the first key */
+    MARK_KEPT,     /* the same, if a position is stored; and a revisit of the kept files */
+    MARKS_COUNT
+};
 
 static inline uint64_t retire_probes_us(const struct core *core, unsigned probes)
 {
@@ -64,10 +78,11 @@ struct retiring {
     bool asked; /* the put is under way */
 };
 
-/* A chunk or page of a retired session; retire_sweep.c. */
+/* A chunk or page of a retired session; sweep_pass.c. */
 struct sweep_piece {
     struct op_id file, op;
     bool page;
+    bool is_named; /* its file record refers to it; set by retire_judge.c */
 };
 
 /* A session of this pass. */
@@ -79,12 +94,10 @@ struct sweeping {
 
 /* What is known of a file. */
 struct sweep_verdict {
-    bool known;                /* if not, the file may refer to more than `named` */
+    bool known;                /* if not, the file may refer to more than it has shown */
     bool absent;               /* there is no record, not even of its deletion */
     struct op_id op;           /* of its version or tombstone */
     uint64_t time_us;          /* likewise */
-    const struct op_id *named; /* chunks and pages, sorted by op_id_compare */
-    size_t count;
 };
 
 /* Why a pass has kept a piece to which its file record does not refer. */
@@ -111,49 +124,89 @@ struct sweep_repair {
     struct op_id undecided;      /* a file of which it kept a piece for lack of an answer */
 };
 
-/* One pass over the keys of this node. */
+/* The sessions and the keys of a pass. */
+enum sweep_kind {
+    SWEEP_ALL_FILES,        /* all due sessions without MARK_SWEPT */
+    SWEEP_RESUMED,          /* the rest of such a pass, from its stored position */
+    SWEEP_KEPT_FILES,       /* the sessions with MARK_KEPT, in the kept files */
+    SWEEP_REPAIR,           /* every session */
+    SWEEP_REPAIR_KEPT_FILES /* every session, in the kept files */
+};
+
+struct file_list {
+    struct op_id *files;
+    size_t count;
+    bool is_incomplete; /* it stands for all files */
+};
+
 struct sweep {
-    uint32_t layout;     /* in which what is marked as swept is that; kept on the disk */
-    size_t upto;         /* of the list: how many were noted by all for long enough */
-    size_t aging;        /* the same, when `aged_us` will have come */
-    uint64_t aged_us;    /* 0: no more than `upto` */
-    uint64_t retry_us;   /* no pass begins before */
-    unsigned retries;    /* passes in a row that left something */
-    bool running, busy;  /* busy: something is under way that goes on by itself */
-    bool failed;         /* this pass says nothing of any session */
-    bool left;           /* of some session something could not be judged */
-    bool more;           /* keys behind `after` */
-    struct map sessions; /* being swept: session -> struct sweeping */
-    struct sweeping *sweeping;
-    struct session *sorted; /* the same sessions, in the order of their keys */
-    struct blob *after;     /* the next scan starts at this key */
-    unsigned scans;         /* in this step */
-    uint64_t keys_read;     /* since the start */
+    /* Stored; sweep_marks.c. */
+    uint32_t layout;             /* in which the marks hold */
+    uint64_t deferred_wall_us;   /* since when a session has had MARK_DEFERRED; 0: none has */
+    struct blob *position;       /* an unfinished pass has judged the keys before it; or NULL */
+    struct file_list kept_files; /* of which the running or last pass has kept a piece */
+
+    /* When a pass begins; retire_sweep.c. */
+    uint64_t in_layout_us; /* when `layout` was last seen to be the newest */
+    size_t upto;           /* of the list: the due sessions, which all have noted for long enough */
+    size_t aging;          /* the same, when `aged_us` will have come */
+    uint64_t aged_us;      /* 0: no more than `upto` */
+    size_t unclean;        /* 1 + the index of a session that has not ended cleanly, or 0 */
+    bool reads_session;    /* the record of a session is being read */
+    uint64_t retry_us;     /* no pass is repeated before */
+    unsigned retries;      /* passes in a row that left something */
+
+    /* The running pass; sweep_pass.c. */
+    enum { PASS_NONE, PASS_SCANNING, PASS_JUDGING } state;
+    bool repairs, revisits;   /* by its enum sweep_kind */
+    bool failed;              /* it says nothing of any session */
+    struct pace_step step;    /* of its scans */
+    struct map sessions;      /* session -> struct sweeping */
+    struct sweeping *sweeping; /* by the index in the list */
+    struct session *sorted;   /* the same sessions, in the order of their keys */
+    size_t returning;         /* those that are not due */
+    struct file_list visited; /* the files of a revisit */
+    size_t range;             /* see range_key() */
+    struct blob *after;       /* the next scan starts at this key; NULL: none is left */
+    unsigned scans;           /* of this batch */
     struct sweep_piece *pieces;
     size_t count, capacity;
-    size_t first, last; /* those of the file being judged */
-    struct sweep_file *file;
-    struct file_sweep *current;
-    bool repairs;     /* this pass looks at all sessions */
-    size_t returning; /* sessions of this pass that are not due */
+    size_t next;                   /* the first piece whose file has not been started */
+    uint64_t saved_us, blocked_us; /* when it stored its position; since when it lacks a node */
     uint64_t kept[KEPT_REASONS];
+
+    /* The files that are being judged, by slot; sweep_file.c and retire_judge.c. */
+    struct file_sweep *files[SWEEP_FILES_MAX];
+    struct sweep_file *judges[SWEEP_FILES_MAX];
+    size_t file_count;
+
     struct sweep_repair repair;
-    uint64_t files;   /* judged so far: names of answers */
-    uint64_t deleted; /* chunks and pages, since the start */
+    uint64_t keys_read, files_read, deleted; /* since the start */
+};
+
+/* clean_end.c */
+struct clean_end {
+    struct map unpublished; /* the sequence numbers of this session's pieces, as a set */
+    bool is_in_doubt;
+    bool has_changed_files;
+    bool (*has_cleanups)(void *arg);
+    void *arg;
 };
 
 struct retire {
     struct map noted;     /* session -> this */
     struct session *list; /* the same in the order in which they were noted here */
-    bool *swept;          /* the same: nothing of it is left here that no version names */
-    uint64_t *swept_us;   /* when that was found, or restored */
-    bool *again;          /* it was swept once: by an earlier process, or before a repair */
+    uint8_t *marks;       /* the same: enum retire_mark */
+    uint64_t *swept_us;   /* when it got MARK_SWEPT, or was restored */
+    bool *again;          /* it was due in an earlier process, or swept before a repair */
     size_t count, capacity;
     struct hash128 digest;
     struct sweep sweep;
     uint64_t started_us;
     struct map commands;         /* session -> struct command; commands.c */
     struct map earlier_sessions; /* of this process, as a set; session.c */
+    struct map clean_sessions;   /* those of `past` that have ended cleanly, as a set; session.c */
+    struct clean_end end;
     bool (*is_open)(void *arg, const struct toystore_op *file); /* in_use.h */
     void *is_open_arg;
     /* retire_tell.c */
@@ -173,7 +226,6 @@ struct retire {
 };
 
 /* retire.c: adds the note to a durable batch; retire_note once that is committed. */
-enum retire_mark { MARK_NOTED, MARK_SWEPT };
 void retire_add(struct batch *batch, const struct session *session, enum retire_mark mark);
 void retire_note(struct core *core, const struct session *session);
 void retire_record(struct core *core, const struct session *session);
@@ -189,12 +241,14 @@ size_t retire_complete(const struct core *core);
 /* retire_sweep.c */
 void retire_sweep(struct core *core);
 void retire_sweep_free(struct retire *retire);
-/* retire_judge.c: looks at the file record of `file` at every storing member, and calls `done`
- * (never from inside) with what is known. */
-typedef void sweep_judged_fn(struct core *core, const struct sweep_verdict *verdict);
-void retire_judge(struct core *core, const struct op_id *file, sweep_judged_fn *done);
+/* retire_judge.c: reads the file record of `pieces` at every storing member, sorts them, and sets
+ * `is_named`. Calls `done` (never from inside) with what is known. A slot serves one call at a time. */
+typedef void sweep_judged_fn(struct core *core, size_t slot, const struct sweep_verdict *verdict);
+void retire_judge(struct core *core, size_t slot, struct sweep_piece *pieces, size_t count,
+                  sweep_judged_fn *done);
 /* Like retire_judge(), but asks one replica, so that the verdict proves nothing. */
-void retire_read(struct core *core, const struct op_id *file, sweep_judged_fn *done);
+void retire_read(struct core *core, size_t slot, struct sweep_piece *pieces, size_t count,
+                 sweep_judged_fn *done);
 void retire_judge_free(struct sweep *sweep);
 
 #endif

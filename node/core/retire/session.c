@@ -11,6 +11,8 @@
  * had stored and not published, or not yet deleted, is swept. Enters from ask_put.c (an operation
  * was refused), retire_tell.c (somebody says so), coord_store.c and boot; leaves to
  * retire_propose.c. */
+#include "core/retire/clean_end.h"
+#include "core/retire/commands.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/state/state.h"
@@ -24,9 +26,16 @@ enum {
     PAST_MAX = 256
 }; /* sessions that wait to be retired; of older ones chunks may stay behind */
 
+static struct slice session_key(const struct session *session)
+{
+    return slice_of(session->bytes, SESSION_SIZE);
+}
+
+/* The value has two lists: the sessions, and those of them that have ended cleanly. An older release
+ * reads only the first. */
 void session_save(struct core *core)
 {
-    const struct map *commands = &core->retire->commands;
+    const struct map *commands = &core->retire->commands, *clean = &core->retire->clean_sessions;
     struct batch batch = {0};
     struct buf out = {0};
     if (!core->config.storing)
@@ -38,14 +47,20 @@ void session_save(struct core *core)
         pack_bytes(&out, slice_of(core->past[i].bytes, SESSION_SIZE));
     if (core->session_stored)
         pack_bytes(&out, slice_of(core->session.bytes, SESSION_SIZE));
+    if (clean->count > 0)
+        pack_array(&out, (uint32_t)clean->count);
+    MAP_EACH(entry, clean)
+    pack_bytes(&out, map_key(entry));
     batch_put_blob(&batch, TOYSTORE_META, slice_str(META_SESSIONS), buf_take(&out));
     disk_commit(core, &batch, false, (struct resume){0});
 }
 
 static void add_past(struct core *core, const struct session *session)
 {
-    if (core->past_count == PAST_MAX)
+    if (core->past_count == PAST_MAX) {
+        map_remove(&core->retire->clean_sessions, session_key(&core->past[0]));
         memmove(core->past, core->past + 1, --core->past_count * sizeof *core->past);
+    }
     core->past = base_realloc(core->past, (core->past_count + 1) * sizeof *core->past);
     core->past[core->past_count++] = *session;
 }
@@ -56,6 +71,7 @@ void session_renew(struct core *core, const struct session *old)
         return;
     core_log(core, LOG_WARNING,
              "starting a new session: the old one expired or left an unresolved conflict");
+    clean_end_doubt(core);
     if (core->session_stored)
         add_past(core, &core->session);
     map_put(&core->retire->earlier_sessions, slice_of(old->bytes, SESSION_SIZE), core->retire);
@@ -95,16 +111,41 @@ bool session_restore(struct core *core, struct slice value)
         memcpy(session.bytes, bytes.data, SESSION_SIZE);
         add_past(core, &session);
     }
+    if (!cursor_array(&cursor, &count))
+        return true;
+    for (uint32_t i = 0; i < count && cursor_bytes(&cursor, &bytes); i++)
+        map_put(&core->retire->clean_sessions, bytes, core->retire);
     return true;
+}
+
+static void retire_at_next_start(struct core *core, const struct session *command)
+{
+    (void)core;
+    (void)command; /* it stays in the stored list */
+}
+
+void session_leave(struct core *core)
+{
+    commands_check(core, retire_at_next_start);
+    core->self.clean = core->calls_open == 0 && clean_end_is_proven(core);
+    if (!core->self.clean || !core->session_stored)
+        return;
+    map_put(&core->retire->clean_sessions, session_key(&core->session), core->retire);
+    session_save(core);
 }
 
 void session_retire_past(struct core *core)
 {
+    struct map *clean = &core->retire->clean_sessions;
     size_t kept = 0;
     for (size_t i = 0; i < core->past_count; i++) {
-        if (retire_noted(core, &core->past[i]))
+        struct slice key = session_key(&core->past[i]);
+        if (retire_noted(core, &core->past[i])) {
+            map_remove(clean, key);
             continue;
-        core->hooks->session_over(core, &core->past[i], core->config.name, SESSION_ENDED);
+        }
+        core->hooks->session_over(core, &core->past[i], core->config.name,
+                                  map_get(clean, key) ? SESSION_CLEAN : SESSION_ENDED);
         core->past[kept++] = core->past[i];
     }
     bool changed = kept != core->past_count;

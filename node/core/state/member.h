@@ -25,6 +25,7 @@ struct member {
     uint8_t cluster[CLUSTER_ID_SIZE]; /* zero: not in one yet */
     uint32_t layout_newest;           /* newest layout it knows */
     bool keeps;                       /* it left, and still has data or hints on its disk */
+    bool clean;                       /* it left, and its session needs no sweep */
     bool emptied;                     /* it is outside the ring, and has handed everything over */
     uint8_t far;                      /* from most other storing members (members/distance.c) */
     uint64_t state_since_us;          /* this node's clock */

@@ -16,8 +16,9 @@
 struct rpc_greeting;
 struct rpc_request;
 
-/* Why a session is retired. A silent process may only be asleep, and gets time to return. */
-enum session_end { SESSION_SILENT, SESSION_ENDED };
+/* Why a session is retired. A silent process may only be asleep, and gets time to return. One that
+ * has ended cleanly (core/retire/clean_end.h) causes no sweep. */
+enum session_end { SESSION_SILENT, SESSION_ENDED, SESSION_CLEAN };
 
 /* What a room tells those above it, which it does not know: modules.c says who hears it. */
 struct core_hooks {

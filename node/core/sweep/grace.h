@@ -23,11 +23,21 @@ static inline void grace_read_session(struct core *core, const struct session *s
         NULL, done, handle);
 }
 
-/* Returns true if the result of grace_read_session() says that the process has ended. */
+/* Returns how the session has ended, by the result of grace_read_session(). A session whose record
+ * cannot be read counts as silent. */
+static inline enum session_end grace_end_of(const struct toystore_result *result)
+{
+    if (result->status != TOYSTORE_OK || result->version_count != 1)
+        return SESSION_SILENT;
+    struct slice mark = slice_public(result->versions[0].extra);
+    if (slice_equal(mark, slice_str(SESSION_CLEAN_MARK)))
+        return SESSION_CLEAN;
+    return slice_equal(mark, slice_str(SESSION_ENDED_MARK)) ? SESSION_ENDED : SESSION_SILENT;
+}
+
 static inline bool grace_has_ended(const struct toystore_result *result)
 {
-    return result->status == TOYSTORE_OK && result->version_count == 1 &&
-           slice_equal(slice_public(result->versions[0].extra), slice_str(SESSION_ENDED_MARK));
+    return grace_end_of(result) != SESSION_SILENT;
 }
 
 #endif

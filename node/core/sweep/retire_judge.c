@@ -7,7 +7,7 @@
  * copy may be on its way from one to the other. Then that version is the only one there is, and
  * whoever replaces it names of such chunks what it names. It is made durable, lest a power loss
  * bring back the one before, and looked at once more, should that have come in between. Enters from
- * retire_sweep.c; leaves to GET at the members, FETCH of pages, SYNC. */
+ * sweep_file.c; leaves to GET at the members, FETCH of pages, SYNC. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -22,8 +22,10 @@
 enum { JUDGE_ROUNDS = 2 };
 
 struct sweep_file {
-    uint64_t handle;
+    uint64_t handle; /* its slot */
     struct op_id id;
+    struct sweep_piece *candidates; /* borrowed, and sorted by op */
+    size_t candidate_count;
     sweep_judged_fn *done;
     char key[PART_KEY_SIZE_MAX];
     uint32_t partition;
@@ -38,50 +40,47 @@ struct sweep_file {
     struct visible unread; /* versions of `decoded` */
     struct file_pieces pieces;
     uint32_t page;
-    struct op_id *named;
-    size_t capacity;
     struct sweep_verdict verdict; /* so far */
     struct timer timer;
 };
 
 static struct sweep_file *file_of(struct core *core, uint64_t handle)
 {
-    struct sweep_file *file = core->retire->sweep.file;
-    return file && file->handle == handle ? file : NULL;
+    assert(core->retire->sweep.judges[handle] != NULL);
+    return core->retire->sweep.judges[handle];
+}
+
+static void file_free(struct sweep *sweep, size_t slot)
+{
+    struct sweep_file *file = sweep->judges[slot];
+    if (!file)
+        return;
+    sweep->judges[slot] = NULL;
+    blob_unref(&file->record);
+    arena_free(&file->arena);
+    free(file->members);
+    free(file);
 }
 
 void retire_judge_free(struct sweep *sweep)
 {
-    struct sweep_file *file = sweep->file;
-    if (!file)
-        return;
-    sweep->file = NULL;
-    blob_unref(&file->record);
-    arena_free(&file->arena);
-    free(file->members);
-    free(file->named);
-    free(file);
+    for (size_t slot = 0; slot < SWEEP_FILES_MAX; slot++)
+        file_free(sweep, slot);
 }
 
 static int by_op(const void *a, const void *b)
 {
-    return op_id_compare(a, b);
+    const struct sweep_piece *x = a, *y = b;
+    return op_id_compare(&x->op, &y->op);
 }
 
 static void judged(struct core *core, struct timer *timer)
 {
-    struct sweep_file *file = file_of(core, timer->handle);
-    assert(file);
-    sweep_judged_fn *done = file->done;
-    struct op_id *named = file->named;
-    struct sweep_verdict verdict = file->verdict;
-    file->named = NULL;
-    retire_judge_free(&core->retire->sweep);
-    if (verdict.count > 0)
-        qsort(named, verdict.count, sizeof *named, by_op);
-    verdict.named = named;
-    done(core, &verdict);
-    free(named);
+    size_t slot = timer->handle;
+    sweep_judged_fn *done = file_of(core, slot)->done;
+    struct sweep_verdict verdict = file_of(core, slot)->verdict;
+    file_free(&core->retire->sweep, slot);
+    done(core, slot, &verdict);
 }
 
 static void end(struct core *core, struct sweep_file *file, bool known)
@@ -95,13 +94,16 @@ static void ask_round(struct core *core, struct sweep_file *file);
 
 /* ---- what it names ---- */
 
+/* A chunk and a page may have the same op, so every candidate with it is marked. */
 static void name(struct sweep_file *file, const struct op_id *op)
 {
-    if (file->verdict.count == file->capacity) {
-        file->capacity = file->capacity ? file->capacity * 2 : 64;
-        file->named = base_realloc(file->named, file->capacity * sizeof *file->named);
-    }
-    file->named[file->verdict.count++] = *op;
+    struct sweep_piece *first = file->candidates, *last = first + file->candidate_count;
+    struct sweep_piece *found =
+        bsearch(&(struct sweep_piece){.op = *op}, first, file->candidate_count, sizeof *first, by_op);
+    while (found != NULL && found > first && op_id_equal(&found[-1].op, op))
+        found--;
+    for (; found != NULL && found < last && op_id_equal(&found->op, op); found++)
+        found->is_named = true;
 }
 
 static bool name_all(struct sweep_file *file, struct slice extents, size_t patch_size)
@@ -119,9 +121,9 @@ static bool name_all(struct sweep_file *file, struct slice extents, size_t patch
 static void synced(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct sweep_file *file = file_of(core, handle);
-    if (file && result->status == TOYSTORE_OK)
+    if (result->status == TOYSTORE_OK)
         ask_round(core, file); /* the last one: is it still what everybody shows? */
-    else if (file)
+    else
         end(core, file, false);
 }
 
@@ -143,8 +145,6 @@ static void next_version(struct core *core, struct sweep_file *file);
 static void page_read(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct sweep_file *file = file_of(core, handle);
-    if (!file)
-        return;
     if (result->status == TOYSTORE_OK && result->version_count == 1 &&
         name_all(file, slice_of(result->versions[0].value.data, result->versions[0].value.size), 0))
         next_page(core, file);
@@ -245,8 +245,6 @@ static void answered(struct core *core, uint64_t handle, const struct rpc_answer
                      size_t count)
 {
     struct sweep_file *file = file_of(core, handle);
-    if (!file)
-        return;
     if (!fits_all(core, file, answers, count) || !file->shown || !same_layout(core, file))
         end(core, file, false);
     else if (file->round == JUDGE_ROUNDS)
@@ -266,24 +264,29 @@ static void ask_round(struct core *core, struct sweep_file *file)
                  REPLICA_TIMEOUT_MS, answered, file->handle);
 }
 
-static struct sweep_file *file_new(struct core *core, const struct op_id *id, sweep_judged_fn *done)
+static struct sweep_file *file_new(struct core *core, size_t slot, struct sweep_piece *pieces,
+                                   size_t count, sweep_judged_fn *done)
 {
     struct sweep *sweep = &core->retire->sweep;
     struct sweep_file *file = base_alloc(sizeof *file);
-    assert(!sweep->file);
-    sweep->file = file;
-    file->handle = ++sweep->files;
-    file->id = *id;
+    assert(!sweep->judges[slot] && count > 0);
+    sweep->judges[slot] = file;
+    qsort(pieces, count, sizeof *pieces, by_op);
+    file->handle = slot;
+    file->id = pieces->file;
+    file->candidates = pieces;
+    file->candidate_count = count;
     file->done = done;
-    key_part(file->key, KEY_FILES, id, NULL);
+    key_part(file->key, KEY_FILES, &file->id, NULL);
     file->partition = view_partition_of(core, slice_str(file->key));
     file->view = view_of(core, file->partition);
     return file;
 }
 
-void retire_judge(struct core *core, const struct op_id *id, sweep_judged_fn *done)
+void retire_judge(struct core *core, size_t slot, struct sweep_piece *pieces, size_t count,
+                  sweep_judged_fn *done)
 {
-    struct sweep_file *file = file_new(core, id, done);
+    struct sweep_file *file = file_new(core, slot, pieces, count, done);
     file->members = view_everybody(core, &file->member_count);
     if (same_layout(core, file) && file->member_count > 0)
         ask_round(core, file);
@@ -299,8 +302,6 @@ static void read_on_reply(struct core *core, uint64_t handle, uint64_t index,
     (void)index;
     struct sweep_file *file = file_of(core, handle);
     struct replica_reply reply = {.status = TOYSTORE_UNAVAILABLE};
-    if (!file)
-        return;
     if (answer->status != TOYSTORE_OK || !replica_reply_decode(answer->result, &reply))
         reply.status = TOYSTORE_UNAVAILABLE;
     if (reply.status == TOYSTORE_STALE) /* the next pass knows */
@@ -311,12 +312,12 @@ static void read_on_reply(struct core *core, uint64_t handle, uint64_t index,
         end(core, file, false);
 }
 
-void retire_read(struct core *core, const struct op_id *id, sweep_judged_fn *done)
+void retire_read(struct core *core, size_t slot, struct sweep_piece *pieces, size_t count,
+                 sweep_judged_fn *done)
 {
-    struct sweep_file *file = file_new(core, id, done);
+    struct sweep_file *file = file_new(core, slot, pieces, count, done);
     node_id replicas[REPLICAS_MAX];
-    size_t count = layout_owners(view_newest(core), file->partition, replicas);
-    if (count == 0) {
+    if (layout_owners(view_newest(core), file->partition, replicas) == 0) {
         end(core, file, false);
         return;
     }

@@ -7,6 +7,7 @@
 
 #include "core/ask/ask.h"
 #include "core/members/members.h"
+#include "core/members/protocol.h"
 #include "core/retire/retire.h"
 #include "core/retire/retire_priv.h"
 #include "core/view/view.h"
@@ -96,9 +97,10 @@ void retire_due(struct core *core, const struct session *session, const char *na
         add_due(core, session, name, end, RETIRE_TAKEOVER_PROBES * turn(core, session));
 }
 
-void retire_now(struct core *core, const struct session *session, const char *name)
+void retire_now(struct core *core, const struct session *session, const char *name,
+                enum session_end end)
 {
-    add_due(core, session, name, SESSION_ENDED, 0);
+    add_due(core, session, name, end, 0);
 }
 
 /* ---- the put ---- */
@@ -121,6 +123,13 @@ static void put_done(struct core *core, uint64_t handle, const struct toystore_r
     forget(core, retiring);
 }
 
+static const char *end_mark(const struct core *core, enum session_end end)
+{
+    if (end == SESSION_CLEAN && protocol_allows(core, PROTOCOL_CLEAN_ENDS))
+        return SESSION_CLEAN_MARK;
+    return end == SESSION_SILENT ? "" : SESSION_ENDED_MARK;
+}
+
 static void put(struct core *core, struct retiring *retiring)
 {
     char name[SESSION_KEY_SIZE];
@@ -132,7 +141,7 @@ static void put(struct core *core, struct retiring *retiring)
         .change = TOYSTORE_SET,
         .kind = TOYSTORE_INTERNAL,
         .value = {retiring->name, strlen(retiring->name)},
-        .extra = slice_to_public(slice_str(retiring->end == SESSION_ENDED ? SESSION_ENDED_MARK : "")),
+        .extra = slice_to_public(slice_str(end_mark(core, retiring->end))),
         .durable = true,
         .exclusive = true,
         .strict = 1,

@@ -8,7 +8,7 @@
 
 static void retire_command(struct core *core, const struct session *session)
 {
-    retire_now(core, session, "an interrupted command");
+    retire_now(core, session, "an interrupted command", SESSION_ENDED);
 }
 
 /* A client has work only while commands are connected to it. */

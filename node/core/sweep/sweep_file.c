@@ -1,6 +1,8 @@
 /* sweep_file: decides which of one file's chunks and extent pages are orphans, and deletes them
  * (PROTOCOL 8, "Orphaned chunks"). Each step only removes pieces from the candidates, and the cheap
- * steps come first, so a file without orphans costs one get. Any failure keeps the pieces. */
+ * steps come first, so a file without orphans costs one get. Any failure keeps the pieces.
+ * A file takes a turn from the pacer, and another whenever its loads and deletions have used it up.
+ */
 #include "core/sweep/sweep_file.h"
 
 #include "core/ask/ask.h"
@@ -32,11 +34,12 @@
 enum { SWEEP_STATES(OPERATION_ENUM) };
 
 struct file_sweep {
-    struct operation op;
+    struct operation op; /* its handle is the slot */
+    struct pace_step step;
     struct sweep_piece *pieces; /* the candidates; borrowed from the pass */
     size_t count;
-    size_t next;               /* in LOAD and DELETE */
-    struct sweep_verdict read; /* without `named` */
+    size_t next; /* in LOAD and DELETE */
+    struct sweep_verdict read;
     struct session unfenced[IN_USE_SESSIONS_MAX];
     size_t unfenced_count;
     void (*done)(struct core *core);
@@ -56,10 +59,28 @@ static bool sweep_invariant(struct operation *operation)
 
 OPERATION_TABLE_THAT(sweep_table, "sweep", SWEEP_STATES, sweep_invariant)
 
-static struct file_sweep *current(const struct core *core)
+static struct file_sweep *file_in(const struct core *core, uint64_t slot)
 {
-    assert(core->retire->sweep.current != NULL);
-    return core->retire->sweep.current;
+    assert(core->retire->sweep.files[slot] != NULL);
+    return core->retire->sweep.files[slot];
+}
+
+static void sweep_on_turn(struct core *core, struct pace_step *step)
+{
+    struct file_sweep *file = container_of(step, struct file_sweep, step);
+    if (file->op.state == SWEEP_NEW)
+        operation_move(core, &file->op, SWEEP_READ);
+    else
+        sweep_table.enter[file->op.state](core, &file->op);
+}
+
+/* Goes on with the next piece in LOAD or DELETE. The pacer has ended a step that stalled. */
+static void next_piece(struct core *core, struct file_sweep *file)
+{
+    if (file->step.state != STEP_RUNNING || pace_should_yield(core, &file->step))
+        pace_request(core, &file->step, PACE_LOOP, PACE_NORMAL, sweep_on_turn);
+    else
+        sweep_on_turn(core, &file->step);
 }
 
 static void go_on(struct core *core, struct file_sweep *file, unsigned state)
@@ -93,43 +114,32 @@ static struct toystore_bytes piece_key(char text[PART_KEY_SIZE_MAX],
 
 /* ---- READ ---- */
 
-static int by_op(const void *a, const void *b)
-{
-    return op_id_compare(a, b);
-}
-
-static bool is_named(const struct sweep_verdict *verdict, const struct sweep_piece *piece)
-{
-    return verdict->count > 0 &&
-           bsearch(&piece->op, verdict->named, verdict->count, sizeof piece->op, by_op) != NULL;
-}
-
-static void drop_named(struct file_sweep *file, const struct sweep_verdict *verdict)
+static void drop_named(struct file_sweep *file)
 {
     for (size_t i = file->count; i-- > 0;)
-        if (is_named(verdict, &file->pieces[i]))
+        if (file->pieces[i].is_named)
             drop(file, i);
 }
 
-static void sweep_on_read(struct core *core, const struct sweep_verdict *verdict)
+static void sweep_on_read(struct core *core, size_t slot, const struct sweep_verdict *verdict)
 {
-    struct file_sweep *file = current(core);
-    drop_named(file, verdict);
+    struct file_sweep *file = file_in(core, slot);
+    drop_named(file);
     file->read = *verdict;
-    file->read.named = NULL;
     go_on(core, file, SWEEP_LOAD);
 }
 
 static void sweep_read(struct core *core, struct operation *operation)
 {
-    retire_read(core, &file_sweep_of(operation)->pieces[0].file, sweep_on_read);
+    struct file_sweep *file = file_sweep_of(operation);
+    retire_read(core, operation->handle, file->pieces, file->count, sweep_on_read);
 }
 
 /* ---- LOAD ---- */
 
 static void sweep_on_loaded(struct core *core, struct replica_work *work)
 {
-    struct file_sweep *file = current(core);
+    struct file_sweep *file = file_in(core, work->handle);
     const struct record *record =
         work->status == 0 ? chunk_decode(&work->arena, work->entry.record) : NULL;
     if (record != NULL &&
@@ -138,7 +148,7 @@ static void sweep_on_loaded(struct core *core, struct replica_work *work)
     else
         file->next++;
     if (file->next < file->count && !core->stopping) {
-        sweep_load(core, &file->op);
+        next_piece(core, file);
         return;
     }
     if (!file->read.known)
@@ -152,7 +162,7 @@ static void sweep_load(struct core *core, struct operation *operation)
     char text[PART_KEY_SIZE_MAX];
     replica_run_immutable(core, slice_public(piece_key(text, &file->pieces[file->next])),
                           &(struct replica_incoming){.record = {0}}, retained_review,
-                          sweep_on_loaded, 0, 0);
+                          sweep_on_loaded, operation->handle, 0);
 }
 
 /* ---- ASK ---- */
@@ -193,7 +203,7 @@ static void check_writers(struct core *core, struct file_sweep *file, uint64_t a
             keep(core, file, i, KEPT_IN_USE);
         } else {
             if (at < file->unfenced_count)
-                retire_now(core, &session, "an unknown writer");
+                retire_now(core, &session, "an unknown writer", SESSION_ENDED);
             keep(core, file, i, KEPT_UNTIL_FENCED);
         }
     }
@@ -202,8 +212,7 @@ static void check_writers(struct core *core, struct file_sweep *file, uint64_t a
 static void sweep_on_answers(struct core *core, uint64_t handle, const struct rpc_answer *answers,
                              size_t count)
 {
-    (void)handle;
-    struct file_sweep *file = current(core);
+    struct file_sweep *file = file_in(core, handle);
     struct in_use use = in_use_evaluate(answers, count);
     if (use.open)
         keep_all(core, file, KEPT_IN_USE);
@@ -229,7 +238,7 @@ static void sweep_ask(struct core *core, struct operation *operation)
             file->unfenced[file->unfenced_count++] = *session;
     }
     in_use_ask(core, &file->pieces[0].file, file->unfenced, file->unfenced_count, sweep_on_answers,
-               0);
+               operation->handle);
 }
 
 /* ---- JUDGE ---- */
@@ -247,15 +256,15 @@ static void keep_for_older_members(struct core *core, struct file_sweep *file)
             drop(file, i);
 }
 
-static void sweep_on_judged(struct core *core, const struct sweep_verdict *verdict)
+static void sweep_on_judged(struct core *core, size_t slot, const struct sweep_verdict *verdict)
 {
-    struct file_sweep *file = current(core);
+    struct file_sweep *file = file_in(core, slot);
     if (!verdict->known)
         keep_all(core, file, KEPT_UNKNOWN);
     else if (!op_id_equal(&verdict->op, &file->read.op))
         keep_all(core, file, KEPT_RECENT); /* the answers about open files are outdated */
     else
-        drop_named(file, verdict);
+        drop_named(file);
     go_on(core, file, SWEEP_DELETE);
 }
 
@@ -265,7 +274,7 @@ static void sweep_judge(struct core *core, struct operation *operation)
     if (!protocol_allows(core, PROTOCOL_IN_USE))
         keep_for_older_members(core, file);
     if (file->count > 0)
-        retire_judge(core, &file->pieces[0].file, sweep_on_judged);
+        retire_judge(core, operation->handle, file->pieces, file->count, sweep_on_judged);
     else
         go_on(core, file, SWEEP_END);
 }
@@ -275,14 +284,13 @@ static void sweep_judge(struct core *core, struct operation *operation)
 static void sweep_on_deleted(struct core *core, uint64_t handle,
                              const struct toystore_result *result)
 {
-    (void)handle;
-    struct file_sweep *file = current(core);
+    struct file_sweep *file = file_in(core, handle);
     if (result->status == TOYSTORE_OK)
         core->retire->sweep.deleted++;
     else
         sweep_keep(core, &file->pieces[file->next], KEPT_UNKNOWN);
     if (++file->next < file->count && !core->stopping)
-        sweep_delete(core, &file->op);
+        next_piece(core, file);
     else
         go_on(core, file, SWEEP_END);
 }
@@ -296,29 +304,42 @@ static void sweep_delete(struct core *core, struct operation *operation)
                                        .change = TOYSTORE_DELETE,
                                        .exclusive = true,
                                        .kind = TOYSTORE_INTERNAL};
-    ask(core, &request, NULL, sweep_on_deleted, 0);
+    ask(core, &request, NULL, sweep_on_deleted, operation->handle);
 }
 
 static void sweep_end(struct core *core, struct operation *operation)
 {
-    void (*done)(struct core * core) = file_sweep_of(operation)->done;
-    sweep_file_free(&core->retire->sweep);
+    struct sweep *sweep = &core->retire->sweep;
+    struct file_sweep *file = file_sweep_of(operation);
+    void (*done)(struct core * core) = file->done;
+    pace_end(core, &file->step);
+    sweep->files[operation->handle] = NULL;
+    sweep->file_count--;
+    sweep->files_read++;
+    free(file);
     done(core);
 }
 
 void sweep_file(struct core *core, struct sweep_piece *pieces, size_t count,
                 void (*done)(struct core *core))
 {
+    struct sweep *sweep = &core->retire->sweep;
     struct file_sweep *file = base_alloc(sizeof *file);
-    assert(core->retire->sweep.current == NULL);
-    *file = (struct file_sweep){
-        .op.table = &sweep_table, .pieces = pieces, .count = count, .done = done};
-    core->retire->sweep.current = file;
-    operation_move(core, &file->op, SWEEP_READ);
+    size_t slot = 0;
+    assert(sweep->file_count < SWEEP_FILES_MAX);
+    while (sweep->files[slot] != NULL)
+        slot++;
+    *file = (struct file_sweep){.op = {.table = &sweep_table, .handle = slot},
+                                .pieces = pieces,
+                                .count = count,
+                                .done = done};
+    sweep->files[slot] = file;
+    sweep->file_count++;
+    pace_request(core, &file->step, PACE_LOOP, PACE_NORMAL, sweep_on_turn);
 }
 
 void sweep_file_free(struct sweep *sweep)
 {
-    free(sweep->current);
-    sweep->current = NULL;
+    for (size_t slot = 0; slot < SWEEP_FILES_MAX; slot++)
+        free(sweep->files[slot]);
 }

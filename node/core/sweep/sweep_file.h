@@ -6,12 +6,13 @@
 #include "core/retire/retire_priv.h"
 
 /* Deletes the orphans among `pieces`, which belong to one file, and reorders the array. Calls
- * `done` exactly once, never before it returns. One file is swept at a time. */
+ * `done` exactly once, never before it returns. Fewer than SWEEP_FILES_MAX files may be in
+ * progress. */
 void sweep_file(struct core *core, struct sweep_piece *pieces, size_t count,
                 void (*done)(struct core *core));
 void sweep_file_free(struct sweep *sweep);
 
-/* ---- the running pass (retire_sweep.c) ---- */
+/* ---- the running pass (sweep_pass.c) ---- */
 
 /* Returns true if every storage node has fenced the session, and it needs no more time to return.
  */

@@ -1,7 +1,8 @@
 /* sweep_repair: see sweep_repair.h. The first pass frees the orphans of fenced writers, and fences
  * the writers that no member knows. A further pass frees their chunks, and those of files that had
- * just changed. Before each pass, the records of the lately retired sessions are read, to tell the
- * processes that have ended from the mounts that may return. */
+ * just changed; it visits only the files of which the first has kept something. Before each pass,
+ * the records of the lately retired sessions are read, to tell the processes that have ended from
+ * the mounts that may return. */
 #include "core/sweep/sweep_repair.h"
 
 #include "core/members/protocol.h"
@@ -12,8 +13,7 @@
 
 enum {
     REPAIR_PASSES_MAX = 3,
-    COMPARE_WAIT_MS = 45000, /* a comparison can time out once, and be repeated */
-    REPAIR_WAIT_MS = 15000   /* for a fence, or for a member that has just returned */
+    COMPARE_WAIT_MS = 45000 /* a comparison can time out once, and be repeated */
 };
 
 static void set_state(struct core *core, enum sweep_repair_state state, unsigned pause_ms)
@@ -50,7 +50,7 @@ static void repair_on_session_read(struct core *core, uint64_t index,
     if (grace_has_ended(result))
         map_put(&retire->sweep.repair.ended, slice_of(retire->list[index].bytes, SESSION_SIZE),
                 retire);
-    retire->sweep.busy = false;
+    retire->sweep.reads_session = false;
     retire_wake(core);
 }
 
@@ -63,7 +63,7 @@ static bool read_next_session(struct core *core)
     if (repair->examined >= retire->count)
         return false;
     size_t index = repair->examined++;
-    retire->sweep.busy = true;
+    retire->sweep.reads_session = true;
     grace_read_session(core, &retire->list[index], repair_on_session_read, index);
     return true;
 }
@@ -126,6 +126,7 @@ void sweep_repair_report(struct core *core, struct json *json)
     const struct sweep *sweep = &core->retire->sweep;
     const uint64_t *kept = sweep->repair.kept;
     json_text(json, "sweep", words[sweep->repair.state]);
+    json_u64(json, "sweep_read", sweep->keys_read + sweep->files_read);
     json_u64(json, "chunks_swept", sweep->deleted);
     json_u64(json, "chunks_in_grace", kept[KEPT_FOR_RETURN]);
     json_u64(json, "chunks_undecided", kept[KEPT_UNKNOWN] + kept[KEPT_UNTIL_FENCED]);

@@ -65,7 +65,8 @@ static void now_gone(struct core *core, struct member_entry *m, enum toystore_me
         timer_set(core, &m->forget, core->now_us + CLIENT_FORGET_PROBES * swim_interval_us(core),
                   forget_client);
     if (!m->own.storing && state == TOYSTORE_LEFT)
-        core->hooks->session_over(core, &m->own.session, m->own.name, SESSION_ENDED);
+        core->hooks->session_over(core, &m->own.session, m->own.name,
+                                  m->own.clean ? SESSION_CLEAN : SESSION_ENDED);
     gossip_queue(core, m);
     if (was_alive)
         swim_event(core, TOYSTORE_LEAVE, m);
@@ -229,6 +230,7 @@ void swim_hear(struct core *core, const struct news *news)
         if (newer)
             take_attributes(m, member);
         m->own.keeps = member->keeps;
+        m->own.clean = member->clean && session_compare(&m->own.session, &member->session) == 0;
         if (state_is_alive(m->own.state))
             now_gone(core, m, member->state, news->from);
         else

@@ -12,6 +12,7 @@ enum { DATAGRAM_FORMAT = 1, DATAGRAM_LEAST = 7, DATAGRAM_FIELDS = 11, NEWS_FIELD
 
 /* Flags; the others are kept for what comes. */
 enum { NEWS_KEEPS = 1, NEWS_FAR_SHIFT = 1 /* four bits */, NEWS_WITNESS = 32, NEWS_EMPTIED = 64 };
+enum { NEWS_CLEAN = 128 };
 
 static void put_text(struct buf *out, const char *text)
 {
@@ -46,7 +47,8 @@ void news_encode(struct buf *out, const struct member *member, node_id from)
     pack_bytes(out, slice_of(member->cluster, CLUSTER_ID_SIZE));
     pack_u64(out, member->layout_newest);
     pack_u64(out, (member->keeps ? NEWS_KEEPS : 0) | (unsigned)member->far << NEWS_FAR_SHIFT |
-                      (member->witness ? NEWS_WITNESS : 0) | (member->emptied ? NEWS_EMPTIED : 0));
+                      (member->witness ? NEWS_WITNESS : 0) | (member->emptied ? NEWS_EMPTIED : 0) |
+                      (member->clean ? NEWS_CLEAN : 0));
     put_tail(out);
 }
 
@@ -105,6 +107,7 @@ bool news_read(struct cursor *cursor, struct news *ret)
     member->keeps = (flags & NEWS_KEEPS) != 0;
     member->witness = (flags & NEWS_WITNESS) != 0;
     member->emptied = (flags & NEWS_EMPTIED) != 0;
+    member->clean = (flags & NEWS_CLEAN) != 0;
     member->far = flags >> NEWS_FAR_SHIFT & FAR_MAX;
     for (uint32_t i = NEWS_FIELDS; i < count; i++)
         if (!cursor_skip(cursor, NULL))

@@ -1,7 +1,10 @@
 /* packs_scrub: reads all bodies of a disk in the order of their offsets, so that corruption is
  * found while other replicas are good. A pass starts every 30 days, is paced to end before the next
  * one, and goes on after a restart. It also has each pack swept, and the disk listed for unknown
- * packs. */
+ * packs.
+ *
+ * A pass that `toystore repair` has asked for reads without a pause. On a disk with other requests,
+ * any pass reads for a quarter of the time, unless it is behind its schedule. */
 #include "io/disks/packs.h"
 
 enum {
@@ -10,7 +13,9 @@ enum {
     PASS_S = 28 * DAY_S,
     BYTES_PER_S_MIN = 1 << 20,
     SAVE_MS = 60000,
-    CREDIT_S_MAX = 10, /* a pass that was held up does not catch up at once */
+    CREDIT_S_MAX = 10,      /* a pass that was held up does not catch up at once */
+    CONTENDED_MS_MAX = 250, /* per tick */
+    CATCH_UP_MAX = 4,       /* times the normal rate, for a pass that is late */
 };
 
 static void pass_begin(struct disk *disk)
@@ -60,6 +65,17 @@ static bool pass_is_due(const struct disk *disk)
                (uint64_t)GIVE_UP_PROBES * packs->probe_interval_ms;
 }
 
+/* Returns the rate that ends the pass in time, also if the node was off for some days. */
+static int64_t bytes_per_s(const struct disk *disk)
+{
+    const struct scrub *scrub = &disk->scrub;
+    uint64_t normal = max_u64(BYTES_PER_S_MIN, disk->bytes / PASS_S);
+    uint64_t left = disk->bytes - min_u64(disk->bytes, scrub->done_bytes);
+    int64_t left_s = scrub->started_s + PASS_S - disk->packs->wall_s;
+    uint64_t needed = left / (uint64_t)(left_s > 0 ? left_s : 1);
+    return (int64_t)min_u64(max_u64(normal, needed), CATCH_UP_MAX * normal);
+}
+
 void scrub_on_tick(struct disk *disk, uint64_t elapsed_ms)
 {
     struct scrub *scrub = &disk->scrub;
@@ -67,10 +83,25 @@ void scrub_on_tick(struct disk *disk, uint64_t elapsed_ms)
         return;
     if (scrub->end_pack == 0 && pass_is_due(disk))
         pass_begin(disk);
-    int64_t bytes_per_s = (int64_t)max_u64(BYTES_PER_S_MIN, disk->bytes / PASS_S);
-    scrub->credit += bytes_per_s * (int64_t)elapsed_ms / 1000;
-    if (scrub->credit > bytes_per_s * CREDIT_S_MAX)
-        scrub->credit = bytes_per_s * CREDIT_S_MAX;
+    scrub->contended_ms = 0;
+    scrub->credit += bytes_per_s(disk) * (int64_t)elapsed_ms / 1000;
+    if (scrub->credit > bytes_per_s(disk) * CREDIT_S_MAX)
+        scrub->credit = bytes_per_s(disk) * CREDIT_S_MAX;
+}
+
+static bool may_read(const struct disk *disk)
+{
+    const struct scrub *scrub = &disk->scrub;
+    bool is_behind = scrub->credit >= bytes_per_s(disk) * CREDIT_S_MAX / 2;
+    bool yields = scrub->contended_ms >= CONTENDED_MS_MAX;
+    return is_behind || (!yields && (scrub->asked || scrub->credit > 0));
+}
+
+/* A request that the read has delayed is still in progress when the read ends. */
+static void note_contention(struct disk *disk)
+{
+    if (lane_jobs(disk->lanes[LANE_READ]) + lane_jobs(disk->lanes[LANE_WRITE]) > 0)
+        disk->scrub.contended_ms += max_u64(1, workers_now_ms() - disk->scrub.read_began_ms);
 }
 
 static void scrub_on_read(struct pack *pack, const struct inspection_result *result)
@@ -78,6 +109,7 @@ static void scrub_on_read(struct pack *pack, const struct inspection_result *res
     struct disk *disk = pack->disk;
     struct scrub *scrub = &disk->scrub;
     disk_work_end(disk, WORK_SCRUB);
+    note_contention(disk);
     if (result->status < 0) {
         disk->paused = true;
         scrub->asked = scrub->asked && result->status != -EUCLEAN;
@@ -85,7 +117,8 @@ static void scrub_on_read(struct pack *pack, const struct inspection_result *res
         bool pack_is_done = result->next == PACK_SIZE_MAX;
         disk->packs->scrubbed += result->bodies;
         scrub->done_bytes += result->bytes;
-        scrub->credit -= (int64_t)result->bytes + PACK_BLOCK;
+        if (scrub->credit > 0) /* a requested pass runs up no debt */
+            scrub->credit -= (int64_t)result->bytes + PACK_BLOCK;
         scrub->pack = pack->number + pack_is_done;
         scrub->offset = pack_is_done ? 0 : result->next;
         if (pack_is_done && pack->state == PACK_STABLE)
@@ -110,11 +143,12 @@ void scrub_advance(struct disk *disk)
         return;
     }
     struct pack *pack = disk->table[at];
-    if ((!scrub->asked && scrub->credit <= 0) || (pack->tidying && pack->bodies == 0))
+    if (!may_read(disk) || (pack->tidying && pack->bodies == 0))
         return; /* the second: it may be about to go */
     uint32_t offset = pack->number == scrub->pack ? scrub->offset : 0;
     if (inspect_begin(pack, offset, false, scrub->pass, scrub_on_read) == 0) {
         disk_work_begin(disk, WORK_SCRUB);
+        scrub->read_began_ms = workers_now_ms();
     } else { /* the index is corrupt, which the node reports */
         disk->paused = true;
         scrub->asked = false;

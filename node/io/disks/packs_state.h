@@ -135,7 +135,9 @@ struct scrub {
     int64_t started_s, ended_s;
     int64_t credit; /* bytes that it may read now */
     uint64_t saved_ms;
-    unsigned pass; /* changes when the cursor is reset */
+    uint64_t read_began_ms;
+    uint64_t contended_ms; /* in this tick, its reads have competed with other requests so long */
+    unsigned pass;         /* changes when the cursor is reset */
     bool asked;
 };
 

@@ -1,4 +1,5 @@
 files_tests = [
+  'clean_unmount',
   'counter',
   'deep_paths',
   'killed_command',

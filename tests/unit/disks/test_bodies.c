@@ -288,6 +288,45 @@ static void the_scrub_is_paced_and_goes_on_after_a_restart(void **state)
     }
 }
 
+static struct disk *disk_a(void)
+{
+    return disk_by_number(container_of(fixture.bodies, struct packs, bodies), place_of(0).disk);
+}
+
+static void a_requested_scrub_yields_on_a_busy_disk(void **state)
+{
+    enum { COUNT = 200 };
+    (void)state;
+    start("a");
+    put_range(COUNT, 0);
+    settle();
+    disk_a()->scrub.contended_ms = 1000;
+    call(BODY_SCRUB, "", 0);
+    settle();
+    assert_int_equal(report()->scrubbed, 0);
+    while (report()->scrub_asked)
+        tick();
+    assert_int_equal(report()->scrubbed, COUNT);
+}
+
+/* The disk's size stands for 50 TB. */
+static void the_scrub_rate_follows_the_size_and_the_time_left(void **state)
+{
+    enum { DAY_S = 86400 };
+    const int64_t size = INT64_C(50000000000000);
+    (void)state;
+    start("a");
+    put_range(1, 0);
+    struct disk disk = *disk_a();
+    disk.bytes = (uint64_t)size;
+    for (int64_t days_off = 0; days_off <= 14; days_off += 14) {
+        disk.scrub =
+            (struct scrub){.end_pack = 1, .started_s = disk.packs->wall_s - days_off * DAY_S};
+        scrub_on_tick(&disk, 1000);
+        assert_int_equal(disk.scrub.credit, size / ((28 - days_off) * DAY_S));
+    }
+}
+
 static void the_scrub_removes_what_the_index_does_not_know(void **state)
 {
     (void)state;
@@ -404,6 +443,8 @@ int main(void)
         TEST(a_failed_fsync_is_not_forgotten),
         TEST(a_read_error_keeps_the_location),
         TEST(the_scrub_is_paced_and_goes_on_after_a_restart),
+        TEST(a_requested_scrub_yields_on_a_busy_disk),
+        TEST(the_scrub_rate_follows_the_size_and_the_time_left),
         TEST(the_scrub_removes_what_the_index_does_not_know),
         TEST(the_index_is_rebuilt_whichever_rows_are_lost),
         TEST(a_witness_wants_no_body_after_a_repair),

@@ -134,6 +134,8 @@ static bool fail_one_request(struct trial *trial, size_t request)
         vfs_remove(vfs, name, VFS_UNLINK, NULL, on_result, NULL);
         error = wait_done();
     }
+    if (error == 0 && trial->old_size > SMALL) /* its chunks wait for readers */
+        assert_true(leftover_sweep_has_cleanups(&sweep));
     if (trial->restarts)
         restart();
     pass_ms(LONG_MS);
@@ -148,7 +150,7 @@ static bool fail_one_request(struct trial *trial, size_t request)
     assert_int_equal(keys_with("/files/"), size > SMALL);
     if (size == 0 && trial->new_size == 0)
         assert_int_equal(keys_with("/chunks/"), 0);
-    assert_int_equal(sweep.leftovers.by_id.count, 0);
+    assert_false(leftover_sweep_has_cleanups(&sweep));
     process_end(&spool);
     buf_free(&spool);
     store_close();

@@ -12,6 +12,7 @@
 #include "core/coord/put/sent_values.h"
 #include "core/coord/put/store_payload.h"
 #include "core/coord/stand_in.h"
+#include "core/retire/clean_end.h"
 #include "core/retire/retire.h"
 #include "rules/key.h"
 #include "rules/put_flags.h"
@@ -101,6 +102,7 @@ static void answer(struct core *core, struct coord_store *store, enum toystore_s
                                      .message = spares_old_data ? ONE_COPY_REFUSED : NULL,
                                      .op = op_to_public(store->payload.name),
                                      .sloppy = store->call.op.state == STORE_SLOPPY};
+    clean_end_on_stored(core, store->call.key, store->payload.kind == PAYLOAD_TOMBSTONE, status);
     quorum_answer(core, &store->call, &result);
     store_move(core, store, next);
 }
@@ -440,6 +442,8 @@ void coord_store(struct core *core, const struct toystore_request *request, stru
             return;
         }
     }
+    if (request->change != TOYSTORE_DELETE)
+        clean_end_on_store(core, slice_public(named.key), slice_public(request->value));
     store_encode(core, &named, op, store_start, done, handle);
 }
 

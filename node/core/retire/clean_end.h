@@ -1,0 +1,32 @@
+/* clean_end: proves that a session has left no chunk or page that is unpublished or unfreed, so
+ * that its retirement needs no sweep (PROTOCOL 8, "Clean ends").
+ *
+ * The core tracks each piece of its session from the store until a file record refers to it or it
+ * is deleted. The file layer reports whether it has freed the versions that it replaced. Any
+ * failure ends the proof for the rest of the process. A wrong proof delays a sweep, and deletes
+ * nothing. */
+#ifndef TOYSTORE_CORE_RETIRE_CLEAN_END_H
+#define TOYSTORE_CORE_RETIRE_CLEAN_END_H
+
+#include "core/state/state.h"
+
+/* Call this before a chunk or page is stored or linked. */
+void clean_end_on_store(struct core *core, struct slice key, struct slice value);
+/* Call this with the result of such a store, or of a deletion. */
+void clean_end_on_stored(struct core *core, struct slice key, bool deletes,
+                         enum toystore_status status);
+/* Call this with the result of every put that has entered at this node. */
+void clean_end_on_put(struct core *core, const struct toystore_request *put,
+                      const struct toystore_result *result);
+/* Gives the proof up. */
+void clean_end_doubt(struct core *core);
+
+/* Sets the function that says whether the file layer still owes the store a cleanup. It runs inside
+ * core_step(), and must not call into the node. Without one, any put of a file record counts as an
+ * unfinished cleanup. */
+void clean_end_set_cleanups(struct core *core, bool (*has_cleanups)(void *arg), void *arg);
+
+/* Returns true if the session would end cleanly now. */
+bool clean_end_is_proven(const struct core *core);
+
+#endif

@@ -1,0 +1,24 @@
+/* sweep_marks: the stored state of the sweep, so that a restart repeats little: a mark for each
+ * retired session, and the record META_SWEPT with the position of a pass and the files that it has
+ * kept. Write marks and record in one batch. An older release reads only the layout in that record,
+ * drops the rest when it writes it, and takes every mark but MARK_SWEPT for MARK_NOTED. */
+#ifndef TOYSTORE_CORE_SWEEP_SWEEP_MARKS_H
+#define TOYSTORE_CORE_SWEEP_SWEEP_MARKS_H
+
+#include "core/retire/retire_priv.h"
+
+/* Returns true if unfinished passes are stored. Before protocol version 6, a stored MARK_SWEPT must
+ * stay: see sweep_was_swept(). */
+bool sweep_is_resumable(const struct core *core);
+/* Changes the mark of the session with this index in the list. */
+void sweep_mark(struct core *core, struct batch *batch, size_t index, enum retire_mark mark);
+/* Returns the index of the first due session with this mark, or SIZE_MAX. */
+size_t sweep_find_mark(const struct core *core, enum retire_mark mark);
+/* Commits the batch, with the record if `with_record`. */
+void sweep_commit(struct core *core, struct batch *batch, bool with_record);
+
+void file_list_add(struct file_list *list, const struct op_id *file);
+/* Frees the list, and leaves it empty. */
+void file_list_reset(struct file_list *list, bool is_incomplete);
+
+#endif

@@ -1,0 +1,17 @@
+/* sweep_pass: one pass of the sweep over this node's chunk and page keys (PROTOCOL 8, "Orphaned
+ * chunks"). */
+#ifndef TOYSTORE_CORE_SWEEP_SWEEP_PASS_H
+#define TOYSTORE_CORE_SWEEP_SWEEP_PASS_H
+
+#include "core/retire/retire_priv.h"
+
+/* Starts a pass; none may be running. It ends by itself, and then marks its sessions. */
+void sweep_pass_begin(struct core *core, enum sweep_kind kind);
+/* Call this periodically while a pass runs. It continues one that has waited for a storage node,
+ * and ends one that has become useless. */
+void sweep_pass_check(struct core *core);
+/* Returns true if this node can reach every storage node. */
+bool sweep_reaches_all(const struct core *core);
+void sweep_pass_free(struct sweep *sweep);
+
+#endif
