@@ -1,13 +1,16 @@
 /* Any bytes as the stored counters of a node: it starts from them, and stores them again. The
- * same bytes as its stored clients and resumption. */
+ * same bytes as its stored clients, resumption, sessions and sweep. */
 #include "fuzz.h"
 
 #include "core/core.h"
 #include "core/members/members_priv.h"
 #include "core/members/progress.h"
+#include "core/retire/retire.h"
 #include "core/swim/known_clients.h"
 #include "core/view/lineage.h"
+#include "rules/key.h"
 #include "wire/messages.h"
+#include "wire/pack.h"
 
 enum { PEER = 7 };
 
@@ -20,6 +23,8 @@ void fuzz_one(struct slice bytes)
     progress_restore(core, slice_str(META_PROGRESS), bytes);
     progress_restore(core, slice_str(META_STARTS), bytes);
     lineage_restore(core, bytes);
+    session_restore(core, bytes);
+    retire_sweep_restore(core, bytes);
     struct cursor clients = cursor_of(bytes);
     for (struct address address; known_clients_next(&clients, &address);)
         assert(address.port != 0 && strlen(address.host) < sizeof address.host);
@@ -36,8 +41,33 @@ static void put_progress(struct prng *prng, struct buf *out)
         out, (struct node_progress){prng_next(prng), prng_below(prng, 99), prng_below(prng, 99)});
 }
 
+static void put_sessions(struct buf *out)
+{
+    pack_array(out, 1);
+    wire_put_SESSION(out, (struct session){{PEER}});
+}
+
+static void put_sweep(struct prng *prng, struct buf *out)
+{
+    wire_put_U32(out, 1);
+    pack_u64(out, prng_next(prng));
+    pack_bytes(out, slice_str(KEY_CHUNKS "7"));
+    pack_bool(out, false);
+    pack_array(out, 1);
+    wire_put_OPID(out, (struct op_id){.sequence = prng_next(prng)});
+}
+
 void fuzz_example(struct prng *prng, struct buf *out)
 {
+    if (prng_chance(prng, 1, 8)) {
+        put_sessions(out);
+        put_sessions(out);
+        return;
+    }
+    if (prng_chance(prng, 1, 8)) {
+        put_sweep(prng, out);
+        return;
+    }
     if (prng_chance(prng, 1, 4)) {
         wire_put_BYTES(out, slice_str("127.0.0.1"));
         wire_put_U32(out, (uint32_t)prng_below(prng, 2ULL * UINT16_MAX));

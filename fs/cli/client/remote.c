@@ -489,6 +489,28 @@ struct remote *remote_open(const char *node, char *error, size_t error_size)
     return remote_open_within(node, 0, error, error_size);
 }
 
+void remote_reopen(struct remote *remote)
+{
+    char error[sizeof remote->error];
+    struct remote *other = remote_open(remote->node, error, sizeof error);
+    if (other == NULL)
+        return;
+    if (strcmp(other->cluster, remote->cluster) == 0) {
+        struct remote old = *remote;
+        remote->fd = other->fd, other->fd = old.fd;
+        remote->tls = other->tls, other->tls = old.tls;
+        remote->sealed = other->sealed, other->sealed = old.sealed;
+        remote->in = other->in, other->in = old.in;
+        remote->out = other->out, other->out = old.out;
+        remote->sent = other->sent;
+        remote->scanner = other->scanner;
+        remote->session = other->session;
+        remote->clock = other->clock;
+        remote->error[0] = '\0';
+    }
+    remote_close(other);
+}
+
 void remote_close(struct remote *remote)
 {
     while (!list_empty(&remote->pending))

@@ -24,6 +24,9 @@ struct remote *remote_open_within(const char *node, unsigned patience_ms, char *
 /* The last node that could not be opened was there, and would not have this caller: another secret,
  * another version, or no node at all. */
 bool remote_refused(void);
+/* Replaces the connection, on which no request may be in flight, with a new one to the same node.
+ * If that cannot be opened, nothing changes. */
+void remote_reopen(struct remote *remote);
 void remote_close(struct remote *remote);
 /* From here on no request takes a sloppy answer, or goes sloppy. */
 void remote_be_strict(struct remote *remote);
@@ -50,8 +53,9 @@ bool remote_call(struct remote *remote, const struct toystore_request *request,
 bool remote_report(struct remote *remote, const char *what, struct slice argument,
                    enum toystore_status *ret_status, char **ret_text);
 
+enum round_step { ROUND_POLL, ROUND_BEGIN, ROUND_CONTINUE };
 /* A round of repair at this node: begins it, or asks how far it is, as JSON. */
-bool remote_round(struct remote *remote, bool begin, enum toystore_status *ret_status,
+bool remote_round(struct remote *remote, enum round_step step, enum toystore_status *ret_status,
                   char **ret_text);
 /* Starts to drain a disk of this node; *ret_text is the report "disks" or an error message. */
 bool remote_drain(struct remote *remote, const char *path, enum toystore_status *ret_status,

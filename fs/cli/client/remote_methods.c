@@ -61,11 +61,13 @@ bool remote_report(struct remote *remote, const char *what, struct slice argumen
     return call_and_wait(remote, METHOD_REPORT, &params, report_on_reply, ret_status, ret_text);
 }
 
-bool remote_round(struct remote *remote, bool begin, enum toystore_status *ret_status,
+bool remote_round(struct remote *remote, enum round_step step, enum toystore_status *ret_status,
                   char **ret_text)
 {
     struct buf params = {0};
-    round_request_encode(&params, &(struct round_request){.begin = begin});
+    continue_round_request_encode(
+        &params, &(struct continue_round_request){.begin = step != ROUND_POLL,
+                                                  .continues = step == ROUND_CONTINUE});
     return call_and_wait(remote, METHOD_ROUND, &params, report_on_reply, ret_status, ret_text);
 }
 

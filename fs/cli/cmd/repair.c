@@ -60,26 +60,36 @@ static void site_lost(struct round *round, struct site *site, const char *why)
     fprintf(stderr, "toystore: %s: %s\n", site->address, why);
     site->done = true;
     round->unreached++;
-    remote_close(site->remote);
+    if (site->remote != NULL)
+        remote_close(site->remote);
     site->remote = NULL;
 }
 
-static void site_ask(struct round *round, struct site *site, bool begin)
+/* Updates site->progress. Returns false, with the cause in `why`, if the node has sent none. */
+static bool site_try(struct site *site, enum round_step step, char why[ADDRESS_SIZE])
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *told = NULL;
-    bool alive = remote_round(site->remote, begin, &status, &told);
+    bool alive = remote_round(site->remote, step, &status, &told);
     json_t *progress = alive && status == TOYSTORE_OK ? json_loads(told, 0, NULL) : NULL;
     if (progress != NULL) {
         json_decref(site->progress);
         site->progress = progress;
     } else {
-        site_lost(round, site,
-                  !alive          ? remote_error(site->remote)
-                  : told && *told ? told
-                                  : toystore_status_meaning(status));
+        snprintf(why, ADDRESS_SIZE, "%s",
+                 !alive          ? remote_error(site->remote)
+                 : told && *told ? told
+                                 : toystore_status_meaning(status));
     }
     free(told);
+    return progress != NULL;
+}
+
+static void site_ask(struct round *round, struct site *site, enum round_step step)
+{
+    char why[ADDRESS_SIZE];
+    if (!site_try(site, step, why))
+        site_lost(round, site, why);
 }
 
 /* Returns the node's status report, or NULL if it does not answer. */
@@ -106,7 +116,7 @@ static void site_begin(struct round *round, struct site *site)
     json_t *report = site_status(site);
     site->lost_before = number(report, "lost_files_found");
     json_decref(report);
-    site_ask(round, site, true);
+    site_ask(round, site, ROUND_BEGIN);
     site->read_before = number(site->progress, "read");
     site->damaged_before = number(site->progress, "damaged");
     site->mended_before = number(site->progress, "mended");
@@ -114,6 +124,71 @@ static void site_begin(struct round *round, struct site *site)
     site->passes_before = number(site->progress, "fetch_passes");
     site->missing_before = number(site->progress, "chunks_missing");
 }
+
+/* ---- a node that restarts ---- */
+
+/* Returns true once the node has sent its progress on a new connection. */
+static bool site_reconnect(struct site *site)
+{
+    char why[ADDRESS_SIZE];
+    uint64_t end_ms = watch_now_ms() + WAITING_BLOCKED_MS;
+    waiting_for("%s to return, and go on with its repair", text(site->progress, "name"));
+    do {
+        if (site->remote != NULL)
+            remote_close(site->remote);
+        site->remote = NULL;
+        waiting_sleep(POLL_MS);
+        site->remote = remote_open(site->address, why, sizeof why);
+        if (site->remote != NULL && site_try(site, ROUND_POLL, why))
+            return true;
+    } while (watch_now_ms() < end_ms);
+    return false;
+}
+
+/* A new process counts from 0. Moves the starting points, so that the totals include `last`. */
+static void carry_counters(struct site *site, const json_t *last)
+{
+    const json_t *p = site->progress;
+    site->passes_before = number(p, "fetch_passes");
+    if (field_is(p, "process", text(last, "process")))
+        return;
+    site->lost_before = 0;
+    site->read_before -= number(last, "read");
+    site->damaged_before -= number(last, "damaged");
+    site->mended_before -= number(last, "mended");
+    site->swept_before -= number(last, "chunks_swept");
+}
+
+/* Asks for the progress. If the connection has ended, waits for the node and continues its round;
+ * but a restart may hide a loss, so not if the node had corrupt data left. A scrub that was running
+ * and is not any more may have been forgotten, and begins again. */
+static void site_poll(struct round *round, struct site *site)
+{
+    char why[ADDRESS_SIZE];
+    if (site_try(site, ROUND_POLL, why))
+        return;
+    json_t *last = json_incref(site->progress);
+    bool had_mended_all = number(last, "damaged") - site->damaged_before <=
+                          number(last, "mended") - site->mended_before;
+    if (*text(last, "process") != '\0' && had_mended_all && site_reconnect(site)) {
+        bool has_stopped =
+            field_is_true(last, "reading") && !field_is_true(site->progress, "reading");
+        carry_counters(site, last);
+        remote_reopen(round->remote); /* it may lead to the same node */
+        site_ask(round, site, has_stopped ? ROUND_BEGIN : ROUND_CONTINUE);
+        for (size_t i = 0; i < round->count; i++) {
+            round->sites[i].moved_s = 0;
+            round->sites[i].stall = (struct stall){0};
+            if (&round->sites[i] != site)
+                round->sites[i].outage = REPLICA_AWAITED;
+        }
+    } else {
+        site_lost(round, site, why);
+    }
+    json_decref(last);
+}
+
+/* ---- the sites ---- */
 
 /* Returns the ids of the decommissioned nodes that are off, which need no repair. May be NULL. */
 static json_t *list_departed(struct remote *remote, const json_t *members)
@@ -469,7 +544,7 @@ static bool is_done(const struct round *round, struct site *site)
 }
 
 /* A node gives up freeing chunks while it cannot reach another replica. Once that replica has
- * returned, begins the node's round again, but only once. */
+ * returned, continues the node's round, but only once. */
 static void follow_outage(struct round *round, struct site *site, bool terminal)
 {
     bool is_blocked = strcmp(text(site->progress, "sweep"), "blocked") == 0;
@@ -482,7 +557,7 @@ static void follow_outage(struct round *round, struct site *site, bool terminal)
     } else if (site->outage == REPLICA_AWAITED && !misses_replica) {
         site->outage = REPLICA_RETURNED;
         site->moved_s = 0;
-        site_ask(round, site, true);
+        site_ask(round, site, ROUND_CONTINUE);
     }
 }
 
@@ -494,7 +569,7 @@ static bool look(struct round *round, bool json, bool terminal)
         struct site *site = &round->sites[i];
         if (site->done)
             continue;
-        site_ask(round, site, false);
+        site_poll(round, site);
         if (!site->done && round->unreached == 0)
             follow_outage(round, site, terminal);
         if (site->done)

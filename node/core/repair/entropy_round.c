@@ -11,15 +11,22 @@
 #include "core/state/body_store.h"
 #include "core/sweep/sweep_repair.h"
 #include "core/view/view.h"
+#include "rules/key.h"
 
-static void begin(struct core *core)
+static void begin_comparing(struct core *core)
 {
     entropy_ask_all(core);
-    core_log(core, LOG_INFO, "starting a round of repair, as requested");
     entropy_pump(core);
-    scrub_begin(core);
-    body_scrub(core);
     filler_retry(core);
+}
+
+/* The commit of scrub_begin() also makes the request to the body store durable. */
+static void begin(struct core *core)
+{
+    core_log(core, LOG_INFO, "starting a round of repair, as requested");
+    begin_comparing(core);
+    body_scrub(core);
+    scrub_begin(core);
     retire_sweep_again(core);
 }
 
@@ -98,6 +105,9 @@ static void reply(struct core *core, const struct rpc_origin *origin, bool outda
     json_u64(&json, "read_permille",
              min_u64(report->scrub_asked && !progress.reading ? 1000 : progress.permille,
                      body_scrub_permille(report)));
+    char process[OP_TEXT_SIZE + 1]; /* the counters are this process's */
+    op_text(process, &(struct op_id){.sequence = core->self.nonces[0]});
+    json_text(&json, "process", process + 2 * SESSION_SIZE);
     json_u64(&json, "read", progress.read);
     json_u64(&json, "chunks_scrubbed", report->scrubbed);
     json_u64(&json, "damaged", core->replica->damaged + bodies.corrupt + report->adopted);
@@ -122,6 +132,17 @@ static void begin_on_measured(struct core *core, const struct rpc_origin *origin
     reply(core, origin, true);
 }
 
+/* The scrubs go on by themselves, also after a restart. */
+static void continue_on_measured(struct core *core, const struct rpc_origin *origin,
+                                 const struct core_event *event)
+{
+    (void)event;
+    begin_comparing(core);
+    if (!sweep_repair_has_begun(core))
+        retire_sweep_again(core);
+    reply(core, origin, true);
+}
+
 static void progress_on_measured(struct core *core, const struct rpc_origin *origin,
                                  const struct core_event *event)
 {
@@ -131,7 +152,10 @@ static void progress_on_measured(struct core *core, const struct rpc_origin *ori
 void entropy_round_handle(struct core *core, const struct rpc_request *request)
 {
     struct round_request round;
-    if (round_request_decode(request->params, &round))
+    struct continue_round_request longer;
+    if (continue_round_request_decode(request->params, &longer) && longer.continues)
+        body_status_refresh(core, &request->origin, continue_on_measured);
+    else if (round_request_decode(request->params, &round))
         body_status_refresh(core, &request->origin,
                             round.begin ? begin_on_measured : progress_on_measured);
     else

@@ -5,7 +5,7 @@
  * A step reads a few records, in a turn from the pacer. A small store gets one step per tick, and a
  * large one as many as it takes to end a pass within SCRUB_DAYS. Tokens are hashes, so the position
  * shows the progress without a count of the keys. A pass that `toystore repair` has asked for takes
- * every turn that it can get. */
+ * every turn that it can get, also after a restart. */
 #include "core/repair/entropy_priv.h"
 #include "core/replica/replica_priv.h"
 #include "core/replica/tree.h"
@@ -31,20 +31,27 @@ unsigned scrub_permille(const struct scrub *scrub)
     return scrub->restart ? 0 : (unsigned)(share_before(&scrub->after) * 1000);
 }
 
-static void save_cursor(struct core *core)
+/* The value is the last token that was read. One more byte marks a requested pass, which an older
+ * release then starts again as an ordinary one. */
+static void save_cursor(struct core *core, bool durable)
 {
     struct scrub *scrub = &core->entropy->scrub;
     struct batch batch = {0};
+    uint8_t value[sizeof scrub->after.bytes + 1] = {0};
+    if (!scrub->restart)
+        memcpy(value, scrub->after.bytes, sizeof scrub->after.bytes);
     scrub->unsaved = 0;
     batch_put(&batch, TOYSTORE_META, slice_str(META_SCRUB),
-              slice_of(scrub->after.bytes, sizeof scrub->after.bytes));
-    disk_commit(core, &batch, false, (struct resume){0});
+              slice_of(value, sizeof scrub->after.bytes + scrub->asked));
+    disk_commit(core, &batch, durable, (struct resume){0});
 }
 
 void scrub_restore(struct core *core, struct slice value)
 {
-    if (value.size == sizeof core->entropy->scrub.after.bytes)
-        memcpy(core->entropy->scrub.after.bytes, value.data, value.size);
+    struct scrub *scrub = &core->entropy->scrub;
+    scrub->asked = value.size == sizeof scrub->after.bytes + 1;
+    if (scrub->asked || value.size == sizeof scrub->after.bytes)
+        memcpy(scrub->after.bytes, value.data, sizeof scrub->after.bytes);
 }
 
 void scrub_free(struct scrub *scrub)
@@ -87,7 +94,7 @@ static void step_end(struct core *core)
     if (scrub->is_last)
         pass_end(scrub);
     if (++scrub->unsaved >= SCRUB_SAVE_SCANS || scrub->is_last)
-        save_cursor(core);
+        save_cursor(core, false);
     if (scrub->asked || scrub->owed > 0)
         step_request(core);
 }
@@ -175,6 +182,7 @@ void scrub_begin(struct core *core)
 {
     struct scrub *scrub = &core->entropy->scrub;
     scrub->asked = scrub->restart = true;
+    save_cursor(core, true);
     if (!scrub->running && !core->stopping)
         step_request(core);
 }

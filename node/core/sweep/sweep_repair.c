@@ -38,6 +38,12 @@ void sweep_repair_request(struct core *core)
     set_state(core, is_in_layouts(core) ? REPAIR_WANTED : REPAIR_DONE, 0);
 }
 
+bool sweep_repair_has_begun(const struct core *core)
+{
+    enum sweep_repair_state state = core->retire->sweep.repair.state;
+    return state == REPAIR_RUNNING || state == REPAIR_DONE;
+}
+
 bool sweep_repair_has_ended(const struct core *core, const struct session *session)
 {
     return map_get(&core->retire->sweep.repair.ended, slice_of(session->bytes, SESSION_SIZE));

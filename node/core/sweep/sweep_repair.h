@@ -9,6 +9,8 @@ struct json;
 
 /* Starts a repair's passes, or starts them anew. Does nothing before protocol version 6. */
 void sweep_repair_request(struct core *core);
+/* Returns true if a repair's pass is running, or its last one is done. */
+bool sweep_repair_has_begun(const struct core *core);
 /* Adds the progress and the result of the last request to the reply to Round. */
 void sweep_repair_report(struct core *core, struct json *json);
 

@@ -15,7 +15,7 @@
 enum { PACK_KEY_SIZE = 9, PACK_ROW_SIZE = 21, DISK_KEY_SIZE = 5, DISK_ROW_FIXED = 41 };
 enum { PACK_STAMP_SIZE = 24 }; /* earlier releases ignore it, and write rows without it */
 enum { PACK_HAS_TAIL = 1, PACK_HAS_LEFTOVERS = 2, PACK_MUST_SEARCH = 4, PACK_HAD_TAIL = 8 };
-enum { DISK_DRAINS = 1, DISK_REPLACED = 2, DISK_MUST_LIST = 4 };
+enum { DISK_DRAINS = 1, DISK_REPLACED = 2, DISK_MUST_LIST = 4, DISK_SCRUB_ASKED = 8 };
 
 static uint32_t get_u32(const uint8_t *at)
 {
@@ -58,7 +58,7 @@ static void disk_rows(struct batch *rows, struct disk *disk)
     value->data[0] =
         (uint8_t)((disk->drain.state != DRAIN_OFF && !disk->drain.is_implied ? DISK_DRAINS : 0) |
                   (disk->option == OPTION_REPLACED ? DISK_REPLACED : 0) |
-                  (disk->must_list ? DISK_MUST_LIST : 0));
+                  (disk->must_list ? DISK_MUST_LIST : 0) | (scrub->asked ? DISK_SCRUB_ASKED : 0));
     put_big_endian(value->data + 1, 4, disk->next_pack);
     put_big_endian(value->data + 5, 4, scrub->pack);
     put_big_endian(value->data + 9, 4, scrub->offset);
@@ -159,6 +159,7 @@ static int load_disk(void *arg, struct slice key, struct slice value)
                                  .done_bytes = get_big_endian(at + 17, 8),
                                  .started_s = (int64_t)get_big_endian(at + 25, 8),
                                  .ended_s = (int64_t)get_big_endian(at + 33, 8)};
+    disk->scrub.asked = (at[0] & DISK_SCRUB_ASKED) != 0 && disk->scrub.end_pack != 0;
     if (disk->number != DATA_DISK) {
         free(disk->path);
         disk->path = base_string(slice_of(at + DISK_ROW_FIXED, value.size - DISK_ROW_FIXED));

@@ -77,7 +77,7 @@ void packs_report(struct bodies *bodies, struct body_report *ret)
         if (!disk_is_online(disk) && disk_state(disk) != DISK_DRAINING)
             ret->missing += disk->bodies - min_u64(disk->bodies, disk->bad);
         ret->corrupt += disk->corrupt;
-        ret->scrub_asked = ret->scrub_asked || disk->scrub.asked;
+        ret->scrub_asked = ret->scrub_asked || (disk->scrub.asked && disk_is_online(disk));
         if (disk_is_reported(disk))
             report_disk(disk, &ret->disks[ret->disk_count++]);
     }

@@ -49,6 +49,7 @@ void scrub_ask(struct disk *disk)
     pass_begin(disk);
     disk->scrub.asked = true;
     disk->must_list = true; /* an unknown pack may have the missing bodies */
+    disk_save(disk);
     tidy_advance(disk);
     scrub_advance(disk);
 }

@@ -83,6 +83,27 @@ static void a_repair_waits_for_clients(void **state)
     assert_true(is_repaired());
 }
 
+static void a_requested_scrub_goes_on_after_a_restart(void **state)
+{
+    enum { FILES = 1000, SAVED = SCRUB_SAVE_SCANS * SCRUB_TICK_KEYS };
+    (void)state;
+    cluster_configure(one_tick_a_day);
+    cluster_start(1);
+    pieces_write(0, FILES);
+    cluster_busy(STEP_US);
+    uint64_t scrubbed = cluster_core(0)->entropy->scrub.keys_read;
+    start_repair();
+    while (cluster_core(0)->entropy->scrub.keys_read < scrubbed + 2 * SAVED)
+        cluster_run_ms(10);
+    cluster_kill(0);
+    cluster_busy(0);
+    cluster_restart(0);
+    cluster_run_ms(3000);
+    assert_false(cluster_core(0)->entropy->scrub.asked);
+    assert_in_range(cluster_core(0)->entropy->scrub.keys_read, 2 * FILES - 3 * SAVED,
+                    2 * FILES + 20 - SAVED);
+}
+
 static bool first_file_is_open(void *arg, const struct toystore_op *file)
 {
     return *(bool *)arg && file->sequence == 1;
@@ -207,9 +228,10 @@ int main(void)
 #define TEST(name) cmocka_unit_test_teardown(name, end)
     cluster_keeps_past(false); /* snapshots would keep the chunks that these tests expect to go */
     const struct CMUnitTest tests[] = {
-        TEST(an_idle_node_repairs_without_a_pause), TEST(a_repair_waits_for_clients),
-        TEST(a_retry_visits_only_the_kept_files),   TEST(a_repair_reads_all_keys_once),
-        TEST(a_pass_goes_on_after_a_restart),       TEST(a_pass_starts_again_in_a_new_layout),
+        TEST(an_idle_node_repairs_without_a_pause),      TEST(a_repair_waits_for_clients),
+        TEST(a_retry_visits_only_the_kept_files),        TEST(a_repair_reads_all_keys_once),
+        TEST(a_requested_scrub_goes_on_after_a_restart), TEST(a_pass_goes_on_after_a_restart),
+        TEST(a_pass_starts_again_in_a_new_layout),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

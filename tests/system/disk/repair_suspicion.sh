@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# toystore repair outlasts a short time in which the storage nodes take one of them for unreachable or dead.
+# toystore repair outlasts a short time in which the storage nodes take one of them for unreachable or dead, and the
+# restart of a node. Neither begins a scrub again.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/../lib.sh"
 start_cluster 3
@@ -37,12 +38,22 @@ start_repair
 heal_when "n3 does not answer; waiting" "dead before the repair"
 
 # Gossip uses UDP, so node 3 stays alive.
+count_rounds() { cat "$work"/n[123].log | grep -c "starting a round of repair"; }
+rounds=$(count_rounds)
 partition add ipproto tcp
 start_repair
 heal_when "cannot reach another replica; waiting" "unreachable during the repair" ipproto tcp
 
+# The partition keeps the repair from ending before the node that the command was given has restarted.
+partition add ipproto tcp
+start_repair
+wait_for 90 waits_or_has_ended "to compare" || fail "the command does not wait for the comparisons"
+kill_node 1
+start_node 1
+heal_when "to compare" "restarted during the repair" ipproto tcp
+[ "$(count_rounds)" = $((rounds + 6)) ] || fail "two repairs have begun $(($(count_rounds) - rounds)) rounds"
+
 # The command is paused while a second one sees the rounds to their end, so that only its final check is left.
-count_rounds() { cat "$work"/n[123].log | grep -c "starting a round of repair"; }
 have_begun() { [ "$(count_rounds)" -ge "$1" ]; }
 rounds=$(count_rounds)
 start_repair

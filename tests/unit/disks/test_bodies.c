@@ -293,7 +293,7 @@ static struct disk *disk_a(void)
     return disk_by_number(container_of(fixture.bodies, struct packs, bodies), place_of(0).disk);
 }
 
-static void a_requested_scrub_yields_on_a_busy_disk(void **state)
+static void a_requested_scrub_yields_and_survives_a_restart(void **state)
 {
     enum { COUNT = 200 };
     (void)state;
@@ -304,6 +304,8 @@ static void a_requested_scrub_yields_on_a_busy_disk(void **state)
     call(BODY_SCRUB, "", 0);
     settle();
     assert_int_equal(report()->scrubbed, 0);
+    stop();
+    start("a");
     while (report()->scrub_asked)
         tick();
     assert_int_equal(report()->scrubbed, COUNT);
@@ -443,7 +445,7 @@ int main(void)
         TEST(a_failed_fsync_is_not_forgotten),
         TEST(a_read_error_keeps_the_location),
         TEST(the_scrub_is_paced_and_goes_on_after_a_restart),
-        TEST(a_requested_scrub_yields_on_a_busy_disk),
+        TEST(a_requested_scrub_yields_and_survives_a_restart),
         TEST(the_scrub_rate_follows_the_size_and_the_time_left),
         TEST(the_scrub_removes_what_the_index_does_not_know),
         TEST(the_index_is_rebuilt_whichever_rows_are_lost),
