@@ -286,6 +286,22 @@ static void comparisons_that_keep_failing_do_not_stop_the_sweep(void **state)
     cluster_stop();
 }
 
+static void a_short_outage_late_in_the_comparisons_does_not_stop_the_sweep(void **state)
+{
+    (void)state;
+    start();
+    cluster_lose_comparing(true);
+    start_repair();
+    cluster_run_ms(REPAIR_WAIT_MS + 1000);
+    cluster_cut(0, 1);
+    cluster_run_ms(2000);
+    cluster_heal();
+    cluster_lose_comparing(false);
+    await_repair();
+    assert_int_equal(cluster_core(0)->retire->sweep.repair.state, REPAIR_DONE);
+    cluster_stop();
+}
+
 static struct command_request running_store;
 
 static void begin_store_of_killed_command(struct core *core, const struct core_event *event,
@@ -327,6 +343,7 @@ int main(void)
         cmocka_unit_test(a_silent_writer_has_time_to_return),
         cmocka_unit_test(a_chunk_that_its_first_replica_has_missed_is_freed),
         cmocka_unit_test(comparisons_that_keep_failing_do_not_stop_the_sweep),
+        cmocka_unit_test(a_short_outage_late_in_the_comparisons_does_not_stop_the_sweep),
         cmocka_unit_test(a_killed_command_is_retired_after_its_last_store),
         cmocka_unit_test(a_file_written_during_a_partition_is_not_undecided)};
     return cmocka_run_group_tests(tests, NULL, NULL);

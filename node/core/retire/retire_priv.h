@@ -116,6 +116,7 @@ enum sweep_repair_state { REPAIR_NONE, REPAIR_WANTED, REPAIR_RUNNING, REPAIR_BLO
 struct sweep_repair {
     enum sweep_repair_state state;
     uint64_t not_before_us;
+    uint64_t could_run_us; /* when a pass was last possible */
     unsigned passes;
     uint32_t uncompared;         /* partitions, at the last step */
     size_t examined;             /* of the list: the sessions whose records have been read */

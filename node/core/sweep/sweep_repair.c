@@ -92,11 +92,13 @@ bool sweep_repair_step(struct core *core, bool can_run)
     struct sweep_repair *repair = &retire->sweep.repair;
     if (repair->state != REPAIR_WANTED || core->now_us < repair->not_before_us)
         return false;
+    if (can_run)
+        repair->could_run_us = core->now_us;
     if (can_run && waits_for_comparisons(core))
         return false;
     bool is_fencing = retire->due_count > 0 || retire_complete(core) < retire->count;
     bool has_waited = core->now_us - repair->not_before_us >= REPAIR_WAIT_MS * UINT64_C(1000);
-    if (!can_run && has_waited)
+    if (has_waited && core->now_us - repair->could_run_us >= REPAIR_WAIT_MS * UINT64_C(1000))
         set_state(core, REPAIR_BLOCKED, 0);
     if (!can_run || (is_fencing && !has_waited) || read_next_session(core))
         return false;
