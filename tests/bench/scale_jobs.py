@@ -15,6 +15,7 @@ from scale_cluster import S3_ADDRESS, Failed
 JOBS = {}
 IN_FLIGHT = 32
 SNAPSHOT = "base"
+SWEEP_ENDED = "collected the orphaned chunks"
 
 
 def job(nodes=1):
@@ -136,7 +137,7 @@ def sweep(bench):
     """The short probe interval shortens the wait for a dead mount from minutes to seconds."""
     cluster, soon = bench.cluster, ["--probe-interval", 20]
     cluster.stop(1)
-    bench.serve(*soon, "--log-level", "info")
+    bench.serve(*soon, "--log-level", "debug")
     mount = cluster.mount(*soon)
     with open(f"{mount}/written", "wb") as file:
         file.write(os.urandom(1 << 20))
@@ -146,13 +147,12 @@ def sweep(bench):
     mount = cluster.mount(*soon)
     with open(f"{mount}/unpublished", "wb", buffering=0) as file:
         file.write(os.urandom(8 << 20))
-        retired = cluster.report()["sessions_retired"]
+        passes = cluster.log("n1").count(SWEEP_ENDED)
         cluster.mounts[mount].kill()
         run("umount", "-l", mount)
         os.dup2(os.open(os.devnull, os.O_WRONLY), file.fileno())
     with bench.measure("sweep: after a killed mount"):
-        cluster.wait_for(lambda: (status := cluster.report())["sessions_retired"] > retired
-                         and status["sessions_unswept"] == 0)
+        cluster.wait_for(lambda: cluster.log("n1").count(SWEEP_ENDED) > passes)
 
 
 @job()

@@ -182,7 +182,7 @@ static void send_more(struct fs *fs);
 static void discard_name(struct fs *fs, const struct segment *segment)
 {
     struct segment *old = base_alloc(sizeof *old);
-    *old = (struct segment){.file = segment->file, .chunk = segment->chunk};
+    *old = (struct segment){.file = segment->file, .chunk = segment->chunk, .page = segment->page};
     list_push_back(&fs->chunks->unnamed, &old->cached);
 }
 

@@ -1,5 +1,5 @@
 # Work that must not grow with the store, counted at two sizes.
-foreach name : ['differences', 'start']
+foreach name : ['clean_end', 'differences', 'repair_pace', 'start']
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
   scenarios += {'scale/' + name: program}
