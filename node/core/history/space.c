@@ -61,7 +61,8 @@ static uint64_t count_at_most(const struct core *core, const struct retention *p
 }
 
 /* The plan of the snapshots that cannot expire early. */
-static void plan_kept(const struct history_settings *settings, bool with_held, struct retention *ret)
+static void plan_kept(const struct history_settings *settings, bool with_held,
+                      struct retention *ret)
 {
     history_retention(settings, ret);
     ret->time_count = 0;
@@ -79,7 +80,8 @@ static void plan_kept(const struct history_settings *settings, bool with_held, s
 static uint64_t expirable_bytes(const struct core *core, const struct history_settings *settings,
                                 count_fn *count, enum space_pool pool)
 {
-    bool is_partial = count == retained_surveyed_bytes && core->history->space.last_survey.is_partial;
+    bool is_partial =
+        count == retained_surveyed_bytes && core->history->space.last_survey.is_partial;
     struct retention plan;
     history_retention(settings, &plan);
     uint64_t all = count(core, &plan, pool);
@@ -372,10 +374,11 @@ static void survey_if_needed(struct core *core)
         (must_limit(core, settings, count_at_most) && has_paused(core, LIMIT_PAUSE_FACTOR));
     if (!space->busy)
         return;
-    struct retained_query request = {
-        .metadata_pools = 1U << SPACE_METADATA | (space->metadata_takes_bodies ? 1U << SPACE_BODIES : 0),
-        .wants_more = survey_wants_more,
-        .done = space_on_surveyed};
+    struct retained_query request = {.metadata_pools =
+                                         1U << SPACE_METADATA |
+                                         (space->metadata_takes_bodies ? 1U << SPACE_BODIES : 0),
+                                     .wants_more = survey_wants_more,
+                                     .done = space_on_surveyed};
     plan_kept(settings, false, &request.kept);
     space->last_survey.is_partial = true; /* while it runs */
     retained_survey(core, &request);

@@ -78,7 +78,8 @@ enum { RETAINED_ROUND_NOTES = 1024 };
 /* Measures the space that the retained items really take, those of the oldest snapshot first, and
  * calls `done` later. Only one survey may be under way. */
 void retained_survey(struct core *core, const struct retained_query *request);
-/* Like retained_bytes_for(), by the latest survey so far, in one pool or with SPACE_POOLS on all disks. */
+/* Like retained_bytes_for(), by the latest survey so far, in one pool or with SPACE_POOLS on all
+ * disks. */
 uint64_t retained_surveyed_bytes(const struct core *core, const struct retention *plan,
                                  enum space_pool pool);
 
@@ -91,8 +92,8 @@ typedef void retained_trim_fn(struct core *core, struct slice key);
 void retained_sweep_continue(struct core *core);
 
 /* Starts a sweep, which frees the deleted chunks and old versions that no snapshot in
- * core->retention needs. Does nothing if a sweep or the first round of a survey is running, or the retention plan is
- * unknown. `priority` also applies to a sweep that is running. */
+ * core->retention needs. Does nothing if a sweep or the first round of a survey is running, or the
+ * retention plan is unknown. `priority` also applies to a sweep that is running. */
 void retained_sweep(struct core *core, retained_trim_fn *trim, enum pace_priority priority);
 /* Makes the next sweep visit every note, as is needed after `history --forget`. */
 void retained_sweep_all(struct core *core);

@@ -76,9 +76,9 @@ struct retained_survey {
     uint64_t began_us;
     uint64_t pages;       /* that are done */
     unsigned sample_bits; /* `shared` has the origins whose hashes end in so many zero bits */
-    struct map buckets; /* the result, by struct retained_bucket_key */
-    struct map shared;  /* origin -> struct shared_body */
-    struct blob *after; /* the last note that was read, if more follow */
+    struct map buckets;   /* the result, by struct retained_bucket_key */
+    struct map shared;    /* origin -> struct shared_body */
+    struct blob *after;   /* the last note that was read, if more follow */
     bool has_failed;
     size_t open; /* requests to the body store for this page */
     struct {

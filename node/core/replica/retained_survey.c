@@ -114,7 +114,8 @@ static bool is_in_sample(const struct retained_survey *survey, struct slice orig
     return (hash64(origin) & ((1ULL << survey->sample_bits) - 1)) == 0;
 }
 
-static void count_body(struct retained_survey *survey, struct slice origin, struct shared_body *body)
+static void count_body(struct retained_survey *survey, struct slice origin,
+                       struct shared_body *body)
 {
     body->usage.bytes <<= survey->sample_bits;
     add(survey, body->key, body->usage);

@@ -241,7 +241,8 @@ void retained_sweep(struct core *core, retained_trim_fn *trim, enum pace_priorit
     retained->sweep.priority = priority;
     if (!retained_is_counted(core))
         return;
-    if (retained->sweep.state != SWEEP_IDLE || retained_survey_excludes_sweep(core) || !core->retention.known)
+    if (retained->sweep.state != SWEEP_IDLE || retained_survey_excludes_sweep(core) ||
+        !core->retention.known)
         return;
     if (!retained->marking_begun && protocol_allows(core, PROTOCOL_BODIES)) {
         retained->marking_begun = true;

@@ -179,7 +179,9 @@ static void log_progress(void *arg, const char *line)
 int index_rebuild(struct packs *packs, bool is_witness)
 {
     static const uint8_t kinds[] = {ROW_MISSING, ROW_LOCATION, ROW_PLACE};
-    struct rebuild rebuild = {.update.packs = packs, .is_witness = is_witness, .progress = {.report = log_progress, .arg = packs}};
+    struct rebuild rebuild = {.update.packs = packs,
+                              .is_witness = is_witness,
+                              .progress = {.report = log_progress, .arg = packs}};
     struct index_update *update = &rebuild.update;
     packs->missing = 0;
     for (size_t i = 0; i < packs->disk_count; i++)

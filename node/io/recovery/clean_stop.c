@@ -75,7 +75,8 @@ bool clean_stop_read(const char *directory, struct clean_stop *ret_note)
         return false;
     bool is_whole = read(fd, &stored, sizeof stored) == sizeof stored;
     close(fd);
-    if (!is_whole || !checksum_of(directory, &stored.note, &checksum) || checksum != stored.checksum)
+    if (!is_whole || !checksum_of(directory, &stored.note, &checksum) ||
+        checksum != stored.checksum)
         return false;
     *ret_note = stored.note;
     return true;

@@ -227,7 +227,8 @@ int database_fingerprint(const char *path, uint64_t *ret_fingerprint)
             break;
         const uint64_t facts[] = {st.st_ino, (uint64_t)st.st_size, (uint64_t)st.st_mtim.tv_sec,
                                   (uint64_t)st.st_mtim.tv_nsec};
-        *ret_fingerprint += hash64_of_two(slice_str(item->d_name), slice_of(facts, sizeof facts), 0);
+        *ret_fingerprint +=
+            hash64_of_two(slice_str(item->d_name), slice_of(facts, sizeof facts), 0);
     }
     int status = -errno;
     closedir(folder);

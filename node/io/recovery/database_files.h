@@ -22,7 +22,8 @@ int database_repair_current(const char *path);
  * non-empty log whose CURRENT file is lost. */
 bool database_has_data(const char *path);
 
-/* Returns the size of the database's files whose names end in `suffix`; 0 if there is no database. */
+/* Returns the size of the database's files whose names end in `suffix`; 0 if there is no database.
+ */
 uint64_t database_bytes(const char *path, const char *suffix);
 
 /* Stores a hash of the names, inode numbers, sizes and modification times of the entries of the

@@ -187,7 +187,8 @@ int reindex(struct toystore_store *store, const char *checkpoint, struct repair_
         if (status < 0 || sums->pass == PASSES || !progress_is_due(progress, scan.rows))
             continue;
         status = save(&scan, checkpoint);
-        progress_report(progress, "comparing the indexes with the records: pass %u of %u, %llu keys",
+        progress_report(progress,
+                        "comparing the indexes with the records: pass %u of %u, %llu keys",
                         (unsigned)sums->pass + 1, PASSES, (unsigned long long)sums->rows);
     }
     if (status == 0 && checkpoint != NULL && (status = store->ops->sync(store)) == 0)

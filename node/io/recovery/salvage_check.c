@@ -38,10 +38,10 @@ static bool find_table(struct rocks *rocks, uint64_t number, struct key_range *r
 static int drop_range(struct rocks *rocks, const struct key_range *range)
 {
     char *text = NULL;
-    rocksdb_delete_file_in_range_cf(
-        rocks->db, rocks->families[range->family], (const char *)range->first.bytes,
-        range->first.size, range->last.size > 0 ? (const char *)range->last.bytes : NULL,
-        range->last.size, &text);
+    rocksdb_delete_file_in_range_cf(rocks->db, rocks->families[range->family],
+                                    (const char *)range->first.bytes, range->first.size,
+                                    range->last.size > 0 ? (const char *)range->last.bytes : NULL,
+                                    range->last.size, &text);
     return text == NULL ? 0 : rocks_error(rocks, range->family, text);
 }
 
@@ -135,8 +135,8 @@ int salvage_check(struct salvage *salvage)
     if (status == 0)
         status = database_copy(salvage->work, salvage->made);
     if (status == 0)
-        status = rocks_open(&rocks, salvage->made, ROCKS_DAMAGED, salvage->error,
-                            salvage->error_size);
+        status =
+            rocks_open(&rocks, salvage->made, ROCKS_DAMAGED, salvage->error, salvage->error_size);
     if (status < 0)
         return status;
     status = drop_damaged(salvage, &rocks);

@@ -76,7 +76,8 @@ static void note_hole(struct copy *copy, struct slice behind)
     if (copy->family != TOYSTORE_RECORDS)
         return;
     if (plan->hole_count < RANGES_MAX)
-        plan->holes[plan->hole_count++] = range_around(copy->family, buf_slice(&copy->last), behind);
+        plan->holes[plan->hole_count++] =
+            range_around(copy->family, buf_slice(&copy->last), behind);
     else
         plan->holes[0] = (struct key_range){.family = TOYSTORE_RECORDS};
 }
@@ -109,7 +110,8 @@ static void copy_back(struct copy *copy, struct slice behind)
 {
     struct buf lowest = {0};
     buf_append(&lowest, behind.data, behind.size);
-    for (; rocksdb_iter_valid(copy->walk.at) && copy->status == 0; rocksdb_iter_prev(copy->walk.at)) {
+    for (; rocksdb_iter_valid(copy->walk.at) && copy->status == 0;
+         rocksdb_iter_prev(copy->walk.at)) {
         struct slice key = range_walk_key(&copy->walk);
         if (slice_compare(key, buf_slice(&copy->last)) <= 0)
             break;
@@ -171,8 +173,9 @@ static void rescue_record(struct copy *copy, struct slice key)
 {
     size_t size;
     char *text = NULL;
-    char *value = rocksdb_get_cf(copy->from->db, copy->from->read, copy->from->families[copy->family],
-                                 (const char *)key.data, key.size, &size, &text);
+    char *value =
+        rocksdb_get_cf(copy->from->db, copy->from->read, copy->from->families[copy->family],
+                       (const char *)key.data, key.size, &size, &text);
     if (value != NULL)
         put(copy, key, slice_of(value, size));
     rocksdb_free(value);
@@ -186,7 +189,8 @@ static void rescue_records(struct copy *copy)
     copy->family = TOYSTORE_RECORDS;
     range_walk_begin(&copy->walk, copy->to, &(struct key_range){.family = TOYSTORE_TOKENS},
                      bound_slice(&plan->cursor));
-    for (; rocksdb_iter_valid(copy->walk.at) && copy->status == 0; rocksdb_iter_next(copy->walk.at)) {
+    for (; rocksdb_iter_valid(copy->walk.at) && copy->status == 0;
+         rocksdb_iter_next(copy->walk.at)) {
         struct slice token = range_walk_value(&copy->walk);
         checkpoint_if_due(copy, "looking up the records beside corrupt blocks");
         if (token.size <= TOKEN_KEY_AT)

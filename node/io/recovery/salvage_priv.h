@@ -34,8 +34,8 @@ struct salvage_plan {
         SCOPE_REBUILT /* the same, from a database with a rebuilt MANIFEST */
     } scope;
     uint32_t at;
-    struct bound cursor;  /* all keys below it are done */
-    uint64_t done_bytes;  /* of keys and values, in this stage */
+    struct bound cursor; /* all keys below it are done */
+    uint64_t done_bytes; /* of keys and values, in this stage */
     uint32_t range_count, hole_count;
     struct key_range ranges[RANGES_MAX];
     struct key_range holes[RANGES_MAX]; /* cover all records that a walk has missed */

@@ -157,7 +157,8 @@ struct machine_limits machine_limits_read(const char *root)
         memory = min_u64(memory, cgroup_limit(root, &hierarchies[i]));
     /* cgroup v1 writes "no limit" as a number just below 2^63. */
     is_known = is_known || memory < 1ULL << 62;
-    return (struct machine_limits){
-        .memory_bytes = is_known ? memory : 0,
-        .descriptors = getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : DESCRIPTORS_ASSUMED};
+    return (struct machine_limits){.memory_bytes = is_known ? memory : 0,
+                                   .descriptors = getrlimit(RLIMIT_NOFILE, &files) == 0
+                                                      ? files.rlim_cur
+                                                      : DESCRIPTORS_ASSUMED};
 }

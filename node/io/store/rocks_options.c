@@ -21,8 +21,8 @@ enum {
     TABLE_CACHE_SHARD_BITS = 4, /* each shard rounds its part of the open tables up */
     ARENA_BLOCK_SIZE = 256 << 10,
     WAL_SIZE_MAX = 64 << 20, /* the most that a start after a crash replays */
-    /* RocksDB would let it grow to 1 GiB, all of which a start reads. It must have room for the list
-     * of all tables, about 200 bytes each, or every change would begin a new one. */
+    /* RocksDB would let it grow to 1 GiB, all of which a start reads. It must have room for the
+     * list of all tables, about 200 bytes each, or every change would begin a new one. */
     MANIFEST_SIZE_MAX = 16 << 20,
     WAL_BYTES_PER_SYNC = 1 << 20,
     COMPACTION_READ_SIZE = 256 << 10, /* else each block is read by itself */
@@ -227,8 +227,9 @@ static void set_table_options(struct rocks *rocks)
                                                   rocksdb_filterpolicy_create_bloom_full(10));
 }
 
-/* We delete no ranges. If an iterator of RocksDB 7.8 looks for such deletions, it ignores an error at
- * the start of a table, and skips the rest of that level: it omits keys, and shows older versions. */
+/* We delete no ranges. If an iterator of RocksDB 7.8 looks for such deletions, it ignores an error
+ * at the start of a table, and skips the rest of that level: it omits keys, and shows older
+ * versions. */
 rocksdb_readoptions_t *rocks_read_options_new(void)
 {
     rocksdb_readoptions_t *options = rocksdb_readoptions_create();

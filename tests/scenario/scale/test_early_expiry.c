@@ -71,7 +71,8 @@ static uint64_t retain(unsigned count, const char *name)
 static unsigned run_short_until_expiry(unsigned missing)
 {
     struct body_model *model = cluster_bodies(0);
-    uint64_t chunk_bytes = retained_bytes(cluster_core(0)) / deleted, size = chunk_bytes * BATCH * 50;
+    uint64_t chunk_bytes = retained_bytes(cluster_core(0)) / deleted,
+             size = chunk_bytes * BATCH * 50;
     uint64_t free = missing == 0 ? 0 : size / SPACE_SHORT_SHARE - missing * chunk_bytes;
     model->has_own_devices = true;
     model->report.pools[SPACE_METADATA] = (struct pool_space){size, free};

@@ -64,13 +64,14 @@ static void a_change_of_the_view_during_a_pass_starts_another(void **state)
     struct core *core = cluster_core(0);
     const struct hint_lane *lane = &hint_owner_find(core->hints, absent_id)->lanes[HINT_SMALL];
     core->pacer.hold_until_us = core->pacer.clients_until_us = cluster_now_us() + 500000;
+    uint64_t began_us = cluster_now_us();
     cluster_resume(0, resume_to(change_view, 0, 0));
     cluster_run_ms(100);
-    assert_true(lane->passing);
+    assert_true(lane->passing && lane->advanced_us >= began_us); /* it has read its only hint */
     uint64_t changed_us = cluster_now_us();
     cluster_resume(0, resume_to(change_view, 0, 0));
     cluster_run_ms(60000);
-    assert_true(lane->began_us > changed_us);
+    assert_true(lane->advanced_us > changed_us);
     cluster_stop();
 }
 

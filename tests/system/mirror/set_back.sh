@@ -64,6 +64,7 @@ head -c 30000 /dev/urandom | near put padding
 both_say ""
 restart damage_log "the damage begins" "the damage ends"
 [ "$(near get docs/plain)" = first ] || die "the salvage has set nothing back"
+wait_for 30 lists_loss 1 . || die "no loss is recorded"
 acknowledge_losses 1
 
 near put docs/dir/new third

@@ -147,8 +147,8 @@ static uint64_t largest_memtable(struct toystore_store *store)
     for (int key = 0; key < 768; key++) {
         struct toystore_write write = {.key = {&key, sizeof key}, .value = {value, sizeof value}};
         assert_int_equal(store_rocksdb.write(store, &write, 1), 0);
-        largest = max_u64(largest, property(&rocksdb_of(store)->rocks,
-                                            "rocksdb.cur-size-active-mem-table"));
+        largest = max_u64(largest,
+                          property(&rocksdb_of(store)->rocks, "rocksdb.cur-size-active-mem-table"));
     }
     return largest;
 }

@@ -75,8 +75,9 @@ static void answer_scan(struct core *core, struct resume resume)
 
 static void answer_measure(struct core *core, struct request request)
 {
-    struct core_event event = {.bytes = blob_copy(slice_of(&request.body, sizeof request.body)),
-                               .usage = {.bytes = BODY_BYTES, .pools = 1U << SPACE_BODIES, .keys = 2}};
+    struct core_event event = {
+        .bytes = blob_copy(slice_of(&request.body, sizeof request.body)),
+        .usage = {.bytes = BODY_BYTES, .pools = 1U << SPACE_BODIES, .keys = 2}};
     request.resume.fn(core, &event, request.resume);
     blob_unref(&event.bytes);
 }
@@ -112,7 +113,8 @@ static void the_sample_is_bounded_and_fair(void **state)
                 answer_scan(core, request.resume);
             else
                 answer_measure(core, request);
-            assert_in_range(core->retained->survey.shared.count, 0, (1 << 15) + RETAINED_PAGE_NOTES);
+            assert_in_range(core->retained->survey.shared.count, 0,
+                            (1 << 15) + RETAINED_PAGE_NOTES);
         }
         uint64_t truth = (uint64_t)body_count / 2 * BODY_BYTES;
         uint64_t error = body_count == 1 << 14 ? 0 : truth / 50;
