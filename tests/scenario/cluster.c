@@ -19,6 +19,7 @@ struct flight {
     void (*fire)(void *arg); /* of the test itself, and no event of a node; else NULL */
     void *arg;
     uint64_t timer; /* its name; 0: it is none */
+    struct action read; /* a slow one, which fills in the event when it arrives; else no key */
 };
 
 /* A request of the test that does not wait for its answer. */
@@ -53,6 +54,7 @@ struct test_node {
     unsigned far_us;        /* that its messages take more than others */
     uint64_t synced_at;     /* the end of the last one that was begun or is waited for */
     unsigned seek_us, seeks;
+    unsigned slow_load_us, slow_scan_us; /* see cluster_slow_reads() */
     uint64_t seeks_end_us;
     struct batch undo; /* restores what the commits since the last sync have replaced */
     struct batch image; /* see cluster_take_image() */
@@ -168,6 +170,7 @@ static void flight_free(struct flight *flight)
     }
     free((void *)(uintptr_t)flight->event.pairs);
     blob_unref(&flight->event.bytes);
+    action_free(&flight->read);
     free(flight);
 }
 
@@ -433,11 +436,9 @@ static unsigned load_delay(struct test_node *node, const struct action *action)
     return (unsigned)(node->seeks_end_us - cluster.now_us);
 }
 
-static void load(unsigned node, const struct action *action)
+static void load(unsigned node, const struct action *action, struct core_event *event)
 {
     struct toystore_store *store = cluster.nodes[node].store;
-    struct core_event *event =
-        deliver(node, EVENT_LOADED, load_delay(&cluster.nodes[node], action));
     event->resume = action->resume;
     event->status = store->ops->get(store, action->space,
                                     (struct toystore_bytes){action->key->data, action->key->size},
@@ -606,10 +607,10 @@ static bool scanned(void *arg, struct toystore_bytes key, struct toystore_bytes 
     return true;
 }
 
-static void scan(unsigned node, const struct action *action)
+static void scan(unsigned node, const struct action *action, struct core_event *event)
 {
     struct toystore_store *store = cluster.nodes[node].store;
-    struct scan scan = {.event = deliver(node, EVENT_SCANNED, 10), .limit = action->limit};
+    struct scan scan = {.event = event, .limit = action->limit};
     scan.pairs = base_alloc(action->limit * sizeof *scan.pairs + 1);
     scan.event->pairs = scan.pairs;
     scan.event->resume = action->resume;
@@ -617,6 +618,34 @@ static void scan(unsigned node, const struct action *action)
     scan.event->status =
         store->ops->scan(store, action->space, (struct toystore_bytes){key.data, key.size},
                          (struct toystore_bytes){end.data, end.size}, scanned, &scan);
+}
+
+static void read_store(unsigned node, const struct action *action, struct core_event *event)
+{
+    if (action->type == ACTION_LOAD)
+        load(node, action, event);
+    else
+        scan(node, action, event);
+}
+
+void cluster_slow_reads(unsigned node, unsigned load_ms, unsigned scan_ms)
+{
+    cluster.nodes[node].slow_load_us = 1000 * load_ms;
+    cluster.nodes[node].slow_scan_us = 1000 * scan_ms;
+}
+
+static void begin_read(unsigned node, struct action *action)
+{
+    struct test_node *own = &cluster.nodes[node];
+    bool is_load = action->type == ACTION_LOAD;
+    enum event_type type = is_load ? EVENT_LOADED : EVENT_SCANNED;
+    unsigned slow_us = is_load ? own->slow_load_us : own->slow_scan_us;
+    if (slow_us == 0) {
+        read_store(node, action, deliver(node, type, is_load ? load_delay(own, action) : 10));
+        return;
+    }
+    container_of(deliver(node, type, slow_us), struct flight, event)->read = *action;
+    *action = (struct action){.type = action->type};
 }
 
 /* ---- what the test asks without waiting ---- */
@@ -705,13 +734,11 @@ static void act(unsigned node, struct action *action)
         break;
     }
     case ACTION_LOAD:
-        load(node, action);
+    case ACTION_SCAN:
+        begin_read(node, action);
         break;
     case ACTION_COMMIT:
         commit(node, action);
-        break;
-    case ACTION_SCAN:
-        scan(node, action);
         break;
     case ACTION_BODY:
         serve_body(node, action);
@@ -911,8 +938,11 @@ static void land(struct flight *flight)
         heap_set(&cluster.flights, &flight->node, cluster.now_us + 1000);
         return;
     }
-    if (to->up && to->life == flight->life)
+    if (to->up && to->life == flight->life) {
+        if (flight->read.key != NULL)
+            read_store(flight->to, &flight->read, &flight->event);
         step(flight->to, &flight->event);
+    }
     flight_free(flight);
 }
 

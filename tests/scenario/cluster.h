@@ -182,6 +182,9 @@ void cluster_fill_disk(unsigned node, bool is_full);
 void cluster_seek(unsigned node, unsigned ms);
 /* Returns the number of such loads since the last call. */
 unsigned cluster_seeks(unsigned node);
+/* From now on the node's loads and scans take so long, any number at once, and return what the
+ * store has at their end (core/state/disk.h). 0: they hit the cache. */
+void cluster_slow_reads(unsigned node, unsigned load_ms, unsigned scan_ms);
 
 /* ---- words for tests ---- */
 

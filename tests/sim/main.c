@@ -5,6 +5,7 @@
  *     --sloppy             no plan is strict: sloppy puts, hints and siblings in every seed
  *     --flavour NAME       every plan is about this (sim.h)
  *     --all-workloads      no seed switches a workload off
+ *     --slow-reads         some loads and scans are overtaken by later actions (store.c)
  *     --seconds S          like --minutes
  *     --break NAME         a build that omits a rule (broken.def)
  *       --caught           search for the first seed that catches it (gate/search.h)
@@ -46,7 +47,8 @@ struct options {
     uint64_t list[LIST_MAX];
     enum flavour list_flavours[LIST_MAX]; /* what each of them was found with */
     bool list_all_workloads[LIST_MAX];
-    bool all_workloads;
+    bool list_slow_reads[LIST_MAX];
+    bool all_workloads, slow_reads;
     enum flavour flavour;
     size_t list_count;
     unsigned jobs, seconds;
@@ -79,7 +81,7 @@ static uint64_t now_s(void)
 struct task {
     uint64_t seed;
     enum flavour flavour;
-    bool all_workloads; /* even without --all-workloads */
+    bool all_workloads, slow_reads; /* even without their options */
 };
 
 static bool run_once(const struct options *options, const struct task *task, struct sim *sim)
@@ -89,6 +91,7 @@ static bool run_once(const struct options *options, const struct task *task, str
                         .sloppy = options->sloppy,
                         .flavour = task->flavour,
                         .all_workloads = options->all_workloads || task->all_workloads,
+                        .slow_reads = options->slow_reads || task->slow_reads,
                         .print = options->trace};
     bool good = sim_run(sim);
     sim_free(sim);
@@ -123,9 +126,10 @@ static bool take(const struct options *options, struct board *board, struct task
     uint64_t limit = options->list_count ? options->list_count : options->last - options->first + 1;
     if (index >= limit || board->stop)
         return false;
-    *ret = options->list_count ? (struct task){options->list[index], options->list_flavours[index],
-                                               options->list_all_workloads[index]}
-                               : (struct task){options->first + index, options->flavour, false};
+    *ret = (struct task){.seed = options->first + index, .flavour = options->flavour};
+    if (options->list_count > 0)
+        *ret = (struct task){options->list[index], options->list_flavours[index],
+                             options->list_all_workloads[index], options->list_slow_reads[index]};
     return true;
 }
 
@@ -244,6 +248,7 @@ static int run_search(const struct options *options)
                             .flavour = options->flavour,
                             .sloppy = options->sloppy,
                             .all_workloads = options->all_workloads,
+                            .slow_reads = options->slow_reads,
                             .first = options->first,
                             .last = options->last};
     if (search.rule == 0) {
@@ -258,7 +263,7 @@ static int run_search(const struct options *options)
 static int run_traced(const struct options *options)
 {
     static struct sim sim;
-    struct task task = {options->first, options->flavour, false};
+    struct task task = {.seed = options->first, .flavour = options->flavour};
     bool good = run_task(options, &task, &sim);
     if (good)
         printf("seed %llu holds: %llu events\n", (unsigned long long)options->first,
@@ -279,11 +284,12 @@ static bool read_flavour(const char *name, enum flavour *ret)
 }
 
 /* A number a line, with a flavour behind it unless it is none; # begins a comment. Seeds between
- * the lines [all workloads] and [drawn workloads] run as with --all-workloads. */
+ * the lines [all workloads] and [drawn workloads] run as with --all-workloads, and those after
+ * [slow reads] as with --slow-reads. */
 static bool read_list(struct options *options, const char *path)
 {
     char line[200], word[20];
-    bool all_workloads = false;
+    bool all_workloads = false, slow_reads = false;
     FILE *file = fopen(path, "r");
     if (file == NULL)
         return false;
@@ -293,12 +299,15 @@ static bool read_list(struct options *options, const char *path)
         int words = sscanf(line, "%llu %19s", &seed, word);
         if (words == 2 && word[0] != '#' && !read_flavour(word, &flavour))
             return false;
-        if (line[0] == '[')
+        if (line[0] == '[') {
             all_workloads = strcmp(line, "[all workloads]\n") == 0;
+            slow_reads = strcmp(line, "[slow reads]\n") == 0;
+        }
         if (words < 1)
             continue;
         options->list_flavours[options->list_count] = flavour;
         options->list_all_workloads[options->list_count] = all_workloads;
+        options->list_slow_reads[options->list_count] = slow_reads;
         options->list[options->list_count++] = seed;
     }
     fclose(file);
@@ -364,6 +373,9 @@ static bool read_option(struct options *options, int option, const char *value)
     case 'a':
         options->all_workloads = true;
         return true;
+    case 'R':
+        options->slow_reads = true;
+        return true;
     case 'p':
         options->sloppy = true;
         return true;
@@ -398,6 +410,7 @@ int main(int argc, char **argv)
                                           {"long", no_argument, NULL, 'L'},
                                           {"flavour", required_argument, NULL, 'f'},
                                           {"all-workloads", no_argument, NULL, 'a'},
+                                          {"slow-reads", no_argument, NULL, 'R'},
                                           {NULL, 0, NULL, 0}};
     static struct options options = {.first = 1, .last = UINT32_MAX, .flavour = FLAVOUR_DRAWN};
     int option;
@@ -406,7 +419,7 @@ int main(int argc, char **argv)
         if (!read_option(&options, option, optarg)) {
             fprintf(stderr, "usage: sim --seeds A-B | --seed S [--trace] | --list FILE "
                             "[--flavour NAME] [--minutes M | --seconds S] [--jobs J] [--sloppy] "
-                            "[--all-workloads] [--long] [--hash] "
+                            "[--all-workloads] [--slow-reads] [--long] [--hash] "
                             "[--break NAME [--caught | --rate | --control]]\n");
             return 2;
         }

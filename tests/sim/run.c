@@ -180,6 +180,7 @@ bool sim_run(struct sim *sim)
         prng_seed(&sim->streams[i], sim->seed * STREAM_SEEDED + i);
     for (unsigned i = STREAM_SEEDED; i < STREAM_COUNT; i++)
         prng_seed(&sim->streams[i], ~sim->seed * STREAM_COUNT + i);
+    prng_seed(&sim->read_stream, sim->seed << 32);
     plan_draw(sim);
     if (sim->print)
         plan_print(sim);

@@ -1,5 +1,5 @@
 /* store: carries a core's loads, commits and scans out on a simulated disk, one after the other; a
- * durable commit is answered later than what follows it. */
+ * durable commit is answered later than what follows it. With --slow-reads, so are some reads. */
 #include "sim/sim.h"
 
 #include <stdlib.h>
@@ -127,13 +127,48 @@ static void run_room(struct sim *sim, struct sim_node *node, struct action *acti
     node_deliver(sim, node, &event);
 }
 
-static void run(struct sim *sim, struct sim_event *event)
+static void run_read(struct sim *sim, struct sim_event *event)
 {
     struct sim_node *node = &sim->nodes[event->who];
     if (event->action.type == ACTION_LOAD)
         run_load(sim, node, &event->action);
-    else if (event->action.type == ACTION_SCAN)
+    else
         run_scan(sim, node, &event->action);
+}
+
+/* Returns how long a read waits for the disk, or 0 if it hits the cache. The seed sets the share of
+ * misses. While faults go on, a few of them queue behind others for long. */
+static uint64_t miss_time(struct sim *sim, const struct action *action)
+{
+    static const unsigned miss_percents[] = {2, 10, 30, 60, 100};
+    struct prng *prng = &sim->read_stream;
+    if (!sim->slow_reads ||
+        !prng_chance(prng, miss_percents[sim->seed % ARRAY_COUNT(miss_percents)], 100))
+        return 0;
+    bool is_scan = action->type == ACTION_SCAN;
+    if (!sim->healed && prng_chance(prng, is_scan ? 100 : 10, 1000))
+        return 1 + prng_below(prng, (is_scan ? 300 : 60) * MS);
+    return 1 + prng_below(prng, 1 * MS);
+}
+
+/* As in core/state/disk.h, a slow read leaves the queue, and takes effect when it is answered. */
+static void begin_read(struct sim *sim, struct sim_event *event)
+{
+    uint64_t took_us = miss_time(sim, &event->action);
+    if (took_us == 0) {
+        run_read(sim, event);
+        return;
+    }
+    sim_at_node(sim, sim->now_us + took_us, run_read, &sim->nodes[event->who])->action =
+        event->action;
+    event->action = (struct action){.type = event->action.type};
+}
+
+static void run(struct sim *sim, struct sim_event *event)
+{
+    struct sim_node *node = &sim->nodes[event->who];
+    if (event->action.type == ACTION_LOAD || event->action.type == ACTION_SCAN)
+        begin_read(sim, event);
     else if (event->action.type == ACTION_ROOM)
         run_room(sim, node, &event->action);
     else if (event->action.type == ACTION_BODY)

@@ -47,6 +47,7 @@ static struct {
     unsigned damages, hints;
     bool down[CORES + 1]; /* answers nothing */
     bool busy[CORES + 1];
+    uint64_t barred_until_us; /* changes wait for old leases until then */
     bool older[CORES + 1];  /* knows no COMPARE */
     node_id unheld;         /* this one has taken nothing yet in the present layout */
     size_t bytes;           /* of what was delivered */
@@ -298,13 +299,12 @@ void grants_changed(struct core *core, struct slice key)
 uint64_t grants_barred_until(const struct core *core)
 {
     (void)core;
-    return 0;
+    return world.barred_until_us;
 }
 
 bool grants_barred(const struct core *core)
 {
-    (void)core;
-    return false;
+    return core->now_us < world.barred_until_us;
 }
 
 bool grants_linger(const struct core *core)

@@ -467,6 +467,40 @@ static void test_immutable_keys(void **state)
     assert_int_equal(disks[2].commits, commits + 1);
 }
 
+/* The load of a get that passes a waiting put is slow, and returns the put's open commit. */
+static void test_a_slow_get_does_not_show_a_put_that_fails(void **state)
+{
+    struct core *core = &world.cores[2];
+    struct disk_double *disk = &disks[2];
+    struct arena arena = {0};
+    (void)state;
+    assert_int_equal(put(1).status, TOYSTORE_OK);
+    world.barred_until_us = core->now_us + 1000;
+    put(2);
+    rpc_call(&world.cores[1], 2, METHOD_GET,
+             RPC_PARAMS(get_request, {.view = world.view, .key = KEY}), 0, world_answered, 0, 0);
+    while (disk->count == 0)
+        assert_true(world_step());
+    struct disk_action load = disk->queue[disk->first++];
+    disk->count--;
+
+    core->now_us = world.barred_until_us;
+    while (disk->count == 0)
+        assert_true(world_step());
+    const struct batch *open = &disk->queue[disk->first].batch;
+    assert_int_equal(open->writes[0].space, TOYSTORE_RECORDS);
+    load.resume.fn(core, &(struct core_event){.type = EVENT_LOADED, .bytes = open->writes[0].value},
+                   load.resume);
+    blob_unref(&load.key);
+    deliver(&world.messages[++world.delivered]);
+    struct replica_reply reply;
+    assert_true(replica_reply_decode(world.last.result, &reply));
+    assert_int_equal(decoded(reply, &arena).reg.ballot.counter, 1);
+    arena_free(&arena);
+    disk->fail = -ENOSPC;
+    world_run();
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(test_##name, setup, teardown)
 
 int main(void)
@@ -491,6 +525,7 @@ int main(void)
         TEST(a_damaged_copy_is_unknown),
         TEST(with_one_owner_a_put_replaces_a_damaged_copy),
         TEST(immutable_keys),
+        TEST(a_slow_get_does_not_show_a_put_that_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -177,9 +177,20 @@ static void page_ask(struct core *core, struct give *give)
     buf_free(&keys);
 }
 
+static bool is_as_compared(struct core *core, const struct give *give)
+{
+    struct hash128 root = tree_root(core, give->partition);
+    return memcmp(&root, &give->root, sizeof root) == 0;
+}
+
 static void page_on_scanned(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct give *give = give_of(core, resume.handle);
+    /* The page may show a write that came after the scan was called, and was never compared. */
+    if (!is_as_compared(core, give)) {
+        give_end(core, give, false);
+        return;
+    }
     if (event->status != 0 || event->pair_count == 0) {
         bool done =
             event->status == 0 && (give->keeps || tree_key_count(core, give->partition) == 0);
@@ -204,10 +215,10 @@ static void page_on_scanned(struct core *core, const struct core_event *event, s
 
 static void page_scan(struct core *core, struct give *give)
 {
-    struct hash128 first, to, root = tree_root(core, give->partition);
+    struct hash128 first, to;
     struct buf from = {0};
     page_clear(give);
-    if (give->changed || memcmp(&root, &give->root, sizeof root) != 0 ||
+    if (give->changed || !is_as_compared(core, give) ||
         (!give->keeps && !give_is_allowed(core, give->partition))) {
         give_end(core, give, false);
         return;

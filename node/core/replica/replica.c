@@ -295,6 +295,7 @@ static void replica_committed(struct core *core, const struct core_event *event,
                               struct resume resume)
 {
     struct replica_op *op = pool_get(&core->replica->ops, resume.handle);
+    op->queue->committing = NULL;
     op->work.written = event->written;
     if (event->status != 0) {
         if (!op->work.written)
@@ -357,6 +358,8 @@ void replica_work(struct core *core, struct replica_op *op)
         return;
     }
     replica_tree_follow(core, op);
+    assert(!op->aside);
+    op->queue->committing = op;
     disk_commit(core, &work->batch, false, resume_to(replica_committed, op->handle, 0));
 }
 
@@ -402,9 +405,17 @@ static void replica_loaded(struct core *core, const struct core_event *event, st
 {
     struct replica_op *op = pool_get(&core->replica->ops, resume.handle);
     struct replica_work *work = &op->work;
+    const struct replica_op *writer = op->queue->committing;
+    struct blob *stored = event->bytes;
     int status = event->status;
+    /* A get that passed a waiting change may load that change's open commit, which can still fail
+     * or be unsynced (disk.h). The get takes the record that the change has loaded. */
+    if (writer != NULL) {
+        stored = writer->stored;
+        status = writer->was_damaged ? -EUCLEAN : stored != NULL ? 0 : -ENOENT;
+    }
     if (status == 0) {
-        op->stored = blob_ref(event->bytes);
+        op->stored = blob_ref(stored);
         status = entry_decode(blob_slice(op->stored), &work->entry);
         if (status == 0 && key_is_immutable(work->key))
             replica_body_loaded(core, op);

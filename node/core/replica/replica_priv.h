@@ -16,6 +16,7 @@ struct replica_key {
     struct list aside;   /* gets that run beside it, while it waits (replica_wait.c), and who waits
                             for a sync */
     bool waits;
+    const struct replica_op *committing; /* the first one, while its commit is open */
     size_t unsynced; /* of those aside, who have written and wait for a sync */
     size_t count;    /* of both */
 };

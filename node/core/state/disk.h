@@ -1,4 +1,14 @@
-/* disk: the core's way to its store: loads, commits and scans as actions, results as calls. */
+/* disk: the core's way to its store: loads, commits and scans as actions, results as calls.
+ *
+ * Commits take effect in the order of the calls. A load or scan may be slow. It then takes effect
+ * when its callback runs, as if it had been called later:
+ * - It sees every commit that was called before it, unless that has failed, and every commit whose
+ *   callback has run. So its result is current, apart from commits that are still open.
+ * - It may also see commits that were called after it. A condition that was checked before the call
+ *   says nothing about the result: check it in the callback.
+ * - A scan shows one state between two commits. A load may show an open commit that then fails.
+ * - Callbacks of reads run in any order, also after those of later commits. Each runs exactly once,
+ *   however many commits follow, unless the node stops. */
 #ifndef TOYSTORE_CORE_DISK_H
 #define TOYSTORE_CORE_DISK_H
 

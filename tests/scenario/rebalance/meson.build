@@ -1,6 +1,6 @@
 # The rules of catch-ups, recoveries and collections (PROTOCOL 7 and 8).
 foreach name : ['abandoned', 'catch_up', 'fork', 'former_replica', 'initial_copy', 'memory',
-                'pacing', 'raised_epoch', 'restored', 'resume', 'sync_repair']
+                'pacing', 'raised_epoch', 'restored', 'resume', 'slow_reads', 'sync_repair']
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
   scenarios += {'rebalance/' + name: program}

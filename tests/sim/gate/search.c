@@ -30,6 +30,7 @@ static bool seed_passes(const struct search *search, uint64_t seed, bool control
                            .broken = search->rule,
                            .sloppy = search->sloppy,
                            .all_workloads = search->all_workloads,
+                           .slow_reads = search->slow_reads,
                            .flavour = search->flavour};
         broken_rule = control ? 0 : search->rule;
         bool passes = sim_run(&sim);

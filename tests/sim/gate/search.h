@@ -12,7 +12,7 @@ enum { SEARCH_SEEDS = 300 };
 struct search {
     unsigned rule; /* as broken_rule */
     enum flavour flavour;
-    bool sloppy, all_workloads;
+    bool sloppy, all_workloads, slow_reads;
     uint64_t first, last; /* seeds */
 };
 
