@@ -410,6 +410,7 @@ store_sources = files(
   'io/recovery/store_rocksdb_repair.c',
   'io/recovery/wal_repair.c',
   'io/store/delta_bases.c',
+  'io/store/fetch.c',
   'io/store/garbage.c',
   'io/store/lock_file.c',
   'io/store/log_sync.c',
@@ -421,6 +422,7 @@ store_sources = files(
   'io/store/store_memory.c',
   'io/store/store_rocksdb.c',
   'io/store/store_rocksdb_open.c',
+  'io/store/store_rocksdb_scan.c',
   'io/store/store_rocksdb_write.c',
   'io/store/stores.c',
   'io/store/value_files.c',
@@ -458,6 +460,7 @@ io_sources = files(
   'io/store/ledger_read.c',
   'io/store/ledger_stage.c',
   'io/store/ledger_sync.c',
+  'io/store/readers.c',
   )
 subdir('io/disks')
 io_lib = static_library('io', io_sources, disks_sources, include_directories: include,

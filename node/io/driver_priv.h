@@ -16,6 +16,7 @@
 #include "io/offload.h"
 #include "io/recovery/reindex.h"
 #include "io/recovery/start_file.h"
+#include "io/store/readers.h"
 #include "secret/guard.h"
 
 /* The named maximum of every queue here. */
@@ -55,9 +56,19 @@ struct ledger_waiter {
 };
 
 /* Commits that become one write of the store: those of a turn, or of all turns in which large
- * values before them were still being written. Groups are written in order. */
+ * values before them were still being written. Groups are written in order, each once its large
+ * values are on the disk, and the rows that its write looks up are in memory. */
 struct ledger_group {
     struct list link;
+    struct ledger *ledger;
+    enum {
+        GROUP_OPEN,   /* takes more commits */
+        GROUP_CLOSED, /* takes none, or whatever waits for it could wait for ever */
+        GROUP_READ    /* its rows were in memory, but earlier groups may still change them */
+    } state;
+    bool may_share;        /* it has one batch, whose body change is not translated yet */
+    struct attempt reads;  /* of its write */
+    struct list followers; /* struct ledger_read: they begin once it is written */
     struct toystore_write *writes;
     struct batch *batches; /* that own what the writes point to */
     size_t write_count, write_capacity, batch_count, batch_capacity, bytes;
@@ -79,6 +90,7 @@ struct ledger_names {
     } state;
     bool syncing; /* all of them, by the sync that runs */
     struct reindex_names walk;
+    struct attempt reads;
     uv_timer_t timer;
 };
 
@@ -105,9 +117,11 @@ struct ledger {
     struct toystore_store *store; /* NULL: a client */
     const char *data;             /* NULL: no check for room */
     struct workers *workers;      /* for reads and writes that must not delay syncs */
-    struct lane *value_reads;     /* see ledger_read.c */
+    struct readers *readers;      /* NULL: the store is read on the loop */
+    struct list due_reads, waiting_reads; /* see ledger_read.c */
     struct list groups;           /* not in the store yet, oldest first */
     struct ledger_group *spare;
+    size_t sharing_groups; /* with `may_share` */
     size_t bytes; /* of all groups */
     bool slow;    /* the disk made the last writer of large values wait */
     pthread_mutex_t mutex;
@@ -150,10 +164,10 @@ void ledger_load_action(struct ledger *ledger, const struct action *action);
 void ledger_scan_action(struct ledger *ledger, const struct action *action);
 void ledger_room_action(struct ledger *ledger, const struct action *action);
 void ledger_purge_action(struct ledger *ledger, struct action *action);
-/* Writes the groups whose large values are there; wait: all groups. */
-void ledger_flush(struct ledger *ledger);
-void ledger_flush_all(struct ledger *ledger);
-bool ledger_deliver(struct ledger *ledger); /* results of commits; false: there was none */
+void ledger_flush(struct ledger *ledger);     /* writes the groups that need not wait */
+void ledger_flush_all(struct ledger *ledger); /* blocks until all groups are written */
+/* Delivers the results of commits, and begins the reads that waited for them. False: nothing. */
+bool ledger_deliver(struct ledger *ledger);
 bool ledger_busy(const struct ledger *ledger);
 void ledger_close(struct ledger *ledger); /* the last sync */
 void ledger_stop_workers(struct ledger *ledger); /* before the loop ends */

@@ -24,3 +24,5 @@ test('bench_capacity', find_program('bash'), args: [files('capacity'), '8', '8',
      env: {'BUILD': meson.project_build_root()})
 test('bench_handover', find_program('bash'), args: [files('handover'), '100', '1000', '1'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})
+test('bench_uncached', find_program('bash'), args: [files('uncached'), '20', '1'], suite: 'system', timeout: 300,
+     env: {'BUILD': meson.project_build_root()})

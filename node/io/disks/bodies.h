@@ -7,6 +7,7 @@
 
 #include "core/state/event.h"
 #include "io/disks/workers.h"
+#include "io/store/readers.h"
 
 /* The store, worker threads and callbacks that a body store uses. No callback may call back into
  * the body store. */
@@ -19,6 +20,7 @@ struct bodies_host {
     void (*changed)(void *arg);   /* bodies have become missing, or a disk has changed its state */
     void (*reclaimed)(void *arg); /* packs_purged() may have another result */
     void *arg;
+    struct readers *readers; /* NULL: the index is read on the loop */
 };
 
 struct bodies;
@@ -29,7 +31,8 @@ struct bodies_ops {
     /* Writes to the store, and makes the changes in the same batch. Uses up their tickets. */
     int (*write)(struct bodies *bodies, const struct toystore_write *writes, size_t count,
                  const struct body_change *changes, size_t change_count);
-    /* Whether the key has a body, or is listed as missing. True if that cannot be read. */
+    /* Whether the key has a body, or is listed as missing. True if that cannot be read. This and
+     * `measure` only read the store, so they may be part of an attempt (io/store/readers.h). */
     bool (*knows)(struct bodies *bodies, struct slice key);
     /* Sets the bytes and pools of the key's body. -ENOENT if the store has nothing for the key.
      * If the space returns only when a whole group of bodies is freed, *ret is that of the group,
@@ -92,6 +95,9 @@ void packs_set_recovery_lossy(struct bodies *bodies, bool is_lossy);
 /* Probes the disks and starts the background work; call it every packs_tick_ms(). */
 void packs_tick(struct bodies *bodies, int64_t wall_s);
 uint64_t packs_tick_ms(const struct bodies *bodies);
+
+/* Makes the reads that `write` would make for this change, and changes nothing. */
+void packs_read_before_write(struct bodies *bodies, const struct body_change *change);
 
 /* Report a sync of the store, so that the space of bodies freed before it can be reclaimed: that is
  * safe only once the commit that freed them is durable. Call packs_sync_begins() before each sync,

@@ -13,6 +13,7 @@ struct probe {
     struct disk *disk;
     struct shared_fd *dir; /* the disk's, if it was online */
     struct disk_check check;
+    struct attempt index_reads;
 };
 
 /* ---- write errors ---- */
@@ -328,10 +329,29 @@ static void probe_run(struct job *job)
     disk_check(&container_of(job, struct probe, job)->check);
 }
 
+static void probe_on_done(struct job *job);
+
+static void probe_on_serial_read(struct attempt *reads)
+{
+    probe_on_done(&container_of(reads, struct probe, index_reads)->job);
+}
+
+/* Reads the row that a disk needs to come online. Returns false if a thread has to fetch it. */
+static bool probe_read_serial(struct probe *probe)
+{
+    struct packs *packs = probe->disk->packs;
+    probe->index_reads.rows.keeps_hits = true;
+    attempt_begin(&probe->index_reads, packs->host.readers, JOB_CLIENT, probe_on_serial_read);
+    serial_stored(packs, probe->check.is_data ? DATA_DISK : probe->check.found.number);
+    return attempt_end(&probe->index_reads);
+}
+
 static void probe_on_done(struct job *job)
 {
     struct probe *probe = container_of(job, struct probe, job);
     struct disk *disk = probe->disk;
+    if (probe->dir == NULL && disk->packs->state != PACKS_CLOSED && !probe_read_serial(probe))
+        return;
     disk_work_end(disk, WORK_PROBE);
     if (!job->cancelled && disk->packs->state != PACKS_CLOSED) {
         note_trial(disk, &probe->check);
@@ -346,6 +366,7 @@ static void probe_on_done(struct job *job)
     struct shared_fd *unused = shared_fd_new(probe->check.fd, "");
     shared_fd_unref(disk, &unused);
     shared_fd_unref(disk, &probe->dir);
+    attempt_release(&probe->index_reads);
     free(probe->check.path);
     free(probe);
 }

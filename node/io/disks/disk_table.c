@@ -41,6 +41,7 @@ void disk_destroy(struct disk *disk)
 {
     while (disk->pack_count > 0)
         pack_destroy(disk->table[disk->pack_count - 1]);
+    attempt_release(&disk->tidy_reads);
     shared_fd_unref(disk, &disk->dir);
     free(disk->table);
     free(disk->path);

@@ -31,7 +31,9 @@ int index_page_read(struct index_page *page, struct toystore_store *store,
         first = buf_slice(&next);
     }
     if ((end.size == 0 || slice_compare(first, end) < 0) && !page->more)
-        status = store->ops->scan(store, space, bytes_of(first), bytes_of(end), page_add, page);
+        status = store_scan_page(
+            store, &(struct store_page){space, first, end, page->limit, SIZE_MAX, false}, page_add,
+            page);
     buf_free(&next);
     return status;
 }

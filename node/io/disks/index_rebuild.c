@@ -6,7 +6,6 @@
 #include "io/disks/packs.h"
 #include "io/disks/sharing.h"
 #include "io/store/stores.h"
-#include "io/store/value_files.h"
 #include "rules/key.h"
 #include "wire/record.h"
 
@@ -43,12 +42,11 @@ enum record_kind { RECORD_OTHER, RECORD_HEAD, RECORD_UNKNOWN };
 static enum record_kind record_kind(struct toystore_store *store, struct slice key,
                                     struct blob **ret_origin)
 {
-    struct value_reference file;
     struct blob *stored = NULL;
     struct arena arena = {0};
     struct entry entry;
     struct record record = {0};
-    if (rocksdb_find_value_file(store, key, &file) != NULL)
+    if (rocksdb_has_value_file(store, key))
         return RECORD_OTHER;
     int status = index_read(store, TOYSTORE_RECORDS, key, &stored);
     if (status == -ENOENT)

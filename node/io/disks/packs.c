@@ -45,6 +45,14 @@ void request_detach(struct request *request)
     list_remove(&request->link);
 }
 
+static void request_free(struct request *request)
+{
+    attempt_release(&request->index_reads);
+    blob_unref(&request->key);
+    blob_unref(&request->body);
+    free(request);
+}
+
 void request_finish(struct request *request, int status)
 {
     struct packs *packs = request->packs;
@@ -60,9 +68,7 @@ void request_finish(struct request *request, int status)
         request->done(request, status);
     else if (packs->state != PACKS_CLOSED && request->resume.fn != NULL)
         packs->host.answer(packs->host.arg, &event);
-    blob_unref(&request->key);
-    blob_unref(&request->body);
-    free(request);
+    request_free(request);
 }
 
 bool packs_search_runs(const struct packs *packs)
@@ -73,20 +79,32 @@ bool packs_search_runs(const struct packs *packs)
     return false;
 }
 
+static void answer_listings(struct packs *packs);
+
+static void listing_on_rows_read(struct attempt *reads)
+{
+    answer_listings(container_of(reads, struct request, index_reads)->packs);
+}
+
 /* Answers the requests for the list of missing bodies. A body that a search is about to find must
  * not be fetched, or reported as lost. */
 static void answer_listings(struct packs *packs)
 {
     while (!list_empty(&packs->listings) && !packs_search_runs(packs)) {
         struct request *request = container_of(packs->listings.next, struct request, link);
-        list_remove(&request->link);
         struct index_page page = {.limit = request->limit};
         struct core_event event = {.resume = request->resume};
+        if (attempt_waits(&request->index_reads))
+            return;
+        attempt_begin(&request->index_reads, packs->host.readers, JOB_BACKGROUND,
+                      listing_on_rows_read);
         event.status = missing_page(packs, blob_slice(request->key), &page);
-        blob_unref(&request->key);
-        free(request);
-        index_page_to_event(&page, &event);
-        packs->host.answer(packs->host.arg, &event);
+        if (attempt_end(&request->index_reads)) {
+            list_remove(&request->link);
+            request_free(request);
+            index_page_to_event(&page, &event);
+            packs->host.answer(packs->host.arg, &event);
+        }
         index_page_free(&page);
     }
 }
@@ -346,7 +364,9 @@ void packs_close(struct bodies *bodies)
     if (active && packs->rollback.unsaved)
         rollback_save(packs);
     packs->state = PACKS_CLOSED;
+    attempt_release(&packs->rollback.reads);
     finish_all(&packs->listings);
+    finish_all(&packs->lookups);
     if (packs->drain_step != NULL)
         request_finish(packs->drain_step, -ESHUTDOWN);
     for (size_t i = 0; i < JOB_PRIORITIES; i++)
@@ -487,6 +507,7 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
     *ret = &packs->bodies;
     packs->bodies.ops = &ops;
     packs->host = *host;
+    packs->host.readers = NULL; /* a start has nothing else to do */
     packs->mounts = options->mounts;
     packs->label.owner = options->node_id;
     snprintf(packs->label.cluster, sizeof packs->label.cluster, "%s", options->cluster);
@@ -497,6 +518,7 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
     packs->generation = 1;
     packs->was_repaired = options->repaired;
     list_init(&packs->listings);
+    list_init(&packs->lookups);
     prng_seed(&packs->prng, options->random_seed);
     for (size_t i = 0; i < JOB_PRIORITIES; i++)
         list_init(&packs->stages[i]);
@@ -526,5 +548,6 @@ int packs_open(const struct bodies_host *host, const struct packs_options *optio
     if (options->repaired)
         search_packs(packs);
     packs->state = PACKS_IDLE;
+    packs->host.readers = host->readers;
     return 0;
 }

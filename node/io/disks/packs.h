@@ -137,6 +137,9 @@ int index_rebuild(struct packs *packs, bool is_witness);
 
 /* ---- packs_serial.c ---- */
 
+/* Reads a disk's serial from the index. If the row is missing or unreadable, a disk that has had a
+ * body counts as ahead of the result. */
+uint64_t serial_stored(struct packs *packs, uint32_t number);
 /* Compares the index with a disk that has come online. `on_disk` is its serial, or 0. */
 void serial_compare(struct disk *disk, uint64_t on_disk, bool has_packs);
 void serial_row(struct batch *rows, const struct disk *disk, uint64_t serial);

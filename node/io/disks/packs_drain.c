@@ -137,6 +137,7 @@ static void move_on_read(struct request *read, int status)
     stage->bytes = blob_slice(read->body);
     stage->source = read->source;
     stage->done = move_on_staged;
+    attempt_take_rows(&stage->index_reads, &read->index_reads); /* for move_on_staged() */
     stage_begin(stage);
 }
 
@@ -161,14 +162,12 @@ static bool is_empty(const struct disk *disk)
            list_empty(&disk->unstable) && list_empty(&disk->kept) && !disk->must_list;
 }
 
-static void moves_begin(struct disk *disk)
+static void moves_begin(struct disk *disk, const struct index_page *page, int status)
 {
     struct drain *drain = &disk->drain;
-    struct index_page page = {.limit = MOVES_MAX};
-    int status = bodies_page(disk, &drain->next, UINT32_MAX, &page);
-    for (size_t i = 0; i < page.count && status == 0; i++) {
+    for (size_t i = 0; i < page->count && status == 0; i++) {
         struct slice key;
-        if (!location_decode(page.pairs[i], &drain->next, &key)) {
+        if (!location_decode(page->pairs[i], &drain->next, &key)) {
             status = -EUCLEAN;
             break;
         }
@@ -182,11 +181,34 @@ static void moves_begin(struct disk *disk)
         }
         drain->next.offset++;
     }
-    if (status < 0 || !page.more) {
+    if (status < 0 || !page->more) {
         drain->next = (struct place){0};
         drain->state = drain->state == DRAIN_ON ? DRAIN_PAUSED : drain->state;
     }
-    index_page_free(&page);
+}
+
+/* Reads the next page of each disk that is being drained, and starts to move those bodies. */
+static void step_read(struct attempt *reads)
+{
+    struct packs *packs = container_of(reads, struct request, index_reads)->packs;
+    struct index_page pages[DISKS_MAX] = {{0}};
+    int statuses[DISKS_MAX] = {0};
+    attempt_begin(reads, packs->host.readers, JOB_BACKGROUND, step_read);
+    for (size_t i = 0; i < packs->disk_count; i++) {
+        struct disk *disk = packs->disks[i];
+        if (!can_move(disk))
+            continue;
+        pages[i].limit = MOVES_MAX;
+        statuses[i] = bodies_page(disk, &disk->drain.next, UINT32_MAX, &pages[i]);
+    }
+    bool is_read = attempt_end(reads);
+    for (size_t i = 0; i < packs->disk_count; i++) {
+        if (is_read && pages[i].limit > 0)
+            moves_begin(packs->disks[i], &pages[i], statuses[i]);
+        index_page_free(&pages[i]);
+    }
+    if (is_read)
+        step_release(packs);
 }
 
 void drain_step_begin(struct request *request)
@@ -196,10 +218,7 @@ void drain_step_begin(struct request *request)
     packs->history_is_off = (request->flags & BODY_SPARES_SNAPSHOTS) == 0;
     packs->drain_step = request;
     packs->drain_step_open = 1;
-    for (size_t i = 0; i < packs->disk_count; i++)
-        if (can_move(packs->disks[i]))
-            moves_begin(packs->disks[i]);
-    step_release(packs);
+    step_read(&request->index_reads);
 }
 
 void drain_advance(struct disk *disk)

@@ -176,11 +176,24 @@ static void load(struct request *request, struct disk *disk)
     lane_submit(disk->lanes[LANE_READ], &read->job, background ? JOB_BACKGROUND : JOB_CLIENT);
 }
 
+static void read_on_row_read(struct attempt *reads)
+{
+    struct request *request = container_of(reads, struct request, index_reads);
+    request_detach(request);
+    read_begin(request);
+}
+
 void read_begin(struct request *request)
 {
     struct packs *packs = request->packs;
+    bool background = (request->flags & BODY_BACKGROUND) != 0;
+    request->index_reads.rows.keeps_hits = true; /* for body_note_read() */
+    attempt_begin(&request->index_reads, packs->host.readers,
+                  background ? JOB_BACKGROUND : JOB_CLIENT, read_on_row_read);
     int status = body_find(packs, blob_slice(request->key), &request->place);
-    if (status == 0 && request->place.state == PLACE_NONE)
+    if (!attempt_end(&request->index_reads))
+        list_push_back(&packs->lookups, &request->link);
+    else if (status == 0 && request->place.state == PLACE_NONE)
         request_finish(request, -ENOENT);
     else if (status < 0 || !place_located(&request->place))
         request_finish(request, -ENODATA);
@@ -199,6 +212,7 @@ struct inspection {
     struct pack_name name;
     bool verifies, skims;
     uint32_t offset;
+    struct attempt index_reads;
     struct index_page page; /* holds the keys */
     struct {
         struct place place;
@@ -255,12 +269,42 @@ static void inspect_run(struct job *job)
         close(fd);
 }
 
+static void inspection_free(struct inspection *inspection, struct disk *disk)
+{
+    shared_fd_unref(disk, &inspection->dir);
+    attempt_release(&inspection->index_reads);
+    index_page_free(&inspection->page);
+    free(inspection);
+}
+
+static void inspect_on_done(struct job *job);
+
+static void inspect_on_places_read(struct attempt *reads)
+{
+    inspect_on_done(&container_of(reads, struct inspection, index_reads)->job);
+}
+
+/* Reads the rows that body_note_read() will need. Returns false if threads have to fetch some. */
+static bool inspect_read_places(struct inspection *inspection)
+{
+    struct packs *packs = inspection->pack->disk->packs;
+    struct place place;
+    attempt_begin(&inspection->index_reads, packs->host.readers, JOB_BACKGROUND,
+                  inspect_on_places_read);
+    for (size_t i = 0; i < inspection->result.bodies; i++)
+        if (inspection->bodies[i].status < 0 || inspection->bodies[i].place.state != PLACE_GOOD)
+            body_find(packs, inspection->bodies[i].key, &place);
+    return attempt_end(&inspection->index_reads);
+}
+
 static void inspect_on_done(struct job *job)
 {
     struct inspection *inspection = container_of(job, struct inspection, job);
     struct inspection_result *result = &inspection->result;
     struct pack *pack = inspection->pack;
     struct disk *disk = pack->disk;
+    if (disk->packs->state != PACKS_CLOSED && !inspect_read_places(inspection))
+        return;
     pack->jobs--;
     if (job->cancelled || inspection->dir != disk->dir)
         result->status = -ECANCELED;
@@ -278,20 +322,26 @@ static void inspect_on_done(struct job *job)
         }
         inspection->done(pack, result);
     }
-    shared_fd_unref(disk, &inspection->dir);
-    index_page_free(&inspection->page);
-    free(inspection);
+    inspection_free(inspection, disk);
 }
 
+static void inspect_on_page_read(struct attempt *reads);
+
+/* Lists the bodies, and submits the job. Returns 0 also if threads have to fetch the list first. */
 static int inspect_list(struct inspection *inspection)
 {
     struct inspection_result *result = &inspection->result;
     const struct pack *pack = inspection->pack;
     struct index_page *page = &inspection->page;
     uint64_t bytes_max = inspection->skims ? UINT64_MAX : INSPECT_BYTES;
+    *page = (struct index_page){.limit = INSPECT_BODIES};
+    attempt_begin(&inspection->index_reads, pack->disk->packs->host.readers,
+                  inspection->verifies ? JOB_CLIENT : JOB_BACKGROUND, inspect_on_page_read);
     int status =
         bodies_page(pack->disk, &(struct place){.pack = pack->number, .offset = inspection->offset},
                     pack->number + 1, page);
+    if (!attempt_end(&inspection->index_reads))
+        return 0;
     for (size_t i = 0; i < page->count && result->bytes < bytes_max && status == 0; i++) {
         struct place *place = &inspection->bodies[i].place;
         if (!location_decode(page->pairs[i], place, &inspection->bodies[i].key))
@@ -302,7 +352,30 @@ static int inspect_list(struct inspection *inspection)
     }
     if (result->bodies == page->count && !page->more)
         result->next = PACK_SIZE_MAX;
+    if (status == 0)
+        lane_submit(pack->disk->lanes[inspection->verifies ? LANE_SYNC : LANE_READ],
+                    &inspection->job, JOB_BACKGROUND);
     return status;
+}
+
+static void inspect_on_page_read(struct attempt *reads)
+{
+    struct inspection *inspection = container_of(reads, struct inspection, index_reads);
+    struct pack *pack = inspection->pack;
+    struct disk *disk = pack->disk;
+    bool is_closed = disk->packs->state == PACKS_CLOSED;
+    int status = -ECANCELED;
+    if (!is_closed && inspection->dir == disk->dir) {
+        index_page_free(&inspection->page);
+        status = inspect_list(inspection);
+    }
+    if (status == 0)
+        return;
+    pack->jobs--;
+    inspection->result.status = status;
+    if (!is_closed)
+        inspection->done(pack, &inspection->result);
+    inspection_free(inspection, disk);
 }
 
 static int inspection_start(struct pack *pack, uint32_t offset, bool verifies, bool skims,
@@ -316,20 +389,17 @@ static int inspection_start(struct pack *pack, uint32_t offset, bool verifies, b
     inspection->verifies = verifies;
     inspection->skims = skims;
     inspection->offset = offset;
-    inspection->page.limit = INSPECT_BODIES;
+    inspection->index_reads.rows.keeps_hits = true;
     inspection->result.tag = tag;
     inspection->done = done;
-    int status = inspect_list(inspection);
-    if (status < 0) {
-        index_page_free(&inspection->page);
-        free(inspection);
-        return status;
-    }
     inspection->dir = shared_fd_ref(disk->dir);
     inspection->name = pack_name_of(disk, disk->dir, pack->number);
-    pack->jobs++;
-    lane_submit(disk->lanes[verifies ? LANE_SYNC : LANE_READ], &inspection->job, JOB_BACKGROUND);
-    return 0;
+    int status = inspect_list(inspection);
+    if (status < 0)
+        inspection_free(inspection, disk);
+    else
+        pack->jobs++;
+    return status;
 }
 
 int inspect_begin(struct pack *pack, uint32_t offset, bool verifies, unsigned tag,

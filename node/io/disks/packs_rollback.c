@@ -51,6 +51,7 @@ void rollback_save(struct packs *packs)
 
 static void set_state(struct packs *packs, enum rollback_state state)
 {
+    attempt_release(&packs->rollback.reads);
     packs->rollback.state = state;
     packs->rollback.unsaved = true;
     packs->host.changed(packs->host.arg);
@@ -127,14 +128,25 @@ struct place unknown_take(struct index_update *update, struct slice key)
     return place;
 }
 
+static void removal_on_rows_read(struct attempt *reads)
+{
+    rollback_advance(container_of(reads, struct packs, rollback.reads));
+}
+
 /* Removes some of the rows. Returns true once none is left. */
 static bool remove_unknown_rows(struct packs *packs)
 {
     const uint8_t first = ROW_UNKNOWN, end = ROW_UNKNOWN + 1;
     struct index_page page = {.limit = REMOVED_ROWS_MAX};
     struct batch rows = {0};
+    struct attempt *reads = &packs->rollback.reads;
+    if (attempt_waits(reads))
+        return false;
+    attempt_begin(reads, packs->host.readers, JOB_BACKGROUND, removal_on_rows_read);
     int status = index_page_read(&page, packs->host.store, ROCKSDB_BODY_INDEX, slice_of(&first, 1),
                                  slice_of(NULL, 0), slice_of(&end, 1));
+    if (attempt_end(reads))
+        attempt_release(reads);
     for (size_t i = 0; i < page.count; i++)
         batch_remove(&rows, ROCKSDB_BODY_INDEX, page.pairs[i].key);
     if (status == 0 && rows.count > 0)

@@ -39,10 +39,10 @@ struct serial_job {
 
 /* ---- in the index ---- */
 
-static struct slice serial_key(uint8_t out[SERIAL_KEY_SIZE], const struct disk *disk)
+static struct slice serial_key(uint8_t out[SERIAL_KEY_SIZE], uint32_t number)
 {
     out[0] = ROW_SERIAL;
-    put_big_endian(out + 1, 4, disk->number);
+    put_big_endian(out + 1, 4, number);
     return slice_of(out, SERIAL_KEY_SIZE);
 }
 
@@ -50,7 +50,8 @@ void serial_row(struct batch *rows, const struct disk *disk, uint64_t serial)
 {
     uint8_t key[SERIAL_KEY_SIZE], value[8];
     put_big_endian(value, sizeof value, serial);
-    batch_put(rows, ROCKSDB_BODY_INDEX, serial_key(key, disk), slice_of(value, sizeof value));
+    batch_put(rows, ROCKSDB_BODY_INDEX, serial_key(key, disk->number),
+              slice_of(value, sizeof value));
 }
 
 uint64_t serial_next(const struct disk *disk)
@@ -64,13 +65,11 @@ void serial_committed(struct disk *disk)
     disk->serial.has_grown = true;
 }
 
-/* If the row is missing or unreadable, a disk that has had a body counts as ahead. */
-static uint64_t stored_serial(const struct disk *disk)
+uint64_t serial_stored(struct packs *packs, uint32_t number)
 {
     uint8_t key[SERIAL_KEY_SIZE];
     struct blob *value = NULL;
-    int status =
-        index_read(disk->packs->host.store, ROCKSDB_BODY_INDEX, serial_key(key, disk), &value);
+    int status = index_read(packs->host.store, ROCKSDB_BODY_INDEX, serial_key(key, number), &value);
     uint64_t serial =
         status == 0 && value->size >= 8 ? get_big_endian(value->data, 8) : EMPTY_SERIAL;
     blob_unref(&value);
@@ -80,7 +79,7 @@ static uint64_t stored_serial(const struct disk *disk)
 void serial_compare(struct disk *disk, uint64_t on_disk, bool has_packs)
 {
     struct disk_serial *serial = &disk->serial;
-    uint64_t in_index = max_u64(serial->committed, stored_serial(disk));
+    uint64_t in_index = max_u64(serial->committed, serial_stored(disk->packs, disk->number));
     *serial = (struct disk_serial){
         .committed = max_u64(in_index, on_disk), .written = on_disk, .synced = on_disk};
     if (on_disk > in_index) {

@@ -12,6 +12,7 @@
  * - A disk has a directory descriptor exactly while it is online. Only a probe brings it online.
  * - A disk runs at most one job of each enum disk_work. Only a probe begins while it is offline.
  * - A read error never frees a location. Only a commit, or a verified copy, does.
+ * - Once the node has started, the index is read in attempts (io/store/readers.h).
  * - Files are changed only through a directory descriptor whose DISK file was checked. */
 #ifndef TOYSTORE_IO_DISKS_PACKS_STATE_H
 #define TOYSTORE_IO_DISKS_PACKS_STATE_H
@@ -210,7 +211,8 @@ struct disk {
     bool must_list;        /* its directory may hold packs that the index does not know */
     bool paused;           /* background work has failed, and goes on at the next tick */
     int tidy_error;
-    uint64_t tidy_generation; /* the oldest among the ranges of the running chore */
+    struct attempt tidy_reads; /* of the gaps of a pack */
+    uint64_t tidy_generation;  /* the oldest among the ranges of the running chore */
     size_t tickets;
     bool can_read_cached, cannot_punch, frees_whole_extents, writes_slowly;
     struct write_health write_health;
@@ -270,6 +272,7 @@ struct request {
     size_t limit;           /* of a list */
     struct resume resume;
     void (*done)(struct request *request, int status); /* NULL: the core is answered */
+    struct attempt index_reads;
     struct request **job_link; /* where its job points to it; see request_detach() */
     struct place place;        /* that it reads, or has been written to */
     struct place source;       /* of a drain */
@@ -303,8 +306,9 @@ struct packs {
         bool has_found;  /* an unknown body, in a pack that `has_tail` */
         bool is_certain; /* a disk or a member has shown it, before or since the start */
         enum { NOTICE_NOT_DUE, NOTICE_DUE, NOTICE_SHOWN } loss_notice; /* for the core to record */
-        bool is_reported; /* by a member, to this process */
-        bool is_lossy;    /* see packs_set_recovery_lossy() */
+        bool is_reported;     /* by a member, to this process */
+        bool is_lossy;        /* see packs_set_recovery_lossy() */
+        struct attempt reads; /* of the rows that are to be removed */
     } rollback;
     struct mount_notes mounts;
     struct prng prng;
@@ -316,6 +320,7 @@ struct packs {
     uint64_t scrubbed, replaced, adopted, last_ticket;
     struct map tickets;   /* ticket -> struct staged */
     struct list listings; /* requests BODY_LIST_MISSING that wait for a search */
+    struct list lookups;  /* loads and checks that wait for their row of the index */
     struct list stages[JOB_PRIORITIES];
     size_t stage_count[JOB_PRIORITIES];
     int refusal; /* why the node must not start */

@@ -11,7 +11,7 @@
 
 #include "io/disks/packs.h"
 
-enum { PUNCHES_MAX = 256, PAGE_ROWS = 1024 };
+enum { PUNCHES_MAX = 256, PAGE_ROWS = 8192 };
 
 struct finding {
     struct blob *key; /* NULL for CHORE_LIST */
@@ -27,7 +27,8 @@ struct chore {
     struct pack_name name;
     bool syncs; /* an unstable pack is swept after a crash, so it needs no fsync here */
     struct buf ranges, findings;
-    struct pack_watch watch; /* for CHORE_PUNCH */
+    struct attempt index_reads; /* of the findings */
+    struct pack_watch watch;    /* for CHORE_PUNCH */
     bool has_opened;
     int status;
 };
@@ -224,11 +225,36 @@ static void chore_end(struct chore *chore, int status)
     packs_resume_after_search(disk->packs);
 }
 
+static void chore_on_done(struct job *job);
+
+static void chore_on_places_read(struct attempt *reads)
+{
+    chore_on_done(&container_of(reads, struct chore, index_reads)->job);
+}
+
+/* Reads the rows that adopt_body() will need. Returns false if threads have to fetch some. */
+static bool chore_read_places(struct chore *chore)
+{
+    struct packs *packs = chore->disk->packs;
+    struct slice findings = buf_slice(&chore->findings);
+    chore->index_reads.rows.keeps_hits = true;
+    attempt_begin(&chore->index_reads, packs->host.readers, JOB_BACKGROUND, chore_on_places_read);
+    for (size_t at = 0; at < findings.size; at += sizeof(struct finding)) {
+        struct finding finding;
+        memcpy(&finding, findings.data + at, sizeof finding);
+        if (finding.key != NULL)
+            body_find(packs, blob_slice(finding.key), &finding.place);
+    }
+    return attempt_end(&chore->index_reads);
+}
+
 static void chore_on_done(struct job *job)
 {
     struct chore *chore = container_of(job, struct chore, job);
     struct disk *disk = chore->disk;
     bool closed = disk->packs->state == PACKS_CLOSED;
+    if (!closed && !chore_read_places(chore))
+        return;
     int status = take_findings(
         chore, closed || job->cancelled || chore->dir != disk->dir ? -ECANCELED : chore->status);
     disk_work_end(disk, WORK_TIDY);
@@ -242,6 +268,7 @@ static void chore_on_done(struct job *job)
     shared_fd_unref(disk, &chore->dir);
     buf_free(&chore->ranges);
     buf_free(&chore->findings);
+    attempt_release(&chore->index_reads);
     free(chore);
 }
 
@@ -307,6 +334,16 @@ static int find_gaps(struct pack *pack, struct buf *gaps)
     return status;
 }
 
+/* The pack may have changed meanwhile, so tidy_pack() decides again. */
+static void gaps_on_rows_read(struct attempt *reads)
+{
+    struct disk *disk = container_of(reads, struct disk, tidy_reads);
+    disk_work_end(disk, WORK_TIDY);
+    disk_advance(disk);
+    if (!attempt_waits(reads))
+        attempt_release(reads);
+}
+
 /* Starts a chore that punches or searches the gaps between the pack's bodies, or unlinks the pack.
  * The index, and not the counts, decides whether the pack is empty; if it is not, an unlink becomes
  * a sweep. */
@@ -314,8 +351,16 @@ static void gaps_begin(struct pack *pack, enum chore_kind kind)
 {
     struct disk *disk = pack->disk;
     struct buf gaps = {0};
-    disk->tidy_error = find_gaps(pack, &gaps);
-    if (disk->tidy_error < 0) {
+    attempt_begin(&disk->tidy_reads, disk->packs->host.readers, JOB_BACKGROUND, gaps_on_rows_read);
+    int status = find_gaps(pack, &gaps);
+    if (!attempt_end(&disk->tidy_reads)) {
+        disk_work_begin(disk, WORK_TIDY);
+        buf_free(&gaps);
+        return;
+    }
+    attempt_release(&disk->tidy_reads);
+    disk->tidy_error = status;
+    if (status < 0) {
         disk->paused = true;
     } else if (kind == CHORE_UNLINK && pack->bodies > 0) {
         pack_want_sweep(pack);

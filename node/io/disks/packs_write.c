@@ -470,6 +470,16 @@ static int apply_change(struct index_update *update, const struct body_change *c
     return 0;
 }
 
+void packs_read_before_write(struct bodies *bodies, const struct body_change *change)
+{
+    struct packs *packs = container_of(bodies, struct packs, bodies);
+    struct place place;
+    if (change->kind != BODY_UNCHANGED)
+        body_find(packs, blob_slice(change->key), &place);
+    if (change->kind == BODY_WANT && rollback_is_open(packs))
+        place_read(packs, ROW_UNKNOWN, blob_slice(change->key), &place);
+}
+
 /* Returns the bit for the slot of a body's disk, if the body's writer waits for durability. */
 static uint64_t awaited_slot(const struct packs *packs, const struct body_change *change)
 {

@@ -7,18 +7,18 @@
 #include <sys/resource.h>
 #include <time.h>
 
-enum { LANE_THREADS_MAX = 8, STOP_WAIT_MS = 5000, STACK_SIZE = 8 << 20, BULK_NICE_INCREMENT = 5 };
+enum { STOP_WAIT_MS = 5000, STACK_SIZE = 8 << 20, BULK_NICE_INCREMENT = 5 };
 
 struct lane {
     struct list link; /* in workers->lanes */
     struct workers *workers;
     struct list queued[JOB_PRIORITIES], running;
     pthread_cond_t has_job;
-    pthread_t threads[LANE_THREADS_MAX];
     unsigned thread_count, threads_max;
     bool is_bulk;
-    size_t unfinished; /* queued or running */
-    size_t jobs;       /* also counts those in workers->ended; the loop's own */
+    size_t unfinished;   /* queued or running */
+    size_t jobs;         /* also counts those in workers->ended; the loop's own */
+    pthread_t threads[]; /* threads_max */
 };
 
 struct workers {
@@ -189,8 +189,7 @@ void workers_free(struct workers *workers)
 
 struct lane *lane_new(struct workers *workers, unsigned threads_max)
 {
-    assert(threads_max <= LANE_THREADS_MAX);
-    struct lane *lane = base_alloc(sizeof *lane);
+    struct lane *lane = base_alloc(sizeof *lane + threads_max * sizeof *lane->threads);
     lane->workers = workers;
     lane->threads_max = threads_max;
     for (size_t i = 0; i < JOB_PRIORITIES; i++)

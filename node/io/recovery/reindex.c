@@ -211,8 +211,10 @@ static int check_page(struct toystore_store *store, struct page *page, check_fn 
 {
     int status = 0;
     for (size_t i = 0; i < page->count; i++) {
-        if (status == 0)
-            status = check(store, blob_slice(page->items[i]));
+        /* After a miss the others are tried too, so that threads read their rows together. */
+        int checked =
+            status == 0 || status == -EWOULDBLOCK ? check(store, blob_slice(page->items[i])) : 0;
+        status = status == 0 ? checked : status;
         blob_unref(&page->items[i]);
     }
     return status;
@@ -224,16 +226,12 @@ static int walk_page(struct toystore_store *store, enum toystore_space space, si
 {
     struct page *page = base_alloc(sizeof *page);
     page->limit = limit;
-    int status;
-    if (space == TOYSTORE_RECORDS)
-        status = store->ops->scan_keys(store, space, bytes_of(buf_slice(from)),
-                                       (struct toystore_bytes){0}, add_key, page);
-    else
-        status = store->ops->scan(store, space, bytes_of(buf_slice(from)),
-                                  (struct toystore_bytes){0}, add_value, page);
+    const struct store_page range = {space, buf_slice(from), .rows = limit, .bytes = SIZE_MAX,
+                                     .keys_only = space == TOYSTORE_RECORDS};
+    int status = store_scan_page(store, &range, range.keys_only ? add_key : add_value, page);
     bool more = page->count == limit;
     int checked = check_page(store, page, check);
-    status = status == 0 ? checked : status;
+    status = status == 0 || checked == -EWOULDBLOCK ? checked : status;
     if (status == 0)
         from->size = 0;
     if (status == 0 && more) {

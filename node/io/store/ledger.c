@@ -1,8 +1,8 @@
-/* ledger: the core's loads, commits and scans on a store. The commits of a turn become one write,
- * once the large values among them are on the disk.
+/* ledger: the core's commits on a store. The commits of a turn become one write, once the large
+ * values among them are on the disk, and the rows that the write looks up are in memory.
  *
- * Enters from io/driver.c with ACTION_LOAD, ACTION_COMMIT, ACTION_SCAN; leaves to the store, and
- * to the core as EVENT_LOADED, EVENT_COMMITTED, EVENT_SCANNED. */
+ * Enters from io/driver.c with ACTION_COMMIT; leaves to the store, and to the core as
+ * EVENT_COMMITTED. */
 #include "io/store/ledger.h"
 #include "base/bulk.h"
 #include "base/capacity.h"
@@ -18,7 +18,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
-enum { VALUE_READ_THREADS = 4, NOTE_RETRY_MS = 60000 };
+enum { NOTE_RETRY_MS = 60000 };
 enum {
     ERROR_PAUSE_MIN_MS = 10000,
     ERROR_PAUSE_MAX_MS = 3600000,
@@ -35,7 +35,9 @@ void ledger_init(struct ledger *ledger, struct driver *driver, struct toystore_s
     pthread_mutex_init(&ledger->mutex, NULL);
     pthread_cond_init(&ledger->job_ended, NULL);
     ledger->workers = workers_new(&driver->loop);
-    ledger->value_reads = lane_new(ledger->workers, VALUE_READ_THREADS);
+    ledger->readers = readers_new(ledger->workers, store);
+    list_init(&ledger->due_reads);
+    list_init(&ledger->waiting_reads);
     ledger_sync_init(ledger);
     ledger_names_init(ledger);
     start_file_open(&ledger->start, store, data);
@@ -57,8 +59,7 @@ static struct slice pending_key(struct buf *out, enum toystore_space space, stru
     return buf_slice(out);
 }
 
-/* The newest of its writes, as the core gave it. */
-static const struct batch_write *find_pending(struct ledger *ledger, enum toystore_space space,
+const struct batch_write *ledger_find_pending(struct ledger *ledger, enum toystore_space space,
                                               struct slice key)
 {
     if (list_empty(&ledger->groups))
@@ -73,15 +74,10 @@ static const struct batch_write *find_pending(struct ledger *ledger, enum toysto
     return NULL;
 }
 
-bool ledger_is_pending(struct ledger *ledger, enum toystore_space space, struct slice key)
-{
-    return find_pending(ledger, space, key) != NULL;
-}
-
 static void add_write(struct ledger *ledger, struct ledger_group *group, struct batch_write *write)
 {
     if (group->write_count == group->write_capacity) {
-        group->write_capacity = group->write_capacity ? 2 * group->write_capacity : 64;
+        group->write_capacity = group->write_capacity ? 2 * group->write_capacity : 16;
         group->writes = base_realloc(group->writes, group->write_capacity * sizeof *group->writes);
     }
     struct slice key = blob_slice(write->key), value = blob_slice(write->value);
@@ -96,19 +92,37 @@ static void add_write(struct ledger *ledger, struct ledger_group *group, struct 
     map_put(&group->pending, pending_key(&ledger->name, write->space, key), write);
 }
 
-static struct ledger_group *group_to_add(struct ledger *ledger)
+static struct ledger_group *group_to_add(struct ledger *ledger, bool is_alone)
 {
     struct ledger_group *group = container_of(ledger->groups.prev, struct ledger_group, link);
-    if (!list_empty(&ledger->groups) && group->bytes < BATCH_BYTES_MAX)
+    if (!list_empty(&ledger->groups) && group->state == GROUP_OPEN &&
+        group->bytes < BATCH_BYTES_MAX && !is_alone)
         return group;
+    ledger_stage_begin(ledger);
     group = ledger->spare;
     ledger->spare = NULL;
     if (group == NULL) {
         group = base_alloc(sizeof *group);
+        group->ledger = ledger;
+        group->reads.rows.keeps_hits = true;
         list_init(&group->jobs);
+        list_init(&group->followers);
     }
+    group->state = is_alone ? GROUP_CLOSED : GROUP_OPEN;
     list_push_back(&ledger->groups, &group->link);
     return group;
+}
+
+static void group_add_batch(struct ledger_group *group, struct batch *batch)
+{
+    if (group->batch_count == group->batch_capacity) {
+        group->batch_capacity = max_size(2, 2 * group->batch_capacity);
+        group->batches =
+            base_realloc(group->batches, group->batch_capacity * sizeof *group->batches);
+    }
+    ledger_body_changes(group, batch);
+    group->batches[group->batch_count++] = *batch;
+    *batch = (struct batch){0};
 }
 
 static void group_free(struct ledger_group *group)
@@ -124,6 +138,11 @@ static void group_end(struct ledger *ledger, struct ledger_group *group)
 {
     for (size_t i = 0; i < group->batch_count; i++)
         batch_free(&group->batches[i]);
+    for (struct list *link; (link = list_pop_front(&group->followers)) != NULL;)
+        list_push_back(&ledger->due_reads, link);
+    attempt_release(&group->reads);
+    ledger->sharing_groups -= group->may_share;
+    group->may_share = false;
     map_free(&group->pending);
     group->pending = (struct map){0};
     ledger->bytes -= group->bytes;
@@ -244,22 +263,17 @@ void ledger_commit_action(struct ledger *ledger, struct action *action)
     if (action->batch.need == BATCH_REWRITES && space_is_short(ledger) &&
         is_bulk(added_bytes(&action->batch)))
         waiter.durable = true;
-    bool shares = ledger_share_bodies(ledger, &action->batch);
-    struct ledger_group *group = group_to_add(ledger);
+    bool may_share = ledger_body_may_share(ledger, &action->batch.body);
+    struct ledger_group *group = group_to_add(ledger, may_share);
+    group->may_share = may_share;
+    ledger->sharing_groups += may_share;
     for (size_t i = 0; i < action->batch.count; i++)
         add_and_stage(ledger, group, &action->batch.writes[i]);
-    if (group->batch_count == group->batch_capacity) {
-        group->batch_capacity = group->batch_capacity ? 2 * group->batch_capacity : 16;
-        group->batches =
-            base_realloc(group->batches, group->batch_capacity * sizeof *group->batches);
-    }
-    ledger_body_changes(group, &action->batch);
-    group->batches[group->batch_count++] = action->batch;
-    action->batch = (struct batch){0};
+    group_add_batch(group, &action->batch);
     ledger_waiters_add(&group->waiters, waiter);
-    if (shares || ledger->bytes >= LEDGER_BYTES_MAX)
+    if (ledger->bytes >= LEDGER_BYTES_MAX)
         ledger_flush_all(ledger);
-    else if (group->bytes >= BATCH_BYTES_MAX)
+    else if (group->bytes >= BATCH_BYTES_MAX || (may_share && ledger->sharing_groups == 1))
         ledger_flush(ledger);
 }
 
@@ -303,13 +317,57 @@ static enum rocksdb_deltas deltas_wanted(const struct ledger *ledger)
     return core_is_replicated(core) ? DELTAS_ON_DURABLE : DELTAS_NEVER;
 }
 
+static bool is_first(const struct ledger *ledger, const struct ledger_group *group)
+{
+    return ledger->groups.next == &group->link;
+}
+
+static bool group_read(struct ledger *ledger, struct ledger_group *group, bool may_wait);
+
+/* The next turn writes the first group. The others go on reading meanwhile. */
+static void group_on_rows_read(struct attempt *reads)
+{
+    struct ledger_group *group = container_of(reads, struct ledger_group, reads);
+    if (!is_first(group->ledger, group) && !group->ledger->driver->closing)
+        group_read(group->ledger, group, false);
+}
+
+/* Makes the reads of a staged group's write, so that the write finds their rows in memory. Returns
+ * false if threads have to fetch some. A shared body's change is translated for good only in the
+ * first group, since the translation depends on all earlier writes. */
+static bool group_read(struct ledger *ledger, struct ledger_group *group, bool may_wait)
+{
+    struct batch translated = {0};
+    if (may_wait)
+        attempt_release(&group->reads);
+    ledger_stage_take(group);
+    attempt_begin(&group->reads, may_wait ? NULL : ledger->readers, JOB_CLIENT, group_on_rows_read);
+    if (group->may_share)
+        ledger_body_translate(ledger, &group->changes[0], &translated);
+    for (size_t i = 0; i < group->change_count && ledger->bodies.packs != NULL; i++)
+        packs_read_before_write(ledger->bodies.packs,
+                                group->may_share ? &translated.body : &group->changes[i]);
+    if (ledger->store->ops == &store_rocksdb) {
+        rocksdb_use_deltas(ledger->store, deltas_wanted(ledger));
+        rocksdb_read_before_write(ledger->store, group->writes, group->write_count);
+    }
+    group->state = attempt_end(&group->reads) ? GROUP_READ : GROUP_CLOSED;
+    if (group->state == GROUP_READ && group->may_share && is_first(ledger, group)) {
+        ledger->bodies.sharing.in_use |= group->changes[0].kind == BODY_SHARE;
+        group->change_count = 0;
+        for (size_t i = 0; i < translated.count; i++)
+            add_write(ledger, group, &translated.writes[i]);
+        group_add_batch(group, &translated);
+    }
+    batch_free(&translated);
+    return group->state == GROUP_READ;
+}
+
 static int group_write(struct ledger *ledger, struct ledger_group *group)
 {
     if (group->write_count == 0)
         return 0;
     int status = ledger_stage_take(group);
-    if (ledger->store->ops == &store_rocksdb)
-        rocksdb_use_deltas(ledger->store, deltas_wanted(ledger));
     struct bodies *bodies = ledger->bodies.store;
     for (size_t i = 0; i < group->change_count && status < 0; i++)
         ledger_body_refused(ledger, &group->changes[i]);
@@ -345,11 +403,15 @@ static void group_commit(struct ledger *ledger, struct ledger_group *group)
 void ledger_flush(struct ledger *ledger)
 {
     ledger_stage_begin(ledger);
-    while (!list_empty(&ledger->groups)) {
-        struct ledger_group *group = container_of(ledger->groups.next, struct ledger_group, link);
-        if (!ledger_staged(ledger, group))
-            return;
-        group_commit(ledger, group);
+    LIST_EACH(link, &ledger->groups)
+    {
+        struct ledger_group *group = container_of(link, struct ledger_group, link);
+        bool is_next = is_first(ledger, group);
+        if ((group->state == GROUP_READ && !is_next) || attempt_waits(&group->reads) ||
+            !ledger_staged(ledger, group))
+            continue;
+        if (group_read(ledger, group, false) && is_next)
+            group_commit(ledger, group);
     }
 }
 
@@ -359,8 +421,20 @@ void ledger_flush_all(struct ledger *ledger)
     while (!list_empty(&ledger->groups)) {
         struct ledger_group *group = container_of(ledger->groups.next, struct ledger_group, link);
         ledger_stage_wait(ledger, group);
+        group_read(ledger, group, true);
         group_commit(ledger, group);
     }
+}
+
+struct ledger_group *ledger_last_unwritten(struct ledger *ledger)
+{
+    ledger_flush(ledger);
+    if (list_empty(&ledger->groups))
+        return NULL;
+    struct ledger_group *group = container_of(ledger->groups.prev, struct ledger_group, link);
+    if (group->state == GROUP_OPEN)
+        group->state = GROUP_CLOSED;
+    return group;
 }
 
 /* The core's active version rises only when the commit that stores it has been synced. */
@@ -385,7 +459,7 @@ static void note_protocol(struct ledger *ledger)
 
 bool ledger_deliver(struct ledger *ledger)
 {
-    bool any = false;
+    bool any = ledger_reads_resume(ledger);
     ledger_sync_release(ledger);
     for (struct ledger_waiter waiter; fifo_pop(&ledger->done, &waiter, sizeof waiter);) {
         any = true;
@@ -400,95 +474,6 @@ bool ledger_deliver(struct ledger *ledger)
     if (any)
         note_protocol(ledger);
     return any;
-}
-
-/* ---- loads and scans ---- */
-
-static void copy_value(void *arg, struct toystore_bytes value)
-{
-    struct blob **ret = arg;
-    *ret = blob_copy(slice_of(value.data, value.size));
-}
-
-static int load(struct ledger *ledger, enum toystore_space space, struct slice key,
-                struct blob **ret_value)
-{
-    const struct batch_write *pending = find_pending(ledger, space, key);
-    if (pending != NULL && pending->remove)
-        return -ENOENT;
-    if (pending != NULL) {
-        struct slice value = blob_slice(pending->value);
-        *ret_value = blob_new(value.size + pending->rest.size);
-        memcpy((*ret_value)->data, value.data, value.size);
-        if (pending->rest.size > 0)
-            memcpy((*ret_value)->data + value.size, pending->rest.data, pending->rest.size);
-        return 0;
-    }
-    if (ledger->store == NULL)
-        return -ENOENT;
-    int status = ledger->store->ops->get(
-        ledger->store, space, (struct toystore_bytes){key.data, key.size}, copy_value, ret_value);
-    if (status == -EUCLEAN && space == TOYSTORE_LISTING)
-        ledger_names_unread(ledger);
-    return status;
-}
-
-void ledger_load_action(struct ledger *ledger, const struct action *action)
-{
-    struct core_event event = {.type = EVENT_LOADED, .resume = action->resume};
-    if (ledger_read_begin(ledger, action))
-        return;
-    event.status = load(ledger, action->space, blob_slice(action->key), &event.bytes);
-    driver_event(ledger->driver, &event);
-    blob_unref(&event.bytes);
-}
-
-struct scan {
-    struct arena arena;
-    struct scan_pair *pairs;
-    size_t count, limit;
-    size_t bytes_left; /* of values; the last one may exceed it */
-    bool more;
-};
-
-static bool add_pair(void *arg, struct toystore_bytes key, struct toystore_bytes value)
-{
-    struct scan *scan = arg;
-    if (scan->count == scan->limit || scan->bytes_left == 0) {
-        scan->more = true;
-        return false;
-    }
-    scan->pairs[scan->count].key = arena_copy(&scan->arena, slice_of(key.data, key.size));
-    scan->pairs[scan->count].value = arena_copy(&scan->arena, slice_of(value.data, value.size));
-    scan->count++;
-    scan->bytes_left -= min_size(value.size, scan->bytes_left);
-    return true;
-}
-
-void ledger_scan_action(struct ledger *ledger, const struct action *action)
-{
-    enum { RECORD_BYTES_MAX = 4 << 20 };
-    struct scan scan = {.limit = action->limit,
-                        .bytes_left =
-                            action->space == TOYSTORE_RECORDS ? RECORD_BYTES_MAX : SIZE_MAX};
-    struct slice from = blob_slice(action->key), to = blob_slice(action->end);
-    struct core_event event = {.type = EVENT_SCANNED, .resume = action->resume};
-    ledger_flush_all(ledger); /* a scan sees what was committed before it */
-    scan.pairs = base_alloc(scan.limit * sizeof *scan.pairs);
-    if (ledger->store != NULL) {
-        const struct toystore_store_ops *ops = ledger->store->ops;
-        event.status = (action->keys_only && ops->scan_keys != NULL ? ops->scan_keys : ops->scan)(
-            ledger->store, action->space, (struct toystore_bytes){from.data, from.size},
-            (struct toystore_bytes){to.data, to.size}, add_pair, &scan);
-    }
-    if (event.status == -EUCLEAN && action->space == TOYSTORE_LISTING)
-        ledger_names_unread(ledger);
-    event.pairs = scan.pairs;
-    event.pair_count = scan.count;
-    event.more = scan.more;
-    driver_event(ledger->driver, &event);
-    free(scan.pairs);
-    arena_free(&scan.arena);
 }
 
 /* A store in memory has the machine's. What a disk keeps for root is none of the store's, nor is
@@ -527,8 +512,10 @@ void ledger_free(struct ledger *ledger)
         group_end(ledger, container_of(ledger->groups.next, struct ledger_group, link));
     if (ledger->spare != NULL)
         group_free(ledger->spare);
+    ledger_reads_free(ledger);
     if (ledger->bodies.store != NULL)
         ledger->bodies.store->ops->free(ledger->bodies.store);
+    readers_free(ledger->readers);
     workers_free(ledger->workers);
     buf_free(&ledger->name);
     ledger_names_free(ledger);

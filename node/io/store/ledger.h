@@ -7,10 +7,37 @@
 void ledger_waiters_add(struct fifo *waiters, struct ledger_waiter waiter);
 /* Logs a failed write or sync. While the errors go on, the pause between two lines grows to an hour. */
 void ledger_complain(struct ledger *ledger, const char *what, int status);
-/* Whether a commit that is not yet in the store writes this key. */
-bool ledger_is_pending(struct ledger *ledger, enum toystore_space space, struct slice key);
-/* ledger_read.c: returns true if the load has gone to a thread, and will be answered later. */
-bool ledger_read_begin(struct ledger *ledger, const struct action *action);
+/* Returns the key's newest write that is not yet in the store, or NULL. */
+const struct batch_write *ledger_find_pending(struct ledger *ledger, enum toystore_space space,
+                                              struct slice key);
+/* Writes the commits so far if that needs no waiting, and returns NULL. Otherwise returns the last
+ * of their groups, which then takes no more commits. */
+struct ledger_group *ledger_last_unwritten(struct ledger *ledger);
+
+/* ledger_read.c: an action that reads the store. */
+struct ledger_read {
+    struct list link; /* in a group's followers, or one of the ledger's two lists */
+    struct ledger *ledger;
+    struct action action; /* a copy, with references to its blobs */
+    /* Makes an attempt. Returns false if it has failed, and true once the action is carried out. */
+    bool (*run)(struct ledger_read *read);
+    struct attempt attempt;
+    struct arena arena; /* for `pairs`, which only a list of missing bodies has */
+    struct scan_pair *pairs;
+    size_t pair_count;
+    bool more;
+};
+/* The action must have no batch. */
+struct ledger_read *ledger_read_new(struct ledger *ledger, const struct action *action,
+                                    bool (*run)(struct ledger_read *read));
+/* Calls `run` until it returns true, and then frees the read. The first call is made at once,
+ * unless `follows_commits` is set and earlier commits have yet to be written. */
+void ledger_read_begin(struct ledger_read *read, bool follows_commits);
+/* For `run`: attempt_begin() on read->attempt. */
+void ledger_read_attempt(struct ledger_read *read, enum job_priority priority);
+bool ledger_reads_resume(struct ledger *ledger); /* runs the due reads; false: there was none */
+void ledger_reads_free(struct ledger *ledger);
+
 /* ledger_stage.c: large values on their way to the disk, before the write that names them. */
 bool ledger_stages(const struct ledger *ledger, const struct batch_write *write);
 /* The group's last write, whose value is `parts`. */
@@ -34,10 +61,12 @@ void ledger_names_free(struct ledger *ledger);
 void ledger_measure_room(struct ledger *ledger); /* sets room and reserve */
 
 /* ledger_bodies.c */
+/* Returns false if the change certainly needs no translation (io/disks/sharing.h). */
+bool ledger_body_may_share(struct ledger *ledger, const struct body_change *change);
+/* Fills an empty batch with the translation of the change, and with its rows. Only reads. */
+void ledger_body_translate(struct ledger *ledger, const struct body_change *change,
+                           struct batch *ret);
 /* Adds the batch's changes of bodies to the group, which must keep the batch. */
-/* Translates a batch whose body is shared. If it returns true, the batch must be written at once.
- */
-bool ledger_share_bodies(struct ledger *ledger, struct batch *batch);
 void ledger_body_changes(struct ledger_group *group, const struct batch *batch);
 void ledger_body_refused(struct ledger *ledger, const struct body_change *change); /* its commit */
 void ledger_bodies_before_commit(struct ledger *ledger, const struct action *action);

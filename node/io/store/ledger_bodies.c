@@ -20,19 +20,38 @@ enum {
 };
 
 /* The core must get, for each missing body, a key that has a head. */
-static void answer_with_holders(struct ledger *ledger, const struct core_event *listed)
+static bool find_holders(struct ledger_read *read)
 {
-    struct core_event event = *listed;
     struct arena arena = {0};
-    struct scan_pair *pairs = arena_alloc(&arena, (event.pair_count + 1) * sizeof *pairs);
-    for (size_t i = 0; i < event.pair_count; i++) {
-        struct blob *holder = sharing_holder(&ledger->bodies.sharing, listed->pairs[i].value);
-        pairs[i] = (struct scan_pair){listed->pairs[i].key, arena_copy(&arena, blob_slice(holder))};
+    struct scan_pair *pairs = arena_alloc(&arena, (read->pair_count + 1) * sizeof *pairs);
+    ledger_read_attempt(read, JOB_BACKGROUND);
+    for (size_t i = 0; i < read->pair_count; i++) {
+        struct blob *holder = sharing_holder(&read->ledger->bodies.sharing, read->pairs[i].value);
+        pairs[i] = (struct scan_pair){read->pairs[i].key, arena_copy(&arena, blob_slice(holder))};
         blob_unref(&holder);
     }
-    event.pairs = pairs;
-    driver_event(ledger->driver, &event);
+    bool is_read = attempt_end(&read->attempt);
+    if (is_read)
+        driver_event(read->ledger->driver, &(struct core_event){.type = EVENT_SCANNED,
+                                                                .resume = read->action.resume,
+                                                                .pairs = pairs,
+                                                                .pair_count = read->pair_count,
+                                                                .more = read->more});
     arena_free(&arena);
+    return is_read;
+}
+
+static void answer_with_holders(struct ledger *ledger, const struct core_event *listed)
+{
+    struct ledger_read *read =
+        ledger_read_new(ledger, &(struct action){.resume = listed->resume}, find_holders);
+    read->pairs = arena_alloc(&read->arena, listed->pair_count * sizeof *read->pairs);
+    read->pair_count = listed->pair_count;
+    read->more = listed->more;
+    for (size_t i = 0; i < listed->pair_count; i++)
+        read->pairs[i] = (struct scan_pair){arena_copy(&read->arena, listed->pairs[i].key),
+                                            arena_copy(&read->arena, listed->pairs[i].value)};
+    ledger_read_begin(read, false);
 }
 
 static void on_answer(void *arg, struct core_event *event)
@@ -40,7 +59,7 @@ static void on_answer(void *arg, struct core_event *event)
     struct ledger *ledger = arg;
     if (ledger->driver->closing)
         return;
-    if (event->type == EVENT_SCANNED)
+    if (event->type == EVENT_SCANNED && event->status == 0 && event->pair_count > 0)
         answer_with_holders(ledger, event);
     else
         driver_event(ledger->driver, event);
@@ -150,8 +169,9 @@ int ledger_bodies_open(struct ledger *ledger, char *error, size_t error_size)
 {
     struct ledger_bodies *bodies = &ledger->bodies;
     const struct driver_options *options = &ledger->driver->options;
-    const struct bodies_host host = {ledger->store, ledger->workers, on_answer,    on_log,
-                                     on_want_sync,  on_changed,      on_reclaimed, ledger};
+    const struct bodies_host host = {ledger->store, ledger->workers, on_answer,
+                                     on_log,        on_want_sync,    on_changed,
+                                     on_reclaimed,  ledger,          ledger->readers};
     if (ledger->store == NULL)
         return 0;
     uv_timer_init(&ledger->driver->loop, &bodies->report_timer);
@@ -202,8 +222,11 @@ static bool metadata_disk_is_full(struct ledger *ledger, const struct body_call 
     return (call->flags & BODY_REPLACES) == 0 && ledger->room < ledger->reserve;
 }
 
+/* Whether an unwritten commit may change the key's body, or the key under which it is stored. */
 static bool change_is_pending(const struct ledger *ledger, struct slice key)
 {
+    if (ledger->sharing_groups > 0)
+        return true;
     LIST_EACH(link, &ledger->groups)
     {
         const struct ledger_group *group = container_of(link, struct ledger_group, link);
@@ -214,23 +237,31 @@ static bool change_is_pending(const struct ledger *ledger, struct slice key)
     return false;
 }
 
-static void request_by_origin(struct ledger *ledger, const struct action *action)
+static bool request_by_origin(struct ledger_read *read)
 {
+    struct ledger *ledger = read->ledger;
+    const struct action *action = &read->action;
     struct action resolved = *action;
+    ledger_read_attempt(read, (action->body_call.flags & BODY_BACKGROUND) != 0 ? JOB_BACKGROUND
+                                                                               : JOB_CLIENT);
     struct blob *key = sharing_resolve(&ledger->bodies.sharing, blob_slice(action->key));
+    bool is_read = attempt_end(&read->attempt);
     resolved.key = key != NULL ? key : action->key;
-    if (key != NULL || action->body_call.kind == BODY_STAGE)
+    if (is_read && (key != NULL || action->body_call.kind == BODY_STAGE))
         ledger->bodies.store->ops->request(ledger->bodies.store, &resolved);
-    else
+    else if (is_read)
         on_answer(ledger, &(struct core_event){
                               .type = EVENT_BODY, .resume = action->resume, .status = -ENOENT});
     blob_unref(&key);
+    return is_read;
 }
 
-static void measure(struct ledger *ledger, const struct action *action)
+static bool measure(struct ledger_read *read)
 {
-    struct ledger_bodies *bodies = &ledger->bodies;
+    struct ledger_bodies *bodies = &read->ledger->bodies;
+    const struct action *action = &read->action;
     struct core_event event = {.type = EVENT_BODY, .resume = action->resume};
+    ledger_read_attempt(read, JOB_BACKGROUND);
     struct blob *stored = sharing_resolve(&bodies->sharing, blob_slice(action->key));
     if (stored != NULL)
         event.status = bodies->store->ops->measure(bodies->store, blob_slice(stored), &event.usage,
@@ -243,31 +274,40 @@ static void measure(struct ledger *ledger, const struct action *action)
         if ((action->body_call.flags & BODY_COUNTS_KEYS) != 0)
             event.usage.keys = sharing_count_keys(&bodies->sharing, blob_slice(stored));
     }
-    on_answer(ledger, &event);
+    bool is_read = attempt_end(&read->attempt);
+    if (is_read)
+        on_answer(read->ledger, &event);
     blob_unref(&event.bytes);
     blob_unref(&stored);
+    return is_read;
+}
+
+static bool pass_on(struct ledger_read *read)
+{
+    struct bodies *store = read->ledger->bodies.store;
+    store->ops->request(store, &read->action);
+    return true;
 }
 
 void ledger_body_action(struct ledger *ledger, const struct action *action)
 {
-    struct bodies *store = ledger->bodies.store;
     const struct body_call *call = &action->body_call;
     allow_packs(ledger, call->kind == BODY_STAGE);
-    if (call->kind == BODY_STAGE && metadata_disk_is_full(ledger, call)) {
+    if (call->kind == BODY_STAGE && metadata_disk_is_full(ledger, call))
         on_answer(ledger, &(struct core_event){
                               .type = EVENT_BODY, .resume = action->resume, .status = -ENOSPC});
-        return;
-    }
-    if (call->kind == BODY_LIST_MISSING || call->kind == BODY_MEASURE || call->kind == BODY_FLUSH ||
-        ((call->kind == BODY_LOAD || call->kind == BODY_CHECK) &&
-         change_is_pending(ledger, blob_slice(action->key))))
-        ledger_flush_all(ledger);
-    if (call->kind == BODY_STAGE || call->kind == BODY_LOAD || call->kind == BODY_CHECK)
-        request_by_origin(ledger, action);
+    else if (call->kind == BODY_STAGE)
+        ledger_read_begin(ledger_read_new(ledger, action, request_by_origin),
+                          ledger->sharing_groups > 0);
+    else if (call->kind == BODY_LOAD || call->kind == BODY_CHECK)
+        ledger_read_begin(ledger_read_new(ledger, action, request_by_origin),
+                          change_is_pending(ledger, blob_slice(action->key)));
     else if (call->kind == BODY_MEASURE)
-        measure(ledger, action);
+        ledger_read_begin(ledger_read_new(ledger, action, measure), true);
+    else if (call->kind == BODY_LIST_MISSING || call->kind == BODY_FLUSH)
+        ledger_read_begin(ledger_read_new(ledger, action, pass_on), true);
     else
-        store->ops->request(store, action);
+        ledger->bodies.store->ops->request(ledger->bodies.store, action);
 }
 
 void ledger_body_refused(struct ledger *ledger, const struct body_change *change)
@@ -294,16 +334,31 @@ void ledger_body_changes(struct ledger_group *group, const struct batch *batch)
         add_change(group, batch->body);
 }
 
-bool ledger_share_bodies(struct ledger *ledger, struct batch *batch)
+bool ledger_body_may_share(struct ledger *ledger, const struct body_change *change)
 {
-    struct ledger_bodies *bodies = &ledger->bodies;
-    if (!sharing_concerns(&bodies->sharing, &batch->body))
+    struct attempt attempt = {0};
+    if (change->kind == BODY_UNCHANGED)
         return false;
-    ledger_flush_all(ledger);
-    sharing_translate(&bodies->sharing, batch,
-                      batch->body.kind == BODY_SHARE &&
-                          bodies->store->ops->knows(bodies->store, blob_slice(batch->body.origin)));
-    return true;
+    if (ledger->sharing_groups > 0)
+        return true;
+    attempt_begin(&attempt, ledger->readers, JOB_CLIENT, NULL);
+    bool concerns = sharing_concerns(&ledger->bodies.sharing, change);
+    bool is_known = attempt_end(&attempt);
+    attempt_release(&attempt); /* the group reads the rows again */
+    return concerns || !is_known;
+}
+
+void ledger_body_translate(struct ledger *ledger, const struct body_change *change,
+                           struct batch *ret)
+{
+    struct bodies *store = ledger->bodies.store;
+    struct sharing sharing = ledger->bodies.sharing; /* a copy: the rows may never be written */
+    ret->body = (struct body_change){change->kind, blob_ref(change->key), blob_ref(change->origin),
+                                     change->ticket};
+    if (sharing_concerns(&sharing, change))
+        sharing_translate(&sharing, ret,
+                          change->kind == BODY_SHARE &&
+                              store->ops->knows(store, blob_slice(change->origin)));
 }
 
 void ledger_bodies_before_commit(struct ledger *ledger, const struct action *action)

@@ -7,6 +7,13 @@
 
 enum { NAMES_SLICE_US = 3000, NAMES_PAUSE_MS = 2, NAMES_RETRY_MS = 1000 };
 
+static void rebuild_on_timer(uv_timer_t *timer);
+
+static void rebuild_on_rows_read(struct attempt *reads)
+{
+    rebuild_on_timer(&container_of(reads, struct ledger_names, reads)->timer);
+}
+
 static void rebuild_on_timer(uv_timer_t *timer)
 {
     struct ledger *ledger = timer->data;
@@ -15,8 +22,13 @@ static void rebuild_on_timer(uv_timer_t *timer)
     int status = 1;
     if (ledger->driver->closing)
         return;
-    while (status == 1 && uv_hrtime() < until)
+    while (status == 1 && uv_hrtime() < until) {
+        attempt_begin(&names->reads, ledger->readers, JOB_BACKGROUND, rebuild_on_rows_read);
         status = reindex_names(ledger->store, &names->walk);
+        if (!attempt_end(&names->reads))
+            return;
+        attempt_release(&names->reads);
+    }
     if (status == 0) {
         names->state = NAMES_UNSYNCED;
         buf_free(&names->walk.from);
@@ -61,4 +73,5 @@ void ledger_names_synced(struct ledger *ledger)
 void ledger_names_free(struct ledger *ledger)
 {
     buf_free(&ledger->names.walk.from);
+    attempt_release(&ledger->names.reads);
 }

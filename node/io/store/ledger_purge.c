@@ -126,14 +126,17 @@ void ledger_purge_synced(struct ledger_purge *purge, int status)
 
 /* Queues a purge request for `keys`, asks for the sync that must precede it, and returns the
  * request. Takes ownership of the keys. */
-static struct ledger_purge *purge_begin(struct ledger *ledger, struct batch *keys)
+static struct ledger_purge *purge_begin(struct ledger *ledger, struct batch *keys,
+                                        bool follows_commits)
 {
     struct ledger_purge *purge = base_alloc(sizeof *purge);
     *purge =
         (struct ledger_purge){.ledger = ledger, .keys = *keys, .began_ms = uv_hrtime() / 1000000};
     *keys = (struct batch){0};
     list_push_back(&ledger->purges, &purge->link);
-    ledger_waiters_add(&ledger->unsynced, (struct ledger_waiter){.purge = purge, .durable = true});
+    struct ledger_group *unwritten = follows_commits ? ledger_last_unwritten(ledger) : NULL;
+    ledger_waiters_add(unwritten != NULL ? &unwritten->waiters : &ledger->unsynced,
+                       (struct ledger_waiter){.purge = purge, .durable = true});
     ledger_sync_wanted(ledger);
     return purge;
 }
@@ -161,7 +164,7 @@ void ledger_reclaim_if_due(struct ledger *ledger)
         return;
     }
     garbage_clear(garbage);
-    purge_begin(ledger, &keys)->reclaims = true;
+    purge_begin(ledger, &keys, false)->reclaims = true;
 }
 
 void ledger_purge_action(struct ledger *ledger, struct action *action)
@@ -174,8 +177,7 @@ void ledger_purge_action(struct ledger *ledger, struct action *action)
         answer(ledger, action->resume, -ENOTSUP);
         return;
     }
-    ledger_flush_all(ledger);
-    purge_begin(ledger, &action->batch)->resume = action->resume;
+    purge_begin(ledger, &action->batch, true)->resume = action->resume;
 }
 
 void ledger_purge_cancel(struct ledger *ledger)

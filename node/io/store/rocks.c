@@ -101,6 +101,25 @@ int rocks_error(struct rocks *rocks, size_t family, char *text)
     return status_of(rocks, text, NULL, 0);
 }
 
+int rocks_read_error(struct rocks *rocks, size_t family, char *text)
+{
+    static const char incomplete[] = "Result incomplete";
+    if (strncmp(text, incomplete, sizeof incomplete - 1) != 0)
+        return rocks_error(rocks, family, text) == -EUCLEAN ? -EUCLEAN : -EIO;
+    rocksdb_free(text);
+    return -EWOULDBLOCK;
+}
+
+rocksdb_readoptions_t *rocks_cached_options_new(void)
+{
+    enum { BLOCK_CACHE_TIER = 1 };
+    rocksdb_readoptions_t *options = rocksdb_readoptions_create();
+    rocksdb_readoptions_set_read_tier(options, BLOCK_CACHE_TIER);
+    /* Without a size of its own, an iterator calls readahead(2) even for cached blocks. */
+    rocksdb_readoptions_set_readahead_size(options, 1);
+    return options;
+}
+
 static int open_db(struct rocks *rocks, char *error, size_t error_size)
 {
     const rocksdb_options_t *options[ROCKS_FAMILIES];
@@ -198,7 +217,9 @@ int rocks_open(struct rocks *rocks, const char *path, enum rocks_open how, char 
         free(rocks->path);
         return status;
     }
+    rocks->read_cached = rocks_cached_options_new();
     pthread_rwlock_init(&rocks->lock, NULL);
+    pthread_mutex_init(&rocks->turnstile, NULL);
     log_sync_init(&rocks->logs);
     return 0;
 }
@@ -206,7 +227,9 @@ int rocks_open(struct rocks *rocks, const char *path, enum rocks_open how, char 
 void rocks_close(struct rocks *rocks)
 {
     close_db(rocks);
+    rocksdb_readoptions_destroy(rocks->read_cached);
     pthread_rwlock_destroy(&rocks->lock);
+    pthread_mutex_destroy(&rocks->turnstile);
     log_sync_free(&rocks->logs);
     rocks_options_free(rocks);
     free(rocks->path);
@@ -219,13 +242,20 @@ static uint64_t now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
+static void lock_exclusively(struct rocks *rocks)
+{
+    pthread_mutex_lock(&rocks->turnstile);
+    pthread_rwlock_wrlock(&rocks->lock);
+    pthread_mutex_unlock(&rocks->turnstile);
+}
+
 /* After an error RocksDB takes no more writes until it is closed and opened again. To open it takes
  * room on the disk, for what the log holds; where that is missing, it can still be read. */
 static int reopen(struct rocks *rocks)
 {
     char error[200] = "";
     int status = 0;
-    pthread_rwlock_wrlock(&rocks->lock);
+    lock_exclusively(rocks);
     if (rocks->db == NULL || atomic_load(&rocks->failed)) { /* else another thread was first */
         atomic_fetch_add(&rocks->openings, 1);
         log_sync_reset(&rocks->logs);
@@ -248,7 +278,8 @@ int rocks_empty(struct rocks *rocks, size_t family)
 {
     char *text = NULL;
     rocksdb_column_family_handle_t *fresh = NULL;
-    pthread_rwlock_wrlock(&rocks->lock);
+    lock_exclusively(rocks);
+    atomic_fetch_add(&rocks->emptyings, 1);
     if (rocks->db != NULL)
         rocksdb_drop_column_family(rocks->db, rocks->families[family], &text);
     if (rocks->db != NULL && text == NULL)
@@ -284,6 +315,18 @@ int rocks_read_begin(struct rocks *rocks)
 void rocks_read_end(struct rocks *rocks)
 {
     pthread_rwlock_unlock(&rocks->lock);
+}
+
+int rocks_read_begin_in_turn(struct rocks *rocks)
+{
+    pthread_mutex_lock(&rocks->turnstile);
+    pthread_mutex_unlock(&rocks->turnstile);
+    return rocks_read_begin(rocks);
+}
+
+unsigned rocks_epoch(struct rocks *rocks)
+{
+    return atomic_load(&rocks->openings) + atomic_load(&rocks->emptyings);
 }
 
 /* Does the disk take data, and keep it? Asked before the database is closed: as long as it is open

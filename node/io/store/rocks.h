@@ -21,9 +21,11 @@ struct rocks {
     rocksdb_options_t *options;
     rocksdb_block_based_table_options_t *table;
     rocksdb_cache_t *cache;
-    rocksdb_readoptions_t *read;
+    rocksdb_readoptions_t *read, *read_cached;
     rocksdb_writeoptions_t *write;
     pthread_rwlock_t lock;    /* held shared by who reads, exclusively while it is opened again */
+    pthread_mutex_t turnstile; /* held while waiting for `lock` exclusively */
+    atomic_uint emptyings;    /* how often a family was thrown away */
     atomic_bool failed;       /* takes no writes until it is opened again */
     atomic_uint damaged;      /* a bit for each family in which a damaged block was found; the one
                                  above them: nobody knows in which */
@@ -59,6 +61,15 @@ void rocks_close(struct rocks *rocks);
 /* The database stays open from begin to end. -EIO: it could not be opened again after an error. */
 int rocks_read_begin(struct rocks *rocks);
 void rocks_read_end(struct rocks *rocks);
+/* Like rocks_read_begin(), for a pool of threads, whose overlapping reads could otherwise keep the
+ * database from being opened again. The thread must not hold the lock. */
+int rocks_read_begin_in_turn(struct rocks *rocks);
+/* Changes whenever rows may have changed without a write. */
+unsigned rocks_epoch(struct rocks *rocks);
+/* Returns options for reads that use only memtables and cached blocks. The caller destroys them. */
+rocksdb_readoptions_t *rocks_cached_options_new(void);
+/* Like rocks_error(), for a read: -EUCLEAN, -EIO, or -EWOULDBLOCK if a block was not cached. */
+int rocks_read_error(struct rocks *rocks, size_t family, char *text);
 /* 0, -ENOSPC, -EIO or -EUCLEAN. A database that failed is opened again first, if the disk takes
  * data. One that is damaged takes nothing more: what meets the damaged block would fail for ever.
  */
@@ -87,8 +98,8 @@ bool rocks_is_marked(const char *directory); /* the database in this data direct
 #define ROCKS_LOSSLESS "db.was-complete"
 /* Turns RocksDB's text into an errno and frees it. ROCKS_FAMILIES: of no family alone. */
 int rocks_error(struct rocks *rocks, size_t family, char *text);
-/* Throws away all that a family holds, with its damaged tables: an index can be made anew. Not
- * while another thread that reads or writes uses it. */
+/* Throws away all that a family holds, with its damaged tables: an index can be made anew. Waits
+ * for the reads of other threads. */
 int rocks_empty(struct rocks *rocks, size_t family);
 void rocks_mended(struct rocks *rocks, size_t family); /* all of it is there again, and synced */
 

@@ -27,192 +27,221 @@ struct record_cache *rocksdb_cache(struct rocksdb_store *self)
     return &self->cache;
 }
 
-/* `found`: as it stands in the database. */
-static int give_value(struct rocksdb_store *self, struct slice found, toystore_value_fn *value,
-                      void *arg)
+static int read_file(struct rocksdb_store *self, struct slice packed, enum file_reading files,
+                     struct blob **ret_value)
 {
     struct value_reference reference;
-    struct blob *blob = NULL;
-    if (found.size == 0)
+    if (!value_reference_unpack(packed, &reference))
         return -EUCLEAN;
-    struct slice rest = slice_of(found.data + 1, found.size - 1);
-    if (found.data[0] == TAG_INLINE) {
-        value(arg, bytes_of(rest));
-        return 0;
+    if (files == FILES_WAIT)
+        return value_file_read(self->files.directory, &reference, ret_value);
+    const struct fetch *fetched = fetch_find(self, FAMILY_OF_VALUE_FILES, packed);
+    if (fetched != NULL) {
+        *ret_value = blob_ref(fetched->value);
+        return fetched->status;
     }
-    if (found.data[0] != TAG_FILE || !value_reference_unpack(rest, &reference))
+    if (self->fetches.set->reads_files)
+        *ret_value = value_file_read_cached(self->files.directory, &reference);
+    if (*ret_value != NULL)
+        return 0;
+    return files == FILES_FETCH ? fetch_row(self, FAMILY_OF_VALUE_FILES, packed) : -EWOULDBLOCK;
+}
+
+int rocksdb_value_of(struct rocksdb_store *self, struct slice stored, enum file_reading files,
+                     struct stored_value *ret)
+{
+    if (files == FILES_SKIP)
+        return 0;
+    if (stored.size == 0 || (stored.data[0] != TAG_INLINE && stored.data[0] != TAG_FILE))
         return -EUCLEAN;
-    int status = value_file_read(self->files.directory, &reference, &blob);
-    if (status == 0)
-        value(arg, bytes_of(blob_slice(blob)));
-    blob_unref(&blob);
+    ret->bytes = slice_of(stored.data + 1, stored.size - 1);
+    if (stored.data[0] == TAG_INLINE)
+        return 0;
+    int status = read_file(self, ret->bytes, files, &ret->file);
+    ret->bytes = blob_slice(ret->file);
     return status;
 }
 
-int rocksdb_look_up(struct rocksdb_store *self, size_t family, struct slice key,
-                    rocksdb_pinnableslice_t **ret_pin, struct slice *ret_value)
+/* The caller keeps the database open. After a success, it destroys *ret_pin. */
+static int get_pinned(struct rocks *rocks, size_t family, struct slice key, bool may_wait,
+                      rocksdb_pinnableslice_t **ret_pin, struct slice *ret_value)
 {
     char *text = NULL;
-    int status = rocks_read_begin(&self->rocks);
-    if (status < 0)
-        return status;
-    rocksdb_pinnableslice_t *pin =
-        rocksdb_get_pinned_cf(self->rocks.db, self->rocks.read, self->rocks.families[family],
-                              (const char *)key.data, key.size, &text);
-    if (pin == NULL) {
-        rocks_read_end(&self->rocks);
-        if (text == NULL)
-            return -ENOENT;
-        return rocks_error(&self->rocks, family, text) == -EUCLEAN ? -EUCLEAN : -EIO;
-    }
     size_t size;
+    rocksdb_pinnableslice_t *pin =
+        rocksdb_get_pinned_cf(rocks->db, may_wait ? rocks->read : rocks->read_cached,
+                              rocks->families[family], (const char *)key.data, key.size, &text);
+    if (pin == NULL)
+        return text == NULL ? -ENOENT : rocks_read_error(rocks, family, text);
     const char *data = rocksdb_pinnableslice_value(pin, &size);
+    /* For a table that is not open, RocksDB 7 reports success and an empty value. Every intact row
+     * has at least a tag. */
+    if (size == 0 && !may_wait) {
+        rocksdb_pinnableslice_destroy(pin);
+        return -EWOULDBLOCK;
+    }
     *ret_pin = pin;
     *ret_value = slice_of(data, size);
     return 0;
 }
 
+int rocksdb_look_up(struct rocksdb_store *self, size_t family, struct slice key,
+                    rocksdb_pinnableslice_t **ret_pin, struct slice *ret_value)
+{
+    const struct fetch *fetched = fetch_find(self, family, key);
+    *ret_pin = NULL;
+    *ret_value = fetched != NULL ? blob_slice(fetched->value) : slice_of(NULL, 0);
+    if (fetched != NULL)
+        return fetched->status;
+    int status = rocks_read_begin(&self->rocks);
+    if (status < 0)
+        return status;
+    status = get_pinned(&self->rocks, family, key, self->fetches.set == NULL, ret_pin, ret_value);
+    if (status == 0 || status == -ENOENT)
+        fetch_keep_hit(self, family, key, status, *ret_value);
+    if (status < 0)
+        rocks_read_end(&self->rocks);
+    return status == -EWOULDBLOCK ? fetch_row(self, family, key) : status;
+}
+
 void rocksdb_look_end(struct rocksdb_store *self, rocksdb_pinnableslice_t *pin)
 {
+    if (pin == NULL)
+        return;
     rocksdb_pinnableslice_destroy(pin);
     rocks_read_end(&self->rocks);
 }
 
-static int get_cached(struct rocksdb_store *self, struct slice key, toystore_value_fn *value,
-                      void *arg)
+int rocksdb_get_value(struct rocksdb_store *self, enum toystore_space space, struct slice key,
+                      enum file_reading files, struct stored_value *ret)
 {
-    struct record_cache *cache = rocksdb_cache(self);
-    rocksdb_pinnableslice_t *pin;
-    struct slice found;
-    if (record_cache_get(cache, key, &found)) {
-        if (found.data != NULL)
-            value(arg, bytes_of(found));
-        return found.data != NULL ? 0 : -ENOENT;
-    }
-    int status = rocksdb_look_up(self, TOYSTORE_RECORDS, key, &pin, &found);
-    if (status == -ENOENT)
+    struct record_cache *cache = space == TOYSTORE_RECORDS ? rocksdb_cache(self) : NULL;
+    struct slice stored;
+    if (space == TOYSTORE_LISTING && self->names_lost)
+        return -EUCLEAN;
+    if (cache != NULL && record_cache_get(cache, key, &ret->bytes))
+        return ret->bytes.data != NULL ? 0 : -ENOENT;
+    int status = rocksdb_look_up(self, space, key, &ret->pin, &stored);
+    if (cache != NULL && status == -ENOENT)
         record_cache_put(cache, key, slice_of(NULL, 0));
     if (status < 0)
         return status;
-    if (found.size > 0 && found.data[0] == TAG_INLINE)
-        record_cache_read(cache, key, slice_of(found.data + 1, found.size - 1));
-    garbage_note_read(&self->garbage, key, found.size);
-    status = give_value(self, found, value, arg);
-    rocksdb_look_end(self, pin);
+    if (cache != NULL && stored.size > 0 && stored.data[0] == TAG_INLINE)
+        record_cache_read(cache, key, slice_of(stored.data + 1, stored.size - 1));
+    if (cache != NULL)
+        garbage_note_read(&self->garbage, key, stored.size);
+    status = rocksdb_value_of(self, stored, files, ret);
+    if (status < 0)
+        rocksdb_value_end(self, ret);
     return status;
 }
 
-const char *rocksdb_find_value_file(struct toystore_store *store, struct slice key,
-                                    struct value_reference *ret_reference)
+void rocksdb_value_end(struct rocksdb_store *self, struct stored_value *value)
 {
-    struct rocksdb_store *self = rocksdb_of(store);
-    rocksdb_pinnableslice_t *pin;
-    struct slice found;
-    if (!self->has_files[TOYSTORE_RECORDS] || record_cache_get(rocksdb_cache(self), key, &found))
-        return NULL; /* the cache holds only inline records */
-    int status = rocksdb_look_up(self, TOYSTORE_RECORDS, key, &pin, &found);
-    if (status == -ENOENT)
-        record_cache_put(&self->cache, key, slice_of(NULL, 0));
-    if (status < 0)
-        return NULL;
-    bool is_file = found.size > 0 && found.data[0] == TAG_FILE &&
-                   value_reference_unpack(slice_of(found.data + 1, found.size - 1), ret_reference);
-    rocksdb_look_end(self, pin);
-    return is_file ? self->files.directory : NULL;
+    blob_unref(&value->file);
+    rocksdb_look_end(self, value->pin);
+}
+
+static enum file_reading usual_file_reading(const struct rocksdb_store *self)
+{
+    return self->fetches.set != NULL ? FILES_FETCH : FILES_WAIT;
 }
 
 static int store_get(struct toystore_store *store, enum toystore_space space,
                      struct toystore_bytes key, toystore_value_fn *value, void *arg)
 {
     struct rocksdb_store *self = rocksdb_of(store);
+    struct stored_value found = {0};
+    int status = rocksdb_get_value(self, space, slice_from(key), usual_file_reading(self), &found);
+    if (status < 0)
+        return status;
+    value(arg, bytes_of(found.bytes));
+    rocksdb_value_end(self, &found);
+    return 0;
+}
+
+int rocksdb_load(struct toystore_store *store, enum toystore_space space, struct slice key,
+                 struct blob **ret_value)
+{
+    struct rocksdb_store *self = rocksdb_of(store);
+    struct stored_value found = {0};
+    int status = rocksdb_get_value(self, space, key, usual_file_reading(self), &found);
+    if (status < 0)
+        return status;
+    *ret_value = found.file != NULL ? blob_ref(found.file) : blob_copy(found.bytes);
+    rocksdb_value_end(self, &found);
+    return 0;
+}
+
+bool rocksdb_has_value_file(struct toystore_store *store, struct slice key)
+{
+    struct rocksdb_store *self = rocksdb_of(store);
+    struct value_reference reference;
     rocksdb_pinnableslice_t *pin;
     struct slice found;
-    if (space == TOYSTORE_RECORDS)
-        return get_cached(self, slice_from(key), value, arg);
-    if (space == TOYSTORE_LISTING && self->names_lost)
-        return -EUCLEAN;
-    int status = rocksdb_look_up(self, space, slice_from(key), &pin, &found);
-    if (status < 0)
-        return status;
-    status = give_value(self, found, value, arg);
+    if (!self->has_files[TOYSTORE_RECORDS] ||
+        rocksdb_look_up(self, TOYSTORE_RECORDS, key, &pin, &found) < 0)
+        return false;
+    bool is_file = found.size > 0 && found.data[0] == TAG_FILE &&
+                   value_reference_unpack(slice_of(found.data + 1, found.size - 1), &reference);
     rocksdb_look_end(self, pin);
-    return status;
+    return is_file;
 }
 
-struct scan_value {
-    toystore_entry_fn *entry;
-    void *arg;
-    struct toystore_bytes key;
-    bool stop;
-};
-
-static void scan_value(void *arg, struct toystore_bytes value)
+static int scan_all(struct toystore_store *store, struct store_page page, toystore_entry_fn *entry,
+                    void *arg)
 {
-    struct scan_value *scan = arg;
-    scan->stop = !scan->entry(scan->arg, scan->key, value);
-}
-
-int rocksdb_iterator_status(struct rocksdb_store *self, size_t family, rocksdb_iterator_t *at)
-{
-    char *text = NULL;
-    rocksdb_iter_get_error(at, &text);
-    if (text == NULL)
-        return 0;
-    return rocks_error(&self->rocks, family, text) == -EUCLEAN ? -EUCLEAN : -EIO;
-}
-
-struct range {
-    enum toystore_space space;
-    struct toystore_bytes from, to;
-    bool keys_alone;
-};
-
-static int scan_range(struct rocksdb_store *self, const struct range *range,
-                      toystore_entry_fn *entry, void *arg)
-{
-    struct scan_value scan = {.entry = entry, .arg = arg};
-    if (range->space == TOYSTORE_LISTING && self->names_lost)
-        return -EUCLEAN;
-    int status = rocks_read_begin(&self->rocks);
-    if (status < 0)
-        return status;
-    /* Without a bound the iterator walks over all that was deleted behind the range. */
-    rocksdb_readoptions_t *read = rocksdb_readoptions_create();
-    if (range->to.size != 0)
-        rocksdb_readoptions_set_iterate_upper_bound(read, range->to.data, range->to.size);
-    rocksdb_iterator_t *at =
-        rocksdb_create_iterator_cf(self->rocks.db, read, self->rocks.families[range->space]);
-    rocksdb_iter_seek(at, range->from.size ? range->from.data : "", range->from.size);
-    for (; rocksdb_iter_valid(at) && !scan.stop && status == 0; rocksdb_iter_next(at)) {
-        size_t size;
-        scan.key.data = rocksdb_iter_key(at, &scan.key.size);
-        if (range->keys_alone) {
-            scan_value(&scan, (struct toystore_bytes){0});
-            continue;
-        }
-        const char *found = rocksdb_iter_value(at, &size);
-        status = give_value(self, slice_of(found, size), scan_value, &scan);
-    }
-    if (status == 0)
-        status = rocksdb_iterator_status(self, range->space, at);
-    rocksdb_iter_destroy(at);
-    rocksdb_readoptions_destroy(read);
-    rocks_read_end(&self->rocks);
-    return status;
+    page.rows = page.bytes = SIZE_MAX;
+    return rocksdb_scan_page(store, &page, entry, arg);
 }
 
 static int store_scan(struct toystore_store *store, enum toystore_space space,
                       struct toystore_bytes from, struct toystore_bytes to,
                       toystore_entry_fn *entry, void *arg)
 {
-    return scan_range(rocksdb_of(store), &(struct range){space, from, to, false}, entry, arg);
+    struct store_page page = {space, slice_from(from), slice_from(to), .keys_only = false};
+    return scan_all(store, page, entry, arg);
 }
 
 static int store_scan_keys(struct toystore_store *store, enum toystore_space space,
                            struct toystore_bytes from, struct toystore_bytes to,
                            toystore_entry_fn *entry, void *arg)
 {
-    return scan_range(rocksdb_of(store), &(struct range){space, from, to, true}, entry, arg);
+    struct store_page page = {space, slice_from(from), slice_from(to), .keys_only = true};
+    return scan_all(store, page, entry, arg);
+}
+
+/* ---- reading on a thread; see fetch.h ---- */
+
+static int fetch_stored_row(struct fetch *fetch)
+{
+    rocksdb_pinnableslice_t *pin;
+    struct slice stored;
+    int status = get_pinned(&fetch->store->rocks, fetch->name->data[0], fetch_key(fetch), true, &pin,
+                            &stored);
+    if (status < 0)
+        return status;
+    fetch->value = blob_copy(stored);
+    rocksdb_pinnableslice_destroy(pin);
+    return 0;
+}
+
+void rocksdb_fetch_run(struct fetch *fetch)
+{
+    struct value_reference reference;
+    if (fetch->kind == FETCH_FILE) {
+        value_reference_unpack(fetch_key(fetch), &reference);
+        fetch->status = value_file_read(fetch->directory, &reference, &fetch->value);
+        return;
+    }
+    struct rocks *rocks = &fetch->store->rocks;
+    fetch->status = rocks_read_begin_in_turn(rocks);
+    fetch->epoch = rocks_epoch(rocks);
+    atomic_store(&fetch->has_started, true);
+    if (fetch->status < 0)
+        return;
+    fetch->status = fetch->kind == FETCH_ROW ? fetch_stored_row(fetch) : rocksdb_fetch_range(fetch);
+    rocks_read_end(rocks);
 }
 
 /* ---- the listing, an index that follows from the records ---- */

@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "io/store/delta_bases.h"
+#include "io/store/fetch.h"
 #include "io/store/garbage.h"
 #include "io/store/record_cache.h"
 #include "io/store/rocks.h"
@@ -32,6 +33,7 @@ struct rocksdb_store {
     struct garbage garbage;          /* of TOYSTORE_RECORDS; the same thread's */
     enum rocksdb_deltas deltas;
     struct delta_bases delta_bases;
+    struct fetch_table fetches;
 };
 
 static inline struct rocksdb_store *rocksdb_of(struct toystore_store *store)
@@ -64,10 +66,40 @@ void rocksdb_store_close(struct toystore_store *store);
 
 /* Empty after the database was opened again: after an error it may hold less than was written. */
 struct record_cache *rocksdb_cache(struct rocksdb_store *self);
-/* On success ends with rocksdb_look_end: until then the value stays where it is. */
+/* Reads a row as it is stored. After a success, the value stays valid until rocksdb_look_end().
+ * -EWOULDBLOCK: see fetch.h. */
 int rocksdb_look_up(struct rocksdb_store *self, size_t family, struct slice key,
                     rocksdb_pinnableslice_t **ret_pin, struct slice *ret_value);
 void rocksdb_look_end(struct rocksdb_store *self, rocksdb_pinnableslice_t *pin);
+
+/* What a read does about a value that is in a file. */
+enum file_reading {
+    FILES_WAIT,
+    FILES_CACHED, /* -EWOULDBLOCK unless the file is in the page cache */
+    FILES_FETCH,  /* like a row; see fetch.h */
+    FILES_SKIP    /* the value is not needed, so it is not checked either */
+};
+
+struct stored_value {
+    struct slice bytes;           /* without the tag */
+    struct blob *file;            /* if not NULL, it holds the bytes */
+    rocksdb_pinnableslice_t *pin; /* of rocksdb_get_value() */
+};
+
+/* Decodes a stored row. The caller drops ret->file. With FILES_WAIT, any thread may call it. */
+int rocksdb_value_of(struct rocksdb_store *self, struct slice stored, enum file_reading files,
+                     struct stored_value *ret);
+/* Reads and decodes a row. After a success, the caller calls rocksdb_value_end(). */
+int rocksdb_get_value(struct rocksdb_store *self, enum toystore_space space, struct slice key,
+                      enum file_reading files, struct stored_value *ret);
+void rocksdb_value_end(struct rocksdb_store *self, struct stored_value *value);
+/* These implement store_load() and store_scan_page(). */
+int rocksdb_load(struct toystore_store *store, enum toystore_space space, struct slice key,
+                 struct blob **ret_value);
+int rocksdb_scan_page(struct toystore_store *store, const struct store_page *page,
+                      toystore_entry_fn *entry, void *arg);
+/* Runs a FETCH_RANGE, and returns its status. The caller keeps the database open. */
+int rocksdb_fetch_range(struct fetch *fetch);
 
 /* The key in ROCKS_FILES: space, then key. */
 void rocksdb_file_key(struct buf *out, const struct toystore_write *write);

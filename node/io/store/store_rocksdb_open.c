@@ -283,6 +283,7 @@ void rocksdb_store_close(struct toystore_store *store)
     rocksdb_close_parts(self);
     lock_file_release(&self->lock_fd);
     record_cache_clear(&self->cache);
+    fetch_table_free(&self->fetches);
     garbage_clear(&self->garbage);
     if (self->batch != NULL)
         rocksdb_writebatch_destroy(self->batch);

@@ -137,6 +137,9 @@ static bool key_exists(struct rocksdb_store *self, const struct toystore_write *
 {
     rocksdb_pinnableslice_t *pin;
     struct slice found;
+    if (write->space == TOYSTORE_RECORDS &&
+        record_cache_get(rocksdb_cache(self), slice_from(write->key), &found))
+        return found.data != NULL;
     int status = rocksdb_look_up(self, write->space, slice_from(write->key), &pin, &found);
     if (status == 0)
         rocksdb_look_end(self, pin);
@@ -206,20 +209,25 @@ static void find_stored(struct rocksdb_store *self, struct slice key, struct buf
     rocksdb_look_end(self, pin);
 }
 
+/* Whether a write of an inline record may become a delta, if its previous value is similar. */
+static bool wants_base(const struct rocksdb_store *self, enum rocksdb_deltas deltas,
+                       const struct toystore_write *write)
+{
+    if (write->space != TOYSTORE_RECORDS || deltas == DELTAS_NEVER)
+        return false;
+    if (deltas == DELTAS_ALWAYS)
+        return write->value.size >= FULL_DISK_DELTA_MIN;
+    return write->value.size >= RECORD_DELTA_VALUE_MIN &&
+           delta_bases_allow(&self->delta_bases, slice_from(write->key));
+}
+
 /* Appends to `out` the value, with its tag, that `write` will replace, if that value may be the
  * base of a delta. Only DELTAS_ALWAYS builds on an earlier write of the same batch. */
 static void find_base(struct rocksdb_store *self, const struct batch_state *state,
                       const struct toystore_write *write, struct buf *out)
 {
-    if (state->deltas == DELTAS_ON_DURABLE) {
-        if (write->value.size >= RECORD_DELTA_VALUE_MIN &&
-            delta_bases_allow(&self->delta_bases, slice_from(write->key)))
-            find_stored(self, slice_from(write->key), out);
-        return;
-    }
-    if (state->deltas == DELTAS_NEVER || write->value.size < FULL_DISK_DELTA_MIN)
-        return;
-    for (const struct toystore_write *earlier = write; earlier > state->writes;) {
+    const struct toystore_write *first = state->deltas == DELTAS_ALWAYS ? state->writes : write;
+    for (const struct toystore_write *earlier = write; earlier > first;) {
         if (!same_key(--earlier, write))
             continue;
         if (!earlier->remove && !is_large(earlier))
@@ -235,7 +243,7 @@ static bool put_delta(struct rocksdb_store *self, struct batch_state *state,
                       const struct toystore_write *write)
 {
     struct buf base = {0}, value = {0}, delta = {0};
-    if (write->space != TOYSTORE_RECORDS)
+    if (!wants_base(self, state->deltas, write))
         return false;
     find_base(self, state, write, &base);
     if (base.size >= write->value.size / DELTA_SHARE && base.size > 0) {
@@ -275,6 +283,54 @@ static int add_write(struct rocksdb_store *self, struct batch_state *state,
     else if (!is_delta)
         put_inline(self, state, write);
     return 0;
+}
+
+static void read_row(struct rocksdb_store *self, size_t family, struct slice key)
+{
+    rocksdb_pinnableslice_t *pin;
+    struct slice found;
+    if (rocksdb_look_up(self, family, key, &pin, &found) == 0)
+        rocksdb_look_end(self, pin);
+}
+
+/* Follows the look-ups of add_write(). */
+void rocksdb_read_before_write(struct toystore_store *store, const struct toystore_write *writes,
+                               size_t count)
+{
+    struct rocksdb_store *self = rocksdb_of(store);
+    bool has_files[ROCKS_FAMILIES];
+    struct buf name = {0};
+    memcpy(has_files, self->has_files, sizeof has_files);
+    for (size_t i = 0; i < count; i++) {
+        const struct toystore_write *write = &writes[i];
+        bool reads_value =
+            is_large(write) || (!write->remove && wants_base(self, self->deltas, write));
+        has_files[write->space] = has_files[write->space] || is_large(write);
+        if ((!has_files[write->space] && !reads_value) || is_cached(self, write))
+            continue;
+        if (reads_value)
+            read_row(self, write->space, slice_from(write->key));
+        if (has_files[write->space]) {
+            rocksdb_file_key(&name, write);
+            read_row(self, ROCKS_FILES, buf_slice(&name));
+        }
+    }
+    buf_free(&name);
+}
+
+static void invalidate_fetches(struct rocksdb_store *self, const struct batch_state *state,
+                               size_t count, struct buf *name)
+{
+    if (self->fetches.rows.count == 0 && self->fetches.ranges == NULL)
+        return;
+    for (size_t i = 0; i < count; i++) {
+        const struct toystore_write *write = &state->writes[i];
+        fetch_note_write(self, write->space, slice_from(write->key));
+        if (state->added_count + state->replaced.count == 0)
+            continue;
+        rocksdb_file_key(name, write);
+        fetch_note_write(self, ROCKS_FILES, buf_slice(name));
+    }
 }
 
 enum { BATCH_KEPT_MAX = 256 << 10 };
@@ -321,6 +377,7 @@ static int write_batch(struct rocksdb_store *self, const struct toystore_write *
         status = state.has_deltas ? rocks_commit_once(&self->rocks, state.batch, openings)
                                   : rocks_commit(&self->rocks, state.batch);
     delta_bases_end_batch(&self->delta_bases);
+    invalidate_fetches(self, &state, count, &name);
     *ret_had_deltas = state.has_deltas;
     if (status == 0)
         note_writes(self, writes, count);
@@ -342,7 +399,9 @@ int rocksdb_store_write(struct toystore_store *store, const struct toystore_writ
                         size_t count)
 {
     struct rocksdb_store *self = rocksdb_of(store);
+    struct fetch_set *set = self->fetches.set;
     bool had_deltas;
+    self->fetches.set = NULL; /* a write cannot be repeated, so it waits for what it lacks */
     int status = write_batch(self, writes, count, self->deltas, &had_deltas);
     /* Whole values override whatever a failed attempt with deltas has left. */
     if (status < 0 && had_deltas)
@@ -350,5 +409,6 @@ int rocksdb_store_write(struct toystore_store *store, const struct toystore_writ
     for (size_t i = 0; i < count; i++)
         if (is_large(&writes[i]))
             self->is_mark_due = true;
+    self->fetches.set = set;
     return status;
 }

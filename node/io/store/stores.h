@@ -4,7 +4,7 @@
 
 #include <toystore/store.h>
 
-#include "base/base.h"
+#include "base/blob.h"
 
 extern const struct toystore_store_ops store_memory, store_rocksdb;
 
@@ -24,11 +24,25 @@ void rocksdb_names_synced(struct toystore_store *store);
 int rocksdb_records_purge(struct toystore_store *store, struct slice *keys, size_t count);
 void rocksdb_purge_cancel(struct toystore_store *store);
 
+/* A scan whose caller stops it after `rows` rows, or once their values have `bytes` bytes. */
+struct store_page {
+    enum toystore_space space;
+    struct slice from, to;
+    size_t rows, bytes;
+    bool keys_only;
+};
+/* Like ops->scan or ops->scan_keys. The bounds tell a thread how much to read (fetch.h). */
+int store_scan_page(struct toystore_store *store, const struct store_page *page,
+                    toystore_entry_fn *entry, void *arg);
+/* Like ops->get, but returns the value in a new blob. */
+int store_load(struct toystore_store *store, enum toystore_space space, struct slice key,
+               struct blob **ret_value);
+
 /* Of store_rocksdb, for the thread that writes. */
-struct value_reference;
-/* If this key of TOYSTORE_RECORDS has a value file, returns the directory for value_file_read(). */
-const char *rocksdb_find_value_file(struct toystore_store *store, struct slice key,
-                                    struct value_reference *ret_reference);
+bool rocksdb_has_value_file(struct toystore_store *store, struct slice key); /* of a record */
+/* Makes the reads that ops->write would make for these writes, and changes nothing. */
+void rocksdb_read_before_write(struct toystore_store *store, const struct toystore_write *writes,
+                               size_t count);
 struct garbage *rocksdb_garbage(struct toystore_store *store);
 uint64_t rocksdb_table_bytes(struct toystore_store *store);
 /* When a record that mostly repeats its previous value is written as a delta (base/record_delta.h).

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -209,6 +210,37 @@ int value_file_read(const char *directory, const struct value_reference *referen
         blob_unref(&value);
     return status;
 }
+
+#if defined(RWF_NOWAIT) && defined(SYS_openat2)
+struct blob *value_file_read_cached(const char *directory, const struct value_reference *reference)
+{
+    enum { ONLY_CACHED_NAMES = 0x20 }; /* RESOLVE_CACHED, since Linux 5.12 */
+    const uint64_t how[3] = {O_RDONLY | O_CLOEXEC, 0, ONLY_CACHED_NAMES};
+    char path[PATH_MAX];
+    struct stat stat;
+    struct blob *value = NULL;
+    file_path(directory, reference->number, path);
+    int fd = (int)syscall(SYS_openat2, AT_FDCWD, path, how, sizeof how);
+    if (fd < 0 && (errno == ENOSYS || errno == EPERM || errno == EINVAL))
+        fd = open(path, O_RDONLY | O_CLOEXEC); /* a seccomp filter, or an old kernel */
+    if (fd < 0)
+        return NULL;
+    if (fstat(fd, &stat) == 0 && (uint64_t)stat.st_size == reference->size) {
+        value = blob_new((size_t)reference->size);
+        ssize_t got = preadv2(fd, &(struct iovec){value->data, value->size}, 1, 0, RWF_NOWAIT);
+        if (got != (ssize_t)value->size || hash64(blob_slice(value)) != reference->checksum)
+            blob_unref(&value);
+    }
+    close(fd);
+    return value;
+}
+#else
+struct blob *value_file_read_cached(const char *directory, const struct value_reference *reference)
+{
+    (void)directory, (void)reference;
+    return NULL;
+}
+#endif
 
 void value_files_remove(struct value_files *files, uint64_t number)
 {

@@ -49,6 +49,9 @@ int value_files_write(struct value_files *files, const struct slice parts[2],
  * has a bad sector, or does not match its size or checksum; -EIO for other errors. */
 int value_file_read(const char *directory, const struct value_reference *reference,
                     struct blob **ret_value);
+/* Like value_file_read(), but never waits for the disk. Returns NULL unless the file is in the page
+ * cache and intact. */
+struct blob *value_file_read_cached(const char *directory, const struct value_reference *reference);
 /* What is going to be written names this file over a key that is there already: were it torn by a
  * power loss, what it replaced would be lost with it. */
 void value_files_hurry(struct value_files *files, uint64_t number);

@@ -15,6 +15,7 @@ struct fixture fixture;
 static char directory[200];
 static uv_loop_t loop;
 static struct workers *workers;
+static struct readers *readers;
 static bool uses_packs;
 static struct {
     bool came, more;
@@ -116,9 +117,10 @@ static struct bodies_host open_host(const struct toystore_store_ops *ops)
         ops->open(path_of("data"), fixture.error, sizeof fixture.error, &fixture.store), 0);
     uv_loop_init(&loop);
     workers = workers_new(&loop);
+    readers = readers_new(workers, fixture.store);
     uses_packs = ops == &store_rocksdb;
-    return (struct bodies_host){fixture.store, workers, on_answer, on_log,
-                                ignore,        ignore,  ignore,    NULL};
+    return (struct bodies_host){fixture.store, workers, on_answer, on_log, ignore,
+                                ignore,        ignore,  NULL,      readers};
 }
 
 int open_packs(const char *disks)
@@ -179,6 +181,7 @@ void crash(void)
     assert_int_equal(uv_loop_close(&loop), 0);
     fixture.bodies->ops->free(fixture.bodies);
     fixture.bodies = NULL;
+    readers_free(readers);
     workers_free(workers);
     fixture.store->ops->close(fixture.store);
 }

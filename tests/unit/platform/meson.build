@@ -7,6 +7,9 @@ test('database_formats', executable('test_formats', 'test_formats.c', include_di
 test('deltas', executable('test_deltas', 'test_deltas.c', include_directories: include,
                           link_with: store_lib, dependencies: [cmocka, rocksdb]),
      suite: 'unit', timeout: 60)
+test('fetch', executable('test_fetch', 'test_fetch.c', include_directories: include,
+                         link_with: store_lib, dependencies: [cmocka, rocksdb]),
+     suite: 'unit', timeout: 120)
 test('garbage', executable('test_garbage', 'test_garbage.c', include_directories: include,
                            link_with: store_lib, dependencies: [cmocka, rocksdb]),
      suite: 'unit', timeout: 60)

@@ -1,0 +1,52 @@
+/* readers: lets code on the event loop read the store without waiting for the disk.
+ *
+ * The code wraps its ordinary, synchronous reads in an attempt:
+ *
+ *     attempt_begin(&job->reads, readers, JOB_CLIENT, job_on_rows_read);
+ *     status = store->ops->get(...);
+ *     if (!attempt_end(&job->reads))
+ *         return;
+ *
+ * If all reads hit a cache, that is all. Otherwise some have returned -EWOULDBLOCK, threads fetch
+ * those rows (fetch.h), and the callback runs the same code again. So the code inside an attempt
+ * must be repeatable, and the results of the attempt that succeeds are current. Only store_rocksdb
+ * is read in this way; any other store answers each read at once, on the loop. */
+#ifndef TOYSTORE_IO_STORE_READERS_H
+#define TOYSTORE_IO_STORE_READERS_H
+
+#include "io/disks/workers.h"
+#include "io/store/fetch.h"
+
+struct readers;
+
+/* Zero-initialized before its first use. It must not move until attempt_release(). */
+struct attempt {
+    struct fetch_set rows;
+    struct readers *readers;
+    void (*retry)(struct attempt *attempt);
+    enum job_priority priority;
+    unsigned failures; /* in a row */
+};
+
+/* Returns NULL, which attempts accept, unless the store is store_rocksdb. */
+struct readers *readers_new(struct workers *workers, struct toystore_store *store);
+/* Waits for the threads that still use the store. Call it after workers_stop(). */
+void readers_free(struct readers *readers);
+
+/* Attempts do not nest, so call neither the core nor a callback inside one. */
+void attempt_begin(struct attempt *attempt, struct readers *readers, enum job_priority priority,
+                   void (*retry)(struct attempt *attempt));
+/* Returns true if every read was answered. Otherwise the results are void, and `retry` is called
+ * from the loop once the rows are in memory, or the workers have stopped. */
+bool attempt_end(struct attempt *attempt);
+/* Frees the fetched rows, and cancels the call of `retry`. The attempt can be used again. */
+void attempt_release(struct attempt *attempt);
+/* Moves the rows of an attempt that does not wait to one that has none. */
+void attempt_take_rows(struct attempt *attempt, struct attempt *from);
+
+static inline bool attempt_waits(const struct attempt *attempt)
+{
+    return attempt->rows.unfinished > 0;
+}
+
+#endif

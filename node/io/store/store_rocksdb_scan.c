@@ -1,0 +1,220 @@
+/* store_rocksdb_scan: scans of the database.
+ *
+ * A scan that must not wait (fetch.h) first iterates over the caches. If a block is missing, a
+ * thread reads the whole page. The repeated scan merges that page with the rows that were written
+ * meanwhile, and goes on after its last row if deletions have shortened it. So the result is
+ * current, and writes do not make a scan start over. */
+#include "io/store/store_rocksdb.h"
+
+#include <stdlib.h>
+
+/* The receiver of a scan's rows. */
+struct consumer {
+    struct rocksdb_store *self;
+    bool keys_only;
+    toystore_entry_fn *entry;
+    void *arg;
+    struct slice key; /* of the row that is being passed on */
+    bool has_stopped;
+};
+
+enum { STOP = 1 };
+
+/* Gets a row as it is stored. Returns 0 for the next row, STOP, or an error. */
+typedef int row_fn(void *arg, struct slice key, struct slice stored);
+
+int rocksdb_iterator_status(struct rocksdb_store *self, size_t family, rocksdb_iterator_t *at)
+{
+    char *text = NULL;
+    rocksdb_iter_get_error(at, &text);
+    return text == NULL ? 0 : rocks_read_error(&self->rocks, family, text);
+}
+
+/* Calls `row` for each row of the range. Returns 0 at its end, STOP, or an error. The caller keeps
+ * the database open. */
+static int iterate(struct rocksdb_store *self, const struct store_page *page, bool may_wait,
+                   row_fn *row, void *arg)
+{
+    int status = 0;
+    rocksdb_readoptions_t *read =
+        may_wait ? rocksdb_readoptions_create() : rocks_cached_options_new();
+    /* Without a bound the iterator walks over all that was deleted behind the range. */
+    if (page->to.size != 0)
+        rocksdb_readoptions_set_iterate_upper_bound(read, (const char *)page->to.data,
+                                                    page->to.size);
+    rocksdb_iterator_t *at =
+        rocksdb_create_iterator_cf(self->rocks.db, read, self->rocks.families[page->space]);
+    rocksdb_iter_seek(at, page->from.size ? (const char *)page->from.data : "", page->from.size);
+    for (; rocksdb_iter_valid(at); rocksdb_iter_next(at)) {
+        size_t key_size, size = 0;
+        const char *key = rocksdb_iter_key(at, &key_size);
+        const char *stored = page->keys_only ? NULL : rocksdb_iter_value(at, &size);
+        status = row(arg, slice_of(key, key_size), slice_of(stored, size));
+        if (status != 0)
+            break;
+    }
+    if (status == 0)
+        status = rocksdb_iterator_status(self, page->space, at);
+    rocksdb_iter_destroy(at);
+    rocksdb_readoptions_destroy(read);
+    return status;
+}
+
+/* ---- on a thread ---- */
+
+struct collector {
+    struct fetch *fetch;
+    size_t count, bytes;
+};
+
+/* Takes one row more than the page has, which tells the scan that more follow. */
+static int collect_row(void *arg, struct slice key, struct slice stored)
+{
+    struct collector *collector = arg;
+    struct fetch *fetch = collector->fetch;
+    struct fetched_row row = {.key = arena_copy(&fetch->arena, key)};
+    struct stored_value value = {0};
+    bool is_last = collector->count >= fetch->page.rows || collector->bytes >= fetch->page.bytes;
+    if (!fetch->page.keys_only)
+        row.status = rocksdb_value_of(fetch->store, stored, FILES_WAIT, &value);
+    row.value = arena_copy(&fetch->arena, value.bytes);
+    blob_unref(&value.file);
+    buf_append(&fetch->rows, &row, sizeof row);
+    collector->count++;
+    collector->bytes += row.value.size;
+    return is_last || row.status < 0 ? STOP : 0;
+}
+
+int rocksdb_fetch_range(struct fetch *fetch)
+{
+    int status =
+        iterate(fetch->store, &fetch->page, true, collect_row, &(struct collector){.fetch = fetch});
+    fetch->has_more = status != 0;
+    return status == STOP ? 0 : status;
+}
+
+/* ---- on the thread that writes ---- */
+
+static void consume(void *arg, struct toystore_bytes value)
+{
+    struct consumer *consumer = arg;
+    consumer->has_stopped = !consumer->entry(consumer->arg, bytes_of(consumer->key), value);
+}
+
+static int consume_stored(void *arg, struct slice key, struct slice stored)
+{
+    struct consumer *consumer = arg;
+    struct stored_value value = {0};
+    enum file_reading files = consumer->self->fetches.set != NULL ? FILES_CACHED : FILES_WAIT;
+    int status = consumer->keys_only ? 0 : rocksdb_value_of(consumer->self, stored, files, &value);
+    if (status < 0)
+        return status;
+    consumer->key = key;
+    consume(consumer, bytes_of(value.bytes));
+    blob_unref(&value.file);
+    return consumer->has_stopped ? STOP : 0;
+}
+
+/* Passes on the present value of a row that was written after a fetch began. It is nearly always in
+ * a memtable, and its value file in the page cache. */
+static int consume_written(struct consumer *consumer, enum toystore_space space, struct slice key)
+{
+    struct stored_value value = {0};
+    int status = rocksdb_get_value(consumer->self, space, key,
+                                   consumer->keys_only ? FILES_SKIP : FILES_WAIT, &value);
+    if (status < 0)
+        return status == -ENOENT ? 0 : status;
+    consumer->key = key;
+    consume(consumer, bytes_of(consumer->keys_only ? slice_of(NULL, 0) : value.bytes));
+    rocksdb_value_end(consumer->self, &value);
+    return 0;
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+/* Sorts the keys that were written since the fetch began, and removes duplicates. */
+static const struct slice *written_keys(struct fetch *fetch, size_t *ret_count)
+{
+    size_t count = fetch->written.size / sizeof(struct slice), kept = 0;
+    struct slice *keys = count > 0 ? (void *)fetch->written.blob->data : NULL;
+    if (count > 0)
+        qsort(keys, count, sizeof *keys, compare_keys);
+    for (size_t i = 0; i < count; i++)
+        if (kept == 0 || !slice_equal(keys[kept - 1], keys[i]))
+            keys[kept++] = keys[i];
+    fetch->written.size = kept * sizeof *keys;
+    *ret_count = kept;
+    return keys;
+}
+
+/* Passes on the rows of a fetched page, as they are now. Sets *ret_last to the last key that the
+ * page covers. After a miss it goes on, so that all missing rows are fetched together. */
+static int consume_fetched(struct consumer *consumer, struct fetch *fetch, struct slice *ret_last)
+{
+    const struct fetched_row *rows = (const void *)buf_slice(&fetch->rows).data;
+    size_t row_count = fetch->rows.size / sizeof *rows, written_count;
+    const struct slice *written = written_keys(fetch, &written_count);
+    int miss = 0;
+    for (size_t r = 0, w = 0; !consumer->has_stopped;) {
+        int order = r < row_count ? -1 : 1, status;
+        if (r == row_count && (w == written_count || fetch->has_more))
+            return miss < 0 ? miss : fetch->status;
+        if (r < row_count && w < written_count)
+            order = slice_compare(rows[r].key, written[w]);
+        if (order >= 0) {
+            status = consume_written(consumer, fetch->page.space, written[w++]);
+        } else if ((status = rows[r].status) == 0) {
+            consumer->key = rows[r].key;
+            consume(consumer, bytes_of(rows[r].value));
+        }
+        if (order <= 0)
+            *ret_last = rows[r++].key;
+        if (status == -EWOULDBLOCK)
+            miss = status;
+        else if (status < 0)
+            return status;
+    }
+    return miss;
+}
+
+static int consume_database(struct consumer *consumer, const struct store_page *page)
+{
+    struct rocksdb_store *self = consumer->self;
+    int status = rocks_read_begin(&self->rocks);
+    if (status < 0)
+        return status;
+    status = iterate(self, page, self->fetches.set == NULL, consume_stored, consumer);
+    rocks_read_end(&self->rocks);
+    if (status == -EWOULDBLOCK)
+        return fetch_range(self, page);
+    return status == STOP ? 0 : status;
+}
+
+int rocksdb_scan_page(struct toystore_store *store, const struct store_page *page,
+                      toystore_entry_fn *entry, void *arg)
+{
+    struct rocksdb_store *self = rocksdb_of(store);
+    struct consumer consumer = {self, page->keys_only, entry, .arg = arg};
+    struct store_page rest = *page;
+    struct buf from = {0};
+    int status;
+    if (page->space == TOYSTORE_LISTING && self->names_lost)
+        return -EUCLEAN;
+    for (;;) {
+        struct slice last = {0};
+        struct fetch *fetch = fetch_find_range(self, &rest);
+        status = fetch != NULL ? consume_fetched(&consumer, fetch, &last)
+                               : consume_database(&consumer, &rest);
+        if (status < 0 || fetch == NULL || consumer.has_stopped || !fetch->has_more)
+            break;
+        from.size = 0;
+        buf_append(&from, last.data, last.size);
+        buf_append(&from, "", 1);
+        rest.from = buf_slice(&from);
+    }
+    buf_free(&from);
+    return status;
+}
