@@ -311,6 +311,32 @@ static void test_sync_does_not_confirm_a_chunk_that_is_missing(void **state)
     }
 }
 
+static void test_sync_loads_several_keys_at_once(void **state)
+{
+    enum { KEYS = 100 };
+    struct buf keys = {0}, ops = {0};
+    (void)state;
+    put(5);
+    for (unsigned i = 0; i < KEYS; i++) {
+        wire_put_BYTES(&keys, i + 1 < KEYS ? KEY : slice_str("absent"));
+        wire_put_OPID(&ops, op_of(5));
+    }
+    size_t loads = disks[2].loads;
+    rpc_call(&world.cores[1], 2, METHOD_SYNC,
+             RPC_PARAMS(sync_request, {.keys = {KEYS, buf_slice(&keys)}, .ops = {KEYS, buf_slice(&ops)}}),
+             0, world_answered, 0, 0);
+    while (disks[2].count == 0)
+        assert_true(world_step());
+    assert_in_range(disks[2].count, 10, KEYS / 2);
+    world_run();
+    struct sync_reply reply;
+    assert_true(sync_reply_decode(world.last.result, &reply));
+    assert_int_equal(reply.status, TOYSTORE_UNKNOWN);
+    assert_int_equal(disks[2].loads - loads, KEYS);
+    buf_free(&keys);
+    buf_free(&ops);
+}
+
 static void test_settled_by_message_and_by_the_second_of_two(void **state)
 {
     (void)state;
@@ -516,6 +542,7 @@ int main(void)
         TEST(sync_makes_durable_unless_mute),
         TEST(sync_does_not_confirm_a_version_that_is_missing),
         TEST(sync_does_not_confirm_a_chunk_that_is_missing),
+        TEST(sync_loads_several_keys_at_once),
         TEST(settled_by_message_and_by_the_second_of_two),
         TEST(transfer_stores_and_refuses),
         TEST(only_owners_give_registers),

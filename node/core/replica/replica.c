@@ -69,6 +69,7 @@ void replica_free(struct replica *replica)
         blob_unref(&request->head);
         free(request->items);
         free(request->durable_items);
+        free(request->sync_slots);
         free(request->results);
     }
     LIST_EACH(link, &replica->refused)

@@ -204,9 +204,13 @@ struct replica_request {
     uint32_t begun;
     uint32_t *results;
     struct blob *head;       /* of a get, while the body is read; of a link, the new one */
-    struct slice key;        /* of a sync: the one that is looked at; of a get, its key */
+    struct slice key;        /* of a get */
     struct cursor keys, ops; /* of a sync: not looked at yet */
-    struct op_id op;         /* what must be at the one that is looked at */
+    struct sync_slot {
+        struct slice key;
+        struct op_id op; /* that the key must have */
+    } *sync_slots;           /* of a sync: the keys that are being looked up */
+    size_t busy_slots;
     uint32_t open;           /* records or keys to come */
     struct pace_step step;   /* of hints, and of a Body */
 };

@@ -140,6 +140,7 @@ void replica_request_free(struct core *core, struct replica_request *request)
     blob_unref(&request->head);
     free(request->items);
     free(request->durable_items);
+    free(request->sync_slots);
     free(request->results);
     request->items = NULL;
     request->results = NULL;

@@ -10,6 +10,7 @@
 #include "rules/version.h"
 
 enum { CHUNKS_PAUSE_MS = 10000 }; /* between two chunks on a slow link */
+enum { SYNC_LOADS_MAX = 16 };
 
 static enum toystore_status transfer_one(struct core *core, struct replica_request *request,
                                          struct replica_work *work)
@@ -186,14 +187,8 @@ static void sync_commit(struct core *core, struct replica_request *request)
     disk_commit(core, &nothing, true, resume_to(sync_committed, request->handle, 0));
 }
 
-/* What this owner has missed would count as durable here without being here. */
-static void sync_missed(struct core *core, struct replica_request *request)
-{
-    RPC_REPLY(core, &request->origin, sync_reply, {.status = TOYSTORE_UNKNOWN});
-    replica_request_free(core, request);
-}
-
-static void sync_next_key(struct core *core, struct replica_request *request);
+/* A Sync examines SYNC_LOADS_MAX keys at a time. `resume.index` is the slot of one of them. */
+static void sync_next_key(struct core *core, struct replica_request *request, size_t slot);
 
 /* A head without its body is no copy. The check goes on, to have all missing bodies fetched. */
 static void sync_body(struct core *core, const struct core_event *event, struct resume resume)
@@ -201,18 +196,27 @@ static void sync_body(struct core *core, const struct core_event *event, struct 
     struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
     if (event->status != 0 && event->status != -ENOENT) {
         request->status = TOYSTORE_UNKNOWN;
-        core->hooks->body_wanted(core, request->key);
+        core->hooks->body_wanted(core, request->sync_slots[resume.index].key);
     }
-    sync_next_key(core, request);
+    sync_next_key(core, request, resume.index);
+}
+
+/* What this owner has missed would count as durable here without being here. */
+static void sync_missed(struct core *core, struct replica_request *request, size_t slot)
+{
+    request->status = TOYSTORE_UNKNOWN;
+    request->open = 0;
+    sync_next_key(core, request, slot);
 }
 
 static void sync_token(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
     if (event->status == 0)
-        body_check(core, request->key, BODY_DURABLE, resume_to(sync_body, request->handle, 0));
+        body_check(core, request->sync_slots[resume.index].key, BODY_DURABLE,
+                   resume_to(sync_body, request->handle, resume.index));
     else
-        sync_missed(core, request);
+        sync_missed(core, request, resume.index);
 }
 
 static bool sync_holds(struct slice bytes, const struct op_id *op)
@@ -229,36 +233,41 @@ static bool sync_holds(struct slice bytes, const struct op_id *op)
 static void sync_record(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct replica_request *request = pool_get(&core->replica->requests, resume.handle);
-    bool here = event->status == 0 && (sync_holds(blob_slice(event->bytes), &request->op));
+    const struct op_id *op = &request->sync_slots[resume.index].op;
+    bool here = event->status == 0 && sync_holds(blob_slice(event->bytes), op);
     if (here)
-        sync_next_key(core, request);
+        sync_next_key(core, request, resume.index);
     else
-        sync_missed(core, request);
+        sync_missed(core, request, resume.index);
 }
 
 /* What was acknowledged before stands in the store or on its way to it, where a load sees it. */
-static void sync_next_key(struct core *core, struct replica_request *request)
+static void sync_next_key(struct core *core, struct replica_request *request, size_t slot)
 {
-    struct slice key;
-    while (request->open > 0 && wire_get_BYTES(&request->keys, &key) &&
-           wire_get_OPID(&request->ops, &request->op)) {
+    struct sync_slot *next = &request->sync_slots[slot];
+    while (request->open > 0 && wire_get_BYTES(&request->keys, &next->key) &&
+           wire_get_OPID(&request->ops, &next->op)) {
         request->open--;
-        if (key_is_immutable(key)) {
-            struct hash128 token = key_token(key);
-            request->key = key;
+        if (key_is_immutable(next->key)) {
+            struct hash128 token = key_token(next->key);
             disk_load(core, TOYSTORE_TOKENS, slice_of(token.bytes, sizeof token.bytes),
-                      resume_to(sync_token, request->handle, 0));
+                      resume_to(sync_token, request->handle, slot));
             return;
         }
-        if (request->op.sequence != 0) {
-            disk_load(core, TOYSTORE_RECORDS, key, resume_to(sync_record, request->handle, 0));
+        if (next->op.sequence != 0) {
+            disk_load(core, TOYSTORE_RECORDS, next->key,
+                      resume_to(sync_record, request->handle, slot));
             return;
         }
     }
-    if (request->status == TOYSTORE_OK)
+    if (--request->busy_slots > 0)
+        return;
+    if (request->status == TOYSTORE_OK) {
         sync_commit(core, request);
-    else
-        sync_missed(core, request);
+        return;
+    }
+    RPC_REPLY(core, &request->origin, sync_reply, {.status = request->status});
+    replica_request_free(core, request);
 }
 
 /* A mute owner may have lost what it acknowledged and must not say otherwise. */
@@ -298,5 +307,9 @@ void replica_sync(struct core *core, const struct rpc_request *request)
     own->keys = cursor_of(sync.keys.items);
     own->ops = cursor_of(sync.ops.items);
     own->open = sync.keys.count;
-    sync_next_key(core, own);
+    size_t slots = max_size(1, min_size(sync.keys.count, SYNC_LOADS_MAX));
+    own->sync_slots = base_alloc(slots * sizeof *own->sync_slots);
+    own->busy_slots = slots;
+    for (size_t slot = 0; slot < slots; slot++)
+        sync_next_key(core, own, slot);
 }
