@@ -137,7 +137,7 @@ static void move_on_read(struct request *read, int status)
     stage->bytes = blob_slice(read->body);
     stage->source = read->source;
     stage->done = move_on_staged;
-    attempt_take_rows(&stage->index_reads, &read->index_reads); /* for move_on_staged() */
+    attempt_move(&stage->index_reads, &read->index_reads); /* for move_on_staged() */
     stage_begin(stage);
 }
 

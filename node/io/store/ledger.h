@@ -18,21 +18,16 @@ struct ledger_group *ledger_last_unwritten(struct ledger *ledger);
 struct ledger_read {
     struct list link; /* in a group's followers, or one of the ledger's two lists */
     struct ledger *ledger;
-    struct action action; /* a copy, with references to its blobs */
+    const struct action *action;
     /* Makes an attempt. Returns false if it has failed, and true once the action is carried out. */
     bool (*run)(struct ledger_read *read);
     struct attempt attempt;
-    struct arena arena; /* for `pairs`, which only a list of missing bodies has */
-    struct scan_pair *pairs;
-    size_t pair_count;
-    bool more;
 };
-/* The action must have no batch. */
-struct ledger_read *ledger_read_new(struct ledger *ledger, const struct action *action,
-                                    bool (*run)(struct ledger_read *read));
-/* Calls `run` until it returns true, and then frees the read. The first call is made at once,
- * unless `follows_commits` is set and earlier commits have yet to be written. */
-void ledger_read_begin(struct ledger_read *read, bool follows_commits);
+/* Calls `run` until it returns true. The first call is made at once, unless `follows_commits` is
+ * set and earlier commits have yet to be written. Copies the action if it has to wait; the action
+ * must have no batch. */
+void ledger_read_begin(struct ledger *ledger, const struct action *action, bool follows_commits,
+                       bool (*run)(struct ledger_read *read));
 /* For `run`: attempt_begin() on read->attempt. */
 void ledger_read_attempt(struct ledger_read *read, enum job_priority priority);
 bool ledger_reads_resume(struct ledger *ledger); /* runs the due reads; false: there was none */

@@ -19,39 +19,43 @@ enum {
     LOSS_SPREAD_MS = 3000 /* until this node has read a loss that another one has found */
 };
 
-/* The core must get, for each missing body, a key that has a head. */
+/* The core must get, for each missing body, a key that has a head. The action carries the list in
+ * its `body`: whether more follow, and then a position and a key for each of `limit` bodies. */
 static bool find_holders(struct ledger_read *read)
 {
+    struct cursor list = cursor_of(blob_slice(read->action->body));
     struct arena arena = {0};
-    struct scan_pair *pairs = arena_alloc(&arena, (read->pair_count + 1) * sizeof *pairs);
+    struct scan_pair *pairs = arena_alloc(&arena, read->action->limit * sizeof *pairs);
+    struct core_event event = {
+        .type = EVENT_SCANNED, .resume = read->action->resume, .pairs = pairs};
+    struct slice position, key;
+    wire_get_BOOL(&list, &event.more);
     ledger_read_attempt(read, JOB_BACKGROUND);
-    for (size_t i = 0; i < read->pair_count; i++) {
-        struct blob *holder = sharing_holder(&read->ledger->bodies.sharing, read->pairs[i].value);
-        pairs[i] = (struct scan_pair){read->pairs[i].key, arena_copy(&arena, blob_slice(holder))};
+    while (wire_get_BYTES(&list, &position) && wire_get_BYTES(&list, &key)) {
+        struct blob *holder = sharing_holder(&read->ledger->bodies.sharing, key);
+        pairs[event.pair_count++] =
+            (struct scan_pair){position, arena_copy(&arena, blob_slice(holder))};
         blob_unref(&holder);
     }
     bool is_read = attempt_end(&read->attempt);
     if (is_read)
-        driver_event(read->ledger->driver, &(struct core_event){.type = EVENT_SCANNED,
-                                                                .resume = read->action.resume,
-                                                                .pairs = pairs,
-                                                                .pair_count = read->pair_count,
-                                                                .more = read->more});
+        driver_event(read->ledger->driver, &event);
     arena_free(&arena);
     return is_read;
 }
 
 static void answer_with_holders(struct ledger *ledger, const struct core_event *listed)
 {
-    struct ledger_read *read =
-        ledger_read_new(ledger, &(struct action){.resume = listed->resume}, find_holders);
-    read->pairs = arena_alloc(&read->arena, listed->pair_count * sizeof *read->pairs);
-    read->pair_count = listed->pair_count;
-    read->more = listed->more;
-    for (size_t i = 0; i < listed->pair_count; i++)
-        read->pairs[i] = (struct scan_pair){arena_copy(&read->arena, listed->pairs[i].key),
-                                            arena_copy(&read->arena, listed->pairs[i].value)};
-    ledger_read_begin(read, false);
+    struct buf list = {0};
+    wire_put_BOOL(&list, listed->more);
+    for (size_t i = 0; i < listed->pair_count; i++) {
+        wire_put_BYTES(&list, listed->pairs[i].key);
+        wire_put_BYTES(&list, listed->pairs[i].value);
+    }
+    struct action action = {
+        .resume = listed->resume, .limit = listed->pair_count, .body = buf_take(&list)};
+    ledger_read_begin(ledger, &action, false, find_holders);
+    blob_unref(&action.body);
 }
 
 static void on_answer(void *arg, struct core_event *event)
@@ -240,7 +244,7 @@ static bool change_is_pending(const struct ledger *ledger, struct slice key)
 static bool request_by_origin(struct ledger_read *read)
 {
     struct ledger *ledger = read->ledger;
-    const struct action *action = &read->action;
+    const struct action *action = read->action;
     struct action resolved = *action;
     ledger_read_attempt(read, (action->body_call.flags & BODY_BACKGROUND) != 0 ? JOB_BACKGROUND
                                                                                : JOB_CLIENT);
@@ -259,7 +263,7 @@ static bool request_by_origin(struct ledger_read *read)
 static bool measure(struct ledger_read *read)
 {
     struct ledger_bodies *bodies = &read->ledger->bodies;
-    const struct action *action = &read->action;
+    const struct action *action = read->action;
     struct core_event event = {.type = EVENT_BODY, .resume = action->resume};
     ledger_read_attempt(read, JOB_BACKGROUND);
     struct blob *stored = sharing_resolve(&bodies->sharing, blob_slice(action->key));
@@ -285,7 +289,7 @@ static bool measure(struct ledger_read *read)
 static bool pass_on(struct ledger_read *read)
 {
     struct bodies *store = read->ledger->bodies.store;
-    store->ops->request(store, &read->action);
+    store->ops->request(store, read->action);
     return true;
 }
 
@@ -297,15 +301,14 @@ void ledger_body_action(struct ledger *ledger, const struct action *action)
         on_answer(ledger, &(struct core_event){
                               .type = EVENT_BODY, .resume = action->resume, .status = -ENOSPC});
     else if (call->kind == BODY_STAGE)
-        ledger_read_begin(ledger_read_new(ledger, action, request_by_origin),
-                          ledger->sharing_groups > 0);
+        ledger_read_begin(ledger, action, ledger->sharing_groups > 0, request_by_origin);
     else if (call->kind == BODY_LOAD || call->kind == BODY_CHECK)
-        ledger_read_begin(ledger_read_new(ledger, action, request_by_origin),
-                          change_is_pending(ledger, blob_slice(action->key)));
+        ledger_read_begin(ledger, action, change_is_pending(ledger, blob_slice(action->key)),
+                          request_by_origin);
     else if (call->kind == BODY_MEASURE)
-        ledger_read_begin(ledger_read_new(ledger, action, measure), true);
+        ledger_read_begin(ledger, action, true, measure);
     else if (call->kind == BODY_LIST_MISSING || call->kind == BODY_FLUSH)
-        ledger_read_begin(ledger_read_new(ledger, action, pass_on), true);
+        ledger_read_begin(ledger, action, true, pass_on);
     else
         ledger->bodies.store->ops->request(ledger->bodies.store, action);
 }

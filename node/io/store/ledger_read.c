@@ -15,25 +15,33 @@ enum { SCAN_RECORD_BYTES_MAX = 4 << 20 };
 
 /* ---- any read ---- */
 
-struct ledger_read *ledger_read_new(struct ledger *ledger, const struct action *action,
-                                    bool (*run)(struct ledger_read *read))
+/* A read that has to wait. One that hits the caches allocates nothing. */
+struct waiting_read {
+    struct ledger_read read;
+    struct action action; /* with references to its blobs */
+};
+
+static void read_keep(struct ledger_read *read, struct list *list)
 {
-    struct ledger_read *read = base_realloc(NULL, sizeof *read);
-    *read = (struct ledger_read){.ledger = ledger, .action = *action, .run = run};
-    blob_ref(action->key);
-    blob_ref(action->end);
-    blob_ref(action->body);
-    return read;
+    struct waiting_read *kept = base_alloc(sizeof *kept);
+    kept->read =
+        (struct ledger_read){.ledger = read->ledger, .action = &kept->action, .run = read->run};
+    kept->action = *read->action;
+    blob_ref(kept->action.key);
+    blob_ref(kept->action.end);
+    blob_ref(kept->action.body);
+    attempt_move(&kept->read.attempt, &read->attempt);
+    list_push_back(list, &kept->read.link);
 }
 
 static void read_free(struct ledger_read *read)
 {
+    struct waiting_read *kept = container_of(read, struct waiting_read, read);
     attempt_release(&read->attempt);
-    blob_unref(&read->action.key);
-    blob_unref(&read->action.end);
-    blob_unref(&read->action.body);
-    arena_free(&read->arena);
-    free(read);
+    blob_unref(&kept->action.key);
+    blob_unref(&kept->action.end);
+    blob_unref(&kept->action.body);
+    free(kept);
 }
 
 static void read_run(struct ledger_read *read)
@@ -56,13 +64,17 @@ void ledger_read_attempt(struct ledger_read *read, enum job_priority priority)
     attempt_begin(&read->attempt, read->ledger->readers, priority, read_on_rows_read);
 }
 
-void ledger_read_begin(struct ledger_read *read, bool follows_commits)
+void ledger_read_begin(struct ledger *ledger, const struct action *action, bool follows_commits,
+                       bool (*run)(struct ledger_read *read))
 {
-    struct ledger_group *unwritten = follows_commits ? ledger_last_unwritten(read->ledger) : NULL;
+    struct ledger_read read = {.ledger = ledger, .action = action, .run = run};
+    struct ledger_group *unwritten = follows_commits ? ledger_last_unwritten(ledger) : NULL;
     if (unwritten != NULL)
-        list_push_back(&unwritten->followers, &read->link);
+        read_keep(&read, &unwritten->followers);
+    else if (!run(&read))
+        read_keep(&read, &ledger->waiting_reads);
     else
-        read_run(read);
+        assert(read.attempt.rows.fetches == NULL);
 }
 
 bool ledger_reads_resume(struct ledger *ledger)
@@ -101,7 +113,7 @@ static int load(struct ledger *ledger, enum toystore_space space, struct slice k
 
 static bool load_run(struct ledger_read *read)
 {
-    const struct action *action = &read->action;
+    const struct action *action = read->action;
     struct slice key = blob_slice(action->key);
     struct core_event event = {.type = EVENT_LOADED, .resume = action->resume};
     /* The loop leaves the bytes of chunks to threads, even if they are cached. */
@@ -119,7 +131,7 @@ static bool load_run(struct ledger_read *read)
 
 void ledger_load_action(struct ledger *ledger, const struct action *action)
 {
-    ledger_read_begin(ledger_read_new(ledger, action, load_run), false);
+    ledger_read_begin(ledger, action, false, load_run);
 }
 
 /* ---- scans ---- */
@@ -149,7 +161,7 @@ static bool add_pair(void *arg, struct toystore_bytes key, struct toystore_bytes
 static bool scan_run(struct ledger_read *read)
 {
     struct ledger *ledger = read->ledger;
-    const struct action *action = &read->action;
+    const struct action *action = read->action;
     const struct store_page page = {
         .space = action->space,
         .from = blob_slice(action->key),
@@ -179,5 +191,5 @@ static bool scan_run(struct ledger_read *read)
 
 void ledger_scan_action(struct ledger *ledger, const struct action *action)
 {
-    ledger_read_begin(ledger_read_new(ledger, action, scan_run), true);
+    ledger_read_begin(ledger, action, true, scan_run);
 }

@@ -130,11 +130,11 @@ void attempt_release(struct attempt *attempt)
     attempt->failures = 0;
 }
 
-void attempt_take_rows(struct attempt *attempt, struct attempt *from)
+void attempt_move(struct attempt *to, struct attempt *from)
 {
-    assert(!attempt_waits(from) && attempt->rows.fetches == NULL);
-    attempt->rows.fetches = from->rows.fetches;
-    from->rows.fetches = NULL;
-    for (struct fetch *fetch = attempt->rows.fetches; fetch != NULL; fetch = fetch->next_in_set)
-        fetch->set = &attempt->rows;
+    assert(to->rows.fetches == NULL);
+    *to = *from;
+    *from = (struct attempt){0};
+    for (struct fetch *fetch = to->rows.fetches; fetch != NULL; fetch = fetch->next_in_set)
+        fetch->set = &to->rows;
 }

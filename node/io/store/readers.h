@@ -19,7 +19,7 @@
 
 struct readers;
 
-/* Zero-initialized before its first use. It must not move until attempt_release(). */
+/* Zero-initialized before its first use. Only attempt_move() may move it. */
 struct attempt {
     struct fetch_set rows;
     struct readers *readers;
@@ -41,8 +41,8 @@ void attempt_begin(struct attempt *attempt, struct readers *readers, enum job_pr
 bool attempt_end(struct attempt *attempt);
 /* Frees the fetched rows, and cancels the call of `retry`. The attempt can be used again. */
 void attempt_release(struct attempt *attempt);
-/* Moves the rows of an attempt that does not wait to one that has none. */
-void attempt_take_rows(struct attempt *attempt, struct attempt *from);
+/* Moves an attempt, with its rows and its call of `retry`, to an unused one. */
+void attempt_move(struct attempt *to, struct attempt *from);
 
 static inline bool attempt_waits(const struct attempt *attempt)
 {
