@@ -1,0 +1,129 @@
+/* The order of uncached reads and commits (core/state/disk.h), on the real driver. */
+#include <ftw.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "core/state/state.h"
+#include "io/driver_priv.h"
+#include "io/store/store_rocksdb.h"
+
+enum { OLD = 100, NEW = 200, LARGE = 100000, ANSWERS = 5, FOLDERS_OPEN = 8 };
+
+static struct driver *driver;
+static unsigned answers, commits;
+
+static struct slice value_of(size_t size)
+{
+    static const uint8_t zeros[LARGE];
+    return slice_of(zeros, size);
+}
+
+static void count_answer(const struct core_event *event)
+{
+    assert_int_equal(event->status, 0);
+    if (++answers == ANSWERS)
+        driver_stop(driver);
+}
+
+static void on_committed(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)core;
+    assert_int_equal(commits++, resume.index);
+    count_answer(event);
+}
+
+static void on_loaded(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)core, (void)resume;
+    assert_int_equal(event->bytes->size, NEW);
+    count_answer(event);
+}
+
+static void on_scanned(struct core *core, const struct core_event *event, struct resume resume)
+{
+    static const size_t sizes[] = {LARGE, NEW, OLD};
+    (void)core, (void)resume;
+    assert_int_equal(event->pair_count, ARRAY_COUNT(sizes));
+    for (size_t i = 0; i < ARRAY_COUNT(sizes); i++)
+        assert_int_equal(event->pairs[i].value.size, sizes[i]);
+    count_answer(event);
+}
+
+static void commit(struct core *core, const char *key, size_t size, unsigned number)
+{
+    struct batch batch = {0};
+    batch_put(&batch, TOYSTORE_RECORDS, slice_str(key), value_of(size));
+    disk_commit(core, &batch, false, resume_to(on_committed, 0, number));
+}
+
+/* The commit of a large value looks up the record that it replaces, so it waits for a thread. */
+static void on_room(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)event, (void)resume;
+    disk_load(core, TOYSTORE_RECORDS, slice_str("a"), resume_to(on_loaded, 0, 0));
+    commit(core, "a", NEW, 0);
+    commit(core, "b", LARGE, 1);
+    commit(core, "c", NEW, 2);
+    disk_scan(core, TOYSTORE_RECORDS, slice_str("b"), slice_str("e"), 10,
+              resume_to(on_scanned, 0, 0));
+}
+
+static void on_ready(void *arg)
+{
+    struct rocksdb_store *store = rocksdb_of(arg);
+    rocksdb_cache_set_capacity(store->rocks.cache, 0);
+    /* A way into the core. */
+    ledger_room_action(&driver->ledger, &(struct action){.resume = resume_to(on_room, 0, 0)});
+}
+
+static int remove_entry(const char *path, const struct stat *stat, int type, struct FTW *at)
+{
+    (void)stat, (void)type, (void)at;
+    return remove(path);
+}
+
+static void a_load_is_current_and_a_scan_follows_waiting_commits(void **state)
+{
+    char directory[] = "/tmp/toystore-read-order.XXXXXX", error[200] = "";
+    struct toystore_store *store;
+    (void)state;
+    assert_non_null(mkdtemp(directory));
+    assert_int_equal(store_rocksdb.open(directory, error, sizeof error, &store), 0);
+    for (const char *key = "abcd"; *key != '\0'; key++) {
+        struct toystore_write write = {.key = {key, 1}, .value = bytes_of(value_of(OLD))};
+        assert_int_equal(store->ops->write(store, &write, 1), 0);
+    }
+    store->ops->close(store); /* opening turns the log into a table */
+    assert_int_equal(store_rocksdb.open(directory, error, sizeof error, &store), 0);
+    struct driver_options options = {.core = {.storing = true,
+                                              .cluster_name = "test",
+                                              .weight = 100,
+                                              .replicas = 1,
+                                              .write_quorum = 1,
+                                              .read_quorum = 1,
+                                              .partitions = 8,
+                                              .handoff_interval_ms = 1000,
+                                              .probe_interval_ms = 1000},
+                                     .store = store,
+                                     .data = directory,
+                                     .host = "127.0.0.1",
+                                     .ready = on_ready,
+                                     .arg = store};
+    assert_int_equal(driver_new(&options, &driver, error, sizeof error), 0);
+    assert_int_equal(driver_run(driver), 0);
+    driver_free(driver);
+    assert_int_equal(answers, ANSWERS);
+    assert_int_equal(nftw(directory, remove_entry, FOLDERS_OPEN, FTW_DEPTH | FTW_PHYS), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_load_is_current_and_a_scan_follows_waiting_commits),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
