@@ -95,9 +95,12 @@ static uint64_t mark_work(json_t *reports)
         const json_t *transfer = json_object_get(status, "transfer"); /* an older node has none */
         long long records = transfer != NULL ? field_number(transfer, "done_records")
                                              : field_number(status, "keys");
-        const long long counters[] = {
-            unheld, unheld != 0 ? records : 0, field_number(status, "chunks_fetched"),
-            field_number(status, "keys_to_give"), field_number(status, "live_layouts")};
+        const long long counters[] = {unheld,
+                                      unheld != 0 ? records : 0,
+                                      field_number(status, "chunks_fetched"),
+                                      field_number(status, "keys_to_give"),
+                                      field_number(status, "live_layouts"),
+                                      field_number(status, "partitions_uncounted")};
         if (field_number(status, "keys") != 0 || unheld != 0) /* clients come and go */
             mark += hash64(slice_of(counters, sizeof counters));
         json_decref(status);
@@ -195,6 +198,12 @@ const json_t *health_find(const struct health *health, const char *id)
     return NULL;
 }
 
+/* A node that is removed for good is reported as absent, but nothing waits for it. */
+static bool is_of_removed(const struct health *health, const char *id)
+{
+    return strcmp(id, "member_absent") == 0 && health->verdict.down[0] == '\0';
+}
+
 const json_t *health_obstacle(const struct health *health, enum obstacle kind)
 {
     static const struct {
@@ -216,7 +225,7 @@ const json_t *health_obstacle(const struct health *health, enum obstacle kind)
                      {"change_waiting", OBSTACLE_ANY},
                      {"copies_damaged", OBSTACLE_ANY}};
     for (size_t i = 0; i < ARRAY_COUNT(obstacles) && obstacles[i].kind <= kind; i++)
-        if (health_find(health, obstacles[i].id) != NULL)
+        if (health_find(health, obstacles[i].id) != NULL && !is_of_removed(health, obstacles[i].id))
             return health_find(health, obstacles[i].id);
     return NULL;
 }

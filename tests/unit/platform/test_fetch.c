@@ -325,7 +325,19 @@ static void write_some(struct prng *prng, unsigned near)
                   sizes[prng_below(prng, ARRAY_COUNT(sizes))]);
 }
 
-/* Blocks of several tables are partly cached, and deltas lie in other tables than their bases. */
+/* Leaves one level with a table for every few keys. */
+static void compact_into_small_tables(void)
+{
+    struct rocks *rocks = &rocksdb_of(store)->rocks;
+    rocksdb_column_family_handle_t *records = rocks->families[TOYSTORE_RECORDS];
+    char *error = NULL;
+    rocksdb_set_options_cf(rocks->db, records, 1, (const char *[]){"target_file_size_base"},
+                           (const char *[]){"10000"}, &error);
+    assert_null(error);
+    rocksdb_compact_range_cf(rocks->db, records, NULL, 0, NULL, 0);
+}
+
+/* Some tables are closed, and others partly cached. Deltas lie in other tables than their bases. */
 static void random_reads_agree_with_a_model(void **state)
 {
     enum { READS = 1500, READS_PER_START = 150, ATTEMPTS_MAX = 8 };
@@ -336,6 +348,8 @@ static void random_reads_agree_with_a_model(void **state)
     for (unsigned read = 0; read < READS; read++) {
         unsigned number = (unsigned)prng_below(&prng, KEYS), attempts = 0;
         uint64_t kind = prng_below(&prng, 4);
+        if (read % (3 * READS_PER_START) == READS_PER_START)
+            compact_into_small_tables();
         if (read % READS_PER_START == 0)
             restart();
         if (prng_chance(&prng, 1, 10)) {
