@@ -7,6 +7,9 @@ test('database_formats', executable('test_formats', 'test_formats.c', include_di
 test('deltas', executable('test_deltas', 'test_deltas.c', include_directories: include,
                           link_with: store_lib, dependencies: [cmocka, rocksdb]),
      suite: 'unit', timeout: 60)
+test('fetch', executable('test_fetch', 'test_fetch.c', include_directories: include,
+                         link_with: store_lib, dependencies: [cmocka, rocksdb]),
+     suite: 'unit', timeout: 120)
 test('garbage', executable('test_garbage', 'test_garbage.c', include_directories: include,
                            link_with: store_lib, dependencies: [cmocka, rocksdb]),
      suite: 'unit', timeout: 60)
@@ -30,6 +33,9 @@ test('container_memory', executable('test_container_memory', 'test_container_mem
 test('busy_driver', executable('test_busy_driver', 'test_busy_driver.c', include_directories: include,
                                link_with: io_lib, dependencies: [cmocka, uv, rocksdb]),
      suite: 'unit', timeout: 120)
+test('read_order', executable('test_read_order', 'test_read_order.c', include_directories: include,
+                              link_with: io_lib, dependencies: [cmocka, uv, rocksdb]),
+     suite: 'unit', timeout: 60)
 test('survey_sample', executable('test_survey_sample', 'test_survey_sample.c', include_directories: include,
                                  link_with: core_lib, dependencies: cmocka,
                                  link_args: ['-Wl,--wrap=disk_scan', '-Wl,--wrap=body_measure']),
