@@ -317,9 +317,10 @@ static void sweeps_what_nothing_names(void **state)
     if (!on_disk())
         return;
     assert_int_equal(put_large("a"), 0);
+    ops->close(store);
+    usleep(20000); /* the folder's modification time has ticks */
     on_value_file("cp $f ${f%????}ffff");
     assert_int_equal(count_files(), 2);
-    ops->close(store);
     open_store();
     assert_int_equal(count_files(), 1);
     expect_large("a");

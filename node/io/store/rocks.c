@@ -113,7 +113,7 @@ int rocks_read_error(struct rocks *rocks, size_t family, char *text)
 rocksdb_readoptions_t *rocks_cached_options_new(void)
 {
     enum { BLOCK_CACHE_TIER = 1 };
-    rocksdb_readoptions_t *options = rocksdb_readoptions_create();
+    rocksdb_readoptions_t *options = rocks_read_options_new();
     rocksdb_readoptions_set_read_tier(options, BLOCK_CACHE_TIER);
     /* Without a size of its own, an iterator calls readahead(2) even for cached blocks. */
     rocksdb_readoptions_set_readahead_size(options, 1);

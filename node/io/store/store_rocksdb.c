@@ -297,9 +297,11 @@ static int sync_database(struct rocksdb_store *self)
 {
     uint64_t mark = delta_bases_sync_begin(&self->delta_bases);
     int status = rocks_sync(&self->rocks);
-    if (status == 0)
-        delta_bases_synced(&self->delta_bases, mark);
-    return status;
+    if (status < 0)
+        return status;
+    delta_bases_synced(&self->delta_bases, mark);
+    rocksdb_store_resize(self);
+    return 0;
 }
 
 /* A failure must not fail the sync, or a full disk would refuse deletions. */

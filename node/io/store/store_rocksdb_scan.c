@@ -37,7 +37,7 @@ static int iterate(struct rocksdb_store *self, const struct store_page *page, bo
 {
     int status = 0;
     rocksdb_readoptions_t *read =
-        may_wait ? rocksdb_readoptions_create() : rocks_cached_options_new();
+        may_wait ? rocks_read_options_new() : rocks_cached_options_new();
     /* Without a bound the iterator walks over all that was deleted behind the range. */
     if (page->to.size != 0)
         rocksdb_readoptions_set_iterate_upper_bound(read, (const char *)page->to.data,

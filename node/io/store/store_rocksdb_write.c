@@ -131,6 +131,7 @@ int rocksdb_store_stage(struct toystore_store *store, const struct toystore_byte
 void rocksdb_store_unstage(struct toystore_store *store, const struct toystore_staged *staged)
 {
     value_files_remove(&rocksdb_of(store)->files, staged->number);
+    rocksdb_of(store)->settled_files++;
 }
 
 static bool key_exists(struct rocksdb_store *self, const struct toystore_write *write)
@@ -388,6 +389,8 @@ static int write_batch(struct rocksdb_store *self, const struct toystore_write *
             value_files_remove(&self->files, state.added[i].number);
     for (size_t i = 0; status == 0 && i < state.replaced.count; i++)
         value_files_bury(&self->files, state.replaced.items[i]);
+    if (status == 0 && state.added_count > 0)
+        self->settled_files += state.added_count;
     numbers_free(&state.replaced);
     free(state.added);
     buf_free(&name);

@@ -96,7 +96,6 @@ static void value_files_are_swept_only_after_an_unclean_stop(void **state)
     struct toystore_store *store = open_store();
     put_keys(store, 0, 3, sizeof bytes);
     store_rocksdb.close(store);
-    store_rocksdb.close(open_store());
     hide_stray_file();
     store = open_store();
     assert_int_equal(count_files("values/*/*"), 4);
@@ -104,8 +103,6 @@ static void value_files_are_swept_only_after_an_unclean_stop(void **state)
     put_keys(store, 3, 2, sizeof bytes); /* needs unused numbers */
     store_rocksdb.close(store);
     assert_int_equal(count_files("values/*/*"), 5);
-    store_rocksdb.close(open_store());
-    hide_stray_file();
 
     /* Like a run that crashes, or one of a release that knows no note. */
     struct rocks rocks;
@@ -115,6 +112,34 @@ static void value_files_are_swept_only_after_an_unclean_stop(void **state)
     rocks_close(&rocks);
     store_rocksdb.close(open_store());
     assert_int_equal(count_files("values/*/*"), 4);
+}
+
+static bool count_key(void *arg, struct toystore_bytes key, struct toystore_bytes value)
+{
+    (void)key, (void)value;
+    ++*(unsigned *)arg;
+    return true;
+}
+
+/* See rocks_read_options_new(). */
+static void a_scan_reports_a_corrupt_first_block(void **state)
+{
+    (void)state;
+    char pattern[128];
+    glob_t tables;
+    unsigned count = 0;
+    grow_to_tables(30);
+    snprintf(pattern, sizeof pattern, "%s/db/*.sst", directory);
+    assert_int_equal(glob(pattern, 0, NULL, &tables), 0);
+    FILE *table = fopen(tables.gl_pathv[tables.gl_pathc / 2], "r+e");
+    fputs("flipped!", table);
+    fclose(table);
+    globfree(&tables);
+    struct toystore_store *store = open_store();
+    const struct toystore_bytes all = {0};
+    assert_int_equal(store_rocksdb.scan_keys(store, TOYSTORE_RECORDS, all, all, count_key, &count),
+                     -EUCLEAN);
+    store_rocksdb.close(store);
 }
 
 static int setup(void **state)
@@ -138,6 +163,7 @@ int main(void)
         TEST(more_tables_take_no_more_reads),
         TEST(a_long_log_is_not_replayed),
         TEST(value_files_are_swept_only_after_an_unclean_stop),
+        TEST(a_scan_reports_a_corrupt_first_block),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
