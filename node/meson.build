@@ -18,7 +18,9 @@ base_lib = static_library('base', files(
   'base/log_limit.c',
   'base/quote.c',
   'base/record_delta.c',
+  'base/scratch.c',
   'base/slab.c',
+  'base/sorter.c',
   'base/text.c',
   'base/utc.c',
   ), include_directories: include, dependencies: [xxhash, threads],
@@ -246,13 +248,16 @@ core_names = [
   'core/quota/counter.c',
   'core/check/check_serve.c',
   'core/check/directories.c',
+  'core/check/directory_table.c',
   'core/check/extents.c',
   'core/check/fetch.c',
   'core/check/files.c',
+  'core/check/jobs.c',
   'core/check/links.c',
   'core/check/findings.c',
   'core/check/last_check.c',
   'core/check/lost_files.c',
+  'core/check/references.c',
   'core/check/reported_files.c',
   'core/check/names.c',
   'core/check/run.c',
@@ -450,6 +455,7 @@ io_sources = files(
   'io/offload.c',
   'io/recovery/reindex.c',
   'io/recovery/start_file.c',
+  'io/scratch_jobs.c',
   'io/stop.c',
   'io/store/ledger.c',
   'io/store/ledger_device.c',
@@ -460,8 +466,10 @@ io_sources = files(
   'io/store/ledger_sync.c',
   )
 subdir('io/disks')
-io_lib = static_library('io', io_sources, disks_sources, include_directories: include,
-  link_with: [core_lib, secret_lib, store_lib, base_lib], dependencies: [uv, threads], pic: true)
+temporary_file_source = files('io/temporary_file.c') # the command line has it too
+io_lib = static_library('io', io_sources, disks_sources, temporary_file_source,
+  include_directories: include, link_with: [core_lib, secret_lib, store_lib, base_lib],
+  dependencies: [uv, threads], pic: true)
 options_lib = static_library('options', 'options.c', include_directories: include,
   link_with: base_lib, pic: true)
 

@@ -22,6 +22,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'client/change_log.c',
   'client/check_call.c',
   'client/deleted_files.c',
+  'client/directory_queue.c',
   'client/chunk_origins.c',
   'client/cluster_version.c',
   'client/connect.c',
@@ -98,7 +99,8 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   )
 # The only source that names protocol versions. Tests compile it again for an older command line.
 cli_hello_source = files('client/remote_methods.c')
-cli_objects = [node_lib.extract_objects(node_client_sources), s3_text_lib.extract_objects(s3_policy_source)]
+cli_objects = [node_lib.extract_objects(node_client_sources), s3_text_lib.extract_objects(s3_policy_source),
+               io_lib.extract_objects(temporary_file_source)]
 cli_libs = [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, release_lib, base_lib]
 cli_deps = [jansson, libarchive, openssl]
 toystore_cli = executable('toystore', cli_sources, cli_hello_source, objects: cli_objects,

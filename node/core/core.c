@@ -162,6 +162,7 @@ static void on_event(struct core *core, const struct core_event *event)
     case EVENT_PURGED:
     case EVENT_BODY:
     case EVENT_FILE_RESULT:
+    case EVENT_SCRATCH:
     case EVENT_ROOM:
         if (event->type == EVENT_ROOM && event->bodies != NULL) {
             filler_on_report(core, event->bodies);

@@ -124,6 +124,9 @@ static void carry_out(struct driver *driver, struct action *action)
     case ACTION_WORK:
         offload_work(driver, action->work);
         break;
+    case ACTION_SCRATCH:
+        scratch_jobs_act(driver, action);
+        break;
     case ACTION_REPLY:
         embed_reply(&driver->embed, action);
         break;
@@ -329,6 +332,7 @@ static void on_walk_close(uv_handle_t *handle, void *arg)
 static void end_loop(struct driver *driver)
 {
     ledger_stop_workers(&driver->ledger);
+    scratch_jobs_cancel(&driver->scratch);
     workers_stop(driver->offload.workers);
     tcp_close_all(&driver->tcp);
     embed_close(&driver->embed);
@@ -507,7 +511,8 @@ void driver_free(struct driver *driver)
         driver->closing = true;
         end_loop(driver);
     }
-    core_free(driver->core);
+    if (scratch_jobs_free(&driver->scratch))
+        core_free(driver->core);
     guard_free(driver->guard);
     actions_free(&driver->actions);
     ledger_free(&driver->ledger);

@@ -16,6 +16,7 @@
 #include "io/offload.h"
 #include "io/recovery/reindex.h"
 #include "io/recovery/start_file.h"
+#include "io/scratch_jobs.h"
 #include "secret/guard.h"
 
 /* The named maximum of every queue here. */
@@ -275,6 +276,7 @@ struct driver {
     struct udp udp;
     struct embed embed;
     struct offload offload;
+    struct scratch_jobs scratch;
     uint16_t rpc_port, gossip_port;
     atomic_bool stop_asked;
     uv_poll_t stop_poll; /* stop_fd is readable */

@@ -9,6 +9,7 @@
 #include "core/swim/swim_priv.h"
 #include "record_random.h"
 #include "sim/body_model.h"
+#include "sim/scratch_model.h"
 #include "wire/frame.h"
 
 #include <stdio.h>
@@ -25,6 +26,7 @@ struct world {
     struct core *core;
     struct disk disk;
     struct body_model bodies;
+    struct scratch_model scratch;
     struct actions out;
     uint64_t now_us, outbound; /* the last connection that the core opened and is open */
     bool ready, stopped;
@@ -120,6 +122,11 @@ static void act(struct world *world, struct action *action)
     case ACTION_WORK:
         action->work->run(action->work);
         deliver(world, &(struct core_event){.type = EVENT_WORKED, .work = action->work});
+        break;
+    case ACTION_SCRATCH:
+        event.type = EVENT_SCRATCH;
+        if (scratch_model_act(&world->scratch, action))
+            deliver(world, &event);
         break;
     case ACTION_READY:
         world->ready = true;
@@ -231,6 +238,7 @@ static void world_end(struct world *world)
     core_free(world->core);
     disk_wipe(&world->disk);
     body_model_free(&world->bodies);
+    scratch_model_free(&world->scratch);
     free(world->disk.undos);
 }
 

@@ -8,6 +8,7 @@
 #include "io/store/stores.h"
 #include "rules/key.h"
 #include "sim/body_model.h"
+#include "sim/scratch_model.h"
 #include "wire/frame.h"
 
 enum { REFUSED_US = 500, LINKS_MAX = 65536, CALL_MS = 30000, PORT = 1000 };
@@ -42,6 +43,7 @@ struct test_node {
     struct toystore_store *store;
     struct body_model bodies;
     struct disk body_index;
+    struct scratch_model scratch;
     struct actions actions;
     unsigned life, boots;
     int64_t clock_us; /* its wall clock's, ahead of the others */
@@ -571,6 +573,11 @@ struct model_body *cluster_body(unsigned node, const char *key)
     return body_model_find(&own->bodies, &own->body_index, slice_str(key));
 }
 
+struct scratch_model *cluster_scratch(unsigned node)
+{
+    return &cluster.nodes[node].scratch;
+}
+
 struct body_model *cluster_bodies(unsigned node)
 {
     return &cluster.nodes[node].bodies;
@@ -723,6 +730,10 @@ static void act(unsigned node, struct action *action)
         action->work->run(action->work);
         deliver(node, EVENT_WORKED, 10)->work = action->work;
         break;
+    case ACTION_SCRATCH:
+        if (scratch_model_act(&cluster.nodes[node].scratch, action))
+            deliver(node, EVENT_SCRATCH, 10)->resume = action->resume;
+        break;
     case ACTION_PURGE:
         deliver(node, EVENT_PURGED, 10)->resume = action->resume;
         break;
@@ -838,6 +849,7 @@ void cluster_kill(unsigned node)
             if (cluster.links[i].open && cluster.links[i].node[side] == node)
                 close_link(&cluster.links[i], !side);
     core_free(own->core);
+    scratch_model_free(&own->scratch);
     own->core = NULL;
     actions_free(&own->actions);
 }

@@ -130,6 +130,8 @@ bool cluster_stored(unsigned node, const char *key, struct entry *ret_entry,
 /* The node's body store (sim/body_model.h), and the body that it has for a key, or NULL. */
 struct body_model *cluster_bodies(unsigned node);
 struct model_body *cluster_body(unsigned node, const char *key);
+/* The node's temporary files (sim/scratch_model.h). */
+struct scratch_model *cluster_scratch(unsigned node);
 /* Tells the node the state of its body store, as a driver does after a change. */
 void cluster_report_bodies(unsigned node);
 /* Frames of this method that were sent since the last time this was asked. */

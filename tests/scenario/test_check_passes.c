@@ -24,9 +24,9 @@ static bool a_file_that_is_renamed_during_a_pass_is_no_finding(void)
 
     struct core *core = cluster_core(checker);
     cluster_far(checker, 100000);
-    cluster_logged(checker, "NAMES -> FILES");
+    cluster_logged(checker, "NAMES -> RESOLVE");
     uint64_t id = check_begin(core, slice_of(NULL, 0), slice_of(NULL, 0));
-    while (cluster_logged(checker, "NAMES -> FILES") == 0) {
+    while (cluster_logged(checker, "NAMES -> RESOLVE") == 0) {
         assert_null(check_result(core, id));
         cluster_run_ms(1);
     }

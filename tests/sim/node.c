@@ -72,6 +72,7 @@ void node_init(struct sim *sim, unsigned index, bool storing, unsigned seed_of)
     config->collect_min = sim->plan.collect_min;
     config->body_min = sim->plan.body_min;
     config->all_deltas = sim->seed % 4 >= 2; /* most simulated values are small */
+    config->check_buffer_size = sim->seed % 3 == 0 ? 0 : sim->seed % 3 == 1 ? 128 : 1024;
     config->takes_parts = true;
     config->keeps_past = true;
     config->on_disk = storing;
@@ -175,6 +176,11 @@ static void act(struct sim *sim, struct sim_node *node, struct action *action)
         action->work->run(action->work);
         sim_at_node(sim, sim->now_us + sim_between(sim, STREAM_DISK, 1, 2 * MS), node_fire, node)
             ->event = (struct core_event){.type = EVENT_WORKED, .work = action->work};
+        break;
+    case ACTION_SCRATCH:
+        if (scratch_model_act(&node->scratch, action))
+            sim_at_node(sim, sim->now_us + 1 + sim->now_us % 500, node_fire, node)->event =
+                (struct core_event){.type = EVENT_SCRATCH, .resume = action->resume};
         break;
     case ACTION_FILE_REQUEST:
         movers_on_file_request(sim, node, action);
@@ -419,6 +425,7 @@ static void end_process(struct sim *sim, struct sim_node *node, bool silent)
     node->crash_power = false;
     drop_held(node);
     core_free(node->core);
+    scratch_model_free(&node->scratch);
     node->core = NULL;
     net_process_ended(sim, node, silent);
     clients_on_death(sim, node);
@@ -504,6 +511,7 @@ void node_free(struct sim_node *node)
     drop_held(node);
     if (node->core != NULL)
         core_free(node->core);
+    scratch_model_free(&node->scratch);
     node->core = NULL;
     disk_wipe(&node->disk);
     body_model_free(&node->bodies);

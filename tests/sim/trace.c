@@ -14,7 +14,7 @@ static const char *const event_names[] = {
     [EVENT_LOADED] = "loaded", [EVENT_COMMITTED] = "committed", [EVENT_SCANNED] = "scanned",
     [EVENT_ROOM] = "room",     [EVENT_CALL] = "call",           [EVENT_LEAVE] = "leave",
     [EVENT_CHANGE] = "change", [EVENT_PURGED] = "purged",      [EVENT_BODY] = "body",
-    [EVENT_FILE_RESULT] = "file result", [EVENT_WORKED] = "worked"};
+    [EVENT_FILE_RESULT] = "file result", [EVENT_WORKED] = "worked", [EVENT_SCRATCH] = "scratch"};
 static const char *const action_names[] = {
     [ACTION_CONNECT] = "connect",   [ACTION_CLOSE] = "close",     [ACTION_SEND] = "send",
     [ACTION_DATAGRAM] = "datagram", [ACTION_RESOLVE] = "resolve", [ACTION_LOAD] = "load",
@@ -22,7 +22,7 @@ static const char *const action_names[] = {
     [ACTION_REPLY] = "reply",       [ACTION_MEMBER] = "member",   [ACTION_READY] = "ready",
     [ACTION_LOG] = "log",           [ACTION_STOP] = "stop",       [ACTION_UNNAMED] = "unnamed",
     [ACTION_CHANGED] = "changed",   [ACTION_PURGE] = "purge",     [ACTION_BODY] = "body",
-    [ACTION_FILE_REQUEST] = "file request", [ACTION_WORK] = "work"};
+    [ACTION_FILE_REQUEST] = "file request", [ACTION_WORK] = "work", [ACTION_SCRATCH] = "scratch"};
 
 static void hash_u64(struct sim *sim, uint64_t value)
 {

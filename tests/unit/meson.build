@@ -72,6 +72,7 @@ unit_tests = {
   'version': [rules_lib],
   'xattr': [fs_lib, wire_lib],
   'store': [store_lib],
+  'sorter': [io_lib],
   'stream': [io_lib],
   'window': [fs_lib],
   'wire': [wire_lib],

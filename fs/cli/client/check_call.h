@@ -19,9 +19,10 @@ struct check_report {
 };
 
 /* Checks the directory at `path`, whose entries are below `prefix`, or with "" the whole store.
- * Draws a progress bar on a terminal. The caller frees *ret. */
-void check_call(struct remote *remote, const char *path, const char *prefix,
-                struct check_report *ret);
+ * Draws a progress bar on a terminal. The caller frees *ret.
+ * Returns NULL, or if `remote` was lost meanwhile, a new connection, which the caller closes. */
+struct remote *check_call(struct remote *remote, const char *path, const char *prefix,
+                          struct check_report *ret);
 void check_report_free(struct check_report *report);
 
 #endif

@@ -1,6 +1,7 @@
 /* Walks the version lists below a directory; see version_walk.h. */
 #include "cli/client/version_walk.h"
 
+#include "cli/client/directory_queue.h"
 #include "fs/core/store/keys.h"
 #include "rules/annex.h"
 #include "wire/messages.h"
@@ -110,7 +111,7 @@ static void walk_keys(struct version_walk *walk)
 struct search {
     struct version_walk *walk;
     struct map missing; /* a set: the prefixes of the annexes of lists */
-    struct buf queue;   /* references to the directories that are still to be listed */
+    struct directory_queue queue; /* of those that are still to be listed */
     enum toystore_status status;
     uint64_t cookie; /* of the last entry if more follow, or else 0 */
 };
@@ -209,8 +210,7 @@ static void search_directory(struct search *search, struct vfs_node *directory, 
             else if (claim(search, node) && in_scope)
                 walk_bucket(walk, node, node);
             if (node && in_scope)
-                buf_append(&search->queue, (const void *)&(struct vfs_node *){vfs_node_ref(node)},
-                           sizeof(struct vfs_node *));
+                directory_queue_push(&search->queue, node);
         }
         after = page.next;
         reply_clear(&page);
@@ -221,6 +221,7 @@ void version_walk_run(struct version_walk *walk, struct vfs_node *top)
 {
     struct search search = {.walk = walk};
     struct store_face face = remote_face(walk->io->remote);
+    directory_queue_init(&search.queue);
     if (face.protocol(face.arg) >= PROTOCOL_BUCKET_SETTINGS)
         find_annexes(&search);
     for (struct vfs_node *above = top; versions_parent(above); above = versions_parent(above))
@@ -230,13 +231,13 @@ void version_walk_run(struct version_walk *walk, struct vfs_node *top)
         search_directory(&search, NULL, versions_parent(top) == NULL);
     if (versions_parent(top) && has_missing(&search))
         search_directory(&search, top, true);
-    for (size_t at = 0; at < search.queue.size; at += sizeof(struct vfs_node *)) {
-        struct vfs_node *directory;
-        memcpy((void *)&directory, search.queue.blob->data + at, sizeof(struct vfs_node *));
-        if (!walk->is_stopped && !store_io_failed(walk->io) && has_missing(&search))
-            search_directory(&search, directory, true);
+    for (struct vfs_node *directory; !walk->is_stopped && has_missing(&search) &&
+                                     (directory = directory_queue_pop(&search.queue, walk->io));) {
+        search_directory(&search, directory, true);
         vfs_node_unref(directory);
     }
-    buf_free(&search.queue);
+    if (!walk->is_stopped && has_missing(&search) && search.queue.problem[0] != '\0')
+        note_error(walk, "object versions", &(struct reply){.why = search.queue.problem});
+    directory_queue_free(&search.queue);
     map_free(&search.missing);
 }

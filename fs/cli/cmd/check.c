@@ -108,6 +108,8 @@ static void print_findings(FILE *out, const char *lead, const struct check_repor
     const struct check_summary *summary = &report->summary;
     for (size_t i = 0; i < report->finding_count; i++)
         print_finding(out, lead, &report->findings[i]);
+    if (summary->truncated && report->finding_count > 0)
+        fprintf(out, "%sthere are more findings; a check lists them once these are resolved\n", lead);
     print_count(out, lead, summary, summary->lost,
                 "lost; restore them (toystore restore, toystore undelete), or delete them");
     if (has_loss_in_snapshots(report))
@@ -201,8 +203,11 @@ static void print_json(const struct check_report *report, size_t leftovers)
         json_u64(&json, "unfinished_versions", leftovers);
     }
     json_open(&json, "findings", '[');
-    for (size_t i = 0; i < report->finding_count; i++)
+    for (size_t i = 0; i < report->finding_count; i++) {
         put_finding(&json, &report->findings[i]);
+        fwrite(buf_slice(&out).data, 1, out.size, stdout);
+        out.size = 0;
+    }
     json_close(&json, ']');
     json_close(&json, '}');
     fwrite(buf_slice(&out).data, 1, out.size, stdout);
@@ -211,6 +216,22 @@ static void print_json(const struct check_report *report, size_t leftovers)
 }
 
 /* ---- commands ---- */
+
+/* A check may replace cli->remote. `original` is the connection that the command was given. */
+static void use_connection(struct cli *cli, const struct remote *original, struct remote *remote)
+{
+    if (remote == NULL || remote == cli->remote)
+        return;
+    if (cli->remote != original)
+        remote_close(cli->remote);
+    cli->remote = remote;
+}
+
+static void check_again(struct cli *cli, const struct remote *original, struct check_report *report)
+{
+    check_report_free(report);
+    use_connection(cli, original, check_call(cli->remote, "", "", report));
+}
 
 int run_check(struct cli *cli)
 {
@@ -222,9 +243,12 @@ int run_check(struct cli *cli)
         lookup_free(&directory);
         return status;
     }
-    check_call(cli->remote, path, directory.prefix != NULL ? directory.prefix : "", &report);
+    struct remote *original = cli->remote;
+    const char *prefix = directory.prefix != NULL ? directory.prefix : "";
+    use_connection(cli, original, check_call(cli->remote, path, prefix, &report));
     lookup_free(&directory);
     size_t leftovers = check_versions(cli, path, VERSIONS_CHECK, &report).leftovers;
+    use_connection(cli, original, original);
     if (cli->json)
         print_json(&report, leftovers);
     else
@@ -252,7 +276,7 @@ static time_t monotonic_s(void)
 }
 
 /* A node that has just taken part in the repair is probably only suspected. */
-static void retry_unanswered(struct cli *cli, struct check_report *report)
+static void retry_unanswered(struct cli *cli, const struct remote *original, struct check_report *report)
 {
     time_t end_s = monotonic_s() + REPAIR_RETURN_S;
     if (lacks_answer(report))
@@ -260,28 +284,45 @@ static void retry_unanswered(struct cli *cli, struct check_report *report)
                 REPAIR_RETURN_S);
     while (lacks_answer(report) && monotonic_s() < end_s) {
         waiting_sleep(1000);
-        check_report_free(report);
-        check_call(cli->remote, "", "", report);
+        check_again(cli, original, report);
     }
+}
+
+static uint64_t repairable_count(const struct check_report *report)
+{
+    return report->summary.unreachable + report->summary.wrong_links;
+}
+
+/* Repairs what `report` lists, and replaces it if anything has changed. Returns true if another
+ * round is worthwhile: the list was incomplete, and the damage has become less. */
+static bool repair_listed(struct cli *cli, const struct remote *original,
+                          struct check_report *report)
+{
+    bool was_truncated = report->summary.truncated;
+    uint64_t count = repairable_count(report);
+    if (deleted_files_finish(cli->remote, report))
+        check_again(cli, original, report);
+    size_t relisted = check_versions(cli, "", VERSIONS_REPAIR, report).relisted;
+    if (lost_found_repair(cli, report) + relisted == 0)
+        return false;
+    check_again(cli, original, report);
+    if (was_truncated && repairable_count(report) > 0 && repairable_count(report) < count)
+        return true;
+    check_versions(cli, "", VERSIONS_CHECK, report);
+    return false;
 }
 
 /* Standard output has the lines of the nodes, which scripts read, so this uses standard error. */
 int check_after_repair(struct cli *cli, bool retries)
 {
-    struct check_report report;
-    check_call(cli->remote, "", "", &report);
+    struct remote *original = cli->remote;
+    struct check_report report = {0};
+    check_again(cli, original, &report);
     if (retries)
-        retry_unanswered(cli, &report);
-    if (deleted_files_finish(cli->remote, &report)) {
-        check_report_free(&report);
-        check_call(cli->remote, "", "", &report);
-    }
-    size_t relisted = check_versions(cli, "", VERSIONS_REPAIR, &report).relisted;
-    if (lost_found_repair(cli, &report) + relisted > 0) {
-        check_report_free(&report);
-        check_call(cli->remote, "", "", &report);
-        check_versions(cli, "", VERSIONS_CHECK, &report);
-    }
+        retry_unanswered(cli, original, &report);
+    while (repair_listed(cli, original, &report))
+        continue;
+    use_connection(cli, original, original);
     print_findings(stderr, "toystore: ", &report);
     print_problem(&report.summary);
     int status = exit_status_of(&report);

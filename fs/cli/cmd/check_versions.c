@@ -1,24 +1,38 @@
 /* Checks and repairs the version store; see check_versions.h.
  *
- * For each bucket, the names of the data files are read first, and then the lists. A list names a
- * data file before it exists and until it is gone, but each difference is read again all the same,
+ * For each bucket, the names of the data files are read first, and then the lists. Both go into a
+ * sorter, and are then compared name by name. A list names a data file before it exists and until it is gone, but each difference is read again all the same,
  * because the two reads are no snapshot. */
 #include "cli/cmd/check_versions.h"
 
+#include "base/sorter.h"
 #include "cli/client/version_walk.h"
 #include "fs/core/store/keys.h"
+#include "io/temporary_file.h"
 #include "vfs/vfs_annex.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+/* The findings that this file adds are listed up to this size, and only counted beyond it. */
+enum { ADDED_BYTES_MAX = 16 << 20 };
+
+/* The key of a record in the sorter is the name of a data file. The value is this byte, for
+ * NAME_IS_LISTED a struct object_version and the object's key, and then the file's place. Each
+ * string ends with a NUL. */
+enum { NAME_EXISTS, NAME_IS_LISTED };
+
 struct versions_checker {
     struct store_io io;
     enum versions_mode mode;
     struct check_report *report;
-    struct map findings; /* a set: the last components of the paths that the node has found */
-    struct map data; /* of one bucket: name of a data file -> its place, until a list names it */
-    struct arena arena;
+    struct map findings; /* the last component of a path that the node has found -> its element
+                           * of `next_finding` */
+    size_t *next_finding; /* with the same last component, or SIZE_MAX; indexed like the findings */
+    size_t added_bytes;
+    struct temporary_file file;
+    struct scratch scratch;
+    struct sorter names; /* of one bucket */
     struct versions_outcome outcome;
     size_t differences; /* between the lists and the data files of this bucket */
     bool has_loss;      /* so a file without a name may be the only copy of something */
@@ -37,10 +51,15 @@ static void note_problem(struct versions_checker *checker, const char *path,
 static void add_finding(struct versions_checker *checker, uint32_t kind, char *path)
 {
     struct check_report *report = checker->report;
-    report->findings =
-        base_realloc(report->findings, (report->finding_count + 1) * sizeof *report->findings);
-    report->findings[report->finding_count++] = (struct check_finding){
-        .kind = kind, .path = arena_copy(&report->arena, slice_str(path)), .live = true};
+    checker->added_bytes += sizeof *report->findings + strlen(path);
+    if (checker->added_bytes > ADDED_BYTES_MAX) {
+        report->summary.truncated = true;
+    } else {
+        report->findings =
+            base_realloc(report->findings, (report->finding_count + 1) * sizeof *report->findings);
+        report->findings[report->finding_count++] = (struct check_finding){
+            .kind = kind, .path = arena_copy(&report->arena, slice_str(path)), .live = true};
+    }
     ++*(kind == CHECK_LOST ? &report->summary.lost : &report->summary.unreachable);
     checker->has_loss = true;
     checker->differences++;
@@ -61,20 +80,26 @@ static int change_key(struct versions_checker *checker, struct vfs_node *bucket,
 
 /* ---- the data files of a bucket ---- */
 
-/* Adds the files of one page to checker->data, and its directories to `places`. */
+static struct slice with_nul(const char *text)
+{
+    return slice_of(text, strlen(text) + 1);
+}
+
+/* Adds the files of one page to checker->names, and its directories to `places`. */
 static void take_page(struct versions_checker *checker, const char *place, const struct reply *page,
                       struct buf *places)
 {
+    uint8_t type = NAME_EXISTS;
     for (size_t i = 0; i < page->count; i++) {
         const char *name = page->entries[i].name;
+        if (!S_ISDIR(page->entries[i].attr.st_mode)) {
+            SORTER_ADD(&checker->names, slice_str(name), BYTES_OF(type), with_nul(place));
+            continue;
+        }
         size_t size = strlen(place) + strlen(name) + sizeof "/";
-        bool is_directory = S_ISDIR(page->entries[i].attr.st_mode);
-        char *text = arena_alloc(&checker->arena, size);
-        snprintf(text, size, "%s%s%s", place, is_directory ? name : "", is_directory ? "/" : "");
-        if (is_directory)
-            buf_append(places, (const void *)&text, sizeof text);
-        else
-            map_put(&checker->data, slice_str(name), text);
+        char *text = base_alloc(size);
+        snprintf(text, size, "%s%s/", place, name);
+        buf_append(places, (const void *)&text, sizeof text);
     }
 }
 
@@ -92,12 +117,13 @@ static void read_data_names(struct version_walk *walk)
     struct versions_checker *checker = walk->arg;
     struct reply annex = {0};
     struct buf places = {0}; /* pointers */
-    const char *place = "";
+    char *place = NULL;
     if (find_annex(walk, &annex) == 0)
-        buf_append(&places, (const void *)&place, sizeof(const char *));
+        buf_append(&places, (const void *)&(char *){base_string(slice_str(""))}, sizeof place);
     for (uint64_t after = 0; after != 0 || places.size > 0;) {
         struct reply page = {0};
         if (after == 0) {
+            free(place);
             places.size -= sizeof(const char *);
             memcpy((void *)&place, places.blob->data + places.size, sizeof(const char *));
         }
@@ -109,6 +135,7 @@ static void read_data_names(struct version_walk *walk)
         after = page.next;
         reply_clear(&page);
     }
+    free(place);
     buf_free(&places);
     reply_clear(&annex);
 }
@@ -167,6 +194,20 @@ static void check_unlisted(const struct version_walk *walk, struct vfs_path path
     reply_clear(&after);
 }
 
+static void index_findings(struct versions_checker *checker)
+{
+    const struct check_report *report = checker->report;
+    size_t *next = base_realloc(checker->next_finding, (report->finding_count + 1) * sizeof *next);
+    checker->next_finding = next;
+    map_free(&checker->findings);
+    for (size_t i = 0; i < report->finding_count; i++) {
+        struct slice name = key_name(report->findings[i].path);
+        const size_t *earlier = map_get(&checker->findings, name);
+        next[i] = earlier != NULL ? (size_t)(earlier - next) : SIZE_MAX;
+        map_put(&checker->findings, name, &next[i]);
+    }
+}
+
 /* The nodes have found the same differences, but cannot name their versions. */
 static void drop_slot_findings(struct check_report *report, const char *bucket)
 {
@@ -184,34 +225,73 @@ static void drop_slot_findings(struct check_report *report, const char *bucket)
     free(path);
 }
 
+/* A list names a data file that the listing has not shown. */
+static void check_missing(const struct version_walk *walk, struct slice record)
+{
+    struct version_walk at_key = *walk;
+    struct object_version version;
+    struct reply reply = {0};
+    at_key.key = (const char *)sorter_value_take(record, &version, sizeof version).data;
+    version.place = at_key.key + strlen(at_key.key) + 1;
+    char *path = version_walk_path(walk->bucket_name, at_key.key, &version.id);
+    int error = version_walk_open(&at_key, &version, &reply);
+    if (error == -EIO && reply.status == TOYSTORE_NOT_FOUND)
+        add_finding(walk->arg, CHECK_LOST, base_string(slice_str(path)));
+    else if (error < 0 && error != -ENOENT)
+        note_problem(walk->arg, path, &reply);
+    vfs_close(reply.file);
+    reply_clear(&reply);
+    free(path);
+}
+
+/* Takes the records of one name, of which those of existing files come first. `annex` is NULL if
+ * the walk has not seen all lists. */
+static void compare_name(const struct version_walk *walk, struct vfs_node *annex, const char *name)
+{
+    struct versions_checker *checker = walk->arg;
+    struct sorter_record record;
+    char *place = NULL; /* of the file, until a list names it */
+    while (sorter_peek(&checker->names, &record) && slice_equal(record.key, slice_str(name))) {
+        uint8_t type;
+        struct slice rest = sorter_value_take(record.value, &type, sizeof type);
+        if (type == NAME_IS_LISTED && place == NULL && !store_io_failed(walk->io))
+            check_missing(walk, rest);
+        free(place);
+        place = type == NAME_EXISTS ? base_string(rest) : NULL;
+        sorter_pop(&checker->names);
+    }
+    if (place != NULL && annex != NULL && checker->scratch.error == 0) {
+        char *text = path_join(place, name);
+        check_unlisted(walk, (struct vfs_path){.at = annex, .text = text}, place);
+        free(text);
+    }
+    free(place);
+}
+
 static void finish_bucket(struct version_walk *walk)
 {
     struct versions_checker *checker = walk->arg;
     struct reply reply = {0};
-    if (walk->directory[0] == '\0' && walk->errors == 0 && find_annex(walk, &reply) == 0) {
-        MAP_EACH(entry, &checker->data)
-        {
-            char *name = base_string(map_key(entry));
-            char *text = path_join(entry->value, name);
-            if (!store_io_failed(walk->io))
-                check_unlisted(walk, (struct vfs_path){.at = reply.node, .text = text},
-                               entry->value);
-            free(text);
-            free(name);
-        }
+    bool has_all = walk->directory[0] == '\0' && walk->errors == 0 && find_annex(walk, &reply) == 0;
+    sorter_seal(&checker->names);
+    for (struct sorter_record record;
+         !store_io_failed(walk->io) && sorter_peek(&checker->names, &record);) {
+        char *name = base_string(record.key);
+        compare_name(walk, has_all ? reply.node : NULL, name);
+        free(name);
     }
+    sorter_clear(&checker->names);
     reply_clear(&reply);
     if (checker->mode == VERSIONS_REPAIR && !store_io_failed(walk->io)) {
         vfs_annex_prune(walk->bucket, ANNEX_LISTS, reply_store, &reply);
         store_io_wait(walk->io, &reply); /* it fails unless the bucket has no versions */
         reply_clear(&reply);
     }
-    if (checker->differences > 0)
+    if (checker->differences > 0 && checker->scratch.error == 0) {
         drop_slot_findings(checker->report, walk->bucket_name);
+        index_findings(checker);
+    }
     checker->differences = 0;
-    map_free(&checker->data);
-    checker->data = (struct map){0};
-    arena_free(&checker->arena);
 }
 
 /* ---- the lists ---- */
@@ -223,22 +303,17 @@ static void check_version(const struct version_walk *walk, const struct object_v
     struct op_id identity = op_from_public(version->identity);
     char name[OP_TEXT_SIZE + 1];
     op_text(name, &identity);
-    bool is_found = map_get(&checker->findings, slice_str(name)) != NULL;
-    bool exists = map_remove(&checker->data, slice_str(name)) != NULL;
-    if (exists && !is_found)
+    uint8_t type = NAME_IS_LISTED;
+    SORTER_ADD(&checker->names, slice_str(name), BYTES_OF(type), BYTES_OF(*version),
+               with_nul(walk->key), with_nul(version->place));
+    const size_t *first = map_remove(&checker->findings, slice_str(name));
+    if (first == NULL)
         return;
     char *path = version_walk_path(walk->bucket_name, walk->key, &version->id);
-    for (size_t i = 0; is_found && i < report->finding_count; i++)
-        if (slice_equal(key_name(report->findings[i].path), slice_str(name)))
-            report->findings[i].path = arena_copy(&report->arena, slice_str(path));
-    struct reply reply = {0};
-    int error = exists ? 0 : version_walk_open(walk, version, &reply);
-    if (error == -EIO && reply.status == TOYSTORE_NOT_FOUND)
-        add_finding(checker, CHECK_LOST, base_string(slice_str(path)));
-    else if (error < 0 && error != -ENOENT)
-        note_problem(checker, path, &reply);
-    vfs_close(reply.file);
-    reply_clear(&reply);
+    struct slice shown = arena_copy(&report->arena, slice_str(path));
+    for (size_t i = (size_t)(first - checker->next_finding); i != SIZE_MAX;
+         i = checker->next_finding[i])
+        report->findings[i].path = shown;
     free(path);
 }
 
@@ -292,6 +367,19 @@ static void take_nameless(struct versions_checker *checker)
     report->finding_count = kept;
 }
 
+static void end_scratch(struct versions_checker *checker)
+{
+    struct check_report *report = checker->report;
+    char why[300];
+    if (checker->scratch.error != 0) {
+        scratch_explain(&checker->scratch, why, sizeof why);
+        strncat(why, ", or set TMPDIR", sizeof why - strlen(why) - 1);
+        report->summary.problem = arena_copy(&report->arena, slice_str(why));
+    }
+    scratch_free(&checker->scratch);
+    temporary_file_close(&checker->file);
+}
+
 struct versions_outcome check_versions(struct cli *cli, const char *path, enum versions_mode mode,
                                        struct check_report *report)
 {
@@ -303,8 +391,11 @@ struct versions_outcome check_versions(struct cli *cli, const char *path, enum v
                                 .after_bucket = finish_bucket,
                                 .arg = &checker};
     struct reply top = {0};
-    for (size_t i = 0; i < report->finding_count; i++)
-        map_put(&checker.findings, key_name(report->findings[i].path), &checker);
+    index_findings(&checker);
+    temporary_file_init(&checker.file, NULL);
+    scratch_init(&checker.scratch, SCRATCH_BUFFER_SIZE);
+    checker.scratch.file = &checker.file.file;
+    sorter_init(&checker.names, &checker.scratch);
     if (report->summary.problem.size == 0) {
         version_walk_open_io(&checker.io, cli->remote);
         vfs_stat(checker.io.vfs, (struct vfs_path){.text = path, .flags = VFS_FOLLOW}, reply_store,
@@ -315,9 +406,11 @@ struct versions_outcome check_versions(struct cli *cli, const char *path, enum v
             note_problem(&checker, path, &top);
         reply_clear(&top);
     }
+    end_scratch(&checker);
     take_nameless(&checker);
     if (checker.io.vfs)
         store_io_close(&checker.io);
     map_free(&checker.findings);
+    free(checker.next_finding);
     return checker.outcome;
 }

@@ -18,12 +18,12 @@ void writers_handle(struct core *core, const struct rpc_request *request);
 
 /* Starts a check of the directory at `path`, whose entries are below `prefix`; both are empty for
  * the whole store. Returns its id, or 0 if too many checks are running. The check is abandoned
- * unless check_result() is called for it at least once a minute. */
+ * unless check_result() is called for it once a minute; a long check waits up to ten. */
 uint64_t check_begin(struct core *core, struct slice path, struct slice prefix);
 
 struct check_result {
     struct check_summary summary;
-    const struct check_finding *findings; /* by kind and path */
+    const struct check_finding *findings; /* by kind and path; not all if `truncated` */
     size_t finding_count;
 };
 /* Returns the result, borrowed until check_end(), or NULL while the check is running. */

@@ -1,31 +1,37 @@
 /* check_priv: what the files of this folder share.
  *
  * A *view* is the live tree or one snapshot. A set of views is a bit mask, so one pass over the
- * store checks them all. A *suspect* is something wrong that every pass so far has seen. */
+ * store checks them all. A *suspect* is something wrong that every pass so far has seen.
+ * Functions that are marked "In a job" may block; see jobs.c. */
 #ifndef TOYSTORE_CORE_CHECK_PRIV_H
 #define TOYSTORE_CORE_CHECK_PRIV_H
 
 #include "core/check/check.h"
+#include "core/check/directory_table.h"
 #include "core/coord/coord.h"
 #include "core/state/operation.h"
+#include "core/state/scratch_job.h"
 #include "core/state/state.h"
+#include "rules/annex.h"
 #include "rules/history_settings.h"
 #include "rules/key.h"
 #include "rules/old_versions.h"
 #include "wire/file_names.h"
 
 #define KEY_LAST_CHECK ".toystore/config/check"
+#define KEY_CHECK_ATTEMPT ".toystore/config/check-attempt"
 
 enum { CHECK_PASSES = 3, CHECK_RETRY_MS = 1000, CHECK_TRIES = 5, CHECK_TIMEOUT_MS = 10000 };
 
 struct check;
 
-/* ---- views.c ---- */
+/* The failures in a row of one request; see check_may_retry(). Zero it after a success. */
+struct check_retry {
+    unsigned failures;
+    uint64_t until_us;
+};
 
-/* Bit i is snapshot i of the check's settings. */
-__extension__ typedef unsigned __int128 view_set;
-#define VIEW_LIVE ((view_set)1 << 127)
-#define VIEWS_ALL (~(view_set)0)
+/* ---- views.c ---- */
 
 struct snapshot_views {
     struct history_settings settings; /* with only the sealed snapshots */
@@ -69,7 +75,7 @@ struct scan_source {
     enum { SOURCE_IDLE, SOURCE_ASKED, SOURCE_ENDED } state; /* ENDED: it has no further page */
     struct slice next;                                      /* in `frame` */
     uint64_t asked_us;
-    unsigned failures;
+    struct check_retry retry;
 };
 
 enum stream_id { STREAM_OF_NAMES, STREAM_OF_RECORDS, STREAM_OF_PAGES, STREAM_OF_CHUNKS, STREAMS };
@@ -130,63 +136,40 @@ void fetch_pool_init(struct pool *pool, size_t checks_max);
 
 /* ---- directories.c: the tree of directories in all views ---- */
 
-/* One name of a directory. */
-struct edge {
-    struct directory_node *parent, *child;
-    struct edge *next_of_parent, *next_of_child;
-    view_set views;
-    view_set leads; /* the views in which the child's path goes through this name */
-    unsigned pass;
-    enum edge_role {
-        EDGE_NAME,
-        EDGE_CHANGING, /* in a rename's intent record */
-        EDGE_SPARE     /* the directory has another live name, which it keeps by preference */
-    } role;
-    char name[];
-};
-
-struct directory_node {
-    struct slice prefix;
-    struct edge *names, *children;
-    view_set reached, in_scope;
-    uint64_t live_entries, live_files;
-    struct op_id location;      /* the version of its location record */
-    uint64_t location_hash;     /* of the key in that record */
-    struct buf version_entries; /* see versions_note_entry() */
-    struct directory_node *next_queued;
-    bool queued;
-    bool is_adrift; /* this pass has found no live path to it */
-};
-
 struct directories {
-    struct map by_prefix;
-    struct directory_node *last; /* that was looked up */
-    struct op_id locations;      /* a digest of the versions of all location records */
+    struct directory_table table; /* of the last pass that has been resolved */
+    struct op_id locations;       /* a digest of the versions of all location records */
+    /* The directory whose entries are being read, and what is not yet among the facts. */
+    struct buf prefix;
+    struct entry_counts counts;
+    struct buf version_entries;
 };
 
-/* Returns the directory whose entries are below `prefix`, which is added if it is new. */
-struct directory_node *directories_get(struct directories *directories, struct slice prefix);
-void directories_add_name(struct check *check, struct directory_node *parent, struct slice name,
-                          struct slice prefix, view_set views, enum edge_role role);
-void directories_note_location(struct directories *directories, struct slice key,
+/* Makes the directory whose entries are below `prefix` the one that is being read. */
+void directories_enter(struct check *check, struct slice prefix);
+void directories_note_location(struct check *check, struct slice key,
                                const struct version *location);
-void directories_begin_pass(struct directories *directories);
-/* Computes `reached` and `in_scope`, counts the files, and notes the directories that are
- * unreachable or have several names. */
+/* In a job: builds the table, computes `reached` and `in_scope`, counts the files, and notes the
+ * directories that are unreachable or have several names. */
 void directories_resolve(struct check *check);
-/* Writes the path that `directory` has in one of `views`, by preference the live tree, and returns
- * those of `views` in which it has that path. All of `views` must reach it. */
-view_set directory_path(const struct directory_node *directory, view_set views, struct buf *out);
+/* In a job. */
+bool directories_find_annex(struct directory_table *table, struct slice owner_prefix,
+                            enum annex_kind kind, struct directory_node *ret);
+/* In a job: writes the path that `node` has in one of `views`, by preference the live tree, and
+ * returns those of `views` in which it has that path. All of `views` must reach it. */
+view_set directory_path(struct directory_table *table, struct directory_node node, view_set views,
+                        struct buf *out);
 void directories_free(struct directories *directories);
 
 /* ---- versions.c: version lists and their data files ---- */
 
-/* Remembers the live version of an entry of `parent`, if it may be a list or a data file. */
-void versions_note_entry(struct directory_node *parent, const struct version *entry);
-/* Notes the slots of `bucket`, which may be any directory, that lack data files or lists. */
+/* Remembers the live version of an entry that is being read, if it may be a list or a data file. */
+void versions_note_entry(struct directories *directories, const struct version *entry);
+/* In a job: notes the slots of `bucket`, which may be any directory, that lack data files or
+ * lists. */
 void versions_compare(struct check *check, const struct directory_node *bucket);
 
-/* ---- names.c ---- */
+/* ---- references.c ---- */
 
 /* A directory entry that needs a key of the file `file`. */
 struct reference {
@@ -194,38 +177,43 @@ struct reference {
     struct op_id
         copy; /* not zero: it needs this chunk, a copy of an old version; else the record */
     view_set views;
-    struct directory_node *parent;
-    struct reference *next;
     enum {
         NAME_IS_LINK,
         NAME_IS_SIBLING, /* needs the record, which need not list it */
         NAME_IS_CHANGING /* in a rename or a promotion: may refer to the file, or not */
     } role;
-    char name[]; /* then a second string: the suffix of a conflict file, or nothing */
+    bool is_wanted;      /* it is in the scope of the check, or may be */
+    struct slice entry;  /* its key */
+    struct slice suffix; /* that a conflict file has after its name */
 };
 
-/* A binary heap, ordered by file. */
-struct references {
-    struct reference **items;
-    size_t count, capacity;
-};
+/* An op id as the key of a sorter, with the order of op_id_compare(). */
+enum { OP_KEY_SIZE = SESSION_SIZE + sizeof(uint64_t) };
+struct slice op_key(uint8_t bytes[OP_KEY_SIZE], const struct op_id *op);
+struct op_id op_of_key(const uint8_t *bytes);
 
-void check_names_free(struct check *check);
+void reference_add(struct sorter *sorter, struct slice key, const struct reference *reference);
+/* Decodes the value of such a record, and borrows from it. */
+struct reference reference_of(struct slice value);
+/* In a job, after directories_resolve(): moves the references that were found to
+ * SORTER_REFERENCES, each with only the views that reach its directory. */
+void references_sort(struct check *check);
+
+/* ---- names.c ---- */
+
 void check_names_begin(struct check *check);
 /* Reads directory entries until it has to wait. Returns true once all have been read. */
 bool check_names_continue(struct core *core, struct check *check);
-/* Removes and returns a reference to `file`, or NULL. Frees those to earlier files. */
-struct reference *references_take(struct references *references, const struct op_id *file);
-void reference_list_free(struct reference *list);
 
 /* ---- extents.c: the chunks and pages that the versions of one file need ---- */
 
 struct file_version {
     struct op_id op;
     view_set views;
-    struct blob *value; /* NULL: it is in the chunk `copy` */
+    struct blob *value; /* NULL: it is in the chunk `copy`. Once it is read: only its extents */
     struct op_id copy;
-    struct file_pieces pieces;
+    bool is_read;
+    struct file_pieces pieces; /* `extents`, and the size of `patches` */
 };
 
 /* A chunk or page that a version refers to. */
@@ -243,33 +231,64 @@ struct parts {
 struct file_parts {
     struct file_version *versions;
     size_t version_count;
-    struct parts pages, chunks;
+    struct parts pages;
     size_t next_page;    /* of `pages`, to be read */
+    size_t compared_pages; /* with the stored ones */
     bool has_pages;      /* `pages` is complete */
     view_set unreadable; /* views whose record cannot be read or decoded */
 };
 
-/* Reads the file's copies and pages, and fills `pages` and `chunks`. Returns true once they are
- * complete; otherwise check_continue() is called when there is news. */
+/* Reads the file's copies and pages, and fills `pages` and SORTER_CHUNKS. Returns true once they
+ * are complete; otherwise check_continue() is called when there is news. */
 bool extents_continue(struct core *core, struct check *check);
+/* Completes `part` as the next chunk of SORTER_CHUNKS. Zero `part` to get the one after it. */
+enum stream_state extents_next_chunk(struct core *core, struct check *check, struct part *part);
 struct part *parts_find(const struct parts *parts, const struct op_id *name);
 void file_parts_free(struct file_parts *parts);
 
 /* ---- files.c ---- */
 
+/* A name that needs a chunk of the file. */
+struct needed_copy {
+    struct needed_copy *next;
+    struct op_id name;
+    view_set views; /* 0: the chunk has been seen */
+    struct slice entry;
+};
+
+struct live_name {
+    struct hash128 key;
+    bool is_link;
+};
+
 struct checked_file {
-    enum { FILE_NEXT, FILE_RECORD, FILE_EXTENTS, FILE_IN_USE, FILE_PAGES, FILE_CHUNKS } step;
+    enum {
+        FILE_NEXT,
+        FILE_NAMES,
+        FILE_RECORD,
+        FILE_EXTENTS,
+        FILE_IN_USE,
+        FILE_PAGES,
+        FILE_CHUNKS,
+        FILE_END
+    } step;
     struct op_id id;
-    struct reference *names;  /* that need its record */
-    struct reference *copies; /* that need one of its chunks; `views` 0: it has been seen */
+    bool is_wanted;
+    /* The names that need its record are in SORTER_FILE_NAMES. */
+    view_set named, certainly_named;
+    struct buf live_names; /* struct live_name */
+    struct needed_copy *copies;
+    struct arena arena;
     struct file_parts parts;
+    struct part chunk; /* the least that the versions need and that has not been compared */
+    bool has_unreferenced;  /* in the previous pass */
     bool may_use_any_chunk; /* its record is unreadable, or new, or the file is open */
 };
 
 void check_files_begin(struct check *check);
 /* Checks files until it has to wait. Returns true once all have been checked. */
 bool check_files_continue(struct core *core, struct check *check);
-void checked_file_free(struct checked_file *file);
+void checked_file_free(struct check *check);
 
 /* ---- links.c ---- */
 
@@ -289,25 +308,18 @@ struct suspect {
     struct slice entry; /* the name that it concerns; empty: all names of `file` */
     view_set views;
     uint64_t have, want;
-    unsigned pass; /* that saw it last, as `kind_now` in `views_now` */
-    enum check_kind kind_now;
-    view_set views_now;
-};
-
-/* A file that has a suspect. */
-struct suspect_file {
-    struct op_id id;
-    struct reference *names; /* from the last pass that found any */
-    bool has_unreferenced;
+    unsigned pass; /* that has recorded it; set by suspect_of() */
 };
 
 struct suspects {
-    struct map all;                /* identity -> struct suspect */
-    struct map files;              /* FILEID -> struct suspect_file */
-    struct suspect_file **ordered; /* by FILEID */
-    size_t file_count, file_capacity;
-    size_t counts[CHECK_KINDS];
+    uint64_t counts[CHECK_KINDS]; /* of what the first pass has noted */
     bool overflowed[CHECK_KINDS];
+    struct op_id last_file; /* of the last suspect that was noted */
+    /* The outcome of the last pass. */
+    uint64_t confirmed;
+    int settle_ms;   /* for which they must last after the first pass; -1: there are none */
+    uint8_t *filter; /* a Bloom filter of their identities and files */
+    size_t filter_size;
 };
 
 /* Notes something wrong. After the first pass, this only confirms a suspect. Copies `seen`. */
@@ -315,11 +327,19 @@ void suspect_note(struct check *check, const struct suspect *seen);
 /* Notes what is wrong with the copies of a key, if anything. `like` has the other fields. */
 void suspect_note_copies(const struct core *core, struct check *check,
                          const struct scanned *scanned, struct suspect like);
-struct suspect_file *suspects_find_file(const struct suspects *suspects, const struct op_id *file);
-/* Drops the suspects that this pass has not seen. Returns the milliseconds after the first pass for
- * which the others must last, or -1 if there are none. */
-int suspects_end_pass(struct check *check);
-void suspects_clear(struct suspects *suspects);
+/* Clears any suspicion that nothing refers to this chunk, whichever of the two is noted first. */
+void suspects_note_referenced(struct check *check, struct slice chunk);
+/* Notes a name of a file that has a suspect. */
+void suspects_note_name(struct check *check, const struct reference *name);
+/* After the first pass: returns false only if the file has no suspect. */
+bool suspects_may_have_file(const struct suspects *suspects, const struct op_id *file);
+/* In a job: drops the suspects that this pass has not seen. SORTER_SUSPECTS then has, file by file,
+ * the remaining suspects and after them the names. Each record's key begins with op_key(). */
+void suspects_end_pass(struct check *check);
+/* If true, the record is for reference_of(), and otherwise for suspect_of(), which borrows. */
+bool suspect_record_is_name(struct sorter_record record);
+struct suspect suspect_of(struct sorter_record record);
+void suspects_clear(struct check *check);
 
 /* ---- silent_mounts.c ---- */
 
@@ -332,24 +352,28 @@ struct file_writer {
 };
 
 struct silent_mounts {
-    struct map by_session; /* of struct file_writer, in the check's arena */
+    struct arena arena;
+    struct map by_session; /* of struct file_writer */
     struct file_writer *unread;
     bool all_answer; /* every mount that is not retired is known, and has answered */
 };
 
-/* Lists the writers of the suspects that have no name. Returns false if there are none. */
-bool silent_mounts_collect(struct check *check);
+/* If the suspect is a file without a name, adds its writers to `unread`, up to a limit. */
+void silent_mounts_note(struct check *check, const struct suspect *suspect);
 /* Finds out which of those writers may return, and then calls check_continue(). */
 void silent_mounts_read(struct core *core, struct check *check);
-/* If the suspect is a file without a name, gives its finding the silent mount and its grace. */
-void silent_mounts_describe(const struct check *check, const struct suspect *suspect,
+/* If the suspect is a file without a name, gives its finding the silent mount and its grace.
+ * Returns false if its writers were beyond the limit. */
+bool silent_mounts_describe(const struct check *check, const struct suspect *suspect,
                             struct check_finding *finding);
 void silent_mounts_free(struct silent_mounts *silent);
 
 /* ---- findings.c ---- */
 
-/* Turns the suspects into check->result, for the views in `listed`. */
-void findings_make(struct check *check, view_set listed);
+/* In a job: turns the suspects into findings, for the views in check->listed. */
+void findings_make(struct check *check);
+/* After that job has succeeded: completes check->result. */
+void findings_publish(struct check *check);
 
 /* ---- lost_files.c, last_check.c: a function that stores then calls check_continue() ---- */
 
@@ -365,6 +389,36 @@ void check_get(struct core *core, const char *key, ask_done_fn *done, uint64_t h
 void check_put(struct core *core, const char *key, struct slice value, ask_done_fn *done,
                uint64_t handle);
 
+/* ---- jobs.c ---- */
+
+enum sorter_id {
+    SORTER_DIRECTORIES,        /* the facts for the table of directories */
+    SORTER_COPIED_DIRECTORIES, /* see names.c */
+    SORTER_FOUND_REFERENCES,   /* in the order in which they were found */
+    SORTER_REFERENCES,         /* by FILEID */
+    SORTER_FILE_NAMES,         /* of the current file: references */
+    SORTER_CHUNKS,             /* of the current file: the views that need each chunk */
+    SORTER_SUSPECTS,
+    SORTER_SUSPECT_FILES, /* by FILEID: whether it has an unreferenced chunk */
+    SORTERS
+};
+
+struct check_job {
+    struct scratch_job base;
+    void (*work)(struct check *check);
+    bool is_running;
+    bool has_file; /* which the driver must delete */
+    char problem[220];
+};
+
+void check_scratch_init(const struct core *core, struct check *check);
+/* Runs `work` on another thread, and then calls check_continue(). */
+void check_start_job(struct core *core, struct check *check, void (*work)(struct check *check));
+/* Returns true if each sorter can take some records, or return one. Otherwise it has started a job,
+ * and the caller must return without using the check. */
+bool check_sorters_ready(struct core *core, struct check *check);
+void check_delete_file(struct core *core, struct check *check);
+
 /* ---- run.c ---- */
 
 struct check {
@@ -373,10 +427,14 @@ struct check {
     struct arena arena; /* for what lasts as long as the check */
     struct slice path, prefix;
     bool is_automatic;
-    uint64_t conn;          /* of the command that has started it, or 0 */
+    bool is_ended;          /* it waits only for check_release() */
+    uint64_t token;         /* its name for a command, which may come back on another connection */
+    uint64_t conn;          /* of that command, or 0 */
     uint64_t not_before_us; /* of the next request */
     uint64_t first_pass_ended_us;
-    unsigned pass, repeats, tries;
+    uint64_t began_us, progress_us, progress; /* see check_on_progress() */
+    unsigned pass, repeats;
+    struct check_retry retry; /* of the steps that make one request at a time */
     uint32_t layout_oldest, layout_newest; /* when the pass began */
     uint64_t removed;                      /* members removed by force, when the check began */
     node_id *nodes;
@@ -387,16 +445,17 @@ struct check {
     struct snapshot_views views;
     struct scan_stream streams[STREAMS];
     unsigned name_range;
-    struct copied_directory *copied_directories;
+    struct scratch scratch;
+    struct sorter sorters[SORTERS];
+    struct check_job job;
     struct fetches fetches;
     struct directories directories;
-    struct references references;
     struct checked_file file;
-    size_t next_suspect_file;
-    struct map record_copies; /* the keys of chunks that hold old file records; a set */
     struct suspects suspects;
     struct silent_mounts silent;
 
+    view_set listed;     /* the views that still exist at the end */
+    struct buf findings; /* struct check_finding */
     struct check_result result;
     struct map lost_files; /* see lost_files_note() */
     bool has_read_losses;
@@ -409,9 +468,18 @@ struct schedule_state {
     bool has_asked_since;
     uint64_t since_s;    /* when this node first knew of no check; 0: not loaded */
     uint64_t settled_us; /* since when no partition has been moving */
-    uint64_t not_before_us, backoff_s;
-    uint64_t attempted_removed; /* members removed by force before the last automatic check */
-    uint64_t attempted_merges, checked_merges; /* before it, and before the last complete one */
+    enum attempt_step {
+        ATTEMPT_NONE,
+        ATTEMPT_READING,   /* the cluster's last attempt */
+        ATTEMPT_RECORDING, /* a new one */
+        ATTEMPT_RECORDED,  /* its check may begin */
+        ATTEMPT_RUNNING,
+        ATTEMPT_RENEWING, /* it runs, and its time is being recorded */
+        ATTEMPT_ENDING    /* its outcome is being recorded */
+    } step;
+    struct check_attempt attempt; /* as this node has last read or written it */
+    uint64_t renew_due_us;
+    uint64_t attempted_merges, checked_merges; /* before the last attempt, and the last complete one */
     bool has_earlier_merge;                    /* an earlier process has left a merge unchecked */
     uint64_t running;                          /* the id of the automatic check, or 0 */
 };
@@ -428,7 +496,19 @@ struct check *check_find(const struct core *core, uint64_t id);
 void check_continue(struct core *core, struct check *check);
 /* Returns true if the check may send a request now. Otherwise it is continued when it may. */
 bool check_may_ask(struct core *core, struct check *check);
-/* Paces an automatic check, after the answer to a request that was sent at `asked_us`. */
+/* Notes that a request or a job has got somewhere. All deadlines count from that. */
+void check_on_progress(const struct core *core, struct check *check);
+/* Notes a failed request, and returns true if it is to be repeated. A check waits for as long as it
+ * has worked, up to a limit. If the failure `is_likely_brief`, it makes a few tries in any case. */
+bool check_may_retry(const struct core *core, const struct check *check, struct check_retry *retry,
+                     bool is_likely_brief);
+/* Like check_may_retry() with check->retry, but also calls `again` after a pause. */
+bool check_retry_later(struct core *core, struct check *check,
+                       void (*again)(struct core *core, struct timer *timer));
+/* Frees a check that has ended, once its job has. */
+void check_release(struct core *core, struct check *check);
+/* Notes progress and paces an automatic check, after the answer to a request that was sent at
+ * `asked_us`. */
 void check_on_answer(struct core *core, struct check *check, uint64_t asked_us);
 /* Notes why not everything can be checked. The check ends when it is next continued. */
 __attribute__((format(printf, 2, 3))) void check_fail(struct check *check, const char *format, ...);

@@ -4,31 +4,52 @@
 
 enum { FINDINGS_BYTES_MAX = 512 << 10 };
 
-static void reply_progress(struct core *core, const struct rpc_request *request, uint64_t id,
-                           uint32_t first)
+static void reply_progress(struct core *core, const struct rpc_request *request,
+                           struct check *check, uint32_t first)
 {
-    const struct check *check = check_find(core, id);
+    uint64_t id = check->operation.handle;
     const struct check_result *result = check_result(core, id);
     struct buf summary = {0}, findings = {0};
     uint32_t count = 0;
+    check->conn = request->origin.conn;
     if (result != NULL) {
         check_summary_encode(&summary, &result->summary);
         while ((size_t)first + count < result->finding_count && findings.size < FINDINGS_BYTES_MAX)
             check_finding_encode(&findings, &result->findings[first + count++]);
     }
     uint64_t permille = check->keys_read * 1000 / max_u64(check->keys_total, 1);
-    RPC_REPLY(core, &request->origin, check_reply,
+    RPC_REPLY(core, &request->origin, check_progress_reply,
               {.status = TOYSTORE_OK,
-               .id = id,
+               .id = check->token,
                .pass = check->pass,
                .permille = (uint32_t)min_u64(permille, 1000),
                .done = result != NULL,
                .summary = buf_slice(&summary),
-               .findings = {count, buf_slice(&findings)}});
+               .findings = {count, buf_slice(&findings)},
+               .progress = check->progress});
     buf_free(&summary);
     buf_free(&findings);
     if (result != NULL && count == 0)
         check_end(core, id);
+}
+
+/* The token is random, so that it names no other check after a restart of this node. */
+static struct check *start(struct core *core, const struct check_request *ask)
+{
+    uint64_t id = check_begin(core, ask->path, ask->prefix);
+    struct check *check = check_find(core, id);
+    if (check != NULL)
+        check->token = prng_next(&core->prng) | 1;
+    return check;
+}
+
+static struct check *find_by_token(struct core *core, uint64_t token)
+{
+    struct check *check;
+    POOL_EACH(check, &core->checker->checks)
+    if (token != 0 && check->token == token && !check->is_ended)
+        return check;
+    return NULL;
 }
 
 void check_handle(struct core *core, const struct rpc_request *request)
@@ -43,16 +64,15 @@ void check_handle(struct core *core, const struct rpc_request *request)
         last_check_read(core, &request->origin);
         return;
     }
-    uint64_t id = ask.action == CHECK_START ? check_begin(core, ask.path, ask.prefix) : ask.id;
-    struct check *check = check_find(core, id);
-    if (check != NULL && ask.action == CHECK_START)
-        check->conn = request->origin.conn;
-    if (check != NULL && !check->is_automatic && check->conn == request->origin.conn)
-        reply_progress(core, request, id, ask.first);
+    struct check *check =
+        ask.action == CHECK_START ? start(core, &ask) : find_by_token(core, ask.id);
+    if (check != NULL)
+        reply_progress(core, request, check, ask.first);
     else if (ask.action == CHECK_START)
         rpc_fail(core, &request->origin, TOYSTORE_BUSY,
                  "too many checks are running at this node; try again later");
     else
         rpc_fail(core, &request->origin, TOYSTORE_NOT_FOUND,
-                 "the node has abandoned the check, because the command was paused; repeat it");
+                 "the node has abandoned the check, because the command was paused or the node "
+                 "has restarted; repeat it");
 }

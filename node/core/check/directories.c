@@ -1,85 +1,51 @@
-/* directories: the directories of all views as one graph. A node is the prefix of a directory's
- * entries, and an edge is one of its names, with the views that show that name. */
+/* directories: finds out which views reach each directory, and which directories are unreachable or
+ * have several names. The first half of a pass collects the facts; a job does the rest, on the
+ * table that it builds from them (directory_table.h). */
 #include "core/check/check_priv.h"
 
 #include "rules/annex.h"
 #include "rules/fork.h"
 
-#include <stdlib.h>
+enum { VERSION_ENTRIES_BYTES_MAX = 4096 };
 
-struct directory_node *directories_get(struct directories *directories, struct slice prefix)
+/* ---- collecting the facts ---- */
+
+static void flush_entries(struct check *check)
 {
-    struct directory_node *node = directories->last;
-    if (node == NULL || !slice_equal(node->prefix, prefix))
-        node = map_get(&directories->by_prefix, prefix);
-    if (node == NULL) {
-        node = base_alloc(sizeof *node + prefix.size + 1);
-        if (prefix.size > 0)
-            memcpy(node + 1, prefix.data, prefix.size);
-        node->prefix = slice_of(node + 1, prefix.size);
-        map_put(&directories->by_prefix, prefix, node);
-    }
-    directories->last = node;
-    return node;
+    struct directories *directories = &check->directories;
+    directory_fact_entries(&check->sorters[SORTER_DIRECTORIES], buf_slice(&directories->prefix),
+                           directories->counts, buf_slice(&directories->version_entries));
+    directories->counts = (struct entry_counts){0};
+    directories->version_entries.size = 0;
 }
 
-/* Frees the names of `node` that are from before the pass `pass`, except those in a view of
- * `kept`, which are left with these views. */
-static void drop_names(struct directory_node *node, unsigned pass, view_set kept)
+void directories_enter(struct check *check, struct slice prefix)
 {
-    for (struct edge **link = &node->names; *link != NULL;) {
-        struct edge *edge = *link;
-        if (edge->pass < pass)
-            edge->views &= kept;
-        if (edge->views != 0) {
-            link = &edge->next_of_child;
-            continue;
-        }
-        *link = edge->next_of_child;
-        free(edge);
-    }
+    struct directories *directories = &check->directories;
+    if (slice_equal(prefix, buf_slice(&directories->prefix)) &&
+        directories->version_entries.size < VERSION_ENTRIES_BYTES_MAX)
+        return;
+    flush_entries(check);
+    directories->prefix.size = 0;
+    buf_append(&directories->prefix, prefix.data, prefix.size);
 }
 
-void directories_add_name(struct check *check, struct directory_node *parent, struct slice name,
-                          struct slice prefix, view_set views, enum edge_role role)
-{
-    struct directory_node *child = directories_get(&check->directories, prefix);
-    if (views & VIEW_LIVE)
-        drop_names(child, check->pass, 0);
-    struct edge *edge = base_alloc(sizeof *edge + name.size + 1);
-    *edge = (struct edge){.parent = parent,
-                          .child = child,
-                          .next_of_child = child->names,
-                          .views = views,
-                          .pass = check->pass,
-                          .role = role};
-    memcpy(edge->name, name.data, name.size);
-    child->names = edge;
-}
-
-void directories_note_location(struct directories *directories, struct slice key,
+void directories_note_location(struct check *check, struct slice key,
                                const struct version *location)
 {
     const struct op_id *version = &location->op;
-    struct directory_node *node = directories_get(directories, key);
-    node->location = *version;
-    node->location_hash = hash64(location->value);
-    directories->locations.sequence +=
+    directory_fact_location(&check->sorters[SORTER_DIRECTORIES], key,
+                            (struct directory_location){*version, hash64(location->value)});
+    check->directories.locations.sequence +=
         hash64_seeded(slice_of(version->session.bytes, SESSION_SIZE), version->sequence);
 }
 
-/* A pass can miss a directory that is being renamed. Its live name therefore stays until a later
- * pass finds another. */
-void directories_begin_pass(struct directories *directories)
+void directories_free(struct directories *directories)
 {
-    directories->locations = (struct op_id){0};
-    MAP_EACH(entry, &directories->by_prefix)
-    {
-        struct directory_node *node = entry->value;
-        drop_names(node, UINT32_MAX, VIEW_LIVE);
-        buf_free(&node->version_entries);
-        *node = (struct directory_node){.prefix = node->prefix, .names = node->names};
-    }
+    directory_table_free(&directories->table);
+    buf_free(&directories->prefix);
+    buf_free(&directories->version_entries);
+    *directories = (struct directories){.table = directories->table};
 }
 
 /* ---- reachability ---- */
@@ -91,92 +57,135 @@ static view_set *marks_of(struct directory_node *node, enum marking marking)
     return marking == MARK_REACHED ? &node->reached : &node->in_scope;
 }
 
-/* Marks `top` in `views`, and each directory below it in the views in which it is below. */
-static void mark_below(struct directory_node *top, view_set views, enum marking marking)
+/* Adds `views` to the marks of `node`, and offers its marks to the edges below it. */
+static void mark(struct directory_table *table, struct directory_node *node, view_set views,
+                 enum marking marking, struct sorter *offers)
 {
-    struct directory_node *queue = top;
-    *marks_of(top, marking) |= views;
-    top->next_queued = NULL;
-    while (queue != NULL) {
-        struct directory_node *node = queue;
-        queue = node->next_queued;
-        node->queued = false;
-        for (struct edge *edge = node->children; edge != NULL; edge = edge->next_of_parent) {
-            struct directory_node *child = edge->child;
-            view_set added = *marks_of(node, marking) & edge->views & ~*marks_of(child, marking);
-            *marks_of(child, marking) |= added;
-            if (marking == MARK_REACHED)
-                edge->leads |= added;
-            if (added == 0 || child->queued)
-                continue;
-            child->queued = true;
-            child->next_queued = queue;
-            queue = child;
-        }
+    uint8_t key[sizeof(uint64_t)];
+    view_set marks = *marks_of(node, marking) |= views;
+    directory_put(table, node);
+    for (uint64_t i = 0, edge; directory_child_at(table, node, i, &edge); i++)
+        SORTER_ADD(offers, sorter_key_of_u64(key, edge), BYTES_OF(marks));
+}
+
+static void take_offer(struct directory_table *table, struct sorter_record offer,
+                       enum marking marking, struct sorter *offers)
+{
+    struct directory_node child;
+    struct edge edge;
+    view_set added;
+    sorter_value_take(offer.value, &added, sizeof added);
+    if (!edge_get(table, sorter_key_to_u64(offer.key.data), &edge) ||
+        !directory_get(table, edge.child, &child))
+        return;
+    added &= edge.views & ~*marks_of(&child, marking);
+    if (added == 0)
+        return;
+    if (marking == MARK_REACHED) {
+        edge.leads |= added;
+        edge_put(table, &edge);
+    }
+    mark(table, &child, added, marking, offers);
+}
+
+/* Marks the directory `top` in `views`, and each directory below it in the views in which it is
+ * below. The search takes one level at a time, sorted, so that it reads the table in order. */
+static void mark_below(struct directory_table *table, uint64_t top, view_set views,
+                       enum marking marking)
+{
+    struct directory_node node;
+    struct sorter level, next;
+    struct sorter_record offer;
+    sorter_init(&next, table->scratch);
+    if (directory_get(table, top, &node))
+        mark(table, &node, views, marking, &next);
+    for (bool has_offers = true; has_offers; sorter_clear(&level)) {
+        level = next;
+        sorter_init(&next, table->scratch);
+        sorter_seal(&level);
+        for (has_offers = false; sorter_next(&level, &offer); has_offers = true)
+            take_offer(table, offer, marking, &next);
     }
 }
 
-/* Returns the live name of `node` that has the least key, so that all passes choose the same. */
-static struct edge *first_live_name(const struct directory_node *node)
+/* Finds the live name of `node` that has the least key, so that all passes choose the same. */
+static bool first_live_name(struct directory_table *table, const struct directory_node *node,
+                            struct buf *ret_key)
 {
-    struct edge *first = NULL;
-    for (struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
-        if ((edge->views & VIEW_LIVE) == 0)
+    struct buf key = {0};
+    struct edge edge;
+    bool is_found = false;
+    for (uint64_t i = 0; directory_name_at(table, node, i, &edge); i++) {
+        if ((edge.views & VIEW_LIVE) == 0)
             continue;
-        int order = first != NULL ? slice_compare(edge->parent->prefix, first->parent->prefix) : -1;
-        if (order < 0 || (order == 0 && strcmp(edge->name, first->name) < 0))
-            first = edge;
+        if (!is_found || slice_compare(edge_key(table, &edge, &key), buf_slice(ret_key)) < 0)
+            edge_key(table, &edge, ret_key);
+        is_found = true;
     }
-    return first;
+    buf_free(&key);
+    return is_found;
 }
 
-static void edge_key(const struct edge *edge, struct buf *out)
+/* Replaces `node` with the parent of its first live name. Returns false if it has none. */
+static bool climb(struct directory_table *table, struct directory_node *node)
 {
-    out->size = 0;
-    key_join(out, edge->parent->prefix, slice_str(edge->name));
+    struct buf key = {0};
+    struct directory_node parent;
+    bool has_parent = first_live_name(table, node, &key) &&
+                      directory_find(table, key_parent(buf_slice(&key)), &parent);
+    if (has_parent)
+        *node = parent;
+    buf_free(&key);
+    return has_parent;
 }
 
 /* Returns the directory above `node` that has no name, or else the one with the least prefix in the
- * cycle above it. */
-static struct directory_node *find_top(struct directory_node *node, size_t directory_count)
+ * cycle above it, which Brent's algorithm finds. */
+static struct directory_node find_top(struct directory_table *table, struct directory_node node)
 {
-    for (size_t steps = 0; steps < directory_count; steps++) {
-        const struct edge *edge = first_live_name(node);
-        if (edge == NULL)
+    uint64_t landmark = node.index;
+    for (uint64_t steps = 1;; steps++) {
+        if (!climb(table, &node))
             return node;
-        node = edge->parent;
+        if (node.index == landmark)
+            break;
+        if ((steps & (steps - 1)) == 0)
+            landmark = node.index;
     }
-    struct directory_node *top = node;
-    for (struct directory_node *at = node; (at = first_live_name(at)->parent) != node;)
-        if (slice_compare(at->prefix, top->prefix) < 0)
-            top = at;
+    struct directory_node top = node;
+    while (climb(table, &node) && node.index != landmark)
+        if (node.index < top.index)
+            top = node;
     return top;
 }
 
 /* Each rename of a directory changes its location record (PROTOCOL 11), and so ends a suspicion.
  * The prefix of a directory from before protocol version 3 does not lead to that record. */
-static struct op_id location_version(const struct check *check, const struct directory_node *node)
+static struct op_id location_version(const struct check *check, const struct directory_node *node,
+                                     struct slice prefix)
 {
-    return fork_is_location(node->prefix) ? node->location : check->directories.locations;
+    return fork_is_location(prefix) ? node->location.version : check->directories.locations;
 }
 
 /* In a cycle, the finding's `entry` is the name of `top`. */
-static void note_unreachable(struct check *check, struct directory_node *top)
+static void note_unreachable(struct check *check, struct directory_node top)
 {
-    const struct edge *name = first_live_name(top);
-    struct buf key = {0};
-    mark_below(top, VIEW_LIVE, MARK_REACHED);
+    struct directory_table *table = &check->directories.table;
+    struct buf prefix = {0}, key = {0};
+    mark_below(table, top.index, VIEW_LIVE, MARK_REACHED);
     if (!check_is_whole(check))
         return;
-    mark_below(top, VIEW_LIVE, MARK_IN_SCOPE);
-    if (name != NULL)
-        edge_key(name, &key);
-    suspect_note(check, &(struct suspect){.kind = CHECK_UNREACHABLE_DIRECTORY,
-                                          .key = top->prefix,
-                                          .version = location_version(check, top),
-                                          .entry = buf_slice(&key),
-                                          .views = VIEW_LIVE,
-                                          .have = name != NULL});
+    mark_below(table, top.index, VIEW_LIVE, MARK_IN_SCOPE);
+    bool has_name = first_live_name(table, &top, &key);
+    directory_prefix(table, &top, &prefix);
+    suspect_note(check,
+                 &(struct suspect){.kind = CHECK_UNREACHABLE_DIRECTORY,
+                                   .key = buf_slice(&prefix),
+                                   .version = location_version(check, &top, buf_slice(&prefix)),
+                                   .entry = buf_slice(&key),
+                                   .views = VIEW_LIVE,
+                                   .have = has_name});
+    buf_free(&prefix);
     buf_free(&key);
 }
 
@@ -184,41 +193,45 @@ static void note_unreachable(struct check *check, struct directory_node *top)
 
 /* Hides all live names of `node` but one, by preference that in its location record. Siblings of
  * one name are one name. */
-static void hide_spare_names(const struct check *check, struct directory_node *node)
+static void hide_spare_names(struct directory_table *table, const struct directory_node *node)
 {
-    if (node->names == NULL || node->names->next_of_child == NULL)
-        return;
-    const struct edge *kept = first_live_name(node);
-    struct buf key = {0};
-    bool is_certain = true;
-    for (const struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
-        if ((edge->views & VIEW_LIVE) == 0)
+    struct buf kept = {0}, key = {0};
+    struct edge edge;
+    bool is_certain = node->names.count > 1 && first_live_name(table, node, &kept);
+    for (uint64_t i = 0; is_certain && directory_name_at(table, node, i, &edge); i++) {
+        if ((edge.views & VIEW_LIVE) == 0)
             continue;
-        is_certain = is_certain && edge->role != EDGE_CHANGING && edge->pass == check->pass;
-        edge_key(edge, &key);
-        if (hash64(buf_slice(&key)) == node->location_hash)
-            kept = edge;
+        is_certain = edge.role != EDGE_CHANGING;
+        if (hash64(edge_key(table, &edge, &key)) == node->location.key_hash)
+            edge_key(table, &edge, &kept);
     }
+    for (uint64_t i = 0; is_certain && directory_name_at(table, node, i, &edge); i++) {
+        if ((edge.views & VIEW_LIVE) == 0 ||
+            slice_equal(edge_key(table, &edge, &key), buf_slice(&kept)))
+            continue;
+        edge.role = EDGE_SPARE;
+        edge.views &= ~VIEW_LIVE;
+        edge_put(table, &edge);
+    }
+    buf_free(&kept);
     buf_free(&key);
-    for (struct edge *edge = node->names; is_certain && edge != NULL; edge = edge->next_of_child)
-        if ((edge->views & VIEW_LIVE) &&
-            (edge->parent != kept->parent || strcmp(edge->name, kept->name) != 0)) {
-            edge->role = EDGE_SPARE;
-            edge->views &= ~VIEW_LIVE;
-        }
 }
 
 /* Shows the hidden names again. One of them leads to `node` if the preferred name does not. */
-static void show_spare_names(struct directory_node *node)
+static void show_spare_names(struct directory_table *table, struct directory_node node)
 {
-    for (struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
-        if (edge->role != EDGE_SPARE)
+    struct directory_node parent;
+    struct edge edge;
+    for (uint64_t i = 0; node.names.count > 1 && directory_name_at(table, &node, i, &edge); i++) {
+        if (edge.role != EDGE_SPARE || !edge_parent(table, &edge, &parent))
             continue;
-        edge->views |= VIEW_LIVE;
-        if (edge->parent->reached & ~node->reached & VIEW_LIVE) {
-            edge->leads |= VIEW_LIVE;
-            mark_below(node, VIEW_LIVE, MARK_REACHED);
-        }
+        view_set added = parent.reached & ~node.reached & VIEW_LIVE;
+        edge.views |= VIEW_LIVE;
+        edge.leads |= added;
+        edge_put(table, &edge);
+        node.reached |= added;
+        if (added != 0)
+            mark_below(table, node.index, added, MARK_REACHED);
     }
 }
 
@@ -226,177 +239,195 @@ static void show_spare_names(struct directory_node *node)
  * finding's `key` is the name that stays. */
 static void note_extra_names(struct check *check, const struct directory_node *node)
 {
-    const struct edge *kept = NULL;
+    struct directory_table *table = &check->directories.table;
+    struct buf prefix = {0}, kept = {0}, key = {0};
+    struct edge edge;
     uint64_t spares = 0;
-    for (const struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
-        spares += edge->role == EDGE_SPARE;
-        kept = edge->leads & VIEW_LIVE ? edge : kept;
-    }
-    if (spares == 0 || kept == NULL)
+    if (node->names.count < 2)
         return;
-    struct buf kept_key = {0}, key = {0};
-    edge_key(kept, &kept_key);
-    for (const struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
-        edge_key(edge, &key);
-        if ((edge->views & VIEW_LIVE) && !slice_equal(buf_slice(&key), buf_slice(&kept_key)))
+    for (uint64_t i = 0; directory_name_at(table, node, i, &edge); i++) {
+        spares += edge.role == EDGE_SPARE;
+        if (edge.leads & VIEW_LIVE)
+            edge_key(table, &edge, &kept);
+    }
+    struct op_id version = location_version(check, node, directory_prefix(table, node, &prefix));
+    for (uint64_t i = 0; spares > 0 && kept.size > 0 && directory_name_at(table, node, i, &edge);
+         i++)
+        if ((edge.views & VIEW_LIVE) &&
+            !slice_equal(edge_key(table, &edge, &key), buf_slice(&kept)))
             suspect_note(check, &(struct suspect){.kind = CHECK_WRONG_LINKS,
-                                                  .key = buf_slice(&kept_key),
-                                                  .version = location_version(check, node),
+                                                  .key = buf_slice(&kept),
+                                                  .version = version,
                                                   .entry = buf_slice(&key),
                                                   .views = VIEW_LIVE,
                                                   .have = spares + 1,
                                                   .want = 1});
-    }
-    buf_free(&kept_key);
+    buf_free(&prefix);
+    buf_free(&kept);
     buf_free(&key);
 }
 
 /* ---- all directories ---- */
 
+bool directories_find_annex(struct directory_table *table, struct slice owner_prefix,
+                            enum annex_kind kind, struct directory_node *ret)
+{
+    struct buf prefix = {0};
+    annex_prefix(&prefix, owner_prefix, kind);
+    bool is_found = directory_find(table, buf_slice(&prefix), ret);
+    buf_free(&prefix);
+    return is_found;
+}
+
 /* Marks the annexes of `owner` (rules/annex.h). Snapshots are read for versions, not for uploads.
  */
-static void mark_annexes(struct directories *directories, const struct directory_node *owner)
+static void mark_annexes(struct directory_table *table, const struct directory_node *owner)
 {
+    struct buf prefix = {0};
+    directory_prefix(table, owner, &prefix);
     for (enum annex_kind kind = ANNEX_VERSIONS; kind <= ANNEX_LISTS; kind++) {
-        struct buf prefix = {0};
-        annex_prefix(&prefix, owner->prefix, kind);
-        const struct directory_node *annex = map_get(&directories->by_prefix, buf_slice(&prefix));
-        buf_free(&prefix);
-        for (struct edge *edge = annex ? annex->names : NULL; edge; edge = edge->next_of_child) {
-            view_set shown = edge->views & (kind == ANNEX_UPLOADS ? VIEW_LIVE : owner->reached);
-            edge->leads |= shown;
-            mark_below(edge->child, shown, MARK_REACHED);
-            mark_below(edge->child, shown & owner->in_scope, MARK_IN_SCOPE);
+        struct directory_node annex;
+        struct edge edge;
+        if (!directories_find_annex(table, buf_slice(&prefix), kind, &annex))
+            continue;
+        for (uint64_t i = 0; directory_name_at(table, &annex, i, &edge); i++) {
+            view_set shown = edge.views & (kind == ANNEX_UPLOADS ? VIEW_LIVE : owner->reached);
+            edge.leads |= shown;
+            edge_put(table, &edge);
+            mark_below(table, annex.index, shown, MARK_REACHED);
+            mark_below(table, annex.index, shown & owner->in_scope, MARK_IN_SCOPE);
         }
     }
+    buf_free(&prefix);
+}
+
+static bool find_child(struct directory_table *table, const struct directory_node *node,
+                       struct slice name, view_set view, struct edge *ret)
+{
+    struct buf key = {0};
+    bool is_found = false;
+    for (uint64_t i = 0, index; !is_found && directory_child_at(table, node, i, &index); i++)
+        is_found = edge_get(table, index, ret) && (ret->views & view) &&
+                   slice_equal(key_name(edge_key(table, ret, &key)), name);
+    buf_free(&key);
+    return is_found;
 }
 
 /* In a snapshot, the path may lead to another directory than it does now. */
-static void mark_scope_by_path(struct check *check)
+static void mark_scope_by_path(struct check *check, const struct directory_node *root)
 {
+    struct directory_table *table = &check->directories.table;
     for (view_set left = check->views.all; left != 0;) {
         view_set view = left & -left, same = left;
-        struct directory_node *node = directories_get(&check->directories, slice_of(NULL, 0));
-        for (struct slice rest = check->path; node != NULL && rest.size > 0;) {
+        struct directory_node node = *root;
+        bool exists = true;
+        for (struct slice rest = check->path; exists && rest.size > 0;) {
             const uint8_t *slash = memchr(rest.data, '/', rest.size);
             size_t size = slash != NULL ? (size_t)(slash - rest.data) : rest.size;
-            const struct edge *edge = node->children;
-            while (edge != NULL && ((edge->views & view) == 0 ||
-                                    !slice_equal(slice_str(edge->name), slice_of(rest.data, size))))
-                edge = edge->next_of_parent;
-            node = edge != NULL ? edge->child : NULL;
-            same &= edge != NULL ? edge->views : view;
+            struct edge edge;
+            exists = find_child(table, &node, slice_of(rest.data, size), view, &edge) &&
+                     directory_get(table, edge.child, &node);
+            same &= exists ? edge.views : view;
             size = min_size(size + 1, rest.size);
             rest = slice_of(rest.data + size, rest.size - size);
         }
-        if (node != NULL)
-            mark_below(node, same, MARK_IN_SCOPE);
+        if (exists)
+            mark_below(table, node.index, same, MARK_IN_SCOPE);
         left &= ~same;
     }
 }
 
-static void mark_reached(struct check *check, struct directory_node *root,
-                         struct directory_node *hidden)
+/* Returns true if the store has annexes. */
+static bool mark_all(struct check *check)
 {
-    MAP_EACH(entry, &check->directories.by_prefix)
-    {
-        struct directory_node *node = entry->value;
-        for (struct edge *edge = node->names; edge != NULL; edge = edge->next_of_child) {
-            edge->leads = 0;
-            edge->role = edge->role == EDGE_SPARE ? EDGE_NAME : edge->role;
-            edge->next_of_parent = edge->parent->children;
-            edge->parent->children = edge;
-        }
-        hide_spare_names(check, node);
-    }
-    mark_below(root, check->views.all, MARK_REACHED);
-    mark_below(hidden, VIEW_LIVE, MARK_REACHED);
-    MAP_EACH(entry, &check->directories.by_prefix)
-    show_spare_names(entry->value);
+    struct directory_table *table = &check->directories.table;
+    struct directory_node root, hidden, node;
+    if (!directory_find(table, slice_of(NULL, 0), &root) ||
+        !directory_find(table, slice_str(HIDDEN_ROOT), &hidden))
+        return false;
+    for (uint64_t index = 0; directory_get(table, index, &node); index++)
+        hide_spare_names(table, &node);
+    mark_below(table, root.index, check->views.all, MARK_REACHED);
+    mark_below(table, hidden.index, VIEW_LIVE, MARK_REACHED);
+    for (uint64_t index = 0; directory_get(table, index, &node); index++)
+        show_spare_names(table, node);
+    if (directory_find(table, check->prefix, &node))
+        mark_below(table, node.index, node.reached | VIEW_LIVE, MARK_IN_SCOPE);
+    if (check_is_whole(check))
+        mark_below(table, hidden.index, VIEW_LIVE, MARK_IN_SCOPE);
+    else
+        mark_scope_by_path(check, &root);
+    bool has_annexes = hidden.children.count > 0;
+    for (uint64_t index = 0; has_annexes && directory_get(table, index, &node); index++)
+        mark_annexes(table, &node);
+    return has_annexes;
 }
 
 void directories_resolve(struct check *check)
 {
-    struct directories *directories = &check->directories;
-    struct directory_node *root = directories_get(directories, slice_of(NULL, 0));
-    struct directory_node *hidden = directories_get(directories, slice_str(HIDDEN_ROOT));
-    struct directory_node *scope = directories_get(directories, check->prefix);
-    mark_reached(check, root, hidden);
-    mark_below(scope, scope->reached | VIEW_LIVE, MARK_IN_SCOPE);
-    if (check_is_whole(check))
-        mark_below(hidden, VIEW_LIVE, MARK_IN_SCOPE);
-    else
-        mark_scope_by_path(check);
-    MAP_EACH(entry, &directories->by_prefix)
-    {
-        const struct directory_node *node = entry->value;
-        if (hidden->children != NULL)
-            mark_annexes(directories, node);
-    }
-    MAP_EACH(entry, &directories->by_prefix)
-    {
-        struct directory_node *node = entry->value;
-        node->is_adrift = (node->reached & VIEW_LIVE) == 0;
-    }
-    MAP_EACH(entry, &directories->by_prefix)
-    {
-        struct directory_node *node = entry->value;
-        if (node->live_entries > 0 && (node->reached & VIEW_LIVE) == 0)
-            note_unreachable(check, find_top(node, directories->by_prefix.count));
-    }
+    struct directory_table *table = &check->directories.table;
     struct check_summary *summary = &check->result.summary;
-    summary->files = summary->directories = 0;
-    MAP_EACH(entry, &directories->by_prefix)
-    {
-        const struct directory_node *node = entry->value;
-        note_extra_names(check, node);
-        if ((node->in_scope & VIEW_LIVE) == 0)
-            continue;
-        if (hidden->children != NULL)
-            versions_compare(check, node);
-        summary->files += node->live_files;
-        summary->directories += node->live_entries - node->live_files;
+    const struct slice needed[] = {slice_of(NULL, 0), slice_str(HIDDEN_ROOT), check->prefix};
+    struct directory_node node;
+    for (size_t i = 0; i < ARRAY_COUNT(needed); i++)
+        directories_enter(check, needed[i]);
+    flush_entries(check);
+    directory_table_build(table, &check->sorters[SORTER_DIRECTORIES]);
+    bool has_annexes = mark_all(check);
+    for (uint64_t index = 0; directory_get(table, index, &node); index++) {
+        node.is_adrift = (node.reached & VIEW_LIVE) == 0;
+        if (node.is_adrift)
+            directory_put(table, &node);
     }
+    for (uint64_t index = 0; directory_get(table, index, &node); index++)
+        if (node.counts.live_entries > 0 && (node.reached & VIEW_LIVE) == 0)
+            note_unreachable(check, find_top(table, node));
+    summary->files = summary->directories = 0;
+    for (uint64_t index = 0; directory_get(table, index, &node); index++) {
+        note_extra_names(check, &node);
+        if ((node.in_scope & VIEW_LIVE) == 0)
+            continue;
+        if (has_annexes)
+            versions_compare(check, &node);
+        summary->files += node.counts.live_files;
+        summary->directories += node.counts.live_entries - node.counts.live_files;
+    }
+    check->directories.locations = (struct op_id){0};
 }
 
 /* ---- paths ---- */
 
-view_set directory_path(const struct directory_node *directory, view_set views, struct buf *out)
+static bool find_leading_name(struct directory_table *table, const struct directory_node *node,
+                              view_set view, struct edge *ret)
 {
-    view_set view = views & VIEW_LIVE ? VIEW_LIVE : views & -views;
-    struct buf names = {0}; /* pointers, from the bottom up */
-    for (;;) {
-        const struct edge *edge = directory->names;
-        while (edge != NULL && (edge->leads & view) == 0)
-            edge = edge->next_of_child;
-        if (edge == NULL)
-            break;
-        const char *name = edge->name;
-        buf_append(&names, (const void *)&name, sizeof name);
-        views &= edge->leads;
-        directory = edge->parent;
-    }
-    bool is_hidden = slice_equal(directory->prefix, slice_str(HIDDEN_ROOT));
-    struct slice top = is_hidden ? slice_str(KEY_RESERVED) : directory->prefix;
-    buf_append(out, top.data, top.size);
-    for (const char *name; names.size > 0; names.size -= sizeof name) {
-        memcpy((void *)&name, names.blob->data + names.size - sizeof name, sizeof name);
-        buf_append(out, "/", out->size > 0);
-        buf_append(out, name, strlen(name));
-    }
-    buf_free(&names);
-    return top.size > 0 ? view : views;
+    for (uint64_t i = 0; directory_name_at(table, node, i, ret); i++)
+        if (ret->leads & view)
+            return true;
+    return false;
 }
 
-void directories_free(struct directories *directories)
+view_set directory_path(struct directory_table *table, struct directory_node node, view_set views,
+                        struct buf *out)
 {
-    MAP_EACH(entry, &directories->by_prefix)
-    {
-        struct directory_node *node = entry->value;
-        drop_names(node, UINT32_MAX, 0);
-        buf_free(&node->version_entries);
-        free(node);
+    view_set view = views & VIEW_LIVE ? VIEW_LIVE : views & -views;
+    struct buf names = {0}, key = {0}; /* `names`: a path, from the bottom up */
+    for (struct edge edge; find_leading_name(table, &node, view, &edge);) {
+        struct slice name = key_name(edge_key(table, &edge, &key));
+        buf_append(&names, "/", names.size > 0);
+        buf_append(&names, name.data, name.size);
+        views &= edge.leads;
+        if (!edge_parent(table, &edge, &node))
+            break;
     }
-    map_free(&directories->by_prefix);
-    *directories = (struct directories){0};
+    struct slice top = directory_prefix(table, &node, &key);
+    if (slice_equal(top, slice_str(HIDDEN_ROOT)))
+        top = slice_str(KEY_RESERVED);
+    buf_append(out, top.data, top.size);
+    for (struct slice rest = buf_slice(&names); rest.size > 0; rest = key_parent(rest)) {
+        buf_append(out, "/", out->size > 0);
+        buf_append(out, key_name(rest).data, key_name(rest).size);
+    }
+    buf_free(&names);
+    buf_free(&key);
+    return top.size > 0 ? view : views;
 }

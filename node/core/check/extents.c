@@ -51,59 +51,107 @@ void file_parts_free(struct file_parts *parts)
         blob_unref(&parts->versions[i].value);
     free(parts->versions);
     free(parts->pages.items);
-    free(parts->chunks.items);
     *parts = (struct file_parts){0};
+}
+
+/* ---- chunks ---- */
+
+static void add_chunk(struct check *check, const struct op_id *name, view_set views)
+{
+    uint8_t key[OP_KEY_SIZE];
+    assert(name->sequence != 0);
+    SORTER_ADD(&check->sorters[SORTER_CHUNKS], op_key(key, name), BYTES_OF(views));
+}
+
+enum stream_state extents_next_chunk(struct core *core, struct check *check, struct part *part)
+{
+    struct sorter *chunks = &check->sorters[SORTER_CHUNKS];
+    for (struct sorter_record record; check_sorters_ready(core, check); sorter_pop(chunks)) {
+        if (!sorter_peek(chunks, &record))
+            return part->name.sequence != 0 ? STREAM_HAS_KEY : STREAM_AT_END;
+        struct op_id name = op_of_key(record.key.data);
+        view_set views;
+        if (part->name.sequence != 0 && !op_id_equal(&name, &part->name))
+            return STREAM_HAS_KEY;
+        sorter_value_take(record.value, &views, sizeof views);
+        *part = (struct part){.name = name, .views = part->views | views};
+    }
+    return STREAM_WAITS;
 }
 
 /* ---- records ---- */
 
-static bool fetch_copies(struct core *core, struct check *check)
+static bool add_pieces(struct check *check, const struct file_version *version,
+                       const struct file_pieces *pieces)
 {
-    struct file_parts *parts = &check->file.parts;
-    bool has_all = true;
-    for (size_t i = 0; i < parts->version_count; i++) {
-        struct file_version *version = &parts->versions[i];
-        if (version->value != NULL)
-            continue;
-        char text[PART_KEY_SIZE_MAX];
-        struct slice key = slice_public(key_part(text, KEY_CHUNKS, &version->op, &version->copy));
-        struct blob *value;
-        enum fetch_state state = fetch_value(core, check, key, &value);
-        has_all = has_all && state != FETCH_WAITS;
-        if (state == FETCH_WAITS)
-            continue;
-        version->value = state == FETCH_DONE ? blob_ref(value) : blob_new(0);
-        map_put(&check->record_copies, key, check);
-        fetch_drop(check, key);
-    }
-    return has_all;
-}
-
-static bool add_record(struct file_parts *parts, struct file_version *version)
-{
-    assert(version->value != NULL && version->views != 0);
-    struct file_pieces *pieces = &version->pieces;
-    if (file_pieces_open(blob_slice(version->value), pieces) != 0)
-        return false;
     for (uint32_t i = 0; i < pieces->page_count; i++) {
         struct file_page page;
         file_page_at(pieces, i, &page);
-        parts_add(&parts->pages, &page.page, version->views);
+        parts_add(&check->file.parts.pages, &page.page, version->views);
     }
     for (struct slice rows = pieces->extents; rows.size > 0;) {
         struct file_extent extent;
         if (file_extent_take(&rows, pieces->patches.size, &extent) != 0)
             return false;
         if (extent.chunk.sequence != 0)
-            parts_add(&parts->chunks, &extent.chunk, version->views);
+            add_chunk(check, &extent.chunk, version->views);
     }
     return true;
 }
 
+/* A file may have a large record in each snapshot, so only the extents stay in memory. */
+static void add_record(struct check *check, struct file_version *version)
+{
+    struct file_pieces pieces = {0};
+    assert(version->value != NULL && version->views != 0);
+    if (file_pieces_open(blob_slice(version->value), &pieces) != 0 ||
+        !add_pieces(check, version, &pieces))
+        check->file.parts.unreadable |= version->views;
+    struct blob *extents = blob_copy(pieces.extents);
+    blob_unref(&version->value);
+    version->value = extents;
+    version->pieces =
+        (struct file_pieces){.extents = blob_slice(extents), .patches.size = pieces.patches.size};
+    version->is_read = true;
+}
+
+static bool fetch_copy(struct core *core, struct check *check, struct file_version *version)
+{
+    char text[PART_KEY_SIZE_MAX];
+    struct slice key = slice_public(key_part(text, KEY_CHUNKS, &version->op, &version->copy));
+    struct blob *value;
+    enum fetch_state state = fetch_value(core, check, key, &value);
+    if (state == FETCH_WAITS)
+        return false;
+    version->value = state == FETCH_DONE ? blob_ref(value) : blob_new(0);
+    suspects_note_referenced(check, key);
+    fetch_drop(check, key);
+    return true;
+}
+
+static bool read_records(struct core *core, struct check *check)
+{
+    struct file_parts *parts = &check->file.parts;
+    bool has_all = true;
+    for (size_t i = 0; i < parts->version_count; i++) {
+        struct file_version *version = &parts->versions[i];
+        if (version->is_read)
+            continue;
+        if (!check_sorters_ready(core, check))
+            return false;
+        if (version->value != NULL || fetch_copy(core, check, version))
+            add_record(check, version);
+        else
+            has_all = false;
+    }
+    return has_all;
+}
+
 /* ---- pages ---- */
 
-static bool add_page(struct file_parts *parts, const struct part *page, struct slice value)
+static bool add_page(struct check *check, const struct part *page, struct slice value)
 {
+    const struct file_parts *parts = &check->file.parts;
     struct slice *tops = base_alloc(parts->version_count * sizeof *tops);
     struct file_extent extent;
     for (size_t i = 0; i < parts->version_count; i++)
@@ -116,7 +164,7 @@ static bool add_page(struct file_parts *parts, const struct part *page, struct s
                 !file_extent_is_hidden(&version->pieces, &tops[i], &extent))
                 views |= version->views & page->views;
         }
-        parts_add(&parts->chunks, &extent.chunk, views);
+        add_chunk(check, &extent.chunk, views);
     }
     free(tops);
     return value.size == 0;
@@ -128,12 +176,14 @@ static bool read_pages(struct core *core, struct check *check)
     char text[PART_KEY_SIZE_MAX];
     struct blob *value;
     for (; parts->next_page < parts->pages.count; parts->next_page++) {
+        if (!check_sorters_ready(core, check))
+            return false;
         struct part *page = &parts->pages.items[parts->next_page];
         struct slice key = slice_public(key_part(text, KEY_PAGES, &check->file.id, &page->name));
         enum fetch_state state = fetch_value(core, check, key, &value);
         if (state == FETCH_WAITS)
             break;
-        page->is_unreadable = state != FETCH_DONE || !add_page(parts, page, blob_slice(value));
+        page->is_unreadable = state != FETCH_DONE || !add_page(check, page, blob_slice(value));
         fetch_drop(check, key);
     }
     size_t end = min_size(parts->pages.count, parts->next_page + PAGES_AHEAD);
@@ -149,16 +199,13 @@ bool extents_continue(struct core *core, struct check *check)
 {
     struct file_parts *parts = &check->file.parts;
     if (!parts->has_pages) {
-        if (!fetch_copies(core, check))
+        if (!read_records(core, check))
             return false;
-        for (size_t i = 0; i < parts->version_count; i++)
-            if (!add_record(parts, &parts->versions[i]))
-                parts->unreadable |= parts->versions[i].views;
         parts_sort(&parts->pages);
         parts->has_pages = true;
     }
     if (!read_pages(core, check))
         return false;
-    parts_sort(&parts->chunks);
+    sorter_seal(&check->sorters[SORTER_CHUNKS]);
     return true;
 }

@@ -1,5 +1,5 @@
 /* fetch: reads the few immutable values that contain references. A read that fails for lack of
- * answers is repeated a few times; then the check fails. */
+ * answers is repeated (check_may_retry()); then the check fails. */
 #include "core/check/check_priv.h"
 
 #include "core/coord/coord.h"
@@ -17,7 +17,7 @@ struct fetch {
 struct fetched {
     enum fetch_state state;
     bool is_asked;
-    unsigned failures;
+    struct check_retry retry;
     struct blob *value;
 };
 
@@ -45,7 +45,8 @@ static void fetch_on_result(struct core *core, uint64_t handle,
         check_on_answer(core, check, fetch.asked_us);
     } else if (result->status == TOYSTORE_NOT_FOUND || result->status == TOYSTORE_IO) {
         fetched->state = FETCH_UNREADABLE;
-    } else if (++fetched->failures < CHECK_TRIES) {
+        check_on_progress(core, check);
+    } else if (check_may_retry(core, check, &fetched->retry, true)) {
         check->not_before_us = core->now_us + CHECK_RETRY_MS * 1000ULL;
     } else {
         check_fail(check, "%s cannot be read: %s; see toystore status", fetch.key,

@@ -14,18 +14,20 @@ static const char *const prefixes[STREAMS] = {[STREAM_OF_RECORDS] = KEY_FILES,
                                               [STREAM_OF_PAGES] = KEY_PAGES,
                                               [STREAM_OF_CHUNKS] = KEY_CHUNKS};
 
-void checked_file_free(struct checked_file *file)
+void checked_file_free(struct check *check)
 {
-    reference_list_free(file->names);
-    reference_list_free(file->copies);
+    struct checked_file *file = &check->file;
+    sorter_clear(&check->sorters[SORTER_FILE_NAMES]);
+    sorter_clear(&check->sorters[SORTER_CHUNKS]);
+    buf_free(&file->live_names);
+    arena_free(&file->arena);
     file_parts_free(&file->parts);
     *file = (struct checked_file){.step = FILE_NEXT};
 }
 
 void check_files_begin(struct check *check)
 {
-    assert(check->file.step == FILE_NEXT && check->copied_directories == NULL);
-    check->next_suspect_file = 0;
+    assert(check->file.step == FILE_NEXT);
     if (check->pass == 1)
         check->result.summary.chunks = check->result.summary.stored_chunks = 0;
     stream_open(check, STREAM_OF_RECORDS, KEY_FILES, KEY_RESERVED "/files0");
@@ -63,15 +65,17 @@ static enum stream_state peek_own(struct core *core, struct check *check, enum s
 
 static enum stream_state find_next(struct core *core, struct check *check, struct op_id *ret)
 {
+    struct sorter_record record;
     if (check->pass > 1) {
-        if (check->next_suspect_file == check->suspects.file_count)
+        if (!sorter_next(&check->sorters[SORTER_SUSPECT_FILES], &record))
             return STREAM_AT_END;
-        *ret = check->suspects.ordered[check->next_suspect_file++]->id;
+        *ret = op_of_key(record.key.data);
+        sorter_value_take(record.value, &check->file.has_unreferenced, sizeof(bool));
         return STREAM_HAS_KEY;
     }
-    bool found = check->references.count > 0, waits = false;
+    bool found = sorter_peek(&check->sorters[SORTER_REFERENCES], &record), waits = false;
     if (found)
-        *ret = check->references.items[0]->file;
+        *ret = op_of_key(record.key.data);
     for (unsigned id = STREAM_OF_RECORDS; check_is_whole(check) && id < STREAMS; id++) {
         struct slice key;
         struct op_id file;
@@ -85,54 +89,69 @@ static enum stream_state find_next(struct core *core, struct check *check, struc
     return waits ? STREAM_WAITS : found ? STREAM_HAS_KEY : STREAM_AT_END;
 }
 
-/* A directory that is adrift may be in the scope, and only have been renamed during the pass. */
-static void begin_file(struct check *check, const struct op_id *id)
+/* ---- the names ---- */
+
+static void take_reference(struct check *check, const struct reference *name)
 {
     struct checked_file *file = &check->file;
-    bool is_wanted = check_is_whole(check) || check->pass > 1;
-    assert(file->step == FILE_NEXT && file->names == NULL && file->copies == NULL);
-    file->id = *id;
-    for (struct reference *name; (name = references_take(&check->references, id)) != NULL;) {
-        struct reference **list = name->copy.sequence != 0 ? &file->copies : &file->names;
-        name->next = *list;
-        *list = name;
-        name->views &= name->parent->reached;
-        is_wanted = is_wanted || (name->views & name->parent->in_scope) ||
-                    ((name->views & VIEW_LIVE) && name->parent->is_adrift);
-    }
-    if (!is_wanted) {
-        checked_file_free(file);
+    file->is_wanted = file->is_wanted || name->is_wanted;
+    if (name->copy.sequence != 0) {
+        struct needed_copy *copy = arena_alloc(&file->arena, sizeof *copy);
+        *copy = (struct needed_copy){file->copies, name->copy, name->views,
+                                     arena_copy(&file->arena, name->entry)};
+        file->copies = copy;
         return;
     }
+    file->named |= name->views;
+    file->certainly_named |= name->role != NAME_IS_CHANGING ? name->views : 0;
+    if (name->views & VIEW_LIVE) {
+        struct live_name live = {hash128(name->entry), name->role == NAME_IS_LINK};
+        buf_append(&file->live_names, &live, sizeof live);
+    }
+    reference_add(&check->sorters[SORTER_FILE_NAMES], slice_of(NULL, 0), name);
+}
+
+/* Takes the references to the file, and passes those to earlier files. */
+static bool read_names(struct core *core, struct check *check)
+{
+    struct sorter *references = &check->sorters[SORTER_REFERENCES];
+    for (struct sorter_record record; check_sorters_ready(core, check); sorter_pop(references)) {
+        if (!sorter_peek(references, &record))
+            return true;
+        struct reference name = reference_of(record.value);
+        int order = op_id_compare(&name.file, &check->file.id);
+        if (order > 0)
+            return true;
+        if (order == 0)
+            take_reference(check, &name);
+    }
+    return false;
+}
+
+static void seek_file(struct check *check)
+{
     for (unsigned stream = STREAM_OF_RECORDS; stream < STREAMS; stream++) {
         char text[PART_KEY_SIZE_MAX];
         stream_seek(&check->streams[stream],
-                    slice_public(key_part(text, prefixes[stream], id, NULL)));
+                    slice_public(key_part(text, prefixes[stream], &check->file.id, NULL)));
     }
-    file->step = FILE_RECORD;
 }
 
-static void end_file(struct check *check)
+/* The findings of a file need its names. */
+static bool keep_names(struct core *core, struct check *check)
 {
-    struct suspect_file *suspect = suspects_find_file(&check->suspects, &check->file.id);
-    if (suspect != NULL && check->file.names != NULL) {
-        reference_list_free(suspect->names);
-        suspect->names = check->file.names;
-        check->file.names = NULL;
+    if (!op_id_equal(&check->suspects.last_file, &check->file.id))
+        return true;
+    for (struct sorter_record record; check_sorters_ready(core, check);) {
+        if (!sorter_next(&check->sorters[SORTER_FILE_NAMES], &record))
+            return true;
+        struct reference name = reference_of(record.value);
+        suspects_note_name(check, &name);
     }
-    checked_file_free(&check->file);
+    return false;
 }
 
 /* ---- the file record ---- */
-
-static view_set named_in(const struct checked_file *file, bool certainly)
-{
-    view_set views = 0;
-    for (const struct reference *name = file->names; name != NULL; name = name->next)
-        if (!certainly || name->role != NAME_IS_CHANGING)
-            views |= name->views;
-    return views;
-}
 
 static void note_record_lost(struct check *check, view_set views)
 {
@@ -162,7 +181,7 @@ static void check_record(struct core *core, struct check *check, struct arena *a
 {
     struct checked_file *file = &check->file;
     const struct record *record = &scanned->record;
-    view_set wanted = named_in(file, false) | VIEW_LIVE, found = 0;
+    view_set wanted = file->named | VIEW_LIVE, found = 0;
     struct shown_list shown;
     views_show(&check->views, arena, scanned->key, record, &shown);
     file->parts.versions = base_alloc((shown.count + 1) * sizeof *file->parts.versions);
@@ -178,7 +197,7 @@ static void check_record(struct core *core, struct check *check, struct arena *a
             version->value = blob_copy(item->version->value);
         found |= version->views;
     }
-    file->parts.unreadable = named_in(file, true) & ~found & ~removed_in(check, record);
+    file->parts.unreadable = file->certainly_named & ~found & ~removed_in(check, record);
     file->may_use_any_chunk = (scanned->copies == 0 && scanned->corrupt > 0) ||
                               version_is_recent(core, &record->reg.version, RECLAIM_US);
     if (found != 0)
@@ -209,14 +228,11 @@ static bool read_record(struct core *core, struct check *check)
 /* ---- pages and chunks ---- */
 
 static void note_copy(const struct core *core, struct check *check, const struct scanned *scanned,
-                      const struct reference *name)
+                      const struct needed_copy *copy)
 {
-    struct buf entry = {0};
-    key_join(&entry, name->parent->prefix, slice_str(name->name));
     suspect_note_copies(
         core, check, scanned,
-        (struct suspect){.file = check->file.id, .entry = buf_slice(&entry), .views = name->views});
-    buf_free(&entry);
+        (struct suspect){.file = check->file.id, .entry = copy->entry, .views = copy->views});
 }
 
 /* A chunk that has been deleted stays readable only for snapshots. */
@@ -242,8 +258,7 @@ static void note_unreferenced(struct check *check, const struct scanned *scanned
 {
     const struct checked_file *file = &check->file;
     if (!check_is_whole(check) || scanned->deleted || file->may_use_any_chunk ||
-        check_may_write(check, &name->session) ||
-        map_get(&check->record_copies, scanned->key) != NULL)
+        check_may_write(check, &name->session))
         return;
     /* Every version of the record, and every page of each, has been read. */
     assert(file->parts.has_pages && file->parts.next_page == file->parts.pages.count);
@@ -255,20 +270,18 @@ static void note_unreferenced(struct check *check, const struct scanned *scanned
                                           .have = scanned->size});
 }
 
-static void check_part(const struct core *core, struct check *check, const struct parts *parts,
-                       const struct scanned *scanned)
+/* Judges a stored page or chunk. `part` is NULL if no version needs it. */
+static void check_part(const struct core *core, struct check *check, enum stream_id id,
+                       const struct part *part, const struct scanned *scanned)
 {
     struct op_id name = key_part_name(scanned->key);
-    struct part *part = parts_find(parts, &name);
     bool is_referenced = part != NULL;
     if (part != NULL) {
-        part->was_seen = true;
         check->file.may_use_any_chunk = check->file.may_use_any_chunk || part->is_unreadable;
         note_part(core, check, scanned, part);
     }
-    for (struct reference *copy = check->file.copies; copy != NULL; copy = copy->next) {
-        if (copy->views == 0 || parts != &check->file.parts.chunks ||
-            !op_id_equal(&copy->copy, &name))
+    for (struct needed_copy *copy = check->file.copies; copy != NULL; copy = copy->next) {
+        if (copy->views == 0 || id != STREAM_OF_CHUNKS || !op_id_equal(&copy->name, &name))
             continue;
         note_copy(core, check, scanned, copy);
         copy->views = 0;
@@ -280,37 +293,79 @@ static void check_part(const struct core *core, struct check *check, const struc
     check->result.summary.chunks += is_referenced && check->pass == 1;
 }
 
-static bool read_parts(struct core *core, struct check *check, enum stream_id id,
-                       const struct parts *parts)
+static void note_missing(const struct core *core, struct check *check, enum stream_id id,
+                         const struct part *part)
 {
     char text[PART_KEY_SIZE_MAX];
+    struct scanned none = {
+        .key = slice_public(key_part(text, prefixes[id], &check->file.id, &part->name))};
+    check->file.may_use_any_chunk = check->file.may_use_any_chunk || part->is_unreadable;
+    note_part(core, check, &none, part);
+}
+
+static bool read_pages(struct core *core, struct check *check)
+{
+    struct file_parts *parts = &check->file.parts;
     struct scanned scanned;
     struct slice key;
-    enum stream_state state;
-    while ((state = peek_own(core, check, id, &key)) == STREAM_HAS_KEY) {
-        stream_take(core, check, id, NULL, key, &scanned);
-        check_part(core, check, parts, &scanned);
+    for (;;) {
+        enum stream_state state = check_sorters_ready(core, check)
+                                      ? peek_own(core, check, STREAM_OF_PAGES, &key)
+                                      : STREAM_WAITS;
+        if (state == STREAM_WAITS)
+            return false;
+        if (state == STREAM_AT_END)
+            break;
+        struct op_id name = key_part_name(key);
+        struct part *page = parts_find(&parts->pages, &name);
+        if (page != NULL)
+            page->was_seen = true;
+        stream_take(core, check, STREAM_OF_PAGES, NULL, key, &scanned);
+        check_part(core, check, STREAM_OF_PAGES, page, &scanned);
     }
-    if (state == STREAM_WAITS)
-        return false;
-    for (size_t i = 0; i < parts->count; i++) {
-        const struct part *part = &parts->items[i];
-        if (part->was_seen)
-            continue;
-        scanned = (struct scanned){
-            .key = slice_public(key_part(text, prefixes[id], &check->file.id, &part->name))};
-        check->file.may_use_any_chunk = check->file.may_use_any_chunk || part->is_unreadable;
-        note_part(core, check, &scanned, part);
+    for (; parts->compared_pages < parts->pages.count; parts->compared_pages++) {
+        if (!check_sorters_ready(core, check))
+            return false;
+        if (!parts->pages.items[parts->compared_pages].was_seen)
+            note_missing(core, check, STREAM_OF_PAGES, &parts->pages.items[parts->compared_pages]);
     }
     return true;
+}
+
+/* Joins the chunks that the versions need with those that are stored. Both are ordered by name. */
+static bool read_chunks(struct core *core, struct check *check)
+{
+    struct part *needed = &check->file.chunk;
+    struct scanned scanned;
+    struct slice key;
+    for (;;) {
+        enum stream_state wanted = extents_next_chunk(core, check, needed);
+        enum stream_state stored =
+            wanted != STREAM_WAITS ? peek_own(core, check, STREAM_OF_CHUNKS, &key) : STREAM_WAITS;
+        if (stored == STREAM_WAITS || (stored == STREAM_AT_END && wanted == STREAM_AT_END))
+            return stored == STREAM_AT_END;
+        int order = stored == STREAM_AT_END ? -1 : 1;
+        if (stored == STREAM_HAS_KEY && wanted == STREAM_HAS_KEY) {
+            struct op_id name = key_part_name(key);
+            order = name.sequence != 0 ? op_id_compare(&needed->name, &name) : 1;
+        }
+        if (order < 0) {
+            note_missing(core, check, STREAM_OF_CHUNKS, needed);
+        } else {
+            stream_take(core, check, STREAM_OF_CHUNKS, NULL, key, &scanned);
+            check_part(core, check, STREAM_OF_CHUNKS, order == 0 ? needed : NULL, &scanned);
+        }
+        if (order <= 0)
+            *needed = (struct part){0};
+    }
 }
 
 static void note_unseen_copies(const struct core *core, struct check *check)
 {
     char text[PART_KEY_SIZE_MAX];
-    for (const struct reference *copy = check->file.copies; copy != NULL; copy = copy->next) {
+    for (const struct needed_copy *copy = check->file.copies; copy != NULL; copy = copy->next) {
         struct scanned none = {
-            .key = slice_public(key_part(text, KEY_CHUNKS, &copy->file, &copy->copy))};
+            .key = slice_public(key_part(text, KEY_CHUNKS, &check->file.id, &copy->name))};
         if (copy->views != 0)
             note_copy(core, check, &none, copy);
     }
@@ -334,8 +389,7 @@ static void file_on_in_use(struct core *core, uint64_t handle, const struct rpc_
 static bool ask_if_open(struct core *core, struct check *check)
 {
     const struct checked_file *file = &check->file;
-    if (check->pass < CHECK_PASSES || file->may_use_any_chunk ||
-        !suspects_find_file(&check->suspects, &file->id)->has_unreferenced)
+    if (check->pass < CHECK_PASSES || file->may_use_any_chunk || !file->has_unreferenced)
         return false;
     in_use_ask(core, &file->id, NULL, 0, file_on_in_use, check->operation.handle);
     return true;
@@ -349,6 +403,17 @@ static bool take_step(struct core *core, struct check *check)
     struct checked_file *file = &check->file;
     switch (file->step) {
     case FILE_NEXT:
+        break;
+    case FILE_NAMES:
+        if (!read_names(core, check))
+            return false;
+        if (!file->is_wanted) {
+            checked_file_free(check);
+            break;
+        }
+        sorter_seal(&check->sorters[SORTER_FILE_NAMES]);
+        seek_file(check);
+        file->step = FILE_RECORD;
         break;
     case FILE_RECORD:
         if (!read_record(core, check))
@@ -365,15 +430,20 @@ static bool take_step(struct core *core, struct check *check)
     case FILE_IN_USE:
         return false;
     case FILE_PAGES:
-        if (!read_parts(core, check, STREAM_OF_PAGES, &file->parts.pages))
+        if (!read_pages(core, check))
             return false;
         file->step = FILE_CHUNKS;
         break;
     case FILE_CHUNKS:
-        if (!read_parts(core, check, STREAM_OF_CHUNKS, &file->parts.chunks))
+        if (!read_chunks(core, check))
             return false;
         note_unseen_copies(core, check);
-        end_file(check);
+        file->step = FILE_END;
+        break;
+    case FILE_END:
+        if (!keep_names(core, check))
+            return false;
+        checked_file_free(check);
         break;
     }
     return true;
@@ -381,16 +451,20 @@ static bool take_step(struct core *core, struct check *check)
 
 bool check_files_continue(struct core *core, struct check *check)
 {
-    for (;;) {
-        if (check->file.step != FILE_NEXT) {
+    struct checked_file *file = &check->file;
+    while (check_sorters_ready(core, check)) {
+        if (file->step != FILE_NEXT) {
             if (!take_step(core, check))
                 return false;
             continue;
         }
-        struct op_id next;
-        enum stream_state state = find_next(core, check, &next);
+        enum stream_state state = find_next(core, check, &file->id);
+        if (state == STREAM_AT_END)
+            sorter_clear(&check->sorters[SORTER_REFERENCES]);
         if (state != STREAM_HAS_KEY)
             return state == STREAM_AT_END;
-        begin_file(check, &next);
+        file->is_wanted = check_is_whole(check) || check->pass > 1;
+        file->step = FILE_NAMES;
     }
+    return false;
 }

@@ -114,8 +114,17 @@ static void store_on_told(struct core *core, uint64_t handle, const struct rpc_a
         check_continue(core, check);
 }
 
+static void store_on_retry(struct core *core, struct timer *timer)
+{
+    last_check_store(core, check_find(core, timer->handle));
+}
+
 static void store_on_put(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
+    struct check *check = check_find(core, handle);
+    if (result->status != TOYSTORE_OK && check != NULL && check->problem[0] == '\0' &&
+        check_retry_later(core, check, store_on_retry))
+        return;
     size_t count;
     node_id *nodes = view_everybody(core, &count);
     if (result->status != TOYSTORE_OK)

@@ -18,34 +18,32 @@ bool version_is_recent(const struct core *core, const struct version *version, u
 
 /* Returns false if the record is sure of a name that was not found, or lacks one that was. The
  * names in link buckets are compared only by their number. */
-static bool names_agree(const struct reference *found, const struct file_names *listed,
-                        uint64_t found_count)
+static bool names_agree(const struct live_name *found, size_t found_count,
+                        const struct file_names *listed)
 {
-    struct map keys = {0};
-    struct buf key = {0};
+    struct map all = {0}, missing = {0}; /* sets of the hashes of keys */
     uint64_t sure_count = 0;
     bool has_buckets = false, agree = true;
-    for (size_t i = 0; i < listed->count; i++)
-        has_buckets = has_buckets || file_name_is_bucket(listed->items[i].key);
-    for (; found != NULL; found = found->next) {
-        if ((found->views & VIEW_LIVE) == 0)
-            continue;
-        key.size = 0;
-        key_join(&key, found->parent->prefix, slice_str(found->name));
-        map_put(&keys, buf_slice(&key), &keys);
-        if (found->role == NAME_IS_LINK && !has_buckets)
-            agree = agree && file_names_find(listed, buf_slice(&key)) != NULL;
-    }
     for (size_t i = 0; i < listed->count; i++) {
         const struct file_name *name = &listed->items[i];
+        struct hash128 hash = hash128(name->key);
+        has_buckets = has_buckets || file_name_is_bucket(name->key);
+        map_put(&all, BYTES_OF(hash), &all);
         if (!name->sure || name->changed)
             continue;
         sure_count += name->links;
-        agree = agree && (file_name_is_bucket(name->key) || map_get(&keys, name->key) != NULL);
+        if (!file_name_is_bucket(name->key))
+            map_put(&missing, BYTES_OF(hash), &missing);
     }
-    map_free(&keys);
-    buf_free(&key);
-    return agree && found_count >= sure_count;
+    for (size_t i = 0; i < found_count; i++) {
+        map_remove(&missing, BYTES_OF(found[i].key));
+        if (found[i].is_link && !has_buckets)
+            agree = agree && map_get(&all, BYTES_OF(found[i].key)) != NULL;
+    }
+    agree = agree && missing.count == 0 && found_count >= sure_count;
+    map_free(&all);
+    map_free(&missing);
+    return agree;
 }
 
 void links_compare(const struct core *core, struct check *check, struct slice key,
@@ -57,8 +55,8 @@ void links_compare(const struct core *core, struct check *check, struct slice ke
     struct file_names listed;
     bool may_be_new = check_may_write(check, &suspect.file.session) &&
                       version_is_recent(core, record, NAME_DUE_US);
-    for (const struct reference *name = check->file.names; name != NULL; name = name->next)
-        suspect.have += (name->views & VIEW_LIVE) != 0;
+    const struct live_name *found = (const void *)buf_slice(&check->file.live_names).data;
+    suspect.have = check->file.live_names.size / sizeof *found;
     if (suspect.have == 0 && check_is_whole(check) && !may_be_new) {
         suspect.kind = CHECK_UNREACHABLE_FILE;
         if (record->attributes.flags & FLAG_VERSIONED)
@@ -67,7 +65,7 @@ void links_compare(const struct core *core, struct check *check, struct slice ke
                                : NAMELESS_VERSION;
         suspect_note(check, &suspect);
     } else if (suspect.have > 0 && file_names_open(&arena, record->value, &listed) == 0 &&
-               !names_agree(check->file.names, &listed, suspect.have)) {
+               !names_agree(found, suspect.have, &listed)) {
         suspect.kind = CHECK_WRONG_LINKS;
         suspect.want = file_names_links(&listed);
         suspect_note(check, &suspect);

@@ -6,102 +6,26 @@
 #include "rules/rename_intent.h"
 #include "rules/sibling_name.h"
 
-#include <stdlib.h>
-
 /* All keys that are not internal. '0' follows '/'. */
 static const struct {
     const char *from, *to;
 } ranges[] = {{"", KEY_RESERVED "/"}, {KEY_DIRS, KEY_RESERVED "/dirs0"}, {KEY_RESERVED "0", ""}};
 
-/* An old version of a directory that can be followed only once its value has been fetched. */
+/* An old version of a directory that can be followed only once its value has been fetched. In
+ * SORTER_COPIED_DIRECTORIES, the key of its entry follows. */
 struct copied_directory {
-    struct copied_directory *next;
-    struct version version; /* without value, extra and covers */
-    struct op_id copy;
-    struct directory_node *parent;
     view_set views;
-    char key[];
+    struct op_id op, copy;
+    struct toystore_attributes attributes;
 };
-
-/* ---- the heap of references ---- */
-
-static bool is_before(const struct reference *a, const struct reference *b)
-{
-    return op_id_compare(&a->file, &b->file) < 0;
-}
-
-static void references_push(struct references *heap, struct reference *reference)
-{
-    if (heap->count == heap->capacity) {
-        heap->capacity = max_size(64, 2 * heap->capacity);
-        heap->items = (struct reference **)base_realloc(
-            (void *)heap->items, heap->capacity * sizeof(struct reference *));
-    }
-    size_t at = heap->count++;
-    for (; at > 0 && is_before(reference, heap->items[(at - 1) / 2]); at = (at - 1) / 2)
-        heap->items[at] = heap->items[(at - 1) / 2];
-    heap->items[at] = reference;
-}
-
-static struct reference *references_pop(struct references *heap)
-{
-    struct reference *first = heap->items[0], *last = heap->items[--heap->count];
-    size_t at = 0;
-    for (size_t child = 1; child < heap->count; at = child, child = 2 * at + 1) {
-        child += child + 1 < heap->count && is_before(heap->items[child + 1], heap->items[child]);
-        if (!is_before(heap->items[child], last))
-            break;
-        heap->items[at] = heap->items[child];
-    }
-    heap->items[at] = last;
-    return first;
-}
-
-struct reference *references_take(struct references *references, const struct op_id *file)
-{
-    while (references->count > 0 && op_id_compare(&references->items[0]->file, file) <= 0) {
-        struct reference *reference = references_pop(references);
-        if (op_id_equal(&reference->file, file))
-            return reference;
-        free(reference);
-    }
-    return NULL;
-}
-
-void reference_list_free(struct reference *list)
-{
-    for (struct reference *next; list != NULL; list = next) {
-        next = list->next;
-        free(list);
-    }
-}
-
-static void references_free(struct references *references)
-{
-    for (size_t i = 0; i < references->count; i++)
-        free(references->items[i]);
-    free((void *)references->items);
-    *references = (struct references){0};
-}
 
 /* ---- one entry ---- */
 
-static void add_suffixed_reference(struct check *check, struct slice key, const char *suffix,
-                                   struct reference like)
-{
-    if (check->pass > 1 && suspects_find_file(&check->suspects, &like.file) == NULL)
-        return;
-    struct slice name = key_name(key);
-    struct reference *reference = base_alloc(sizeof *reference + name.size + strlen(suffix) + 2);
-    *reference = like;
-    memcpy(reference->name, name.data, name.size);
-    memcpy(reference->name + name.size + 1, suffix, strlen(suffix));
-    references_push(&check->references, reference);
-}
-
 static void add_reference(struct check *check, struct slice key, struct reference like)
 {
-    add_suffixed_reference(check, key, "", like);
+    like.entry = key;
+    if (check->pass == 1 || suspects_may_have_file(&check->suspects, &like.file))
+        reference_add(&check->sorters[SORTER_FOUND_REFERENCES], slice_of(NULL, 0), &like);
 }
 
 /* A finding must name the conflict file, or the administrator deletes the intact file instead. */
@@ -113,10 +37,11 @@ static void follow_conflict_file(struct check *check, struct slice key,
     like.file = op_from_public(version->attributes.file);
     if (like.file.sequence == 0)
         like.file = version->op;
-    add_suffixed_reference(check, key, suffix, like);
+    like.suffix = slice_str(suffix);
+    add_reference(check, key, like);
 }
 
-/* Follows an entry to its directory or its file record. `like` has the parent and the views. */
+/* Follows an entry to its directory or its file record. `like` has the views and the role. */
 static void follow(struct check *check, struct slice key, const struct standing *entry,
                    const struct op_id *version, struct reference like)
 {
@@ -132,7 +57,7 @@ static void follow(struct check *check, struct slice key, const struct standing 
     } else if (entry->kind == TOYSTORE_DIRECTORY) {
         struct buf prefix = {0};
         key_entries(&prefix, key, entry->attributes.flags, &like.file, entry->value);
-        directories_add_name(check, like.parent, key_name(key), buf_slice(&prefix), like.views,
+        directory_fact_name(&check->sorters[SORTER_DIRECTORIES], buf_slice(&prefix), key, like.views,
                              like.role == NAME_IS_CHANGING ? EDGE_CHANGING : EDGE_NAME);
         buf_free(&prefix);
     }
@@ -187,15 +112,8 @@ static void follow_copy(struct check *check, struct slice key, const struct vers
         follow_version(check, key, version, like);
         return;
     }
-    struct copied_directory *copied = base_alloc(sizeof *copied + key.size + 1);
-    *copied = (struct copied_directory){
-        .next = check->copied_directories,
-        .version = {.op = version->op, .kind = version->kind, .attributes = version->attributes},
-        .copy = copy.copy,
-        .parent = like.parent,
-        .views = like.views};
-    memcpy(copied->key, key.data, key.size);
-    check->copied_directories = copied;
+    struct copied_directory copied = {like.views, version->op, copy.copy, version->attributes};
+    SORTER_ADD(&check->sorters[SORTER_COPIED_DIRECTORIES], slice_of(NULL, 0), BYTES_OF(copied), key);
 }
 
 static void check_entry(struct core *core, struct check *check, struct arena *arena,
@@ -207,13 +125,13 @@ static void check_entry(struct core *core, struct check *check, struct arena *ar
     bool is_corrupt = scanned->copies == 0 && scanned->corrupt > 0;
     if (key.size == 0 || (shown.count == 0 && !is_corrupt))
         return;
-    struct directory_node *parent = directories_get(&check->directories, key_parent(key));
+    directories_enter(check, key_parent(key));
     if (is_corrupt)
         note_lost(check, key, check->views.all);
     view_set views = 0;
     for (size_t i = 0; i < shown.count; i++) {
         const struct shown *item = &shown.items[i];
-        struct reference like = {.parent = parent, .views = item->views};
+        struct reference like = {.views = item->views};
         if (scanned->record.sloppy_count > 0)
             like.role = NAME_IS_SIBLING;
         if (item->how == OLD_VERSION_LOST)
@@ -225,12 +143,13 @@ static void check_entry(struct core *core, struct check *check, struct arena *ar
         else
             follow_version(check, key, item->version, like);
         if ((item->views & VIEW_LIVE) && item->version != NULL)
-            versions_note_entry(parent, item->version);
+            versions_note_entry(&check->directories, item->version);
         views |= item->views;
     }
     if (is_corrupt || (views & VIEW_LIVE)) {
-        parent->live_entries++;
-        parent->live_files += is_corrupt || shown.items[0].version->kind != TOYSTORE_DIRECTORY;
+        struct entry_counts *counts = &check->directories.counts;
+        counts->live_entries++;
+        counts->live_files += is_corrupt || shown.items[0].version->kind != TOYSTORE_DIRECTORY;
     }
     if (!is_corrupt)
         suspect_note_copies(core, check, scanned,
@@ -249,66 +168,61 @@ static void take_key(struct core *core, struct check *check, struct slice key)
     if (!key_has_prefix(key, KEY_DIRS) || key_parent(key).size >= strlen(KEY_DIRS))
         check_entry(core, check, &arena, &scanned);
     else if (scanned.record.has_register && scanned.record.reg.version.kind != TOYSTORE_TOMBSTONE)
-        directories_note_location(&check->directories, key, &scanned.record.reg.version);
+        directories_note_location(check, key, &scanned.record.reg.version);
     arena_free(&arena);
 }
 
 /* The reference to a copy reports it if it is lost. */
 static bool follow_copied_directories(struct core *core, struct check *check)
 {
-    while (check->copied_directories != NULL) {
-        struct copied_directory *copied = check->copied_directories;
+    struct sorter *sorter = &check->sorters[SORTER_COPIED_DIRECTORIES];
+    for (struct sorter_record record; check_sorters_ready(core, check); sorter_pop(sorter)) {
+        if (!sorter_peek(sorter, &record)) {
+            sorter_clear(sorter);
+            return true;
+        }
+        struct copied_directory copied;
+        struct slice entry = sorter_value_take(record.value, &copied, sizeof copied);
         char text[PART_KEY_SIZE_MAX];
-        struct slice key =
-            slice_public(key_part(text, KEY_CHUNKS, &copied->version.op, &copied->copy));
+        struct slice key = slice_public(key_part(text, KEY_CHUNKS, &copied.op, &copied.copy));
         struct blob *value;
         enum fetch_state state = fetch_value(core, check, key, &value);
         if (state == FETCH_WAITS)
             return false;
-        if (state == FETCH_DONE) {
-            copied->version.value = blob_slice(value);
-            follow_version(check, slice_str(copied->key), &copied->version,
-                           (struct reference){.parent = copied->parent, .views = copied->views});
-        }
+        if (state == FETCH_DONE)
+            follow_version(check, entry,
+                           &(struct version){.op = copied.op,
+                                             .kind = TOYSTORE_DIRECTORY,
+                                             .attributes = copied.attributes,
+                                             .value = blob_slice(value)},
+                           (struct reference){.views = copied.views});
         fetch_drop(check, key);
-        check->copied_directories = copied->next;
-        free(copied);
     }
-    return true;
-}
-
-void check_names_free(struct check *check)
-{
-    references_free(&check->references);
-    while (check->copied_directories != NULL) {
-        struct copied_directory *copied = check->copied_directories;
-        check->copied_directories = copied->next;
-        free(copied);
-    }
+    return false;
 }
 
 void check_names_begin(struct check *check)
 {
-    check_names_free(check);
-    directories_begin_pass(&check->directories);
     check->name_range = 0;
     stream_open(check, STREAM_OF_NAMES, ranges[0].from, ranges[0].to);
 }
 
 bool check_names_continue(struct core *core, struct check *check)
 {
-    for (;;) {
+    while (check->name_range < ARRAY_COUNT(ranges)) {
         struct slice key;
-        enum stream_state state = stream_peek(core, check, STREAM_OF_NAMES, &key);
+        enum stream_state state = check_sorters_ready(core, check)
+                                      ? stream_peek(core, check, STREAM_OF_NAMES, &key)
+                                      : STREAM_WAITS;
         if (state == STREAM_WAITS)
             return false;
-        if (state == STREAM_HAS_KEY) {
+        if (state == STREAM_HAS_KEY)
             take_key(core, check, key);
-        } else if (check->name_range + 1 < ARRAY_COUNT(ranges)) {
-            unsigned next = ++check->name_range;
-            stream_open(check, STREAM_OF_NAMES, ranges[next].from, ranges[next].to);
-        } else {
-            return follow_copied_directories(core, check);
-        }
+        else if (++check->name_range < ARRAY_COUNT(ranges))
+            stream_open(check, STREAM_OF_NAMES, ranges[check->name_range].from,
+                        ranges[check->name_range].to);
+        else
+            sorter_seal(&check->sorters[SORTER_COPIED_DIRECTORIES]);
     }
+    return follow_copied_directories(core, check);
 }

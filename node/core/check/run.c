@@ -1,7 +1,7 @@
 /* run: the steps of one check (PROTOCOL 19). A pass asks for the running writers, reads all names,
  * and then all files. If it leaves suspects, two more passes follow. A pass during which the
  * layouts have changed may have missed keys that moved, and the check starts again. If a storage
- * node does not answer, the check ends without findings, and says why. */
+ * node stays silent, the check ends without findings, and says why. */
 #include "core/check/check_priv.h"
 
 #include "core/history/history_priv.h"
@@ -19,6 +19,7 @@ enum {
     REPEATS_MAX = 8,
     PASS_PAUSE_MS = 500,
     ABANDON_MS = 60000,
+    PATIENCE_MAX_MS = 600000, /* less than a command waits for progress */
     PACE_FACTOR = 9, /* an automatic check pauses for so many times the duration of each request */
     PACE_MAX_US = 1000000
 };
@@ -29,18 +30,21 @@ enum {
     S(NEW, NULL, TO(SETTINGS) | TO(STORE))                                                         \
     S(SETTINGS, run_read_settings, TO(WRITERS) | TO(STORE))                                        \
     S(WRITERS, run_ask_writers, TO(NAMES) | TO(PAUSE) | TO(STORE))                                 \
-    S(NAMES, run_read_names, TO(FILES) | TO(STORE))                                                \
-    S(FILES, run_read_files, TO(PAUSE) | TO(MOUNTS) | TO(CONCLUDE) | TO(STORE))                    \
+    S(NAMES, run_read_names, TO(RESOLVE) | TO(STORE)) \
+    S(RESOLVE, run_resolve, TO(FILES) | TO(STORE)) \
+    S(FILES, run_read_files, TO(CONFIRM) | TO(PAUSE) | TO(STORE)) \
+    S(CONFIRM, run_confirm, TO(PAUSE) | TO(MOUNTS) | TO(CONCLUDE) | TO(STORE)) \
     S(PAUSE, NULL, TO(WRITERS) | TO(STORE))                                                        \
     S(MOUNTS, run_read_mounts, TO(CONCLUDE) | TO(STORE))                                           \
-    S(CONCLUDE, run_read_settings, TO(SETTINGS) | TO(LOSSES) | TO(STORE))                          \
+    S(CONCLUDE, run_read_settings, TO(SETTINGS) | TO(FINDINGS) | TO(STORE)) \
+    S(FINDINGS, run_make_findings, TO(LOSSES) | TO(STORE))                          \
     S(LOSSES, run_record_losses, TO(STORE))                                                        \
     S(STORE, run_store, TO(DONE))                                                                  \
     S(DONE, NULL, 0)
 enum { RUN_STATES(OPERATION_ENUM) };
 
-static operation_enter_fn run_read_settings, run_ask_writers, run_read_names, run_read_files,
-    run_read_mounts, run_record_losses, run_store;
+static operation_enter_fn run_read_settings, run_ask_writers, run_read_names, run_resolve, run_read_files,
+    run_confirm, run_read_mounts, run_make_findings, run_record_losses, run_store;
 
 static struct check *check_of(struct operation *operation)
 {
@@ -64,7 +68,8 @@ static void run_move(struct core *core, struct check *check, unsigned state)
 
 struct check *check_find(const struct core *core, uint64_t id)
 {
-    return pool_get(&core->checker->checks, id);
+    struct check *check = pool_get(&core->checker->checks, id);
+    return check != NULL && !check->is_ended ? check : NULL;
 }
 
 void check_fail(struct check *check, const char *format, ...)
@@ -108,8 +113,39 @@ bool check_may_ask(struct core *core, struct check *check)
     return false;
 }
 
+void check_on_progress(const struct core *core, struct check *check)
+{
+    check->progress++;
+    check->progress_us = core->now_us;
+}
+
+/* The more work a failure would throw away, the longer the check waits. */
+static uint64_t patience_us(const struct check *check)
+{
+    return min_u64(check->progress_us - check->began_us, PATIENCE_MAX_MS * 1000ULL);
+}
+
+bool check_may_retry(const struct core *core, const struct check *check, struct check_retry *retry,
+                     bool is_likely_brief)
+{
+    if (retry->failures++ == 0)
+        retry->until_us = core->now_us + patience_us(check);
+    return (is_likely_brief && retry->failures < CHECK_TRIES) ||
+           core->now_us + CHECK_RETRY_MS * 1000ULL <= retry->until_us;
+}
+
+bool check_retry_later(struct core *core, struct check *check,
+                       void (*again)(struct core *core, struct timer *timer))
+{
+    if (!check_may_retry(core, check, &check->retry, false))
+        return false;
+    timer_set_after_ms(core, &check->timer, CHECK_RETRY_MS, again);
+    return true;
+}
+
 void check_on_answer(struct core *core, struct check *check, uint64_t asked_us)
 {
+    check_on_progress(core, check);
     uint64_t pause_us = min_u64(PACE_FACTOR * (core->now_us - asked_us), PACE_MAX_US);
     if (check->is_automatic)
         check->not_before_us = max_u64(check->not_before_us, core->now_us + pause_us);
@@ -127,13 +163,13 @@ static void free_passes(struct check *check)
 {
     for (unsigned id = 0; id < STREAMS; id++)
         stream_free(&check->streams[id]);
-    check_names_free(check);
-    checked_file_free(&check->file);
-    suspects_clear(&check->suspects);
+    checked_file_free(check);
+    suspects_clear(check);
     silent_mounts_free(&check->silent);
     directories_free(&check->directories);
     fetches_free(&check->fetches);
-    map_free(&check->record_copies);
+    for (unsigned id = 0; id < SORTERS; id++)
+        sorter_clear(&check->sorters[id]);
 }
 
 static bool may_repeat(struct check *check, const char *reason)
@@ -147,17 +183,24 @@ static bool may_repeat(struct check *check, const char *reason)
 static unsigned conclude(struct check *check, const struct history_settings *settings)
 {
     if (settings->forget_serial != check->views.settings.forget_serial &&
-        check->suspects.all.count > 0)
+        check->suspects.confirmed > 0)
         return may_repeat(check, "the snapshots") ? RUN_SETTINGS : RUN_STORE;
-    findings_make(check, views_still_listed(&check->views, settings));
-    return check->result.summary.lost > 0 || check_is_whole(check) ? RUN_LOSSES : RUN_STORE;
+    check->listed = views_still_listed(&check->views, settings);
+    return RUN_FINDINGS;
+}
+
+static void run_on_settings_retry(struct core *core, struct timer *timer)
+{
+    run_read_settings(core, &check_find(core, timer->handle)->operation);
 }
 
 static void run_on_settings(struct core *core, uint64_t handle, enum toystore_status status)
 {
     struct check *check = check_find(core, handle);
-    if (check == NULL)
+    if (check == NULL ||
+        (status != TOYSTORE_OK && check_retry_later(core, check, run_on_settings_retry)))
         return;
+    check->retry = (struct check_retry){0};
     if (status != TOYSTORE_OK) {
         check_fail(check, SETTINGS_UNREAD "; see toystore status");
         run_move(core, check, RUN_STORE);
@@ -224,7 +267,7 @@ static void run_on_writers(struct core *core, uint64_t handle, const struct rpc_
         enum toystore_status status = take_writers(core, check, &answers[i]);
         if (status == TOYSTORE_OK)
             continue;
-        if (++check->tries < CHECK_TRIES && members_alive(core, answers[i].from)) {
+        if (check_may_retry(core, check, &check->retry, members_alive(core, answers[i].from))) {
             run_pause(core, check, core->now_us + CHECK_RETRY_MS * 1000ULL);
         } else {
             check_fail_at_node(core, check, answers[i].from, status);
@@ -232,7 +275,7 @@ static void run_on_writers(struct core *core, uint64_t handle, const struct rpc_
         }
         return;
     }
-    check->tries = 0;
+    check->retry = (struct check_retry){0};
     run_move(core, check, RUN_NAMES);
 }
 
@@ -248,7 +291,7 @@ static void run_ask_writers(struct core *core, struct operation *operation)
                  operation->handle);
 }
 
-/* ---- NAMES and FILES ---- */
+/* ---- NAMES, RESOLVE, FILES and CONFIRM ---- */
 
 static void run_read_names(struct core *core, struct operation *operation)
 {
@@ -256,32 +299,52 @@ static void run_read_names(struct core *core, struct operation *operation)
     check_continue(core, check_of(operation));
 }
 
+static void resolve(struct check *check)
+{
+    directories_resolve(check);
+    references_sort(check);
+}
+
+static void run_resolve(struct core *core, struct operation *operation)
+{
+    check_start_job(core, check_of(operation), resolve);
+}
+
 static void run_read_files(struct core *core, struct operation *operation)
 {
-    directories_resolve(check_of(operation));
     check_files_begin(check_of(operation));
     check_continue(core, check_of(operation));
 }
 
 static void end_pass(struct core *core, struct check *check)
 {
-    uint64_t next_us = core->now_us + PASS_PAUSE_MS * 1000ULL;
     /* A pass is over only when every file and every value that it asked for has been read. */
     assert(check->file.step == FILE_NEXT && check->fetches.open == 0);
-    assert(check->copied_directories == NULL && check->problem[0] == '\0');
-    if (check->layout_oldest != view_oldest(core)->number ||
-        check->layout_newest != view_newest(core)->number) {
-        suspects_clear(&check->suspects);
-        check->pass = 1;
-        if (may_repeat(check, "the storage nodes"))
-            run_pause(core, check, next_us);
-        else
-            run_move(core, check, RUN_STORE);
+    assert(check->problem[0] == '\0');
+    if (check->layout_oldest == view_oldest(core)->number &&
+        check->layout_newest == view_newest(core)->number) {
+        run_move(core, check, RUN_CONFIRM);
         return;
     }
-    int settle_ms = suspects_end_pass(check);
+    suspects_clear(check);
+    check->pass = 1;
+    if (may_repeat(check, "the storage nodes"))
+        run_pause(core, check, core->now_us + PASS_PAUSE_MS * 1000ULL);
+    else
+        run_move(core, check, RUN_STORE);
+}
+
+static void run_confirm(struct core *core, struct operation *operation)
+{
+    check_start_job(core, check_of(operation), suspects_end_pass);
+}
+
+static void begin_next_pass(struct core *core, struct check *check)
+{
+    uint64_t next_us = core->now_us + PASS_PAUSE_MS * 1000ULL;
+    int settle_ms = check->suspects.settle_ms;
     if (settle_ms < 0 || check->pass == CHECK_PASSES) {
-        run_move(core, check, silent_mounts_collect(check) ? RUN_MOUNTS : RUN_CONCLUDE);
+        run_move(core, check, check->silent.unread != NULL ? RUN_MOUNTS : RUN_CONCLUDE);
         return;
     }
     if (check->pass == 1)
@@ -291,12 +354,24 @@ static void end_pass(struct core *core, struct check *check)
     run_pause(core, check, next_us);
 }
 
-/* ---- MOUNTS, LOSSES and STORE ---- */
+/* ---- MOUNTS, FINDINGS, LOSSES and STORE ---- */
 
 static void run_read_mounts(struct core *core, struct operation *operation)
 {
     timer_cancel(core, &check_of(operation)->timer);
     silent_mounts_read(core, check_of(operation));
+}
+
+static void run_make_findings(struct core *core, struct operation *operation)
+{
+    check_start_job(core, check_of(operation), findings_make);
+}
+
+static void end_findings(struct core *core, struct check *check)
+{
+    findings_publish(check);
+    run_move(core, check,
+             check->result.summary.lost > 0 || check_is_whole(check) ? RUN_LOSSES : RUN_STORE);
 }
 
 static void run_record_losses(struct core *core, struct operation *operation)
@@ -309,6 +384,9 @@ static void run_store(struct core *core, struct operation *operation)
     struct check *check = check_of(operation);
     timer_cancel(core, &check->timer);
     free_passes(check);
+    check_delete_file(core, check);
+    if (check->scratch.error != 0) /* a job that has failed may have counted anything */
+        check->result.summary = (struct check_summary){0};
     check->result.summary.time_s = core_cluster_us(core) / 1000000;
     check->result.summary.problem = slice_str(check->problem);
     if (check_is_whole(check) && protocol_allows(core, PROTOCOL_CHECKS))
@@ -322,17 +400,25 @@ void check_continue(struct core *core, struct check *check)
     unsigned state = check->operation.state;
     bool has_failed = check->problem[0] != '\0';
     timer_cancel(core, &check->timer);
+    if (check->job.is_running)
+        return;
     if (state == RUN_LOSSES || state == RUN_STORE)
         run_move(core, check, state + 1);
     else if (!has_failed && (state == RUN_NEW || state == RUN_PAUSE))
         run_move(core, check, state == RUN_NEW ? RUN_SETTINGS : RUN_WRITERS);
     else if (!has_failed && state == RUN_NAMES && check_names_continue(core, check))
+        run_move(core, check, RUN_RESOLVE);
+    else if (!has_failed && state == RUN_RESOLVE)
         run_move(core, check, RUN_FILES);
     else if (!has_failed && state == RUN_FILES && check_files_continue(core, check))
         end_pass(core, check);
+    else if (!has_failed && state == RUN_CONFIRM)
+        begin_next_pass(core, check);
+    else if (!has_failed && state == RUN_FINDINGS)
+        end_findings(core, check);
     else if (!has_failed && state == RUN_MOUNTS)
         run_move(core, check, RUN_CONCLUDE);
-    else if (check->problem[0] != '\0')
+    else if (check->problem[0] != '\0' && !check->job.is_running)
         run_move(core, check, RUN_STORE);
 }
 
@@ -344,18 +430,38 @@ static void check_free(struct check *check)
     map_free(&check->writers);
     free(check->nodes);
     map_free(&check->lost_files);
+    buf_free(&check->findings);
+    scratch_free(&check->scratch);
     arena_free(&check->arena);
 }
 
+void check_release(struct core *core, struct check *check)
+{
+    timer_cancel(core, &check->timer);
+    check_delete_file(core, check);
+    if (check->job.is_running)
+        return;
+    check_free(check);
+    pool_delete(&core->checker->checks, check->operation.handle);
+}
+
+static void run_on_ended(struct core *core, struct timer *timer)
+{
+    check_release(core, container_of(timer, struct check, timer));
+}
+
+/* The caller may be outside a step of the core, and deleting the file is an action. */
 void check_end(struct core *core, uint64_t id)
 {
     struct check *check = check_find(core, id);
     if (check == NULL)
         return;
-    timer_cancel(core, &check->timer);
+    check->is_ended = true;
     timer_cancel(core, &check->abandon);
-    check_free(check);
-    pool_delete(&core->checker->checks, id);
+    if (check->job.has_file)
+        timer_set_after_ms(core, &check->timer, 0, run_on_ended);
+    else
+        check_release(core, check);
 }
 
 static void run_on_abandoned(struct core *core, struct timer *timer)
@@ -366,7 +472,8 @@ static void run_on_abandoned(struct core *core, struct timer *timer)
 const struct check_result *check_result(struct core *core, uint64_t id)
 {
     struct check *check = check_find(core, id);
-    timer_set_after_ms(core, &check->abandon, ABANDON_MS, run_on_abandoned);
+    timer_set_after_ms(core, &check->abandon, max_u64(ABANDON_MS, patience_us(check) / 1000),
+                       run_on_abandoned);
     return check->operation.state == RUN_DONE ? &check->result : NULL;
 }
 
@@ -379,11 +486,21 @@ static void end_unwatched(struct core *core)
         check_end(core, check->operation.handle);
 }
 
+static size_t running_count(const struct core *core)
+{
+    const struct check *check;
+    size_t count = 0;
+    POOL_EACH(check, &core->checker->checks)
+    count += !check->is_ended;
+    return count;
+}
+
 uint64_t check_begin(struct core *core, struct slice path, struct slice prefix)
 {
     pool_handle handle;
     end_unwatched(core);
-    struct check *check = pool_new(&core->checker->checks, &handle);
+    struct check *check =
+        running_count(core) < CHECKS_MAX ? pool_new(&core->checker->checks, &handle) : NULL;
     if (check == NULL)
         return 0;
     check->operation = (struct operation){.table = &run_table, .handle = handle};
@@ -391,6 +508,8 @@ uint64_t check_begin(struct core *core, struct slice path, struct slice prefix)
     check->path = arena_copy(&check->arena, path);
     check->prefix = arena_copy(&check->arena, path.size > 0 ? prefix : path);
     check->removed = gone_count(core);
+    check->began_us = check->progress_us = core->now_us;
+    check_scratch_init(core, check);
     if (!core->ready)
         check_fail(check, "%s has not joined its cluster yet", core->self.name);
     else if (!protocol_allows(core, PROTOCOL_CHECKS))
@@ -404,7 +523,7 @@ uint64_t check_begin(struct core *core, struct slice path, struct slice prefix)
 struct checker *checker_new(void)
 {
     struct checker *checker = base_alloc(sizeof *checker);
-    pool_init(&checker->checks, sizeof(struct check), CHECKS_MAX);
+    pool_init(&checker->checks, sizeof(struct check), 2 * (size_t)CHECKS_MAX); /* some have ended */
     scans_init(&checker->scans);
     last_check_pool_init(&checker->reading);
     fetch_pool_init(&checker->fetches, CHECKS_MAX);

@@ -1,6 +1,6 @@
 /* scan_stream: merges the ordered scans of all storage nodes. A key is passed on only when every
  * node has shown what it has of that key, so its absence is a fact and not a lack of answers. A
- * request that fails is repeated a few times; then the check fails. */
+ * request that fails is repeated (check_may_retry()); then the check fails. */
 #include "core/check/check_priv.h"
 
 #include "core/members/members.h"
@@ -60,15 +60,22 @@ static void source_on_page(struct core *core, uint64_t handle, uint64_t index,
         source->items_left = reply.items.count;
         source->next = reply.next;
         source->state = reply.next.size > 0 ? SOURCE_IDLE : SOURCE_ENDED;
-        source->failures = 0;
+        source->retry = (struct check_retry){0};
         check->keys_read += reply.items.count;
         check_on_answer(core, check, source->asked_us);
-    } else if (++source->failures < CHECK_TRIES && members_alive(core, source->node)) {
+    } else if (check_may_retry(core, check, &source->retry, members_alive(core, source->node))) {
         check->not_before_us = core->now_us + CHECK_RETRY_MS * 1000ULL;
     } else {
         check_fail_at_node(core, check, source->node, (enum toystore_status)reply.status);
     }
     check_continue(core, check);
+}
+
+/* A page behind many deleted records, or on a slow disk, may need longer than the first tries. */
+static uint32_t timeout_ms(const struct scan_source *source)
+{
+    enum { LONG_TIMEOUT_MS = 60000 };
+    return source->retry.failures < CHECK_TRIES ? CHECK_TIMEOUT_MS : LONG_TIMEOUT_MS;
 }
 
 /* Returns true if the source is at its first key from the stream's position on, or has none. */
@@ -99,7 +106,7 @@ static bool source_advance(struct core *core, struct check *check, enum stream_i
         from = slice_compare(source->next, from) > 0 ? source->next : from;
         rpc_call(core, source->node, METHOD_SCAN,
                  RPC_PARAMS(scan_request, {.from = from, .to = slice_str(stream->to)}),
-                 CHECK_TIMEOUT_MS, source_on_page, check->operation.handle, index * STREAMS + id);
+                 timeout_ms(source), source_on_page, check->operation.handle, index * STREAMS + id);
     }
     return false;
 }

@@ -1,7 +1,10 @@
 /* schedule: starts the automatic checks. The first live storage node checks the store a week after
  * the last complete check, and after a forced removal or a merge, once no partition is moving. It
  * repeats a check at growing intervals if that was not complete, or found copies missing that may
- * return. */
+ * return.
+ *
+ * An attempt is recorded in KEY_CHECK_ATTEMPT before it begins, and counts as failed until its
+ * outcome is. A check that kills its node is therefore not repeated at once, by any node. */
 #include "core/check/check_priv.h"
 
 #include "core/history/history_priv.h"
@@ -20,22 +23,32 @@ enum {
     START_TICK_MS = 500,
     SETTLED_S = 10,
     BACKOFF_MIN_S = 600,
+    RENEW_S = BACKOFF_MIN_S / 2, /* so the back-off counts from the end of a long attempt */
     DAY_S = 86400,
     WEEK_S = 7 * DAY_S
 };
 
-/* Returns the time since the last complete check, or since this node has known of none. A time
- * that lies ahead is from a wrong clock, and counts by its distance. */
+static uint64_t now_s(const struct core *core)
+{
+    return core_cluster_us(core) / SECOND_US;
+}
+
+/* A time that lies ahead is from a wrong clock, and counts by its distance. */
+static uint64_t age_s(const struct core *core, uint64_t then_s)
+{
+    return max_u64(now_s(core), then_s) - min_u64(now_s(core), then_s);
+}
+
+/* Returns the time since the last complete check, or since this node has known of none. */
 static uint64_t unchecked_s(const struct core *core)
 {
     const struct checker *checker = core->checker;
-    uint64_t now_s = core_cluster_us(core) / SECOND_US;
     uint64_t then_s = checker->last.summary.time_s;
     if (then_s == 0)
         then_s = checker->schedule.since_s;
     if (!checker->last.known || then_s == 0)
         return 0;
-    return now_s > then_s ? now_s - then_s : then_s - now_s;
+    return age_s(core, then_s);
 }
 
 bool check_is_overdue(const struct core *core)
@@ -70,16 +83,32 @@ static void merge_on_loaded(struct core *core, const struct core_event *event, s
     core->checker->schedule.has_earlier_merge = event->status != -ENOENT;
 }
 
+/* Returns the attempts in a row that have failed. A later check by a command ends the series. */
+static uint32_t failures_of(const struct core *core, const struct check_attempt *attempt)
+{
+    const struct check_summary *last = &last_check(core)->summary;
+    return last->time_s > attempt->time_s && !lacks_copies(last) ? 0 : attempt->failures;
+}
+
+static bool has_backed_off(const struct core *core, const struct check_attempt *attempt)
+{
+    enum { DOUBLINGS_MAX = 16 };
+    uint64_t doublings = min_u64(max_u64(failures_of(core, attempt), 1) - 1, DOUBLINGS_MAX);
+    return age_s(core, attempt->time_s) >= min_u64((uint64_t)BACKOFF_MIN_S << doublings, WEEK_S);
+}
+
+/* A removal or a merge that is newer than the last attempt does not wait for the back-off. */
 static bool is_due(const struct core *core)
 {
     const struct last_check *last = last_check(core);
     const struct schedule_state *schedule = &core->checker->schedule;
-    bool may_repeat = core->now_us >= schedule->not_before_us;
+    bool may_repeat = has_backed_off(core, &schedule->attempt);
     if (gone_count(core) > last->removed)
-        return may_repeat || gone_count(core) > schedule->attempted_removed;
+        return may_repeat || gone_count(core) > schedule->attempt.removed;
     /* One history may have removed the directory of a file that the other has created. */
     if (merges_ended(core) > schedule->checked_merges)
-        return may_repeat || merges_ended(core) > schedule->attempted_merges;
+        return may_repeat || merges_ended(core) > max_u64(schedule->attempted_merges,
+                                                          schedule->has_earlier_merge);
     uint64_t interval_s = last->summary.time_s == 0      ? DAY_S
                           : lacks_copies(&last->summary) ? BACKOFF_MIN_S
                                                          : WEEK_S;
@@ -104,14 +133,71 @@ static bool is_moving(const struct core *core)
     return view_oldest(core)->number != newest->number;
 }
 
+/* ---- the record of attempts ---- */
+
+static void begin(struct core *core, struct schedule_state *schedule);
+
+static void attempt_on_put(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct schedule_state *schedule = &core->checker->schedule;
+    (void)handle;
+    if (schedule->step == ATTEMPT_RECORDING && result->status != TOYSTORE_OK)
+        core_log(core, LOG_WARNING,
+                 "the automatic check is postponed, because its attempt cannot be recorded: %s; "
+                 "see toystore status",
+                 toystore_status_meaning(result->status));
+    if (schedule->step == ATTEMPT_RENEWING)
+        schedule->step = ATTEMPT_RUNNING;
+    else if (schedule->step == ATTEMPT_RECORDING && result->status == TOYSTORE_OK)
+        schedule->step = ATTEMPT_RECORDED;
+    else
+        schedule->step = ATTEMPT_NONE;
+    if (schedule->step == ATTEMPT_RECORDED)
+        begin(core, schedule);
+}
+
+/* Dates the attempt now, and stores it. */
+static void attempt_put(struct core *core, struct schedule_state *schedule, enum attempt_step step)
+{
+    struct buf value = {0};
+    schedule->step = step;
+    schedule->attempt.time_s = now_s(core);
+    schedule->renew_due_us = core->now_us + RENEW_S * SECOND_US;
+    check_attempt_encode(&value, &schedule->attempt);
+    check_put(core, KEY_CHECK_ATTEMPT, buf_slice(&value), attempt_on_put, 0);
+    buf_free(&value);
+}
+
+/* A malformed or corrupt record counts as none, and the new attempt replaces it. */
+static void attempt_on_get(struct core *core, uint64_t handle, const struct toystore_result *result)
+{
+    struct schedule_state *schedule = &core->checker->schedule;
+    struct check_attempt *attempt = &schedule->attempt;
+    (void)handle;
+    schedule->step = ATTEMPT_NONE;
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND &&
+        result->status != TOYSTORE_IO)
+        return;
+    if (result->version_count == 0 ||
+             !check_attempt_decode(slice_public(result->versions[0].value), attempt))
+        *attempt = (struct check_attempt){0};
+    if (!is_due(core))
+        return;
+    attempt->failures = (uint32_t)min_u64(failures_of(core, attempt) + 1ULL, UINT32_MAX);
+    attempt->removed = gone_count(core);
+    schedule->attempted_merges = merges_ended(core);
+    attempt_put(core, schedule, ATTEMPT_RECORDING);
+}
+
+/* ---- the check ---- */
+
 static void begin(struct core *core, struct schedule_state *schedule)
 {
     schedule->running = check_begin(core, slice_of(NULL, 0), slice_of(NULL, 0));
     if (schedule->running == 0)
         return;
+    schedule->step = ATTEMPT_RUNNING;
     check_find(core, schedule->running)->is_automatic = true;
-    schedule->attempted_removed = gone_count(core);
-    schedule->attempted_merges = merges_ended(core);
     core_log(core, LOG_INFO, "starting an automatic check of the store");
 }
 
@@ -119,21 +205,26 @@ static void follow(struct core *core, struct schedule_state *schedule)
 {
     const struct check *check = check_find(core, schedule->running);
     const struct check_result *result = check ? check_result(core, schedule->running) : NULL;
-    if (check != NULL && result == NULL)
+    if (schedule->step == ATTEMPT_RENEWING)
         return;
-    bool is_final = result != NULL && check->problem[0] == '\0' && !lacks_copies(&result->summary);
-    if (result != NULL && check->problem[0] != '\0')
-        core_log(core, LOG_WARNING, "the automatic check was not complete: %s", check->problem);
-    else if (result != NULL)
+    if (check != NULL && result == NULL) {
+        if (core->now_us >= schedule->renew_due_us)
+            attempt_put(core, schedule, ATTEMPT_RENEWING);
+        return;
+    }
+    bool is_complete = result != NULL && check->problem[0] == '\0';
+    if (is_complete) {
         core_log(core, LOG_INFO, "the automatic check has ended with %zu findings",
                  result->finding_count);
-    if (result != NULL && check->problem[0] == '\0')
         note_merges_checked(core, schedule);
-    schedule->backoff_s =
-        is_final ? BACKOFF_MIN_S : min_u64(max_u64(2 * schedule->backoff_s, BACKOFF_MIN_S), WEEK_S);
-    schedule->not_before_us = core->now_us + schedule->backoff_s * SECOND_US;
+    } else if (result != NULL) {
+        core_log(core, LOG_WARNING, "the automatic check was not complete: %s", check->problem);
+    }
+    if (is_complete && !lacks_copies(&result->summary))
+        schedule->attempt.failures = 0;
     check_end(core, schedule->running);
     schedule->running = 0;
+    attempt_put(core, schedule, ATTEMPT_ENDING);
 }
 
 /* The time is on the disk, so that a node that restarts often still gets to its first check. */
@@ -148,7 +239,7 @@ static void since_on_loaded(struct core *core, const struct core_event *event, s
     }
     struct batch batch = {0};
     struct buf value = {0};
-    schedule->since_s = core_cluster_us(core) / SECOND_US;
+    schedule->since_s = now_s(core);
     wire_put_U64(&value, schedule->since_s);
     batch_put(&batch, TOYSTORE_META, slice_str(META_CHECK_SINCE), buf_slice(&value));
     disk_commit(core, &batch, false, resume_to(NULL, 0, 0));
@@ -173,11 +264,15 @@ static void schedule_on_tick(struct core *core, struct timer *timer)
         last_check_read(core, NULL);
     if (schedule->settled_us == 0 || is_moving(core))
         schedule->settled_us = core->now_us;
-    if (schedule->running != 0)
+    if (schedule->running != 0) {
         follow(core, schedule);
-    else if (checker->last.known && keeper_is_first(core) && is_due(core) &&
-             core->now_us - schedule->settled_us >= SETTLED_S * SECOND_US)
+    } else if (schedule->step == ATTEMPT_RECORDED) {
         begin(core, schedule);
+    } else if (schedule->step == ATTEMPT_NONE && checker->last.known && keeper_is_first(core) &&
+               is_due(core) && core->now_us - schedule->settled_us >= SETTLED_S * SECOND_US) {
+        schedule->step = ATTEMPT_READING;
+        check_get(core, KEY_CHECK_ATTEMPT, attempt_on_get, 0);
+    }
 }
 
 void checker_start(struct core *core)

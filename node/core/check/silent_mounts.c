@@ -3,14 +3,14 @@
  * the file is no damage until the grace of the sweep has passed.
  *
  * The members are asked once whether every mount answers. Then the retirement of each session that
- * has created or last written such a record is read. If a read fails, the check is not complete. */
+ * has created or last written such a record is read. If a read keeps failing, the check is not complete. */
 #include "core/check/check_priv.h"
 
 #include "core/retire/in_use.h"
 #include "core/sweep/grace.h"
 #include "rules/annex.h"
 
-#include <stdlib.h>
+enum { WRITERS_MAX = 65536 };
 
 static bool is_nameless_file(const struct suspect *suspect)
 {
@@ -25,15 +25,20 @@ static struct file_writer *find_writer(const struct check *check, const struct s
 
 static void add_writer(struct check *check, const struct session *session)
 {
-    if (find_writer(check, session) != NULL)
+    if (find_writer(check, session) != NULL || check->silent.by_session.count == WRITERS_MAX)
         return;
-    struct file_writer *writer = arena_alloc(&check->arena, sizeof *writer);
+    struct file_writer *writer = arena_alloc(&check->silent.arena, sizeof *writer);
     *writer = (struct file_writer){.session = *session, .next_unread = check->silent.unread};
     check->silent.unread = writer;
     map_put(&check->silent.by_session, slice_of(session->bytes, SESSION_SIZE), writer);
 }
 
 static void read_next(struct core *core, struct check *check);
+
+static void silent_on_retry(struct core *core, struct timer *timer)
+{
+    read_next(core, check_find(core, timer->handle));
+}
 
 /* A retirement that a wrong clock has dated in the future counts from its date too. */
 static uint64_t grace_left_us(const struct core *core, uint64_t retired_us)
@@ -49,6 +54,11 @@ static void silent_on_session(struct core *core, uint64_t handle,
     struct check *check = check_find(core, handle);
     if (check == NULL)
         return;
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND &&
+        check_retry_later(core, check, silent_on_retry))
+        return;
+    check->retry = (struct check_retry){0};
+    check_on_progress(core, check);
     struct file_writer *writer = check->silent.unread;
     check->silent.unread = writer->next_unread;
     if (result->status == TOYSTORE_NOT_FOUND) {
@@ -59,7 +69,7 @@ static void silent_on_session(struct core *core, uint64_t handle,
                    "%s; see toystore status",
                    toystore_status_meaning(result->status));
     } else if (!grace_has_ended(result)) {
-        writer->mount = arena_copy(&check->arena, slice_public(result->versions[0].value));
+        writer->mount = arena_copy(&check->silent.arena, slice_public(result->versions[0].value));
         writer->grace_us = grace_left_us(core, result->versions[0].time_us);
     }
     read_next(core, check);
@@ -85,18 +95,12 @@ static void silent_on_answers(struct core *core, uint64_t handle, const struct r
     read_next(core, check);
 }
 
-bool silent_mounts_collect(struct check *check)
+void silent_mounts_note(struct check *check, const struct suspect *suspect)
 {
-    silent_mounts_free(&check->silent);
-    MAP_EACH(entry, &check->suspects.all)
-    {
-        const struct suspect *suspect = entry->value;
-        if (!is_nameless_file(suspect))
-            continue;
-        add_writer(check, &suspect->file.session);
-        add_writer(check, &suspect->version.session);
-    }
-    return check->silent.unread != NULL;
+    if (!is_nameless_file(suspect))
+        return;
+    add_writer(check, &suspect->file.session);
+    add_writer(check, &suspect->version.session);
 }
 
 void silent_mounts_read(struct core *core, struct check *check)
@@ -104,14 +108,16 @@ void silent_mounts_read(struct core *core, struct check *check)
     in_use_ask(core, &(struct op_id){0}, NULL, 0, silent_on_answers, check->operation.handle);
 }
 
-void silent_mounts_describe(const struct check *check, const struct suspect *suspect,
+bool silent_mounts_describe(const struct check *check, const struct suspect *suspect,
                             struct check_finding *finding)
 {
     if (!is_nameless_file(suspect))
-        return;
+        return true;
     const struct file_writer *creator = find_writer(check, &suspect->file.session);
     const struct file_writer *writer = find_writer(check, &suspect->version.session);
-    assert(creator != NULL && writer != NULL && check->silent.unread == NULL);
+    assert(check->silent.unread == NULL);
+    if (creator == NULL || writer == NULL)
+        return false;
     if (creator->grace_us > writer->grace_us ||
         (creator->grace_us == writer->grace_us && writer->mount.size == 0))
         writer = creator;
@@ -119,10 +125,12 @@ void silent_mounts_describe(const struct check *check, const struct suspect *sus
     finding->have = (writer->grace_us + 999999) / 1000000;
     if (finding->have > 0) /* no release links a file whose version it does not know */
         finding->version = (struct op_id){0};
+    return true;
 }
 
 void silent_mounts_free(struct silent_mounts *silent)
 {
     map_free(&silent->by_session);
+    arena_free(&silent->arena);
     *silent = (struct silent_mounts){0};
 }

@@ -1,13 +1,15 @@
 /* suspects: what is wrong in every pass so far. A pass reads the keys at different times, so a
  * concurrent writer can make it see a reference without its target, or the reverse. Only what three
- * passes in a row have seen becomes a finding (PROTOCOL 19). */
+ * passes in a row have seen becomes a finding (PROTOCOL 19).
+ *
+ * A pass adds what it sees to SORTER_SUSPECTS, behind the suspects of the previous pass. At its
+ * end, a job reads the records of each identity together, and keeps the confirmed suspects. */
 #include "core/check/check_priv.h"
-
-#include "rules/annex.h"
 
 #include <stdlib.h>
 
-enum { SUSPECTS_OF_KIND_MAX = 200000, NAMELESS_SETTLE_MS = 20000 };
+/* The limit bounds the temporary file of a store that is damaged throughout. */
+enum { SUSPECTS_OF_KIND_MAX = 10000000, NAMELESS_SETTLE_MS = 20000 };
 
 static_assert(NAMELESS_SETTLE_MS > 2 * FILE_NAME_LATE_MS,
               "a name that is not late in a mount, nor in its backlog, must precede any repair");
@@ -19,50 +21,21 @@ static const int settle_ms[CHECK_KINDS] = {[CHECK_DEGRADED] = 5000,
                                            [CHECK_UNREACHABLE_FILE] = NAMELESS_SETTLE_MS,
                                            [CHECK_UNREACHABLE_DIRECTORY] = 20000};
 
-enum { OP_BYTES = SESSION_SIZE + sizeof(uint64_t) };
+/* ---- records ----
+ *
+ * The key is a FILEID and a tag. TAG_SUSPECT is followed by the identity; a record without a value
+ * clears the suspect. TAG_NAME is followed by a byte that is less for a later pass. */
 
-static struct slice op_bytes(uint8_t bytes[OP_BYTES], const struct op_id *op)
-{
-    memcpy(bytes, op->session.bytes, SESSION_SIZE);
-    memcpy(bytes + SESSION_SIZE, &op->sequence, sizeof op->sequence);
-    return slice_of(bytes, OP_BYTES);
-}
+enum { TAG_SUSPECT, TAG_NAME };
+enum { NAME_KEY_SIZE = OP_KEY_SIZE + 2, SUSPECT_KEY_SIZE = OP_KEY_SIZE + 1 + 16 };
 
-struct suspect_file *suspects_find_file(const struct suspects *suspects, const struct op_id *file)
-{
-    uint8_t bytes[OP_BYTES];
-    return map_get(&suspects->files, op_bytes(bytes, file));
-}
-
-/* Files are checked in order, so appending keeps `ordered` sorted. */
-static void add_file(struct suspects *suspects, const struct op_id *id)
-{
-    uint8_t bytes[OP_BYTES];
-    if (id->sequence == 0 || suspects_find_file(suspects, id) != NULL)
-        return;
-    assert(suspects->file_count == 0 ||
-           op_id_compare(&suspects->ordered[suspects->file_count - 1]->id, id) < 0);
-    if (suspects->file_count == suspects->file_capacity) {
-        suspects->file_capacity = max_size(64, 2 * suspects->file_capacity);
-        suspects->ordered = (struct suspect_file **)base_realloc(
-            (void *)suspects->ordered, suspects->file_capacity * sizeof(struct suspect_file *));
-    }
-    struct suspect_file *file = base_alloc(sizeof *file);
-    file->id = *id;
-    suspects->ordered[suspects->file_count++] = file;
-    map_put(&suspects->files, op_bytes(bytes, id), file);
-}
-
-static struct suspect *suspect_copy(const struct suspect *seen)
-{
-    struct suspect *suspect = base_alloc(sizeof *suspect + seen->key.size + seen->entry.size);
-    uint8_t *bytes = (uint8_t *)(suspect + 1);
-    *suspect = *seen;
-    suspect->key = slice_of(memcpy(bytes, seen->key.data, seen->key.size), seen->key.size);
-    if (seen->entry.size > 0)
-        suspect->entry.data = memcpy(bytes + seen->key.size, seen->entry.data, seen->entry.size);
-    return suspect;
-}
+struct suspect_header {
+    view_set views;
+    struct op_id version;
+    uint64_t have, want;
+    uint32_t key_size;
+    uint16_t kind, pass;
+};
 
 /* Data that is short of copies in one pass may be lost in the next, so these kinds are one. */
 static enum check_kind family_of(enum check_kind kind)
@@ -70,50 +43,101 @@ static enum check_kind family_of(enum check_kind kind)
     return kind <= CHECK_DEGRADED ? CHECK_LOST : kind;
 }
 
+static struct slice suspect_key(uint8_t key[SUSPECT_KEY_SIZE], const struct suspect *suspect)
+{
+    struct hash128 identity = hash128(suspect->key);
+    struct hash128 version = hash128(op_key(key, &suspect->version));
+    hash128_xor(&identity, &version);
+    if (suspect->kind == CHECK_WRONG_LINKS && suspect->entry.size > 0) { /* a directory's name */
+        struct hash128 entry = hash128(suspect->entry);
+        hash128_xor(&identity, &entry);
+    }
+    identity.bytes[0] ^= (uint8_t)family_of(suspect->kind);
+    op_key(key, &suspect->file);
+    key[OP_KEY_SIZE] = TAG_SUSPECT;
+    memcpy(key + OP_KEY_SIZE + 1, identity.bytes, sizeof identity.bytes);
+    return slice_of(key, SUSPECT_KEY_SIZE);
+}
+
+static void suspect_add(struct sorter *sorter, struct slice key, const struct suspect *suspect,
+                        unsigned pass)
+{
+    struct suspect_header header = {.views = suspect->views,
+                                    .version = suspect->version,
+                                    .have = suspect->have,
+                                    .want = suspect->want,
+                                    .key_size = (uint32_t)suspect->key.size,
+                                    .kind = (uint16_t)suspect->kind,
+                                    .pass = (uint16_t)pass};
+    SORTER_ADD(sorter, key, BYTES_OF(header), suspect->key, suspect->entry);
+}
+
+bool suspect_record_is_name(struct sorter_record record)
+{
+    return record.key.data[OP_KEY_SIZE] == TAG_NAME;
+}
+
+struct suspect suspect_of(struct sorter_record record)
+{
+    struct suspect_header header;
+    struct slice rest = sorter_value_take(record.value, &header, sizeof header);
+    return (struct suspect){.kind = header.kind,
+                            .key = slice_of(rest.data, header.key_size),
+                            .version = header.version,
+                            .file = op_of_key(record.key.data),
+                            .entry =
+                                slice_of(rest.data + header.key_size, rest.size - header.key_size),
+                            .views = header.views,
+                            .have = header.have,
+                            .want = header.want,
+                            .pass = header.pass};
+}
+
+/* ---- the Bloom filter, which keeps later passes from sorting what they would drop ---- */
+
+enum { FILTER_BYTES_PER_SUSPECT = 4, FILTER_BUFFERS_MAX = 4 };
+
+static void filter_add(struct suspects *suspects, struct slice key)
+{
+    uint64_t hash = hash64(key);
+    suspects->filter[(hash >> 8) % suspects->filter_size] |=
+        (uint8_t)(1U << (hash & 7) | 1U << (hash >> 3 & 7));
+}
+
+static bool filter_may_have(const struct suspects *suspects, struct slice key)
+{
+    uint64_t hash = hash64(key);
+    unsigned bits = 1U << (hash & 7) | 1U << (hash >> 3 & 7);
+    return (suspects->filter[(hash >> 8) % suspects->filter_size] & bits) == bits;
+}
+
+bool suspects_may_have_file(const struct suspects *suspects, const struct op_id *file)
+{
+    uint8_t key[OP_KEY_SIZE];
+    return filter_may_have(suspects, op_key(key, file));
+}
+
+/* ---- during a pass ---- */
+
 void suspect_note(struct check *check, const struct suspect *seen)
 {
     struct suspects *suspects = &check->suspects;
-    uint8_t bytes[OP_BYTES];
+    uint8_t bytes[SUSPECT_KEY_SIZE];
     assert(seen->kind < CHECK_KINDS && check->pass >= 1 && check->pass <= CHECK_PASSES);
     assert((seen->views & ~check->views.all) == 0);
     /* Only the whole store shows that nothing refers to a key. */
     assert(check_is_whole(check) ||
            (seen->kind != CHECK_UNREFERENCED && seen->kind != CHECK_UNREACHABLE_DIRECTORY));
-    struct hash128 identity = hash128(seen->key);
-    struct hash128 version = hash128(op_bytes(bytes, &seen->version));
-    hash128_xor(&identity, &version);
-    if (seen->kind == CHECK_WRONG_LINKS && seen->entry.size > 0) { /* one of a directory's names */
-        struct hash128 entry = hash128(seen->entry);
-        hash128_xor(&identity, &entry);
-    }
-    identity.bytes[0] ^= (uint8_t)family_of(seen->kind);
-    struct slice id = slice_of(identity.bytes, sizeof identity.bytes);
-    struct suspect *suspect = map_get(&suspects->all, id);
-    if (suspect == NULL && check->pass > 1)
+    struct slice key = suspect_key(bytes, seen);
+    if (check->pass > 1 && !filter_may_have(suspects, key))
         return;
-    if (suspect == NULL && suspects->counts[seen->kind] == SUSPECTS_OF_KIND_MAX) {
+    if (check->pass == 1 && suspects->counts[seen->kind] == SUSPECTS_OF_KIND_MAX) {
         suspects->overflowed[seen->kind] = true;
         return;
     }
-    if (suspect == NULL) {
-        suspect = suspect_copy(seen);
-        suspects->counts[seen->kind]++;
-        map_put(&suspects->all, id, suspect);
-        add_file(suspects, &seen->file);
-        if (seen->kind == CHECK_UNREFERENCED)
-            suspects_find_file(suspects, &seen->file)->has_unreferenced = true;
-    }
-    if (suspect->pass != check->pass) {
-        suspect->pass = check->pass;
-        suspect->kind_now = CHECK_KINDS;
-        suspect->views_now = 0;
-    }
-    if (seen->kind > suspect->kind_now)
-        return;
-    suspect->views_now = (seen->kind == suspect->kind_now ? suspect->views_now : 0) | seen->views;
-    suspect->kind_now = seen->kind;
-    suspect->have = seen->have;
-    suspect->want = seen->want;
+    suspects->counts[seen->kind] += check->pass == 1;
+    suspects->last_file = seen->file;
+    suspect_add(&check->sorters[SORTER_SUSPECTS], key, seen, check->pass);
 }
 
 void suspect_note_copies(const struct core *core, struct check *check,
@@ -130,51 +154,132 @@ void suspect_note_copies(const struct core *core, struct check *check,
         suspect_note(check, &like);
 }
 
-/* Returns false if the suspect is cleared. It keeps the mildest kind that a pass has seen. */
-static bool confirm(const struct check *check, struct suspect *suspect)
+void suspects_note_referenced(struct check *check, struct slice chunk)
 {
-    if (suspect->pass != check->pass)
-        return false;
-    if (check->pass == 1) {
-        suspect->views = suspect->views_now;
-        suspect->kind = suspect->kind_now;
-    }
-    suspect->views &= suspect->views_now;
-    suspect->kind = suspect->kind_now > suspect->kind ? suspect->kind_now : suspect->kind;
-    return suspect->views != 0;
+    uint8_t key[SUSPECT_KEY_SIZE];
+    struct suspect suspect = {.kind = CHECK_UNREFERENCED, .key = chunk, .file = key_file(chunk)};
+    if (check_is_whole(check))
+        sorter_add(&check->sorters[SORTER_SUSPECTS], suspect_key(key, &suspect), NULL, 0);
 }
 
-int suspects_end_pass(struct check *check)
+void suspects_note_name(struct check *check, const struct reference *name)
 {
-    struct map confirmed = {0};
-    int wait_ms = -1;
-    MAP_EACH(entry, &check->suspects.all)
-    {
-        struct suspect *suspect = entry->value;
-        if (!confirm(check, suspect)) {
-            free(suspect);
+    uint8_t key[NAME_KEY_SIZE];
+    op_key(key, &name->file);
+    key[OP_KEY_SIZE] = TAG_NAME;
+    key[OP_KEY_SIZE + 1] = (uint8_t)(CHECK_PASSES - check->pass);
+    reference_add(&check->sorters[SORTER_SUSPECTS], BYTES_OF(key), name);
+}
+
+/* ---- the end of a pass ---- */
+
+/* Reads the records with this key. Returns false if the suspect is cleared. It keeps the mildest
+ * kind that a pass has seen. The result borrows from `copy`. */
+static bool confirm(const struct check *check, struct sorter *seen, struct slice key,
+                    struct buf *copy, struct suspect *ret)
+{
+    struct suspect now = {.kind = CHECK_KINDS}; /* the worst that this pass has seen */
+    struct sorter_record record;
+    bool is_cleared = false;
+    copy->size = 0;
+    for (; sorter_peek(seen, &record) && slice_equal(record.key, key); sorter_pop(seen)) {
+        is_cleared = is_cleared || record.value.size == 0;
+        if (is_cleared)
             continue;
-        }
-        map_put(&confirmed, map_key(entry), suspect);
-        int lasts_ms =
-            key_has_prefix(suspect->key, VERSION_SLOT_KEY) ? 0 : settle_ms[suspect->kind];
-        wait_ms = lasts_ms > wait_ms ? lasts_ms : wait_ms;
+        if (copy->size == 0)
+            buf_append(copy, record.value.data, record.value.size);
+        struct suspect sighting = suspect_of(record);
+        if (sighting.pass != check->pass || sighting.kind > now.kind)
+            continue;
+        sighting.views |= sighting.kind == now.kind ? now.views : 0;
+        now = sighting;
     }
-    map_free(&check->suspects.all);
-    check->suspects.all = confirmed;
-    return wait_ms;
+    if (is_cleared || now.kind == CHECK_KINDS)
+        return false;
+    *ret = suspect_of((struct sorter_record){key, buf_slice(copy)});
+    if (check->pass > 1 && ret->pass == check->pass)
+        return false;
+    ret->views = check->pass == 1 ? now.views : ret->views & now.views;
+    ret->kind = check->pass == 1 || now.kind > ret->kind ? now.kind : ret->kind;
+    ret->have = now.have;
+    ret->want = now.want;
+    return ret->views != 0;
 }
 
-void suspects_clear(struct suspects *suspects)
+static void keep(struct check *check, struct slice key, const struct suspect *suspect)
 {
-    MAP_EACH(entry, &suspects->all)
-    free(entry->value);
-    for (size_t i = 0; i < suspects->file_count; i++) {
-        reference_list_free(suspects->ordered[i]->names);
-        free(suspects->ordered[i]);
+    struct suspects *suspects = &check->suspects;
+    int lasts_ms = key_has_prefix(suspect->key, VERSION_SLOT_KEY) ? 0 : settle_ms[suspect->kind];
+    suspects->settle_ms = lasts_ms > suspects->settle_ms ? lasts_ms : suspects->settle_ms;
+    suspects->confirmed++;
+    suspect_add(&check->sorters[SORTER_SUSPECTS], key, suspect, check->pass);
+    filter_add(suspects, key);
+    silent_mounts_note(check, suspect);
+}
+
+static bool peek_file(struct sorter *seen, struct slice file, struct sorter_record *ret)
+{
+    return sorter_peek(seen, ret) && memcmp(ret->key.data, file.data, file.size) == 0;
+}
+
+/* A file keeps the names from the last pass that found any. */
+static void confirm_file(struct check *check, struct sorter *seen, struct slice file)
+{
+    uint8_t key[SUSPECT_KEY_SIZE];
+    struct sorter_record record;
+    struct buf copy = {0};
+    bool is_suspect = false, has_unreferenced = false;
+    while (peek_file(seen, file, &record) && !suspect_record_is_name(record)) {
+        struct suspect suspect;
+        memcpy(key, record.key.data, sizeof key);
+        if (!confirm(check, seen, BYTES_OF(key), &copy, &suspect))
+            continue;
+        keep(check, BYTES_OF(key), &suspect);
+        is_suspect = true;
+        has_unreferenced = has_unreferenced || suspect.kind == CHECK_UNREFERENCED;
     }
-    free((void *)suspects->ordered);
-    map_free(&suspects->all);
-    map_free(&suspects->files);
-    *suspects = (struct suspects){0};
+    buf_free(&copy);
+    for (uint8_t age = UINT8_MAX; peek_file(seen, file, &record); sorter_pop(seen)) {
+        age = (uint8_t)min_u64(age, record.key.data[OP_KEY_SIZE + 1]);
+        if (is_suspect && age == record.key.data[OP_KEY_SIZE + 1])
+            SORTER_ADD(&check->sorters[SORTER_SUSPECTS], record.key, record.value);
+    }
+    if (is_suspect && op_of_key(file.data).sequence != 0) {
+        SORTER_ADD(&check->sorters[SORTER_SUSPECT_FILES], file, BYTES_OF(has_unreferenced));
+        filter_add(&check->suspects, file);
+    }
+}
+
+void suspects_end_pass(struct check *check)
+{
+    struct suspects *suspects = &check->suspects;
+    struct sorter seen = check->sorters[SORTER_SUSPECTS];
+    uint64_t count = 1;
+    for (unsigned kind = 0; kind < CHECK_KINDS; kind++)
+        count += suspects->counts[kind];
+    free(suspects->filter);
+    suspects->filter_size =
+        min_u64(count * FILTER_BYTES_PER_SUSPECT, FILTER_BUFFERS_MAX * check->scratch.buffer_size);
+    suspects->filter = base_alloc(suspects->filter_size);
+    suspects->confirmed = 0;
+    suspects->settle_ms = -1;
+    silent_mounts_free(&check->silent);
+    sorter_init(&check->sorters[SORTER_SUSPECTS], &check->scratch);
+    sorter_clear(&check->sorters[SORTER_SUSPECT_FILES]);
+    sorter_seal(&seen);
+    for (struct sorter_record record; sorter_peek(&seen, &record);) {
+        uint8_t file[OP_KEY_SIZE];
+        memcpy(file, record.key.data, sizeof file);
+        confirm_file(check, &seen, BYTES_OF(file));
+    }
+    sorter_clear(&seen);
+    sorter_seal(&check->sorters[SORTER_SUSPECT_FILES]);
+}
+
+void suspects_clear(struct check *check)
+{
+    sorter_clear(&check->sorters[SORTER_SUSPECTS]);
+    sorter_clear(&check->sorters[SORTER_SUSPECT_FILES]);
+    free(check->suspects.filter);
+    check->suspects = (struct suspects){0};
 }

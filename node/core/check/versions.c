@@ -11,33 +11,27 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct version_entry {
-    uint64_t rdev;
-    uint64_t digest; /* of its op */
-};
-
 struct slot {
     uint16_t number;
     uint64_t needed, allowed, found;
     uint64_t digest;
 };
 
-void versions_note_entry(struct directory_node *parent, const struct version *entry)
+void versions_note_entry(struct directories *directories, const struct version *entry)
 {
     if (entry->kind == TOYSTORE_DIRECTORY || !(entry->attributes.flags & FLAG_VERSIONED))
         return;
     struct version_entry noted = {
         entry->attributes.rdev,
         hash64_seeded(slice_of(entry->op.session.bytes, SESSION_SIZE), entry->op.sequence)};
-    buf_append(&parent->version_entries, &noted, sizeof noted);
+    buf_append(&directories->version_entries, &noted, sizeof noted);
 }
 
-static void count_entries(struct map *slots, const struct directory_node *node,
-                          enum annex_kind kind)
+static void count_entries(struct directory_table *table, struct map *slots,
+                          const struct directory_node *node, enum annex_kind kind)
 {
     struct version_entry entry;
-    for (size_t at = 0; at < node->version_entries.size; at += sizeof entry) {
-        memcpy(&entry, buf_slice(&node->version_entries).data + at, sizeof entry);
+    for (uint64_t i = 0; directory_version_entry_at(table, node, i, &entry); i++) {
         uint16_t number = version_slot(entry.rdev);
         struct slot *slot = map_get(slots, slice_of(&number, sizeof number));
         if (slot == NULL) {
@@ -54,39 +48,45 @@ static void count_entries(struct map *slots, const struct directory_node *node,
     }
 }
 
-/* The annex of a directory with a quota is inside that of its bucket, and counts there. */
-static void count_annex(const struct check *check, const struct directory_node *bucket,
-                        enum annex_kind kind, struct map *slots)
+static bool is_in_hidden_root(struct directory_table *table, const struct directory_node *annex)
 {
-    struct buf prefix = {0};
-    annex_prefix(&prefix, bucket->prefix, kind);
-    struct directory_node *queue = map_get(&check->directories.by_prefix, buf_slice(&prefix));
-    buf_free(&prefix);
-    if (queue == NULL || queue->names == NULL ||
-        !slice_equal(queue->names->parent->prefix, slice_str(HIDDEN_ROOT)))
-        return;
-    queue->next_queued = NULL;
-    while (queue != NULL) {
-        const struct directory_node *node = queue;
-        queue = node->next_queued;
-        count_entries(slots, node, kind);
-        for (const struct edge *edge = node->children; edge; edge = edge->next_of_parent) {
-            if (edge->leads & VIEW_LIVE) {
-                edge->child->next_queued = queue;
-                queue = edge->child;
-            }
-        }
-    }
+    struct buf key = {0};
+    struct edge edge;
+    bool is_in = directory_name_at(table, annex, annex->names.count - 1, &edge) &&
+                 slice_equal(key_parent(edge_key(table, &edge, &key)), slice_str(HIDDEN_ROOT));
+    buf_free(&key);
+    return is_in;
 }
 
-static void note_slot(struct check *check, const struct directory_node *bucket,
-                      const struct slot *slot)
+/* The annex of a directory with a quota is inside that of its bucket, and counts there. */
+static void count_annex(struct directory_table *table, struct slice bucket, enum annex_kind kind,
+                        struct map *slots)
+{
+    struct scratch_array queue = {0}; /* indexes of directories */
+    struct directory_node node;
+    if (!directories_find_annex(table, bucket, kind, &node) || !is_in_hidden_root(table, &node))
+        return;
+    scratch_append(table->scratch, &queue, &node.index, sizeof node.index);
+    for (uint64_t at = 0, index; at < queue.size; at += sizeof index) {
+        struct edge edge;
+        scratch_read(table->scratch, &queue, at, &index, sizeof index);
+        if (!directory_get(table, index, &node))
+            break;
+        count_entries(table, slots, &node, kind);
+        for (uint64_t i = 0; directory_child_at(table, &node, i, &index); i++)
+            if (edge_get(table, index, &edge) && (edge.leads & VIEW_LIVE))
+                scratch_append(table->scratch, &queue, &edge.child, sizeof edge.child);
+    }
+    scratch_array_free(table->scratch, &queue);
+}
+
+static void note_slot(struct check *check, struct slice bucket, const struct slot *slot)
 {
     char key[sizeof VERSION_SLOT_KEY "0123456789abcdef-0123"];
     struct buf entry = {0};
     snprintf(key, sizeof key, VERSION_SLOT_KEY "%016llx-%04x",
-             (unsigned long long)hash64(bucket->prefix), slot->number);
-    key_join(&entry, bucket->prefix, slice_str(VERSION_SLOT_NAME));
+             (unsigned long long)hash64(bucket), slot->number);
+    key_join(&entry, bucket, slice_str(VERSION_SLOT_NAME));
     suspect_note(
         check,
         &(struct suspect){.kind = slot->found < slot->needed ? CHECK_LOST : CHECK_UNREACHABLE_FILE,
@@ -99,15 +99,19 @@ static void note_slot(struct check *check, const struct directory_node *bucket,
 
 void versions_compare(struct check *check, const struct directory_node *bucket)
 {
-    struct map slots = {0};
-    count_annex(check, bucket, ANNEX_LISTS, &slots);
-    count_annex(check, bucket, ANNEX_VERSIONS, &slots);
+    struct directory_table *table = &check->directories.table;
+    struct map slots = {0}; /* at most 65,536 */
+    struct buf prefix = {0};
+    directory_prefix(table, bucket, &prefix);
+    count_annex(table, buf_slice(&prefix), ANNEX_LISTS, &slots);
+    count_annex(table, buf_slice(&prefix), ANNEX_VERSIONS, &slots);
     MAP_EACH(entry, &slots)
     {
         struct slot *slot = entry->value;
         if (slot->found < slot->needed || slot->found > slot->allowed)
-            note_slot(check, bucket, slot);
+            note_slot(check, buf_slice(&prefix), slot);
         free(slot);
     }
     map_free(&slots);
+    buf_free(&prefix);
 }

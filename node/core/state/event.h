@@ -14,6 +14,7 @@
 
 struct core;
 struct core_event;
+struct scratch_job;
 struct work;
 
 #define CONN_INBOUND (1ull << 63)
@@ -58,6 +59,7 @@ enum event_type {
     EVENT_BODY,   /* resume, status, bytes or ticket: see body_store.h */
     EVENT_FILE_RESULT, /* resume, result: answers ACTION_FILE_REQUEST */
     EVENT_WORKED,      /* work: answers ACTION_WORK */
+    EVENT_SCRATCH,     /* resume, more: the job makes progress; else it has ended */
     EVENT_CALL, /* call, request: from the embedding API */
     EVENT_CHANGE, /* call, change: answered like EVENT_CALL, once the wish is durable */
     EVENT_LEAVE   /* end well: nothing new is taken, calls under way are answered, the others
@@ -119,6 +121,7 @@ enum action_type {
     ACTION_PURGE,    /* resume, batch: only its keys count; see disk_purge() */
     ACTION_BODY,     /* resume, key, body_call: see body_store.h */
     ACTION_WORK,     /* work: to be run, on any thread; see work.h */
+    ACTION_SCRATCH,  /* conn: a temporary file; scratch_job, resume: see scratch_job.h */
     ACTION_REPLY,    /* call, result: answers EVENT_CALL or EVENT_CHANGE exactly once */
     ACTION_MEMBER,   /* member_event, member: for toystore_on_event */
     ACTION_UNNAMED,  /* file, key: a client has taken this name from a file in chunks */
@@ -182,6 +185,7 @@ struct action {
     struct batch batch;
     struct body_call body_call;
     struct work *work; /* borrowed until it is answered */
+    struct scratch_job *scratch_job; /* likewise; NULL: delete the file */
     bool durable;
     bool keys_only; /* SCAN: the values are not needed */
     uint64_t call;
@@ -247,6 +251,7 @@ struct core_config {
     int log_level;
     bool takes_parts;  /* the driver: values of batches may come in two parts */
     uint32_t body_min; /* a chunk's value of this size or more is a body; 0: BODY_SIZE_MIN */
+    uint32_t check_buffer_size; /* of each sorter of a check; 0: SCRATCH_BUFFER_SIZE */
     bool all_deltas;   /* sends a delta wherever one is possible, even if it saves nothing */
     unsigned protocol; /* the highest protocol version to speak; 0: all that this build does */
 };

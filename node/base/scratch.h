@@ -1,0 +1,64 @@
+/* scratch: growing arrays of bytes that take a fixed amount of memory.
+ *
+ * All arrays of one scratch space share a cache of pages. A page that leaves the cache goes to a
+ * temporary file, so a small space never uses its file. Each page in the file has a checksum.
+ *
+ * The first error is kept in `error`. From then on, reads return zeros and writes are dropped, so a
+ * caller may finish its loop first, but must not use any result. */
+#ifndef TOYSTORE_SCRATCH_H
+#define TOYSTORE_SCRATCH_H
+
+#include "base/buf.h"
+#include "base/list.h"
+#include "base/map.h"
+
+enum { SCRATCH_BUFFER_SIZE = 1 << 20, SCRATCH_BUFFER_SIZE_MIN = 128 };
+
+/* Both calls block, transfer all bytes, and return 0 or a negative errno. */
+struct scratch_file {
+    int (*read_at)(struct scratch_file *file, uint64_t offset, void *data, size_t size);
+    int (*write_at)(struct scratch_file *file, uint64_t offset, const void *data, size_t size);
+    const char *directory; /* for messages */
+};
+
+struct scratch {
+    /* The owner sets this while its thread may block. Reading or writing an array requires it. */
+    struct scratch_file *file;
+    int error; /* of the file, or -EUCLEAN for a wrong checksum */
+    size_t buffer_size, page_size, pages_max;
+    struct map pages;        /* by their number in the file */
+    struct list by_age;      /* the same pages, the least recently used first */
+    struct buf free_extents; /* uint32_t */
+    uint32_t extent_count;
+};
+
+/* A zeroed array is empty. */
+struct scratch_array {
+    struct buf extents; /* uint32_t: the place in the file of each group of pages */
+    size_t discarded;   /* extents */
+    uint64_t size;
+};
+
+/* Each sorter (sorter.h) takes about `buffer_size` bytes of memory, and the cache four times that. */
+void scratch_init(struct scratch *scratch, size_t buffer_size);
+/* Free the arrays first. Does nothing if `scratch` is zeroed. */
+void scratch_free(struct scratch *scratch);
+/* Writes the cause of `error` and its remedy. Requires `file`. */
+void scratch_explain(const struct scratch *scratch, char *text, size_t size);
+
+void scratch_append(struct scratch *scratch, struct scratch_array *array, const void *data,
+                    size_t size);
+void scratch_read(struct scratch *scratch, const struct scratch_array *array, uint64_t at,
+                  void *data, size_t size);
+/* Like scratch_read(), but replaces the contents of `out`, and returns them. */
+struct slice scratch_read_buf(struct scratch *scratch, const struct scratch_array *array,
+                              uint64_t at, size_t size, struct buf *out);
+/* Overwrites bytes that have been appended. */
+void scratch_write(struct scratch *scratch, const struct scratch_array *array, uint64_t at,
+                   const void *data, size_t size);
+/* Lets other arrays use the space of the bytes before `end`, which must not be used again. Neither
+ * this function nor the next one blocks. */
+void scratch_discard(struct scratch *scratch, struct scratch_array *array, uint64_t end);
+void scratch_array_free(struct scratch *scratch, struct scratch_array *array);
+
+#endif

@@ -1,0 +1,112 @@
+/* directory_table: the directories of all views as one graph, in a scratch space. A node is the
+ * prefix of a directory's entries, and an edge is one of its names, with the views that show that
+ * name.
+ *
+ * The facts about directories go into a sorter in any order, and a job builds the table from them.
+ * Directories are numbered in the order of their prefixes, and edges in the order of the
+ * directories that they name. Only a job may use the table. It works on copies of the rows. */
+#ifndef TOYSTORE_CORE_CHECK_DIRECTORY_TABLE_H
+#define TOYSTORE_CORE_CHECK_DIRECTORY_TABLE_H
+
+#include "base/sorter.h"
+#include "wire/types.h"
+
+/* Bit i is snapshot i of the check's settings. */
+__extension__ typedef unsigned __int128 view_set;
+#define VIEW_LIVE ((view_set)1 << 127)
+#define VIEWS_ALL (~(view_set)0)
+
+enum edge_role {
+    EDGE_NAME,
+    EDGE_CHANGING, /* in a rename's intent record, or known only from an earlier pass */
+    EDGE_SPARE     /* the directory has another live name, which it keeps by preference */
+};
+
+/* One name of a directory. */
+struct edge {
+    view_set views;
+    view_set leads; /* the views in which the child's path goes through this name */
+    uint64_t index, child;
+    uint64_t key_at;
+    uint32_t key_size;
+    enum edge_role role;
+};
+
+/* A live entry that may be a version list or a data file (rules/annex.h). */
+struct version_entry {
+    uint64_t rdev;
+    uint64_t digest; /* of its op */
+};
+
+struct entry_counts {
+    uint64_t live_entries, live_files;
+};
+
+struct directory_location {
+    struct op_id version; /* of the location record */
+    uint64_t key_hash;    /* of the key in that record */
+};
+
+struct row_range {
+    uint64_t first, count;
+};
+
+struct directory_node {
+    view_set reached, in_scope;
+    uint64_t index;
+    uint64_t prefix_at;
+    struct row_range names, children, version_entries;
+    struct entry_counts counts;
+    struct directory_location location;
+    uint32_t prefix_size;
+    bool is_adrift; /* this pass has found no live path to it */
+};
+
+struct directory_table {
+    struct scratch *scratch;
+    struct scratch_array nodes, edges, version_entries, keys;
+    struct scratch_array children; /* the indexes of the edges, in the order of their parents */
+    struct buf probe;
+};
+
+/* ---- facts; each adds the directory with this prefix if it is new ---- */
+
+/* Counts add up. `version_entries` is an array of struct version_entry. */
+void directory_fact_entries(struct sorter *facts, struct slice prefix, struct entry_counts counts,
+                            struct slice version_entries);
+/* The directory of `key` needs a fact too. */
+void directory_fact_name(struct sorter *facts, struct slice prefix, struct slice key,
+                         view_set views, enum edge_role role);
+void directory_fact_location(struct sorter *facts, struct slice prefix,
+                             struct directory_location location);
+
+/* Replaces the table with one made of `facts`, and clears those. A pass can miss a directory that
+ * is being renamed, so a directory keeps its live names unless the facts give it another. */
+void directory_table_build(struct directory_table *table, struct sorter *facts);
+/* Does not block. The table can be built again. */
+void directory_table_free(struct directory_table *table);
+
+/* ---- rows; each bool is false if there is no such row, or the scratch space has failed ---- */
+
+bool directory_get(struct directory_table *table, uint64_t index, struct directory_node *ret);
+bool directory_find(struct directory_table *table, struct slice prefix, struct directory_node *ret);
+void directory_put(struct directory_table *table, const struct directory_node *node);
+/* Replaces the contents of `out`, as edge_key() does. */
+struct slice directory_prefix(struct directory_table *table, const struct directory_node *node,
+                              struct buf *out);
+bool directory_name_at(struct directory_table *table, const struct directory_node *node, uint64_t i,
+                       struct edge *ret);
+/* Returns the index of the edge to the i-th subdirectory. */
+bool directory_child_at(struct directory_table *table, const struct directory_node *node,
+                        uint64_t i, uint64_t *ret_edge);
+bool directory_version_entry_at(struct directory_table *table, const struct directory_node *node,
+                                uint64_t i, struct version_entry *ret);
+
+bool edge_get(struct directory_table *table, uint64_t index, struct edge *ret);
+void edge_put(struct directory_table *table, const struct edge *edge);
+/* Returns the key of the directory entry. */
+struct slice edge_key(struct directory_table *table, const struct edge *edge, struct buf *out);
+bool edge_parent(struct directory_table *table, const struct edge *edge,
+                 struct directory_node *ret);
+
+#endif

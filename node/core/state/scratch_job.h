@@ -1,0 +1,34 @@
+/* scratch_job: work on more data than fits into memory (base/scratch.h).
+ *
+ * The driver runs a job on a thread that may block, and lends it a temporary file. The core names
+ * the file by an id. The file is created by its first write, and does not outlive the process. */
+#ifndef TOYSTORE_CORE_SCRATCH_JOB_H
+#define TOYSTORE_CORE_SCRATCH_JOB_H
+
+#include "base/scratch.h"
+#include "core/state/state.h"
+
+struct scratch_job {
+    /* Uses only memory that the core leaves alone until the job has ended. Its result depends only
+     * on that memory and on the file, so the core stays deterministic. */
+    void (*run)(struct scratch_job *job, struct scratch_file *file);
+};
+
+/* Starts a job, which is borrowed. A file has one job at a time. `resume` gets EVENT_SCRATCH when
+ * the job has ended, and may get some with `more` before, each of which shows progress. */
+static inline void scratch_job_start(struct core *core, uint64_t file, struct scratch_job *job,
+                                     struct resume resume)
+{
+    struct action *action = core_act(core, ACTION_SCRATCH);
+    action->conn = file;
+    action->scratch_job = job;
+    action->resume = resume;
+}
+
+/* Deletes a file that has had a job. If that is still running, its I/O fails with -ECANCELED. */
+static inline void scratch_file_delete(struct core *core, uint64_t file)
+{
+    core_act(core, ACTION_SCRATCH)->conn = file;
+}
+
+#endif

@@ -1,0 +1,28 @@
+/* temporary_file: the file of a scratch space (base/scratch.h), with blocking I/O.
+ *
+ * The first write creates the file. It has no name, so the kernel frees its space when the process
+ * ends in any way. A write fails with -ENOSPC before the file system is full. */
+#ifndef TOYSTORE_IO_TEMPORARY_FILE_H
+#define TOYSTORE_IO_TEMPORARY_FILE_H
+
+#include "base/scratch.h"
+
+#include <stdatomic.h>
+
+struct temporary_file {
+    struct scratch_file file;
+    char *directory;
+    int fd;             /* -1: not created */
+    uint64_t reserve;   /* twice as many bytes stay free; 0: a default for the file system's size */
+    uint64_t unchecked; /* bytes that may be written before free space is measured again */
+    /* Another thread may use these. */
+    atomic_bool is_cancelled; /* all I/O fails with -ECANCELED */
+    atomic_uint_fast64_t transfers, size;
+};
+
+/* Copies `directory`. NULL stands for $TMPDIR, or else /var/tmp. */
+void temporary_file_init(struct temporary_file *file, const char *directory);
+/* May block while the file system frees the space. */
+void temporary_file_close(struct temporary_file *file);
+
+#endif

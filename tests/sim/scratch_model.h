@@ -1,0 +1,22 @@
+/* scratch_model: a node's temporary files (core/state/scratch_job.h), in memory. */
+#ifndef TOYSTORE_SIM_SCRATCH_MODEL_H
+#define TOYSTORE_SIM_SCRATCH_MODEL_H
+
+#include "base/map.h"
+
+struct action;
+
+/* A zeroed model has no files. */
+struct scratch_model {
+    struct map files; /* by id */
+    uint64_t transfers;
+    uint64_t failing_transfer; /* the number of the transfer that fails with ENOSPC; 0: none */
+    size_t size;               /* of all files */
+};
+
+/* Carries out ACTION_SCRATCH at once. Returns true if the caller must send EVENT_SCRATCH. */
+bool scratch_model_act(struct scratch_model *model, const struct action *action);
+/* Deletes the files, as the end of a process does. */
+void scratch_model_free(struct scratch_model *model);
+
+#endif
