@@ -1,12 +1,10 @@
-# Work that must not grow with the store, counted at two sizes.
-foreach name : ['clean_end', 'differences', 'repair_pace', 'start']
+# Each job counts its work at two sizes of the store, so that one that starts to grow fails here.
+# The value is the function that the test wraps, if any.
+foreach name, wrapped : {'check_attempts': '', 'check_size': 'base_realloc', 'clean_end': '', 'differences': '',
+                         'early_expiry': 'body_measure', 'repair_pace': '', 'start': ''}
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
-                       link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads])
+                       link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads],
+                       link_args: wrapped != '' ? '-Wl,--wrap=' + wrapped : [])
   scenarios += {'scale/' + name: program}
   test('scenario_' + name, program, suite: 'scenario', timeout: 120)
 endforeach
-program = executable('scenario_early_expiry', 'test_early_expiry.c', include_directories: include,
-                     link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads],
-                     link_args: '-Wl,--wrap=body_measure')
-scenarios += {'scale/early_expiry': program}
-test('scenario_early_expiry', program, suite: 'scenario', timeout: 120)
