@@ -39,7 +39,8 @@ struct scratch_array {
     uint64_t size;
 };
 
-/* Each sorter (sorter.h) takes about `buffer_size` bytes of memory, and the cache four times that. */
+/* Each sorter (sorter.h) takes about `buffer_size` bytes of memory, and the cache four times that.
+ */
 void scratch_init(struct scratch *scratch, size_t buffer_size);
 /* Free the arrays first. Does nothing if `scratch` is zeroed. */
 void scratch_free(struct scratch *scratch);

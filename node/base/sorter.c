@@ -180,7 +180,8 @@ static size_t merge_advance(struct scratch *scratch, struct sorter_run *heap, si
     return count;
 }
 
-/* Merges neighbouring runs, `width` at a time, until `width` are left or all have had their turn. */
+/* Merges neighbouring runs, `width` at a time, until `width` are left or all have had their turn.
+ */
 static void merge_level(struct sorter *sorter, size_t width)
 {
     size_t kept = 0;

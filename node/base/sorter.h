@@ -21,11 +21,11 @@ struct sorter {
         SORTER_SEALED, /* it has runs, and their merge has not begun */
         SORTER_READING
     } state;
-    struct buf records; /* the buffer */
-    size_t next;        /* READING: the offset of the next record in the buffer */
-    size_t last;        /* ADDING: the offset of the last record in the buffer */
-    bool is_unsorted;   /* the buffer */
-    struct buf run_end; /* the last key of the last run */
+    struct buf records;      /* the buffer */
+    size_t next;             /* READING: the offset of the next record in the buffer */
+    size_t last;             /* ADDING: the offset of the last record in the buffer */
+    bool is_unsorted;        /* the buffer */
+    struct buf run_end;      /* the last key of the last run */
     struct sorter_run *runs; /* READING: a heap of those that have records left */
     size_t run_count;
 };
@@ -40,9 +40,9 @@ void sorter_clear(struct sorter *sorter);
 
 /* Adds a record whose value consists of `count` parts. A full buffer grows to take it. */
 void sorter_add(struct sorter *sorter, struct slice key, const struct slice *parts, size_t count);
-#define SORTER_ADD(sorter, key, ...)                                                                 \
-    sorter_add(sorter, key, (const struct slice[]){__VA_ARGS__},                                     \
-              ARRAY_COUNT(((const struct slice[]){__VA_ARGS__})))
+#define SORTER_ADD(sorter, key, ...)                                                               \
+    sorter_add(sorter, key, (const struct slice[]){__VA_ARGS__},                                   \
+               ARRAY_COUNT(((const struct slice[]){__VA_ARGS__})))
 #define BYTES_OF(object) slice_of(&(object), sizeof(object))
 /* Ends the adding. */
 void sorter_seal(struct sorter *sorter);

@@ -175,6 +175,36 @@ def expiry(bench):
         bench.cluster.wait_for(lambda: bench.cluster.report()["deleted_bytes_kept"] == 0)
 
 
+@job()
+def early_expiry(bench):
+    """A small disk for chunks runs short, while an automatic snapshot keeps a deleted file on it."""
+    cluster, disk = bench.cluster, f"{bench.cluster.directory}/disk"
+    os.mkdir(disk)
+    run("mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", disk)
+    try:
+        cluster.stop(1)
+        bench.serve("--disk", disk)
+        with open(f"{cluster.mount()}/large", "wb") as file:
+            file.write(os.urandom(20 << 20))
+        cluster.wait_for(lambda: "bytes" in read_text(cluster.command("history", "large")))
+        cluster.command("rm", "large")
+        with bench.measure("early expiry"):
+            run("fallocate", "-l", "38M", f"{disk}/other")
+            cluster.wait_for(lambda: shutil.disk_usage(disk).free > 16 << 20)
+    finally:
+        run("umount", "-l", disk)
+
+
+@job()
+def lifecycle(bench):
+    rule = "<Rule><Status>Enabled</Status><Filter/><Expiration><Days>36500</Days></Expiration></Rule>"
+    s3 = bench.s3()
+    with bench.measure("lifecycle: a pass that deletes nothing"):
+        s3.request("PUT", "/data", query={"lifecycle": ""},
+                   body=f"<LifecycleConfiguration>{rule}</LifecycleConfiguration>").expect(200)
+        bench.cluster.wait_for(lambda: " old versions" in read_text(bench.cluster.command("log")))
+
+
 def miss_writes(bench, name, count):
     cluster = bench.cluster
     cluster.stop(3)

@@ -387,10 +387,29 @@ static void a_raw_put_does_not_recreate_a_directory_that_is_being_renamed(void *
     stop();
 }
 
+/* The answer to the second try does not say that the first one has created the name. */
+static void a_repeated_raw_put_recreates_its_directory(void **state)
+{
+    char outcome[TEXT_SIZE];
+    (void)state;
+    start(RAW_PUT, "d");
+    for (unsigned node = 0; node < 3; node++)
+        cluster_cut(run.node, node);
+    cluster_run_ms(100);
+    remove_d();
+    cluster_heal();
+    cluster_continue(run.node);
+    cluster_run_ms(SETTLE_MS);
+    describe_outcome(outcome);
+    assert_string_equal(outcome, "d");
+    stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_creator_has_its_outcome),
+        cmocka_unit_test(a_repeated_raw_put_recreates_its_directory),
         cmocka_unit_test(a_long_name_is_shortened_for_its_suffix),
         cmocka_unit_test(a_raw_put_does_not_recreate_a_directory_that_is_being_renamed),
     };

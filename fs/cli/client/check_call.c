@@ -62,13 +62,14 @@ static bool decode_reply(struct call *call, struct slice bytes)
     call->is_resumable = check_progress_reply_decode(bytes, &call->reply);
     if (call->is_resumable || !check_reply_decode(bytes, &old))
         return call->is_resumable;
-    call->reply = (struct check_progress_reply){.id = old.id,
-                                                .pass = old.pass,
-                                                .permille = old.permille,
-                                                .done = old.done,
-                                                .summary = old.summary,
-                                                .findings = old.findings,
-                                                .progress = (uint64_t)old.pass << 32 | old.permille};
+    call->reply =
+        (struct check_progress_reply){.id = old.id,
+                                      .pass = old.pass,
+                                      .permille = old.permille,
+                                      .done = old.done,
+                                      .summary = old.summary,
+                                      .findings = old.findings,
+                                      .progress = (uint64_t)old.pass << 32 | old.permille};
     return true;
 }
 
@@ -156,16 +157,15 @@ static bool pause_unless_stalled(struct call *call, struct stall *stall, unsigne
 }
 
 struct remote *check_call(struct remote *remote, const char *path, const char *prefix,
-                struct check_report *ret)
+                          struct check_report *ret)
 {
     struct call call = {.remote = remote, .report = ret};
     bool is_terminal = isatty(STDERR_FILENO) == 1, has_drawn = false;
     struct stall stall = {0};
     *ret = (struct check_report){0};
     waiting_for("the check of the files");
-    ask(&call,
-        &(struct check_request){
-            .action = CHECK_START, .path = slice_str(path), .prefix = slice_str(prefix)});
+    ask(&call, &(struct check_request){
+                   .action = CHECK_START, .path = slice_str(path), .prefix = slice_str(prefix)});
     for (uint64_t ms = POLL_MIN_MS; !call.failed; ms = min_u64(2 * ms, POLL_MAX_MS)) {
         if (is_terminal)
             draw(&call.reply);

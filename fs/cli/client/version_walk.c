@@ -110,7 +110,7 @@ static void walk_keys(struct version_walk *walk)
 
 struct search {
     struct version_walk *walk;
-    struct map missing; /* a set: the prefixes of the annexes of lists */
+    struct map missing;           /* a set: the prefixes of the annexes of lists */
     struct directory_queue queue; /* of those that are still to be listed */
     enum toystore_status status;
     uint64_t cookie; /* of the last entry if more follow, or else 0 */

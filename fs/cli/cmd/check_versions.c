@@ -1,8 +1,9 @@
 /* Checks and repairs the version store; see check_versions.h.
  *
  * For each bucket, the names of the data files are read first, and then the lists. Both go into a
- * sorter, and are then compared name by name. A list names a data file before it exists and until it is gone, but each difference is read again all the same,
- * because the two reads are no snapshot. */
+ * sorter, and are then compared name by name. A list names a data file before it exists and until
+ * it is gone, but each difference is read again all the same, because the two reads are no
+ * snapshot. */
 #include "cli/cmd/check_versions.h"
 
 #include "base/sorter.h"
@@ -26,7 +27,7 @@ struct versions_checker {
     struct store_io io;
     enum versions_mode mode;
     struct check_report *report;
-    struct map findings; /* the last component of a path that the node has found -> its element
+    struct map findings;  /* the last component of a path that the node has found -> its element
                            * of `next_finding` */
     size_t *next_finding; /* with the same last component, or SIZE_MAX; indexed like the findings */
     size_t added_bytes;

@@ -21,6 +21,7 @@ struct asks {
     struct pool open_calls; /* this and the next two: failed_calls.c */
     struct log_limit failures;
     struct timer failures_timer;
+    uint64_t unsure_puts; /* that succeeded, but cannot tell whether they created their key */
     bool refuses_simple; /* see client_refuse_simple() */
 };
 

@@ -206,6 +206,7 @@ void ask_finish(struct core *core, struct ask_put *put, struct toystore_result *
     put->absent = result->status == TOYSTORE_NOT_FOUND && put->request.change == TOYSTORE_TOUCH;
     put->sure = (result->status == TOYSTORE_OK || (put->absent && !put->maybe)) &&
                 !put->repeated && !put->stored;
+    core->asks->unsure_puts += result->status == TOYSTORE_OK && !put->sure;
     if (put->line && (result->status == TOYSTORE_OK || result->status == TOYSTORE_INDETERMINATE))
         last_put_note(core, line_name(put), put->name.id.sequence);
     if (result->status == TOYSTORE_OK)

@@ -68,10 +68,19 @@ static void raw_end(struct core *core, struct operation *operation)
 
 /* ---- the answer ---- */
 
+/* A put that was repeated cannot tell. If another put was meant, the check is only needless. */
+static bool may_have_created(const struct core *core, const struct raw *raw,
+                             const struct toystore_result *result)
+{
+    return result->created ||
+           (raw->op.state == RAW_DO && raw->request.type == TOYSTORE_PUT &&
+            raw->request.change != TOYSTORE_DELETE && raw->unsure_puts != core->asks->unsure_puts);
+}
+
 void raw_answer(struct core *core, struct raw *raw, const struct toystore_result *result)
 {
     operation_answer(core, &raw->op, toystore_status_word(result->status));
-    bool created = result->status == TOYSTORE_OK && result->created && raw->walked > 0 &&
+    bool created = result->status == TOYSTORE_OK && may_have_created(core, raw, result) && raw->walked > 0 &&
                    raw->op.state != RAW_FILES; /* which has checked the parent itself */
     raw->done(core, raw->done_handle, result);
     raw->tries = 0;
@@ -175,6 +184,7 @@ static void done(struct core *core, uint64_t handle, const struct toystore_resul
 static void raw_do(struct core *core, struct operation *operation)
 {
     struct raw *raw = raw_of(operation);
+    raw->unsure_puts = core->asks->unsure_puts;
     ask(core, &raw->request, &raw->session, done, raw->op.handle);
 }
 

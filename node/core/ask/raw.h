@@ -41,6 +41,7 @@ struct raw {
 
     /* a put, a delete */
     enum { RAW_ROOT_UNREAD, RAW_ROOT_PLAIN, RAW_ROOT_PASSES_ON } root;
+    uint64_t unsure_puts;        /* asks->unsure_puts when the request began */
     enum parent_verdict verdict; /* of the last read of the directory, after the put */
     struct toystore_op location; /* the location record's version when the name was read; or zero */
     struct toystore_op match[VISIBLE_MAX];

@@ -18,7 +18,7 @@
 #include "rules/old_versions.h"
 #include "wire/file_names.h"
 
-#define KEY_LAST_CHECK ".toystore/config/check"
+#define KEY_LAST_CHECK    ".toystore/config/check"
 #define KEY_CHECK_ATTEMPT ".toystore/config/check-attempt"
 
 enum { CHECK_PASSES = 3, CHECK_RETRY_MS = 1000, CHECK_TRIES = 5, CHECK_TIMEOUT_MS = 10000 };
@@ -232,10 +232,10 @@ struct file_parts {
     struct file_version *versions;
     size_t version_count;
     struct parts pages;
-    size_t next_page;    /* of `pages`, to be read */
+    size_t next_page;      /* of `pages`, to be read */
     size_t compared_pages; /* with the stored ones */
-    bool has_pages;      /* `pages` is complete */
-    view_set unreadable; /* views whose record cannot be read or decoded */
+    bool has_pages;        /* `pages` is complete */
+    view_set unreadable;   /* views whose record cannot be read or decoded */
 };
 
 /* Reads the file's copies and pages, and fills `pages` and SORTER_CHUNKS. Returns true once they
@@ -280,7 +280,7 @@ struct checked_file {
     struct needed_copy *copies;
     struct arena arena;
     struct file_parts parts;
-    struct part chunk; /* the least that the versions need and that has not been compared */
+    struct part chunk;      /* the least that the versions need and that has not been compared */
     bool has_unreferenced;  /* in the previous pass */
     bool may_use_any_chunk; /* its record is unreadable, or new, or the file is open */
 };
@@ -434,7 +434,7 @@ struct check {
     uint64_t first_pass_ended_us;
     uint64_t began_us, progress_us, progress; /* see check_on_progress() */
     unsigned pass, repeats;
-    struct check_retry retry; /* of the steps that make one request at a time */
+    struct check_retry retry;              /* of the steps that make one request at a time */
     uint32_t layout_oldest, layout_newest; /* when the pass began */
     uint64_t removed;                      /* members removed by force, when the check began */
     node_id *nodes;
@@ -479,9 +479,10 @@ struct schedule_state {
     } step;
     struct check_attempt attempt; /* as this node has last read or written it */
     uint64_t renew_due_us;
-    uint64_t attempted_merges, checked_merges; /* before the last attempt, and the last complete one */
-    bool has_earlier_merge;                    /* an earlier process has left a merge unchecked */
-    uint64_t running;                          /* the id of the automatic check, or 0 */
+    uint64_t attempted_merges,
+        checked_merges;     /* before the last attempt, and the last complete one */
+    bool has_earlier_merge; /* an earlier process has left a merge unchecked */
+    uint64_t running;       /* the id of the automatic check, or 0 */
 };
 
 struct checker {

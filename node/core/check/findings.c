@@ -1,7 +1,8 @@
 /* findings: the job that turns the suspects of the last pass into findings, one for each kind and
  * path. A suspect that no name in the scope leads to is none.
  *
- * All findings are counted. They are listed only up to a size, of which the worst kinds get most. */
+ * All findings are counted. They are listed only up to a size, of which the worst kinds get most.
+ */
 #include "core/check/check_priv.h"
 
 #include <stdlib.h>
@@ -217,7 +218,8 @@ static size_t list_finding(struct check *check, struct sorter *by_path, struct s
 
 static void list_findings(struct check *check, struct sorter *by_path)
 {
-    size_t share = max_size(LIST_BUFFERS * check->scratch.buffer_size, LIST_BYTES_MIN) / LIST_SHARES;
+    size_t share =
+        max_size(LIST_BUFFERS * check->scratch.buffer_size, LIST_BYTES_MIN) / LIST_SHARES;
     size_t used = 0;
     unsigned listed_rank = UINT8_MAX;
     struct buf key = {0};

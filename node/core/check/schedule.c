@@ -107,8 +107,8 @@ static bool is_due(const struct core *core)
         return may_repeat || gone_count(core) > schedule->attempt.removed;
     /* One history may have removed the directory of a file that the other has created. */
     if (merges_ended(core) > schedule->checked_merges)
-        return may_repeat || merges_ended(core) > max_u64(schedule->attempted_merges,
-                                                          schedule->has_earlier_merge);
+        return may_repeat || merges_ended(core) >
+                                 max_u64(schedule->attempted_merges, schedule->has_earlier_merge);
     uint64_t interval_s = last->summary.time_s == 0      ? DAY_S
                           : lacks_copies(&last->summary) ? BACKOFF_MIN_S
                                                          : WEEK_S;
@@ -179,7 +179,7 @@ static void attempt_on_get(struct core *core, uint64_t handle, const struct toys
         result->status != TOYSTORE_IO)
         return;
     if (result->version_count == 0 ||
-             !check_attempt_decode(slice_public(result->versions[0].value), attempt))
+        !check_attempt_decode(slice_public(result->versions[0].value), attempt))
         *attempt = (struct check_attempt){0};
     if (!is_due(core))
         return;

@@ -3,7 +3,8 @@
  * the file is no damage until the grace of the sweep has passed.
  *
  * The members are asked once whether every mount answers. Then the retirement of each session that
- * has created or last written such a record is read. If a read keeps failing, the check is not complete. */
+ * has created or last written such a record is read. If a read keeps failing, the check is not
+ * complete. */
 #include "core/check/check_priv.h"
 
 #include "core/retire/in_use.h"

@@ -84,8 +84,8 @@ static void note_slot(struct check *check, struct slice bucket, const struct slo
 {
     char key[sizeof VERSION_SLOT_KEY "0123456789abcdef-0123"];
     struct buf entry = {0};
-    snprintf(key, sizeof key, VERSION_SLOT_KEY "%016llx-%04x",
-             (unsigned long long)hash64(bucket), slot->number);
+    snprintf(key, sizeof key, VERSION_SLOT_KEY "%016llx-%04x", (unsigned long long)hash64(bucket),
+             slot->number);
     key_join(&entry, bucket, slice_str(VERSION_SLOT_NAME));
     suspect_note(
         check,

@@ -7,6 +7,7 @@
 #include "base/bulk.h"
 #include "base/capacity.h"
 #include "io/recovery/quarantine.h"
+#include "io/scratch_jobs.h"
 #include "io/store/rocks.h"
 #include "io/store/stores.h"
 #include "wire/messages.h"
@@ -497,8 +498,10 @@ void ledger_room_action(struct ledger *ledger, const struct action *action)
     } else if (ledger->data != NULL && statvfs(ledger->data, &disk_now) == 0) {
         uint64_t used = (disk_now.f_blocks - disk_now.f_bfree) * disk_now.f_frsize;
         uint64_t left = disk_now.f_bavail * disk_now.f_frsize;
-        event.room_free = left - min_u64(left, reserve_on(ledger, &disk_now));
-        event.room_size = used + event.room_free;
+        /* A check's temporary file must not make snapshots expire. */
+        uint64_t scratch = min_u64(used, scratch_jobs_disk_bytes(ledger->driver));
+        event.room_free = left + scratch - min_u64(left + scratch, reserve_on(ledger, &disk_now));
+        event.room_size = used - scratch + event.room_free;
     } else {
         event.status = -errno;
     }

@@ -7,7 +7,6 @@
 #include "core/check/check.h"
 #include "rules/key.h"
 
-
 #include <malloc.h>
 #include <stdio.h>
 

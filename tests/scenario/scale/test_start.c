@@ -148,6 +148,7 @@ static void a_crashed_node_serves_while_it_recounts(void **state)
     assert_true(shows(cluster_get(0, "k1"), "value"));
     assert_int_not_equal(tree_key_count(cluster_core(0), PARTITIONS - 1), 0);
     for (; is_recounting(0); rounds++) {
+        cluster_slow_reads(0, 0, rounds % 3 == 1 ? SLOW_MS : 0); /* writes overtake the scan */
         cluster_fill_disk(0, rounds % 4 == 3);
         cluster_put(0, numbered("refused", rounds), "value");
         cluster_fill_disk(0, false);
@@ -158,6 +159,7 @@ static void a_crashed_node_serves_while_it_recounts(void **state)
             assert_int_equal(delete_key(numbered("brief", rounds)), TOYSTORE_OK);
         cluster_run_ms(SLOW_MS);
     }
+    cluster_slow_reads(0, 0, 0);
     assert_in_range(rounds, KEYS / 4, 10 * KEYS);
     assert_true(counts_are_right());
     cluster_stop();

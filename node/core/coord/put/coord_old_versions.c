@@ -101,8 +101,11 @@ void put_judged(struct core *core, struct coord_put *put)
 {
     if (put->judgement.verdict == VERDICT_COPY)
         keep_copy(core, put);
-    else if (put->judgement.verdict == VERDICT_APPLY) /* no earlier time may be confirmed now */
-        snapshot_clock_observe_record(core, &put->judgement.record);
+    if (put->judgement.verdict != VERDICT_APPLY)
+        return;
+    put->created = put->judgement.created;
+    /* No earlier time may be confirmed now. */
+    snapshot_clock_observe_record(core, &put->judgement.record);
 }
 
 static struct toystore_request copy_request(const struct old_version_copy *copy, uint64_t time_us,

@@ -165,7 +165,7 @@ void put_done_encode(struct core *core, const struct coord_put *put, struct buf 
                                                       .floor_us = put->judgement.floor_us,
                                                       .era = put->judgement.born,
                                                       .record = buf_slice(&replaced),
-                                                      .created = put->judgement.created});
+                                                      .created = put->created});
     buf_free(&replaced);
 }
 

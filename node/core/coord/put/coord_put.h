@@ -73,6 +73,7 @@ struct coord_put {
     bool sent;        /* an accept that holds the op was made ... */
     bool sent_before; /* ... by an earlier attempt */
     struct judgement judgement;
+    bool created; /* as last applied: a later round only finds that the op is done */
     enum toystore_status answer; /* once what is accepted is chosen */
     bool holds_op;               /* what is accepted has the op in its chain */
     struct blob *record;         /* encoded: what is accepted, or was judged on */
