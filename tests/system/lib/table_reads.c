@@ -56,10 +56,12 @@ static ssize_t read_at(int fd, void *bytes, size_t size, int64_t offset)
             usleep((useconds_t)atomic_load(&shared->delay_us));
         atomic_fetch_sub(&shared->running, 1);
     }
-    union {
+    static _Thread_local union {
         void *symbol;
         ssize_t (*call)(int, void *, size_t, int64_t);
-    } next = {dlsym(RTLD_NEXT, "pread64")};
+    } next;
+    if (next.symbol == NULL)
+        next.symbol = dlsym(RTLD_NEXT, "pread64");
     return next.call(fd, bytes, size, offset);
 }
 
