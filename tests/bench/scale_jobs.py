@@ -4,6 +4,7 @@ import glob
 import json
 import os
 import random
+import re
 import shutil
 import time
 
@@ -186,7 +187,9 @@ def early_expiry(bench):
         bench.serve("--disk", disk)
         with open(f"{cluster.mount()}/large", "wb") as file:
             file.write(os.urandom(20 << 20))
-        cluster.wait_for(lambda: "bytes" in read_text(cluster.command("history", "large")))
+        written_us = time.time() * 1e6
+        cluster.wait_for(lambda: max(map(int, re.findall(
+            r'"us": *(\d+)', read_text(cluster.command("history", "--json"))))) > written_us)
         cluster.command("rm", "large")
         with bench.measure("early expiry"):
             run("fallocate", "-l", "38M", f"{disk}/other")

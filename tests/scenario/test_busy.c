@@ -3,18 +3,25 @@
 #include "cluster.h"
 #include "warning.h"
 
-enum { NODES = 25, STEP_US = 700 };
+enum { NODES = 25 };
 
-static void nodes_on_a_busy_machine_become_a_cluster(void **state)
+static void become_a_cluster(unsigned step_us)
 {
-    (void)state;
-    cluster_busy(STEP_US);
+    cluster_busy(step_us);
     cluster_start(NODES);
     cluster_run_ms(5000); /* the last replicas catch up, which can delay a put by chance */
     assert_int_equal(cluster_put(0, "k", "here"), TOYSTORE_OK);
     assert_true(shows(cluster_get(NODES - 1, "k"), "here"));
     cluster_stop();
     cluster_busy(0);
+}
+
+/* Whether a feedback loop sets in depends on the exact timing. */
+static void nodes_on_a_busy_machine_become_a_cluster(void **state)
+{
+    (void)state;
+    for (unsigned step_us = 680; step_us <= 740; step_us += 20)
+        become_a_cluster(step_us);
 }
 
 static void who_runs_on_a_busy_machine_says_so(void **state)

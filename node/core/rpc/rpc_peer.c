@@ -497,6 +497,17 @@ static void on_peer_timer(struct core *core, struct timer *timer)
     }
 }
 
+/* At most one ping is open. Otherwise each slow ping would be the reason for the next one, and a
+ * busy machine would stay busy for ever. */
+static void on_pinged(struct core *core, uint64_t conn, uint64_t index,
+                      const struct rpc_answer *answer)
+{
+    (void)index, (void)answer;
+    struct peer *peer = map_get(&core->rpc->peers_by_conn, slice_u64(&conn));
+    if (peer != NULL)
+        peer->pinged = false;
+}
+
 /* A request is open and there is no word: ask for one, then rank the peer last, then give the
  * connection up (after a partition TCP may sleep for minutes, a new one finds through at once). */
 static void on_silence(struct core *core, struct timer *timer)
@@ -523,7 +534,7 @@ static void on_silence(struct core *core, struct timer *timer)
         if (!peer->pinged && peer->lane != LANE_MAIN)
             rpc_ping(core, peer->id, GIVE_UP_AFTER_MS, NULL, 0);
         if (!peer->pinged && peer->state == PEER_READY)
-            peer->pinged = send_hello(core, peer, NULL, GIVE_UP_AFTER_MS);
+            peer->pinged = send_hello(core, peer, on_pinged, GIVE_UP_AFTER_MS);
         next_ms = silent_ms(peer);
     }
     timer_set(core, timer, peer->waiting_since_us + next_ms * 1000, on_silence);
@@ -542,7 +553,7 @@ void peer_frame(struct core *core, struct peer *peer, struct blob *bytes)
     }
     was_slow(peer, core->now_us - peer->waiting_since_us);
     peer->waiting_since_us = core->now_us;
-    peer->pinged = peer->silent = false;
+    peer->silent = false;
     struct pending *pending = pending_find(core->rpc, frame.id);
     if (pending == NULL || pending->peer != peer || pending->state != PENDING_SENT) {
         core->rpc->late_reply_us = core->now_us;
