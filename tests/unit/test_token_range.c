@@ -97,7 +97,8 @@ static void every_difference_is_listed_once(void **state)
         uint64_t first = prng_next(&prng) >> 2, gap_max = 1ULL << prng_below(&prng, 46);
         make_keys(&prng, first, gap_max, 1U << prng_below(&prng, 12));
         compare((struct token_range){.first = first,
-                                     .last = first + (KEYS_MAX << prng_below(&prng, 4)) * gap_max,
+                                     .last = first +
+                                             ((uint64_t)KEYS_MAX << prng_below(&prng, 4)) * gap_max,
                                      .is_split = true},
                 seed % 2 == 0 ? KEYS_MAX : 50 + prng_below(&prng, 500));
         for (size_t i = 0; i < key_count; i++)

@@ -109,7 +109,8 @@ static void print_findings(FILE *out, const char *lead, const struct check_repor
     for (size_t i = 0; i < report->finding_count; i++)
         print_finding(out, lead, &report->findings[i]);
     if (summary->truncated && report->finding_count > 0)
-        fprintf(out, "%sthere are more findings; a check lists them once these are resolved\n", lead);
+        fprintf(out, "%sthere are more findings; a check lists them once these are resolved\n",
+                lead);
     print_count(out, lead, summary, summary->lost,
                 "lost; restore them (toystore restore, toystore undelete), or delete them");
     if (has_loss_in_snapshots(report))
@@ -276,7 +277,8 @@ static time_t monotonic_s(void)
 }
 
 /* A node that has just taken part in the repair is probably only suspected. */
-static void retry_unanswered(struct cli *cli, const struct remote *original, struct check_report *report)
+static void retry_unanswered(struct cli *cli, const struct remote *original,
+                             struct check_report *report)
 {
     time_t end_s = monotonic_s() + REPAIR_RETURN_S;
     if (lacks_answer(report))

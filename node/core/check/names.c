@@ -57,8 +57,8 @@ static void follow(struct check *check, struct slice key, const struct standing 
     } else if (entry->kind == TOYSTORE_DIRECTORY) {
         struct buf prefix = {0};
         key_entries(&prefix, key, entry->attributes.flags, &like.file, entry->value);
-        directory_fact_name(&check->sorters[SORTER_DIRECTORIES], buf_slice(&prefix), key, like.views,
-                             like.role == NAME_IS_CHANGING ? EDGE_CHANGING : EDGE_NAME);
+        directory_fact_name(&check->sorters[SORTER_DIRECTORIES], buf_slice(&prefix), key,
+                            like.views, like.role == NAME_IS_CHANGING ? EDGE_CHANGING : EDGE_NAME);
         buf_free(&prefix);
     }
 }
@@ -113,7 +113,8 @@ static void follow_copy(struct check *check, struct slice key, const struct vers
         return;
     }
     struct copied_directory copied = {like.views, version->op, copy.copy, version->attributes};
-    SORTER_ADD(&check->sorters[SORTER_COPIED_DIRECTORIES], slice_of(NULL, 0), BYTES_OF(copied), key);
+    SORTER_ADD(&check->sorters[SORTER_COPIED_DIRECTORIES], slice_of(NULL, 0), BYTES_OF(copied),
+               key);
 }
 
 static void check_entry(struct core *core, struct check *check, struct arena *arena,

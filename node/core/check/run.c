@@ -30,21 +30,21 @@ enum {
     S(NEW, NULL, TO(SETTINGS) | TO(STORE))                                                         \
     S(SETTINGS, run_read_settings, TO(WRITERS) | TO(STORE))                                        \
     S(WRITERS, run_ask_writers, TO(NAMES) | TO(PAUSE) | TO(STORE))                                 \
-    S(NAMES, run_read_names, TO(RESOLVE) | TO(STORE)) \
-    S(RESOLVE, run_resolve, TO(FILES) | TO(STORE)) \
-    S(FILES, run_read_files, TO(CONFIRM) | TO(PAUSE) | TO(STORE)) \
-    S(CONFIRM, run_confirm, TO(PAUSE) | TO(MOUNTS) | TO(CONCLUDE) | TO(STORE)) \
+    S(NAMES, run_read_names, TO(RESOLVE) | TO(STORE))                                              \
+    S(RESOLVE, run_resolve, TO(FILES) | TO(STORE))                                                 \
+    S(FILES, run_read_files, TO(CONFIRM) | TO(PAUSE) | TO(STORE))                                  \
+    S(CONFIRM, run_confirm, TO(PAUSE) | TO(MOUNTS) | TO(CONCLUDE) | TO(STORE))                     \
     S(PAUSE, NULL, TO(WRITERS) | TO(STORE))                                                        \
     S(MOUNTS, run_read_mounts, TO(CONCLUDE) | TO(STORE))                                           \
-    S(CONCLUDE, run_read_settings, TO(SETTINGS) | TO(FINDINGS) | TO(STORE)) \
-    S(FINDINGS, run_make_findings, TO(LOSSES) | TO(STORE))                          \
+    S(CONCLUDE, run_read_settings, TO(SETTINGS) | TO(FINDINGS) | TO(STORE))                        \
+    S(FINDINGS, run_make_findings, TO(LOSSES) | TO(STORE))                                         \
     S(LOSSES, run_record_losses, TO(STORE))                                                        \
     S(STORE, run_store, TO(DONE))                                                                  \
     S(DONE, NULL, 0)
 enum { RUN_STATES(OPERATION_ENUM) };
 
-static operation_enter_fn run_read_settings, run_ask_writers, run_read_names, run_resolve, run_read_files,
-    run_confirm, run_read_mounts, run_make_findings, run_record_losses, run_store;
+static operation_enter_fn run_read_settings, run_ask_writers, run_read_names, run_resolve,
+    run_read_files, run_confirm, run_read_mounts, run_make_findings, run_record_losses, run_store;
 
 static struct check *check_of(struct operation *operation)
 {
