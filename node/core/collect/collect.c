@@ -41,7 +41,8 @@ bool collect_sized(struct core *core)
         collect->to_drop = base_alloc(count);
         collect->not_before_us = base_alloc(count * sizeof *collect->not_before_us);
     }
-    /* What a crash has left: what is of no older era than was collected stays. */
+    /* A crash may have interrupted a drop, so each partition with tombstones is dropped again. That
+     * deletes only those from before the collected era. */
     if (!collect->knows_drops && count != 0 && graves_are_counted(core)) {
         collect->knows_drops = true;
         for (uint32_t p = 0; p < count; p++) {

@@ -57,7 +57,7 @@ struct scrub {
     struct hash128 after, before; /* the last token of this step, and of the previous one */
     struct pace_step step;
     bool running;        /* a step waits for its turn, or reads */
-    bool asked, restart; /* a pass that somebody waits for; it begins with the next step */
+    bool asked, restart; /* `repair` has requested a pass; it begins with the next step */
     bool is_last;        /* this step ends the pass */
     bool failed;         /* this step is repeated at the next tick */
     unsigned rest, unsaved, reads;

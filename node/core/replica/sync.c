@@ -1,8 +1,8 @@
 /* sync: compares this node's copy of a partition with another's by their hash trees and reports
  * every key that differs, in both directions (Dynamo 4.7).
  *
- * ROOT tells the own root and is told all bucket digests, where it differs. SPLIT narrows a large
- * bucket down to the small ranges that differ (token_range.h). For each range that differs
+ * ROOT sends this node's root; if that differs, the reply has all bucket digests. SPLIT narrows a
+ * large bucket down to the small ranges that differ (token_range.h). For each range that differs
  * PAGE reads some of their tokens and SCAN as many of ours, up to where both are known;
  * FETCH reads the records of theirs that differ. Then the keys are handed to the caller,
  * SYNC_OPEN_MAX at a time, and the next page is asked for when all of these are dealt with. Enters

@@ -273,7 +273,7 @@ static bool mark_sessions(struct core *core, struct batch *batch)
     return is_any_left;
 }
 
-/* A piece may be kept for long: a file has siblings until somebody resolves them. */
+/* A chunk may be kept for a long time, because a file has siblings until a user resolves them. */
 static void schedule_retry(struct core *core, bool is_needed)
 {
     struct sweep *sweep = &core->retire->sweep;
