@@ -173,6 +173,7 @@ void entropy_start(struct core *core)
     core->entropy->started = true;
     core->entropy->started_us = core->entropy->verified_us = core->now_us;
     core->entropy->returned_us = core->now_us;
+    core->entropy->scrub.rest = SCRUB_START_TICKS;
     tick_fire(core, &core->entropy->tick);
 }
 

@@ -23,6 +23,7 @@ enum {
     SCRUB_READS_MAX = 16,       /* records that are read at a time */
     SCRUB_SAVE_SCANS = 16, /* the cursor is kept after so many */
     SCRUB_REST_TICKS = 60, /* between two passes */
+    SCRUB_START_TICKS = 2, /* before the first step, which opens tables all over a large store */
     SCRUB_DAYS = 25 /* longest time from the end of a pass to the end of the next, with a margin
                        for restarts and busy disks within 30 days */
 };
