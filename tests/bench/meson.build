@@ -8,6 +8,10 @@ executable('swim_table', 'swim_table.c', include_directories: [include, include_
 executable('ring_table', 'ring_table.c', include_directories: include, link_with: core_lib)
 executable('scale_store', 'scale_store.c', 'scale_keys.c', include_directories: include,
            link_with: [fs_lib, core_lib, store_lib], dependencies: [rocksdb, threads])
+# A node that begins a new pack for each body.
+executable('toystored_tiny_packs', '../../node/io/disks/packs_write.c', c_args: '-DPACK_FILL_MAX=1',
+           objects: toystored.extract_all_objects(recursive: false), include_directories: include,
+           link_with: http_libs + node_libs, dependencies: http_deps + node_deps)
 shared_module('count_rows', 'count_rows.c', dependencies: rocksdb.partial_dependency(compile_args: true))
 test('bench_scale', find_program('bash'), args: [files('scale'), '--quick'], suite: 'system', timeout: 600,
      env: {'BUILD': meson.project_build_root()})

@@ -103,11 +103,11 @@ class Cluster:
     def log(self, name):
         return read_text(f"{self.directory}/{name}.log")
 
-    def start(self, number, *options):
+    def start(self, number, *options, program="fs/toystored"):
         seed = ["--s3", S3_ADDRESS] if number == 1 else ["--seed", "127.0.0.1"]
         self.nodes[number] = self.spawn(
             ["env", f"LD_PRELOAD={self.build}/tests/bench/libcount_rows.so", f"ROWS_FILE={self.rows_file}",
-             "ASAN_OPTIONS=verify_asan_link_order=0", f"{self.build}/fs/toystored", "--data",
+             "ASAN_OPTIONS=verify_asan_link_order=0", f"{self.build}/{program}", "--data",
              f"{self.directory}/n{number}", "--name", f"n{number}", "--host", f"127.0.0.{number}", *seed, *options],
             f"n{number}")
 

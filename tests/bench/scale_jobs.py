@@ -14,6 +14,7 @@ from s3client import Client as S3Client
 from scale_cluster import S3_ADDRESS, Failed
 
 JOBS = {}
+FILES_PER_PACK = 2000  # 100 million files in 50 TB
 IN_FLIGHT = 32
 SNAPSHOT = "base"
 SWEEP_ENDED = "collected the orphaned chunks"
@@ -56,8 +57,8 @@ class Bench:
                     if error:
                         raise Failed(f"{method}: {error}")
 
-    def serve(self, *options):
-        self.cluster.start(1, *options)
+    def serve(self, *options, **how):
+        self.cluster.start(1, *options, **how)
         self.cluster.wait_for(lambda: self.cluster.report().get("ready"))
         self.call_all("CoordinateGet", 1)
 
@@ -196,6 +197,28 @@ def early_expiry(bench):
             cluster.wait_for(lambda: shutil.disk_usage(disk).free > 16 << 20)
     finally:
         run("umount", "-l", disk)
+
+
+@job()
+def packs(bench):
+    """Each pack has one small body, and stands for a GiB."""
+    cluster, count = bench.cluster, max(bench.files // FILES_PER_PACK, 10)
+    cluster.stop(1)
+    bench.serve(program="tests/bench/toystored_tiny_packs")
+    mount = cluster.mount()
+    for number in range(count):
+        with open(f"{mount}/body-{number}", "wb") as file:
+            file.write(os.urandom(40_000))
+    run("umount", mount)
+    cluster.mounts[mount].wait()
+    cluster.stop(1)
+    found = sum(len(names) for _, _, names in os.walk(f"{cluster.directory}/n1/packs"))
+    if found < count:
+        raise Failed(f"the node has {found} packs instead of {count}")
+    with bench.measure("packs: start"):
+        bench.serve()
+    with bench.measure(f"packs: {bench.rest_s} s at rest"):
+        time.sleep(bench.rest_s)
 
 
 @job()

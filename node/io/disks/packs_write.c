@@ -10,6 +10,10 @@
 #include "base/bulk.h"
 #include "io/disks/packs.h"
 
+#ifndef PACK_FILL_MAX /* tests/bench lowers it, to get the packs of a large node */
+#define PACK_FILL_MAX PACK_SIZE_MAX
+#endif
+
 enum {
     SMALL_PACK_SIZE = 32 << 20, /* without holes, only whole packs give space back */
     FAILING_SHARE = 16          /* a failing disk is drawn so many times less often */
@@ -227,7 +231,7 @@ static void write_on_done(struct job *job)
  * the pack counts as unknown until a write has created it. */
 static struct pack *pack_for(struct disk *disk, uint32_t span)
 {
-    uint32_t size_max = disk->cannot_punch ? SMALL_PACK_SIZE : PACK_SIZE_MAX;
+    uint32_t size_max = disk->cannot_punch ? SMALL_PACK_SIZE : PACK_FILL_MAX;
     if (disk->open != NULL && disk->open->end + span > size_max)
         pack_seal(disk->open);
     if (disk->open == NULL) {
