@@ -4,6 +4,7 @@
 #include "../snapshots/take.h"
 #include "rows.h"
 
+#include "core/repair/entropy_priv.h"
 #include "core/replica/grave.h"
 #include "core/replica/retained.h"
 #include "core/replica/tree.h"
@@ -122,6 +123,7 @@ static size_t rows_of_clean_start(unsigned keys)
     assert_false(is_recounting(0));
     cluster_run_ms(500);
     size_t count = rows.count;
+    assert_int_equal(cluster_core(0)->entropy->scrub.keys_read, 0);
     struct counts counts = counts_now();
     assert_true(counts.tombstones >= keys / 2 && counts.retained_bytes >= keys / 2);
     assert_true(counts_are_right());
