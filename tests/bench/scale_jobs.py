@@ -89,10 +89,12 @@ def crash(bench):
 
 @job()
 def requests(bench):
-    with bench.measure(f"{bench.requests} gets"):
-        bench.call_all("CoordinateGet", bench.requests)
-    with bench.measure(f"{bench.requests} puts"):
-        bench.call_all("CoordinatePut", bench.requests, os.urandom(100))
+    """There are enough to fill all caches."""
+    count = 3 * bench.requests
+    with bench.measure(f"{count} gets"):
+        bench.call_all("CoordinateGet", count)
+    with bench.measure(f"{count} puts"):
+        bench.call_all("CoordinatePut", count, os.urandom(100))
 
 
 @job()

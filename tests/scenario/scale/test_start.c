@@ -6,6 +6,7 @@
 
 #include "core/repair/entropy_priv.h"
 #include "core/replica/grave.h"
+#include "core/replica/recount.h"
 #include "core/replica/retained.h"
 #include "core/replica/tree.h"
 #include "core/summary.h"
@@ -167,6 +168,59 @@ static void a_crashed_node_serves_while_it_recounts(void **state)
     cluster_stop();
 }
 
+static struct buf counted;
+
+static void count_row(struct core *core, struct slice row, struct slice value)
+{
+    (void)core, (void)row;
+    buf_append(&counted, value.data, value.size);
+}
+
+/* A NULL value removes the row. */
+static void write_row(struct core *core, const char *row, const char *value)
+{
+    struct batch batch = {0};
+    struct buf bytes = {0};
+    if (value != NULL) {
+        buf_append(&bytes, value, strlen(value));
+        batch_put(&batch, TOYSTORE_META, slice_str(row), buf_slice(&bytes));
+    } else {
+        batch_remove(&batch, TOYSTORE_META, slice_str(row));
+    }
+    if (recount_is_running(core, RECOUNT_GRAVES))
+        assert_false(recount_note(recount_of(core, RECOUNT_GRAVES), slice_str(row), slice_str(row),
+                                  value != NULL ? &bytes : NULL));
+    disk_commit(core, &batch, false, (struct resume){0});
+    buf_free(&bytes);
+}
+
+static void write_behind_scan(struct core *core, const struct core_event *event,
+                              struct resume resume)
+{
+    static const struct recount_index index = {RECOUNT_GRAVES, TOYSTORE_META, count_row, NULL};
+    (void)event, (void)resume;
+    write_row(core, "test/changed", "x");
+    write_row(core, "test/kept", "a");
+    write_row(core, "test/removed", "y");
+    recount_prefix(core, &index, "test/", NULL);
+    write_row(core, "test/changed", "b");
+    write_row(core, "test/new", "b");
+    write_row(core, "test/removed", NULL);
+}
+
+static void a_recount_includes_the_writes_that_its_scan_has_missed(void **state)
+{
+    (void)state;
+    start(1);
+    cluster_run_ms(5000);
+    cluster_resume(0, resume_to(write_behind_scan, 0, 0));
+    cluster_run_ms(100);
+    buf_append(&counted, "", 1);
+    assert_string_equal((const char *)buf_slice(&counted).data, "abb");
+    buf_free(&counted);
+    cluster_stop();
+}
+
 static void a_stop_keeps_the_trees_that_are_rebuilt(void **state)
 {
     (void)state;
@@ -313,6 +367,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_clean_start_costs_the_same_at_any_size),
         cmocka_unit_test(a_crashed_node_serves_while_it_recounts),
+        cmocka_unit_test(a_recount_includes_the_writes_that_its_scan_has_missed),
         cmocka_unit_test(a_stop_keeps_the_trees_that_are_rebuilt),
         cmocka_unit_test(after_a_power_cut_of_all_nodes_requests_choose_the_order),
         cmocka_unit_test(verifying_replaces_a_wrong_tree),
