@@ -39,7 +39,8 @@ disk_tests = [
   'waits_explained',
 ]
 foreach name : disk_tests
-  test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
+  test(name, bash, args: [files(name + '.sh')], timeout: 300,
+       suite: name == 'overlapping_reads' ? ['system', 'threads'] : 'system',
        priority: name in ['damaged_database', 'disk_fails'] ? 1 : 0, env: system_env)
 endforeach
 test('lost_disk', bash, args: [files('lost_disk.sh')], suite: 'system', timeout: 300, env: system_env)

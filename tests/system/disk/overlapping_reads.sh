@@ -4,6 +4,8 @@
 . "$(dirname "$0")/../lib.sh"
 # shellcheck source=tests/system/lib/table_reads.sh
 . "$system_tests/lib/table_reads.sh"
+# shellcheck source=tests/system/lib/threads.sh
+. "$system_tests/lib/threads.sh"
 load() { "$BUILD/tests/bench/rpc_load" "$(host 1)" 3001 "$1" 32 32 4000 "$2" 32 >/dev/null; } # put|get PREFIX
 are_running() { table_reads running && (($(table_reads running) >= $1)); }
 
@@ -35,3 +37,4 @@ wait "${pid_of[1]}" || fail "the node stops with status $?"
 start_node 1
 wait_for 20 settled 1 1 || die "node 1 does not come back"
 load get stop- || fail "the keys are gone"
+no_sanitizer_report

@@ -3,7 +3,8 @@
 
 # watch_table_reads CACHE_BYTES: for the later starts of node 1.
 watch_table_reads() {
-    within[1]="env LD_PRELOAD=$BUILD/tests/system/libtable_reads.so TABLE_READS=$work/table-reads TABLE_CACHE_BYTES=$1"
+    within[1]="env LD_PRELOAD=$BUILD/tests/system/libtable_reads.so${LD_PRELOAD:+:$LD_PRELOAD}"
+    within[1]+=" TABLE_READS=$work/table-reads TABLE_CACHE_BYTES=$1"
     within[1]+=" ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0"
 }
 

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2154,SC2034 # shares variables with lib.sh
-# For the tests of the bulk threads, which tests/run --all also runs under ThreadSanitizer. Source it
+# For the tests of the bulk and reader threads, which tests/run --all also runs under ThreadSanitizer. Source it
 # after lib.sh.
 export TSAN_OPTIONS="suppressions=$system_tests/../unit/tsan.supp ${TSAN_OPTIONS:-}"
 if grep -q libtsan "$BUILD/fs/toystored"; then
