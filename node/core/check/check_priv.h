@@ -467,9 +467,14 @@ struct schedule_state {
     uint64_t read_due_us; /* of the last check's result */
     bool has_asked_since;
     uint64_t since_s;    /* when this node first knew of no check; 0: not loaded */
-    uint64_t settled_us; /* since when no partition has been moving */
+    uint64_t settled_us; /* since when no partition has been moving, and no chunk */
+    struct fetch_sample {
+        node_id node; /* 0: no check is waiting for a node that fetches chunks */
+        uint64_t chunks, taken_us;
+    } fetching;
     enum attempt_step {
         ATTEMPT_NONE,
+        ATTEMPT_SURVEYING, /* whether a node is fetching chunks */
         ATTEMPT_READING,   /* the cluster's last attempt */
         ATTEMPT_RECORDING, /* a new one */
         ATTEMPT_RECORDED,  /* its check may begin */

@@ -1,7 +1,7 @@
 /* schedule: starts the automatic checks. The first live storage node checks the store a week after
- * the last complete check, and after a forced removal or a merge, once no partition is moving. It
- * repeats a check at growing intervals if that was not complete, or found copies missing that may
- * return.
+ * the last complete check, and after a forced removal or a merge, once no partition is moving and
+ * no node is fetching chunks. It repeats a check at growing intervals if that was not complete, or
+ * found copies missing that may return.
  *
  * An attempt is recorded in KEY_CHECK_ATTEMPT before it begins, and counts as failed until its
  * outcome is. A check that kills its node is therefore not repeated at once, by any node. */
@@ -11,6 +11,7 @@
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/move/move.h"
+#include "core/move/survey.h"
 #include "core/view/holders.h"
 #include "core/view/view.h"
 #include "rules/fork.h"
@@ -22,6 +23,7 @@ enum {
     TICK_MS = 5000,
     START_TICK_MS = 500,
     SETTLED_S = 10,
+    FETCH_STALLED_S = 600,
     BACKOFF_MIN_S = 600,
     RENEW_S = BACKOFF_MIN_S / 2, /* so the back-off counts from the end of a long attempt */
     DAY_S = 86400,
@@ -189,6 +191,40 @@ static void attempt_on_get(struct core *core, uint64_t handle, const struct toys
     attempt_put(core, schedule, ATTEMPT_RECORDING);
 }
 
+/* ---- waiting for chunks ---- */
+
+/* A check would report the chunks that a node has yet to fetch as missing copies. But a fetch that
+ * does not advance must not keep it from finding a loss. */
+static bool awaits_fetch(const struct core *core, struct fetch_sample *sample,
+                         struct survey_finding fetching)
+{
+    if (fetching.node == 0)
+        return false;
+    if (fetching.node == sample->node) {
+        if (core->now_us < sample->taken_us + FETCH_STALLED_S * SECOND_US)
+            return true;
+        if (fetching.chunks >= sample->chunks)
+            return false;
+    }
+    *sample = (struct fetch_sample){fetching.node, fetching.chunks, core->now_us};
+    return true;
+}
+
+static void attempt_on_surveyed(struct core *core, uint64_t handle,
+                                const struct survey_result *result)
+{
+    struct schedule_state *schedule = &core->checker->schedule;
+    (void)handle;
+    if (awaits_fetch(core, &schedule->fetching, result->fetching) || core->stopping) {
+        schedule->step = ATTEMPT_NONE;
+        schedule->settled_us = core->now_us;
+        return;
+    }
+    schedule->fetching.node = 0;
+    schedule->step = ATTEMPT_READING;
+    check_get(core, KEY_CHECK_ATTEMPT, attempt_on_get, 0);
+}
+
 /* ---- the check ---- */
 
 static void begin(struct core *core, struct schedule_state *schedule)
@@ -269,9 +305,9 @@ static void schedule_on_tick(struct core *core, struct timer *timer)
     } else if (schedule->step == ATTEMPT_RECORDED) {
         begin(core, schedule);
     } else if (schedule->step == ATTEMPT_NONE && checker->last.known && keeper_is_first(core) &&
-               is_due(core) && core->now_us - schedule->settled_us >= SETTLED_S * SECOND_US) {
-        schedule->step = ATTEMPT_READING;
-        check_get(core, KEY_CHECK_ATTEMPT, attempt_on_get, 0);
+               is_due(core) && core->now_us - schedule->settled_us >= SETTLED_S * SECOND_US &&
+               survey_start(core, SURVEY_QUICK, 0, attempt_on_surveyed, 0)) {
+        schedule->step = ATTEMPT_SURVEYING;
     }
 }
 

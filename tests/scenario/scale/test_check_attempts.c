@@ -3,6 +3,7 @@
 #include "../cluster.h"
 
 #include "core/check/check.h"
+#include "core/move/survey.h"
 
 enum { NODES = 3, NOBODY = NODES, MINUTE_S = 60, DAY_S = 86400, WEEK_S = 7 * DAY_S };
 
@@ -92,11 +93,60 @@ static void an_attempt_dated_in_the_future_does_not_block_checks(void **state)
     cluster_stop();
 }
 
+/* ---- chunks that a node has yet to fetch ---- */
+
+static uint64_t chunks_to_fetch;
+static survey_done_fn *on_surveyed;
+
+static void add_chunks_to_fetch(struct core *core, uint64_t handle,
+                                const struct survey_result *result)
+{
+    struct survey_result changed = *result;
+    if (chunks_to_fetch > 0)
+        changed.fetching = (struct survey_finding){cluster_id(1), chunks_to_fetch};
+    on_surveyed(core, handle, &changed);
+}
+
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's --wrap defines these names. */
+__typeof__(survey_start) __real_survey_start, __wrap_survey_start;
+
+bool __wrap_survey_start(struct core *core, enum survey_depth depth, node_id leaver,
+                         survey_done_fn *done, uint64_t handle)
+{
+    on_surveyed = done;
+    return __real_survey_start(core, depth, leaver, add_chunks_to_fetch, handle);
+}
+/* NOLINTEND(bugprone-reserved-identifier) */
+
+static void a_check_waits_while_a_node_fetches_chunks(void **state)
+{
+    (void)state;
+    chunks_to_fetch = 25;
+    start_with_a_check_due();
+    for (; chunks_to_fetch > 0; chunks_to_fetch--)
+        assert_int_equal(await_check(MINUTE_S, NOBODY), NOBODY);
+    assert_int_not_equal(await_check(20, NOBODY), NOBODY);
+    cluster_stop();
+}
+
+static void a_check_does_not_wait_for_a_stalled_fetch(void **state)
+{
+    (void)state;
+    chunks_to_fetch = 25;
+    start_with_a_check_due();
+    assert_int_equal(await_check(10 * MINUTE_S, NOBODY), NOBODY);
+    assert_int_not_equal(await_check(MINUTE_S, NOBODY), NOBODY);
+    chunks_to_fetch = 0;
+    cluster_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_interval_doubles_up_to_a_week),
         cmocka_unit_test(an_attempt_dated_in_the_future_does_not_block_checks),
+        cmocka_unit_test(a_check_waits_while_a_node_fetches_chunks),
+        cmocka_unit_test(a_check_does_not_wait_for_a_stalled_fetch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
