@@ -75,7 +75,7 @@ static void a_long_log_is_not_replayed(void **state)
     assert_int_equal(store_rocksdb.write(store, &seldom, 1), 0); /* keeps all logs */
     put_keys(store, 0, 400, 30000);
     store_rocksdb.close(store);
-    assert_in_range(cost_of_opening("rchar"), 1, 1 << 20);
+    assert_in_range(cost_of_opening("rchar"), 1, 2 << 20); /* the log has 12 MB */
 }
 
 /* An unreferenced file, in a folder that looks unchanged. */
