@@ -208,6 +208,7 @@ class Cluster:
                 "CPU, s": sum(time.clock_gettime(~node.pid << 3 | 2) for node in nodes) + self.command_cpu_s,
                 "rows read": self.rows(),
                 "MB read": sum(process_figure(node, "io", "read_bytes") for node in nodes) / 1e6,
+                "by the loop": sum(process_figure(node, f"task/{node.pid}/io", "read_bytes") for node in nodes) / 1e6,
                 "MB sent": (bytes_sent() - self.polled_bytes) / 1e6}
 
     @contextlib.contextmanager

@@ -103,8 +103,9 @@ int rocks_error(struct rocks *rocks, size_t family, char *text)
 
 int rocks_read_error(struct rocks *rocks, size_t family, char *text)
 {
-    static const char incomplete[] = "Result incomplete";
-    if (strncmp(text, incomplete, sizeof incomplete - 1) != 0)
+    static const char incomplete[] = "Result incomplete", late[] = "Operation timed out";
+    if (strncmp(text, incomplete, sizeof incomplete - 1) != 0 &&
+        strncmp(text, late, sizeof late - 1) != 0)
         return rocks_error(rocks, family, text) == -EUCLEAN ? -EUCLEAN : -EIO;
     rocksdb_free(text);
     return -EWOULDBLOCK;
@@ -115,6 +116,9 @@ rocksdb_readoptions_t *rocks_cached_options_new(void)
     enum { BLOCK_CACHE_TIER = 1 };
     rocksdb_readoptions_t *options = rocks_read_options_new();
     rocksdb_readoptions_set_read_tier(options, BLOCK_CACHE_TIER);
+    /* RocksDB 7 ignores the tier for the partitions of an index. It does check the deadline before
+     * each read of a file, and only then, so one that has passed prevents those reads. */
+    rocksdb_readoptions_set_deadline(options, 1);
     /* Without a size of its own, an iterator calls readahead(2) even for cached blocks. */
     rocksdb_readoptions_set_readahead_size(options, 1);
     return options;

@@ -11,6 +11,7 @@
 
 #include "base/prng.h"
 #include "io/store/store_rocksdb.h"
+#include "store_tables.h"
 
 enum { KEYS = 300, FETCHES_MAX = 2 * KEYS, SMALL = 3000, LARGE = 40000, PAGE_ROWS = 20 };
 
@@ -371,6 +372,72 @@ static void random_reads_agree_with_a_model(void **state)
     assert_in_range(hits, READS / 10, READS - READS / 10);
 }
 
+/* ---- tables below level 0, whose indexes are not pinned ---- */
+
+enum { LONG_KEYS = 600, LONG_KEY_SIZE = 500 }; /* 8 of them fill a partition of an index */
+
+static struct slice long_key(unsigned number)
+{
+    static char key[LONG_KEY_SIZE + 1];
+    snprintf(key, sizeof key, "%0*u", LONG_KEY_SIZE, number);
+    return slice_str(key);
+}
+
+static bool check_long_key(void *arg, struct toystore_bytes key, struct toystore_bytes value)
+{
+    struct page_check *check = arg;
+    (void)value;
+    check->is_wrong = check->is_wrong || !slice_equal(slice_from(key), long_key(check->next++));
+    return ++check->rows < PAGE_ROWS;
+}
+
+static int try_long_key(unsigned number, bool scans)
+{
+    struct blob *key = blob_copy(long_key(number)), *value = NULL;
+    struct page_check check = {.next = number};
+    const struct store_page page = {TOYSTORE_HINTS, blob_slice(key), .rows = PAGE_ROWS,
+                                    .bytes = SIZE_MAX};
+    uint64_t first = io_counter("syscr"), second = io_counter("syscr");
+    rocksdb_fetch_begin(store, &set);
+    int status = scans ? store_scan_page(store, &page, check_long_key, &check)
+                       : store_load(store, TOYSTORE_HINTS, blob_slice(key), &value);
+    rocksdb_fetch_end(store);
+    assert_int_equal(io_counter("syscr") - second, second - first); /* only that of the counter */
+    assert_false(check.is_wrong);
+    assert_true(status < 0 || !scans || check.rows == PAGE_ROWS);
+    blob_unref(&key);
+    blob_unref(&value);
+    return status;
+}
+
+static void an_attempt_reads_no_partition_of_an_index(void **state)
+{
+    (void)state;
+    struct prng prng;
+    prng_seed(&prng, 1);
+    for (unsigned number = 0; number < LONG_KEYS; number++) {
+        struct toystore_write write = {.space = TOYSTORE_HINTS,
+                                       .key = bytes_of(long_key(number)),
+                                       .value = bytes_of(value_of(0))};
+        assert_int_equal(store->ops->write(store, &write, 1), 0);
+    }
+    cut_into_tables(store, TOYSTORE_HINTS, "65536");
+    restart();
+    for (unsigned round = 0; round < 1000; round++) {
+        unsigned number = (unsigned)prng_below(&prng, LONG_KEYS - PAGE_ROWS);
+        if (round % 20 == 0) {
+            forget_cached();
+            rocksdb_cache_set_capacity(rocksdb_of(store)->rocks.cache, 64 << 20);
+        }
+        if (try_long_key(number, round % 2 == 0) != 0) {
+            run_fetches();
+            finish_fetches();
+            assert_int_equal(try_long_key(number, round % 2 == 0), 0);
+        }
+        fetch_set_release(&set);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -385,6 +452,7 @@ int main(void)
         TEST(a_set_may_be_released_while_a_thread_reads),
         TEST(corruption_is_found_on_the_thread),
         TEST(random_reads_agree_with_a_model),
+        TEST(an_attempt_reads_no_partition_of_an_index),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
