@@ -132,7 +132,7 @@ static bool site_reconnect(struct site *site)
 {
     char why[ADDRESS_SIZE];
     uint64_t end_ms = watch_now_ms() + WAITING_BLOCKED_MS;
-    waiting_for("%s to return, and go on with its repair", text(site->progress, "name"));
+    waiting_for("%s to return and continue its repair", text(site->progress, "name"));
     do {
         if (site->remote != NULL)
             remote_close(site->remote);
