@@ -207,9 +207,16 @@ enum toystore_request_type {
                     * an error. UNAVAILABLE: copy the contents instead */
     TOYSTORE_FOOTPRINT, /* the disk space of a chunk on all its replicas, in `attributes.size`. The
                          * value is a key that is equal for chunks that share their contents */
-    TOYSTORE_NAME_LOG /* the names that may have changed in a directory (`key` as in LIST) since the
+    TOYSTORE_NAME_LOG, /* the names that may have changed in a directory (`key` as in LIST) since the
                        * position `value`, which may be empty. The answer's value is the new position.
                        * `more`: the changes are not known; list the directory */
+    TOYSTORE_LIST_SORTED /* a LIST in the order of S3 keys, from the position `value` on, of the
+                          * positions that begin with `extra`. A position is a name, followed by "/"
+                          * for a directory. An entry has only its name, kind and file type. A name
+                          * with TOYSTORE_FLAG_MOVING is listed at both positions, as a file and as a
+                          * directory; a lookup tells which is right, if any. With `more`, the
+                          * answer's value is the next position. NO_METHOD: the cluster has no sorted
+                          * index yet; use LIST */
 };
 
 enum toystore_condition {

@@ -20,6 +20,7 @@
 #include "core/members/progress.h"
 #include "core/move/initial_copy.h"
 #include "core/move/move.h"
+#include "core/replica/listing_index.h"
 #include "core/repair/convert.h"
 #include "core/repair/entropy.h"
 #include "core/replica/grave.h"
@@ -150,6 +151,7 @@ static void start_modules(struct core *core)
     hints_start(core);
     entropy_start(core);
     convert_start(core);
+    listing_build_start(core);
     collect_start(core);
     retire_start(core);
     history_start(core);
@@ -394,6 +396,8 @@ static bool restore_pair(struct core *core, struct slice key, struct slice value
         initial_copy_restore(core, value);
     else if (slice_equal(key, slice_str(META_CONVERT)))
         convert_restore(core, value);
+    else if (slice_equal(key, slice_str(META_LISTING_BUILD)))
+        listing_build_restore(core, value);
     else if (slice_equal(key, slice_str("scrub")))
         scrub_restore(core, value);
     else if (slice_equal(key, slice_str(META_SWEPT)))

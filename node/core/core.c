@@ -10,6 +10,7 @@
 #include "core/history/history.h"
 #include "core/members/members.h"
 #include "core/move/move.h"
+#include "core/replica/listing_index.h"
 #include "core/repair/body_status.h"
 #include "core/repair/filler.h"
 #include "core/replica/hint.h"
@@ -181,6 +182,9 @@ static void on_event(struct core *core, const struct core_event *event)
             core_stop(core, -EUCLEAN,
                       "the store is damaged and takes no more writes: started again, it saves what "
                       "can be saved, and takes the rest from the other replicas");
+        break;
+    case EVENT_INDEX_RESET:
+        listing_build_restart(core);
         break;
     case EVENT_WORKED:
         work_on_done(core, event->work);

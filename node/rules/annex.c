@@ -57,3 +57,36 @@ uint16_t version_slot(uint64_t rdev)
 {
     return (uint16_t)(rdev >> SLOT_SHIFT);
 }
+
+/* ---- names of version lists ---- */
+
+enum {
+    HIGH_BIT = 0x80,
+    SECOND_BIT = 0x40,
+    LEAD_OF_TWO = 0xc0,
+    LEAD_OF_THREE = 0xe0,
+    LEAD_OF_FOUR = 0xf0
+};
+
+void annex_list_name_encode(char *key)
+{
+    assert(key[0] != '\0');
+    uint8_t *last = (uint8_t *)key + strlen(key) - 1;
+    *last |= *last < HIGH_BIT ? HIGH_BIT : SECOND_BIT;
+}
+
+uint8_t annex_list_name_last_byte(struct slice name)
+{
+    size_t next = 0; /* the start of a character */
+    while (next + 1 < name.size) {
+        uint8_t lead = name.data[next];
+        next += 1U + (lead >= LEAD_OF_TWO) + (lead >= LEAD_OF_THREE) + (lead >= LEAD_OF_FOUR);
+    }
+    return name.data[name.size - 1] & (uint8_t) ~(next == name.size - 1 ? HIGH_BIT : SECOND_BIT);
+}
+
+void annex_list_name_decode(char *name)
+{
+    if (name[0] != '\0')
+        name[strlen(name) - 1] = (char)annex_list_name_last_byte(slice_str(name));
+}

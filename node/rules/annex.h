@@ -23,6 +23,15 @@ void annex_prefix(struct buf *out, struct slice owner_prefix, enum annex_kind ki
 void annex_key(struct buf *out, struct slice outer, struct slice owner_prefix,
                enum annex_kind kind);
 
+/* The list of "a" must not have the name of the directory for "a/b", and a name may have no byte to
+ * spare. So its last byte changes in a way that leaves no valid UTF-8: an ASCII byte gets the high
+ * bit, and the last byte of a longer character becomes a lead byte. */
+void annex_list_name_encode(char *key);
+/* Undoes that. A name that is valid UTF-8 stays as it is. */
+void annex_list_name_decode(char *name);
+/* Returns the last byte that `name`, which is not empty, has once it is decoded. */
+uint8_t annex_list_name_last_byte(struct slice name);
+
 /* The parent of the hidden directories. */
 #define HIDDEN_ROOT KEY_DIRS "0000000000000000000000000000000000000000"
 /* Followed by a FILEID: the settings of a bucket. */

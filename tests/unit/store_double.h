@@ -399,6 +399,9 @@ static int double_submit(void *arg, const struct toystore_request *request, toys
     case TOYSTORE_NAME_LOG:
         answer->status = TOYSTORE_NOT_FOUND;
         break;
+    case TOYSTORE_LIST_SORTED:
+        answer->status = TOYSTORE_NO_METHOD;
+        break;
     }
     if (fails)
         answer->status = TOYSTORE_INDETERMINATE;

@@ -22,7 +22,8 @@ bool backend_snapshot_convert(struct toystore_request *request, uint64_t at_us)
     case TOYSTORE_STORE:
     case TOYSTORE_LINK:
     case TOYSTORE_USE:
-    case TOYSTORE_SUM: /* the index covers only the current state */
+    case TOYSTORE_SUM: /* these indexes cover only the current state */
+    case TOYSTORE_LIST_SORTED:
         return false;
     default:
         return true;

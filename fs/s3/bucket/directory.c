@@ -79,7 +79,7 @@ static const char *sorted_name(const struct s3_directory *directory, struct aren
     size_t size = strlen(name);
     char *text = memcpy(arena_alloc(arena, size + sizeof "/"), name, size + 1);
     if (directory->kind == S3_DIRECTORY_LISTS && S_ISREG(mode)) {
-        versions_name_decode(text);
+        annex_list_name_decode(text);
         if (strcmp(text, name) == 0) /* only a subdirectory has a name that is not encoded */
             return NULL;
     }

@@ -82,7 +82,7 @@ static void cursor_on_page(void *arg, const struct vfs_result *page)
         if (S_ISDIR(entry->attr.st_mode))
             texts_add(&cursor->directories, cursor->directory, entry->name);
         else
-            versions_name_decode(texts_add(&cursor->keys, cursor->directory, entry->name));
+            annex_list_name_decode(texts_add(&cursor->keys, cursor->directory, entry->name));
     }
     cursor->after = page->error == 0 ? page->next : 0;
     if (cursor->after == 0) {

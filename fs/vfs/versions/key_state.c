@@ -14,7 +14,7 @@ void key_state_init(struct key_state *state, const struct vfs_call_kind *kind,
     vfs_call_init(&state->call, kind, bucket->vfs, (struct vfs_path){.at = bucket, .text = key},
                   done, arg);
     char *path = vfs_text(&state->call, slice_str(key));
-    versions_name_encode(path);
+    annex_list_name_encode(path);
     state->list_path = path;
 }
 

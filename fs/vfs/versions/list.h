@@ -88,8 +88,6 @@ void version_label_encode(const struct object_version *version, struct buf *out)
  * as strong as each of them, and has a legal hold if there is none or one is malformed. */
 void version_labels_apply(struct slice xattrs, struct object_version *version);
 struct version_id version_id_of_op(const struct toystore_op *op);
-/* Turns a key into the path of its list, in place. */
-void versions_name_encode(char *key);
 
 /* ---- history.c ---- */
 

@@ -83,41 +83,6 @@ bool version_id_parse(const char *text, struct version_id *ret)
     return !version_id_is_null(ret);
 }
 
-/* ---- the names of lists ----
- *
- * The list of "a" must not have the name of the directory for "a/b", and a name may have no byte to
- * spare. So its last byte changes in a way that leaves no valid UTF-8: an ASCII byte gets the high
- * bit, and the last byte of a longer character becomes a lead byte. */
-
-enum {
-    HIGH_BIT = 0x80,
-    SECOND_BIT = 0x40,
-    LEAD_OF_TWO = 0xc0,
-    LEAD_OF_THREE = 0xe0,
-    LEAD_OF_FOUR = 0xf0
-};
-
-void versions_name_encode(char *key)
-{
-    assert(key[0] != '\0');
-    uint8_t *last = (uint8_t *)key + strlen(key) - 1;
-    *last |= *last < HIGH_BIT ? HIGH_BIT : SECOND_BIT;
-}
-
-void versions_name_decode(char *name)
-{
-    uint8_t *bytes = (uint8_t *)name;
-    size_t size = strlen(name);
-    size_t end = 0; /* of the character that begins at `start` */
-    size_t start = 0;
-    for (; end + 1 < size; start = end) {
-        uint8_t lead = bytes[start];
-        end += 1U + (lead >= LEAD_OF_TWO) + (lead >= LEAD_OF_THREE) + (lead >= LEAD_OF_FOUR);
-    }
-    if (size > 0)
-        bytes[size - 1] &= (uint8_t) ~(end == size - 1 ? HIGH_BIT : SECOND_BIT);
-}
-
 /* ---- reading ---- */
 
 struct reader {

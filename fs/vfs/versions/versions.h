@@ -15,6 +15,7 @@
 #define TOYSTORE_FS_VFS_VERSIONS_VERSIONS_H
 
 #include "base/arena.h"
+#include "rules/annex.h"
 #include "vfs/bucket_settings.h"
 #include "vfs/vfs_install.h"
 
@@ -128,10 +129,9 @@ void versions_cursor_next(struct versions_cursor *cursor, vfs_done_fn *done, voi
 void versions_cursor_free(struct versions_cursor *cursor);
 
 /* Finds the tree of the bucket's lists, for a sorted walk. Its directories have the names of the
- * keys' directories. -ENOENT: the bucket has never had a version. */
+ * keys' directories; annex_list_name_decode() turns the name of a regular file into the last
+ * component of its key. -ENOENT: the bucket has never had a version. */
 void versions_tree(struct vfs_node *bucket, vfs_done_fn *done, void *arg);
-/* Turns the name of a regular file in that tree into the last component of its key, in place. */
-void versions_name_decode(char *name);
 
 /* ---- changing ---- */
 

@@ -120,6 +120,9 @@ void ask(struct core *core, const struct toystore_request *request, const struct
     case TOYSTORE_LIST:
         ask_gate(core, request, done, handle);
         return;
+    case TOYSTORE_LIST_SORTED: /* its entries lead into no delegated directory, so it needs no gate */
+        coord_list(core, request, done, handle);
+        return;
     case TOYSTORE_STORE:
     case TOYSTORE_LINK:
         coord_store(core, request,

@@ -38,6 +38,7 @@ static enum ask_kind kind_of(enum toystore_request_type type)
     case TOYSTORE_STORE:
         return ASK_PUTS;
     case TOYSTORE_LIST:
+    case TOYSTORE_LIST_SORTED:
         return ASK_LISTS;
     case TOYSTORE_SYNC:
         return ASK_SYNCS;

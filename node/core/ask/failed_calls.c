@@ -35,7 +35,8 @@ static const char *name_of(enum toystore_request_type type)
                                         [TOYSTORE_SNAPSHOT] = "snapshot request",
                                         [TOYSTORE_LINK] = "clone",
                                         [TOYSTORE_FOOTPRINT] = "size query",
-                                        [TOYSTORE_NAME_LOG] = "change query"};
+                                        [TOYSTORE_NAME_LOG] = "change query",
+                                        [TOYSTORE_LIST_SORTED] = "sorted list"};
     return type < ARRAY_COUNT(names) && names[type] != NULL ? names[type] : "request";
 }
 

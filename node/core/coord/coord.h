@@ -35,6 +35,8 @@ void coord_get(struct core *core, const struct toystore_request *request, ask_do
                uint64_t handle);
 void coord_list(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                 uint64_t handle);
+/* Reads one page of a LIST into the directory cache, with its tombstones. */
+void coord_list_prefetch(struct core *core, const struct toystore_request *request);
 void coord_name_log(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                     uint64_t handle);
 void coord_store(struct core *core, const struct toystore_request *request, struct op_id op,

@@ -26,7 +26,7 @@ enum {
 };
 
 struct coord {
-    struct pool puts, gets, lists, list_serves, stores, fetches, syncs, members, room_serves,
+    struct pool puts, gets, lists, list_serves, list_lookups, stores, fetches, syncs, members, room_serves,
         sloppies, sums, sum_looks, uses, footprints, log_readings, chunk_copies;
     struct map keys;  /* key -> struct coord_key: what runs and waits here, per key */
     struct slab lasting; /* the entries of `led`, `tried` and `last`, which outlive their puts */

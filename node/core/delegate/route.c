@@ -321,6 +321,7 @@ enum route route_call(struct core *core, struct held_call *call)
     case TOYSTORE_SYNC:
         return route_sync(core, call);
     case TOYSTORE_SUM:
+    case TOYSTORE_LIST_SORTED:
         return follows_backlog(core, call) ? pass(core, call, call->request) : ROUTE_WAIT_BACKLOG;
     default:
         return pass(core, call, call->request);

@@ -53,6 +53,7 @@ struct directory {
     uint64_t from, upto; /* all entries with cookies in [from, upto) are cached */
     bool reading;        /* a request for the next page is pending */
     bool granted;        /* all required replicas granted a lease with the first page */
+    bool lacks_deleted;  /* a replica has omitted tombstones */
     struct map entries;  /* name -> struct entry */
     uint64_t grants;     /* the leases of all pages (dir_cache_page_end()); 0: not renewable */
     unsigned renewals;
@@ -155,11 +156,18 @@ static bool covers(const struct directory *directory, struct slice key)
     return cookie >= directory->from && cookie < directory->upto;
 }
 
+/* A name whose tombstone was omitted is not known to be absent: the deletion may not be chosen, and
+ * a get returns the forwarding pointer that a tombstone can have. */
+static bool proves_absence(const struct directory *directory, struct slice key)
+{
+    return !directory->lacks_deleted && covers(directory, key) &&
+           map_get(&directory->entries, key_name(key)) == NULL;
+}
+
 bool dir_cache_is_absent(const struct core *core, struct slice key)
 {
     const struct directory *directory = leased_directory(core, key);
-    return directory != NULL && covers(directory, key) &&
-           map_get(&directory->entries, key_name(key)) == NULL;
+    return directory != NULL && proves_absence(directory, key);
 }
 
 bool dir_cache_get(const struct core *core, struct slice key, struct listing *ret)
@@ -247,7 +255,7 @@ static size_t prefetch_budget(const struct counter *counter)
  * outcome, because that put could still arrive, and would cause no recall. */
 static bool renewal_is_due(const struct core *core, const struct directory *directory)
 {
-    return directory->grants != 0 && !directory->reading &&
+    return directory->grants != 0 && !directory->reading && !directory->lacks_deleted &&
            directory->entries.count >= RENEW_ENTRIES_MIN && directory->renewals < RENEWALS_MAX &&
            key_cache_lease_valid(core, &directory->ask) &&
            key_cache_renewal_due(core, &directory->ask) &&
@@ -369,6 +377,13 @@ void dir_cache_lease_refused(struct core *core, uint64_t listing, struct slice d
         back_off(core, directory, REFUSAL_BACKOFF_MS);
 }
 
+void dir_cache_note_omission(struct core *core, uint64_t listing, struct slice directory)
+{
+    struct directory *known = listing_find(core, listing, directory);
+    if (known != NULL)
+        known->lacks_deleted = true;
+}
+
 void dir_cache_add_entry(struct core *core, uint64_t listing, struct slice directory,
                          const struct listing *entry, bool certain)
 {
@@ -423,7 +438,7 @@ uint64_t dir_cache_put_begin(struct core *core, struct slice key)
         key.size > 0 ? map_get(&core->names->directories, key_parent(key)) : NULL;
     if (directory == NULL)
         return 0;
-    bool absent = covers(directory, key) && map_get(&directory->entries, key_name(key)) == NULL;
+    bool absent = proves_absence(directory, key);
     struct entry *entry = entry_get(core, directory, key_name(key));
     entry->absent = absent;
     entry->was_certain = absent || entry->certain;

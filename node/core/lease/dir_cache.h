@@ -45,6 +45,8 @@ uint64_t dir_cache_page_begin(struct core *core, struct slice directory, uint64_
 struct op_id dir_cache_requester(const struct core *core, uint64_t listing, struct slice directory);
 /* Drops the listing because a replica refused the lease. */
 void dir_cache_lease_refused(struct core *core, uint64_t listing, struct slice directory);
+/* Notes that a replica has omitted tombstones, so that the listing proves no name absent. */
+void dir_cache_note_omission(struct core *core, uint64_t listing, struct slice directory);
 /* Caches an entry that a replica returned. `certain` is true if a quorum of the key's replicas
  * did. */
 void dir_cache_add_entry(struct core *core, uint64_t listing, struct slice directory,

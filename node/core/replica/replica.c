@@ -30,6 +30,7 @@ struct replica *replica_new(struct core *core)
     pool_init(&replica->ops, sizeof(struct replica_op), REPLICA_OPS_MAX);
     pool_init(&replica->requests, sizeof(struct replica_request), RPC_INBOUND_MAX);
     list_init(&replica->refused);
+    listing_reads_init(&replica->listing);
     return replica;
 }
 
@@ -76,6 +77,8 @@ void replica_free(struct replica *replica)
     refusal_free(container_of(link, struct refusal, link));
     for (size_t i = 0; i < RECOUNT_IDS; i++)
         recount_end(&replica->recounts[i]);
+    listing_reads_free(&replica->listing);
+    listing_build_free(&replica->listing);
     map_free(&replica->keys);
     map_free(&replica->undecodable);
     pool_free(&replica->ops);
@@ -341,6 +344,7 @@ void replica_work(struct core *core, struct replica_op *op)
     struct replica_work *work = &op->work;
     op->before = work->entry.record;
     replica_grave_before(core, op);
+    listing_before_work(op);
     leave_out_collected(core, work);
     op->work_fn(core, work);
     int status = key_is_immutable(work->key) ? replica_body_collect(core, op) : 0;

@@ -14,7 +14,6 @@
 #include "rules/fork.h"
 #include "rules/loss_list.h"
 #include "rules/key.h"
-#include "rules/listing.h"
 #include "rules/old_versions.h"
 #include "rules/version.h"
 
@@ -35,25 +34,6 @@ static void collect_token(struct replica_op *op)
     struct buf value = {0};
     token_encode(&value, &op->digest_after, op->work.key);
     batch_put_blob(batch, TOYSTORE_TOKENS, token, buf_take(&value));
-}
-
-static void collect_listing(struct replica_op *op)
-{
-    struct slice key = op->work.key;
-    if (!listing_wanted(key))
-        return;
-    struct slice name = key_name(key);
-    struct buf index = {0}, value = {0};
-    key_listing(&index, key_parent(key), key_cookie(name), name);
-    if (op->has) {
-        struct listing listing;
-        listing_of(&op->work.record, &listing);
-        listing_encode(&value, &listing);
-        batch_put_blob(&op->work.batch, TOYSTORE_LISTING, buf_slice(&index), buf_take(&value));
-    } else {
-        batch_remove(&op->work.batch, TOYSTORE_LISTING, buf_slice(&index));
-    }
-    buf_free(&index);
 }
 
 enum { REWRITE_GROWTH_MAX = 512 }; /* what the steps of a deletion may add to a version */
@@ -198,7 +178,7 @@ static void collect_write(struct core *core, struct replica_op *op)
         !slice_equal(entry.record, op->before)) {
         collect_digests(core, op, entry.record);
         collect_token(op);
-        collect_listing(op);
+        listing_on_write(core, op);
     }
     buf_free(&encoded);
 }

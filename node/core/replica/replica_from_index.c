@@ -5,7 +5,6 @@
 #include "core/replica/replica_priv.h"
 #include "core/view/view.h"
 #include "rules/key.h"
-#include "rules/listing.h"
 #include "rules/version.h"
 
 bool replica_sole_owner(const struct core *core, struct slice key)
@@ -13,12 +12,6 @@ bool replica_sole_owner(const struct core *core, struct slice key)
     struct electorate electorate;
     view_electorate_key(core, key, 0, 0, &electorate);
     return electorate.layout_count == 1 && electorate.layouts[0].n == 1;
-}
-
-static void index_key(struct buf *out, struct slice key)
-{
-    struct slice name = key_name(key);
-    key_listing(out, key_parent(key), key_cookie(name), name);
 }
 
 /* ---- restoring the record ---- */
@@ -72,12 +65,18 @@ static void restore_from_listing(struct core *core, struct replica_op *op,
 
 /* ---- reading the index ---- */
 
+static void index_load(struct core *core, const struct replica_op *op, enum listing_range range);
+
 static void index_on_loaded(struct core *core, const struct core_event *event, struct resume resume)
 {
     struct replica_op *op = pool_get(&core->replica->ops, resume.handle);
     struct listing listing;
     struct buf index = {0};
-    index_key(&index, op->work.key);
+    if (event->status == -ENOENT && resume.index == LISTING_MAIN) {
+        index_load(core, op, LISTING_DELETED);
+        return;
+    }
+    listing_row_of_key(&index, LISTING_MAIN, op->work.key);
     if (event->status == 0 &&
         listing_decode(buf_slice(&index), blob_slice(event->bytes), &listing) && !listing.sloppy &&
         !ballot_none(&listing.ballot))
@@ -86,14 +85,20 @@ static void index_on_loaded(struct core *core, const struct core_event *event, s
     replica_tell(core, op);
 }
 
+static void index_load(struct core *core, const struct replica_op *op, enum listing_range range)
+{
+    struct buf index = {0};
+    listing_row_of_key(&index, range, op->work.key);
+    disk_load(core, TOYSTORE_LISTING, buf_slice(&index),
+              resume_to(index_on_loaded, op->handle, range));
+    buf_free(&index);
+}
+
 bool replica_ask_index(struct core *core, struct replica_op *op)
 {
     struct slice key = op->work.key;
     if (!listing_wanted(key) || key_has_prefix(key, KEY_LAYOUTS) || !replica_sole_owner(core, key))
         return false;
-    struct buf index = {0};
-    index_key(&index, key);
-    disk_load(core, TOYSTORE_LISTING, buf_slice(&index), resume_to(index_on_loaded, op->handle, 0));
-    buf_free(&index);
+    index_load(core, op, LISTING_MAIN);
     return true;
 }

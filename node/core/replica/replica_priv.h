@@ -4,6 +4,7 @@
 
 #include "core/replica/grave.h"
 #include "core/replica/journal.h"
+#include "core/replica/listing_index.h"
 #include "core/replica/received.h"
 #include "core/replica/recount.h"
 #include "core/replica/replica.h"
@@ -74,6 +75,7 @@ struct replica_op {
     size_t past_count_before;
     struct retained_change *retained; /* the notes in work.batch */
     struct grave grave_before, grave_after; /* what the index of graves says of the key */
+    struct listing_state listed_before;
     struct op_body body;
     bool conflicted;                        /* the record had several versions before */
 };
@@ -96,6 +98,7 @@ struct replica {
     uint64_t undecodable_until_us;
     struct journal journal;
     struct received received;
+    struct listing_index listing;
     struct recount recounts[RECOUNT_IDS];
 };
 

@@ -60,6 +60,7 @@ enum event_type {
     EVENT_FILE_RESULT, /* resume, result: answers ACTION_FILE_REQUEST */
     EVENT_WORKED,      /* work: answers ACTION_WORK */
     EVENT_SCRATCH,     /* resume, more: the job makes progress; else it has ended */
+    EVENT_INDEX_RESET, /* TOYSTORE_LISTING was dropped, or only its main range was refilled */
     EVENT_CALL,        /* call, request: from the embedding API */
     EVENT_CHANGE,      /* call, change: answered like EVENT_CALL, once the wish is durable */
     EVENT_LEAVE        /* end well: nothing new is taken, calls under way are answered, the others
@@ -141,6 +142,7 @@ enum batch_need {
                        the reserve, because a refusal would leave the put in doubt */
     BATCH_REWRITES, /* replaces one record by one with the same payload or less, as a deletion does
                        that keeps the old value for a snapshot: never refused for its size */
+    BATCH_OPTIONAL, /* background work that can wait: never uses the reserve, however small it is */
     BATCH_ESSENTIAL /* cluster settings, without which no space can be freed: never refused */
 };
 
@@ -254,7 +256,8 @@ struct core_config {
     uint32_t check_buffer_size; /* of each sorter of a check; 0: SCRATCH_BUFFER_SIZE */
     bool all_deltas;          /* sends a delta wherever one is possible, even if it saves nothing */
     bool all_trees_deep;      /* for tests: comparisons split even the smallest buckets */
-    uint32_t slow_recount_ms; /* for tests: a recount reads two rows at this interval */
+    bool omits_all_deleted;   /* for tests: a listing page omits even a single tombstone */
+    uint32_t slow_recount_ms; /* for tests: a recount or index build reads two rows at this interval */
     unsigned protocol; /* the highest protocol version to speak; 0: all that this build does */
 };
 

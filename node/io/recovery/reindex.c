@@ -5,7 +5,7 @@
 #include <sys/random.h>
 
 #include "rules/key.h"
-#include "rules/listing.h"
+#include "rules/listing_rows.h"
 #include "core/replica/tree.h"
 #include "io/store/stores.h"
 #include "wire/record.h"
@@ -67,12 +67,6 @@ static int put_token(struct toystore_store *store, struct slice key, const struc
 
 /* ---- records without an index ---- */
 
-void reindex_listing_key(struct buf *out, struct slice key)
-{
-    struct slice name = key_name(key);
-    key_listing(out, key_parent(key), key_cookie(name), name);
-}
-
 /* These two return 1 also if the key needs no such entry. */
 static int has_token(struct toystore_store *store, struct slice key)
 {
@@ -86,22 +80,31 @@ static int has_listing(struct toystore_store *store, struct slice key)
 {
     if (!listing_wanted(key))
         return 1;
-    struct buf index = {0};
-    reindex_listing_key(&index, key);
-    int found = has(store, TOYSTORE_LISTING, buf_slice(&index));
-    buf_free(&index);
+    int found = 0;
+    for (enum listing_range range = LISTING_MAIN; found == 0 && range <= LISTING_DELETED; range++) {
+        struct buf index = {0};
+        listing_row_of_key(&index, range, key);
+        found = has(store, TOYSTORE_LISTING, buf_slice(&index));
+        buf_free(&index);
+    }
     return found;
 }
 
+/* Writes the key's row into the main range, which every release reads. */
 static int put_listing(struct toystore_store *store, struct slice key, const struct record *record)
 {
-    struct buf index = {0}, value = {0};
+    struct buf index = {0}, deleted = {0}, value = {0};
     struct listing listing;
-    reindex_listing_key(&index, key);
+    listing_row_of_key(&index, LISTING_MAIN, key);
+    listing_row_of_key(&deleted, LISTING_DELETED, key);
     listing_of(record, &listing);
     listing_encode(&value, &listing);
-    int status = put(store, TOYSTORE_LISTING, buf_slice(&index), buf_slice(&value));
+    const struct toystore_write writes[] = {
+        {TOYSTORE_LISTING, .key = bytes_of(buf_slice(&index)), .value = bytes_of(buf_slice(&value))},
+        {TOYSTORE_LISTING, .remove = true, .key = bytes_of(buf_slice(&deleted))}};
+    int status = store->ops->write(store, writes, listing.kind == TOYSTORE_TOMBSTONE ? 2 : 1);
     buf_free(&index);
+    buf_free(&deleted);
     buf_free(&value);
     return status;
 }

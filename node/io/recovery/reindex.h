@@ -18,7 +18,6 @@ int reindex(struct toystore_store *store, const char *checkpoint, struct repair_
  * The second is for a key with a token: it returns 1 if the record was lost, and is now corrupt. */
 int reindex_record(struct toystore_store *store, struct slice key);
 int reindex_token(struct toystore_store *store, struct slice key);
-void reindex_listing_key(struct buf *out, struct slice key);
 
 /* Rebuilds the listing index entries of the next few keys. Returns 1 if more remain, 0 when the
  * index is complete, or the store's error, after which the next call retries the same keys. */

@@ -3,7 +3,9 @@
  * Looking each key up in the other two spaces would take days in a large store. So three scans
  * first sum up hashes in buckets: a record adds those of the token and the listing entry that it
  * should have, and each stored one subtracts its own. Only keys in buckets whose sum is not zero
- * are then looked up. A record that is only a promise has neither, and just costs such lookups. */
+ * are then looked up. A record that is only a promise has neither, and just costs such lookups.
+ *
+ * The sorted range of the listing index is left to the running node, which builds it again. */
 #include "io/recovery/reindex.h"
 
 #include <stdlib.h>
@@ -12,7 +14,7 @@
 #include "core/replica/tree.h"
 #include "io/store/stores.h"
 #include "rules/key.h"
-#include "rules/listing.h"
+#include "rules/listing_rows.h"
 
 enum { BUCKETS = 1 << 18, PAGE_ROWS = 1024, CURSOR_SIZE_MAX = 8192 };
 
@@ -56,7 +58,7 @@ static struct term token_term(struct scan *scan, struct slice key)
 static struct term listing_term(struct scan *scan, struct slice key)
 {
     scan->listing_key.size = 0;
-    reindex_listing_key(&scan->listing_key, key);
+    listing_row_of_key(&scan->listing_key, LISTING_MAIN, key);
     return term_of(scan->sums->listing, buf_slice(&scan->listing_key));
 }
 
@@ -76,6 +78,13 @@ static void add_record(struct scan *scan, struct slice key)
         add(token_term(scan, key));
     if (listing_wanted(key))
         add(listing_term(scan, key));
+}
+
+static void subtract_listing_row(struct scan *scan, struct slice row)
+{
+    scan->listing_key.size = 0;
+    if (listing_main_row(&scan->listing_key, row))
+        subtract(term_of(scan->sums->listing, buf_slice(&scan->listing_key)));
 }
 
 static bool is_suspect(struct scan *scan, struct slice key)
@@ -99,7 +108,7 @@ static bool scan_on_row(void *arg, struct toystore_bytes row, struct toystore_by
     else if (scan->sums->pass == SUM_TOKENS)
         subtract(term_of(scan->sums->tokens, key));
     else if (scan->sums->pass == SUM_LISTING)
-        subtract(term_of(scan->sums->listing, key));
+        subtract_listing_row(scan, key);
     else if (scan->sums->pass == FIX_TOKENS ? *term_of(scan->sums->tokens, key).bucket != 0 &&
                                                   token_decode(slice_from(value), &digest, &key)
                                             : is_suspect(scan, key))
@@ -178,7 +187,9 @@ int reindex(struct toystore_store *store, const char *checkpoint, struct repair_
     struct scan scan = {.store = store, .sums = sums};
     if (checkpoint != NULL && checkpoint_load(checkpoint, sums, sizeof *sums))
         buf_append(&scan.next, sums->cursor, min_u64(sums->cursor_size, CURSOR_SIZE_MAX));
-    int status = 0;
+    const struct toystore_write rebuild = {TOYSTORE_META, .remove = true,
+                                           .key = bytes_of(slice_str(META_LISTING_BUILD))};
+    int status = store->ops->write(store, &rebuild, 1);
     while (status == 0 && sums->pass < PASSES) {
         status = scan_page(&scan);
         sums->rows += scan.rows;

@@ -203,10 +203,15 @@ static size_t added_bytes(const struct batch *batch)
 static bool too_much(struct ledger *ledger, const struct batch *batch)
 {
     size_t added = added_bytes(batch);
+    bool is_recent = uv_now(&ledger->driver->loop) - ledger->measured_ms < MEASURED_VALID_MS;
+    if (batch->need == BATCH_OPTIONAL) {
+        if (!is_recent)
+            ledger_measure_room(ledger);
+        return ledger->room < ledger->reserve;
+    }
     if (added <= TINY)
         return false;
     ledger->unmeasured += added;
-    bool is_recent = uv_now(&ledger->driver->loop) - ledger->measured_ms < MEASURED_VALID_MS;
     if ((added > SMALL && !is_recent) || ledger->unmeasured > UNMEASURED_MAX ||
         ledger->room < ledger->reserve + UNMEASURED_MAX)
         ledger_measure_room(ledger);

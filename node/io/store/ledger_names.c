@@ -1,7 +1,7 @@
 /* ledger_names: rebuilds the listing index while the node runs. If part of the index is unreadable,
  * the node drops the index and recreates it from the records, in short slices between other work.
  * Until that is complete, listing a directory on this node returns an error, never a partial
- * list. */
+ * list. This restores only the main range; the core builds the others (EVENT_INDEX_RESET). */
 #include "io/store/ledger.h"
 #include "io/store/stores.h"
 
@@ -35,6 +35,7 @@ static void rebuild_on_timer(uv_timer_t *timer)
         rocksdb_names_made(ledger->store);
         ledger_soil(ledger);
         driver_log(ledger->driver, 2, "the index of names has been rebuilt");
+        driver_event(ledger->driver, &(struct core_event){.type = EVENT_INDEX_RESET});
     } else if (status == -EUCLEAN) {
         names->state = NAMES_GIVEN_UP; /* the next start repairs it */
     } else {
@@ -60,6 +61,7 @@ void ledger_names_unread(struct ledger *ledger)
     names->state = NAMES_MADE;
     names->walk = (struct reindex_names){.by_tokens = false};
     uv_timer_start(&names->timer, rebuild_on_timer, 0, 0);
+    driver_event(ledger->driver, &(struct core_event){.type = EVENT_INDEX_RESET});
 }
 
 void ledger_names_synced(struct ledger *ledger)

@@ -55,9 +55,9 @@ static void take_text(char *text)
     char *name = base_string(slice_str(text));
     bool is_key = text[0] != '\0' && s3_is_utf8(slice_str(text));
     if (is_key)
-        versions_name_encode(name);
+        annex_list_name_encode(name);
     assert(!is_key || !s3_is_utf8(slice_str(name)));
-    versions_name_decode(name);
+    annex_list_name_decode(name);
     assert(!is_key || strcmp(name, text) == 0);
     free(name);
 }

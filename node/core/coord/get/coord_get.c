@@ -48,11 +48,6 @@ void get_move(struct core *core, struct coord_get *get, unsigned state)
 
 /* ---- the answer ---- */
 
-static void looked_around(struct core *core, uint64_t handle, const struct toystore_result *result)
-{
-    (void)core, (void)handle, (void)result; /* lease/dir_cache.h has been told */
-}
-
 /* Who looks for one name may look for those beside it: they are read, too, if that is worth its
  * price. */
 static void look_around(struct core *core, struct slice key, bool known)
@@ -65,7 +60,7 @@ static void look_around(struct core *core, struct slice key, bool known)
     dir_cache_count_lookup(core, key, known);
     request.limit = (unsigned)dir_cache_prefetch_size(core, key, &request.after);
     if (request.limit > 0)
-        coord_list(core, &request, looked_around, 0);
+        coord_list_prefetch(core, &request);
 }
 
 /* Returns true if a quorum has shown the same record, without siblings, and granted a lease. */

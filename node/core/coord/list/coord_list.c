@@ -5,6 +5,7 @@
  * Enters from: ask.c. Leaves to: LIST at the members (coord_list_serve.c), coord_list_merge.c. */
 #include "core/coord/list/coord_list.h"
 #include "core/lease/dir_cache.h"
+#include "core/members/protocol.h"
 #include "core/view/view.h"
 
 #include <stdlib.h>
@@ -64,7 +65,7 @@ static void list_release(struct coord_list *list)
 {
     list_forget_answers(list);
     free(list->entries);
-    free(list->siblings);
+    free(list->doubts);
     causes_free(&list->causes);
     arena_free(&list->arena);
 }
@@ -88,6 +89,17 @@ void list_finish(struct core *core, struct coord_list *list, enum toystore_statu
                                      .entries = list->entries,
                                      .entry_count = status == TOYSTORE_OK ? list->entry_count : 0,
                                      .more = list->more};
+    struct toystore_version next = {0};
+    if (status == TOYSTORE_NO_METHOD)
+        result.message = "the sorted index of names is not complete yet";
+    if (status == TOYSTORE_OK && list->purpose == LIST_SORTED && list->more) {
+        uint8_t *position = arena_alloc(&list->arena, list->after_name.size + 1);
+        memcpy(position, list->after_name.data, list->after_name.size);
+        position[list->after_name.size] = 0; /* the least position behind it */
+        next.value = (struct toystore_bytes){position, list->after_name.size + 1};
+        result.versions = &next;
+        result.version_count = 1;
+    }
     operation_answer(core, &list->op, toystore_status_word(status));
     list->done(core, list->done_handle, &result);
     list_move(core, list, LIST_DONE);
@@ -98,6 +110,14 @@ static void on_deadline(struct core *core, struct timer *timer)
     struct coord_list *list = list_find(core, timer->handle);
     causes_publish(core, &list->causes, list->directory, false);
     list_finish(core, list, TOYSTORE_UNAVAILABLE);
+}
+
+void list_restart_deadline(struct core *core, struct coord_list *list)
+{
+    list->begun_us = core->now_us;
+    list->deadline_us = core->now_us + 1000ull * list->deadline_ms;
+    list->deadline.handle = list->op.handle;
+    timer_set(core, &list->deadline, list->deadline_us, on_deadline);
 }
 
 /* ---- the covering set ---- */
@@ -221,7 +241,9 @@ static bool cover(struct core *core, struct coord_list *list)
 
 static void go_on(struct core *core, struct coord_list *list)
 {
-    if (list->open == 0)
+    if (list->open == 0 && !list->covered && list->lacks_index)
+        list_finish(core, list, TOYSTORE_NO_METHOD);
+    else if (list->open == 0)
         list_move(core, list, list->covered ? LIST_MERGE : LIST_PAUSE);
 }
 
@@ -275,6 +297,8 @@ static void take_lease(struct core *core, const struct coord_list *list, struct 
     }
     if (!granted)
         dir_cache_lease_refused(core, list->names, list->directory);
+    else if (member->omits_deleted)
+        dir_cache_note_omission(core, list->names, list->directory);
 }
 
 static void on_listed(struct core *core, uint64_t handle, uint64_t index,
@@ -295,6 +319,10 @@ static void on_listed(struct core *core, uint64_t handle, uint64_t index,
             take_view(core, list, &member->reply, answer->from);
             return;
         }
+        struct list_view_reply newer;
+        member->omits_deleted =
+            list_view_reply_decode(answer->result, &newer) && newer.omits_deleted;
+        list->lacks_index = list->lacks_index || member->reply.status == TOYSTORE_NO_METHOD;
         member->failed = member->reply.status != TOYSTORE_OK;
         if (!member->failed)
             member->frame = blob_ref(answer->frame);
@@ -312,7 +340,13 @@ static void on_listed(struct core *core, uint64_t handle, uint64_t index,
 
 static struct blob *pack_question(const struct core *core, const struct coord_list *list)
 {
-    struct lease_list_request question = {
+    static const enum listing_view views[] = {[LIST_CURRENT] = LISTING_MAY_OMIT_DELETED,
+                                              [LIST_SORTED] = LISTING_BY_POSITION,
+                                              [LIST_SNAPSHOT] = LISTING_WITH_DELETED,
+                                              [LIST_PREFETCH] = LISTING_WITH_DELETED};
+    struct list_view_request question = {
+        .view = views[list->purpose],
+        .prefix = list->prefix,
         .layout_oldest = list->numbers[0],
         .layout_newest = list->numbers[1],
         .directory = list->directory,
@@ -320,7 +354,7 @@ static struct blob *pack_question(const struct core *core, const struct coord_li
         .after_name = list->after_name,
         .limit = list->page_limit,
         .asker = dir_cache_requester(core, list->names, list->directory)};
-    return rpc_pack_lease_list_request(&question); /* a List leaves out the end */
+    return rpc_pack_list_view_request(&question);
 }
 
 static void ask_member(struct core *core, struct coord_list *list, size_t index)
@@ -378,7 +412,7 @@ static unsigned limit_of(const struct toystore_request *request)
 static bool list_known(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                        uint64_t handle)
 {
-    if (request->type == TOYSTORE_LIST_AT || request->r != 0 || core->config.read_quorum_given ||
+    if (request->type != TOYSTORE_LIST || request->r != 0 || core->config.read_quorum_given ||
         core->coord->own.count > 0)
         return false;
     size_t count;
@@ -402,10 +436,9 @@ static bool list_known(struct core *core, const struct toystore_request *request
     return true;
 }
 
-void coord_list(struct core *core, const struct toystore_request *request, ask_done_fn *done,
-                uint64_t handle)
+static void list_begin(struct core *core, const struct toystore_request *request,
+                       enum list_purpose purpose, ask_done_fn *done, uint64_t handle)
 {
-    bool all = request->type == TOYSTORE_LIST_AT;
     if (list_known(core, request, done, handle))
         return;
     pool_handle own;
@@ -418,28 +451,56 @@ void coord_list(struct core *core, const struct toystore_request *request, ask_d
     list->done = done;
     list->done_handle = handle;
     list->directory = arena_copy(&list->arena, slice_public(request->key));
-    list->all = all;
+    list->purpose = purpose;
+    list->strict = request->strict;
     list->r = request->r;
     if (list->r == 0 && core->config.read_quorum_given)
         list->r = core->config.read_quorum;
     list->limit = limit_of(request);
-    if (list->r == 0 && list->limit >= LIST_NAMES_MIN && !all)
+    if (list->r == 0 && list->limit >= LIST_NAMES_MIN && request->type == TOYSTORE_LIST)
         list->names = dir_cache_page_begin(core, list->directory, request->after);
     list->renewal_us = request->after == DIR_CACHE_RENEWAL ? max_u64(core->now_us, 1) : 0;
     /* One more tells whether the page may end there. */
     list->page_limit = (unsigned)min_size(list->limit + 1, LIST_ENTRIES_MAX);
     list->after = request->after ? request->after + 1 : 0;
-    unsigned deadline_ms = request->deadline_ms ? request->deadline_ms : GET_DEADLINE_MS;
-    list->begun_us = core->now_us;
-    list->deadline_us = core->now_us + 1000ull * deadline_ms;
-    list->deadline.handle = own;
-    timer_set(core, &list->deadline, list->deadline_us, on_deadline);
+    if (purpose == LIST_SORTED) {
+        list->after_name = arena_copy(&list->arena, slice_public(request->value));
+        list->prefix = arena_copy(&list->arena, slice_public(request->extra));
+    }
+    list->deadline_ms = request->deadline_ms ? request->deadline_ms : GET_DEADLINE_MS;
+    list_restart_deadline(core, list);
     list_move(core, list, LIST_ASK);
+}
+
+void coord_list(struct core *core, const struct toystore_request *request, ask_done_fn *done,
+                uint64_t handle)
+{
+    if (request->type == TOYSTORE_LIST_AT)
+        list_begin(core, request, LIST_SNAPSHOT, done, handle);
+    else if (request->type != TOYSTORE_LIST_SORTED)
+        list_begin(core, request, LIST_CURRENT, done, handle);
+    else if (protocol_allows(core, PROTOCOL_SORTED_LISTINGS))
+        list_begin(core, request, LIST_SORTED, done, handle);
+    else
+        ask_refuse(core, done, handle, TOYSTORE_NO_METHOD,
+                   "an older toystore is still in the cluster");
+}
+
+static void prefetch_on_done(struct core *core, uint64_t handle,
+                             const struct toystore_result *result)
+{
+    (void)core, (void)handle, (void)result; /* lease/dir_cache.h has been told */
+}
+
+void coord_list_prefetch(struct core *core, const struct toystore_request *request)
+{
+    list_begin(core, request, LIST_PREFETCH, prefetch_on_done, 0);
 }
 
 void coord_list_init(struct coord *coord)
 {
     pool_init(&coord->lists, sizeof(struct coord_list), COORD_OPS_MAX);
+    list_lookups_init(coord);
     coord_list_serve_init(coord);
 }
 
@@ -449,5 +510,6 @@ void coord_list_free_all(struct coord *coord)
         if (coord->lists.objects[i])
             list_release(coord->lists.objects[i]);
     pool_free(&coord->lists);
+    pool_free(&coord->list_lookups);
     coord_list_serve_free(coord);
 }

@@ -1,16 +1,33 @@
-/* coord_list: one listing of a directory, shared by coord_list.c (asking a covering set) and
- * coord_list_merge.c (what their entries say together). */
+/* coord_list: one listing of a directory (PROTOCOL 5), shared by coord_list.c (asking a covering
+ * set), coord_list_merge.c (what their entries say together) and coord_list_resolve.c (gets for the
+ * names in doubt). */
 #ifndef TOYSTORE_CORE_COORD_LIST_H
 #define TOYSTORE_CORE_COORD_LIST_H
 
 #include "core/coord/coord.h"
 #include "core/coord/coord_priv.h"
+#include "core/replica/listing_index.h"
+
+enum list_purpose {
+    LIST_CURRENT,  /* the live names, in cookie order */
+    LIST_SORTED,   /* the live names, in the order of positions; one page only */
+    LIST_SNAPSHOT, /* also the names of what is gone */
+    LIST_PREFETCH  /* for the directory cache, which also keeps tombstones; one page only */
+};
+
+/* Why a get must tell what stands at a name. */
+enum list_doubt {
+    DOUBT_NOTHING,
+    DOUBT_SIBLINGS,
+    DOUBT_DELETION /* a replica that omits its tombstones does not show the name */
+};
 
 struct list_member {
     node_id id;
     bool asked, failed;
     struct blob *frame; /* its answer; NULL: none yet */
     struct list_reply reply;
+    bool omits_deleted;
     uint64_t serial; /* of the lease that it granted; 0: none, or it is of an older version */
 };
 
@@ -21,7 +38,10 @@ struct coord_list {
     struct arena arena;
     struct slice directory;
     unsigned limit, r;
-    bool all;       /* also the names of what is gone */
+    enum list_purpose purpose;
+    struct slice prefix; /* of the positions */
+    int strict;
+    bool lacks_index; /* a member cannot list in the order of positions */
     bool sloppy;    /* a name was told without a quorum */
     uint64_t names; /* what lease/dir_cache.h knows it by; 0: it does not */
     uint64_t renewal_us; /* when it began, if it only renews a directory lease; else 0 */
@@ -41,8 +61,11 @@ struct coord_list {
     struct toystore_entry *entries; /* as found so far */
     size_t entry_count, entry_capacity;
     bool more;
-    bool *siblings;    /* per entry: a get must tell what stands there */
-    size_t resolve_at; /* entries before it are known */
+    uint8_t *doubts;   /* per entry: enum list_doubt */
+    size_t resolve_at; /* entries before it are known, or being read */
+    unsigned lookups;  /* gets in progress */
+    bool is_starting_lookups, lookup_failed;
+    unsigned deadline_ms;
     struct timer timer, deadline;
     uint64_t begun_us, deadline_us;
     struct causes causes;
@@ -76,5 +99,10 @@ void list_merge(struct core *core, struct operation *operation);
 void list_resolve(struct core *core, struct operation *operation);
 void list_finish(struct core *core, struct coord_list *list, enum toystore_status status);
 void list_forget_answers(struct coord_list *list);
+/* Gives the listing its full time again, because it has made progress. */
+void list_restart_deadline(struct core *core, struct coord_list *list);
+/* Appends the key of an entry that a member has listed under a name or position. */
+void list_append_key(struct buf *out, const struct coord_list *list, struct slice listed);
+void list_lookups_init(struct coord *coord);
 
 #endif

@@ -1,8 +1,8 @@
 /* coord_list_merge: what the members' entries say together: for each name the entry with the
- * highest ballot among the owners of its key; a tombstone hides it; a name with siblings is asked
- * for by a get.
+ * highest ballot among the owners of its key; a tombstone hides it. A name is in doubt if it has
+ * siblings, or if a tombstone for it may have been omitted (PROTOCOL 5).
  *
- * Enters from: coord_list.c. Leaves to: coord_get.c for names with siblings. */
+ * Enters from: coord_list.c. Leaves to: coord_list_resolve.c. */
 #include "core/coord/list/coord_list.h"
 #include "base/hash.h"
 #include "core/lease/dir_cache.h"
@@ -15,6 +15,7 @@
 struct stream {
     node_id id;
     const struct list_reply *reply;
+    bool omits_deleted;
     struct cursor cursor;
     uint32_t left;
     struct lease_item item; /* the next one */
@@ -72,29 +73,23 @@ static bool find_horizon(const struct coord_list *list, struct lease_item *ret)
     return any;
 }
 
-static struct slice key_of(struct coord_list *list, struct slice name)
+static uint32_t listed_partition(struct core *core, const struct coord_list *list, struct slice listed,
+                             struct buf *key)
 {
-    size_t size = list->directory.size ? list->directory.size + 1 + name.size : name.size;
-    uint8_t *key = arena_alloc(&list->arena, size + 1);
-    size_t at = 0;
-    if (list->directory.size > 0) {
-        memcpy(key, list->directory.data, list->directory.size);
-        key[list->directory.size] = '/';
-        at = list->directory.size + 1;
-    }
-    if (name.size > 0)
-        memcpy(key + at, name.data, name.size);
-    return slice_of(key, size);
+    key->size = 0;
+    list_append_key(key, list, listed);
+    return view_partition_of(core, buf_slice(key));
 }
 
-static void add_entry(struct coord_list *list, const struct lease_item *item, bool siblings)
+static void add_entry(struct coord_list *list, const struct lease_item *item,
+                      enum list_doubt doubt)
 {
     if (list->entry_count == list->entry_capacity) {
         list->entry_capacity = list->entry_capacity ? 2 * list->entry_capacity : 64;
         list->entries = base_realloc(list->entries, list->entry_capacity * sizeof *list->entries);
-        list->siblings = base_realloc(list->siblings, list->entry_capacity);
+        list->doubts = base_realloc(list->doubts, list->entry_capacity);
     }
-    list->siblings[list->entry_count] = siblings;
+    list->doubts[list->entry_count] = (uint8_t)doubt;
     list->entries[list->entry_count++] =
         (struct toystore_entry){.name = slice_to_public(arena_copy(&list->arena, item->name)),
                                 .cookie = item->cookie,
@@ -116,6 +111,7 @@ static struct stream *open_streams(struct coord_list *list, size_t *ret_count)
         struct stream *stream = &streams[count++];
         stream->id = list->members[i].id;
         stream->reply = reply;
+        stream->omits_deleted = list->members[i].omits_deleted;
         stream->cursor = cursor_of(reply->entries.items);
         stream->left = reply->entries.count;
         advance(list, stream);
@@ -136,12 +132,14 @@ static void tell_name(struct core *core, const struct coord_list *list,
 static bool items_equal(const struct lease_item *a, const struct lease_item *b)
 {
     return ballot_compare(&a->ballot, &b->ballot) == 0 && op_id_equal(&a->op, &b->op) &&
-           a->kind == b->kind && !a->sloppy && !b->sloppy;
+           a->kind == b->kind && !a->sloppy && !b->sloppy &&
+           a->attributes.mode == b->attributes.mode && a->attributes.flags == b->attributes.flags;
 }
 
-/* Do those that have the name make a quorum of its owners? If they say the same, it is chosen. */
+/* Do those that have the name make a read quorum of its owners? If they also make an accept quorum,
+ * and say the same, it is chosen. */
 static bool quorum_says(const struct coord_list *list, uint32_t partition,
-                        const struct stream *streams, size_t count)
+                        const struct stream *streams, size_t count, bool must_choose)
 {
     struct electorate electorate;
     uint32_t mask = 0;
@@ -151,12 +149,23 @@ static bool quorum_says(const struct coord_list *list, uint32_t partition,
         mask |= index >= 0 ? 1u << index : 0;
     }
     return electorate_has(&electorate, mask, QUORUM_READ) &&
-           electorate_has(&electorate, mask, QUORUM_ACCEPT);
+           (!must_choose || electorate_has(&electorate, mask, QUORUM_ACCEPT));
+}
+
+/* Returns true if an acknowledged deletion of the name may be among the omitted tombstones. */
+static bool may_be_deleted(const struct coord_list *list, uint32_t partition,
+                           const struct stream *streams, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (streams[i].omits_deleted && !streams[i].says && list_says(streams[i].reply, partition))
+            return !quorum_says(list, partition, streams, count, false);
+    return false;
 }
 
 /* The next name in order with the best entry for it; false: no more. */
 static bool next_name(struct core *core, struct coord_list *list, struct stream *streams,
-                      size_t count, struct lease_item *ret)
+                      size_t count, struct buf *key, struct lease_item *ret,
+                      enum list_doubt *ret_doubt)
 {
     const struct stream *first = NULL;
     for (size_t i = 0; i < count; i++)
@@ -165,7 +174,7 @@ static bool next_name(struct core *core, struct coord_list *list, struct stream 
     if (!first)
         return false;
     struct lease_item at = first->item, best = {0};
-    uint32_t partition = view_partition_of(core, key_of(list, at.name));
+    uint32_t partition = listed_partition(core, list, at.name, key);
     bool any = false, siblings = false, alike = true;
     for (size_t i = 0; i < count; i++) {
         struct stream *stream = &streams[i];
@@ -189,10 +198,15 @@ static bool next_name(struct core *core, struct coord_list *list, struct stream 
     best.name = at.name;
     best.sloppy = siblings;
     *ret = best;
+    /* Sorted entries have no ballot, by which to tell the newer one. */
+    bool is_disputed = best.kind != TOYSTORE_TOMBSTONE &&
+                       ((list->purpose == LIST_SORTED && !alike) ||
+                        may_be_deleted(list, partition, streams, count));
+    *ret_doubt = siblings ? DOUBT_SIBLINGS : is_disputed ? DOUBT_DELETION : DOUBT_NOTHING;
     if (list->names != 0)
         tell_name(core, list, ret,
                   any && alike && !siblings && best.plain &&
-                      quorum_says(list, partition, streams, count));
+                      quorum_says(list, partition, streams, count, true));
     return true;
 }
 
@@ -200,8 +214,9 @@ static bool next_name(struct core *core, struct coord_list *list, struct stream 
  * after the upper bits of the last one (wire/client.h). */
 static bool is_beside_last(const struct coord_list *list, const struct lease_item *item)
 {
-    return list->entry_count > 0 && page_of_cookie(list->entries[list->entry_count - 1].cookie) ==
-                                        page_of_cookie(item->cookie);
+    return list->purpose != LIST_SORTED && list->entry_count > 0 &&
+           page_of_cookie(list->entries[list->entry_count - 1].cookie) ==
+               page_of_cookie(item->cookie);
 }
 
 static bool page_full(const struct coord_list *list, const struct lease_item *next)
@@ -226,8 +241,10 @@ static void read_page(struct core *core, struct coord_list *list)
     bool bounded = find_horizon(list, &horizon), full = false;
     size_t count;
     struct stream *streams = open_streams(list, &count);
+    struct buf key = {0};
+    enum list_doubt doubt;
     list->more = bounded;
-    while (next_name(core, list, streams, count, &item)) {
+    while (next_name(core, list, streams, count, &key, &item, &doubt)) {
         if (bounded && item_compare(&item, &horizon) > 0)
             break;
         full = page_full(list, &item);
@@ -237,9 +254,12 @@ static void read_page(struct core *core, struct coord_list *list)
             break;
         }
         before = item;
-        if (item.sloppy || item.kind != TOYSTORE_TOMBSTONE || list->all)
-            add_entry(list, &item, item.sloppy && !list->all);
+        if (list->purpose == LIST_SNAPSHOT)
+            add_entry(list, &item, DOUBT_NOTHING);
+        else if (item.sloppy || item.kind != TOYSTORE_TOMBSTONE)
+            add_entry(list, &item, doubt);
     }
+    buf_free(&key);
     free(streams);
     if (bounded && !full)
         drop_beside(list, &horizon);
@@ -277,64 +297,4 @@ void list_merge(struct core *core, struct operation *operation)
                            list->more ? list->after : UINT64_MAX, grants);
     list_forget_answers(list);
     list_move(core, list, LIST_RESOLVE);
-}
-
-/* ---- names with siblings ---- */
-
-static void drop_tombstones(struct coord_list *list)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < list->entry_count; i++) {
-        if (list->entries[i].kind == TOYSTORE_TOMBSTONE)
-            continue;
-        list->entries[kept] = list->entries[i];
-        list->siblings[kept++] = false;
-    }
-    list->entry_count = list->resolve_at = kept;
-}
-
-static void resolved(struct core *core, uint64_t handle, const struct toystore_result *result)
-{
-    struct coord_list *list = list_find(core, handle);
-    if (!list || list->op.state != LIST_RESOLVE)
-        return;
-    struct toystore_entry *entry = &list->entries[list->resolve_at++];
-    if (result->status == TOYSTORE_OK) {
-        entry->kind = result->versions[0].kind;
-        entry->op = result->versions[0].op;
-        entry->attributes = result->versions[0].attributes;
-        entry->siblings = result->version_count > 1;
-        list->sloppy = list->sloppy || result->sloppy;
-    } else if (result->status == TOYSTORE_NOT_FOUND) {
-        entry->kind = TOYSTORE_TOMBSTONE;
-    } else {
-        list_finish(core, list, TOYSTORE_UNAVAILABLE);
-        return;
-    }
-    list_move(core, list, LIST_RESOLVE);
-}
-
-/* One name after the other; then the answer, or the next page when this one showed nothing. */
-void list_resolve(struct core *core, struct operation *operation)
-{
-    struct coord_list *list = list_of(operation);
-    while (list->resolve_at < list->entry_count && !list->siblings[list->resolve_at])
-        list->resolve_at++;
-    if (list->resolve_at < list->entry_count) {
-        struct slice name = slice_public(list->entries[list->resolve_at].name);
-        struct toystore_request get = {.type = TOYSTORE_GET,
-                                       .key = slice_to_public(key_of(list, name)),
-                                       .deadline_ms =
-                                           until_ms(core, list->deadline_us, GET_DEADLINE_MS)};
-        coord_get(core, &get, resolved, list->op.handle);
-        return;
-    }
-    if (!list->all)
-        drop_tombstones(list);
-    if (list->entry_count > 0 || !list->more) {
-        list_finish(core, list, TOYSTORE_OK);
-        return;
-    }
-    list->page_limit = LIST_ENTRIES_MAX; /* tombstones: on behind them, without counting them */
-    list_move(core, list, LIST_ASK);
 }

@@ -1,12 +1,11 @@
-/* coord_list_serve: LIST at a member: one range of its listing index, for the partitions that it
- * owns and is not mute for. Tombstones are given too: the newest of several members' answers wins.
+/* coord_list_serve: LIST at a member: one page of its listing index, for the partitions that it
+ * owns and is not mute for.
  *
- * Enters from: dispatch.c. Leaves to: a scan of TOYSTORE_LISTING, then the reply. */
+ * Enters from: dispatch.c. Leaves to: replica/listing_read.c, then the reply. */
 #include "core/coord/coord_priv.h"
 #include "core/lease/grant.h"
-#include "core/replica/grave.h"
+#include "core/replica/listing_index.h"
 #include "core/view/view.h"
-#include "rules/listing.h"
 
 #include <stdlib.h>
 
@@ -37,48 +36,45 @@ static struct blob *own_partitions(struct core *core)
 }
 
 static void reply(struct core *core, const struct rpc_origin *origin, enum toystore_status status,
-                  const struct lease_serial_reply *found)
+                  const struct list_view_reply *found)
 {
-    struct lease_serial_reply message = found ? *found : (struct lease_serial_reply){0};
+    struct list_view_reply message = found ? *found : (struct list_view_reply){0};
     struct view view = view_of(core, 0);
     message.status = status;
     message.layout_oldest = view.oldest;
     message.layout_newest = view.newest;
     struct buf out = {0};
-    lease_serial_reply_encode(&out, &message); /* who asked for a List leaves out the end */
+    list_view_reply_encode(&out, &message); /* who asked for a List leaves out the end */
     rpc_reply(core, origin, &out);
 }
 
-static void scanned(struct core *core, const struct core_event *event, struct resume resume)
+static void serve_on_page(struct core *core, uint64_t handle, const struct listing_page *page)
 {
-    struct list_serve *serve = pool_get(&core->coord->list_serves, resume.handle);
+    struct list_serve *serve = pool_get(&core->coord->list_serves, handle);
     struct buf items = {0};
-    struct lease_serial_reply found = {
-        .more = event->more, .granted = serve->serial != 0, .serial = serve->serial};
-    size_t gone = 0;
-    for (size_t i = 0; event->status == 0 && i < event->pair_count; i++) {
-        struct listing listing;
-        if (!listing_decode(event->pairs[i].key, event->pairs[i].value, &listing))
-            continue;
-        lease_item_encode(&items, &(struct lease_item){.cookie = listing.cookie,
-                                                       .name = listing.name,
-                                                       .kind = listing.kind,
-                                                       .op = listing.op,
-                                                       .ballot = listing.ballot,
-                                                       .sloppy = listing.sloppy,
-                                                       .attributes = listing.attributes,
-                                                       .plain = listing.plain});
+    struct list_view_reply found = {.more = page->has_more,
+                                    .granted = serve->serial != 0,
+                                    .serial = serve->serial,
+                                    .omits_deleted = page->omits_deleted};
+    for (size_t i = 0; i < page->count; i++) {
+        const struct listing *listing = &page->entries[i];
+        lease_item_encode(&items, &(struct lease_item){.cookie = listing->cookie,
+                                                       .name = listing->name,
+                                                       .kind = listing->kind,
+                                                       .op = listing->op,
+                                                       .ballot = listing->ballot,
+                                                       .sloppy = listing->sloppy,
+                                                       .attributes = listing->attributes,
+                                                       .plain = listing->plain});
         found.entries.count++;
-        gone += listing.kind == TOYSTORE_TOMBSTONE && !listing.sloppy;
     }
-    grave_listed(core, gone);
     struct blob *bitmap = own_partitions(core);
     found.partitions = blob_slice(bitmap);
     found.entries.items = buf_slice(&items);
-    reply(core, &serve->origin, event->status == 0 ? TOYSTORE_OK : TOYSTORE_IO, &found);
+    reply(core, &serve->origin, page->status, &found);
     blob_unref(&bitmap);
     buf_free(&items);
-    pool_delete(&core->coord->list_serves, resume.handle);
+    pool_delete(&core->coord->list_serves, handle);
 }
 
 /* Grants the lease that a LeaseList asks for, and returns its serial; 0 if none is granted. Call it
@@ -98,7 +94,10 @@ static uint64_t grant_names(struct core *core, const struct rpc_request *request
 void list_handle(struct core *core, const struct rpc_request *request)
 {
     struct list_request list;
-    if (!list_request_decode(request->params, &list)) {
+    struct list_view_request newer;
+    if (!list_view_request_decode(request->params, &newer))
+        newer = (struct list_view_request){.view = LISTING_WITH_DELETED};
+    if (!list_request_decode(request->params, &list) || newer.view > LISTING_BY_POSITION) {
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "List");
         return;
     }
@@ -117,14 +116,12 @@ void list_handle(struct core *core, const struct rpc_request *request)
     }
     serve->origin = request->origin;
     serve->serial = grant_names(core, request, list.directory);
-    struct buf from = {0}, to = {0};
-    key_listing(&from, list.directory, list.after, list.after_name);
-    if (list.after_name.size > 0)
-        buf_append(&from, "", 1); /* after that name */
-    key_listing(&to, list.directory, UINT64_MAX, slice_of(NULL, 0));
-    size_t limit = list.limit ? min_size(list.limit, LIST_ENTRIES_MAX) : LIST_ENTRIES_MAX;
-    disk_scan(core, TOYSTORE_LISTING, buf_slice(&from), buf_slice(&to), limit,
-              resume_to(scanned, handle, 0));
-    buf_free(&from);
-    buf_free(&to);
+    const struct listing_query query = {
+        .view = (enum listing_view)newer.view,
+        .directory = list.directory,
+        .cookie = list.after,
+        .name = list.after_name,
+        .prefix = newer.prefix,
+        .limit = list.limit ? min_size(list.limit, LIST_ENTRIES_MAX) : LIST_ENTRIES_MAX};
+    listing_read(core, &query, serve_on_page, handle);
 }

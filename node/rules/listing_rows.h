@@ -1,0 +1,64 @@
+/* listing_rows: the rows that TOYSTORE_LISTING has for a key (PROTOCOL 5, "Listings").
+ *
+ * The rows of a directory begin with the hash of its prefix, and form three ranges:
+ *
+ *     LISTING_MAIN      cookie, name                   -> struct listing
+ *     LISTING_DELETED   8 bytes 0xff, 'd', cookie, name -> struct listing
+ *     LISTING_SORTED    8 bytes 0xff, 's', position     -> kind, file type and flags
+ *
+ * A key has exactly one row in the first two together. A tombstone may be in either; it is in the
+ * main range if it was written before protocol version 8, or if a repair has recreated its row.
+ *
+ * A *position* orders names as S3 does. That of a directory is its name followed by "/". That of a
+ * version list is the name of its object, a NUL, and the last byte of its own name. */
+#ifndef TOYSTORE_RULES_LISTING_ROWS_H
+#define TOYSTORE_RULES_LISTING_ROWS_H
+
+#include "rules/listing.h"
+
+enum listing_range { LISTING_MAIN, LISTING_DELETED, LISTING_SORTED };
+
+/* The progress of the background job that completes the last two ranges, in TOYSTORE_META: the next
+ * key, or LISTING_BUILT, which is no key. Without this row, the job starts from the beginning. */
+#define META_LISTING_BUILD "listing-build"
+#define LISTING_BUILT      "/"
+
+/* Appends the name of a row. In the sorted range, `name` is a position, and `cookie` is ignored. */
+void listing_row(struct buf *out, enum listing_range range, struct slice directory, uint64_t cookie,
+                 struct slice name);
+/* Appends the name of the key's row in LISTING_MAIN or LISTING_DELETED. */
+void listing_row_of_key(struct buf *out, enum listing_range range, struct slice key);
+/* Appends a name that is above all rows of the directory's range, and not above its other rows. */
+void listing_range_end(struct buf *out, enum listing_range range, struct slice directory);
+/* Appends the name that the row would have in the main range. Returns false for a sorted row. */
+bool listing_main_row(struct buf *out, struct slice row);
+/* Like listing_decode(), for a row of any range. From a sorted row, `name` is the position, and
+ * only `kind`, `sloppy`, the file type and TOYSTORE_FLAG_MOVING are set. */
+bool listing_row_decode(struct slice row, struct slice value, struct listing *ret);
+
+void listing_position(struct buf *out, struct slice name, bool is_directory);
+bool listing_position_is_directory(struct slice position);
+/* Appends the name that has this position. */
+void listing_position_name(struct buf *out, struct slice position);
+
+/* All that decides which rows a key has, and the value of its sorted rows. */
+struct listing_state {
+    enum { LISTED_UNKNOWN, LISTED_NOT, LISTED_DELETED, LISTED_LIVE } presence;
+    uint8_t sorted_value[2];
+};
+
+/* `listing` is NULL if the key has no record. */
+struct listing_state listing_state_of(const struct listing *listing);
+
+/* Takes the contents of `value`. If that is NULL, the row is to be removed. */
+typedef void listing_write_fn(void *arg, struct slice row, struct buf *value);
+
+/* Calls `write` for each row that changes when the key's entry becomes `after`, or NULL. */
+void listing_write_rows(struct slice key, const struct listing_state *before,
+                        const struct listing *after, listing_write_fn *write, void *arg);
+/* The same for the sorted rows alone. */
+void listing_write_sorted_rows(struct slice key, const struct listing_state *before,
+                               const struct listing_state *after, listing_write_fn *write,
+                               void *arg);
+
+#endif
