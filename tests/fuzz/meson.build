@@ -17,6 +17,7 @@ fuzz_targets = {
   'http_headers': [http_text_lib],
   'layout': [rules_lib],
   'leftovers': [fs_lib, wire_lib],
+  'listing_row': [rules_lib],
   'lock_record': [fs_lib],
   'loss_list': [rules_lib],
   'messages': [wire_lib],

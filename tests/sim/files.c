@@ -133,7 +133,8 @@ static void ask(struct sim *sim, struct sim_node *node, struct file_client *clie
         request.value = (struct toystore_bytes){bytes, 9};
         break;
     case FILE_LIST:
-        request.type = TOYSTORE_LIST;
+        request.type = client->is_sorted ? TOYSTORE_LIST_SORTED : TOYSTORE_LIST;
+        request.value = (struct toystore_bytes){client->position, client->position_size};
         request.key = (struct toystore_bytes){"l", 1};
         request.after = client->after;
         request.limit = 7;
@@ -258,7 +259,10 @@ static bool draw_sync(struct sim *sim, struct file_client *client)
 static void list_begin(struct file_client *client)
 {
     client->kind = FILE_LIST;
+    client->is_sorted = client->calls % 3 == 0;
     client->after = 0;
+    client->position_size = 0;
+    client->last_name[0] = '\0';
     client->doubtful = false;
     memset(client->listed, 0, sizeof client->listed);
 }
@@ -380,7 +384,13 @@ void files_on_reply(struct sim *sim, struct sim_node *node, uint64_t call,
         call_ends(sim, client);
         return;
     }
-    client->after = result->entries[result->entry_count - 1].cookie;
+    if (client->is_sorted) {
+        client->position_size = result->versions[0].value.size;
+        assert(client->position_size <= sizeof client->position);
+        memcpy(client->position, result->versions[0].value.data, client->position_size);
+    } else {
+        client->after = result->entries[result->entry_count - 1].cookie;
+    }
     client->asked_us = 0;
     sim_at(sim, sim->now_us + 1, next_page)->a = (uint64_t)(client - sim->files->client);
 }

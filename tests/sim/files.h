@@ -53,7 +53,10 @@ struct file_client {
     uint64_t calls;    /* names them */
     bool durable;      /* FILE_PUT, FILE_DELETE, FILE_STORE, FILE_DROP */
     /* FILE_LIST */
+    bool is_sorted;
     uint64_t after;
+    char position[32], last_name[32]; /* of a sorted listing */
+    size_t position_size;
     bool listed[FILE_NAMES_MAX], doubtful;
     /* FILE_SYNC */
     bool syncs_name[FILE_NAMES_MAX], syncs_chunk[CHUNKS_MAX];

@@ -154,7 +154,8 @@ static void check_listing(struct sim *sim, const struct file_client *client)
 static void take_page(struct sim *sim, struct file_client *client,
                       const struct toystore_result *result)
 {
-    if (result->status != TOYSTORE_OK && last_look(sim, client))
+    bool lacks_index = client->is_sorted && result->status == TOYSTORE_NO_METHOD;
+    if (result->status != TOYSTORE_OK && last_look(sim, client) && !lacks_index)
         sim_fail(sim, "when all is quiet node %u answers a listing with %s", client->node,
                  toystore_status_word(result->status));
     client->doubtful = client->doubtful || result->status != TOYSTORE_OK || result->sloppy;
@@ -167,6 +168,9 @@ static void take_page(struct sim *sim, struct file_client *client,
             sim_fail(sim, "a listing of l shows %s", name);
         if (client->listed[index])
             sim_fail(sim, "a listing of l shows %s twice", name);
+        if (client->is_sorted && strcmp(name, client->last_name) < 0)
+            sim_fail(sim, "a sorted listing of l shows %s behind %s", name, client->last_name);
+        memcpy(client->last_name, name, sizeof name);
         client->listed[index] = true;
     }
     if (!client->doubtful && !result->more)

@@ -73,6 +73,7 @@ void node_init(struct sim *sim, unsigned index, bool storing, unsigned seed_of)
     config->body_min = sim->plan.body_min;
     config->all_deltas = sim->seed % 4 >= 2; /* most simulated values are small */
     config->all_trees_deep = sim->seed % 5 == 3; /* and most simulated stores */
+    config->omits_all_deleted = sim->seed % 7 < 4; /* and most simulated directories */
     config->slow_recount_ms = sim->seed % 3 == 2 ? 20 : 0;
     config->check_buffer_size = sim->seed % 3 == 0 ? 0 : sim->seed % 3 == 1 ? 128 : 1024;
     config->takes_parts = true;

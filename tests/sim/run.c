@@ -137,6 +137,7 @@ static void liveness_phase(struct sim *sim)
         sim_wait_for(sim, check_replicas, 120 * SECOND, "when all was seen");
     }
     check_trees(sim);
+    check_listing_indexes(sim);
     clients_read_all(sim);
     sim_wait_for(sim, calls_open, 20 * SECOND + ruined_reads_us(sim), "reads at the end");
     check_history(sim);
