@@ -1,5 +1,6 @@
-/* Passes the decoded body to the handler. While the handler has one piece, a bulk thread decodes
- * and checksums the next, and a third arrives; when that is complete, the connection waits. */
+/* Passes the decoded body to the handler. While the handler and the MD5 queue have one piece, a
+ * bulk thread decodes and checksums the next, and a third arrives; when that is complete, the
+ * connection waits. The handler gets the last piece only after every digest has matched. */
 #include "s3/exchange.h"
 
 #include "base/bulk.h"
@@ -22,11 +23,19 @@ static bool is_full(const struct buf *decoded)
     return decoded->size == CONNECTION_PIECE_SIZE;
 }
 
+/* Returns true if `decoded` is a whole piece that need not wait for the body's verification. */
+static bool has_inner_piece(const struct s3_input *input)
+{
+    if (input->is_decoding || input->hashed < CONNECTION_PIECE_SIZE)
+        return false;
+    return input->rest.size > 0 ||
+           (!input->is_complete && input->payload.size < input->payload.announced);
+}
+
 bool s3_input_is_due(const struct s3_exchange *exchange)
 {
     const struct s3_input *input = &exchange->input;
-    return input->done &&
-           (input->state != S3_INPUT_OPEN || (!input->is_decoding && is_full(&input->decoded)));
+    return input->done && (input->state != S3_INPUT_OPEN || has_inner_piece(input));
 }
 
 static void schedule_if_due(struct s3_exchange *exchange)
@@ -45,6 +54,45 @@ void s3_input_fail(struct s3_exchange *exchange, enum s3_error error)
     blob_unref(&input->waiting);
 }
 
+static void decode_if_due(struct s3_exchange *exchange);
+
+/* Continues after a job on a bulk thread, which may have been the exchange's last user. */
+static void continue_after_job(struct s3_exchange *exchange, enum s3_error error)
+{
+    if (error != S3_OK)
+        s3_input_fail(exchange, error);
+    decode_if_due(exchange);
+    if (exchange->ended && exchange->gone)
+        s3_exchange_schedule(exchange);
+}
+
+/* ---- the MD5 ---- */
+
+static void hashing_on_done(struct md5_request *request, bool cancelled)
+{
+    struct s3_exchange *exchange = container_of(request, struct s3_exchange, input.md5_request);
+    blob_unref(&exchange->input.hashing);
+    continue_after_job(exchange, cancelled ? S3_INCOMPLETE_BODY : S3_OK);
+}
+
+/* Adds `decoded`, which will not grow any more, to the body's MD5, or starts that. */
+static void hash_decoded(struct s3_exchange *exchange)
+{
+    struct s3_input *input = &exchange->input;
+    struct s3_hasher *hasher = &input->payload.md5_hasher;
+    struct slice data = buf_slice(&input->decoded);
+    assert(input->hashed == 0 && input->hashing == NULL);
+    input->hashed = data.size;
+    if (hasher->kind == S3_CHECKSUM_NONE || !is_bulk(data.size)) {
+        s3_hasher_add(hasher, data);
+        return;
+    }
+    input->hashing = blob_ref(input->decoded.blob);
+    input->md5_request =
+        (struct md5_request){.input = {&hasher->md5, data}, .done = hashing_on_done};
+    md5_queue_add(&exchange->server->md5_queue, &input->md5_request);
+}
+
 /* ---- decoding ---- */
 
 struct decoding {
@@ -53,11 +101,28 @@ struct decoding {
     enum s3_error error;
 };
 
+/* Without framing, a piece of the connection becomes a piece for the handler, and is not copied. */
+static enum s3_error decode_plain(struct s3_input *input)
+{
+    struct slice data = input->rest;
+    assert(input->decoded.blob == NULL); /* only the last piece is short */
+    input->decoded = (struct buf){.blob = input->raw, .size = data.size};
+    input->raw = NULL;
+    input->rest = slice_of(NULL, 0);
+    return s3_payload_feed(&input->payload, data, NULL);
+}
+
 /* Decodes `rest` until `decoded` is full. Decoding never adds bytes, so that buffer does not move.
  */
 static enum s3_error decode(struct s3_input *input)
 {
+    const struct s3_payload *payload = &input->payload;
     enum s3_error error = S3_OK;
+    if (payload->state == S3_PAYLOAD_PLAIN)
+        return decode_plain(input);
+    if (input->decoded.blob == NULL) /* no more than is announced fits */
+        input->decoded.blob =
+            bulk_new((size_t)min_u64(payload->announced - payload->size, CONNECTION_PIECE_SIZE));
     while (error == S3_OK && input->rest.size > 0 && !is_full(&input->decoded)) {
         size_t size = min_size(input->rest.size, CONNECTION_PIECE_SIZE - input->decoded.size);
         error = s3_payload_feed(&input->payload, slice_of(input->rest.data, size), &input->decoded);
@@ -65,8 +130,6 @@ static enum s3_error decode(struct s3_input *input)
     }
     return error;
 }
-
-static void decode_if_due(struct s3_exchange *exchange);
 
 static void decoding_run(struct job *job)
 {
@@ -79,12 +142,8 @@ static void decoding_on_done(struct job *job)
     struct decoding *decoding = container_of(job, struct decoding, job);
     struct s3_exchange *exchange = decoding->exchange;
     exchange->input.is_decoding = false;
-    if (job->cancelled || decoding->error != S3_OK)
-        s3_input_fail(exchange, job->cancelled ? S3_INCOMPLETE_BODY : decoding->error);
+    continue_after_job(exchange, job->cancelled ? S3_INCOMPLETE_BODY : decoding->error);
     free(decoding);
-    decode_if_due(exchange);
-    if (exchange->ended && exchange->gone)
-        s3_exchange_schedule(exchange);
 }
 
 static void decode_on_thread(struct s3_exchange *exchange)
@@ -99,7 +158,6 @@ static void decode_on_thread(struct s3_exchange *exchange)
 static bool decode_step(struct s3_exchange *exchange)
 {
     struct s3_input *input = &exchange->input;
-    const struct s3_payload *payload = &input->payload;
     enum s3_error error = S3_OK;
     if (input->rest.size == 0) {
         blob_unref(&input->raw);
@@ -107,15 +165,17 @@ static bool decode_step(struct s3_exchange *exchange)
         input->rest = blob_slice(input->raw);
         input->waiting = NULL;
     }
-    if (input->rest.size == 0 ? !input->is_complete : is_full(&input->decoded))
+    bool can_decode = input->rest.size > 0 && !is_full(&input->decoded);
+    bool has_ended = input->rest.size == 0 && input->is_complete;
+    bool can_hash = (is_full(&input->decoded) || has_ended) && input->hashed < input->decoded.size;
+    if (!can_decode && (input->hashing || !(can_hash || has_ended)))
         return false;
-    if (input->rest.size > 0 && input->decoded.blob == NULL) /* no more than is announced fits */
-        input->decoded.blob =
-            bulk_new((size_t)min_u64(payload->announced - payload->size, CONNECTION_PIECE_SIZE));
-    if (is_bulk(input->rest.size))
+    if (can_decode && is_bulk(input->rest.size) && s3_payload_reads_data(&input->payload))
         decode_on_thread(exchange);
-    else if (input->rest.size > 0)
+    else if (can_decode)
         error = decode(input);
+    else if (can_hash)
+        hash_decoded(exchange);
     else if ((error = s3_payload_end(&input->payload)) == S3_OK)
         input->state = S3_INPUT_VERIFIED;
     if (error != S3_OK)
@@ -166,6 +226,7 @@ void s3_input_deliver(struct s3_exchange *exchange)
         piece.data = buf_slice(&input->decoded);
         input->delivered = input->decoded.blob;
         input->decoded = (struct buf){0};
+        input->hashed = 0;
     }
     if (piece.last) {
         memcpy(exchange->request.body_md5, input->payload.md5.bytes, S3_MD5_SIZE);

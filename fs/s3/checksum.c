@@ -1,4 +1,4 @@
-/* OpenSSL computes the cryptographic digests, and ISA-L the CRCs. Before version 2.31 it lacks
+/* md5.c computes MD5, OpenSSL the SHAs, and ISA-L the CRCs. Before version 2.31, ISA-L lacks
  * CRC64NVME, which then comes from a table. The three CRCs are all reflected, and start and end
  * with all bits inverted. */
 #include "s3/checksum.h"
@@ -14,7 +14,7 @@
 
 static const struct algorithm {
     struct s3_checksum_info info;
-    uint64_t polynomial; /* reflected; 0: OpenSSL knows the algorithm by info.name */
+    uint64_t polynomial; /* reflected; 0: not a CRC */
 } algorithms[S3_CHECKSUM_KINDS] = {
     [S3_CHECKSUM_CRC32] = {{"CRC32", "x-amz-checksum-crc32", "ChecksumCRC32", 4}, 0xedb88320},
     [S3_CHECKSUM_CRC32C] = {{"CRC32C", "x-amz-checksum-crc32c", "ChecksumCRC32C", 4}, 0x82f63b78},
@@ -78,14 +78,14 @@ static uint64_t crc64_add(uint64_t crc, struct slice data)
 static void prepare(void)
 {
     crc64_prepare();
-    for (int kind = S3_CHECKSUM_SHA1; kind < S3_CHECKSUM_KINDS; kind++)
+    for (int kind = S3_CHECKSUM_SHA1; kind <= S3_CHECKSUM_SHA256; kind++)
         digests[kind] = EVP_MD_fetch(NULL, algorithms[kind].info.name, NULL);
 }
 
 const char *s3_checksum_missing(void)
 {
     pthread_once(&prepared, prepare);
-    for (int kind = S3_CHECKSUM_SHA1; kind < S3_CHECKSUM_KINDS; kind++)
+    for (int kind = S3_CHECKSUM_SHA1; kind <= S3_CHECKSUM_SHA256; kind++)
         if (digests[kind] == NULL)
             return algorithms[kind].info.name;
     return NULL;
@@ -215,6 +215,8 @@ void s3_hasher_begin(struct s3_hasher *hasher, enum s3_checksum_kind kind)
     *hasher = (struct s3_hasher){.kind = kind};
     if (algorithms[kind].polynomial != 0) {
         hasher->crc = crc_mask(kind);
+    } else if (kind == S3_CHECKSUM_MD5) {
+        md5_begin(&hasher->md5);
     } else if (kind != S3_CHECKSUM_NONE) {
         hasher->digest = EVP_MD_CTX_new();
         bool begun = hasher->digest && EVP_DigestInit_ex(hasher->digest, digests[kind], NULL) == 1;
@@ -227,6 +229,8 @@ void s3_hasher_add(struct s3_hasher *hasher, struct slice data)
     if (hasher->digest) {
         int added = EVP_DigestUpdate(hasher->digest, data.data, data.size);
         assert(added == 1);
+    } else if (hasher->kind == S3_CHECKSUM_MD5) {
+        md5_add(&hasher->md5, data);
     } else if (hasher->kind != S3_CHECKSUM_NONE) {
         hasher->crc = crc_add(hasher->kind, hasher->crc, data);
     }
@@ -238,6 +242,8 @@ struct s3_checksum s3_hasher_end(struct s3_hasher *hasher)
     if (hasher->digest) {
         int ended = EVP_DigestFinal_ex(hasher->digest, checksum.bytes, NULL);
         assert(ended == 1);
+    } else if (hasher->kind == S3_CHECKSUM_MD5) {
+        md5_end(&hasher->md5, checksum.bytes);
     } else if (hasher->kind != S3_CHECKSUM_NONE) {
         checksum = crc_to_checksum(hasher->kind, hasher->crc ^ crc_mask(hasher->kind));
     }

@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_S3_CHECKSUM_H
 #define TOYSTORE_FS_S3_CHECKSUM_H
 
-#include "base/base.h"
+#include "s3/md5.h"
 
 enum s3_checksum_kind {
     S3_CHECKSUM_NONE,
@@ -15,7 +15,7 @@ enum s3_checksum_kind {
     S3_CHECKSUM_KINDS
 };
 
-enum { S3_MD5_SIZE = 16, S3_SHA256_SIZE = 32, S3_CHECKSUM_TEXT_SIZE = 45 };
+enum { S3_MD5_SIZE = MD5_SIZE, S3_SHA256_SIZE = 32, S3_CHECKSUM_TEXT_SIZE = 45 };
 
 struct s3_checksum {
     enum s3_checksum_kind kind;
@@ -33,8 +33,7 @@ const struct s3_checksum_info *s3_checksum_info(enum s3_checksum_kind kind); /* 
  * unknown name. */
 enum s3_checksum_kind s3_checksum_named(const char *name);
 enum s3_checksum_kind s3_checksum_of_header(const char *name); /* likewise, for x-amz-checksum-* */
-/* Returns the name of a required digest that OpenSSL lacks, such as MD5 in FIPS mode, or NULL if it
- * has them all. */
+/* Returns the name of a required digest that OpenSSL lacks, or NULL if it has them all. */
 const char *s3_checksum_missing(void);
 
 /* Decodes a checksum of this kind from base64. Returns false if the text is malformed or has the
@@ -47,6 +46,7 @@ bool s3_checksum_equal(const struct s3_checksum *a, const struct s3_checksum *b)
 struct s3_hasher {
     enum s3_checksum_kind kind;
     uint64_t crc;
+    struct md5 md5;
     void *digest;
 };
 void s3_hasher_begin(struct s3_hasher *hasher, enum s3_checksum_kind kind);

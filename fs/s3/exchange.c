@@ -58,7 +58,7 @@ static void release_vfs(struct s3_exchange *exchange)
 void s3_exchange_free(struct s3_exchange *exchange)
 {
     struct vfs_pool *pool = &exchange->server->pool;
-    if (exchange->input.is_decoding)
+    if (exchange->input.is_decoding || exchange->input.hashing)
         return;
     cancel_timer(exchange, &exchange->timer);
     cancel_timer(exchange, &exchange->keys_timer);

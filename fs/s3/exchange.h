@@ -11,6 +11,7 @@
 #include "http/listener.h"
 #include "http/vfs_pool.h"
 #include "s3/auth/keyring.h"
+#include "s3/md5_queue.h"
 #include "s3/parking.h"
 #include "s3/payload.h"
 
@@ -23,6 +24,7 @@ struct s3_server {
     struct listener listener;
     struct admission admission; /* only for the certificate */
     struct s3_keyring keyring;
+    struct md5_queue md5_queue;
     char *domain; /* or NULL */
     uint64_t next_id;
     struct list exchanges;
@@ -47,12 +49,15 @@ struct s3_input {
     enum s3_input_state state;
     enum s3_error error;
     struct s3_payload payload;
-    struct blob *waiting;   /* the next piece from the connection, or NULL */
-    bool is_complete;       /* no piece follows `waiting` */
-    bool is_decoding;       /* a bulk thread has `payload`, `raw`, `rest` and `decoded` */
-    struct blob *raw;       /* the piece that is being decoded */
-    struct slice rest;      /* of `raw` */
-    struct buf decoded;     /* not yet delivered; it is full at its capacity */
+    struct blob *waiting; /* the next piece from the connection, or NULL */
+    bool is_complete;     /* no piece follows `waiting` */
+    bool is_decoding;     /* a bulk thread has `payload`, `raw`, `rest` and `decoded` */
+    struct blob *raw;     /* the piece that is being decoded */
+    struct slice rest;    /* of `raw` */
+    struct buf decoded;   /* not yet delivered; it is full at its capacity */
+    size_t hashed;        /* bytes of `decoded` that have been passed on for the MD5 */
+    struct blob *hashing; /* the piece of `md5_request`, which has the payload's MD5; or NULL */
+    struct md5_request md5_request;
     struct blob *delivered; /* the handler's current piece */
     uint64_t discarded;     /* bytes received after a failure or the response */
     bool wanted;            /* s3_body_read() has been called */

@@ -155,18 +155,18 @@ static enum s3_error check_room(const struct s3_payload *payload, uint64_t more)
     return more > payload->announced - payload->size ? S3_INCOMPLETE_BODY : S3_OK;
 }
 
-/* Updates every digest of the body. It touches only the hashers. */
-static void digest_data(struct s3_payload *payload, struct slice data)
+bool s3_payload_reads_data(const struct s3_payload *payload)
 {
-    s3_hasher_add(&payload->md5_hasher, data);
-    s3_hasher_add(&payload->sha256_hasher, data);
-    s3_hasher_add(&payload->checksum_hasher, data);
+    return payload->state != S3_PAYLOAD_PLAIN || payload->sha256_hasher.kind != S3_CHECKSUM_NONE ||
+           payload->checksum_hasher.kind != S3_CHECKSUM_NONE;
 }
 
 static void take_data(struct s3_payload *payload, struct slice data, struct buf *out)
 {
-    digest_data(payload, data);
-    buf_append(out, data.data, data.size);
+    s3_hasher_add(&payload->sha256_hasher, data);
+    s3_hasher_add(&payload->checksum_hasher, data);
+    if (out)
+        buf_append(out, data.data, data.size);
     payload->size += data.size;
 }
 
@@ -290,6 +290,8 @@ enum s3_error s3_payload_end(struct s3_payload *payload)
     if (payload->line_size > 0 || payload->trailer_needs_signature ||
         (payload->trailer && payload->expected_checksum.kind == S3_CHECKSUM_NONE))
         return S3_MALFORMED_TRAILER;
+    assert(payload->md5_hasher.kind == S3_CHECKSUM_NONE ||
+           payload->md5_hasher.md5.size == payload->size);
     struct s3_checksum sha256 = s3_hasher_end(&payload->sha256_hasher);
     payload->md5 = s3_hasher_end(&payload->md5_hasher);
     payload->checksum = s3_hasher_end(&payload->checksum_hasher);

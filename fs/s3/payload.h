@@ -23,11 +23,12 @@ struct s3_payload {
     /* For the caller. */
     uint64_t announced;               /* decoded bytes, or S3_SIZE_UNKNOWN */
     struct s3_checksum md5, checksum; /* after s3_payload_end(); kind NONE if not computed */
+    struct s3_hasher md5_hasher; /* the caller adds all decoded data, and may use another thread */
 
     enum s3_payload_state state;
     uint64_t size, limit;
     enum s3_error too_large;
-    struct s3_hasher md5_hasher, checksum_hasher;
+    struct s3_hasher checksum_hasher;
     struct s3_hasher sha256_hasher; /* of the plain body, or of the current signed chunk */
     struct s3_checksum expected_md5, expected_sha256, expected_checksum; /* or kind NONE */
 
@@ -50,9 +51,12 @@ uint64_t s3_wire_size(const struct s3_head *head);
  * cases. */
 bool s3_payload_begin(struct s3_payload *payload, struct s3_head *head,
                       const struct s3_request *request, const struct s3_signer *signer);
-/* Decodes the next `bytes` of the body, and appends their data, without framing, to `out`. After an
- * error, only freeing is allowed. */
+/* Decodes the next `bytes` of the body, and appends their data, without framing, to `out`. In the
+ * state S3_PAYLOAD_PLAIN, `bytes` are the data, and `out` may be NULL. After an error, only freeing
+ * is allowed. */
 enum s3_error s3_payload_feed(struct s3_payload *payload, struct slice bytes, struct buf *out);
+/* Returns false if s3_payload_feed() without `out` only counts the bytes. */
+bool s3_payload_reads_data(const struct s3_payload *payload);
 /* Finishes decoding at the end of the body, and sets `md5` and `checksum`. S3_OK means that the
  * body was complete, and matched every digest and signature. */
 enum s3_error s3_payload_end(struct s3_payload *payload);

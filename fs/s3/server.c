@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 enum {
     CONNECTION_MEMORY = 128 * 1024,
@@ -178,6 +179,7 @@ static struct s3_server *server_new(struct toystore *node, const char *domain)
     vfs_pool_init(&server->pool, &server->node, (struct vfs_config){.durable = true, .strict = 1});
     s3_parking_init(&server->parking, &server->pool);
     s3_keyring_init(&server->keyring, &server->pool.config.face);
+    md5_queue_init(&server->md5_queue, node, sysconf(_SC_NPROCESSORS_ONLN));
     list_init(&server->exchanges);
     return server;
 }

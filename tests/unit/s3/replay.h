@@ -64,6 +64,7 @@ static inline enum s3_error replay_body(struct replay *replay, size_t piece_size
         if (error != S3_OK)
             return error;
     }
+    s3_hasher_add(&replay->payload.md5_hasher, buf_slice(&replay->decoded));
     return s3_payload_end(&replay->payload);
 }
 
