@@ -125,13 +125,13 @@ static void ask(struct call *call, const struct check_request *request)
     if (ask_once(call, request))
         return;
     struct stall outage = {0};
-    struct slice why = arena_copy(&call->report->arena, slice_str(remote_error(call->remote)));
     while (call->is_resumable && stall_ms(&outage, 1) < min_u64(age_ms, RECONNECT_MAX_MS)) {
         if (reconnect(call) && ask_once(call, request))
             return;
         waiting_sleep(RECONNECT_PAUSE_MS);
     }
-    fail(call, why);
+    call->failed = true;
+    check_report_lost(call->report, call->remote);
 }
 
 static void draw(const struct check_progress_reply *reply)
@@ -182,6 +182,16 @@ struct remote *check_call(struct remote *remote, const char *path, const char *p
     if (has_drawn)
         fputc('\n', stderr);
     return call.owns_remote ? call.remote : NULL;
+}
+
+void check_report_lost(struct check_report *report, const struct remote *remote)
+{
+    char text[1024];
+    snprintf(text, sizeof text,
+             "lost the connection to %.300s (%.300s); if that node has stopped, see its log and "
+             "start it, and then repeat the command",
+             remote->node, remote_error(remote));
+    report->summary.problem = arena_copy(&report->arena, slice_str(text));
 }
 
 void check_report_free(struct check_report *report)

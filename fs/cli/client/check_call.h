@@ -23,6 +23,8 @@ struct check_report {
  * Returns NULL, or if `remote` was lost meanwhile, a new connection, which the caller closes. */
 struct remote *check_call(struct remote *remote, const char *path, const char *prefix,
                           struct check_report *ret);
+/* Sets the report's `problem` to the loss of this connection, with its cause and remedy. */
+void check_report_lost(struct check_report *report, const struct remote *remote);
 void check_report_free(struct check_report *report);
 
 #endif

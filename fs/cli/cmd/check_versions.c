@@ -42,6 +42,10 @@ struct versions_checker {
 static void note_problem(struct versions_checker *checker, const char *path,
                          const struct reply *reply)
 {
+    if (checker->io.state == STORE_IO_DISCONNECTED) {
+        check_report_lost(checker->report, checker->io.remote);
+        return;
+    }
     if (reply && reply->why)
         report_path(path, reply->why);
     if (checker->report->summary.problem.size == 0)

@@ -8,7 +8,10 @@
 
 static void site_lost(struct round *round, struct site *site, const char *why)
 {
-    fprintf(stderr, "toystore: %s: %s\n", site->address, why);
+    fprintf(stderr,
+            "toystore: %s: %s; its repair is incomplete, so see toystore status and repeat the "
+            "command\n",
+            site->address, why);
     site->done = true;
     round->unreached++;
     if (site->remote != NULL)
