@@ -31,6 +31,8 @@ test('bench_rebuild', find_program('bash'), args: [files('run'), '--rebuild', '-
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_s3', find_program('bash'), args: [files('run'), '--s3', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
+test('bench_s3_peers', find_program('bash'), args: [files('run'), '--s3-peers', '--quick'],
+     suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_capacity', find_program('bash'), args: [files('capacity'), '8', '8', '1'], suite: 'system', timeout: 600,
      env: {'BUILD': meson.project_build_root()})
 test('bench_handover', find_program('bash'), args: [files('handover'), '100', '1000', '1'], suite: 'system', timeout: 300,

@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # the script that sources this file sets variables for it
 # peers.sh: other stores as subjects of common.sh, with three copies of everything, as Debian packages
-# them. All of their processes run on this machine, in the namespaces of the bench.
+# them; and the S3 servers Garage and MinIO. All of their processes run on this machine, in the
+# namespaces of the bench.
 
 # peer_missing SUBJECT: the packages to install, if it is not there.
 peer_missing() {
@@ -145,3 +146,46 @@ begin_redis() {
 }
 mount_redis() { :; }
 end_redis() { stop_peers redis3 redis2 redis1; }
+
+# ---- S3 servers: the first node listens at port 9000, and accepts the key of make_access_key. ----
+
+make_access_key() { # in the form that Garage demands
+    export AWS_ACCESS_KEY_ID=GK000000000000000000000001
+    AWS_SECRET_ACCESS_KEY=$(openssl rand -hex 32)
+    export AWS_SECRET_ACCESS_KEY
+}
+
+garage_ask() { garage -c "$work/garage$1.toml" "${@:2}" 2>>"$work/garage.log"; }
+
+begin_garage() { # NODES [LINE OF THE CONFIGURATION]
+    local i id
+    for ((i = 1; i <= $1; i++)); do
+        cat >"$work/garage$i.toml" <<END
+metadata_dir = "$work/d$i/meta"
+data_dir = "$work/d$i/data"
+replication_factor = $1
+${2:-}
+rpc_bind_addr = "$(host $i):3901"
+rpc_public_addr = "$(host $i):3901"
+rpc_secret = "$AWS_SECRET_ACCESS_KEY"
+[s3_api]
+s3_region = "us-east-1"
+api_bind_addr = "$(host $i):9000"
+END
+        RUST_LOG=warn start_peer "garage$i" garage -c "$work/garage$i.toml" server
+        wait_for 30 garage_ask $i status || return 1
+        id=$(garage_ask $i node id -q)
+        [ $i = 1 ] || garage_ask 1 node connect "$id" || return 1
+        wait_for 30 garage_ask 1 layout assign -z "zone$i" -c 10G "${id%@*}" || return 1
+    done
+    garage_ask 1 layout apply --version 1 &&
+        wait_for 30 garage_ask 1 key import --yes "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY" &&
+        garage_ask 1 key allow --create-bucket "$AWS_ACCESS_KEY_ID"
+}
+
+begin_minio() { # one node with one disk
+    MINIO_ROOT_USER=$AWS_ACCESS_KEY_ID MINIO_ROOT_PASSWORD=$AWS_SECRET_ACCESS_KEY \
+        MINIO_BROWSER=off MINIO_UPDATE=off MINIO_CALLHOME_ENABLE=off \
+        start_peer minio minio server --quiet --certs-dir "$work/d1-certs" --address "$(host 1):9000" "$work/d1"
+    wait_for 30 listens "$(host 1)" 9000
+}

@@ -2,6 +2,7 @@
 # A repair whose node is killed during the final check names the node, the cause and the remedy.
 # shellcheck source=tests/system/check/common.sh
 . "$(dirname "$0")/common.sh"
+declare -A pid_of
 
 # Forwards one connection to node 1, and kills the node at the first request of a step: "files" is
 # the node's check, and "versions" the command's walk of the buckets, which follows it.
