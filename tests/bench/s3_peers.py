@@ -2,7 +2,7 @@
 line "FIGURE ROW" for each row of s3_peers. DIRECTORY is for temporary files.
 
 wrk sends presigned requests, so the client computes no digest. It has 16 connections, or 4 for listings
-and for objects of 16 MiB. Bodies are random and distinct. A row of reads ends after READ_SECONDS."""
+and for objects of 16 MiB. Bodies are random and distinct. A row other than PUT ends after ROW_SECONDS."""
 
 import os
 import subprocess
@@ -11,7 +11,7 @@ import time
 
 from s3client import Client
 
-READ_SECONDS = 2
+ROW_SECONDS = 2
 MANY, FEW = 16, 4
 SMALL, MEDIUM, LARGE = 4 << 10, 256 << 10, 16 << 20
 LARGE_MIB = LARGE >> 20
@@ -40,7 +40,7 @@ def load(method, targets, connections, size=0):
     path = os.path.join(directory, "targets")
     with open(path, "w") as file:
         file.writelines(target + "\n" for target in targets)
-    seconds = READ_SECONDS if method == "GET" else 3600
+    seconds = 3600 if method == "PUT" else ROW_SECONDS
     output = subprocess.run(["wrk", "-t1", f"-c{connections}", "-d600", "--timeout", "60", "-s", SCRIPT,
                              f"http://{address}", "--", path, method, str(size), str(seconds)],
                             stdout=subprocess.PIPE, text=True).stdout
