@@ -437,6 +437,7 @@ store_sources = files(
   'io/store/delta_bases.c',
   'io/store/fetch.c',
   'io/store/garbage.c',
+  'io/store/markers.c',
   'io/store/lock_file.c',
   'io/store/log_sync.c',
   'io/store/machine_limits.c',

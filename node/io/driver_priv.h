@@ -141,6 +141,7 @@ struct ledger {
     struct list purges; /* unfinished ACTION_PURGE requests, oldest first */
     uint64_t table_bytes;    /* of the database, as last measured */
     uint64_t reclaim_at_ms;  /* the earliest time to look for garbage again */
+    uint64_t markers_at_ms;  /* the same for deletion markers */
     bool garbage_is_counted; /* false: an earlier process, or a failed compaction, may have left some */
     bool dirty, values_dirty, sync_running;
     bool sync_log; /* the one that runs is of the log alone */

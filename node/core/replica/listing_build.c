@@ -14,21 +14,10 @@ static struct listing_index *index_of(const struct core *core)
     return &core->replica->listing;
 }
 
-bool listing_is_built(const struct core *core)
-{
-    return slice_equal(blob_slice(index_of(core)->next), slice_str(LISTING_BUILT));
-}
-
 void listing_build_restore(struct core *core, struct slice value)
 {
     blob_unref(&index_of(core)->next);
     index_of(core)->next = blob_copy(value);
-}
-
-void listing_build_free(struct listing_index *index)
-{
-    blob_unref(&index->next);
-    blob_unref(&index->page_next);
 }
 
 static void page_on_timer(struct core *core, struct timer *timer);

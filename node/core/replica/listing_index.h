@@ -64,9 +64,8 @@ struct listing_index {
 };
 
 struct replica_op;
-void listing_reads_init(struct listing_index *index);
-void listing_reads_free(struct listing_index *index);
-void listing_build_free(struct listing_index *index);
+void listing_index_init(struct listing_index *index);
+void listing_index_free(struct listing_index *index);
 /* Tells the reads in progress that the key's row is about to leave the deleted range. */
 void listing_reads_on_revival(struct core *core, struct slice key);
 

@@ -26,7 +26,7 @@ struct listing_read {
     uint64_t done_handle;
 };
 
-void listing_reads_init(struct listing_index *index)
+void listing_index_init(struct listing_index *index)
 {
     pool_init(&index->reads, sizeof(struct listing_read), REPLICA_OPS_MAX);
 }
@@ -37,7 +37,7 @@ static void read_release(struct listing_read *read)
     arena_free(&read->arena);
 }
 
-void listing_reads_free(struct listing_index *index)
+void listing_index_free(struct listing_index *index)
 {
     struct listing_read *read;
     POOL_EACH(read, &index->reads)
@@ -45,6 +45,13 @@ void listing_reads_free(struct listing_index *index)
         read_release(read);
     }
     pool_free(&index->reads);
+    blob_unref(&index->next);
+    blob_unref(&index->page_next);
+}
+
+bool listing_is_built(const struct core *core)
+{
+    return slice_equal(blob_slice(core->replica->listing.next), slice_str(LISTING_BUILT));
 }
 
 /* ---- the entries ---- */

@@ -30,7 +30,7 @@ struct replica *replica_new(struct core *core)
     pool_init(&replica->ops, sizeof(struct replica_op), REPLICA_OPS_MAX);
     pool_init(&replica->requests, sizeof(struct replica_request), RPC_INBOUND_MAX);
     list_init(&replica->refused);
-    listing_reads_init(&replica->listing);
+    listing_index_init(&replica->listing);
     return replica;
 }
 
@@ -77,8 +77,7 @@ void replica_free(struct replica *replica)
     refusal_free(container_of(link, struct refusal, link));
     for (size_t i = 0; i < RECOUNT_IDS; i++)
         recount_end(&replica->recounts[i]);
-    listing_reads_free(&replica->listing);
-    listing_build_free(&replica->listing);
+    listing_index_free(&replica->listing);
     map_free(&replica->keys);
     map_free(&replica->undecodable);
     pool_free(&replica->ops);

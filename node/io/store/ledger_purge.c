@@ -6,20 +6,22 @@
  * Requests that are unfinished when the node stops get no answer.
  *
  * The same steps reclaim the space of replaced records, when io/store/garbage.h says that it is
- * due. */
+ * due, and compact a range of the listing index, when io/store/markers.h does. */
 #include <limits.h>
 #include <stdlib.h>
 
 #include "io/recovery/quarantine.h"
 #include "io/store/garbage.h"
 #include "io/store/ledger.h"
+#include "io/store/markers.h"
 #include "io/store/stores.h"
 
 enum {
     RECLAIM_CHECK_MS = 500,
     RECLAIM_PAUSE_MS = 2000, /* after a compaction, at least; else as long as it took */
     RECLAIM_RETRY_MS = 10000,
-    FULL_BYTES = 2 << 20, /* with less space beyond the reserve, puts begin to fail */
+    MARKERS_PAUSE_FACTOR = 4, /* such compactions may recur for ever, as long as a queue is used */
+    FULL_BYTES = 2 << 20,     /* with less space beyond the reserve, puts begin to fail */
 };
 
 struct ledger_purge {
@@ -27,7 +29,8 @@ struct ledger_purge {
     struct ledger *ledger;
     struct resume resume;
     struct batch keys;
-    bool reclaims; /* the node's own request: the core gets no answer */
+    bool reclaims;             /* the node's own request: the core gets no answer */
+    struct blob *first, *last; /* instead of `keys`: a range of the listing index */
     uint64_t began_ms;
     enum { PURGE_SYNCING, PURGE_QUEUED, PURGE_RUNNING } state;
     uint64_t generation; /* of its sync */
@@ -48,14 +51,20 @@ static void purge_free(struct ledger_purge *purge)
 {
     list_remove(&purge->link);
     batch_free(&purge->keys);
+    blob_unref(&purge->first);
+    blob_unref(&purge->last);
     free(purge);
 }
 
 static void purge_finish(struct ledger_purge *purge, int status)
 {
     struct ledger *ledger = purge->ledger;
-    if (purge->reclaims) {
-        uint64_t now_ms = uv_hrtime() / 1000000, took_ms = now_ms - purge->began_ms;
+    uint64_t now_ms = uv_hrtime() / 1000000, took_ms = now_ms - purge->began_ms;
+    if (purge->first != NULL) {
+        ledger->markers_at_ms = now_ms + MARKERS_PAUSE_FACTOR * took_ms;
+        driver_log(ledger->driver, 3, "compaction of the listing index: %s after %llu ms",
+                   status == 0 ? "done" : strerror(-status), (unsigned long long)took_ms);
+    } else if (purge->reclaims) {
         ledger->reclaim_at_ms =
             now_ms + max_u64(took_ms, status < 0 ? RECLAIM_RETRY_MS : RECLAIM_PAUSE_MS);
         ledger->garbage_is_counted = ledger->garbage_is_counted && status == 0;
@@ -70,6 +79,11 @@ static void purge_finish(struct ledger_purge *purge, int status)
 static void purge_on_work(uv_work_t *work)
 {
     struct ledger_purge *purge = container_of(work, struct ledger_purge, work);
+    if (purge->first != NULL) {
+        purge->status = rocksdb_listing_compact(purge->ledger->store, blob_slice(purge->first),
+                                                blob_slice(purge->last));
+        return;
+    }
     struct slice *keys = base_alloc((purge->keys.count + 1) * sizeof *keys);
     for (size_t i = 0; i < purge->keys.count; i++)
         keys[i] = blob_slice(purge->keys.writes[i].key);
@@ -141,6 +155,19 @@ static struct ledger_purge *purge_begin(struct ledger *ledger, struct batch *key
     return purge;
 }
 
+/* The compaction is optional, so it needs a second reserve of free space. */
+static void compact_markers_if_due(struct ledger *ledger, uint64_t available, uint64_t now_ms)
+{
+    struct blob *first, *last;
+    if (now_ms < ledger->markers_at_ms || available < ledger->reserve ||
+        !markers_take_range(rocksdb_markers(ledger->store), ledger->table_bytes, &first, &last))
+        return;
+    struct ledger_purge *purge = purge_begin(ledger, &(struct batch){0}, false);
+    purge->reclaims = true;
+    purge->first = first;
+    purge->last = last;
+}
+
 void ledger_reclaim_if_due(struct ledger *ledger)
 {
     uint64_t now_ms = uv_hrtime() / 1000000;
@@ -161,6 +188,7 @@ void ledger_reclaim_if_due(struct ledger *ledger)
         for (size_t i = 0; i < garbage->key_count; i++)
             batch_remove(&keys, TOYSTORE_RECORDS, blob_slice(garbage->keys[i]));
     } else {
+        compact_markers_if_due(ledger, available, now_ms);
         return;
     }
     garbage_clear(garbage);

@@ -225,6 +225,7 @@ int rocks_open(struct rocks *rocks, const char *path, enum rocks_open how, char 
     pthread_rwlock_init(&rocks->lock, NULL);
     pthread_mutex_init(&rocks->turnstile, NULL);
     log_sync_init(&rocks->logs);
+    markers_init(&rocks->markers);
     return 0;
 }
 
@@ -235,6 +236,7 @@ void rocks_close(struct rocks *rocks)
     pthread_rwlock_destroy(&rocks->lock);
     pthread_mutex_destroy(&rocks->turnstile);
     log_sync_free(&rocks->logs);
+    markers_free(&rocks->markers);
     rocks_options_free(rocks);
     free(rocks->path);
 }

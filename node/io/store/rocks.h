@@ -10,6 +10,7 @@
 
 #include "io/store/cache_budget.h"
 #include "io/store/log_sync.h"
+#include "io/store/markers.h"
 #include "base/base.h"
 
 /* One family a space, and one for the names of value files: (space, key) -> reference. */
@@ -42,6 +43,7 @@ struct rocks {
     atomic_int mend_status;   /* and why */
     atomic_uint openings;     /* how often it was closed to be opened again */
     struct log_sync logs;
+    struct markers markers;
     atomic_bool purge_cancelled; /* see rocks_purge_cancel() */
 };
 

@@ -368,6 +368,18 @@ int rocks_purge(struct rocks *rocks, size_t family, struct slice *keys, size_t c
     return status;
 }
 
+int rocks_compact_range(struct rocks *rocks, size_t family, struct slice first, struct slice last)
+{
+    int status = rocks_read_begin(rocks);
+    if (status < 0)
+        return status;
+    status = yield_lock(rocks);
+    if (status == 0)
+        compact(rocks, family, (struct key_range){first, last});
+    rocks_read_end(rocks);
+    return status;
+}
+
 void rocks_purge_cancel(struct rocks *rocks)
 {
     atomic_store(&rocks->purge_cancelled, true);

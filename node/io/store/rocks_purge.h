@@ -16,7 +16,11 @@
  * rocks_purge_cancel(); -EIO; -EUCLEAN. */
 int rocks_purge(struct rocks *rocks, size_t family, struct slice *keys, size_t count);
 
-/* Makes a running rocks_purge(), and every later one, return soon. Call it before closing. */
+/* Compacts a range of `family` down to the last level, which drops its deletion markers. Threads
+ * and errors as for rocks_purge(), but the result is not verified. */
+int rocks_compact_range(struct rocks *rocks, size_t family, struct slice first, struct slice last);
+
+/* Makes a running call of either, and every later one, return soon. Call it before closing. */
 void rocks_purge_cancel(struct rocks *rocks);
 
 #endif

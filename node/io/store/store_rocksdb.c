@@ -281,6 +281,16 @@ struct garbage *rocksdb_garbage(struct toystore_store *store)
     return &rocksdb_of(store)->garbage;
 }
 
+struct markers *rocksdb_markers(struct toystore_store *store)
+{
+    return &rocksdb_of(store)->rocks.markers;
+}
+
+int rocksdb_listing_compact(struct toystore_store *store, struct slice first, struct slice last)
+{
+    return rocks_compact_range(&rocksdb_of(store)->rocks, TOYSTORE_LISTING, first, last);
+}
+
 uint64_t rocksdb_table_bytes(struct toystore_store *store)
 {
     return rocks_table_bytes(&rocksdb_of(store)->rocks);

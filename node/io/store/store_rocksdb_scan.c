@@ -41,6 +41,10 @@ static int iterate(struct rocksdb_store *self, const struct store_page *page, bo
     if (page->to.size != 0)
         rocksdb_readoptions_set_iterate_upper_bound(read, (const char *)page->to.data,
                                                     page->to.size);
+    bool counts_markers = page->space == TOYSTORE_LISTING && page->to.size != 0;
+    uint64_t markers_before = counts_markers ? markers_skipped_by_thread() : 0;
+    if (counts_markers && !may_wait) /* then a thread does the scan */
+        rocksdb_readoptions_set_max_skippable_internal_keys(read, MARKERS_URGENT);
     rocksdb_iterator_t *at =
         rocksdb_create_iterator_cf(self->rocks.db, read, self->rocks.families[page->space]);
     rocksdb_iter_seek(at, page->from.size ? (const char *)page->from.data : "", page->from.size);
@@ -54,6 +58,13 @@ static int iterate(struct rocksdb_store *self, const struct store_page *page, bo
     }
     if (status == 0)
         status = rocksdb_iterator_status(self, page->space, at);
+    if (counts_markers && status >= 0) {
+        struct slice last = page->to;
+        if (status == STOP)
+            last.data = (const uint8_t *)rocksdb_iter_key(at, &last.size);
+        markers_note_scan(&self->rocks.markers, markers_skipped_by_thread() - markers_before,
+                          page->from, last);
+    }
     rocksdb_iter_destroy(at);
     rocksdb_readoptions_destroy(read);
     return status;

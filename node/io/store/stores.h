@@ -44,6 +44,9 @@ bool rocksdb_has_value_file(struct toystore_store *store, struct slice key); /* 
 void rocksdb_read_before_write(struct toystore_store *store, const struct toystore_write *writes,
                                size_t count);
 struct garbage *rocksdb_garbage(struct toystore_store *store);
+/* Of store_rocksdb: see markers.h, and rocks_compact_range() for TOYSTORE_LISTING. */
+struct markers *rocksdb_markers(struct toystore_store *store);
+int rocksdb_listing_compact(struct toystore_store *store, struct slice first, struct slice last);
 uint64_t rocksdb_table_bytes(struct toystore_store *store);
 /* When a record that mostly repeats its previous value is written as a delta (base/record_delta.h).
  * Programs that speak only protocol version 4 cannot read such a record. */

@@ -22,6 +22,9 @@ test('cache_budget', executable('test_cache_budget', 'test_cache_budget.c', incl
 test('store_start', executable('test_store_start', 'test_store_start.c', include_directories: include,
                                link_with: store_lib, dependencies: [cmocka, rocksdb]),
      suite: 'unit', timeout: 120)
+test('markers', executable('test_markers', 'test_markers.c', include_directories: include,
+                           link_with: store_lib, dependencies: [cmocka, rocksdb]),
+     suite: 'unit', timeout: 120)
 test('salvage_work', executable('test_salvage_work', 'test_salvage_work.c', include_directories: include,
                                 link_with: io_lib, dependencies: [cmocka, uv, rocksdb]),
      suite: 'unit', timeout: 240)

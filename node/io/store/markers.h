@@ -1,0 +1,41 @@
+/* markers: finds the range of the listing index in which RocksDB's deletion markers slow scans
+ * down.
+ *
+ * A removed row leaves a marker until a compaction has carried it to the last level, and every scan
+ * steps over the markers in its range. RocksDB compacts only when new writes push it, so an emptied
+ * directory could stay slow for ever. The node compacts such a range itself, once the scans have
+ * wasted about as much time as that takes. */
+#ifndef TOYSTORE_IO_STORE_MARKERS_H
+#define TOYSTORE_IO_STORE_MARKERS_H
+
+#include "base/blob.h"
+
+#include <pthread.h>
+
+enum {
+    MARKERS_IGNORED = 1024, /* a scan that skips fewer is not slowed down noticeably */
+    MARKERS_URGENT = 32768 /* a scan that skips so many takes milliseconds, too long for the loop */
+};
+
+struct markers {
+    pthread_mutex_t mutex;
+    uint64_t skipped; /* by all slow scans since the last compaction */
+    bool is_urgent;
+    struct blob *first, *last; /* the range of the latest slow scan */
+};
+
+void markers_init(struct markers *markers);
+void markers_free(struct markers *markers);
+
+/* Returns how many markers the iterators of the calling thread have skipped so far. They count only
+ * from this call until the next rocks_read_begin(). */
+uint64_t markers_skipped_by_thread(void);
+/* Notes a scan of the rows from `first` to `last`. May be called on any thread. */
+void markers_note_scan(struct markers *markers, uint64_t skipped, struct slice first,
+                       struct slice last);
+/* Returns true if a range is worth a compaction, and then forgets all scans. The caller releases
+ * the blobs. */
+bool markers_take_range(struct markers *markers, uint64_t database_bytes, struct blob **ret_first,
+                        struct blob **ret_last);
+
+#endif
