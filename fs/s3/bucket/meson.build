@@ -10,7 +10,7 @@ s3_sources += files(
   'access.c',
   'buckets.c',
   'cors.c',
-  'directory.c',
+  'directory_scan.c',
   'form.c',
   'list.c',
   'settings.c',
