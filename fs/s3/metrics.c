@@ -79,7 +79,7 @@ static void add_metrics(struct metrics_page *page)
     add_counter(page, "s3_received_bytes", received_bytes, "Bytes of S3 request bodies.");
     add_counter(page, "s3_sent_bytes", sent_bytes, "Bytes of S3 response bodies.");
     add_counter(page, "s3_scanned_entries", s3_directory_scanned_entries(),
-                "Directory entries that S3 listings have read in order to sort them.");
+                "Directory entries that S3 listings have read.");
 }
 
 void s3_metrics_register(void)

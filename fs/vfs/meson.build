@@ -43,6 +43,7 @@ fs_names += [
   'vfs/vfs_remove.c',
   'vfs/vfs_rewrite.c',
   'vfs/vfs_snapshots.c',
+  'vfs/vfs_sorted.c',
   'vfs/vfs_store.c',
   'vfs/vfs_sync.c',
   'vfs/vfs_uploads.c',

@@ -38,8 +38,12 @@ static void on_result(void *arg, const struct toystore_result *result)
 {
     struct forwarded forwarded = *(struct forwarded *)arg;
     free(arg);
-    /* After a failed Link the file layer copies the bytes, and only that can fail the call. */
-    if (is_failure(result->status) && forwarded.type != TOYSTORE_LINK)
+    /* After a failed Link the file layer copies the bytes, and only that can fail the call. A
+     * sorted listing that is not supported has a fallback too. */
+    bool has_fallback =
+        forwarded.type == TOYSTORE_LINK ||
+        (forwarded.type == TOYSTORE_LIST_SORTED && result->status == TOYSTORE_NO_METHOD);
+    if (is_failure(result->status) && !has_fallback)
         note_failure(forwarded.vfs, result);
     else if (result->sloppy && forwarded.type == TOYSTORE_PUT)
         forwarded.vfs->marks.sloppy_puts += result->status == TOYSTORE_OK;

@@ -1,13 +1,12 @@
 /* The names of one directory, as one page of a listing needs them: sorted, and with every change
  * that was acknowledged before the listing began.
  *
- * A small directory is read for each page. The names of a large one stay in the node's pool
- * (sorted.h). The listing that has left them there takes them back as they are. Any other page
- * first looks up the names that the storage nodes have logged as changed since (PROTOCOL 13), and
- * reads the directory again if the logs do not reach back that far. */
+ * They come from the storage nodes' index in name order, a few at a time (directory_index.c). Until
+ * all members have built that index, the whole directory is read and sorted (directory_scan.c). */
 #ifndef TOYSTORE_FS_S3_BUCKET_DIRECTORY_H
 #define TOYSTORE_FS_S3_BUCKET_DIRECTORY_H
 
+#include "base/arena.h"
 #include "s3/bucket/sorted.h"
 #include "s3/request.h"
 
@@ -15,6 +14,19 @@ enum s3_directory_kind {
     S3_DIRECTORY_OBJECTS, /* a subdirectory appears as its name followed by "/" */
     S3_DIRECTORY_LISTS,   /* the same in the tree of version lists, with the names decoded */
     S3_DIRECTORY_BUCKETS  /* the root: only directories, without "/" */
+};
+
+/* The last batch that directory_index.c has read. */
+struct s3_index_batch {
+    bool is_unavailable; /* the index cannot answer */
+    bool is_last;
+    struct arena arena;
+    const char **texts; /* sorted */
+    size_t count, passed;
+    struct slice end; /* the position at which the next batch begins, at the earliest */
+    size_t taken;     /* how many of `texts` were returned */
+    size_t unlisted;  /* entries of all batches that are no keys, such as symbolic links */
+    const char *last_taken;
 };
 
 /* The caller sets the members up to `listing`, which must last until s3_directory_close(). */
@@ -25,18 +37,21 @@ struct s3_directory {
     const char *start;     /* only names that begin with this */
     struct slice listing;  /* identifies the listing, if its pages have a token; else empty */
 
-    struct s3_sorted *names; /* NULL: not loaded */
+    struct s3_index_batch index;
+    struct s3_sorted *names; /* of directory_scan.c; NULL: not loaded */
     bool is_large;
 };
 
-/* Like s3_sorted_next(). After S3_SORTED_UNKNOWN, call s3_directory_load(). */
+/* Like s3_sorted_next(). `after` must not decrease from call to call. After S3_SORTED_UNKNOWN, call
+ * s3_directory_load(), and then this function again; it may ask for several loads. */
 enum s3_sorted_next s3_directory_next(struct s3_directory *directory, const char *after,
                                       const char **ret_name);
-/* Loads the names that are greater than `after`. A directory that is gone has none. Calls `done`
- * exactly once, never before it returns; only the result's `error` and `why` are set. */
-void s3_directory_load(struct s3_directory *directory, const char *after, vfs_done_fn *done,
-                       void *arg);
-/* Releases the names. Those of a large directory that are greater than `after` stay in the pool. */
+/* Loads names that are greater than `after`, of which the caller expects to use at most `wanted`. A
+ * directory that is gone has none. Calls `done` exactly once, never before it returns; only the
+ * result's `error` and `why` are set. */
+void s3_directory_load(struct s3_directory *directory, const char *after, size_t wanted,
+                       vfs_done_fn *done, void *arg);
+/* Releases the names. After a scan of a large directory, those greater than `after` stay cached. */
 void s3_directory_close(struct s3_directory *directory, const char *after);
 
 /* Returns how many entries all loads of this process have listed. */

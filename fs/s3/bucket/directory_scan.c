@@ -1,11 +1,17 @@
-/* See directory.h. A load takes one of three paths:
+/* The sorted names of a directory without the index in name order, from a listing in hash order.
+ *
+ * A small directory is read for each page. The names of a large one stay in the node's pool
+ * (sorted.h). The listing that has left them there takes them back as they are. Any other page
+ * first looks up the names that the storage nodes have logged as changed since (PROTOCOL 13), and
+ * reads the directory again if the logs do not reach back that far. A load takes one of three
+ * paths:
  *
  *   - names in the pool: read the logs from their position, and look up each changed name;
  *   - a small directory: list it;
  *   - a large one: read the logs to get a position, and only then list it from its start.
  *
  * Invariant: if names have a position, then every change that they lack is logged behind it. */
-#include "s3/bucket/directory.h"
+#include "s3/bucket/directory_priv.h"
 
 #include "base/arena.h"
 #include "fs/core/store/keys.h"
@@ -36,13 +42,6 @@ struct load {
     void *arg;
 };
 
-static uint64_t scanned_entries;
-
-uint64_t s3_directory_scanned_entries(void)
-{
-    return scanned_entries;
-}
-
 static void *pool_create(const struct vfs_config *config)
 {
     return s3_name_pool_new(&config->face, S3_SORTED_BYTES_MAX);
@@ -70,26 +69,6 @@ static struct slice label_of(const struct s3_directory *directory)
     struct slice prefix = prefix_of(directory);
     return slice_str(s3_format(directory->request, "%d %s/%.*s", (int)directory->kind,
                                directory->start, (int)prefix.size, (const char *)prefix.data));
-}
-
-/* Returns the text under which an entry is sorted, or NULL if it is not listed. */
-static const char *sorted_name(const struct s3_directory *directory, struct arena *arena,
-                               const char *name, mode_t mode)
-{
-    size_t size = strlen(name);
-    char *text = memcpy(arena_alloc(arena, size + sizeof "/"), name, size + 1);
-    if (directory->kind == S3_DIRECTORY_LISTS && S_ISREG(mode)) {
-        annex_list_name_decode(text);
-        if (strcmp(text, name) == 0) /* only a subdirectory has a name that is not encoded */
-            return NULL;
-    }
-    if (strncmp(text, directory->start, strlen(directory->start)) != 0 || !s3_name_is_visible(text))
-        return NULL;
-    if (directory->kind == S3_DIRECTORY_BUCKETS)
-        return S_ISDIR(mode) ? text : NULL;
-    if (S_ISDIR(mode))
-        memcpy(text + size, "/", sizeof "/");
-    return S_ISDIR(mode) || S_ISREG(mode) ? text : NULL;
 }
 
 static void drop_names(struct s3_directory *directory)
@@ -126,7 +105,7 @@ static void load_on_listed(void *arg, const struct vfs_result *result)
         load_end(load, result->error, result->why);
         return;
     }
-    scanned_entries += result->count;
+    s3_directory_count_scanned(result->count);
     if (result->next != 0 && !directory->is_large) {
         directory->is_large = true;
         drop_names(directory);
@@ -138,7 +117,7 @@ static void load_on_listed(void *arg, const struct vfs_result *result)
     size_t count = 0;
     for (size_t i = 0; i < result->count; i++) {
         const struct vfs_entry *entry = &result->entries[i];
-        batch[count] = sorted_name(directory, &arena, entry->name, entry->attr.st_mode);
+        batch[count] = s3_directory_text(directory, &arena, entry->name, entry->attr.st_mode);
         count += batch[count] != NULL;
     }
     s3_sorted_add(directory->names, batch, count);
@@ -174,14 +153,15 @@ static void load_apply_changes(struct load *load)
     size_t count = 0;
     for (size_t i = 0; i < load->count; i++)
         for (size_t kind = 0; kind < ARRAY_COUNT(kinds); kind++) {
-            batch[count] = sorted_name(directory, &load->arena, load->changes[i].name, kinds[kind]);
+            batch[count] =
+                s3_directory_text(directory, &load->arena, load->changes[i].name, kinds[kind]);
             count += batch[count] != NULL;
         }
     s3_sorted_remove(directory->names, batch, count);
     count = 0;
     for (size_t i = 0; i < load->count; i++) {
         const struct change *change = &load->changes[i];
-        batch[count] = sorted_name(directory, &load->arena, change->name, change->mode);
+        batch[count] = s3_directory_text(directory, &load->arena, change->name, change->mode);
         count += batch[count] != NULL;
     }
     s3_sorted_add(directory->names, batch, count);
@@ -225,8 +205,8 @@ static void load_look_up(struct load *load)
 /* Returns true if a change of `name` may concern the sorted names. */
 static bool load_wants(struct load *load, const char *name)
 {
-    const char *file = sorted_name(load->directory, &load->arena, name, S_IFREG);
-    const char *directory = sorted_name(load->directory, &load->arena, name, S_IFDIR);
+    const char *file = s3_directory_text(load->directory, &load->arena, name, S_IFREG);
+    const char *directory = s3_directory_text(load->directory, &load->arena, name, S_IFDIR);
     return (file && strcmp(file, load->after) > 0) ||
            (directory && strcmp(directory, load->after) > 0);
 }
@@ -265,8 +245,8 @@ static void load_read_logs(struct load *load)
 
 /* ---- the interface ---- */
 
-enum s3_sorted_next s3_directory_next(struct s3_directory *directory, const char *after,
-                                      const char **ret_name)
+enum s3_sorted_next s3_directory_scan_next(struct s3_directory *directory, const char *after,
+                                           const char **ret_name)
 {
     if (directory->names == NULL && directory->listing.size > 0) {
         directory->names =
@@ -276,8 +256,8 @@ enum s3_sorted_next s3_directory_next(struct s3_directory *directory, const char
     return directory->names ? s3_sorted_next(directory->names, after, ret_name) : S3_SORTED_UNKNOWN;
 }
 
-void s3_directory_load(struct s3_directory *directory, const char *after, vfs_done_fn *done,
-                       void *arg)
+void s3_directory_scan_load(struct s3_directory *directory, const char *after, vfs_done_fn *done,
+                            void *arg)
 {
     struct load *load = base_alloc(sizeof *load);
     *load = (struct load){.directory = directory, .done = done, .arg = arg};
@@ -292,7 +272,7 @@ void s3_directory_load(struct s3_directory *directory, const char *after, vfs_do
         load_list(load);
 }
 
-void s3_directory_close(struct s3_directory *directory, const char *after)
+void s3_directory_scan_close(struct s3_directory *directory, const char *after)
 {
     if (directory->names && directory->is_large) {
         s3_sorted_advance(directory->names, after);

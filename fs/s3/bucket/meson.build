@@ -10,6 +10,8 @@ s3_sources += files(
   'access.c',
   'buckets.c',
   'cors.c',
+  'directory.c',
+  'directory_index.c',
   'directory_scan.c',
   'form.c',
   'list.c',

@@ -1,6 +1,6 @@
-/* The sorted names of a directory, for listings.
+/* The sorted names of a directory, for listings that cannot use the index in name order.
  *
- * The store returns entries in the order of a hash, so a sorted listing must read a whole directory
+ * The store then returns entries in the order of a hash, so a listing must read a whole directory
  * before it knows the first name. A `struct s3_sorted` keeps the smallest names behind a starting
  * point. All of them belong to one pool, which bounds their memory by cutting the end off the
  * largest. The owner of names that were cut simply has to read the directory again sooner. */

@@ -337,7 +337,8 @@ static void walk_take_next(struct walk *walk, const char *rest)
         const char *name = NULL;
         if (s3_directory_next(source, rest, &name) == S3_SORTED_UNKNOWN) {
             walk->state = WALK_WAITING;
-            s3_directory_load(source, rest, level_on_loaded, walk);
+            s3_directory_load(source, rest, walk->query.limit + 1 - walk->count - walk->older,
+                              level_on_loaded, walk);
             return;
         }
         if (name && (smallest == NULL || strcmp(name, smallest) < 0))

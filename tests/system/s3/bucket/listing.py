@@ -1,17 +1,18 @@
-"""listing.py whole|markers|limited MOUNT ADDRESS...: see listing.sh."""
+"""listing.py whole|markers|limited MOUNT ADDRESS...: see listing.sh and listing_older_member.sh."""
 import concurrent.futures
+import ctypes
 import hashlib
-import http.client
 import itertools
 import os
 import pathlib
 import random
-import re
 import sys
 import urllib.parse
 
 from s3client import Client
+from scanned import scanned_entries
 
+has_index = "WITHOUT_INDEX" not in os.environ
 mount = pathlib.Path(sys.argv[2])
 clients = [Client(address) for address in sys.argv[3:]]
 any_client = itertools.cycle(clients)
@@ -127,14 +128,14 @@ def test_large_directory():
         (directory.parent / key).touch()
     assert listing("large", VERSIONS[0], {}) == keys
 
-    # Only a page with a token may lack a key that is newer than the first page. It omits what has vanished.
+    # Only a page with a token, and without the index, may lack a key that is newer than the first page. It omits what has vanished.
     for version in VERSIONS[:2]:
         query, one_node = {"prefix": "flat/1", "max-keys": 400}, itertools.repeat(clients[0])
         abandoned, continued = (pages("large", version, query, nodes=one_node) for _ in range(2))
         found = next(continued)
         clients[1].request("DELETE", "/large/" + keys.pop(1500)).expect(204)
         clients[1].request("PUT", f"/large/flat/1900 {version[1]}").expect(200)
-        added = [f"flat/1900 {version[1]}"] if version[2] else []
+        added = [f"flat/1900 {version[1]}"] if version[2] or has_index else []
         assert found + sum(continued, []) == model(keys + added, "flat/1", "", "")
         next(abandoned)
         keys += [f"flat/1900 {version[1]}", f"flat/1600 {version[1]}"]
@@ -144,14 +145,8 @@ def test_large_directory():
     assert len(clients[2].request("GET", "/large", {"max-keys": 5000}).expect(200).texts("Key")) == 1000
 
 
-def scanned_entries(client):
-    link = http.client.HTTPConnection(client.address.split(":")[0], 8001, timeout=120)
-    link.request("GET", "/.toystore/metrics")
-    return int(re.search(rb"^toystore_s3_scanned_entries_total (\d+)", link.getresponse().read(), re.M)[1])
-
-
 def test_pages_by_marker():
-    """Each page shows all earlier changes, and a node reads the directory only for its first page."""
+    """Each page shows all earlier changes, and a node reads the directory at most for its first page."""
     def page(client, version, marker):
         query = {"prefix": "flat/0", "delimiter": "/", "max-keys": 20}
         found = next(pages("large", version, query, marker, iter([client])))
@@ -171,7 +166,8 @@ def test_pages_by_marker():
         page(client, version, marker)
         marker = page(client, version, marker[:-3] + f"{int(marker[-3:]) + 25:03}")
     # That was six pages for each node. A node that is slow to answer may cause a read.
-    assert before > 2100 and sum(map(scanned_entries, clients)) - before <= 2 * 2200 * len(clients)
+    most = 6 * 21 if has_index else 2 * 2200
+    assert before > 2100 and sum(map(scanned_entries, clients)) - before <= most * len(clients)
 
     # A file becomes a directory, which a mount then removes, behind the last page of an unfinished listing.
     file = mount / "large/flat/0900"
@@ -211,6 +207,29 @@ def test_directories_come_and_go():
             writer.result()
 
 
+def test_names_are_exchanged():
+    """While two names are exchanged, neither is known to be a file or a directory, which sort differently."""
+    def exchange(one, other):
+        at_cwd, rename_exchange = -100, 2
+        assert ctypes.CDLL(None).renameat2(at_cwd, bytes(top / one), at_cwd, bytes(top / other), rename_exchange) == 0
+
+    def churn():
+        for _ in range(100):
+            exchange("a", "c")
+            exchange("b", "d")
+
+    top = mount / "exchanged"
+    keys = ["a", "a-1", "a-2", "b-1", "b-2", "b/", "c", "d/"]
+    top.mkdir()
+    for key in keys:
+        (top / key).mkdir() if key.endswith("/") else (top / key).touch()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writer = pool.submit(churn)
+        while not writer.done():
+            assert listing("exchanged", rng.choice(VERSIONS), {"delimiter": "/", "max-keys": 1}) == keys
+        writer.result()
+
+
 def test_bad_parameters():
     for query in ({"max-keys": -1}, {"max-keys": "x"}, {"encoding-type": "hex"}, {"list-type": 3}, {"prefix": "\udcff"},
                   {"list-type": 2, "continuation-token": "k00"}, {"versions": "", "version-id-marker": "1"}):
@@ -242,4 +261,5 @@ else:
     test_large_directory()
     test_pages_by_marker()
     test_directories_come_and_go()
+    test_names_are_exchanged()
     test_bad_parameters()

@@ -12,6 +12,7 @@ for i in 1 2 3; do wait_for 60 settled $i 3 || die "node $i is not in the layout
 use_new_key admin
 start_mount toy --seed "$(host 1)"
 addresses=("$(s3_address 1)" "$(s3_address 2)" "$(s3_address 3)")
+wait_for 60 python3 "$here/scanned.py" "${addresses[@]}" || die "listings do not use the index"
 python3 "$here/listing.py" whole "$work/toy" "${addresses[@]}" || die "listings differ from the model"
 
 kill_node 3

@@ -1,0 +1,32 @@
+/* What directory.c shares with the two sources of names. The functions of each source have the
+ * contracts of those in directory.h. */
+#ifndef TOYSTORE_FS_S3_BUCKET_DIRECTORY_PRIV_H
+#define TOYSTORE_FS_S3_BUCKET_DIRECTORY_PRIV_H
+
+#include "s3/bucket/directory.h"
+
+/* ---- directory.c ---- */
+
+/* Returns the text under which an entry is sorted, in `arena`, or NULL if it is not listed. */
+const char *s3_directory_text(const struct s3_directory *directory, struct arena *arena,
+                              const char *name, mode_t mode);
+void s3_directory_count_scanned(size_t entries);
+
+/* ---- directory_index.c ---- */
+
+enum s3_sorted_next s3_directory_index_next(struct s3_directory *directory, const char *after,
+                                            const char **ret_name);
+/* If the index cannot answer, sets `index.is_unavailable` and succeeds without names. */
+void s3_directory_index_load(struct s3_directory *directory, const char *after, size_t wanted,
+                             vfs_done_fn *done, void *arg);
+void s3_directory_index_close(struct s3_directory *directory);
+
+/* ---- directory_scan.c ---- */
+
+enum s3_sorted_next s3_directory_scan_next(struct s3_directory *directory, const char *after,
+                                           const char **ret_name);
+void s3_directory_scan_load(struct s3_directory *directory, const char *after, vfs_done_fn *done,
+                            void *arg);
+void s3_directory_scan_close(struct s3_directory *directory, const char *after);
+
+#endif
