@@ -41,6 +41,7 @@ struct vfs {
     uint32_t listings;               /* gives each listing a caller id of its own */
     bool root_has_no_record;         /* when it was last read */
     unsigned starting;               /* API functions on the stack; no callback runs inside one */
+    bool skips_prefetch;             /* see vfs_allow_prefetch() */
     unsigned large_files;
     unsigned timeout_ms; /* in force now */
 

@@ -105,3 +105,8 @@ void vfs_list_sorted(struct vfs_node *directory, const struct vfs_sorted_range *
                                   .limit = (unsigned)min_size(range->limit, VFS_LIST_MAX)};
     vfs_call_start(call, sorted_start);
 }
+
+void vfs_allow_prefetch(struct vfs *vfs, bool is_allowed)
+{
+    vfs->skips_prefetch = !is_allowed;
+}

@@ -1,6 +1,7 @@
 /* The store as the vfs shows it to the file layer. The file layer reduces every failure to an
  * errno, so this face notes the status and message on the way, and which answers came without a
  * quorum. It also applies the caller's timeout and quorum settings. */
+#include "rules/put_flags.h"
 #include "vfs/vfs_priv.h"
 
 #include <stdio.h>
@@ -76,6 +77,8 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
         limited.w = vfs->config.w;
     if (request->type == TOYSTORE_PUT && request->change != TOYSTORE_TOUCH)
         limited.durable = request->durable || vfs->config.durable;
+    if (vfs->skips_prefetch && (request->type == TOYSTORE_GET || request->type == TOYSTORE_STAT))
+        limited.attributes.flags |= GET_NO_PREFETCH;
     if (request->strict == 0)
         limited.strict = vfs->config.strict;
     struct forwarded *forwarded = base_alloc(sizeof *forwarded);

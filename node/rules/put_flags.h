@@ -13,4 +13,8 @@
 /* With TOYSTORE_GET or TOYSTORE_STAT: NOT_FOUND comes with the key's tombstone, if it has one. */
 #define GET_TOMBSTONE (1U << 27)
 
+/* With TOYSTORE_GET or TOYSTORE_STAT: the caller does not read the names of the directory in cookie
+ * order, so prefetching a page of them would be wasted. */
+#define GET_NO_PREFETCH (1U << 26)
+
 #endif

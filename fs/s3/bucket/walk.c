@@ -8,6 +8,7 @@
 #include "s3/versions/versioned.h"
 
 #include "base/list.h"
+#include "vfs/vfs_sorted.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -445,12 +446,19 @@ static void walk_on_tree(void *arg, const struct vfs_result *result)
         walk_begin(walk);
 }
 
+static void walk_on_request_freed(void *arg)
+{
+    vfs_allow_prefetch(s3_vfs(arg), true); /* the vfs returns to the server's pool */
+}
+
 void s3_walk(struct s3_request *request, const struct s3_walk_query *query, s3_page_fn *done,
              void *arg)
 {
     struct walk *walk = s3_alloc(request, sizeof *walk);
     *walk = (struct walk){.request = request, .query = *query, .done = done, .arg = arg};
     list_init(&walk->items);
+    vfs_allow_prefetch(s3_vfs(request), false);
+    s3_defer(request, walk_on_request_freed, request);
     if (query->with_versions)
         versions_tree(request->bucket_node, walk_on_tree, walk);
     else

@@ -50,9 +50,11 @@ void get_move(struct core *core, struct coord_get *get, unsigned state)
 
 /* Who looks for one name may look for those beside it: they are read, too, if that is worth its
  * price. */
-static void look_around(struct core *core, struct slice key, bool known)
+static void look_around(struct core *core, const struct coord_get *get, bool known)
 {
-    if (key.size == 0 || key_is_internal(key) || !key_cache_may_lease(core, key))
+    struct slice key = get->call.key;
+    if (get->skips_prefetch || key.size == 0 || key_is_internal(key) ||
+        !key_cache_may_lease(core, key))
         return;
     struct toystore_request request = {.type = TOYSTORE_LIST,
                                        .key = slice_to_public(key_parent(key)),
@@ -114,7 +116,7 @@ void get_answer(struct core *core, struct coord_get *get, bool sloppy)
         own_learn(core, get);
     }
     if (!sloppy && get->call.done && (get->brief || result.version_count == 0))
-        look_around(core, get->call.key, get->call.op.state == GET_KNOWN);
+        look_around(core, get, get->call.op.state == GET_KNOWN);
     get_move(core, get, GET_DONE);
 }
 
@@ -421,7 +423,7 @@ static void answer_listed(struct core *core, struct coord_get *get, const struct
         result = (struct toystore_result){.status = TOYSTORE_NOT_FOUND, .op = version.op};
     note_answer(core, get);
     quorum_answer(core, &get->call, &result);
-    look_around(core, get->call.key, true);
+    look_around(core, get, true);
     get_move(core, get, GET_DONE);
 }
 
@@ -486,6 +488,7 @@ void coord_get(struct core *core, const struct toystore_request *request, ask_do
     get->strict = request_strict(core, request);
     get->brief = request->type == TOYSTORE_STAT;
     get->wants_tombstone = request->attributes.flags & GET_TOMBSTONE;
+    get->skips_prefetch = request->attributes.flags & GET_NO_PREFETCH;
     if (request->type == TOYSTORE_GET_AT) {
         get->at_us = max_u64(request->op.sequence, 1);
         get_move(core, get, GET_ASK);

@@ -11,6 +11,7 @@ struct coord_get {
     bool admits; /* it has asked a replica to admit a sloppy put (rules/shown_sibling.h) */
     bool strict;
     bool brief;   /* TOYSTORE_STAT */
+    bool skips_prefetch;  /* GET_NO_PREFETCH */
     bool wants_tombstone; /* GET_TOMBSTONE; otherwise only one that says where its file went */
     uint64_t at_us; /* GET_AT; else 0 */
     bool hedged;  /* everybody has been asked, and had time */
