@@ -6,7 +6,8 @@ executable('rpc_load', 'rpc_load.c', include_directories: include, link_with: [s
 executable('swim_table', 'swim_table.c', include_directories: [include, include_directories('..')],
            link_with: core_lib, dependencies: cmocka)
 executable('ring_table', 'ring_table.c', include_directories: include, link_with: core_lib)
-executable('scale_store', 'scale_store.c', 'scale_keys.c', include_directories: include,
+executable('scale_store', 'scale_store.c', 'scale_keys.c', 'scale_tree.c', 'scale_flat.c',
+           include_directories: [include, include_directories('../../fs')],
            link_with: [fs_lib, core_lib, store_lib], dependencies: [rocksdb, threads])
 # A node that begins a new pack for each body.
 executable('toystored_tiny_packs', '../../node/io/disks/packs_write.c', c_args: '-DPACK_FILL_MAX=1',

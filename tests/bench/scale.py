@@ -2,6 +2,7 @@
 
 import argparse
 import contextlib
+import itertools
 import os
 import shutil
 import sys
@@ -9,22 +10,31 @@ import time
 
 from large_cluster import run
 from scale_cluster import Cluster, CutOff, Failed, MemoryGroups, link_tree
+from scale_flat_jobs import BOUNDED_ROWS
 from scale_jobs import JOBS, SNAPSHOT, Bench
 
 SPACE_PER_FILE = 1250  # the store, and a second one that a rebalance or a salvage writes
+SPACE_PER_NAME = 2500
 MEMORY_GROWTH_MAX = 1.2
+COST_GROWTH_MAX = 2
+
+
+def numbers(text):
+    return [int(size) for size in text.split(",")]
+
 
 parser = argparse.ArgumentParser(prog="tests/bench/scale")
 parser.add_argument("build")
 parser.add_argument("work")
 parser.add_argument("jobs", nargs="*")
-parser.add_argument("--files", default="2000000,20000000", type=lambda text: [int(size) for size in text.split(",")])
+parser.add_argument("--files", default="2000000,20000000", type=numbers)
+parser.add_argument("--names", default="1000,100000,1000000", type=numbers)
 parser.add_argument("--keep")
 parser.add_argument("--seconds", type=int)
 parser.add_argument("--list", action="store_true")
 parser.add_argument("--quick", action="store_true")
 options = parser.parse_intermixed_args()
-sizes = [2000] if options.quick else options.files
+SIZES = {"tree": [2000], "flat": [2000]} if options.quick else {"tree": options.files, "flat": options.names}
 stores = os.path.abspath(options.keep or f"{options.work}/stores")
 
 
@@ -47,8 +57,9 @@ def run_nodes(directory, count, action=None):
         cluster.stop(*cluster.nodes)
 
 
-def build_store(files, place):
-    """Makes PLACE/1 and PLACE/3: clusters of one and three nodes, which share their tables."""
+def build_store(shape, files, place):
+    """Makes PLACE/1 and PLACE/3: clusters of one and three nodes, which share their tables. A flat
+    store has files only in the second."""
     began, draft, tool = time.monotonic(), f"{place}.draft", f"{options.build}/tests/bench/scale_store"
     shutil.rmtree(draft, ignore_errors=True)
     os.makedirs(f"{draft}/1")
@@ -56,8 +67,8 @@ def build_store(files, place):
     run_nodes(f"{draft}/1", 1, lambda cluster: cluster.command("snapshot", SNAPSHOT))
     shutil.copytree(f"{draft}/1", f"{draft}/3")
     run_nodes(f"{draft}/3", 3)
-    run(tool, "write", f"{draft}/1/n1", f"{draft}/tables", files)
-    for count in 1, 3:
+    run(tool, shape, f"{draft}/1/n1", f"{draft}/tables", files)
+    for count in (1, 3) if shape == "tree" else (3,):
         for number in range(1, count + 1):
             link_tree(f"{draft}/tables", f"{draft}/moving")
             run(tool, "add", f"{draft}/{count}/n{number}", f"{draft}/moving")
@@ -65,7 +76,8 @@ def build_store(files, place):
         run_nodes(f"{draft}/{count}", count)
     shutil.rmtree(f"{draft}/tables")
     os.rename(draft, place)
-    say(f"built {files} files in {time.monotonic() - began:.0f} s: {run('du', '-sh', place).split()[0]}")
+    size = run("du", "-sh", place).split()[0]
+    say(f"built the {shape} store of {files} files in {time.monotonic() - began:.0f} s: {size}")
 
 
 def run_job(name, files, place):
@@ -106,7 +118,7 @@ def print_table(costs):
         print("| " + " | ".join(text.ljust(width) for text, width in zip(row, widths)) + " |")
 
 
-def memory_grows(costs):
+def memory_grows(costs, sizes):
     """A short job fills the caches of a large store sooner, because opening a table reads its index. So
     each job is granted at least the memory that serving requests takes in the first store."""
     peaks = {row: [by_size[size]["node, MiB"] for size in (sizes[0], sizes[-1])]
@@ -118,30 +130,36 @@ def memory_grows(costs):
     return bool(growing)
 
 
-def check_space():
+def cost_grows(costs):
+    grows = False
+    for row, beyond in BOUNDED_ROWS.items():
+        sizes = sorted(size for size in costs.get(row, ()) if size >= beyond)
+        for size, field in itertools.product(sizes[1:], ("rows read", "CPU, s")):
+            if costs[row][size][field] > COST_GROWTH_MAX * costs[row][sizes[0]][field]:
+                print(f"With {size} names, '{field}' is over twice that with {sizes[0]}: {row}")
+                grows = True
+    return grows
+
+
+def check_space(needed):
     os.makedirs(stores, exist_ok=True)
-    needed = SPACE_PER_FILE * max(sizes)
     kept = int(run("du", "-sb", stores).split()[0])
     say(f"This needs up to {needed / 1e9:.3g} GB in {stores}" + (f" and {options.work}." if options.keep else "."))
     if os.stat(stores).st_dev != os.stat(options.work).st_dev:
         sys.exit("The jobs run on hard links of the stores, so set TMPDIR to the file system of --keep.")
     if shutil.disk_usage(stores).free + kept < needed:
-        sys.exit("There is not so much free space. Set TMPDIR to another file system, or choose smaller --files.")
+        sys.exit("There is not so much free space. Set TMPDIR to another file system, or choose smaller sizes.")
 
 
-def main():
-    if options.list:
-        print(*JOBS)
-        return 0
-    if not set(options.jobs) <= set(JOBS) or any(size <= 0 or size % 1000 for size in sizes):
-        parser.error(f"the jobs are {', '.join(JOBS)}; the sizes must be multiples of 1000")
-    check_space()
-    jobs = [name for name in JOBS if name in (options.jobs or JOBS) or (name == "requests" and len(sizes) > 1)]
+def run_jobs(shape, jobs):
+    """Returns whether a job has failed, or has a cost that grows."""
+    sizes, is_flat = SIZES[shape], shape == "flat"
+    check_space((SPACE_PER_NAME if is_flat else SPACE_PER_FILE) * max(sizes))
     costs, has_failed = {}, False
     for files in sizes:
-        place = f"{stores}/{files}"
+        place = f"{stores}/flat-{files}" if is_flat else f"{stores}/{files}"
         if not os.path.exists(place):
-            build_store(files, place)
+            build_store(shape, files, place)
         for name in jobs:
             rows, failed = run_job(name, files, place)
             has_failed |= failed
@@ -151,7 +169,20 @@ def main():
             shutil.rmtree(place)
     if costs:
         print_table(costs)
-    return int(memory_grows(costs) or has_failed)
+    return (cost_grows(costs) if is_flat else memory_grows(costs, sizes)) or has_failed
+
+
+def main():
+    if options.list:
+        print(*JOBS)
+        return 0
+    chosen = set(options.jobs or JOBS)
+    if not chosen <= {*JOBS, "flat"} or any(size <= 0 or size % 1000 for size in SIZES["tree"] + SIZES["flat"]):
+        parser.error(f"the jobs are {', '.join(JOBS)}; the sizes must be multiples of 1000")
+    flat = [name for name in JOBS if name.startswith("flat-") and chosen & {name, "flat"}]
+    chosen -= {*flat, "flat"}
+    tree = [name for name in JOBS if name in chosen or (name == "requests" and chosen and len(SIZES["tree"]) > 1)]
+    return int(any([run_jobs(shape, jobs) for shape, jobs in (("tree", tree), ("flat", flat)) if jobs]))
 
 
 if __name__ == "__main__":

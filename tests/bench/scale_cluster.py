@@ -17,7 +17,6 @@ from register_load import Client, as_bytes
 MEMORY_LIMIT = 2 << 30
 POLL_S = 0.05
 STALLED_S = 600
-S3_ADDRESS = "127.0.0.1:9000"
 
 
 class CutOff(Exception):
@@ -26,6 +25,10 @@ class CutOff(Exception):
 
 class Failed(Exception):
     """The job has not done its work."""
+
+
+def s3_address(number):
+    return f"127.0.0.{number}:9000"
 
 
 def write_text(path, text):
@@ -104,11 +107,11 @@ class Cluster:
         return read_text(f"{self.directory}/{name}.log")
 
     def start(self, number, *options, program="fs/toystored"):
-        seed = ["--s3", S3_ADDRESS] if number == 1 else ["--seed", "127.0.0.1"]
+        options = ("--s3", s3_address(number), *(["--seed", "127.0.0.1"] if number > 1 else []), *options)
         self.nodes[number] = self.spawn(
             ["env", f"LD_PRELOAD={self.build}/tests/bench/libcount_rows.so", f"ROWS_FILE={self.rows_file}",
              "ASAN_OPTIONS=verify_asan_link_order=0", f"{self.build}/{program}", "--data",
-             f"{self.directory}/n{number}", "--name", f"n{number}", "--host", f"127.0.0.{number}", *seed, *options],
+             f"{self.directory}/n{number}", "--name", f"n{number}", "--host", f"127.0.0.{number}", *options],
             f"n{number}")
 
     def stop(self, *numbers, crash=False):
@@ -116,6 +119,13 @@ class Cluster:
             self.nodes[number].kill() if crash else self.nodes[number].terminate()
         for number in numbers:
             self.nodes.pop(number).wait()
+
+    def restart(self):
+        numbers = list(self.nodes)
+        self.stop(*numbers)
+        for number in numbers:
+            self.start(number)
+        self.settle()
 
     def mount(self, *options):
         path = f"{self.directory}/m{len(self.mounts)}"

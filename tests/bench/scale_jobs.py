@@ -11,7 +11,7 @@ import time
 from large_cluster import read_text, run
 from register_load import Client, pack, unpack
 from s3client import Client as S3Client
-from scale_cluster import S3_ADDRESS, Failed
+from scale_cluster import Failed, s3_address
 
 JOBS = {}
 FILES_PER_PACK = 2000  # 100 million files in 50 TB
@@ -33,6 +33,7 @@ class Bench:
     def __init__(self, cluster, files, options):
         self.cluster, self.files, self.limit_s = cluster, files, options.seconds
         self.requests, self.rest_s = (200, 1) if options.quick else (20_000, 30)
+        self.is_quick = options.quick
         self.random = random.Random(1)
 
     def measure(self, name):
@@ -68,7 +69,7 @@ class Bench:
 
     def s3(self):
         self.cluster.command("key", "add", "bench", "--import")
-        return S3Client(S3_ADDRESS)
+        return S3Client(s3_address(1))
 
 
 @job()

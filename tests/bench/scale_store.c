@@ -1,7 +1,7 @@
 /* scale_store: fills a stopped node with the synthetic files of scale_keys.h.
  *
- *   scale_store write DATA TABLES FILES   writes their rows as sorted tables into TABLES
- *   scale_store add DATA TABLES           moves those tables into the node's database
+ *   scale_store tree|flat DATA TABLES FILES   writes their rows as sorted tables into TABLES
+ *   scale_store add DATA TABLES               moves those tables into the node's database
  *
  * DATA must have a snapshot, and 1,024 partitions. The same tables, as hard links, can be added to
  * every node of its cluster. */
@@ -14,14 +14,15 @@
 #include "io/store/store_rocksdb.h"
 #include "rules/history_settings.h"
 #include "rules/key.h"
-#include "rules/listing.h"
+#include "rules/listing_rows.h"
 
 #include <glob.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { PARTITIONS = 1024, TABLE_BYTES = 64 << 20, ORDER_BYTES = 24 };
+enum { PARTITIONS = 1024, TABLE_BYTES = 64 << 20, ORDER_BYTES = 36, PARALLEL_KEYS_MAX = 10000000 };
 
 static const enum toystore_space spaces[] = {TOYSTORE_RECORDS, TOYSTORE_TOKENS, TOYSTORE_LISTING,
                                              TOYSTORE_META};
@@ -37,19 +38,27 @@ static void fail_if(const char *error)
 /* ---- rows ---- */
 
 struct row {
-    struct scale_key source;
+    struct scale_key source; /* it has no key before the first row */
+    uint64_t source_number;
     struct buf name, value, record;
 };
 
-static bool make_index_row(const struct scale_store *store, struct row *row)
+/* Returns how many rows a key can have in the space. Their numbers follow those of the key before.
+ */
+static uint32_t rows_per_key(enum toystore_space space)
+{
+    return space == TOYSTORE_LISTING || space == TOYSTORE_META ? 2 : 1;
+}
+
+static bool make_index_row(const struct scale_store *store, bool is_second, struct row *row)
 {
     const struct reg *reg = &row->source.record.reg;
     struct slice key = buf_slice(&row->source.key);
     struct grave grave = grave_of(key, &reg->ballot, &row->source.record);
     struct hash128 token = key_token(key);
-    if (grave.kind != GRAVE_NONE)
+    if (!is_second && grave.kind != GRAVE_NONE)
         grave_row(partition_of(&token, PARTITIONS), key, &grave, &row->name, &row->value);
-    if (reg->past_count > 0)
+    if (is_second && reg->past_count > 0)
         retained_note_encode(key,
                              &(struct retained_note){
                                  .span = {store->snapshot_us, store->snapshot_us},
@@ -59,24 +68,50 @@ static bool make_index_row(const struct scale_store *store, struct row *row)
     return row->name.size > 0;
 }
 
-/* Returns false if key `number` has no row in the space. */
+struct row_choice {
+    struct row *row;
+    unsigned wanted, seen;
+};
+
+static void choose_row(void *arg, struct slice name, struct buf *value)
+{
+    struct row_choice *choice = arg;
+    if (choice->seen++ != choice->wanted)
+        return;
+    buf_append(&choice->row->name, name.data, name.size);
+    buf_append(&choice->row->value, value->blob->data, value->size);
+}
+
+static bool make_listing_row(bool is_second, struct row *row)
+{
+    struct slice key = buf_slice(&row->source.key);
+    struct row_choice choice = {.row = row, .wanted = is_second};
+    struct listing_state before = listing_state_of(NULL);
+    struct listing listing;
+    listing_of(&row->source.record, &listing);
+    if (listing_wanted(key))
+        listing_write_rows(key, &before, &listing, choose_row, &choice);
+    assert(choice.seen <= rows_per_key(TOYSTORE_LISTING));
+    return row->name.size > 0;
+}
+
+/* Returns false if the space has no row with this number. */
 static bool make_row(const struct scale_store *store, enum toystore_space space, uint64_t number,
                      struct row *row)
 {
     const struct record *record = &row->source.record;
     row->name.size = row->value.size = row->record.size = 0;
     buf_append(&row->value, &(uint8_t){TAG_INLINE}, 1);
-    scale_key_make(store, number, &row->source);
+    bool is_second = number % rows_per_key(space) == 1;
+    uint64_t source_number = number / rows_per_key(space);
+    if (row->source.key.size == 0 || row->source_number != source_number)
+        scale_key_make(store, source_number, &row->source);
+    row->source_number = source_number;
     struct slice key = buf_slice(&row->source.key);
     if (space == TOYSTORE_META)
-        return make_index_row(store, row);
-    if (space == TOYSTORE_LISTING) {
-        struct listing listing;
-        listing_of(record, &listing);
-        listing_encode(&row->value, &listing);
-        key_listing(&row->name, key_parent(key), key_cookie(key_name(key)), key_name(key));
-        return listing_wanted(key);
-    }
+        return make_index_row(store, is_second, row);
+    if (space == TOYSTORE_LISTING)
+        return make_listing_row(is_second, row);
     record_encode(&row->record, record);
     if (space == TOYSTORE_TOKENS) {
         struct hash128 token = key_token(key), digest = tree_digest(key, buf_slice(&row->record));
@@ -118,7 +153,8 @@ static size_t sort_rows(const struct scale_store *store, enum toystore_space spa
 {
     struct row row = {0};
     size_t count = 0;
-    for (uint32_t number = 0; number < scale_key_count(store); number++) {
+    uint64_t most = store->shape->count(store) * rows_per_key(space);
+    for (uint32_t number = 0; number < most; number++) {
         if (space != TOYSTORE_RECORDS && !make_row(store, space, number, &row))
             continue;
         places[count] = (struct place){.number = number};
@@ -135,7 +171,8 @@ static size_t sort_rows(const struct scale_store *store, enum toystore_space spa
 static void write_space(const struct rocks *rocks, const struct scale_store *store,
                         enum toystore_space space, const char *directory)
 {
-    struct place *places = base_alloc(scale_key_count(store) * sizeof *places);
+    struct place *places =
+        base_alloc(store->shape->count(store) * rows_per_key(space) * sizeof *places);
     size_t count = sort_rows(store, space, places);
     rocksdb_envoptions_t *environment = rocksdb_envoptions_create();
     struct row row = {0};
@@ -161,6 +198,39 @@ static void write_space(const struct rocks *rocks, const struct scale_store *sto
     free(places);
 }
 
+struct space_writer {
+    pthread_t thread;
+    const struct rocks *rocks;
+    const struct scale_store *store;
+    enum toystore_space space;
+    const char *directory;
+};
+
+static void *writer_run(void *arg)
+{
+    const struct space_writer *writer = arg;
+    write_space(writer->rocks, writer->store, writer->space, writer->directory);
+    return NULL;
+}
+
+/* Writes the spaces in parallel, unless sorting them all at once would take too much memory. */
+static void write_spaces(const struct rocks *rocks, const struct scale_store *store,
+                         const char *directory)
+{
+    struct space_writer writers[ARRAY_COUNT(spaces)];
+    bool is_parallel = store->shape->count(store) <= PARALLEL_KEYS_MAX;
+    for (size_t i = 0; i < ARRAY_COUNT(spaces); i++) {
+        writers[i] = (struct space_writer){
+            .rocks = rocks, .store = store, .space = spaces[i], .directory = directory};
+        if (!is_parallel)
+            writer_run(&writers[i]);
+        else if (pthread_create(&writers[i].thread, NULL, writer_run, &writers[i]) != 0)
+            fail_if("cannot start a thread");
+    }
+    for (size_t i = 0; is_parallel && i < ARRAY_COUNT(spaces); i++)
+        pthread_join(writers[i].thread, NULL);
+}
+
 static void read_settings(void *arg, struct toystore_bytes value)
 {
     static struct history_settings settings;
@@ -177,15 +247,15 @@ static void read_settings(void *arg, struct toystore_bytes value)
     arena_free(&arena);
 }
 
-static void write_tables(struct toystore_store *data, const char *directory, const char *files)
+static void write_tables(struct toystore_store *data, const struct scale_shape *shape,
+                         const char *directory, const char *files)
 {
-    struct scale_store store = {.files = strtoull(files, NULL, 10)};
+    struct scale_store store = {.shape = shape, .files = strtoull(files, NULL, 10)};
     data->ops->get(data, TOYSTORE_RECORDS, bytes_of(slice_str(KEY_HISTORY)), read_settings, &store);
     fail_if(store.snapshot_us == 0 ? "the node has no named snapshot" : NULL);
     if (store.files == 0 || store.files % FILES_PER_DIRECTORY != 0 || store.files > 100000000)
         fail_if("FILES must be a multiple of 1000, and at most 100 million");
-    for (size_t i = 0; i < ARRAY_COUNT(spaces); i++)
-        write_space(&rocksdb_of(data)->rocks, &store, spaces[i], directory);
+    write_spaces(&rocksdb_of(data)->rocks, &store, directory);
 }
 
 /* ---- adding them ---- */
@@ -225,7 +295,10 @@ static void add_space(struct toystore_store *data, enum toystore_space space, co
     char pattern[PATH_MAX], *error = NULL;
     glob_t tables;
     snprintf(pattern, sizeof pattern, "%s/%d-*.sst", directory, space);
-    fail_if(glob(pattern, 0, NULL, &tables) != 0 ? "the tables are missing" : NULL);
+    int found = glob(pattern, 0, NULL, &tables);
+    if (found == GLOB_NOMATCH && space == TOYSTORE_META) /* a store without deletions */
+        return;
+    fail_if(found != 0 ? "the tables are missing" : NULL);
     fail_if(data->ops->scan(data, space, all, all, keep_row, &rows) < 0 ? "cannot read" : NULL);
     rewrite_rows(data, &rows.batch, true);
     rocksdb_compact_range_cf(rocks->db, rocks->families[space], NULL, 0, NULL, 0);
@@ -241,18 +314,30 @@ static void add_space(struct toystore_store *data, enum toystore_space space, co
     globfree(&tables);
 }
 
+/* The tables have all rows of the listing index, so the node need not complete it. */
+static void mark_listings_built(struct toystore_store *data)
+{
+    struct toystore_write write = {.space = TOYSTORE_META,
+                                   .key = bytes_of(slice_str(META_LISTING_BUILD)),
+                                   .value = bytes_of(slice_str(LISTING_BUILT))};
+    fail_if(data->ops->write(data, &write, 1) < 0 ? "cannot write to the database" : NULL);
+}
+
 int main(int count, char **words)
 {
     struct toystore_store *data;
     char error[512];
-    bool writes = count == 5 && strcmp(words[1], "write") == 0;
+    bool is_flat = count == 5 && strcmp(words[1], "flat") == 0;
+    bool writes = is_flat || (count == 5 && strcmp(words[1], "tree") == 0);
     if (!writes && (count != 4 || strcmp(words[1], "add") != 0))
-        fail_if("usage: write DATA TABLES FILES | add DATA TABLES");
+        fail_if("usage: tree|flat DATA TABLES FILES | add DATA TABLES");
     fail_if(store_rocksdb.open(words[2], error, sizeof error, &data) < 0 ? error : NULL);
     if (writes)
-        write_tables(data, words[3], words[4]);
+        write_tables(data, is_flat ? &scale_flat : &scale_tree, words[3], words[4]);
     for (size_t i = 0; !writes && i < ARRAY_COUNT(spaces); i++)
         add_space(data, spaces[i], words[3]);
+    if (!writes)
+        mark_listings_built(data);
     fail_if(data->ops->sync(data) < 0 ? "cannot sync the database" : NULL);
     data->ops->close(data);
     return 0;
