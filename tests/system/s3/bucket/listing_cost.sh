@@ -18,6 +18,6 @@ LD_PRELOAD=$BUILD/tests/bench/libcount_rows.so ROWS_FILE=$work/rows \
     ASAN_OPTIONS=${ASAN_OPTIONS:-}:verify_asan_link_order=0 start_s3_node 1 --handoff-interval 60000
 wait_for 60 s3 1 GET '/bucket-40-0?max-keys=1' >/dev/null || die "node 1 does not come back"
 before=$(rows)
-s3 1 GET '/bucket-200-0?max-keys=50' | grep -q '<Key>a-0049</Key>' || fail "no page after the restart"
+s3 1 GET '/bucket-200-0?max-keys=150' | grep -q '<Key>a-0149</Key>' || fail "no page after the restart"
 read_rows=$(($(rows) - before))
-((read_rows >= 100 && read_rows < 400)) || fail "a page of 50 keys reads $read_rows rows"
+((read_rows >= 300 && read_rows < 450)) || fail "a page of 150 keys reads $read_rows rows"
