@@ -1,6 +1,7 @@
 /* The store as the vfs shows it to the file layer. The file layer reduces every failure to an
  * errno, so this face notes the status and message on the way, and which answers came without a
  * quorum. It also applies the caller's timeout and quorum settings. */
+#include "rules/put_flags.h"
 #include "vfs/vfs_priv.h"
 
 #include <stdio.h>
@@ -38,8 +39,12 @@ static void on_result(void *arg, const struct toystore_result *result)
 {
     struct forwarded forwarded = *(struct forwarded *)arg;
     free(arg);
-    /* After a failed Link the file layer copies the bytes, and only that can fail the call. */
-    if (is_failure(result->status) && forwarded.type != TOYSTORE_LINK)
+    /* After a failed Link the file layer copies the bytes, and only that can fail the call. A
+     * sorted listing that is not supported has a fallback too. */
+    bool has_fallback =
+        forwarded.type == TOYSTORE_LINK ||
+        (forwarded.type == TOYSTORE_LIST_SORTED && result->status == TOYSTORE_NO_METHOD);
+    if (is_failure(result->status) && !has_fallback)
         note_failure(forwarded.vfs, result);
     else if (result->sloppy && forwarded.type == TOYSTORE_PUT)
         forwarded.vfs->marks.sloppy_puts += result->status == TOYSTORE_OK;
@@ -72,6 +77,8 @@ static int face_submit(void *arg, const struct toystore_request *request, toysto
         limited.w = vfs->config.w;
     if (request->type == TOYSTORE_PUT && request->change != TOYSTORE_TOUCH)
         limited.durable = request->durable || vfs->config.durable;
+    if (vfs->skips_prefetch && (request->type == TOYSTORE_GET || request->type == TOYSTORE_STAT))
+        limited.attributes.flags |= GET_NO_PREFETCH;
     if (request->strict == 0)
         limited.strict = vfs->config.strict;
     struct forwarded *forwarded = base_alloc(sizeof *forwarded);

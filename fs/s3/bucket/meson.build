@@ -11,6 +11,8 @@ s3_sources += files(
   'buckets.c',
   'cors.c',
   'directory.c',
+  'directory_index.c',
+  'directory_scan.c',
   'form.c',
   'list.c',
   'settings.c',
