@@ -175,7 +175,7 @@ static void many_in_all_partitions_do_not_stay(void **state)
 }
 
 /* They are few beside all keys, but one directory has nothing else, and is listed again and again.
- */
+ * An older protocol version reads them all each time. */
 static void many_that_are_listed_do_not_stay(void **state)
 {
     (void)state;
@@ -183,7 +183,9 @@ static void many_that_are_listed_do_not_stay(void **state)
     char key[16];
     struct toystore_request list = {.type = TOYSTORE_LIST, .key = bytes_text("d"), .r = 3};
     cluster_partitions(256);
+    cluster_speak(PROTOCOL_SORTED_LISTINGS - 1);
     cluster_start(3);
+    cluster_speak(0);
     for (unsigned i = 0; i < GONE + STAY; i++) {
         snprintf(key, sizeof key, "%s/%u", i < STAY ? "e" : "d", i);
         assert_int_equal(cluster_put(0, key, ""), TOYSTORE_OK);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -153,6 +154,16 @@ static uint64_t largest_memtable(struct toystore_store *store)
     return largest;
 }
 
+/* A flush or compaction that began before a resize gives the memtable its earlier size again. */
+static void wait_until_idle(struct rocks *rocks)
+{
+    while (property(rocks, "rocksdb.num-immutable-mem-table") > 0 ||
+           property(rocks, "rocksdb.num-running-flushes") > 0 ||
+           property(rocks, "rocksdb.compaction-pending") > 0 ||
+           property(rocks, "rocksdb.num-running-compactions") > 0)
+        usleep(1000);
+}
+
 static void an_open_database_follows_its_size(void **state)
 {
     (void)state;
@@ -166,9 +177,11 @@ static void an_open_database_follows_its_size(void **state)
     assert_int_equal(rocksdb_of(store)->cache.limit, 40 * MIB);
     assert_int_equal(property(rocks, "rocksdb.block-cache-capacity"), 40 * MIB);
     assert_in_range(largest_memtable(store), 1, 5 * MIB);
+    wait_until_idle(rocks);
     rocks_resize(rocks, 4 * GIB);
     assert_int_equal(property(rocks, "rocksdb.block-cache-capacity"), 41 * MIB);
     assert_in_range(largest_memtable(store), 7 * MIB, 25 * MIB);
+    wait_until_idle(rocks);
     rocks_resize(rocks, MIB);
     largest_memtable(store); /* the large one is flushed */
     assert_in_range(largest_memtable(store), 1, 5 * MIB);
