@@ -16,6 +16,7 @@
 #include "io/recovery/reindex.h"
 #include "io/recovery/salvage.h"
 #include "rules/key.h"
+#include "rules/listing_rows.h"
 
 enum { KEYS = 2000, VALUE_SIZE = 500, KILLED = 9, BLOCK_KEYS_MAX = 12 };
 
@@ -119,6 +120,10 @@ static const char *build(unsigned count, int damaged_level)
     char *text = NULL;
     struct toystore_store *store = open_store();
     struct rocks *rocks = &rocksdb_of(store)->rocks;
+    const struct toystore_write built = {TOYSTORE_META,
+                                         .key = bytes_of(slice_str(META_LISTING_BUILD)),
+                                         .value = bytes_of(slice_str(LISTING_BUILT))};
+    assert_int_equal(store_rocksdb.write(store, &built, 1), 0);
     key_count = count;
     for (unsigned i = 0; i < count; i++)
         put_version(store, i, 1);
@@ -190,6 +195,10 @@ static unsigned count_lost(void)
 {
     unsigned lost = 0;
     struct toystore_store *store = open_store();
+    /* The sorted index may have lost rows too, so the node must build it again. */
+    assert_int_equal(store_rocksdb.get(store, TOYSTORE_META, bytes_of(slice_str(META_LISTING_BUILD)),
+                                       note_version, &(int){0}),
+                     -ENOENT);
     for (unsigned i = 0; i < key_count; i++) {
         int version = 0;
         int status =
