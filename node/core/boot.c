@@ -20,6 +20,7 @@
 #include "core/members/progress.h"
 #include "core/move/initial_copy.h"
 #include "core/move/move.h"
+#include "core/quota/counter.h"
 #include "core/replica/listing_index.h"
 #include "core/repair/convert.h"
 #include "core/repair/entropy.h"
@@ -158,6 +159,7 @@ static void start_modules(struct core *core)
     merge_tasks_start(core);
     health_start(core);
     checker_start(core);
+    counters_start(core);
 }
 
 /* ---- step 4: has the directory been set back? ---- */

@@ -1,5 +1,6 @@
 #include "core/client_traffic.h"
 
+#include "core/state/pace.h"
 #include "rules/key.h"
 
 /* Nodes, mounts and commands that wait read these keys periodically, even when nobody uses files.
@@ -7,7 +8,8 @@
 static bool is_housekeeping(struct slice key)
 {
     return key_has_prefix(key, KEY_RESERVED "/config/") || key_has_prefix(key, KEY_LAYOUTS) ||
-           key_has_prefix(key, KEY_SESSIONS) || slice_equal(key, slice_str(KEY_BACKUP));
+           key_has_prefix(key, KEY_SESSIONS) || key_has_prefix(key, KEY_QUOTA_USE) ||
+           slice_equal(key, slice_str(KEY_BACKUP));
 }
 
 /* The sweep reads one of these for each large file, and must not take itself for a client. A client
@@ -23,6 +25,7 @@ bool is_client_traffic(const struct rpc_request *request)
     struct put_request put;
     struct forward_request forward;
     struct transfer_request transfer;
+    struct paced_sum_request sum;
     switch (request->method) {
     case METHOD_GET:
         return get_request_decode(request->params, &get) && !is_housekeeping(get.key) &&
@@ -39,6 +42,8 @@ bool is_client_traffic(const struct rpc_request *request)
     case METHOD_TRANSFER:
         return transfer_request_decode(request->params, &transfer) &&
                transfer.reason == TRANSFER_IMMUTABLE;
+    case METHOD_SUM:
+        return !paced_sum_request_decode(request->params, &sum) || sum.priority == PACE_FOREGROUND;
     case METHOD_PART:
     case METHOD_HEAD:
     case METHOD_LINK:
@@ -46,7 +51,6 @@ bool is_client_traffic(const struct rpc_request *request)
     case METHOD_SYNC:
     case METHOD_LIST:
     case METHOD_LEASE_LIST:
-    case METHOD_SUM:
         return true;
     default: /* a Delta is served again as the request that it stands for */
         return false;

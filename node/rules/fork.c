@@ -89,6 +89,7 @@ bool fork_is_bookkeeping(struct slice key)
                                            KEY_HISTORY,
                                            KEY_ADMIN_LOG,
                                            KEY_BACKUP,
+                                           KEY_QUOTA_USE,
                                            ".toystore/config/check",
                                            ".toystore/config/clock",
                                            ".toystore/config/failures",

@@ -14,7 +14,7 @@
 #define KEY_CHUNKS   ".toystore/chunks/"
 #define KEY_PAGES    ".toystore/pages/"
 #define KEY_LOCKS    ".toystore/locks/"
-/* Then FILEID: an owner of that counts for a quota, and nothing stands there. */
+/* Followed by a FILEID: the stored usage of a quota, whose counter is a replica of this key. */
 #define KEY_QUOTA_USE ".toystore/quotas/"
 #define KEY_BACKUP   ".toystore/backup" /* when the last whole one was begun, in seconds */
 /* Nothing stands here: a get by the embedding process returns the report "cluster". */

@@ -1,44 +1,80 @@
-/* quota: computes the usage of a quota from the last count and the mounts' reports since then
- * (PROTOCOL 15). A count takes time, and may or may not include concurrent changes. Doubt is
- * resolved towards the lower usage, so that no write is refused below the limit. */
+/* quota: computes the usage of a quota from its counts and the writers' reports (PROTOCOL 15).
+ *
+ * A count takes time, and may or may not include concurrent changes, so it gives only a lower and
+ * an upper bound. The reports alone give an estimate. That is the usage while it lies within the
+ * bounds. Otherwise a report is missing, and the lower bound applies.
+ *
+ * Times are microseconds of the caller's monotonic clock. */
 #ifndef TOYSTORE_RULES_QUOTA_H
 #define TOYSTORE_RULES_QUOTA_H
 
-#include "wire/types.h"
+#include "rules/key.h"
+#include "wire/messages.h"
 
 enum quota_kind { QUOTA_BYTES, QUOTA_FILES, QUOTA_KINDS };
-enum {
-    QUOTA_REPORTERS_MAX = 256
-}; /* concurrent mounts; additions by further ones wait for the next count */
 
-struct quota_change {
+/* use_aged_request.action */
+enum use_action {
+    USE_REPORT, /* from a writer */
+    USE_SHOW,   /* brings no recount forward, but starts the first count */
+    USE_FORGET  /* deletes the stored usage */
+};
+
+/* ---- reports ---- */
+
+/* Changes below a directory. A zeroed report is empty. */
+struct quota_report {
     uint64_t added[QUOTA_KINDS], removed[QUOTA_KINDS];
+    uint64_t unsure[QUOTA_KINDS]; /* at most so much was added besides */
+    uint64_t first_us;            /* when the oldest of `added` and `removed` was made */
+    uint64_t unreported_us;       /* when the last change was made that no report has; 0: none */
+    bool tree_left;               /* a directory of unknown size may have moved out */
+};
+
+bool quota_report_is_empty(const struct quota_report *report);
+void quota_report_merge(struct quota_report *to, const struct quota_report *from);
+/* Prepares the repetition of a report that may or may not have arrived. Removals are repeated, or
+ * writes would be refused below the limit. Additions become unsure. */
+void quota_report_failed(struct quota_report *report);
+struct use_aged_request quota_report_encode(const struct quota_report *report, uint64_t now_us);
+struct quota_report quota_report_decode(const struct use_aged_request *request, uint64_t now_us);
+/* Returns the TOYSTORE_USE that sends `request` to the counter of the quota in `item`. It borrows
+ * `key`, and `value`, which must be empty. */
+struct toystore_request quota_request(const struct quota_item *item,
+                                      struct use_aged_request request, char key[PART_KEY_SIZE_MAX],
+                                      struct buf *value);
+
+/* ---- usage ---- */
+
+/* Each may be negative, if a removal is reported before its addition. */
+struct quota_bounds {
+    int64_t low, estimate, high;
 };
 
 struct quota_use {
-    bool known;            /* if false, no write is refused */
-    bool counting, spoilt; /* spoilt: a directory has moved in or out since the count began */
-    uint64_t counted[QUOTA_KINDS];
-    struct quota_change since;           /* added since the count ended, removed since it began */
-    uint64_t removed_since[QUOTA_KINDS]; /* since the running count began */
-    uint64_t doubtful[QUOTA_KINDS];      /* added, and left out because the count may include it */
-    struct session
-        tellers[QUOTA_REPORTERS_MAX]; /* sessions that have reported since the last count */
-    size_t teller_count;
+    bool known; /* a count has ended; until then, no write is refused */
+    enum {
+        QUOTA_IDLE,
+        QUOTA_COUNTING,
+        QUOTA_SPOILT /* a directory of unknown size has left since the count began */
+    } count;
+    struct quota_bounds bounds[QUOTA_KINDS];
+    /* `low` and `estimate` may include the additions before these times without their reports. */
+    uint64_t low_since_us, estimate_since_us[QUOTA_KINDS];
+    uint64_t added_during[QUOTA_KINDS], removed_during[QUOTA_KINDS]; /* the running count */
 };
 
-/* Records that a new count of the usage begins. */
 void quota_begin(struct quota_use *use);
-void quota_end(struct quota_use *use, const uint64_t counted[QUOTA_KINDS]);
-void quota_add_report(struct quota_use *use, const struct session *teller,
-                      const struct quota_change *change);
-/* Marks the usage as unknown until the next count, because a directory of unknown size has moved in
- * or out. */
-void quota_moved(struct quota_use *use);
-/* Returns an upper bound of the usage, according to the mounts' reports. It decides when to count,
- * never whether to refuse a write. */
-uint64_t quota_used_at_most(const struct quota_use *use, enum quota_kind kind);
+/* `counted` is NULL if the count has failed. */
+void quota_end(struct quota_use *use, const uint64_t counted[QUOTA_KINDS], uint64_t now_us);
+void quota_add_report(struct quota_use *use, const struct quota_report *report, uint64_t now_us);
+/* Takes over the bounds `found`, which another counter has stored after a count that ended at
+ * `counted_us`. Own changes since the bounds `stored` are kept where they widen them. */
+void quota_adopt(struct quota_use *use, const struct quota_bounds stored[QUOTA_KINDS],
+                 const struct quota_bounds found[QUOTA_KINDS], uint64_t counted_us);
 uint64_t quota_used(const struct quota_use *use, enum quota_kind kind);
+/* Returns the upper bound. It decides when to count, never whether to refuse a write. */
+uint64_t quota_used_at_most(const struct quota_use *use, enum quota_kind kind);
 
 /* Returns true if `used` is at least 1% over `limit`, so that writes must be refused; a limit of 0
  * means none. The margin is for inline files that were renamed during a count, and counted

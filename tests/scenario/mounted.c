@@ -147,8 +147,10 @@ struct mounted *mounted_new(unsigned node)
     struct mounted *mounted = base_alloc(sizeof *mounted);
     mounted->node = node;
     mounted->cwd = FS_ROOT;
-    struct fs_config config = {
-        .locks = true, .ends_session = true, .quotas = heeds_quotas, .delegates = delegates};
+    struct fs_config config = {.locks = true,
+                               .ends_session = true,
+                               .quotas = heeds_quotas ? FS_QUOTAS_ENFORCE : FS_QUOTAS_IGNORE,
+                               .delegates = delegates};
     config.timeout_ms = timeout_ms;
     config.face = (struct store_face){.arg = mounted,
                                       .submit = face_submit,

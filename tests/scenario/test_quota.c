@@ -63,6 +63,28 @@ static unsigned fill(struct mounted *const mounted[2], const char *name, unsigne
     return most;
 }
 
+/* While counts are blocked, every scan of the listing index fails. */
+static struct {
+    const struct toystore_store_ops *real;
+    struct toystore_store_ops failing;
+} scans;
+
+static int scan_or_fail(struct toystore_store *store, enum toystore_space space,
+                        struct toystore_bytes from, struct toystore_bytes to,
+                        toystore_entry_fn *entry, void *arg)
+{
+    return space == TOYSTORE_LISTING ? -EIO : scans.real->scan(store, space, from, to, entry, arg);
+}
+
+static void block_counts(void)
+{
+    scans.real = cluster_store(0)->ops;
+    scans.failing = *scans.real;
+    scans.failing.scan = scan_or_fail;
+    for (unsigned node = 0; node < 3; node++)
+        cluster_store(node)->ops = &scans.failing;
+}
+
 static void start(struct mounted *ret_mounted[2])
 {
     mounted_heed_quotas(true);
@@ -111,32 +133,243 @@ static void who_deletes_may_write_at_once(void **state)
     stop(mounted);
 }
 
-/* The first in rank of those that would own the quota's name. */
+/* The key of the quota's stored usage. */
+static const char *usage_key(void)
+{
+    static char key[PART_KEY_SIZE_MAX];
+    struct op_id file = op_from_public(cluster_get(0, "d")->versions[0].attributes.file);
+    key_part(key, KEY_QUOTA_USE, &file, NULL);
+    return key;
+}
+
 static unsigned who_counts(void)
 {
-    char key[sizeof KEY_QUOTA_USE + OP_TEXT_SIZE] = KEY_QUOTA_USE;
     unsigned owners[CLUSTER_MAX];
-    struct op_id file = op_from_public(cluster_get(0, "d")->versions[0].attributes.file);
-    op_text(key + sizeof KEY_QUOTA_USE - 1, &file);
-    assert_int_equal(cluster_owners(key, owners), 3);
+    assert_int_equal(cluster_owners(usage_key(), owners), 3);
     return owners[0];
 }
 
-/* The next one counts anew; until then nobody is refused. */
-static void who_counts_may_die(void **state)
+static void fill_beyond_limit(struct mounted *const mounted[2])
+{
+    assert_in_range(fill(mounted, "f", 40), 10, 16);
+    cluster_run_ms(20000);
+}
+
+static void remove_ten(struct mounted *mounted)
+{
+    for (unsigned i = 0; i < 10; i++) {
+        char path[60];
+        snprintf(path, sizeof path, "/d/f%u", i);
+        assert_int_equal(mounted_unlink(mounted, path), 0);
+    }
+}
+
+/* A new mount knows no earlier usage. Returns the error of its first write, which must not wait. */
+static int first_write(void)
+{
+    struct mounted *mounted = mounted_new(3);
+    uint64_t began_us = cluster_now_us();
+    int error = write_file(mounted, "/d/first", PIECE);
+    assert_in_range(cluster_now_us() - began_us, 0, 200000);
+    if (error == 0)
+        assert_int_equal(mounted_unlink(mounted, "/d/first"), 0);
+    mounted_free(mounted);
+    return error;
+}
+
+/* No count ends in these stories, so only the stored usage and the reports can decide. */
+static void the_usage_outlasts_its_counter(void **state)
 {
     struct mounted *mounted[2];
     (void)state;
     start(mounted);
-    unsigned count = fill(mounted, "f", 40);
-    assert_in_range(count, 10, 16);
+    fill_beyond_limit(mounted);
+    block_counts();
     unsigned counter = who_counts();
     cluster_kill(counter);
     cluster_run_ms(8000);
-    assert_in_range(fill(mounted, "g", 20), 0, 5);
+    assert_int_equal(first_write(), -EDQUOT);
     cluster_restart(counter);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_power_cut(node);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_restart(node);
+    cluster_run_ms(200000);
+    assert_int_equal(first_write(), -EDQUOT);
+    stop(mounted);
+}
+
+static void a_counter_that_returns_knows_what_was_freed_meanwhile(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    fill_beyond_limit(mounted);
+    block_counts();
+    unsigned counter = who_counts();
+    cluster_pause(counter);
+    remove_ten(mounted[0]);
+    cluster_run_ms(10000);
+    assert_int_equal(first_write(), 0);
+    cluster_continue(counter);
+    cluster_run_ms(10000);
+    assert_int_equal(first_write(), 0);
+    stop(mounted);
+}
+
+static void a_mount_that_only_deletes_reports_before_it_ends(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    fill_beyond_limit(mounted);
+    block_counts();
+    struct mounted *brief = mounted_new(4);
+    remove_ten(brief);
+    mounted_free(brief);
+    assert_int_equal(first_write(), 0);
+    stop(mounted);
+}
+
+static void call_simply(const char *key, enum toystore_change change, size_t size)
+{
+    static const char zeros[2 * LIMIT];
+    struct toystore_request put = {.type = TOYSTORE_PUT,
+                                   .key = bytes_text(key),
+                                   .change = change,
+                                   .value = {zeros, size},
+                                   .simple = true};
+    assert_int_equal(cluster_call(1, &put)->status, TOYSTORE_OK);
+}
+
+static void path_based_requests_are_reported(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    assert_int_equal(first_write(), 0);
+    cluster_run_ms(3000);
+    block_counts();
+    for (unsigned round = 0; round < 2; round++) {
+        call_simply("d/new/large", TOYSTORE_SET_VALUE, LIMIT + 20 * KB);
+        cluster_run_ms(3000);
+        assert_int_equal(first_write(), -EDQUOT);
+        call_simply("d/new/large", round == 0 ? TOYSTORE_SET_VALUE : TOYSTORE_DELETE, 0);
+        cluster_run_ms(3000);
+        assert_int_equal(first_write(), 0);
+    }
+    assert_int_equal(write_file(mounted[0], "/d/chunked", LIMIT + PIECE), 0);
+    cluster_run_ms(3000);
+    assert_int_equal(first_write(), -EDQUOT);
+    call_simply("d/chunked", TOYSTORE_DELETE, 0);
+    cluster_run_ms(3000);
+    assert_int_equal(first_write(), 0);
+    stop(mounted);
+}
+
+static void a_recount_finds_deletions_that_nobody_has_reported(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    fill_beyond_limit(mounted);
+    mounted_heed_quotas(false);
+    struct mounted *silent = mounted_new(4);
+    mounted_heed_quotas(true);
+    remove_ten(silent);
+    mounted_free(silent);
+    assert_int_equal(first_write(), -EDQUOT);
+    cluster_run_ms(3000);
+    assert_int_equal(first_write(), 0);
+    stop(mounted);
+}
+
+static void a_full_disk_keeps_no_space_from_being_freed(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    fill_beyond_limit(mounted);
+    block_counts();
+    for (unsigned node = 0; node < 3; node++)
+        cluster_fill_disk(node, true);
+    remove_ten(mounted[0]);
+    cluster_run_ms(20000);
+    for (unsigned node = 0; node < 3; node++)
+        cluster_fill_disk(node, false);
+    assert_int_equal(first_write(), 0);
     cluster_run_ms(8000);
-    assert_in_range(fill(mounted, "h", 20), 0, 5);
+    cluster_kill(who_counts());
+    cluster_run_ms(8000);
+    assert_int_equal(first_write(), 0);
+    stop(mounted);
+}
+
+static void a_corrupt_usage_is_counted_again(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    fill_beyond_limit(mounted);
+    const char *key = usage_key();
+    for (unsigned node = 0; node < 3; node++) {
+        cluster_corrupt(node, key);
+        cluster_kill(node);
+    }
+    for (unsigned node = 0; node < 3; node++)
+        cluster_restart(node);
+    cluster_run_ms(100000);
+    assert_int_equal(first_write(), -EDQUOT);
+    assert_int_equal(cluster_get(0, key)->status, TOYSTORE_OK);
+    stop(mounted);
+}
+
+/* The list is changed directly, as by an older command. */
+static void the_nodes_create_and_delete_the_stored_usage(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    cluster_run_ms(65000);
+    assert_int_equal(cluster_get(0, usage_key())->status, TOYSTORE_OK);
+    assert_int_equal(mounted_mkdir(mounted[0], "/other"), 0);
+    limit(0, "other", LIMIT, 0);
+    cluster_run_ms(65000);
+    assert_int_equal(cluster_get(0, usage_key())->status, TOYSTORE_NOT_FOUND);
+    stop(mounted);
+}
+
+static void writes_before_a_mount_knows_the_quota_count(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    assert_int_equal(mounted_mkdir(mounted[0], "/new"), 0);
+    limit(0, "new", LIMIT, 0);
+    assert_int_equal(write_file(mounted[1], "/new/counted", 1), 0);
+    cluster_run_ms(2500);
+    assert_int_equal(write_file(mounted[0], "/new/unreported", LIMIT + PIECE), 0);
+    cluster_run_ms(HEEDED_MS);
+    write_file(mounted[0], "/new/learns", 1);
+    cluster_run_ms(HEEDED_MS);
+    assert_int_equal(write_file(mounted[0], "/new/refused", PIECE), -EDQUOT);
+    stop(mounted);
+}
+
+static void no_write_waits_for_a_moved_tree(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    assert_int_equal(mounted_mkdir(mounted[0], "/d/tree"), 0);
+    fill_beyond_limit(mounted);
+    block_counts();
+    uint64_t began_us = cluster_now_us();
+    assert_int_equal(mounted_rename(mounted[0], "/d/tree", "/tree"), 0);
+    assert_int_equal(write_file(mounted[0], "/d/early", PIECE), -EDQUOT);
+    assert_in_range(cluster_now_us() - began_us, 0, 1500000);
+    cluster_run_ms(8000);
+    assert_in_range(fill(mounted, "g", 40), 10, 16); /* the tree may have had everything */
     stop(mounted);
 }
 
@@ -171,7 +404,7 @@ static void files_count_too(void **state)
     for (int error = 0; error == 0 && made < 20; made += error == 0) {
         char path[60];
         snprintf(path, sizeof path, "/d/%u", made);
-        error = write_file(mounted[0], path, 1);
+        error = write_file(mounted[0], path, 0);
         assert_true(error == 0 || error == -EDQUOT);
     }
     assert_int_equal(made, 5);
@@ -204,6 +437,7 @@ static void empty_directories_meet_the_limit_at_once(void **state)
     unsigned made = 0;
     (void)state;
     start(mounted);
+    assert_int_equal(first_write(), 0); /* starts the first count, as `toystore quota` does */
     limit(0, "d", LIMIT, 5);
     cluster_run_ms(HEEDED_MS);
     do
@@ -218,7 +452,16 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(two_mounts_fill_it_and_no_more),
         cmocka_unit_test(who_deletes_may_write_at_once),
-        cmocka_unit_test(who_counts_may_die),
+        cmocka_unit_test(the_usage_outlasts_its_counter),
+        cmocka_unit_test(a_counter_that_returns_knows_what_was_freed_meanwhile),
+        cmocka_unit_test(a_mount_that_only_deletes_reports_before_it_ends),
+        cmocka_unit_test(path_based_requests_are_reported),
+        cmocka_unit_test(a_recount_finds_deletions_that_nobody_has_reported),
+        cmocka_unit_test(a_full_disk_keeps_no_space_from_being_freed),
+        cmocka_unit_test(a_corrupt_usage_is_counted_again),
+        cmocka_unit_test(the_nodes_create_and_delete_the_stored_usage),
+        cmocka_unit_test(writes_before_a_mount_knows_the_quota_count),
+        cmocka_unit_test(no_write_waits_for_a_moved_tree),
         cmocka_unit_test(writes_take_no_questions),
         cmocka_unit_test(files_count_too),
         cmocka_unit_test(room_that_another_mount_has_made_is_there_for_the_first_name),

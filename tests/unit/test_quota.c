@@ -1,6 +1,8 @@
-/* The rules of a quota, in random walks of a small world: files of one byte at two places that a
- * count visits one after the other; mounts A and B make, remove and rename them, and tell the
- * counter now and then. B may die without having told. */
+/* The rules of a quota, in random walks of a small world: files of one byte at two places, which a
+ * count visits one after the other. Mounts A and B create, remove and rename them, and report now
+ * and then. B may die without a report, a report may fail, and the counter may move to another
+ * node.
+ */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,21 +16,19 @@
 
 enum { FILES = 4, LIMIT = 3, STEPS = 60, WALKS = 60000 };
 
-struct mount {
-    uint64_t added, removed; /* since it told */
-};
-
 struct world {
+    uint64_t now_us;
     uint8_t at[FILES], from[FILES]; /* places, as bits; the one that a rename leaves */
     struct quota_use use;
-    unsigned visited; /* places, by the count under way */
-    uint8_t seen;     /* files, by it */
-    struct mount mounts[2];
-    bool known; /* to A, with */
+    unsigned visited; /* places, by the running count */
+    uint8_t seen;     /* files, by that count */
+    struct quota_report mounts[2];
+    bool known; /* to A, with the usage `heard` */
     uint64_t heard;
-    uint8_t deaths;            /* of B, which has another session then */
-    uint64_t unheard;          /* removed by B since A has heard, */
-    uint64_t lost, lost_since; /* by mounts that died, since the last count began, and this one */
+    uint64_t unheard; /* removed by B since A has heard the usage */
+    /* Removed by mounts that died: what the usage may still include, and since the count began. */
+    uint64_t lost, lost_since;
+    uint64_t racing; /* the changes that the running count may or may not see */
 };
 
 static unsigned there(const struct world *world)
@@ -39,41 +39,64 @@ static unsigned there(const struct world *world)
     return count;
 }
 
-/* As fs/core/quotas/quotas.c has it. */
+/* As in fs/core/quotas/quotas.c. */
 static bool refuses(const struct world *world)
 {
-    uint64_t most = world->heard + world->mounts[0].added;
-    return world->known && quota_is_full(most - min_u64(most, world->mounts[0].removed), LIMIT);
+    uint64_t most = world->heard + world->mounts[0].added[0];
+    return world->known && quota_is_full(most - min_u64(most, world->mounts[0].removed[0]), LIMIT);
 }
 
 static void tell(struct world *world, int who)
 {
-    const struct session teller = {{(uint8_t)who, world->deaths}};
-    struct mount *mount = &world->mounts[who];
-    quota_add_report(&world->use, &teller,
-                     &(struct quota_change){.added = {mount->added}, .removed = {mount->removed}});
-    *mount = (struct mount){0, 0};
+    struct quota_report *mount = &world->mounts[who];
+    struct use_aged_request request = quota_report_encode(mount, world->now_us);
+    struct quota_report report = quota_report_decode(&request, world->now_us);
+    quota_add_report(&world->use, &report, world->now_us);
+    *mount = (struct quota_report){0};
     if (who == 0) {
         world->known = world->use.known;
         world->heard = quota_used(&world->use, QUOTA_BYTES);
-        world->unheard = world->mounts[1].removed + world->lost;
+        world->unheard = world->mounts[1].removed[0] + world->lost;
     }
 }
 
 static void count_on(struct world *world)
 {
-    if (!world->use.counting) {
+    world->now_us += 1000;
+    if (world->use.count == QUOTA_IDLE) {
         quota_begin(&world->use);
         world->visited = world->seen = 0;
-        world->lost_since = 0;
+        world->lost_since = world->racing = 0;
+        for (int who = 0; who < 2; who++)
+            world->racing += world->mounts[who].added[0] + world->mounts[who].removed[0] +
+                             world->mounts[who].unsure[0];
         return;
     }
     for (int f = 0; f < FILES; f++)
         world->seen |= (uint8_t)((world->at[f] >> world->visited & 1) << f);
     if (++world->visited < 2)
         return;
-    quota_end(&world->use, (uint64_t[QUOTA_KINDS]){(uint64_t)__builtin_popcount(world->seen), 0});
-    world->lost = world->lost_since;
+    quota_end(&world->use, (uint64_t[QUOTA_KINDS]){(uint64_t)__builtin_popcount(world->seen), 0},
+              world->now_us);
+    world->lost = min_u64(world->lost, world->lost_since + world->racing);
+}
+
+static void note(struct world *world, int who, struct quota_report change)
+{
+    change.first_us = world->now_us;
+    quota_report_merge(&world->mounts[who], &change);
+    world->racing++;
+}
+
+/* The next counter has the stored bounds, and no running count. */
+static void replace_counter(struct world *world)
+{
+    static const struct quota_bounds none[QUOTA_KINDS];
+    struct quota_use old = world->use;
+    if (!old.known)
+        return;
+    world->use = (struct quota_use){0};
+    quota_adopt(&world->use, none, old.bounds, old.low_since_us);
 }
 
 static void change_file(struct world *world, struct prng *prng)
@@ -84,21 +107,22 @@ static void change_file(struct world *world, struct prng *prng)
         world->from[f] = 0;
     } else if (world->at[f] == 0 && (who == 1 || !refuses(world))) {
         world->at[f] = (uint8_t)(1 << prng_below(prng, 2));
-        world->mounts[who].added++;
+        note(world, who, (struct quota_report){.added = {1}});
     } else if (world->at[f] != 0 && prng_chance(prng, 1, 2)) {
         world->from[f] = world->at[f];
         world->at[f] = 3;
     } else if (world->at[f] != 0) {
         world->at[f] = 0;
-        world->mounts[who].removed++;
+        note(world, who, (struct quota_report){.removed = {1}});
         world->unheard += who == 1;
     }
 }
 
 static void step(struct world *world, struct prng *prng)
 {
-    struct mount *b = &world->mounts[1];
-    switch (prng_below(prng, 8)) {
+    struct quota_report *b = &world->mounts[1];
+    world->now_us += 1000;
+    switch (prng_below(prng, 9)) {
     case 0:
     case 1:
         count_on(world);
@@ -112,10 +136,16 @@ static void step(struct world *world, struct prng *prng)
     case 4:
         if (!prng_chance(prng, 1, 4))
             break;
-        world->lost += b->removed;
-        world->lost_since += b->removed;
-        *b = (struct mount){0, 0};
-        world->deaths++;
+        world->lost += b->removed[0];
+        world->lost_since += b->removed[0];
+        *b = (struct quota_report){0};
+        break;
+    case 5:
+        if (prng_chance(prng, 1, 2))
+            break;
+        replace_counter(world);
+        if (prng_chance(prng, 1, 2))
+            quota_report_failed(b);
         break;
     default:
         change_file(world, prng);
@@ -125,7 +155,7 @@ static void step(struct world *world, struct prng *prng)
 /* Once all is quiet, and one count later, A is refused if the limit is reached, and only then. */
 static void settles(struct world world)
 {
-    while (world.use.counting)
+    while (world.use.count != QUOTA_IDLE)
         count_on(&world);
     tell(&world, 0);
     tell(&world, 1);
@@ -155,35 +185,83 @@ static void nobody_is_refused_below_the_limit(void **state)
     assert_true(refused > WALKS); /* it has been tried */
 }
 
-/* Of a tree that has moved in or out nobody knows the size before it was counted from beginning to
- * end. */
-static void a_moved_tree_is_counted_first(void **state)
+/* ---- single rules; times are those of the steps ---- */
+
+static void report(struct quota_use *use, uint64_t made_us, uint64_t added, uint64_t removed)
 {
-    struct quota_use use = {.known = false};
+    quota_add_report(
+        use, &(struct quota_report){.added = {added}, .removed = {removed}, .first_us = made_us},
+        made_us);
+}
+
+static struct quota_use counted(uint64_t bytes)
+{
+    struct quota_use use = {0};
+    quota_begin(&use);
+    quota_end(&use, (uint64_t[QUOTA_KINDS]){bytes}, 1);
+    return use;
+}
+
+/* Whichever part of them the count has seen. */
+static void writes_during_a_recount_are_not_lost(void **state)
+{
+    (void)state;
+    for (uint64_t seen = 0; seen <= 50; seen += 10) {
+        struct quota_use use = counted(100);
+        quota_begin(&use);
+        report(&use, 2, 30, 0);
+        assert_int_equal(quota_used(&use, QUOTA_BYTES), 130);
+        quota_end(&use, (uint64_t[QUOTA_KINDS]){100 + seen}, 4);
+        report(&use, 3, 20, 0);
+        assert_int_equal(quota_used(&use, QUOTA_BYTES), 150);
+    }
+}
+
+static void a_recount_finds_what_was_not_reported(void **state)
+{
+    (void)state;
+    for (uint64_t found = 50; found <= 150; found += 100) {
+        struct quota_use use = counted(100);
+        quota_begin(&use);
+        quota_end(&use, (uint64_t[QUOTA_KINDS]){found}, 2);
+        assert_int_equal(quota_used(&use, QUOTA_BYTES), found);
+    }
+}
+
+static void later_writes_count_after_a_tree_of_unknown_size_has_left(void **state)
+{
+    struct quota_use use = counted(100);
     (void)state;
     quota_begin(&use);
-    quota_moved(&use);
-    quota_end(&use, (uint64_t[QUOTA_KINDS]){5, 1});
-    assert_false(use.known);
-    quota_begin(&use);
-    quota_end(&use, (uint64_t[QUOTA_KINDS]){7, 1});
+    quota_add_report(&use, &(struct quota_report){.tree_left = true}, 2);
+    report(&use, 3, 7, 0);
+    quota_end(&use, (uint64_t[QUOTA_KINDS]){107}, 4); /* it may have seen the tree */
     assert_true(use.known);
     assert_int_equal(quota_used(&use, QUOTA_BYTES), 7);
+    quota_begin(&use);
+    quota_end(&use, (uint64_t[QUOTA_KINDS]){27}, 5);
+    assert_int_equal(quota_used(&use, QUOTA_BYTES), 27);
 }
 
 static void what_is_left_out_brings_the_next_count_nearer(void **state)
 {
-    struct quota_use use = {.known = false};
-    const struct session teller = {{1}};
+    struct quota_use use = counted(10);
     (void)state;
-    quota_begin(&use);
-    quota_end(&use, (uint64_t[QUOTA_KINDS]){1, 1});
-    quota_add_report(&use, &teller, &(struct quota_change){.added = {9}});
-    assert_int_equal(quota_used(&use, QUOTA_BYTES), 1);
-    assert_int_equal(quota_used_at_most(&use, QUOTA_BYTES), 10);
-    quota_begin(&use);
-    quota_end(&use, (uint64_t[QUOTA_KINDS]){10, 2});
-    assert_int_equal(quota_used_at_most(&use, QUOTA_BYTES), 10);
+    report(&use, 0, 5, 0);
+    quota_add_report(&use, &(struct quota_report){.unsure = {4}}, 2);
+    assert_int_equal(quota_used(&use, QUOTA_BYTES), 10);
+    assert_int_equal(quota_used_at_most(&use, QUOTA_BYTES), 19);
+}
+
+static void two_counters_keep_the_removals_of_both(void **state)
+{
+    const struct quota_use stored = counted(100);
+    struct quota_use one = stored, other = stored;
+    (void)state;
+    report(&one, 2, 0, 10);
+    report(&other, 2, 0, 20);
+    quota_adopt(&one, stored.bounds, other.bounds, 1);
+    assert_int_equal(quota_used(&one, QUOTA_BYTES), 70);
 }
 
 static void the_last_hundredth_is_for_doubles(void **state)
@@ -198,7 +276,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nobody_is_refused_below_the_limit),
-        cmocka_unit_test(a_moved_tree_is_counted_first),
+        cmocka_unit_test(writes_during_a_recount_are_not_lost),
+        cmocka_unit_test(a_recount_finds_what_was_not_reported),
+        cmocka_unit_test(later_writes_count_after_a_tree_of_unknown_size_has_left),
+        cmocka_unit_test(two_counters_keep_the_removals_of_both),
         cmocka_unit_test(what_is_left_out_brings_the_next_count_nearer),
         cmocka_unit_test(the_last_hundredth_is_for_doubles),
     };

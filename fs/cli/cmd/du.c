@@ -1,6 +1,7 @@
 /* The command du: disk usage of a directory and of each subdirectory, counted by the nodes. */
 #include "base/json.h"
 #include "cli/client/lookup.h"
+#include "cli/client/usage.h"
 
 #include "cli/columns.h"
 #include "wire/messages.h"
@@ -8,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { DU_WAIT_MS = 10 * 60 * 1000, DU_LINES_MAX = 8192 };
+enum { DU_LINES_MAX = 8192 };
 
 struct du {
     struct cli *cli;
@@ -92,12 +93,8 @@ int run_du(struct cli *cli)
         lookup_free(&directory);
         return du_physical(cli, du.path);
     }
-    remote_be_patient(cli->remote, DU_WAIT_MS);
-    struct toystore_request request = {.type = TOYSTORE_SUM,
-                                       .key = cli_key(directory.prefix ? directory.prefix : ""),
-                                       .limit = DU_LINES_MAX,
-                                       .deadline_ms = DU_WAIT_MS - 1000};
-    bool alive = remote_call(cli->remote, &request, du_on_sums, &du);
+    bool alive = usage_count(cli->remote, slice_str(directory.prefix ? directory.prefix : ""),
+                             DU_LINES_MAX, du_on_sums, &du);
     lookup_free(&directory);
     return cli_finish(cli, alive);
 }

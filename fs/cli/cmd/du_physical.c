@@ -4,9 +4,9 @@
  * each chunk. A file with several names, or a body that chunks share, counts once in each line. */
 #include "cli/cmd/class.h"
 
-#include "cli/backup/scan.h"
 #include "cli/client/cluster_version.h"
 #include "cli/client/version_walk.h"
+#include "cli/cmd/du_sums.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "fs/core/store/keys.h"
@@ -19,41 +19,28 @@
 
 enum { ASKING_MAX = 64 };
 
-struct line {
-    const char *name; /* borrowed from the scan */
-    uint64_t logical, physical;
-};
-
 struct meter {
     struct store_io io;
     unsigned copies;
-    struct line *lines; /* the total, then the subdirectories */
-    size_t line_count;
-    struct line *line; /* of the current file; the total for one that is in no subdirectory */
-    /* Each maps what has been counted to the last line that has it. Lines are visited in turn. */
-    struct map inodes, bodies;
-    struct map by_name; /* of the lines, while object versions are measured */
-    size_t top_size;    /* of the path of the measured directory */
+    struct du_sums sums;
+    struct slice line; /* the subdirectory that has the current file; empty: none */
+    size_t top_size;   /* of the path of the measured directory */
     size_t asking;
     bool answered;
     enum toystore_status failure; /* of a chunk of the current file */
     unsigned failures;            /* each was printed */
 };
 
-static void count_once(struct meter *meter, struct map *counted, struct slice key, struct line size)
+static bool has_stopped(const struct meter *meter)
 {
-    struct line *last = map_get(counted, key);
-    struct line *lines[] = {last == NULL ? meter->lines : NULL,
-                            last != meter->line && meter->line != meter->lines ? meter->line
-                                                                               : NULL};
-    for (size_t i = 0; i < ARRAY_COUNT(lines); i++) {
-        if (lines[i] == NULL)
-            continue;
-        lines[i]->logical += size.logical;
-        lines[i]->physical += size.physical;
-    }
-    map_remove(counted, key);
-    map_put(counted, key, meter->line);
+    return store_io_failed(&meter->io) || meter->sums.scratch.error != 0;
+}
+
+/* An inode number is shorter than the key of any body. */
+static void count_inode(struct meter *meter, uint64_t inode, uint64_t logical, uint64_t replicated)
+{
+    du_sums_add(&meter->sums, meter->line, BYTES_OF(inode),
+                (struct du_sizes){logical, replicated * meter->copies});
 }
 
 static void chunk_on_measured(void *arg, const struct toystore_result *result)
@@ -62,8 +49,8 @@ static void chunk_on_measured(void *arg, const struct toystore_result *result)
     meter->asking--;
     meter->answered = true;
     if (result->status == TOYSTORE_OK && result->version_count > 0)
-        count_once(meter, &meter->bodies, slice_public(result->versions[0].value),
-                   (struct line){.physical = result->versions[0].attributes.size});
+        du_sums_add(&meter->sums, meter->line, slice_public(result->versions[0].value),
+                    (struct du_sizes){.physical = result->versions[0].attributes.size});
     else if (result->status != TOYSTORE_NOT_FOUND) /* that chunk has just been overwritten */
         meter->failure = result->status;
 }
@@ -91,16 +78,23 @@ static void measure_chunk(void *arg, struct slice key)
         meter->failure = TOYSTORE_INVALID;
 }
 
-static void measure_file(struct meter *meter, const struct scan *scan,
-                         const struct scan_entry *entry)
+/* ---- the tree, depth first and a page at a time ---- */
+
+static void note_failure(struct meter *meter, const char *path, const char *why)
 {
-    struct vfs_path path = {.at = scan->entries[entry->parent].directory->node,
-                            .text = scan_entry_name(entry)};
+    meter->failures++;
+    if (!store_io_failed(&meter->io))
+        report_path(path, why);
+}
+
+static void measure_file(struct meter *meter, struct vfs_path at, const char *path,
+                         const struct stat *attr)
+{
     struct reply opened = {0};
-    uint64_t replicated = entry->stamp.size;
+    uint64_t size = (uint64_t)attr->st_size, replicated = size;
     meter->failure = TOYSTORE_OK;
-    if (entry->stamp.size > VFS_SMALL_MAX) {
-        vfs_open(meter->io.vfs, path, reply_store, &opened);
+    if (size > VFS_SMALL_MAX) {
+        vfs_open(meter->io.vfs, at, reply_store, &opened);
         replicated = store_io_wait(&meter->io, &opened) == 0
                          ? vfs_each_chunk(opened.file, measure_chunk, meter)
                          : 0;
@@ -108,46 +102,75 @@ static void measure_file(struct meter *meter, const struct scan *scan,
     }
     if ((opened.error < 0 && opened.error != -ENOENT) || meter->failure != TOYSTORE_OK) {
         meter->failures++;
-        report_path(entry->path, opened.why ? opened.why : toystore_status_meaning(meter->failure));
+        report_path(path, opened.why ? opened.why : toystore_status_meaning(meter->failure));
     } else if (opened.error == 0) {
         store_io_note_progress(&meter->io);
-        count_once(meter, &meter->inodes, slice_of(&entry->stamp.inode, sizeof entry->stamp.inode),
-                   (struct line){NULL, entry->stamp.size, replicated * meter->copies});
+        count_inode(meter, attr->st_ino, size, replicated);
     }
     if (meter->io.state != STORE_IO_DISCONNECTED)
         vfs_close(opened.file);
     reply_clear(&opened);
 }
 
-static void measure_scan(struct meter *meter, const struct scan *scan)
+static void measure_directory(struct meter *meter, struct vfs_node *directory, const char *path);
+
+static void measure_entry(struct meter *meter, struct vfs_node *directory, const char *above,
+                          const struct vfs_entry *listed)
 {
-    size_t count = 1;
-    for (size_t i = 1; i < scan->count; i++)
-        count += scan->entries[i].parent == 0 && scan->entries[i].directory != NULL;
-    meter->lines = base_alloc(count * sizeof *meter->lines);
-    meter->lines[meter->line_count++].name = "";
-    for (size_t i = 1; i < scan->count && !store_io_failed(&meter->io); i++) {
-        const struct scan_entry *entry = &scan->entries[i];
-        if (entry->parent == 0)
-            meter->line = entry->directory ? &meter->lines[meter->line_count++] : meter->lines;
-        if (entry->parent == 0 && entry->directory)
-            meter->line->name = entry->path;
-        if (S_ISREG(entry->stamp.mode) && entry->mark != SCAN_VANISHED)
-            measure_file(meter, scan, entry);
+    struct vfs_path at = {.at = directory, .text = listed->name};
+    char *path = path_join(above, listed->name);
+    struct reply reread = {.attr = listed->attr};
+    int error = 0;
+    /* An entry that could not be read is read again, which also yields the cause in words. */
+    bool rereads = listed->error < 0 || (S_ISDIR(listed->attr.st_mode) && listed->node == NULL);
+    if (rereads) {
+        vfs_stat(meter->io.vfs, at, reply_store, &reread);
+        error = store_io_wait(&meter->io, &reread);
     }
+    bool is_directory = error == 0 && S_ISDIR(reread.attr.st_mode);
+    if (above[0] == '\0')
+        meter->line = slice_str(is_directory ? listed->name : "");
+    if (above[0] == '\0' && is_directory)
+        du_sums_add_line(&meter->sums, meter->line);
+    if (error < 0 && error != -ENOENT)
+        note_failure(meter, path, reread.why);
+    else if (is_directory)
+        measure_directory(meter, rereads ? reread.node : listed->node, path);
+    else if (error == 0 && S_ISREG(reread.attr.st_mode))
+        measure_file(meter, at, path, &reread.attr);
+    reply_clear(&reread);
+    free(path);
+}
+
+static void measure_directory(struct meter *meter, struct vfs_node *directory, const char *path)
+{
+    uint64_t after = 0;
+    do {
+        struct reply page = {0};
+        vfs_list(meter->io.vfs, (struct vfs_path){.at = directory}, after, VFS_LIST_STAT,
+                 reply_store, &page);
+        int error = store_io_wait(&meter->io, &page);
+        if (error == 0)
+            store_io_note_progress(&meter->io);
+        else if (error != -ENOENT) /* a directory that has been removed is empty */
+            note_failure(meter, path, page.why);
+        if (path[0] == '\0' && page.status != TOYSTORE_IO && (error == -EIO || error == -ETIMEDOUT))
+            store_io_give_up(&meter->io); /* nothing at all can be read */
+        for (size_t i = 0; i < page.count && !has_stopped(meter); i++)
+            measure_entry(meter, directory, path, &page.entries[i]);
+        after = page.next;
+        reply_clear(&page);
+    } while (after != 0 && !has_stopped(meter));
 }
 
 /* ---- object versions ---- */
 
-/* Returns the line of the subdirectory that has the walk's key, or else the total. */
-static struct line *line_of_key(struct meter *meter, const struct version_walk *walk)
+/* Returns the subdirectory that has the key at `path`, or an empty name. */
+static struct slice line_of_key(const struct meter *meter, const char *path)
 {
-    char *path = version_walk_path(walk->bucket_name, walk->key, NULL);
     const char *rest = path + meter->top_size + (meter->top_size > 0);
-    struct slice name = slice_of(rest, strcspn(rest, "/"));
-    struct line *line = rest[name.size] != '\0' ? map_get(&meter->by_name, name) : NULL;
-    free(path);
-    return line ? line : meter->lines;
+    size_t size = strcspn(rest, "/");
+    return slice_of(rest, rest[size] != '\0' ? size : 0);
 }
 
 static void measure_versions(struct version_walk *walk, const struct reply *read)
@@ -156,7 +179,8 @@ static void measure_versions(struct version_walk *walk, const struct reply *read
     const struct version_history *history = &walk->history;
     struct reply opened = {0};
     const char *why = read->why;
-    meter->line = line_of_key(meter, walk);
+    char *path = version_walk_path(walk->bucket_name, walk->key, NULL);
+    meter->line = line_of_key(meter, path);
     meter->failure = TOYSTORE_OK;
     const struct object_version *version;
     for (size_t at = 0; why == NULL && !store_io_failed(&meter->io) &&
@@ -170,19 +194,18 @@ static void measure_versions(struct version_walk *walk, const struct reply *read
         wait_for_chunks(meter, 0);
         why = meter->failure != TOYSTORE_OK ? toystore_status_meaning(meter->failure) : NULL;
         store_io_note_progress(&meter->io);
-        /* The scan has counted the size of the current version, as the visible file. */
-        count_once(meter, &meter->inodes, slice_of(&opened.attr.st_ino, sizeof opened.attr.st_ino),
-                   (struct line){NULL, version != history->versions ? version->size : 0,
-                                 replicated * meter->copies});
+        /* The size of the current version has been counted, as the visible file. */
+        count_inode(meter, opened.attr.st_ino, version != history->versions ? version->size : 0,
+                    replicated);
         if (meter->io.state != STORE_IO_DISCONNECTED)
             vfs_close(opened.file);
     }
     if (why != NULL) {
-        char *path = version_walk_path(walk->bucket_name, walk->key, NULL);
         meter->failures++;
         report_path(path, why);
-        free(path);
     }
+    walk->is_stopped = meter->sums.scratch.error != 0;
+    free(path);
     reply_clear(&opened);
 }
 
@@ -192,69 +215,66 @@ static void measure_all_versions(struct meter *meter, struct vfs_node *top)
     char *path = versions_path_between(NULL, top);
     meter->top_size = strlen(path);
     free(path);
-    for (size_t i = 1; i < meter->line_count; i++)
-        map_put(&meter->by_name, slice_str(meter->lines[i].name), &meter->lines[i]);
     version_walk_run(&walk, top);
     meter->failures += walk.errors;
-    map_free(&meter->by_name);
 }
 
-static int compare_lines(const void *left, const void *right)
-{
-    const struct line *a = left;
-    const struct line *b = right;
-    return a->physical == b->physical ? strcmp(a->name, b->name)
-                                      : (a->physical < b->physical) - (a->physical > b->physical);
-}
+/* ---- the output, a line at a time ---- */
 
-static json_t *line_json(const struct line *line)
+static void print_json(struct du_sums *sums)
 {
-    return json_pack("{s:I, s:I}", "logical_bytes", (json_int_t)line->logical, "physical_bytes",
-                     (json_int_t)line->physical);
-}
-
-static void print_json(const struct meter *meter)
-{
-    json_t *total = line_json(meter->lines);
-    json_t *below = json_array();
-    for (size_t i = 1; i < meter->line_count; i++) {
-        json_t *one = line_json(&meter->lines[i]);
-        json_names_set(one, "name", slice_str(meter->lines[i].name));
-        json_array_append_new(below, one);
+    struct slice name;
+    struct du_sizes sizes;
+    printf("{\"logical_bytes\": %" PRIu64 ", \"physical_bytes\": %" PRIu64 ", \"below\": [",
+           sums->total.logical, sums->total.physical);
+    for (const char *comma = ""; du_sums_next(sums, &name, &sizes); comma = ", ") {
+        json_t *one = json_pack("{s:I, s:I}", "logical_bytes", (json_int_t)sizes.logical,
+                                "physical_bytes", (json_int_t)sizes.physical);
+        json_names_set(one, "name", name);
+        char *text = json_dumps(one, 0);
+        if (text == NULL)
+            base_out_of_memory(0);
+        printf("%s%s", comma, quote_json(text));
+        free(text);
+        json_decref(one);
     }
-    json_object_set_new(total, "below", below);
-    json_names_print(total, 0);
-    json_decref(total);
+    puts("]}");
 }
 
-static void print_table(const struct meter *meter, const char *directory)
+static void print_table(struct du_sums *sums, const char *directory)
 {
+    struct slice name = slice_str("");
+    struct du_sizes sizes = sums->total;
     printf("%15s %15s\n", "logical", "physical");
-    for (size_t i = 0; i < meter->line_count; i++) {
-        const struct line *line = &meter->lines[i];
-        printf("%15" PRIu64 " %15" PRIu64 "  %s\n", line->logical, line->physical,
-               columns_listed_path(directory, slice_str(line->name)));
-    }
+    do
+        printf("%15" PRIu64 " %15" PRIu64 "  %s\n", sizes.logical, sizes.physical,
+               columns_listed_path(directory, name));
+    while (du_sums_next(sums, &name, &sizes));
 }
 
 static int measure_tree(struct meter *meter, const struct cli *cli, struct vfs_node *top)
 {
-    struct scan scan;
-    scan_tree(&scan, &meter->io, top, "", VFS_LIST_STAT, false);
-    measure_scan(meter, &scan);
-    measure_all_versions(meter, top);
-    qsort(meter->lines + 1, meter->line_count - 1, sizeof *meter->lines, compare_lines);
-    int status = store_io_failed(&meter->io)         ? store_io_explain(&meter->io, "du")
-                 : scan.errors + meter->failures > 0 ? EXIT_NO_QUORUM
-                                                     : EXIT_DONE;
-    if (status == EXIT_DONE && cli->json)
-        print_json(meter);
-    else if (status == EXIT_DONE)
-        print_table(meter, cli->argc > 1 ? cli->argv[1] : "");
-    scan_free(&scan);
-    free(meter->lines);
-    map_free(&meter->inodes);
-    map_free(&meter->bodies);
+    struct du_sums *sums = &meter->sums;
+    char problem[300];
+    du_sums_init(sums);
+    measure_directory(meter, top, "");
+    if (!has_stopped(meter))
+        measure_all_versions(meter, top);
+    du_sums_finish(sums);
+    int status = store_io_failed(&meter->io) ? store_io_explain(&meter->io, "du")
+                 : meter->failures > 0       ? EXIT_NO_QUORUM
+                                             : EXIT_DONE;
+    bool prints = status == EXIT_DONE && sums->scratch.error == 0;
+    if (prints && cli->json)
+        print_json(sums);
+    else if (prints)
+        print_table(sums, cli->argc > 1 ? cli->argv[1] : "");
+    if (sums->scratch.error != 0) {
+        scratch_explain(&sums->scratch, problem, sizeof problem);
+        cli_say("du: %s, or set TMPDIR", problem);
+        status = EXIT_NO_QUORUM;
+    }
+    du_sums_free(sums);
     return status;
 }
 

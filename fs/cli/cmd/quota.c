@@ -5,16 +5,20 @@
 #include "cli/client/cluster_version.h"
 #include "cli/client/directory.h"
 #include "cli/client/setting.h"
+#include "cli/client/usage.h"
+#include "cli/client/waiting.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "cli/parse/size.h"
+#include "cli/watch.h"
 #include "rules/key.h"
 #include "wire/messages.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
-enum { QUOTAS_MAX = 1000, COUNT_WAIT_MS = 10 * 60 * 1000 };
+enum { QUOTAS_MAX = 1000, FIRST_COUNT_WAIT_MS = 5000, POLL_MAX_MS = 200 };
 
 /* The record as it was read; items borrow from `value`. */
 struct list {
@@ -75,30 +79,54 @@ static void list_encode(const struct list *list, struct buf *out)
 
 /* ---- showing ---- */
 
-struct use {
-    enum toystore_status status;
-    bool counted;
-    uint64_t bytes, files;
-};
-
 static void use_on_sums(void *arg, const struct toystore_result *result)
 {
-    struct sums found;
-    *(struct use *)arg = (struct use){.status = result->status};
+    struct quota_usage *usage = arg;
+    struct sums sums;
     if (result->status == TOYSTORE_OK && result->version_count > 0 &&
-        sums_decode(slice_public(result->versions[0].value), &found))
-        *(struct use *)arg =
-            (struct use){TOYSTORE_OK, true, found.bytes, found.files + found.directories};
+        sums_decode(slice_public(result->versions[0].value), &sums))
+        *usage = (struct quota_usage){
+            .state = USAGE_KNOWN, .bytes = sums.bytes, .files = sums.files + sums.directories};
+    else
+        snprintf(usage->problem, sizeof usage->problem, "%s",
+                 result->status == TOYSTORE_OK ? "the node's reply is malformed"
+                                               : toystore_status_meaning(result->status));
 }
 
-static bool use_of(struct cli *cli, const struct quota_item *item, struct use *ret)
+/* An older counter has no stored usage, and may take too long to reply. */
+static bool use_of(struct cli *cli, const struct quota_item *item, struct quota_usage *ret)
 {
-    struct toystore_request sum = {.type = TOYSTORE_SUM,
-                                   .key = slice_to_public(item->prefix),
-                                   .deadline_ms = COUNT_WAIT_MS - 1000};
-    *ret = (struct use){.counted = false};
-    remote_be_patient(cli->remote, COUNT_WAIT_MS);
-    return remote_call(cli->remote, &sum, use_on_sums, ret);
+    if (!usage_ask(cli->remote, item, (struct use_aged_request){.action = USE_SHOW}, ret))
+        return false;
+    return ret->state != USAGE_UNKNOWN || cluster_allows(cli, PROTOCOL_STORED_USAGE) ||
+           usage_count(cli->remote, item->prefix, 0, use_on_sums, ret);
+}
+
+/* Returns the age of the usage, or why there is none. The text is valid until the next call. */
+static const char *describe_usage(const struct quota_usage *usage)
+{
+    enum { MINUTE_S = 60, HOUR_S = 3600, DAY_S = 86400 };
+    static char text[sizeof usage->problem + 160];
+    unsigned long long age_s = usage->age_ms / 1000;
+    unsigned unit_s = age_s >= 2ULL * DAY_S      ? DAY_S
+                      : age_s >= 2ULL * HOUR_S   ? HOUR_S
+                      : age_s >= 2ULL * MINUTE_S ? MINUTE_S
+                                                 : 1;
+    const char *unit = unit_s == DAY_S      ? "days"
+                       : unit_s == HOUR_S   ? "hours"
+                       : unit_s == MINUTE_S ? "min"
+                                            : "s";
+    int size;
+    if (usage->state == USAGE_KNOWN)
+        size = snprintf(text, sizeof text, "counted %llu %s ago", age_s / unit_s, unit);
+    else if (usage->state == USAGE_FIRST_COUNT)
+        size = snprintf(text, sizeof text, "%s", FIRST_COUNT_TEXT);
+    else
+        size = snprintf(text, sizeof text, "cannot count its usage: %s", usage->problem);
+    if (usage->state != USAGE_UNKNOWN && usage->problem[0] != '\0')
+        snprintf(text + size, sizeof text - (size_t)size, "; the last attempt failed: %s",
+                 usage->problem);
+    return quote_text(text);
 }
 
 static void print_number(uint64_t number, bool known)
@@ -109,14 +137,19 @@ static void print_number(uint64_t number, bool known)
         printf("%15s ", "-");
 }
 
-static void print_item(const struct quota_item *item, const struct use *use, bool moved)
+/* Scripts read the released columns, so only a terminal has the age on standard output. */
+static void print_item(const struct quota_item *item, const struct quota_usage *use, bool moved)
 {
-    print_number(use->bytes, use->counted);
+    bool is_known = use->state == USAGE_KNOWN;
+    print_number(use->bytes, is_known);
     print_number(item->bytes, true);
-    print_number(use->files, use->counted);
+    print_number(use->files, is_known);
     print_number(item->files, item->files != 0);
-    printf(" %s%s\n", columns_listed_path("", item->path),
+    printf(" %s%s", columns_listed_path("", item->path),
            moved && item->path.size > 0 ? " (renamed or removed since)" : "");
+    if (isatty(STDOUT_FILENO))
+        printf(" (%s)", describe_usage(use));
+    putchar('\n');
 }
 
 static json_t *item_json(const struct quota_item *item)
@@ -139,24 +172,29 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
     for (size_t i = 0; alive && i < list->count; i++) {
         struct quota_item named = list->items[i];
         const struct quota_item *item = &named;
-        struct use use;
+        struct quota_usage use;
         if (file != NULL && !op_id_equal(file, &item->file))
             continue;
         if (file != NULL)
             named.path = slice_str(path);
         alive = use_of(cli, item, &use);
-        if (alive && !use.counted)
-            cli_say("%s/: cannot count its usage: %s", quote_name_bytes(item->path),
-                    use.status == TOYSTORE_OK ? "the node's reply is malformed"
-                                              : toystore_status_meaning(use.status));
-        if (alive && !cli->json && shown == 0)
+        if (!alive)
+            break;
+        bool is_known = use.state == USAGE_KNOWN;
+        if (!cli->json && shown == 0)
             printf("%15s %15s %15s %15s  directory\n", "bytes used", "of", "files used", "of");
-        if (alive && !cli->json)
+        if (!cli->json)
             print_item(item, &use, directory_has_moved(cli, &item->file, item->path, "quota"));
+        if (cli->json ? !is_known || use.problem[0] != '\0' : !isatty(STDOUT_FILENO))
+            cli_say("%s/: %s", quote_name_bytes(item->path), describe_usage(&use));
         json_t *one = item_json(item);
         json_object_set_new(one, "bytes_used", json_integer((json_int_t)use.bytes));
         json_object_set_new(one, "files_used", json_integer((json_int_t)use.files));
-        json_object_set_new(one, "counted", json_boolean(use.counted));
+        json_object_set_new(one, "counted", json_boolean(is_known));
+        json_object_set_new(one, "counting", json_boolean(use.is_counting));
+        json_object_set_new(one, "age_seconds",
+                            is_known ? json_integer((json_int_t)(use.age_ms / 1000))
+                                     : json_pack("n"));
         json_array_append_new(all, one);
         shown++;
     }
@@ -265,15 +303,58 @@ struct quota_edit {
     const char *path;
     const struct directory *directory;
     const struct quota_item *wanted;
+    struct op_id file; /* of the quota that the edit changes */
+    bool is_new;
 };
+
+/* If this fails, the nodes delete the usage of a removed quota, and correct that of a new one. */
+static void forget_usage(struct cli *cli, const struct quota_edit *edit)
+{
+    struct quota_item item = *edit->wanted;
+    struct quota_usage usage;
+    item.file = edit->file;
+    if (edit->directory->lookup.error == 0 || cluster_allows(cli, PROTOCOL_STORED_USAGE))
+        usage_ask(cli->remote, &item, (struct use_aged_request){.action = USE_FORGET}, &usage);
+}
+
+/* Starts the first count, and waits until its result is stored. It goes on without this command. */
+static void await_first_count(struct cli *cli, const struct quota_edit *edit)
+{
+    struct use_aged_request request = {.action = USE_SHOW, .unreported_ms = edit->is_new};
+    struct quota_usage usage;
+    uint64_t end_ms = watch_now_ms() + FIRST_COUNT_WAIT_MS;
+    bool is_first = false;
+    for (unsigned pause_ms = 2;; pause_ms = (unsigned)min_u64(2ULL * pause_ms, POLL_MAX_MS)) {
+        if (!usage_ask(cli->remote, edit->wanted, request, &usage))
+            return;
+        is_first = is_first || usage.state == USAGE_FIRST_COUNT;
+        if (usage.state == USAGE_UNKNOWN && !cluster_allows(cli, PROTOCOL_STORED_USAGE))
+            return; /* an older counter */
+        if (usage.state != USAGE_UNKNOWN)
+            request.unreported_ms = 0;
+        if ((usage.state == USAGE_KNOWN && !(is_first && usage.is_counting)) ||
+            watch_now_ms() >= end_ms)
+            break;
+        waiting_sleep(pause_ms);
+    }
+    if (usage.state != USAGE_KNOWN)
+        cli_say("%s/: the quota is set; %s", quote_name(edit->path), describe_usage(&usage));
+}
 
 static bool edit_list(struct cli *cli, void *arg, struct toystore_op *ret_version,
                       struct buf *ret_value)
 {
     static struct list list;
-    const struct quota_edit *edit = arg;
-    bool accepted =
-        list_read(cli, &list) && change(cli, edit->path, &list, edit->directory, edit->wanted);
+    struct quota_edit *edit = arg;
+    bool accepted = list_read(cli, &list);
+    if (accepted) {
+        size_t at = find_item(&list, edit->directory, edit->wanted);
+        edit->is_new = at == list.count;
+        edit->file = edit->is_new ? edit->wanted->file : list.items[at].file;
+        accepted = change(cli, edit->path, &list, edit->directory, edit->wanted);
+    }
+    if (accepted && edit->is_new) /* an earlier quota of the directory may have left its usage */
+        forget_usage(cli, edit);
     if (accepted)
         list_encode(&list, ret_value);
     *ret_version = list.op;
@@ -323,8 +404,12 @@ int quota_change(struct cli *cli, const char *path, uint64_t bytes, uint64_t fil
                                     .bytes = bytes,
                                     .files = files};
         struct logged_change logged = describe_quota(path[0] ? path : "/", bytes, files);
-        setting_update_logged(cli, &logged, KEY_QUOTAS, edit_list,
-                              &(struct quota_edit){path, &directory, &wanted});
+        struct quota_edit edit = {.path = path, .directory = &directory, .wanted = &wanted};
+        bool is_changed = setting_update_logged(cli, &logged, KEY_QUOTAS, edit_list, &edit);
+        if (is_changed && bytes == 0)
+            forget_usage(cli, &edit);
+        else if (is_changed)
+            await_first_count(cli, &edit);
     } else {
         cli->exit_status = lookup_fail(cli, path, &directory.lookup);
     }

@@ -2,6 +2,7 @@
  * a rebalance, or when the cluster is healthy. */
 #include "base/output.h"
 #include "cli/cli.h"
+#include "cli/client/usage.h"
 #include "cli/rebalance_line.h"
 #include "cli/render.h"
 #include "cli/watch.h"
@@ -29,6 +30,21 @@ static void print_report(const struct health *health, bool as_json)
     free(text);
     json_decref(report);
     output_flush();
+}
+
+/* Adds the quotas that do not hold yet to the report's JSON, or else prints a line for each. */
+static void show_first_counts(const struct health *health, const struct cli *cli)
+{
+    json_t *quotas = usage_first_counts(cli->remote);
+    if (cli->json)
+        json_object_set_new(health->status, "quotas_uncounted", json_pack("O?", quotas));
+    for (size_t i = 0; !cli->json && i < json_array_size(quotas); i++) {
+        const json_t *quota = json_array_get(quotas, i);
+        printf("quota of %s/: %s\n", quote_text(field_text(quota, "path")),
+               field_is_true(quota, "counting") ? FIRST_COUNT_TEXT
+                                                : "its usage is unknown; see toystore quota");
+    }
+    json_decref(quotas);
 }
 
 static void print_ages(const json_t *verdict)
@@ -120,10 +136,14 @@ int run_status(struct cli *cli)
         const char *why = remote_error(cli->remote);
         return cli_complain(cli->node, *why ? why : "the node returned no status report");
     }
+    if (cli->json)
+        show_first_counts(&health, cli);
     if (is_printed)
         puts(quote_text(field_text(health.verdict.json, "summary")));
     else
         print_status(&health, cli);
+    if (!cli->json)
+        show_first_counts(&health, cli);
     print_progress(&health, cli);
     output_flush();
     health_print_warnings(&health, ALL_WARNINGS);

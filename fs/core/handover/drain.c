@@ -7,6 +7,7 @@
 #include "fs/core/content/content_state.h"
 #include "fs/core/inodes/inode_state.h"
 #include "fs/core/locks/handover.h"
+#include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/fs.h"
 #include "fs/core/store/delegation.h"
 
@@ -92,6 +93,7 @@ static void publishing_count_down(struct publishing *publishing)
     if (--publishing->pending > 0)
         return;
     dir_times_flush(fs);
+    quotas_flush(fs);
     if (publishing->failure[0])
         fs_pause(fs, 0, publishing_end, publishing);
     else if (fs_delegates(fs))

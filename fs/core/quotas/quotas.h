@@ -1,6 +1,7 @@
 /* quotas: limits on the bytes and files below a directory (PROTOCOL 15). A mount caches the list of
  * all quotas and the usage of those under which it writes, so a write only compares two numbers in
  * memory. Every 2 s it reports its additions and removals to the node that counts the usage.
+ * With FS_QUOTAS_REPORT it only reports: its checks and waits behave as if there were no quota.
  *
  * Directories are identified by the key prefix of their entries. */
 #ifndef TOYSTORE_FS_QUOTAS_H
@@ -13,6 +14,8 @@
 struct quotas;
 void quotas_new(struct fs *fs);
 void quotas_free(struct fs *fs);
+/* Reports the pending changes now. That has ended when the file system is idle. */
+void quotas_flush(struct fs *fs);
 
 /* Returns true if this directory itself has a quota, according to the cached list. */
 bool quotas_is_set(struct fs *fs, struct slice directory);
@@ -25,8 +28,7 @@ int quotas_check_move(struct fs *fs, struct slice from, struct slice to);
  * Otherwise returns false. */
 bool quotas_wait(struct fs *fs, struct slice directory, waitq_fn *go, void *arg);
 /* Like quotas_wait(), for a lookup that may precede a create. Readers make such lookups too, so it
- * waits only if outdated usage would refuse the create, the first usage is being read, or a moved
- * tree is being measured. */
+ * waits only if outdated usage would refuse the create, or the first usage is being read. */
 bool quotas_wait_to_create(struct fs *fs, struct slice directory, waitq_fn *go, void *arg);
 /* Rereads the list of quotas if it is outdated. While a read is in flight, returns true and calls
  * `go` when it ends; otherwise returns false. Writes do not wait for a reread; they use the old
@@ -45,9 +47,11 @@ void quotas_count_resize(const struct content *content, uint64_t before);
 /* Transfers a moved file's usage from the quotas above the directory `from` to those above `to`. */
 void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes);
 /* Transfers a moved directory tree's usage from the quotas above `from` to those above `to`.
- * `prefix` is that of the moved directory. The tree is measured in the background, and writes below
- * those quotas wait for the result. */
+ * `prefix` is that of the moved directory. The tree is measured in the background. */
 void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to, struct slice prefix);
+/* Returns true, and calls `go` later, if a tree that has moved within the last second is still
+ * being measured. A rename that waits for this has accounted for a small tree when it returns. */
+bool quotas_wait_for_moved_trees(struct fs *fs, waitq_fn *go, void *arg);
 /* Refreshes the usage of each quota that a directory will enter by moving from `from` to `to`, and
  * then calls `go`, possibly before returning. Call it before the move. */
 void quotas_prepare_tree_move(struct fs *fs, struct slice from, struct slice to,

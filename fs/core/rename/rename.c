@@ -22,7 +22,8 @@ struct renaming {
     struct seen source; /* a sibling */
     unsigned flags;     /* FS_RENAME_ */
     unsigned tries;
-    struct inode *held; /* see rename_pin */
+    struct inode *held;     /* see rename_pin */
+    struct fs_answer moved; /* while the size of a moved tree is being measured */
     fs_done_fn *done;
     void *arg;
 };
@@ -88,6 +89,22 @@ static void rename_sibling(struct renaming *renaming, const struct seen *seen)
 
 /* ---- all else ---- */
 
+static void rename_on_measured(void *arg, int error)
+{
+    struct renaming *renaming = arg;
+    (void)error;
+    rename_answer(renaming, &renaming->moved);
+}
+
+static void rename_on_moved(void *arg, const struct fs_answer *answer)
+{
+    struct renaming *renaming = arg;
+    renaming->moved = *answer;
+    if (answer->error < 0 || renaming->from_parent == renaming->to_parent ||
+        !quotas_wait_for_moved_trees(renaming->fs, rename_on_measured, renaming))
+        rename_answer(renaming, answer);
+}
+
 static void rename_on_quotas_known(void *arg)
 {
     struct renaming *renaming = arg;
@@ -99,7 +116,7 @@ static void rename_on_quotas_known(void *arg)
     }
     struct move_end from = {renaming->from_parent, renaming->from, 0};
     struct move_end to = {renaming->to_parent, renaming->to, renaming->shown};
-    fs_move(renaming->fs, &from, &to, renaming->flags, rename_answer, renaming);
+    fs_move(renaming->fs, &from, &to, renaming->flags, rename_on_moved, renaming);
 }
 
 static void rename_directory(struct renaming *renaming)

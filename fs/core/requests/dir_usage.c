@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #define USAGE_CACHE_NS (2 * 1000000000ull)
-enum { USAGE_DEADLINE_MS = 10 * 60 * 1000 };
 
 static const char bytes_name[] = "toystore.bytes", files_name[] = "toystore.files";
 
@@ -66,8 +65,6 @@ void dir_usage_getxattr(struct fs *fs, uint64_t id, const char *name, fs_done_fn
         usage_end(op, 0);
         return;
     }
-    struct toystore_request request = {.type = TOYSTORE_SUM,
-                                       .key = bytes_of(inode_prefix(inode)),
-                                       .deadline_ms = USAGE_DEADLINE_MS};
+    struct toystore_request request = {.type = TOYSTORE_SUM, .key = bytes_of(inode_prefix(inode))};
     fs_submit(fs, &request, usage_on_counted, op);
 }

@@ -195,6 +195,7 @@ static void drain_on_published(void *arg, const struct toystore_result *result)
         return;
     }
     dir_times_flush(fs);
+    quotas_flush(fs);
     locks_end(fs);
     drain_wait(drain);
     reclaim_finish(fs, wait_tidy, drain);

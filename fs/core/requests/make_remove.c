@@ -258,9 +258,10 @@ void fs_symlink(struct fs *fs, uint64_t parent, const char *name, const char *ta
 
 struct burying {
     struct fs *fs;
-    struct slice key;                /* owned */
-    struct seen seen;                /* the entry to delete */
-    struct inode *inode;             /* held: a file with several names */
+    bool seemed_last;    /* the file had no other name when it was read, but its record lists one */
+    struct slice key;    /* owned */
+    struct seen seen;    /* the entry to delete */
+    struct inode *inode; /* held: a file with several names */
     struct toystore_op only_version; /* none: any */
     bool seals;                      /* a file record is sealed first; see links_seal() */
     unsigned tries;
@@ -376,6 +377,8 @@ static void unlink_buried(void *arg, const struct toystore_result *result)
         return;
     }
     fs_name_removed(fs, burying->key, seen);
+    if (burying->seemed_last && seen->links > 1) /* the other one has usually just been removed */
+        quotas_count(fs, key_parent_of(burying->key), -1, seen->stored);
     if (seen_lost(seen))
         links_delete_lost_record(fs, &seen->file);
     else if (seen->kind == TOYSTORE_REFERENCE)
@@ -397,6 +400,7 @@ static void sibling_removed(void *arg, int error)
 static void unlink_unsure(void *arg, int error, const struct links_record *record)
 {
     struct burying *burying = arg;
+    burying->seemed_last = record && burying->seen.links <= 1;
     if (record) { /* it lists another one, which may have come since this was seen */
         seen_take_links(&burying->seen, record);
         burying->seen.links = burying->seen.links > 1 ? burying->seen.links : 2;

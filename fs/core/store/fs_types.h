@@ -35,6 +35,12 @@ static inline size_t fs_threshold(uint32_t configured, size_t by_default)
     return configured != 0 ? configured : by_default;
 }
 
+enum fs_quotas {
+    FS_QUOTAS_IGNORE,
+    FS_QUOTAS_REPORT, /* changes count against quotas, but are never refused, and never wait */
+    FS_QUOTAS_ENFORCE
+};
+
 struct fs_config {
     struct store_face face;
     uint32_t root_uid, root_gid, root_mode; /* defaults for the root directory */
@@ -54,8 +60,8 @@ struct fs_config {
      * never before returning. NULL: there are no mappings. */
     void (*write_back)(void *arg, uint32_t process, uint64_t node, void (*done)(void *done_arg),
                        void *done_arg);
-    bool past;         /* a read-only view of a snapshot */
-    bool quotas;       /* enforce quotas */
+    bool past; /* a read-only view of a snapshot */
+    enum fs_quotas quotas;
     bool locks;        /* support cluster-wide locks; otherwise locks are refused */
     bool guest;        /* shares its session with file systems that do not know its open files */
     bool exports;      /* NFS export: node ids persist, and resolve the kernel's file handles */

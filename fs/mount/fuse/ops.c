@@ -7,6 +7,7 @@
 #include "mount/fuse/device.h"
 #include "mount/fuse/request.h"
 #include "mount/snapshot_fs.h"
+#include "fs/core/requests/dir_usage.h"
 #include "fs/core/store/acl.h"
 
 #include <fcntl.h>
@@ -461,6 +462,7 @@ static void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t
         return;
     struct request *request = request_begin(req, REPLY_XATTR, NULL);
     request->room = size;
+    request->has_own_deadline = dir_usage_is_xattr(name);
     if (strcmp(name, IDENTITY_XATTR) == 0)
         answer_identity(request, ino);
     else

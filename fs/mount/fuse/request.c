@@ -144,7 +144,7 @@ void ops_sweep(struct ops *ops)
         struct request *request = container_of(link, struct request, link);
         if (now_ns - request->begun_ns < limit_ns)
             break;
-        if (request->waits)
+        if (request->waits || request->has_own_deadline)
             continue;
         log_if_late(request, -ETIMEDOUT);
         count_load(request, &(struct fs_answer){.error = -ETIMEDOUT});

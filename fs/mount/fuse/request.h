@@ -44,6 +44,7 @@ struct request {
     bool repeatable;         /* as in struct protocol_extra */
     unsigned interrupted_ms; /* time since the caller received a signal */
     bool waits;              /* waits for a lock, without a timeout, until a signal comes */
+    bool has_own_deadline;   /* its work grows with the store, and fails only without progress */
     bool parks;              /* that wait is being cancelled for a handover */
     struct blob *raw;        /* of such a wait: the request, to start it again */
     struct fs_lock lock;     /* the requested lock */

@@ -215,7 +215,7 @@ static void make_fs(struct session *session)
                                .invalidate = invalidate,
                                .drop_pages = drop_pages,
                                .write_back = write_back,
-                               .quotas = true,
+                               .quotas = FS_QUOTAS_ENFORCE,
                                .locks = session->config.locks == LOCKS_CLUSTER,
                                .ends_session = true,
                                .process_of = process_of,

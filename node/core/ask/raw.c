@@ -12,6 +12,7 @@ enum { DELETE_TRIES_MAX = 16 };
 
 #define STATE(name) RAW_##name
 #define TO(name)    (1u << RAW_##name)
+#define PERFORMED   (TO(MEASURE) | TO(DO) | TO(FILES))
 #define ANSWERED    (TO(BEHIND) | TO(DONE))
 
 static void raw_do(struct core *core, struct operation *operation);
@@ -19,12 +20,13 @@ static void raw_look(struct core *core, struct operation *operation);
 static void raw_end(struct core *core, struct operation *operation);
 
 #define RAW_STATES(S)                                                                              \
-    S(NEW, NULL, TO(WALK) | TO(ROOT) | TO(LOOK) | TO(DO))                                          \
-    S(WALK, raw_walk, TO(WALK) | TO(OTHER) | TO(ROOT) | TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)  \
-    S(OTHER, raw_other, TO(WALK) | TO(ROOT) | TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)            \
-    S(ROOT, raw_root, TO(WALK) | TO(DO) | TO(FILES))                                               \
-    S(PAUSE, raw_pause, TO(LOOK) | TO(DO) | TO(FILES) | ANSWERED)                                  \
-    S(LOOK, raw_look, TO(PAUSE) | TO(DO) | TO(FILES) | ANSWERED)                                   \
+    S(NEW, NULL, TO(WALK) | TO(ROOT) | TO(LOOK) | PERFORMED)                                       \
+    S(WALK, raw_walk, TO(WALK) | TO(OTHER) | TO(ROOT) | TO(LOOK) | PERFORMED | ANSWERED)           \
+    S(OTHER, raw_other, TO(WALK) | TO(ROOT) | TO(LOOK) | PERFORMED | ANSWERED)                     \
+    S(ROOT, raw_root, TO(WALK) | PERFORMED)                                                        \
+    S(PAUSE, raw_pause, TO(LOOK) | PERFORMED | ANSWERED)                                           \
+    S(LOOK, raw_look, TO(PAUSE) | PERFORMED | ANSWERED)                                            \
+    S(MEASURE, raw_measure, TO(DO))                                                                \
     S(DO, raw_do, TO(PAUSE) | TO(LOOK) | TO(RECORD) | TO(FILES) | ANSWERED)                        \
     S(RECORD, raw_record, TO(PIECES) | TO(DO) | ANSWERED)                                          \
     S(PIECES, raw_pieces, TO(PIECES) | TO(DO) | ANSWERED)                                          \
@@ -167,8 +169,10 @@ static void done(struct core *core, uint64_t handle, const struct toystore_resul
     if (result->status == TOYSTORE_IS_DIRECTORY && result->version_count > 0 &&
         raw_is_moving(core, raw, &result->versions[0]))
         return;
-    if (raw->request.type == TOYSTORE_PUT)
+    if (raw->request.type == TOYSTORE_PUT) {
         tell_unnamed(core, raw, result);
+        raw_account(core, raw, result);
+    }
     if (raw->request.type == TOYSTORE_GET)
         got(core, raw, result);
     else if (deletes(raw))
@@ -235,7 +239,8 @@ static void looked(struct core *core, uint64_t handle, const struct toystore_res
         for (size_t i = 0; i < request->match_count; i++)
             raw->match[i] = result->versions[i].op;
     }
-    raw_move(core, raw, RAW_DO);
+    raw_note_replaced(raw, &result->versions[0]);
+    raw_move(core, raw, result->versions[0].kind == TOYSTORE_REFERENCE ? RAW_MEASURE : RAW_DO);
 }
 
 static void raw_look(struct core *core, struct operation *operation)
@@ -296,7 +301,11 @@ void raw_ask(struct core *core, const struct toystore_request *request,
     raw->deadline_us = core->now_us + 1000ull * (request->deadline_ms ? request->deadline_ms
                                                                       : (unsigned)PUT_DEADLINE_MS);
     if (!raw_walk_begin(core, raw))
-        raw_move(core, raw, deletes(raw) ? RAW_LOOK : raw_needs_root(raw) ? RAW_ROOT : RAW_DO);
+        raw_move(core, raw,
+                 deletes(raw)                   ? RAW_LOOK
+                 : raw_needs_root(raw)          ? RAW_ROOT
+                 : raw_needs_measure(core, raw) ? RAW_MEASURE
+                                                : RAW_DO);
 }
 
 void raw_init(struct asks *asks)

@@ -46,6 +46,10 @@ struct raw {
     struct toystore_op location; /* the location record's version when the name was read; or zero */
     struct toystore_op match[VISIBLE_MAX];
     struct op_id doomed; /* the file with a file record that a delete has looked at; or zero */
+    struct raw_replaced {
+        bool is_known;
+        uint64_t bytes, files;
+    } replaced; /* the usage that the request frees (raw_usage.c) */
 
     /* a get of a file whose content is in chunks */
     struct toystore_version shown; /* the reference; then the file */
@@ -64,6 +68,7 @@ enum {
     RAW_ROOT,   /* reads the root directory, before a put creates a name in it */
     RAW_PAUSE,  /* until it is over */
     RAW_LOOK,   /* a delete looks at what it deletes; an empty listing at its directory */
+    RAW_MEASURE, /* reads the size of the file that the request replaces or deletes */
     RAW_DO,     /* the request itself */
     RAW_RECORD, /* the file record of a reference */
     RAW_PIECES, /* the next chunk, or the next page of extents */
@@ -114,6 +119,15 @@ bool raw_met_record(const struct raw *raw, const struct toystore_result *result)
 /* Is the condition about the version of the file record that `found` refers to? */
 bool raw_matches_record(const struct raw *raw, const struct toystore_version *found);
 void raw_delegate(struct core *core, struct operation *operation);
+
+/* ---- raw_usage.c ---- */
+/* Returns true if a put must pass RAW_MEASURE. */
+bool raw_needs_measure(const struct core *core, const struct raw *raw);
+void raw_measure(struct core *core, struct operation *operation);
+void raw_note_replaced(struct raw *raw, const struct toystore_version *version);
+/* Account for the result of a put or delete, and for a directory that the walk has created. */
+void raw_account(struct core *core, const struct raw *raw, const struct toystore_result *result);
+void raw_account_directory(struct core *core, const struct raw *raw);
 
 void raw_behind(struct core *core, struct operation *operation);
 void raw_home(struct core *core, struct operation *operation);

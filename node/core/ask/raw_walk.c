@@ -51,7 +51,11 @@ void raw_walk_continue(struct core *core, struct raw *raw)
     if (!lists && end == raw->path.size) {
         request->key = slice_to_public(join_key(&raw->arena, raw->prefix, name));
         bool deletes = request->type == TOYSTORE_PUT && request->change == TOYSTORE_DELETE;
-        raw_move(core, raw, deletes ? RAW_LOOK : raw_inherits(raw) ? RAW_FILES : RAW_DO);
+        raw_move(core, raw,
+                 deletes                        ? RAW_LOOK
+                 : raw_inherits(raw)            ? RAW_FILES
+                 : raw_needs_measure(core, raw) ? RAW_MEASURE
+                                                : RAW_DO);
     } else if (lists && raw->walked == raw->path.size) {
         request->key = slice_to_public(raw->prefix);
         raw_move(core, raw, RAW_DO);
@@ -77,6 +81,8 @@ static void mkdir_on_put(struct core *core, uint64_t handle, const struct toysto
     struct raw *raw = raw_find(core, handle);
     bool again = result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT;
     raw->made_above = raw->made_above || result->status == TOYSTORE_OK;
+    if (result->status == TOYSTORE_OK)
+        raw_account_directory(core, raw);
     if (again)
         raw_move(core, raw, RAW_WALK); /* read its record to learn the prefix */
     else

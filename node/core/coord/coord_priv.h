@@ -42,6 +42,7 @@ struct coord {
     struct list own_order;
     size_t own_bytes;
     struct timer own_timer;
+    struct quota_relay *quota_relay; /* usage/quota_relay.c */
     struct sent_value *sent_values; /* put/sent_values.c */
     struct {
         struct buf parked; /* struct rpc_request; not empty while a measurement runs */
@@ -85,6 +86,7 @@ void settle_refuse(struct core *core, settle_done_fn *done, uint64_t handle, uin
     P(sent_values)                                                                                 \
     P(name_log)                                                                                    \
     P(chunk_copy)                                                                                  \
+    P(quota_relay)                                                                                 \
     P(retry)                                                                                       \
     P(get) P(list) P(store) P(fetch) P(footprint) P(sync) P(members) P(put) P(sloppy) P(sum) P(use)
 #define PART(name)                                                                                 \

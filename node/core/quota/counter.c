@@ -1,46 +1,31 @@
-/* counter: counts a quota's directory as `toystore du` does; see counter.h. Near the limit it
- * recounts continuously, for a twentieth of the time, so that deletions by a mount that died are
- * noticed soon. Otherwise it recounts once a minute. A counter that gets no report for 90 s is
- * freed. */
-#include "core/quota/counter.h"
-#include "core/coord/coord.h"
-#include "core/state/state.h"
-#include "rules/quota.h"
+/* counter: serves the requests for a quota's usage; see counter.h. The first request creates the
+ * counter, which reads its record (counter_record.c) and counts when that is due
+ * (counter_schedule.c). A counter without requests is freed. */
+#include "core/quota/counter_priv.h"
 
 #include <stdlib.h>
 
 enum {
     COUNTERS_MAX = 4096,
-    WAITING_MAX = 256,          /* mounts that wait for the first count */
-    NEAR_LIMIT_PAUSE_MS = 2000, /* minimum pause after a count near the limit */
-    NORMAL_PAUSE_MS = 60000,    /* minimum pause otherwise */
-    PAUSE_FACTOR = 20,          /* a pause is also at least this multiple of the count's duration */
-    IDLE_TIMEOUT_MS = 90000,
-    DEADLINE_MS = 600000
+    WAITING_MAX = 4096, /* requests that wait for one read */
+    TICK_MS = 250,
+    IDLE_MS = 90000,
+    OLDER_REPORT_AGE_MS = 2500 /* a mount of protocol version 7 reports every 2 s, without an age */
 };
 
-struct counter {
-    pool_handle handle;
-    struct blob *key, *prefix;
-    uint64_t limits[QUOTA_KINDS];
-    struct quota_use use;
-    struct timer timer; /* starts the next count */
-    uint64_t due_us;    /* when the timer fires */
-    uint64_t began_us, last_report_us;
-    uint64_t not_before_us;
-    struct rpc_origin waiting[WAITING_MAX];
-    size_t waiting_count;
+struct use_call {
+    struct rpc_origin origin;
+    enum use_action action;
+    struct quota_report report;
 };
 
-struct counters {
-    struct pool all;
-    struct map by_key;
-};
+/* ---- counters ---- */
 
 struct counters *counters_new(void)
 {
     struct counters *counters = base_alloc(sizeof *counters);
     pool_init(&counters->all, sizeof(struct counter), COUNTERS_MAX);
+    pool_init(&counters->forgets, sizeof(struct rpc_origin), COUNTERS_MAX);
     return counters;
 }
 
@@ -48,6 +33,7 @@ static void counter_clear(struct counter *counter)
 {
     blob_unref(&counter->key);
     blob_unref(&counter->prefix);
+    buf_free(&counter->waiting);
 }
 
 void counters_free(struct counters *counters)
@@ -56,133 +42,156 @@ void counters_free(struct counters *counters)
     POOL_EACH(counter, &counters->all)
     counter_clear(counter);
     pool_free(&counters->all);
+    pool_free(&counters->forgets);
     map_free(&counters->by_key);
+    quota_round_free(&counters->round);
     free(counters);
 }
 
-/* ---- counting ---- */
-
-static bool is_near_limit(const struct counter *counter)
+static void counter_delete(struct core *core, struct counter *counter)
 {
-    for (enum quota_kind k = 0; k < QUOTA_KINDS; k++)
-        if (counter->limits[k] != 0 &&
-            quota_used_at_most(&counter->use, k) >= counter->limits[k] - counter->limits[k] / 8)
-            return true;
-    return !counter->use.known;
-}
-
-static void reply(struct core *core, const struct counter *counter, const struct rpc_origin *origin)
-{
-    RPC_REPLY(core, origin, use_reply,
-              {.status = TOYSTORE_OK,
-               .known = counter->use.known,
-               .bytes = quota_used(&counter->use, QUOTA_BYTES),
-               .files = quota_used(&counter->use, QUOTA_FILES)});
-}
-
-static void reply_all(struct core *core, struct counter *counter)
-{
-    for (size_t i = 0; i < counter->waiting_count; i++)
-        reply(core, counter, &counter->waiting[i]);
-    counter->waiting_count = 0;
-}
-
-static void counter_on_timer(struct core *core, struct timer *timer);
-
-static void set_due(struct core *core, struct counter *counter, uint64_t at_us)
-{
-    counter->due_us = max_u64(at_us, core->now_us);
-    counter->timer.handle = counter->handle;
-    timer_set(core, &counter->timer, counter->due_us, counter_on_timer);
-}
-
-static void count_on_result(struct core *core, uint64_t handle,
-                            const struct toystore_result *result)
-{
-    struct counter *counter = pool_get(&core->counters->all, handle);
-    struct sums sums;
-    uint64_t took_us = core->now_us - counter->began_us;
-    if (result->status == TOYSTORE_OK &&
-        sums_decode(slice_public(result->versions[0].value), &sums))
-        quota_end(&counter->use,
-                  (uint64_t[QUOTA_KINDS]){sums.bytes, sums.files + sums.directories});
-    counter->use.counting = false;
-    reply_all(core, counter);
-    counter->not_before_us =
-        core->now_us + max_u64(PAUSE_FACTOR * took_us, NEAR_LIMIT_PAUSE_MS * UINT64_C(1000));
-    set_due(core, counter,
-            is_near_limit(counter)
-                ? counter->not_before_us
-                : max_u64(counter->not_before_us, core->now_us + NORMAL_PAUSE_MS * 1000ull));
-}
-
-static void count_start(struct core *core, struct counter *counter)
-{
-    struct toystore_request request = {.type = TOYSTORE_SUM,
-                                       .key = slice_to_public(blob_slice(counter->prefix)),
-                                       .deadline_ms = DEADLINE_MS};
-    counter->began_us = core->now_us;
-    timer_cancel(core, &counter->timer);
-    quota_begin(&counter->use);
-    coord_sum(core, &request, count_on_result, counter->handle);
-}
-
-static void counter_on_timer(struct core *core, struct timer *timer)
-{
-    struct counter *counter = pool_get(&core->counters->all, timer->handle);
-    if (core->now_us < counter->last_report_us + IDLE_TIMEOUT_MS * 1000ull) {
-        count_start(core, counter);
-        return;
-    }
+    counter_cancel_count(core, counter);
+    counter->record.is_loaded = false;
+    counter_on_read(core, counter);
     map_remove(&core->counters->by_key, blob_slice(counter->key));
     counter_clear(counter);
     pool_delete(&core->counters->all, counter->handle);
 }
 
-/* ---- reports from mounts ---- */
-
-static struct counter *counter_get(struct core *core, const struct use_request *report)
+/* Each quota gets a request once a minute (quota_round.c), so an idle counter has been replaced by
+ * that of another node, or its quota was removed. */
+static void counters_on_tick(struct core *core, struct timer *timer)
 {
     struct counters *counters = core->counters;
-    struct counter *counter = map_get(&counters->by_key, report->quota);
+    struct counter *counter;
+    POOL_EACH(counter, &counters->all)
+    {
+        if (core->now_us >= counter->asked_us + IDLE_MS * UINT64_C(1000) &&
+            counter->use.count == QUOTA_IDLE && !counter->record.has_new_count) {
+            counter_delete(core, counter);
+        } else if (!core->stopping) {
+            counter_count_if_due(core, counter);
+            counter_store(core, counter);
+        }
+    }
+    counters->is_ticking = counters->all.count > 0 && !core->stopping;
+    if (counters->is_ticking)
+        timer_set_poll(core, timer, TICK_MS, counters_on_tick);
+}
+
+static struct counter *counter_get(struct core *core, const struct use_aged_request *request)
+{
+    struct counters *counters = core->counters;
+    struct counter *counter = map_get(&counters->by_key, request->quota);
     pool_handle handle;
     if (counter != NULL || (counter = pool_new(&counters->all, &handle)) == NULL)
         return counter;
     counter->handle = handle;
-    counter->key = blob_copy(report->quota);
-    counter->prefix = blob_copy(report->prefix);
-    map_put(&counters->by_key, report->quota, counter);
+    counter->key = blob_copy(request->quota);
+    counter->prefix = blob_copy(request->prefix);
+    map_put(&counters->by_key, request->quota, counter);
+    if (!counters->is_ticking)
+        timer_set_poll(core, &counters->tick, TICK_MS, counters_on_tick);
+    counters->is_ticking = true;
     return counter;
+}
+
+/* ---- requests ---- */
+
+static void serve(struct core *core, struct counter *counter, const struct use_call *call)
+{
+    const struct quota_report *report = &call->report;
+    struct count_history *history = &counter->history;
+    quota_add_report(&counter->use, report, core->now_us);
+    if (report->tree_left || report->unreported_us > counter->count.began_us)
+        history->is_outdated = counter->count.is_outdated = true;
+    if (call->action == USE_REPORT && history->used_us == 0)
+        history->used_us = core_cluster_us(core);
+    counter_count_if_due(core, counter);
+    counter_store(core, counter);
+    bool known = counter->use.known;
+    RPC_REPLY(
+        core, &call->origin, use_aged_reply,
+        {.status = TOYSTORE_OK,
+         .known = known,
+         .bytes = known ? quota_used(&counter->use, QUOTA_BYTES) : 0,
+         .files = known ? quota_used(&counter->use, QUOTA_FILES) : 0,
+         .counting = !known || counter->use.count != QUOTA_IDLE || counter->record.has_new_count,
+         .age_ms = known ? counter_age_us(core, history->counted_us) / 1000 : 0,
+         .problem = slice_str(counter->count.problem)});
+}
+
+void counter_on_read(struct core *core, struct counter *counter)
+{
+    struct buf waiting = counter->waiting;
+    struct use_call call;
+    counter->waiting = (struct buf){0};
+    for (size_t at = 0; at < waiting.size; at += sizeof call) {
+        memcpy(&call, waiting.blob->data + at, sizeof call);
+        if (counter->record.is_loaded)
+            serve(core, counter, &call);
+        else
+            rpc_fail(core, &call.origin, TOYSTORE_UNAVAILABLE, "its stored usage cannot be read");
+    }
+    buf_free(&waiting);
+}
+
+static bool decode(struct slice params, struct use_aged_request *ret)
+{
+    struct use_request older;
+    char error[80];
+    if (!use_aged_request_decode(params, ret)) {
+        if (!use_request_decode(params, &older))
+            return false;
+        *ret = (struct use_aged_request){.quota = older.quota,
+                                         .prefix = older.prefix,
+                                         .limit_bytes = older.limit_bytes,
+                                         .limit_files = older.limit_files,
+                                         .added_bytes = older.added_bytes,
+                                         .added_files = older.added_files,
+                                         .removed_bytes = older.removed_bytes,
+                                         .removed_files = older.removed_files,
+                                         .moved = older.moved,
+                                         .age_ms = OLDER_REPORT_AGE_MS};
+    }
+    /* The counter writes that key, so it must not be any other. */
+    return ret->action <= USE_FORGET && key_has_prefix(ret->quota, KEY_QUOTA_USE) &&
+           key_check(ret->quota, error, sizeof error) == TOYSTORE_OK &&
+           key_check(ret->prefix, error, sizeof error) == TOYSTORE_OK;
 }
 
 void counter_handle(struct core *core, const struct rpc_request *request)
 {
-    struct use_request report;
-    if (!use_request_decode(request->params, &report)) {
+    struct use_aged_request use;
+    if (!decode(request->params, &use)) {
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "Use");
         return;
     }
-    struct counter *counter = counter_get(core, &report);
-    if (counter == NULL || core->stopping) {
+    if (!core->ready || core->stopping) {
+        rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE,
+                 "its counter is starting or stopping");
+        return;
+    }
+    struct counter *counter = map_get(&core->counters->by_key, use.quota);
+    if (use.action == USE_FORGET) {
+        if (counter != NULL)
+            counter_delete(core, counter);
+        counter_delete_record(core, use.quota, &request->origin);
+        return;
+    }
+    struct use_call call = {request->origin, use.action, quota_report_decode(&use, core->now_us)};
+    counter = counter_get(core, &use);
+    if (counter == NULL || counter->waiting.size >= WAITING_MAX * sizeof call) {
         rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many quotas in use");
         return;
     }
-    const struct quota_change change = {.added = {report.added_bytes, report.added_files},
-                                        .removed = {report.removed_bytes, report.removed_files}};
-    counter->last_report_us = core->now_us;
-    counter->limits[QUOTA_BYTES] = report.limit_bytes;
-    counter->limits[QUOTA_FILES] = report.limit_files;
-    quota_add_report(&counter->use, &report.teller, &change);
-    if (report.moved)
-        quota_moved(&counter->use);
-    if (!counter->use.counting && is_near_limit(counter) && counter->not_before_us <= core->now_us)
-        count_start(core, counter);
-    else if (!counter->use.counting && is_near_limit(counter) &&
-             counter->due_us > counter->not_before_us)
-        set_due(core, counter, counter->not_before_us);
-    /* Delay the reply until the first count ends, or short jobs would creep over the limit. */
-    if (!counter->use.known && counter->use.counting && counter->waiting_count < WAITING_MAX)
-        counter->waiting[counter->waiting_count++] = request->origin;
+    counter->asked_us = core->now_us;
+    counter->limits[QUOTA_BYTES] = use.limit_bytes;
+    counter->limits[QUOTA_FILES] = use.limit_files;
+    if (counter->record.state == RECORD_IDLE && core->now_us >= counter->record.trusted_until_us)
+        counter_read(core, counter);
+    if (counter->record.state == RECORD_READING)
+        buf_append(&counter->waiting, &call, sizeof call);
     else
-        reply(core, counter, &request->origin);
+        serve(core, counter, &call);
 }

@@ -1,5 +1,5 @@
-/* counter: tracks the usage of a quota (PROTOCOL 15), on the first reachable replica of the quota's
- * name. The state is only in memory; a node that takes over counts again. */
+/* counter: tracks the usage of a quota (PROTOCOL 15), on the first reachable replica of the record
+ * in which it stores that usage. A node that takes over continues from the record. */
 #ifndef TOYSTORE_CORE_COUNTER_H
 #define TOYSTORE_CORE_COUNTER_H
 
@@ -7,9 +7,10 @@
 
 struct counters;
 struct counters *counters_new(void);
+void counters_start(struct core *core);
 void counters_free(struct counters *counters);
-/* Serves METHOD_USE: adds a mount's reported change to the quota's usage, and replies with the
- * usage. The reply waits for the first count of the directory. */
+/* Serves METHOD_USE: adds the reported changes to the quota's usage, and replies with the usage.
+ * The reply may wait for a read of the record, but never for a count. */
 void counter_handle(struct core *core, const struct rpc_request *request);
 
 #endif

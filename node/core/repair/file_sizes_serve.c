@@ -17,6 +17,8 @@ enum {
 
 struct stored_serve {
     struct rpc_origin origin;
+    pool_handle handle;
+    struct sum_pacing pacing;
     struct blob *frame; /* of the request */
     struct cursor cursor;
     uint32_t left;       /* files after the current one */
@@ -68,6 +70,7 @@ static void serve_finish(struct core *core, pool_handle handle, enum toystore_st
     struct stored_serve *serve = pool_get(&core->sum_serves->stored, handle);
     reply(core, &serve->origin, status,
           (struct wire_list){serve->size_count, buf_slice(&serve->sizes)});
+    pace_end(core, &serve->pacing.step);
     serve_free(serve);
     pool_delete(&core->sum_serves->stored, handle);
 }
@@ -103,7 +106,7 @@ static void add_size(struct stored_serve *serve, uint64_t size)
     serve->size_count++;
 }
 
-static void scan_next(struct core *core, const struct stored_serve *serve, pool_handle handle);
+static void scan_on_turn(struct core *core, struct pace_step *step);
 
 static void scan_on_result(struct core *core, const struct core_event *event, struct resume resume)
 {
@@ -124,24 +127,41 @@ static void scan_on_result(struct core *core, const struct core_event *event, st
         found++;
         left = next_file(serve);
     }
-    if (event->status != 0 || !left) {
+    bool is_late = serve->size_count > 0 && core->now_us >= serve->pacing.reply_us;
+    if (event->status != 0 || !left || is_late) {
         serve_finish(core, resume.handle, event->status == 0 ? TOYSTORE_OK : TOYSTORE_IO);
         return;
     }
     serve->run = found * RUN_DENSE >= serve->run ? min_size(2 * serve->run, RUN_MAX)
                                                  : max_size(serve->run / 2, 1);
-    scan_next(core, serve, resume.handle);
+    sum_pacing_next(core, &serve->pacing, scan_on_turn);
 }
 
-static void scan_next(struct core *core, const struct stored_serve *serve, pool_handle handle)
+static void scan_on_turn(struct core *core, struct pace_step *step)
 {
+    const struct stored_serve *serve = container_of(step, struct stored_serve, pacing.step);
     disk_scan(core, TOYSTORE_LISTING, buf_slice(&serve->key), buf_slice(&serve->end), serve->run,
-              resume_to(scan_on_result, handle, 0));
+              resume_to(scan_on_result, serve->handle, 0));
+}
+
+/* The node may have restarted, or lost a partition, since it was chosen for these files. */
+static bool can_count_all(struct core *core, const struct wire_list *files)
+{
+    struct cursor cursor = cursor_of(files->items);
+    struct op_id file;
+    char key[PART_KEY_SIZE_MAX];
+    for (uint32_t i = 0; i < files->count && wire_get_OPID(&cursor, &file); i++) {
+        struct slice record = slice_public(key_part(key, KEY_FILES, &file, NULL));
+        if (!sum_can_count(core, view_partition_of(core, record)))
+            return false;
+    }
+    return true;
 }
 
 void stored_handle(struct core *core, const struct rpc_request *request)
 {
     struct stored_request ask;
+    struct paced_stored_request paced;
     pool_handle handle;
     if (!stored_request_decode(request->params, &ask) || ask.files.count > FILES_MAX) {
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "Stored");
@@ -150,8 +170,9 @@ void stored_handle(struct core *core, const struct rpc_request *request)
     enum admit admit = view_admit_layouts(core, ask.layout_oldest, ask.layout_newest, request);
     if (admit == ADMIT_PARKED)
         return;
-    if (admit == ADMIT_STALE) {
-        reply(core, &request->origin, TOYSTORE_STALE, (struct wire_list){0});
+    if (admit == ADMIT_STALE || !can_count_all(core, &ask.files)) {
+        reply(core, &request->origin, admit == ADMIT_STALE ? TOYSTORE_STALE : TOYSTORE_MUTE,
+              (struct wire_list){0});
         return;
     }
     struct stored_serve *serve = pool_new(&core->sum_serves->stored, &handle);
@@ -161,13 +182,18 @@ void stored_handle(struct core *core, const struct rpc_request *request)
         return;
     }
     *serve = (struct stored_serve){.origin = request->origin,
+                                   .handle = handle,
                                    .frame = blob_ref(request->frame),
                                    .cursor = cursor_of(ask.files.items),
                                    .left = ask.files.count,
                                    .run = 1};
     key_listing(&serve->end, files_directory(), UINT64_MAX, slice_of(NULL, 0));
+    if (paced_stored_request_decode(request->params, &paced))
+        sum_pacing_init(core, &serve->pacing, paced.priority);
+    else
+        serve->pacing.reply_us = UINT64_MAX; /* an older member needs all sizes in one reply */
     if (next_file(serve))
-        scan_next(core, serve, handle);
+        sum_pacing_next(core, &serve->pacing, scan_on_turn);
     else
         serve_finish(core, handle, TOYSTORE_OK);
 }

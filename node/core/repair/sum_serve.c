@@ -1,6 +1,6 @@
 /* sum_serve: serves METHOD_SUM from the listing index. It scans 1,000 entries at a time, so that
- * other work can run in between. The reply has the totals of inline files, and lists the
- * directories and the files with a file record. */
+ * other work can run in between, paced as the request says. The reply has the totals of inline
+ * files, and lists the directories and the files with a file record. */
 #include "core/repair/sum_serve.h"
 #include "core/coord/coord_priv.h"
 #include "core/repair/entropy.h"
@@ -13,12 +13,16 @@
 enum {
     SERVES_MAX = 1024,
     SCAN_MAX = 1000,
+    REPLY_AFTER_MS = 1000,
     ENTRIES_MAX = 1 << 17, /* per reply */
     BYTES_MAX = 1 << 20    /* per reply */
 };
 
 struct sum_serve {
     struct rpc_origin origin;
+    pool_handle handle;
+    struct sum_pacing pacing;
+    struct buf from;    /* the index key at which the next scan begins */
     struct blob *frame; /* of the request */
     struct sum_request ask;
     bool all_partitions; /* the request covers every partition */
@@ -38,6 +42,20 @@ bool sum_can_count(struct core *core, uint32_t partition)
            state->held.layout >= view_oldest(core)->number && !entropy_behind(core, partition);
 }
 
+void sum_pacing_init(const struct core *core, struct sum_pacing *pacing, uint32_t priority)
+{
+    *pacing = (struct sum_pacing){.priority = pace_priority_decode(priority),
+                                  .reply_us = core->now_us + REPLY_AFTER_MS * UINT64_C(1000)};
+}
+
+void sum_pacing_next(struct core *core, struct sum_pacing *pacing, pace_run_fn *scan)
+{
+    if (pacing->step.state == STEP_RUNNING && !pace_should_yield(core, &pacing->step))
+        scan(core, &pacing->step);
+    else
+        pace_request(core, &pacing->step, PACE_LOOP, pacing->priority, scan);
+}
+
 static bool is_requested(const struct sum_request *ask, uint32_t partition)
 {
     size_t byte = partition / 8;
@@ -46,6 +64,7 @@ static bool is_requested(const struct sum_request *ask, uint32_t partition)
 
 static void serve_free(struct sum_serve *serve)
 {
+    buf_free(&serve->from);
     buf_free(&serve->directories);
     buf_free(&serve->records);
     buf_free(&serve->items);
@@ -80,6 +99,7 @@ static void serve_end(struct core *core, pool_handle handle, struct sum_reply *r
     reply->items = (struct wire_list){serve->item_count, buf_slice(&serve->items)};
     sum_reply_encode(&out, reply);
     rpc_reply(core, &serve->origin, &out);
+    pace_end(core, &serve->pacing.step);
     serve_free(serve);
     pool_delete(&core->sum_serves->sums, handle);
 }
@@ -133,26 +153,26 @@ static void finish_item(struct sum_serve *serve)
     serve->directories.size = serve->records.size = 0;
 }
 
-static bool is_full(const struct sum_serve *serve)
+static bool is_full(const struct core *core, const struct sum_serve *serve)
 {
-    return serve->entries >= ENTRIES_MAX ||
+    return serve->entries >= ENTRIES_MAX || core->now_us >= serve->pacing.reply_us ||
            serve->items.size + serve->directories.size + serve->records.size >= BYTES_MAX;
 }
 
 /* ---- scanning the directories in turn ---- */
 
-static void serve_scan(struct core *core, struct sum_serve *serve, pool_handle handle,
-                       uint64_t after, struct slice after_name);
+static void serve_scan(struct core *core, struct sum_serve *serve, uint64_t after,
+                       struct slice after_name);
 
 static void serve_next(struct core *core, struct sum_serve *serve, pool_handle handle)
 {
     bool more = serve->at < serve->ask.prefixes.count;
-    if (!more || is_full(serve))
+    if (!more || is_full(core, serve))
         serve_end(core, handle, &(struct sum_reply){.status = TOYSTORE_OK, .done = serve->at});
     else if (!wire_get_BYTES(&serve->cursor, &serve->prefix))
         serve_end(core, handle, &(struct sum_reply){.status = TOYSTORE_INVALID});
     else
-        serve_scan(core, serve, handle, serve->at == 0 ? serve->ask.after : 0,
+        serve_scan(core, serve, serve->at == 0 ? serve->ask.after : 0,
                    serve->at == 0 ? serve->ask.after_name : slice_of(NULL, 0));
 }
 
@@ -169,8 +189,8 @@ static void scan_on_result(struct core *core, const struct core_event *event, st
     serve->entries += event->pair_count + 1;
     if (event->status != 0 || (event->more && last.name.size == 0)) {
         serve_end(core, resume.handle, &(struct sum_reply){.status = TOYSTORE_IO});
-    } else if (event->more && !is_full(serve)) {
-        serve_scan(core, serve, resume.handle, last.cookie, last.name);
+    } else if (event->more && !is_full(core, serve)) {
+        serve_scan(core, serve, last.cookie, last.name);
     } else if (event->more) {
         finish_item(serve);
         serve_end(core, resume.handle,
@@ -185,18 +205,24 @@ static void scan_on_result(struct core *core, const struct core_event *event, st
     }
 }
 
-static void serve_scan(struct core *core, struct sum_serve *serve, pool_handle handle,
-                       uint64_t after, struct slice after_name)
+static void scan_on_turn(struct core *core, struct pace_step *step)
 {
-    struct buf from = {0}, to = {0};
-    key_listing(&from, serve->prefix, after, after_name);
-    if (after_name.size > 0)
-        buf_append(&from, "", 1); /* after that name */
+    const struct sum_serve *serve = container_of(step, struct sum_serve, pacing.step);
+    struct buf to = {0};
     key_listing(&to, serve->prefix, UINT64_MAX, slice_of(NULL, 0));
-    disk_scan(core, TOYSTORE_LISTING, buf_slice(&from), buf_slice(&to), SCAN_MAX,
-              resume_to(scan_on_result, handle, 0));
-    buf_free(&from);
+    disk_scan(core, TOYSTORE_LISTING, buf_slice(&serve->from), buf_slice(&to), SCAN_MAX,
+              resume_to(scan_on_result, serve->handle, 0));
     buf_free(&to);
+}
+
+static void serve_scan(struct core *core, struct sum_serve *serve, uint64_t after,
+                       struct slice after_name)
+{
+    serve->from.size = 0;
+    key_listing(&serve->from, serve->prefix, after, after_name);
+    if (after_name.size > 0)
+        buf_append(&serve->from, "", 1); /* after that name */
+    sum_pacing_next(core, &serve->pacing, scan_on_turn);
 }
 
 /* ---- entry point ---- */
@@ -229,6 +255,7 @@ static void reply_partitions(struct core *core, const struct rpc_request *reques
 void sum_handle(struct core *core, const struct rpc_request *request)
 {
     struct sum_request ask;
+    struct paced_sum_request paced;
     pool_handle handle;
     if (!sum_request_decode(request->params, &ask)) {
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "Sum");
@@ -260,9 +287,12 @@ void sum_handle(struct core *core, const struct rpc_request *request)
         return;
     }
     *serve = (struct sum_serve){.origin = request->origin,
+                                .handle = handle,
                                 .frame = blob_ref(request->frame),
                                 .ask = ask,
                                 .all_partitions = all_partitions,
                                 .cursor = cursor_of(ask.prefixes.items)};
+    bool is_paced = paced_sum_request_decode(request->params, &paced);
+    sum_pacing_init(core, &serve->pacing, is_paced ? paced.priority : PACE_FOREGROUND);
     serve_next(core, serve, handle);
 }

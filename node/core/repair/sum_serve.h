@@ -4,6 +4,7 @@
 
 #include "base/pool.h"
 #include "core/rpc/rpc.h"
+#include "core/state/pace.h"
 
 /* Requests that are being served. */
 struct sum_serves {
@@ -14,6 +15,17 @@ void sum_serves_free(struct sum_serves *serves);
 /* Initialize and free the pool of METHOD_STORED requests (file_sizes_serve.c). */
 void stored_serves_init(struct pool *pool);
 void stored_serves_free(struct pool *pool);
+
+/* The turns of one request. */
+struct sum_pacing {
+    struct pace_step step;
+    enum pace_priority priority;
+    uint64_t
+        reply_us; /* the reply is then sent with what has been read, lest the request time out */
+};
+void sum_pacing_init(const struct core *core, struct sum_pacing *pacing, uint32_t priority);
+/* Calls `scan` when the request has its turn, possibly before returning. */
+void sum_pacing_next(struct core *core, struct sum_pacing *pacing, pace_run_fn *scan);
 
 /* Whether this node is a replica of the partition and, as far as it knows, has all of its data. */
 bool sum_can_count(struct core *core, uint32_t partition);

@@ -1,7 +1,8 @@
 # Each job counts its work at two sizes of the store, so that one that starts to grow fails here.
 # The value is the function that the test wraps, if any.
 foreach name, wrapped : {'check_attempts': 'survey_start', 'check_size': 'base_realloc', 'clean_end': '',
-                         'differences': '', 'early_expiry': 'body_measure', 'repair_pace': '', 'start': ''}
+                         'differences': '', 'early_expiry': 'body_measure', 'repair_pace': '', 'start': '',
+                         'usage_size': 'base_realloc'}
   program = executable('scenario_' + name, 'test_' + name + '.c', include_directories: include,
                        link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads],
                        link_args: wrapped != '' ? '-Wl,--wrap=' + wrapped : [])

@@ -14,6 +14,7 @@ cli_tests = [
   'log',
   'odd_names',
   'quota',
+  'quota_counts',
   'ring_plan',
   'stalled_mount',
   'status_bars',

@@ -90,8 +90,7 @@ ts 1 quota few none || fail "the quota of files does not end"
 # The quota may have refused the last write just below its limit. `put` is counted, but never refused.
 ts 1 put photos/beyond <"$work/four" || fail "put is refused"
 http_refuses() { [ "$(curl -s -o "$work/said" -w '%{http_code}' -T "$work/a.count" "http://127.0.0.1:8080/photos/$EPOCHREALTIME")" = 507 ]; }
-# Only a recount finds that put, and a counter pauses for 20 times the duration of its last count.
-wait_for 90 http_refuses || fail "HTTP does not refuse with 507: $(cat "$work/said")"
+wait_for 20 http_refuses || fail "HTTP does not refuse with 507: $(cat "$work/said")"
 
 # Who deletes may write at once; a mount and the node that counts die in the middle.
 rm -r "$a/photos"/*

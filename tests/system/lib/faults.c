@@ -12,6 +12,7 @@
  * FAULTS_NOTES  a directory: the note of a pack file goes into a file there, named by its inode
  *               number and base name. The attribute changes the pack's ctime, after which the
  *               node distrusts the pack until it has read it back.
+ * FAULTS_SCANS  while this file exists, a scan takes 100 ms for each key that contains "slow-to-scan"
  * FAULTS_CLOCK  a file with a number: by so many seconds the wall clock is ahead
  *
  * TOYSTORE_CLOCK_SHIFT_US puts the wall clock further ahead, for every process of a test; see
@@ -291,6 +292,21 @@ int syncfs(int fd)
     if (getenv("FAULTS_POWER") != NULL && concerned(fd, ""))
         return nftw(getenv("FAULTS_DIRECTORY"), sync_entry, 16, FTW_PHYS);
     return real(fd);
+}
+
+/* ---- scans of the database ---- */
+
+typedef const char *iterator_key_fn(const void *, size_t *);
+iterator_key_fn rocksdb_iter_key;
+
+const char *rocksdb_iter_key(const void *iterator, size_t *size)
+{
+    static const char word[] = "slow-to-scan";
+    REAL("rocksdb_iter_key", iterator_key_fn)
+    const char *key = real(iterator, size), *file = getenv("FAULTS_SCANS");
+    if (file != NULL && memmem(key, *size, word, sizeof word - 1) && access(file, F_OK) == 0)
+        usleep(100000);
+    return key;
 }
 
 #endif

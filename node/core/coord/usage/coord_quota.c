@@ -3,6 +3,7 @@
  * quota's name (quota/counter.c). */
 #include "core/coord/coord_priv.h"
 #include "core/coord/quorum_call.h"
+#include "core/coord/usage/usage.h"
 #include "core/members/protocol.h"
 #include "core/view/view.h"
 
@@ -29,28 +30,44 @@ static void use_on_reply(struct core *core, uint64_t handle, uint64_t index,
     use.done(core, use.done_handle, &result);
 }
 
+node_id coord_first_replica(struct core *core, struct slice key)
+{
+    struct electorate electorate;
+    view_electorate_key(core, key, 0, 0, &electorate);
+    uint32_t reachable = electorate_reachable(core, view_partition_of(core, key), &electorate);
+    uint32_t first = view_first(core, &electorate, reachable);
+    return first != 0 ? electorate.members[__builtin_ctz(first)] : 0;
+}
+
 void coord_use(struct core *core, const struct toystore_request *request, ask_done_fn *done,
                uint64_t handle)
 {
     pool_handle own;
-    struct slice key = slice_public(request->key);
-    struct electorate electorate;
     if (!protocol_allows(core, PROTOCOL_QUOTAS)) {
         ask_refuse(core, done, handle, TOYSTORE_NO_METHOD,
                    "some members of the cluster are older and know no quotas");
         return;
     }
-    view_electorate_key(core, key, 0, 0, &electorate);
-    uint32_t reachable = electorate_reachable(core, view_partition_of(core, key), &electorate);
-    uint32_t first = view_first(core, &electorate, reachable);
+    node_id first = coord_first_replica(core, slice_public(request->key));
     struct coord_use *use = first != 0 ? pool_new(&core->coord->uses, &own) : NULL;
     if (use == NULL) {
         ask_refuse(core, done, handle, first != 0 ? TOYSTORE_BUSY : TOYSTORE_UNAVAILABLE, "");
         return;
     }
     *use = (struct coord_use){done, handle};
-    rpc_call(core, electorate.members[__builtin_ctz(first)], METHOD_USE,
-             blob_copy(slice_public(request->value)), USE_TIMEOUT_MS, use_on_reply, own, 0);
+    rpc_call(core, first, METHOD_USE, blob_copy(slice_public(request->value)), USE_TIMEOUT_MS,
+             use_on_reply, own, 0);
+}
+
+void coord_use_of(struct core *core, const struct quota_item *item, struct use_aged_request request,
+                  ask_done_fn *done, uint64_t handle)
+{
+    char key[PART_KEY_SIZE_MAX];
+    struct buf value = {0};
+    request.teller = core->session;
+    struct toystore_request use = quota_request(item, request, key, &value);
+    coord_use(core, &use, done, handle);
+    buf_free(&value);
 }
 
 void coord_use_init(struct coord *coord)

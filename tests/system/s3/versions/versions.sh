@@ -12,3 +12,4 @@ start_mount m --seed "$(host 1)"
 for i in 1 2 3; do wait_for 60 has_versions "$i" || die "node $i does not speak protocol 7"; done
 python3 "$here/versions.py" || fail "versions"
 python3 "$here/locks.py" || fail "locks"
+python3 "$here/quota_reports.py" || fail "quota reports"

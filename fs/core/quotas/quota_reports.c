@@ -1,0 +1,141 @@
+/* Reports of this file system's changes to the counters of the quotas. Each reply has the usage.
+ * If a report fails, the last usage stays in force, and the report is repeated. */
+#include "fs/core/quotas/quotas_priv.h"
+
+#include <stdlib.h>
+
+enum {
+    REPORT_MS = 2000,
+    FLUSH_REPORTS = 2 /* the second one goes to the next replica, if the counter has just failed */
+};
+
+struct usage_call {
+    struct fs *fs;
+    struct toystore_op file;
+};
+
+static void flush_quota(struct fs *fs, struct quota *quota)
+{
+    if (quota->asking)
+        return;
+    if (quota_report_is_empty(&quota->change))
+        quota->flush_reports = 0;
+    if (quota->flush_reports == 0)
+        return;
+    quota->flush_reports--;
+    quotas_ask_use(fs, quota);
+}
+
+static void requeue_report(struct quota *quota)
+{
+    for (enum quota_kind k = 0; k < QUOTA_KINDS; k++)
+        quota->used[k] += quota->told.added[k];
+    quota_report_failed(&quota->told);
+    quota_report_merge(&quota->change, &quota->told);
+}
+
+static void report_on_reply(void *arg, const struct toystore_result *result)
+{
+    struct usage_call usage_call = *(struct usage_call *)arg;
+    struct fs *fs = usage_call.fs;
+    struct quota *quota = quotas_find(fs->quotas, &usage_call.file);
+    struct use_reply reply;
+    struct use_aged_reply aged;
+    free(arg);
+    if (quota == NULL)
+        return;
+    bool is_first_of_older = false;
+    quota->asking = false;
+    quota->answered_ns = fs_now_ns(fs);
+    if (result->status == TOYSTORE_OK && result->version_count > 0 &&
+        use_reply_decode(slice_from(result->versions[0].value), &reply) &&
+        reply.status == TOYSTORE_OK) {
+        is_first_of_older = reply.known && !quota->known && quotas_are_enforced(fs) &&
+                            !use_aged_reply_decode(slice_from(result->versions[0].value), &aged);
+        quota->known = reply.known;
+        if (reply.known || quota->counting_ns == 0)
+            quota->counting_ns = reply.known ? 0 : quota->answered_ns;
+        quota->used[QUOTA_BYTES] = reply.bytes;
+        quota->used[QUOTA_FILES] = reply.files;
+    } else {
+        requeue_report(quota);
+        quotas_report_soon(fs);
+    }
+    quota->told = (struct quota_report){0};
+    /* A counter of protocol version 7 has counted before this reply, and ignores the additions in
+     * the next report. Send that report now, before anything more is written. */
+    if (is_first_of_older) {
+        memset(quota->change.added, 0, sizeof quota->change.added);
+        quotas_ask_use(fs, quota);
+    }
+    flush_quota(fs, quota);
+    waitq_wake(&quota->waiting, 0);
+}
+
+void quotas_ask_use(struct fs *fs, struct quota *quota)
+{
+    if (quota->asking)
+        return;
+    char key[PART_KEY_SIZE_MAX];
+    struct buf value = {0};
+    struct quota_item item = {.file = op_from_public(quota->file),
+                              .prefix = blob_slice(quota->prefix),
+                              .bytes = quota->limits[QUOTA_BYTES],
+                              .files = quota->limits[QUOTA_FILES]};
+    struct use_aged_request use = quota_report_encode(&quota->change, fs_now_ns(fs) / 1000);
+    use.teller = op_from_public(fs_session(fs)).session;
+    struct toystore_request request = quota_request(&item, use, key, &value);
+    quota->told = quota->change;
+    quota->change = (struct quota_report){0};
+    quota->asking = true;
+    struct usage_call *usage_call = base_alloc(sizeof *usage_call);
+    *usage_call = (struct usage_call){fs, quota->file};
+    fs_submit(fs, &request, report_on_reply, usage_call);
+    buf_free(&value);
+}
+
+static void report_on_timer(void *arg)
+{
+    struct fs *fs = arg;
+    struct quotas *quotas = fs->quotas;
+    uint64_t now_ns = fs_now_ns(fs);
+    quotas->timer = 0;
+    if (quotas->unlisted.count > 0) {
+        quotas_refresh_list(fs);
+        quotas_report_soon(fs);
+    }
+    for (size_t i = 0; i < quotas->count; i++) {
+        struct quota *quota = quotas->all[i];
+        bool is_in_use = quota->used_ns != 0 && now_ns - quota->used_ns <= IN_USE_NS;
+        if (quota_report_is_empty(&quota->change) && !(is_in_use && quotas_are_enforced(fs)))
+            continue;
+        quotas_ask_use(fs, quota);
+        quotas_report_soon(fs);
+    }
+}
+
+void quotas_report_soon(struct fs *fs)
+{
+    if (fs->quotas->timer == 0)
+        fs->quotas->timer = fs->face.after(fs->face.arg, REPORT_MS, report_on_timer, fs);
+}
+
+void quotas_in_use(struct fs *fs, struct quota *quota)
+{
+    quota->used_ns = fs_now_ns(fs);
+    quotas_report_soon(fs);
+}
+
+void quotas_flush(struct fs *fs)
+{
+    struct quotas *quotas = fs->quotas;
+    if (quotas == NULL)
+        return;
+    if (quotas->unlisted.count > 0)
+        quotas_refresh_list(fs);
+    quotas->flushes = quotas->looking;
+    for (size_t i = 0; i < quotas->count; i++) {
+        quotas->all[i]->flush_reports = FLUSH_REPORTS;
+        flush_quota(fs, quotas->all[i]);
+    }
+}

@@ -1,0 +1,153 @@
+/* census: the arithmetic of a directory usage count (PROTOCOL 14), in a fixed amount of memory.
+ *
+ * A census hands out *tasks*, each of which needs a request, and takes them back with their
+ * replies. Whatever grows with the tree is in a sorter, which also brings duplicates together. A
+ * census uses nothing of the core, so census_advance() can run on a thread that may block. */
+#ifndef TOYSTORE_CORE_COORD_USAGE_CENSUS_H
+#define TOYSTORE_CORE_COORD_USAGE_CENSUS_H
+
+#include "base/list.h"
+#include "base/sorter.h"
+#include "wire/messages.h"
+
+enum {
+    CENSUS_BATCHES = 4,      /* requests of a round, before they are divided among members */
+    CENSUS_LOOKUPS = 64,     /* gets of a round */
+    CENSUS_LINES_MAX = 8192, /* subdirectories in a result */
+    CENSUS_CACHED_LINES = 1024
+};
+
+/* A *line* is a subdirectory of the top directory, with all below it. Line 0 has the rest. */
+enum place_kind {
+    PLACE_TOP,
+    PLACE_LINE,
+    PLACE_BELOW,
+    PLACE_ANNEX /* its subdirectories are annexes too, and none counts as a directory */
+};
+
+/* A directory to read, or the directory of an entry to get. */
+struct sum_place {
+    uint32_t line;
+    enum place_kind kind;
+    size_t at, size; /* of its prefix, or of the entry's key, in the task's text */
+};
+
+struct sum_file {
+    struct op_id file;
+    uint64_t twin; /* rules/annex.h; 0: none */
+    uint32_t line;
+};
+
+/* What a lookup has found. The task's reply has the prefix of a directory. */
+struct sum_entry {
+    uint32_t kind, flags;
+    struct op_id file;
+    uint64_t size;
+};
+
+struct sum_task {
+    struct list link;
+    enum sum_task_kind { TASK_DIRECTORIES, TASK_LOOKUP, TASK_FILES } kind;
+    struct blob *items, *text; /* sum_file for TASK_FILES, otherwise sum_place */
+    /* The position to continue at. It is valid on every replica. */
+    size_t done;
+    uint64_t after;
+    struct blob *after_name;
+    node_id member;          /* 0: none is chosen */
+    struct blob *partitions; /* the bitmap of those that TASK_DIRECTORIES covers; NULL: all */
+    struct blob *reply;      /* NULL: the request has yet to succeed */
+    struct sum_entry entry;
+};
+
+struct sum_amount {
+    uint64_t bytes, files, directories;
+};
+
+struct census {
+    enum census_phase {
+        CENSUS_DIRECTORIES, /* reads one level of the tree */
+        CENSUS_ENTRIES,     /* gets the entries of that level for which the index is not enough */
+        CENSUS_FILES,       /* requests the sizes of the files that have a file record */
+        CENSUS_COMPLETE,    /* `result` is set */
+        CENSUS_MALFORMED    /* a reply was malformed, and may have been counted in part */
+    } phase;
+    struct list tasks;
+    struct buf result; /* an encoded struct sums */
+    struct scratch scratch;
+
+    /* census_walk.c */
+    bool is_of_root;
+    struct sorter level, next_level, entries, directories;
+    uint32_t depth;
+    struct hash128 last_place;
+    uint64_t level_digest, earlier_digest;
+
+    /* census_files.c */
+    struct sorter files, twins;
+    struct op_id last_file;
+
+    /* census_lines.c */
+    size_t lines_wanted;
+    uint32_t line_count;
+    struct sum_amount total;
+    struct sorter lines;
+    struct cached_line {
+        uint32_t line;
+        struct sum_amount amount;
+    } * cached_lines;
+};
+
+/* ---- census.c ---- */
+
+/* Begins the count of the directory with this prefix. The census must not be moved. */
+void census_init(struct census *census, struct slice prefix, size_t lines_wanted,
+                 size_t buffer_size);
+void census_free(struct census *census);
+/* Counts the replies, frees the finished tasks, and adds new ones. Without scratch.file, the
+ * sorters grow in memory. After scratch.error, the census can only be freed. */
+void census_advance(struct census *census);
+size_t census_buffered_bytes(const struct census *census);
+
+/* Appends a task, which takes over both references. `text` may be NULL. */
+struct sum_task *census_add_task(struct census *census, enum sum_task_kind kind, struct blob *items,
+                                 struct blob *text);
+void sum_task_free(struct sum_task *task);
+size_t sum_task_count(const struct sum_task *task); /* of its items */
+struct sum_file sum_task_file(const struct sum_task *task, size_t index);
+/* Returns the place, and in `ret_text` its prefix or key. */
+struct sum_place sum_task_place(const struct sum_task *task, size_t index, struct slice *ret_text);
+
+static inline struct sum_task *sum_task_of(struct list *link)
+{
+    return container_of(link, struct sum_task, link);
+}
+
+/* Each census_next_*() adds a task, or returns false if its phase needs no more. Each
+ * census_take_*() counts a task's reply and advances the task, or returns false if the reply is
+ * malformed. */
+
+/* ---- census_walk.c ---- */
+
+void census_begin_walk(struct census *census, struct slice prefix);
+bool census_next_directories(struct census *census);
+bool census_take_directories(struct census *census, struct sum_task *task);
+bool census_next_entry(struct census *census);
+void census_take_entry(struct census *census, struct sum_task *task);
+/* Begins the next level. If there is none, counts each directory once and returns false. */
+bool census_descend(struct census *census);
+
+/* ---- census_files.c ---- */
+
+void census_add_file(struct census *census, struct sum_file file);
+bool census_next_files(struct census *census);
+bool census_take_files(struct census *census, struct sum_task *task);
+void census_count_twins(struct census *census);
+
+/* ---- census_lines.c ---- */
+
+/* Returns the number of a new line, or 0 if the result is to have no lines. */
+uint32_t census_new_line(struct census *census, struct slice name);
+void census_count(struct census *census, uint32_t line, struct sum_amount amount);
+void census_encode_result(struct census *census);
+
+#endif

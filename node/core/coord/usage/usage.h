@@ -1,0 +1,31 @@
+/* usage: what other modules need of usage counts and quota reports, beside coord_sum() and
+ * coord_use() in coord.h. */
+#ifndef TOYSTORE_CORE_COORD_USAGE_USAGE_H
+#define TOYSTORE_CORE_COORD_USAGE_USAGE_H
+
+#include "core/coord/coord.h"
+#include "core/state/pace.h"
+#include "rules/quota.h"
+
+/* Like coord_sum(), but the replicas pace their scans. Returns the count's handle, or 0 if `done`
+ * will get a refusal. */
+uint64_t coord_sum_paced(struct core *core, const struct toystore_request *request,
+                         enum pace_priority priority, ask_done_fn *done, uint64_t handle);
+/* Ends a count without calling its `done`. Does nothing if it has ended. */
+void coord_sum_cancel(struct core *core, uint64_t count);
+
+/* Returns the first reachable replica of the key, or 0 if there is none. */
+node_id coord_first_replica(struct core *core, struct slice key);
+/* Like coord_use(), for the quota in `item`. Fills in the request's fields that name the quota. */
+void coord_use_of(struct core *core, const struct quota_item *item, struct use_aged_request request,
+                  ask_done_fn *done, uint64_t handle);
+
+/* Notes a change below the directory with this prefix. If the directory has a quota, its counter
+ * gets a report within about a second. */
+void quota_relay_add(struct core *core, struct slice prefix, const struct quota_report *change);
+/* Returns true if the directory had a quota when this node last read their list. */
+bool quota_relay_knows(const struct core *core, struct slice prefix);
+/* Reads that list again soon. */
+void quota_relay_refresh(struct core *core);
+
+#endif
