@@ -138,6 +138,25 @@ def usage(bench):
 
 
 @job()
+def quota(bench):
+    """Measures the first count, and then a write and a query, which must not count again."""
+    cluster = bench.cluster
+
+    def is_counted():
+        shown = json.loads(read_text(cluster.command("--json", "quota")))[0]
+        return shown["counted"] and not shown["counting"]
+    with bench.measure("quota: first count"):
+        cluster.command("quota", "data", "1P")
+        cluster.wait_for(is_counted)
+    cluster.stop(1)
+    bench.serve()
+    with bench.measure("quota: put and query after a restart"):
+        cluster.command("put", "data/new", "value")
+        if not is_counted():
+            raise Failed("the quota is counted again")
+
+
+@job()
 def sweep(bench):
     """The short probe interval shortens the wait for a dead mount from minutes to seconds."""
     cluster, soon = bench.cluster, ["--probe-interval", 20]
