@@ -12,7 +12,8 @@
  * FAULTS_NOTES  a directory: the note of a pack file goes into a file there, named by its inode
  *               number and base name. The attribute changes the pack's ctime, after which the
  *               node distrusts the pack until it has read it back.
- * FAULTS_SCANS  while this file exists, a scan takes 100 ms for each key that contains "slow-to-scan"
+ * FAULTS_SCANS  while this file exists, a listing or usage count takes 100 ms for each name
+ *               "slow-to-scan"; scans of the records are not delayed
  * FAULTS_CLOCK  a file with a number: by so many seconds the wall clock is ahead
  *
  * TOYSTORE_CLOCK_SHIFT_US puts the wall clock further ahead, for every process of a test; see
@@ -301,10 +302,12 @@ iterator_key_fn rocksdb_iter_key;
 
 const char *rocksdb_iter_key(const void *iterator, size_t *size)
 {
+    enum { NAME_AT = 24 }; /* in a row of the listing index's main range */
     static const char word[] = "slow-to-scan";
     REAL("rocksdb_iter_key", iterator_key_fn)
     const char *key = real(iterator, size), *file = getenv("FAULTS_SCANS");
-    if (file != NULL && memmem(key, *size, word, sizeof word - 1) && access(file, F_OK) == 0)
+    if (file != NULL && *size == NAME_AT + sizeof word - 1 &&
+        memcmp(key + NAME_AT, word, sizeof word - 1) == 0 && access(file, F_OK) == 0)
         usleep(100000);
     return key;
 }

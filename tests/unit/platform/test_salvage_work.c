@@ -196,8 +196,9 @@ static unsigned count_lost(void)
     unsigned lost = 0;
     struct toystore_store *store = open_store();
     /* The sorted index may have lost rows too, so the node must build it again. */
-    assert_int_equal(store_rocksdb.get(store, TOYSTORE_META, bytes_of(slice_str(META_LISTING_BUILD)),
-                                       note_version, &(int){0}),
+    assert_int_equal(store_rocksdb.get(store, TOYSTORE_META,
+                                       bytes_of(slice_str(META_LISTING_BUILD)), note_version,
+                                       &(int){0}),
                      -ENOENT);
     for (unsigned i = 0; i < key_count; i++) {
         int version = 0;
