@@ -132,10 +132,10 @@ def memory_grows(costs, sizes):
 
 def cost_grows(costs):
     grows = False
-    for row, beyond in BOUNDED_ROWS.items():
+    for row, (reference, beyond) in BOUNDED_ROWS.items():
         sizes = sorted(size for size in costs.get(row, ()) if size >= beyond)
         for size, field in itertools.product(sizes[1:], ("rows read", "CPU, s")):
-            if costs[row][size][field] > COST_GROWTH_MAX * costs[row][sizes[0]][field]:
+            if costs[row][size][field] > COST_GROWTH_MAX * costs[reference][sizes[0]][field]:
                 print(f"With {size} names, '{field}' is over twice that with {sizes[0]}: {row}")
                 grows = True
     return grows

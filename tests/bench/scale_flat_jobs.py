@@ -11,7 +11,7 @@ from s3client import Client as S3Client
 from scale_cluster import Failed, s3_address
 from scale_jobs import job
 
-BOUNDED_ROWS = {}  # the cost of each must not grow beyond that in a directory of so many names
+BOUNDED_ROWS = {}  # for each: the row, and the least size of its directory, whose cost it must not outgrow
 BUCKETS = "plain", "versioned"
 BATCH = 100  # the keys of a page by marker, and the names that a queue's consumer takes at once
 LEASE_S = 2
@@ -19,9 +19,19 @@ LEFT_IN_QUEUE = 1000
 UNCACHED_NAMES = 100_000  # a mount caches all of a smaller directory, and then hardly asks the nodes
 
 
-def measure_bounded(bench, name, beyond=0):
-    BOUNDED_ROWS[name] = beyond
+def measure_bounded(bench, name, beyond=0, reference=None):
+    BOUNDED_ROWS[name] = reference or name, beyond
     return bench.measure(name)
+
+
+def measure_cheapest(bench, row, action, beyond=0):
+    passes = []
+    for _ in range(1 if bench.is_quick else len(bench.cluster.nodes)):
+        with measure_bounded(bench, row, beyond):
+            action()
+        passes.append(bench.cluster.costs[row])
+        time.sleep(LEASE_S if beyond and not bench.is_quick else 0)  # or a mount answers from its cache
+    bench.cluster.costs[row] = min(passes, key=lambda cost: cost["CPU, s"])
 
 
 def names_per_row(bench):
@@ -54,7 +64,7 @@ def list_page(clients, bucket, query, count, element="Key"):
 def measure_passes(bench, name, action):
     """The cold pass has to open tables, and to read the objects from the disk. Once every replica has
     cached those blocks, the cheapest of three passes counts. Each asks another node for a given page."""
-    costs, others = bench.cluster.costs, range(0 if bench.is_quick else len(bench.cluster.nodes) - 1)
+    others = range(0 if bench.is_quick else len(bench.cluster.nodes) - 1)
     for bucket in BUCKETS:
         with bench.measure(f"S3, {bucket}: {name}, cold"):
             action(bucket)
@@ -62,12 +72,7 @@ def measure_passes(bench, name, action):
             action(bucket)
     time.sleep(0 if bench.is_quick else LEASE_S)
     for bucket in BUCKETS:
-        row, passes = f"S3, {bucket}: {name}", []
-        for _ in range(1 + len(others)):
-            with measure_bounded(bench, row):
-                action(bucket)
-            passes.append(costs[row])
-        costs[row] = min(passes, key=lambda cost: cost["CPU, s"])
+        measure_cheapest(bench, f"S3, {bucket}: {name}", lambda: action(bucket))
 
 
 @job(nodes=3)
@@ -116,15 +121,19 @@ def consume(path, count):
 
 @job(nodes=3)
 def flat_queue(bench):
-    """Emptying is linear if neither the first nor the last names cost more in a larger queue."""
+    """Emptying is linear if neither the first nor the last names cost more than the first of a smaller queue."""
     mount, count = bench.cluster.mount(), names_per_row(bench)
     for bucket in BUCKETS:
         queue = f"{mount}/{bucket}-queue"
-        with measure_bounded(bench, f"ls, {bucket}: {LEFT_IN_QUEUE} names after deletions", UNCACHED_NAMES):
+        row = f"ls, {bucket}: {LEFT_IN_QUEUE} names after deletions"
+        with bench.measure(f"{row}, cold"):  # has to open tables, which are larger in a larger store
             expect(len(os.listdir(queue)), LEFT_IN_QUEUE, f"names in {queue}")
-        with measure_bounded(bench, f"queue, {bucket}: the first {count} names", UNCACHED_NAMES):
+        time.sleep(0 if bench.is_quick else LEASE_S)
+        measure_cheapest(bench, row, lambda: os.listdir(queue), UNCACHED_NAMES)
+        first = f"queue, {bucket}: the first {count} names"
+        with measure_bounded(bench, first, UNCACHED_NAMES):
             consume(f"{mount}/{bucket}", count)
-        with measure_bounded(bench, f"queue, {bucket}: the last {count} names", UNCACHED_NAMES):
+        with measure_bounded(bench, f"queue, {bucket}: the last {count} names", UNCACHED_NAMES, first):
             consume(queue, count)
         expect(len(os.listdir(queue)), LEFT_IN_QUEUE - count, f"names in {queue}")
 

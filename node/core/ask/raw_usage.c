@@ -89,7 +89,7 @@ void raw_account(struct core *core, const struct raw *raw, const struct toystore
 {
     const struct raw_replaced *old = &raw->replaced;
     uint64_t bytes = stored_blocks(raw->request.value.size);
-    struct quota_report change = {0};
+    struct quota_report change;
     if (result->status != TOYSTORE_OK && result->status != TOYSTORE_INDETERMINATE)
         return;
     bool is_sure = result->status == TOYSTORE_OK && !raw->request.retry;

@@ -305,7 +305,7 @@ static void replica_committed(struct core *core, const struct core_event *event,
     if (event->status != 0) {
         if (!op->work.written)
             replica_tree_undo(core, op);
-        if (event->status != -ESHUTDOWN)
+        if (event->status != -ESHUTDOWN && resume.index != BATCH_OPTIONAL) /* its job reports that */
             log_failure(core, event, event->written);
     } else if (op->work.write) {
         core->replica->conflicts += !op->conflicted && replica_conflicted(op);
@@ -366,7 +366,7 @@ void replica_work(struct core *core, struct replica_op *op)
     replica_tree_follow(core, op);
     assert(!op->aside);
     op->queue->committing = op;
-    disk_commit(core, &work->batch, false, resume_to(replica_committed, op->handle, 0));
+    disk_commit(core, &work->batch, false, resume_to(replica_committed, op->handle, work->batch.need));
 }
 
 static void replica_prepare_work(struct core *core, struct replica_op *op)

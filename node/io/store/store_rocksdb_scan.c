@@ -168,6 +168,7 @@ static int consume_fetched(struct consumer *consumer, struct fetch *fetch, struc
     size_t row_count = fetch->rows.size / sizeof *rows, written_count;
     const struct slice *written = written_keys(fetch, &written_count);
     int miss = 0;
+    assert(rows != NULL || row_count == 0);
     for (size_t r = 0, w = 0; !consumer->has_stopped;) {
         int order = r < row_count ? -1 : 1, status;
         if (r == row_count && (w == written_count || fetch->has_more))
