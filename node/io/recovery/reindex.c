@@ -100,7 +100,8 @@ static int put_listing(struct toystore_store *store, struct slice key, const str
     listing_of(record, &listing);
     listing_encode(&value, &listing);
     const struct toystore_write writes[] = {
-        {TOYSTORE_LISTING, .key = bytes_of(buf_slice(&index)), .value = bytes_of(buf_slice(&value))},
+        {TOYSTORE_LISTING, .key = bytes_of(buf_slice(&index)),
+         .value = bytes_of(buf_slice(&value))},
         {TOYSTORE_LISTING, .remove = true, .key = bytes_of(buf_slice(&deleted))}};
     int status = store->ops->write(store, writes, listing.kind == TOYSTORE_TOMBSTONE ? 2 : 1);
     buf_free(&index);
