@@ -196,8 +196,8 @@ enum toystore_request_type {
     TOYSTORE_LIST_AT, /* the same of a LIST */
     TOYSTORE_FOLLOW,  /* for a minute this node is told what others change in the directories `keys`
                        * (the keys below which their entries stand): toystore_on_change */
-    TOYSTORE_SUM,     /* how much stands below a directory: `key` as in LIST; `limit` directories in
-                       * it at most are told of, too. The value is a `sums` of wire/messages.def.
+    TOYSTORE_SUM,     /* returns the usage of a directory, `key` as in LIST, and that of up to `limit`
+                       * of its subdirectories. The value is a `sums` of wire/messages.def.
                        * `deadline_ms` counts from the last progress, unless `after` is 1 */
     TOYSTORE_USE,     /* tells what was added to a quota, `key`, and hears what is used of it. The value
                        * is a `use_request` of wire/messages.def, that of the answer a `use_reply` */

@@ -62,7 +62,7 @@ static void add_lost_files(struct site *site, const json_t *report)
 
 /* Corrupt copies are repaired soon after they were read. Returns true if they have been, or will
  * not be; site->troubles then says why. */
-static bool is_mended(struct site *site, bool still)
+static bool is_repaired(struct site *site, bool still)
 {
     long long missing = field_number(site->progress, "chunks_missing");
     bool ends = true;
@@ -202,7 +202,7 @@ static bool awaits_others(const struct round *round, struct site *site)
         const struct site *other = &round->sites[i];
         if (other == site || other->remote == NULL)
             continue;
-        found += field_number(other->progress, "mended") - other->mended_before +
+        found += field_number(other->progress, "mended") - other->repaired_before +
                  other->missing_before - field_number(other->progress, "chunks_missing");
         is_reading = is_reading || (!other->done && field_is_true(other->progress, "reading"));
     }
@@ -227,7 +227,7 @@ static bool is_done(const struct round *round, struct site *site)
     bool frees = round->unreached == 0 && strcmp(field_text(p, "sweep"), "running") == 0;
     return !frees && field_number(p, "left") <= vain &&
            !json_is_true(json_object_get(p, "reading")) && has_fetched(site) &&
-           is_mended(site, still) && has_recorded_losses(site, still);
+           is_repaired(site, still) && has_recorded_losses(site, still);
 }
 
 /* A node gives up freeing chunks while it cannot reach another replica. Once that replica has

@@ -11,9 +11,9 @@ void repair_print_site(const struct site *site, bool json)
 {
     const json_t *p = site->progress;
     long long read = field_number(p, "read") - site->read_before;
-    long long found = field_number(p, "damaged") - site->damaged_before;
-    long long still = field_number(p, "damaged_now"), damaged = found > still ? found : still;
-    long long mended = field_number(p, "mended") - site->mended_before;
+    long long found = field_number(p, "damaged") - site->corrupt_before;
+    long long still = field_number(p, "damaged_now"), corrupt = found > still ? found : still;
+    long long repaired = field_number(p, "mended") - site->repaired_before;
     long long left = field_number(p, "left"), compared = field_number(p, "partitions") - left;
     long long freed = field_number(p, "chunks_swept") - site->swept_before;
     char *name = json_dumps(json_object_get(p, "name"), JSON_ENCODE_ANY);
@@ -21,14 +21,14 @@ void repair_print_site(const struct site *site, bool json)
         printf("{\"name\": %s, \"compared\": %lld, \"left\": %lld, \"read\": %lld, "
                "\"damaged\": %lld, \"mended\": %lld, \"chunks_missing\": %lld, "
                "\"chunks_freed\": %lld, \"chunks_in_grace\": %lld}\n",
-               name ? name : "\"\"", compared, left, read, damaged, mended,
+               name ? name : "\"\"", compared, left, read, corrupt, repaired,
                field_number(p, "chunks_missing"), freed, field_number(p, "chunks_in_grace"));
     else
         printf(WORDING("%s: %lld partitions compared, %lld waiting for unreachable replicas, %lld "
                        "values scrubbed, %lld corrupt, %lld repaired\n",
                        "%s: %lld partitions compared, %lld wait for owners that cannot be reached, "
                        "%lld copies read, %lld damaged, %lld mended\n"),
-               field_text(p, "name"), compared, left, read, damaged, mended);
+               field_text(p, "name"), compared, left, read, corrupt, repaired);
     free(name);
     fflush(stdout);
     if (!json && freed > 0)

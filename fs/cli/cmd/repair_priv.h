@@ -14,7 +14,7 @@ struct site {
     char address[ADDRESS_SIZE];
     struct remote *remote;
     json_t *progress; /* the latest that the node has sent */
-    long long read_before, damaged_before, mended_before;
+    long long read_before, corrupt_before, repaired_before;
     long long done_before; /* a measure of the work done, at the last poll */
     time_t moved_s;        /* when that measure last changed */
     long long swept_before, missing_before;

@@ -71,8 +71,8 @@ void repair_site_begin(struct round *round, struct site *site)
     json_decref(report);
     repair_site_ask(round, site, ROUND_BEGIN);
     site->read_before = field_number(site->progress, "read");
-    site->damaged_before = field_number(site->progress, "damaged");
-    site->mended_before = field_number(site->progress, "mended");
+    site->corrupt_before = field_number(site->progress, "damaged");
+    site->repaired_before = field_number(site->progress, "mended");
     site->swept_before = field_number(site->progress, "chunks_swept");
     site->passes_before = field_number(site->progress, "fetch_passes");
     site->missing_before = field_number(site->progress, "chunks_missing");
@@ -107,8 +107,8 @@ static void carry_counters(struct site *site, const json_t *last)
         return;
     site->lost_before = 0;
     site->read_before -= field_number(last, "read");
-    site->damaged_before -= field_number(last, "damaged");
-    site->mended_before -= field_number(last, "mended");
+    site->corrupt_before -= field_number(last, "damaged");
+    site->repaired_before -= field_number(last, "mended");
     site->swept_before -= field_number(last, "chunks_swept");
 }
 
@@ -121,9 +121,9 @@ void repair_site_poll(struct round *round, struct site *site)
     if (site_try(site, ROUND_POLL, why))
         return;
     json_t *last = json_incref(site->progress);
-    bool had_mended_all = field_number(last, "damaged") - site->damaged_before <=
-                          field_number(last, "mended") - site->mended_before;
-    if (*field_text(last, "process") != '\0' && had_mended_all && site_reconnect(site)) {
+    bool had_repaired_all = field_number(last, "damaged") - site->corrupt_before <=
+                            field_number(last, "mended") - site->repaired_before;
+    if (*field_text(last, "process") != '\0' && had_repaired_all && site_reconnect(site)) {
         bool has_stopped =
             field_is_true(last, "reading") && !field_is_true(site->progress, "reading");
         carry_counters(site, last);

@@ -15,7 +15,7 @@ enum list_purpose {
     LIST_PREFETCH  /* for the directory cache, which also keeps tombstones; one page only */
 };
 
-/* Why a get must tell what stands at a name. */
+/* Why a listed name must be read with a get. */
 enum list_doubt {
     DOUBT_NOTHING,
     DOUBT_SIBLINGS,
