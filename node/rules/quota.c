@@ -28,10 +28,12 @@ void quota_report_merge(struct quota_report *to, const struct quota_report *from
     }
     to->unreported_us = max_u64(to->unreported_us, from->unreported_us);
     to->tree_left = to->tree_left || from->tree_left;
+    to->is_repeated = to->is_repeated || from->is_repeated;
 }
 
 void quota_report_failed(struct quota_report *report)
 {
+    report->is_repeated = report->is_repeated || has_changes(report);
     for (int k = 0; k < QUOTA_KINDS; k++) {
         report->unsure[k] += report->added[k];
         report->added[k] = 0;
@@ -61,7 +63,8 @@ struct use_aged_request quota_report_encode(const struct quota_report *report, u
         .age_ms = has_changes(report) ? age_ms(report->first_us, now_us) : 0,
         .unsure_bytes = report->unsure[QUOTA_BYTES],
         .unsure_files = report->unsure[QUOTA_FILES],
-        .unreported_ms = report->unreported_us != 0 ? unreported_ms : 0};
+        .unreported_ms = report->unreported_us != 0 ? unreported_ms : 0,
+        .is_repeated = report->is_repeated};
 }
 
 struct quota_report quota_report_decode(const struct use_aged_request *request, uint64_t now_us)
@@ -72,7 +75,8 @@ struct quota_report quota_report_decode(const struct use_aged_request *request, 
         .unsure = {request->unsure_bytes, request->unsure_files},
         .first_us = time_us(request->age_ms, now_us),
         .unreported_us = request->unreported_ms ? time_us(request->unreported_ms, now_us) : 0,
-        .tree_left = request->moved};
+        .tree_left = request->moved,
+        .is_repeated = request->is_repeated};
 }
 
 struct toystore_request quota_request(const struct quota_item *item,

@@ -29,12 +29,14 @@ struct quota_report {
     uint64_t first_us;            /* when the oldest of `added` and `removed` was made */
     uint64_t unreported_us;       /* when the last change was made that no report has; 0: none */
     bool tree_left;               /* a directory of unknown size may have moved out */
+    bool is_repeated;             /* a counter may already have applied some of these changes */
 };
 
 bool quota_report_is_empty(const struct quota_report *report);
 void quota_report_merge(struct quota_report *to, const struct quota_report *from);
 /* Prepares the repetition of a report that may or may not have arrived. Removals are repeated, or
- * writes would be refused below the limit. Additions become unsure. */
+ * writes would be refused below the limit. Additions become unsure. A counter ignores the
+ * repetition of a report that it has applied, and otherwise counts again. */
 void quota_report_failed(struct quota_report *report);
 struct use_aged_request quota_report_encode(const struct quota_report *report, uint64_t now_us);
 struct quota_report quota_report_decode(const struct use_aged_request *request, uint64_t now_us);

@@ -4,8 +4,10 @@
 
 #include "mounted.h"
 #include "rules/key.h"
+#include "rules/quota.h"
 
 enum { KB = 1024, LIMIT = 1000 * KB, PIECE = 100 * KB, HEEDED_MS = 5500, PAUSE_MS = 1000 };
+enum { FAR_LIMIT = 1000 * LIMIT };
 
 static void limit(unsigned node, const char *directory, uint64_t bytes, uint64_t files)
 {
@@ -214,6 +216,66 @@ static void a_counter_that_returns_knows_what_was_freed_meanwhile(void **state)
     cluster_continue(counter);
     cluster_run_ms(10000);
     assert_int_equal(first_write(), 0);
+    stop(mounted);
+}
+
+static uint64_t bytes_used(void)
+{
+    char key[PART_KEY_SIZE_MAX];
+    struct buf value = {0};
+    struct use_aged_reply reply;
+    struct quota_item item = {.file =
+                                  op_from_public(cluster_get(0, "d")->versions[0].attributes.file),
+                              .prefix = slice_str("d"),
+                              .bytes = FAR_LIMIT};
+    struct toystore_request show =
+        quota_request(&item, (struct use_aged_request){.action = USE_SHOW}, key, &value);
+    const struct toystore_result *result = cluster_call(0, &show);
+    assert_int_equal(result->status, TOYSTORE_OK);
+    assert_true(use_aged_reply_decode(slice_public(result->versions[0].value), &reply));
+    buf_free(&value);
+    return reply.bytes;
+}
+
+/* Writes 12 pieces below a limit that is too far for an early recount. */
+static void start_far_from_limit(struct mounted *ret_mounted[2])
+{
+    start(ret_mounted);
+    limit(0, "d", FAR_LIMIT, 0);
+    cluster_run_ms(HEEDED_MS);
+    assert_int_equal(fill(ret_mounted, "f", 12), 12);
+    cluster_run_ms(80000);
+    assert_int_equal(bytes_used(), 12 * PIECE);
+}
+
+static void a_report_that_arrives_late_counts_once(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start_far_from_limit(mounted);
+    block_counts();
+    assert_int_equal(write_file(mounted[0], "/d/added", PIECE), 0);
+    remove_ten(mounted[0]);
+    cluster_slow(METHOD_USE, 3, who_counts(), 2200);
+    cluster_run_ms(3000);
+    cluster_slow(METHOD_USE, 3, who_counts(), 0);
+    assert_int_equal(write_file(mounted[0], "/d/later", PIECE), 0);
+    cluster_run_ms(10000);
+    assert_int_equal(bytes_used(), 4 * PIECE);
+    stop(mounted);
+}
+
+static void a_lost_report_starts_a_count(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start_far_from_limit(mounted);
+    assert_int_equal(write_file(mounted[0], "/d/added", PIECE), 0);
+    cluster_lose(METHOD_USE, true);
+    cluster_run_ms(5000);
+    cluster_lose(METHOD_USE, false);
+    cluster_run_ms(10000);
+    assert_int_equal(bytes_used(), 13 * PIECE);
     stop(mounted);
 }
 
@@ -454,6 +516,8 @@ int main(void)
         cmocka_unit_test(who_deletes_may_write_at_once),
         cmocka_unit_test(the_usage_outlasts_its_counter),
         cmocka_unit_test(a_counter_that_returns_knows_what_was_freed_meanwhile),
+        cmocka_unit_test(a_report_that_arrives_late_counts_once),
+        cmocka_unit_test(a_lost_report_starts_a_count),
         cmocka_unit_test(a_mount_that_only_deletes_reports_before_it_ends),
         cmocka_unit_test(path_based_requests_are_reported),
         cmocka_unit_test(a_recount_finds_deletions_that_nobody_has_reported),

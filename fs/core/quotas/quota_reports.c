@@ -1,12 +1,13 @@
 /* Reports of this file system's changes to the counters of the quotas. Each reply has the usage.
- * If a report fails, the last usage stays in force, and the report is repeated. */
+ * If a report fails, the last usage stays in force, and the report is repeated with the same id
+ * before any later change is sent. */
 #include "fs/core/quotas/quotas_priv.h"
 
 #include <stdlib.h>
 
 enum {
     REPORT_MS = 2000,
-    FLUSH_REPORTS = 2 /* the second one goes to the next replica, if the counter has just failed */
+    FLUSH_REPORTS = 3 /* a failed report, its repetition at the next replica, and later changes */
 };
 
 struct usage_call {
@@ -14,11 +15,16 @@ struct usage_call {
     struct toystore_op file;
 };
 
+static bool has_unreported(const struct quota *quota)
+{
+    return !quota_report_is_empty(&quota->change) || !quota_report_is_empty(&quota->told);
+}
+
 static void flush_quota(struct fs *fs, struct quota *quota)
 {
     if (quota->asking)
         return;
-    if (quota_report_is_empty(&quota->change))
+    if (!has_unreported(quota))
         quota->flush_reports = 0;
     if (quota->flush_reports == 0)
         return;
@@ -26,12 +32,11 @@ static void flush_quota(struct fs *fs, struct quota *quota)
     quotas_ask_use(fs, quota);
 }
 
-static void requeue_report(struct quota *quota)
+static void keep_report(struct quota *quota)
 {
     for (enum quota_kind k = 0; k < QUOTA_KINDS; k++)
         quota->used[k] += quota->told.added[k];
     quota_report_failed(&quota->told);
-    quota_report_merge(&quota->change, &quota->told);
 }
 
 static void report_on_reply(void *arg, const struct toystore_result *result)
@@ -57,11 +62,11 @@ static void report_on_reply(void *arg, const struct toystore_result *result)
             quota->counting_ns = reply.known ? 0 : quota->answered_ns;
         quota->used[QUOTA_BYTES] = reply.bytes;
         quota->used[QUOTA_FILES] = reply.files;
+        quota->told = (struct quota_report){0};
     } else {
-        requeue_report(quota);
+        keep_report(quota);
         quotas_report_soon(fs);
     }
-    quota->told = (struct quota_report){0};
     /* A counter of protocol version 7 has counted before this reply, and ignores the additions in
      * the next report. Send that report now, before anything more is written. */
     if (is_first_of_older) {
@@ -76,17 +81,21 @@ void quotas_ask_use(struct fs *fs, struct quota *quota)
 {
     if (quota->asking)
         return;
+    if (quota_report_is_empty(&quota->told)) {
+        quota->told = quota->change;
+        quota->change = (struct quota_report){0};
+        quota->told_id = fs->face.op_new(fs->face.arg);
+    }
     char key[PART_KEY_SIZE_MAX];
     struct buf value = {0};
     struct quota_item item = {.file = op_from_public(quota->file),
                               .prefix = blob_slice(quota->prefix),
                               .bytes = quota->limits[QUOTA_BYTES],
                               .files = quota->limits[QUOTA_FILES]};
-    struct use_aged_request use = quota_report_encode(&quota->change, fs_now_ns(fs) / 1000);
+    struct use_aged_request use = quota_report_encode(&quota->told, fs_now_ns(fs) / 1000);
     use.teller = op_from_public(fs_session(fs)).session;
+    use.id = op_from_public(quota->told_id);
     struct toystore_request request = quota_request(&item, use, key, &value);
-    quota->told = quota->change;
-    quota->change = (struct quota_report){0};
     quota->asking = true;
     struct usage_call *usage_call = base_alloc(sizeof *usage_call);
     *usage_call = (struct usage_call){fs, quota->file};
@@ -107,7 +116,7 @@ static void report_on_timer(void *arg)
     for (size_t i = 0; i < quotas->count; i++) {
         struct quota *quota = quotas->all[i];
         bool is_in_use = quota->used_ns != 0 && now_ns - quota->used_ns <= IN_USE_NS;
-        if (quota_report_is_empty(&quota->change) && !(is_in_use && quotas_are_enforced(fs)))
+        if (!has_unreported(quota) && !(is_in_use && quotas_are_enforced(fs)))
             continue;
         quotas_ask_use(fs, quota);
         quotas_report_soon(fs);

@@ -17,7 +17,8 @@ struct quota {
     uint64_t answered_ns, used_ns; /* 0: never */
     uint64_t counting_ns; /* since when the replies have said that the first count runs; or 0 */
     uint64_t used[QUOTA_KINDS];
-    struct quota_report change, told; /* usage changes: not reported yet; being reported */
+    struct quota_report change, told; /* usage changes: not sent yet; sent but unconfirmed */
+    struct toystore_op told_id;
     struct waitq waiting;
 };
 

@@ -16,6 +16,7 @@ enum {
 struct use_call {
     struct rpc_origin origin;
     enum use_action action;
+    struct op_id id;
     struct quota_report report;
 };
 
@@ -98,13 +99,30 @@ static struct counter *counter_get(struct core *core, const struct use_aged_requ
 
 /* ---- requests ---- */
 
+static bool was_applied(const struct counters *counters, const struct op_id *id)
+{
+    for (size_t i = 0; id->sequence != 0 && i < APPLIED_REPORTS; i++)
+        if (op_id_equal(&counters->applied[i], id))
+            return true;
+    return false;
+}
+
+static void apply_report(struct core *core, struct counter *counter, const struct use_call *call)
+{
+    struct counters *counters = core->counters;
+    const struct quota_report *report = &call->report;
+    if (quota_report_is_empty(report) || was_applied(counters, &call->id))
+        return;
+    counters->applied[counters->applied_next++ % APPLIED_REPORTS] = call->id;
+    quota_add_report(&counter->use, report, core->now_us);
+    if (report->tree_left || report->is_repeated || report->unreported_us > counter->count.began_us)
+        counter->history.is_outdated = counter->count.is_outdated = true;
+}
+
 static void serve(struct core *core, struct counter *counter, const struct use_call *call)
 {
-    const struct quota_report *report = &call->report;
     struct count_history *history = &counter->history;
-    quota_add_report(&counter->use, report, core->now_us);
-    if (report->tree_left || report->unreported_us > counter->count.began_us)
-        history->is_outdated = counter->count.is_outdated = true;
+    apply_report(core, counter, call);
     if (call->action == USE_REPORT && history->used_us == 0)
         history->used_us = core_cluster_us(core);
     counter_count_if_due(core, counter);
@@ -179,7 +197,8 @@ void counter_handle(struct core *core, const struct rpc_request *request)
         counter_delete_record(core, use.quota, &request->origin);
         return;
     }
-    struct use_call call = {request->origin, use.action, quota_report_decode(&use, core->now_us)};
+    struct use_call call = {request->origin, use.action, use.id,
+                            quota_report_decode(&use, core->now_us)};
     counter = counter_get(core, &use);
     if (counter == NULL || counter->waiting.size >= WAITING_MAX * sizeof call) {
         rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many quotas in use");

@@ -58,6 +58,8 @@ struct quota_round {
     bool has_failures;
 };
 
+enum { APPLIED_REPORTS = 1024 };
+
 struct counters {
     struct pool all, forgets;
     struct map by_key;
@@ -65,6 +67,8 @@ struct counters {
     bool is_ticking;
     unsigned counting; /* the counters with a running count */
     struct quota_round round;
+    struct op_id applied[APPLIED_REPORTS]; /* a ring of the ids of the last reports */
+    size_t applied_next;
 };
 
 /* A time that lies ahead is from a wrong clock, and counts by its distance. */

@@ -1,8 +1,8 @@
 /* counter_record: reads and stores a quota's usage, in KEY_QUOTA_USE followed by the FILEID.
  *
- * Members may disagree on who is reachable, so two nodes can be the counter in turn or at once.
- * Each put is therefore conditional, and a counter reads the record again once it is a few seconds
- * old. While puts fail, as on a full disk, the counter goes on in memory. */
+ * Members may disagree on which nodes are reachable, so two nodes can be the counter in turn or at
+ * once. Each put is therefore conditional, and a counter reads the record again once it is a few
+ * seconds old. While puts fail, as on a full disk, the counter goes on in memory. */
 #include "core/members/protocol.h"
 #include "core/quota/counter_priv.h"
 
@@ -14,8 +14,8 @@ enum {
     STORE_RETRY_MS = 5000
 };
 
-/* A counter of an older version leaves the record unchanged. While there may be one, whoever loads
- * the record counts again. */
+/* A counter of an older version leaves the record unchanged. While there may be one, the record
+ * is marked as outdated, so the next counter that loads it counts again. */
 static struct quota_record record_of(const struct core *core, const struct counter *counter)
 {
     const struct quota_bounds *bytes = &counter->use.bounds[QUOTA_BYTES];
@@ -150,8 +150,7 @@ static bool records_equal(const struct quota_record *a, const struct quota_recor
            a->is_outdated == b->is_outdated && memcmp(of_a, of_b, sizeof of_a) == 0;
 }
 
-/* Only a new count is synced. The reports after it are as durable as most changes that they have.
- */
+/* Only a new count is synced, because most of the reported changes are not synced either. */
 void counter_store(struct core *core, struct counter *counter)
 {
     struct quota_record record = record_of(core, counter);
