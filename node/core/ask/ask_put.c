@@ -689,6 +689,7 @@ void ask_puts_free(struct asks *asks)
         struct ask_put *put = asks->puts.objects[i];
         if (put == NULL)
             continue;
+        blob_unref(&put->put.frame);
         arena_free(&put->arena);
         causes_free(&put->causes);
     }
