@@ -72,6 +72,9 @@ static void release_target(struct install *install)
     const struct seen *target = &install->target;
     if (target->links <= 1 && install->base.placement.charge == VFS_CHARGE_REPLACES)
         quotas_count(install->fs, vfs_node_prefix(call->dir), -1, vfs_stored_by(target));
+    else if (install->base.placement.charge == VFS_CHARGE_REPLACES)
+        quotas_count_unsure(install->fs, vfs_node_prefix(call->dir), NULL, -1,
+                            vfs_stored_by(target));
     if (seen_lost(target))
         links_delete_lost_record(install->fs, &target->file);
     else if (target->kind == TOYSTORE_REFERENCE)

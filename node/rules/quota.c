@@ -13,8 +13,10 @@ static bool has_changes(const struct quota_report *report)
 
 bool quota_report_is_empty(const struct quota_report *report)
 {
-    return !has_changes(report) && !report->tree_left &&
-           (report->unsure[QUOTA_BYTES] | report->unsure[QUOTA_FILES] | report->unreported_us) == 0;
+    uint64_t any = report->unreported_us;
+    for (int k = 0; k < QUOTA_KINDS; k++)
+        any |= report->unsure[k] | report->unsure_removed[k];
+    return any == 0 && !has_changes(report) && !report->tree_left;
 }
 
 void quota_report_merge(struct quota_report *to, const struct quota_report *from)
@@ -25,6 +27,7 @@ void quota_report_merge(struct quota_report *to, const struct quota_report *from
         to->added[k] += from->added[k];
         to->removed[k] += from->removed[k];
         to->unsure[k] += from->unsure[k];
+        to->unsure_removed[k] += from->unsure_removed[k];
     }
     to->unreported_us = max_u64(to->unreported_us, from->unreported_us);
     to->tree_left = to->tree_left || from->tree_left;
@@ -64,7 +67,9 @@ struct use_aged_request quota_report_encode(const struct quota_report *report, u
         .unsure_bytes = report->unsure[QUOTA_BYTES],
         .unsure_files = report->unsure[QUOTA_FILES],
         .unreported_ms = report->unreported_us != 0 ? unreported_ms : 0,
-        .is_repeated = report->is_repeated};
+        .is_repeated = report->is_repeated,
+        .unsure_removed_bytes = report->unsure_removed[QUOTA_BYTES],
+        .unsure_removed_files = report->unsure_removed[QUOTA_FILES]};
 }
 
 struct quota_report quota_report_decode(const struct use_aged_request *request, uint64_t now_us)
@@ -73,6 +78,7 @@ struct quota_report quota_report_decode(const struct use_aged_request *request, 
         .added = {request->added_bytes, request->added_files},
         .removed = {request->removed_bytes, request->removed_files},
         .unsure = {request->unsure_bytes, request->unsure_files},
+        .unsure_removed = {request->unsure_removed_bytes, request->unsure_removed_files},
         .first_us = time_us(request->age_ms, now_us),
         .unreported_us = request->unreported_ms ? time_us(request->unreported_ms, now_us) : 0,
         .tree_left = request->moved,
@@ -139,13 +145,14 @@ void quota_add_report(struct quota_use *use, const struct quota_report *report, 
     for (int k = 0; k < QUOTA_KINDS; k++) {
         struct quota_bounds *bounds = &use->bounds[k];
         uint64_t added = report->added[k], removed = report->removed[k];
+        uint64_t removed_at_most = removed + report->unsure_removed[k];
         bool follows_estimate = report->first_us >= use->estimate_since_us[k];
-        bounds->low = shifted(bounds->low, follows_count ? added : 0, removed);
+        bounds->low = shifted(bounds->low, follows_count ? added : 0, removed_at_most);
         bounds->estimate = shifted(bounds->estimate, follows_estimate ? added : 0, removed);
         bounds->high =
             shifted(bounds->high, added + report->unsure[k], follows_count ? removed : 0);
         use->added_during[k] += added + report->unsure[k];
-        use->removed_during[k] += removed;
+        use->removed_during[k] += removed_at_most;
     }
     if (!report->tree_left)
         return;
@@ -181,6 +188,14 @@ void quota_adopt(struct quota_use *use, const struct quota_bounds stored[QUOTA_K
     }
 }
 
+void quota_record_bounds(const struct quota_record *record, struct quota_bounds ret[QUOTA_KINDS])
+{
+    ret[QUOTA_BYTES] = (struct quota_bounds){
+        (int64_t)record->low_bytes, (int64_t)record->estimate_bytes, (int64_t)record->high_bytes};
+    ret[QUOTA_FILES] = (struct quota_bounds){
+        (int64_t)record->low_files, (int64_t)record->estimate_files, (int64_t)record->high_files};
+}
+
 uint64_t quota_used(const struct quota_use *use, enum quota_kind kind)
 {
     return excess(figure_of(&use->bounds[kind]), 0);
@@ -189,4 +204,12 @@ uint64_t quota_used(const struct quota_use *use, enum quota_kind kind)
 uint64_t quota_used_at_most(const struct quota_use *use, enum quota_kind kind)
 {
     return max_u64(excess(use->bounds[kind].high, 0), quota_used(use, kind));
+}
+
+bool quota_is_exact(const struct quota_use *use)
+{
+    for (int k = 0; k < QUOTA_KINDS; k++)
+        if (use->bounds[k].low != use->bounds[k].high)
+            return false;
+    return true;
 }

@@ -25,11 +25,12 @@ enum use_action {
 /* Changes below a directory. A zeroed report is empty. */
 struct quota_report {
     uint64_t added[QUOTA_KINDS], removed[QUOTA_KINDS];
-    uint64_t unsure[QUOTA_KINDS]; /* at most so much was added besides */
-    uint64_t first_us;            /* when the oldest of `added` and `removed` was made */
-    uint64_t unreported_us;       /* when the last change was made that no report has; 0: none */
-    bool tree_left;               /* a directory of unknown size may have moved out */
-    bool is_repeated;             /* a counter may already have applied some of these changes */
+    uint64_t unsure[QUOTA_KINDS];         /* at most so much was added besides */
+    uint64_t unsure_removed[QUOTA_KINDS]; /* and removed besides */
+    uint64_t first_us;                    /* when the oldest of `added` and `removed` was made */
+    uint64_t unreported_us; /* when the last change was made that no report has; 0: none */
+    bool tree_left;         /* a directory of unknown size may have moved out */
+    bool is_repeated;       /* a counter may already have applied some of these changes */
 };
 
 bool quota_report_is_empty(const struct quota_report *report);
@@ -74,9 +75,12 @@ void quota_add_report(struct quota_use *use, const struct quota_report *report, 
  * `counted_us`. Own changes since the bounds `stored` are kept where they widen them. */
 void quota_adopt(struct quota_use *use, const struct quota_bounds stored[QUOTA_KINDS],
                  const struct quota_bounds found[QUOTA_KINDS], uint64_t counted_us);
+void quota_record_bounds(const struct quota_record *record, struct quota_bounds ret[QUOTA_KINDS]);
 uint64_t quota_used(const struct quota_use *use, enum quota_kind kind);
 /* Returns the upper bound. It decides when to count, never whether to refuse a write. */
 uint64_t quota_used_at_most(const struct quota_use *use, enum quota_kind kind);
+/* Returns true if the bounds are equal, as after a count without concurrent changes. */
+bool quota_is_exact(const struct quota_use *use);
 
 /* Returns true if `used` is at least 1% over `limit`, so that writes must be refused; a limit of 0
  * means none. The margin is for inline files that were renamed during a count, and counted

@@ -7,22 +7,28 @@
 #include "rules/quota.h"
 
 enum { KB = 1024, LIMIT = 1000 * KB, PIECE = 100 * KB, HEEDED_MS = 5500, PAUSE_MS = 1000 };
-enum { FAR_LIMIT = 1000 * LIMIT };
+enum { FAR_LIMIT = 1000 * LIMIT, REPORTED_MS = 2100 };
 
-static void limit(unsigned node, const char *directory, uint64_t bytes, uint64_t files)
+/* The item borrows from `prefix`. */
+static struct quota_item item_of(unsigned node, const char *directory, struct buf *prefix)
 {
     const struct toystore_result *found = cluster_get(node, directory);
     assert_int_equal(found->status, TOYSTORE_OK);
     const struct toystore_version *version = &found->versions[0];
     struct op_id file = op_from_public(version->attributes.file);
-    struct buf prefix = {0}, item = {0}, value = {0};
-    key_entries(&prefix, slice_str(directory), version->attributes.flags, &file,
+    key_entries(prefix, slice_str(directory), version->attributes.flags, &file,
                 slice_public(version->value));
-    quota_item_encode(&item, &(struct quota_item){.file = file,
-                                                  .prefix = buf_slice(&prefix),
-                                                  .path = slice_str(directory),
-                                                  .bytes = bytes,
-                                                  .files = files});
+    return (struct quota_item){
+        .file = file, .prefix = buf_slice(prefix), .path = slice_str(directory)};
+}
+
+static void limit(unsigned node, const char *directory, uint64_t bytes, uint64_t files)
+{
+    struct buf prefix = {0}, item = {0}, value = {0};
+    struct quota_item quota = item_of(node, directory, &prefix);
+    quota.bytes = bytes;
+    quota.files = files;
+    quota_item_encode(&item, &quota);
     quota_list_encode(&value, &(struct quota_list){.quotas = {1, buf_slice(&item)}});
     struct toystore_request put = {.type = TOYSTORE_PUT,
                                    .key = bytes_text(KEY_QUOTAS),
@@ -113,6 +119,7 @@ static void two_mounts_fill_it_and_no_more(void **state)
     (void)state;
     start(mounted);
     assert_in_range(fill(mounted, "f", 40), 10, 16);
+    cluster_run_ms(REPORTED_MS);
     assert_int_equal(mounted_mkdir(mounted[0], "/d/no"), -EDQUOT);
     assert_int_equal(mounted_rename(mounted[0], "/d/f0", "/d/g0"), 0);
     assert_int_equal(write_file(mounted[0], "/elsewhere", PIECE), 0);
@@ -222,17 +229,16 @@ static void a_counter_that_returns_knows_what_was_freed_meanwhile(void **state)
 static uint64_t bytes_used(void)
 {
     char key[PART_KEY_SIZE_MAX];
-    struct buf value = {0};
+    struct buf prefix = {0}, value = {0};
     struct use_aged_reply reply;
-    struct quota_item item = {.file =
-                                  op_from_public(cluster_get(0, "d")->versions[0].attributes.file),
-                              .prefix = slice_str("d"),
-                              .bytes = FAR_LIMIT};
+    struct quota_item item = item_of(0, "d", &prefix);
+    item.bytes = FAR_LIMIT;
     struct toystore_request show =
         quota_request(&item, (struct use_aged_request){.action = USE_SHOW}, key, &value);
     const struct toystore_result *result = cluster_call(0, &show);
     assert_int_equal(result->status, TOYSTORE_OK);
     assert_true(use_aged_reply_decode(slice_public(result->versions[0].value), &reply));
+    buf_free(&prefix);
     buf_free(&value);
     return reply.bytes;
 }
@@ -279,6 +285,84 @@ static void a_lost_report_starts_a_count(void **state)
     stop(mounted);
 }
 
+static void call_simply(const char *key, enum toystore_change change, size_t size)
+{
+    static const char zeros[2 * LIMIT];
+    struct toystore_request put = {.type = TOYSTORE_PUT,
+                                   .key = bytes_text(key),
+                                   .change = change,
+                                   .value = {zeros, size},
+                                   .simple = true};
+    assert_int_equal(cluster_call(1, &put)->status, TOYSTORE_OK);
+}
+
+static void a_file_counts_while_it_has_a_name_below_the_quota(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start_far_from_limit(mounted);
+    assert_int_equal(write_file(mounted[0], "/outside", PIECE), 0);
+    assert_int_equal(mounted_link(mounted[0], "/d/f0", "/d/twice"), 0);
+    assert_int_equal(mounted_link(mounted[0], "/d/f1", "/kept"), 0);
+    assert_int_equal(mounted_link(mounted[0], "/d/f2", "/kept too"), 0);
+    assert_int_equal(mounted_link(mounted[0], "/d/f3", "/kept as well"), 0);
+    cluster_sent(METHOD_SUM);
+    assert_int_equal(mounted_link(mounted[0], "/outside", "/d/linked"), 0);
+    cluster_run_ms(9000);
+    assert_int_equal(bytes_used(), 13 * PIECE);
+    assert_int_equal(mounted_unlink(mounted[0], "/d/f1"), 0);
+    cluster_run_ms(9000);
+    assert_int_equal(bytes_used(), 12 * PIECE);
+    assert_int_equal(cluster_sent(METHOD_SUM), 0);
+
+    /* These writers do not know where the other names are. */
+    assert_int_equal(mounted_unlink(mounted[1], "/d/twice"), 0);
+    assert_int_equal(mounted_unlink(mounted[1], "/d/f2"), 0);
+    cluster_run_ms(3000);
+    assert_int_equal(bytes_used(), 12 * PIECE);
+    cluster_run_ms(5000);
+    assert_int_equal(bytes_used(), 11 * PIECE);
+    call_simply("d/f3", TOYSTORE_DELETE, 0);
+    cluster_run_ms(8000);
+    assert_int_equal(bytes_used(), 10 * PIECE);
+    stop(mounted);
+}
+
+static void the_stored_usage_applies_at_once_when_its_counter_fails(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    start(mounted);
+    fill_beyond_limit(mounted);
+    struct mounted *fresh = mounted_new(3);
+    cluster_lose(METHOD_USE, true);
+    assert_int_equal(write_file(fresh, "/d/first", PIECE), -EDQUOT);
+    cluster_lose(METHOD_USE, false);
+    mounted_free(fresh);
+    stop(mounted);
+}
+
+/* The mount writes with an outdated list of quotas, and then does nothing more. */
+static void a_last_write_just_after_the_first_count_is_found(void **state)
+{
+    struct mounted *mounted[2];
+    (void)state;
+    mounted_heed_quotas(true);
+    cluster_start(3);
+    for (unsigned i = 0; i < 2; i++)
+        mounted[i] = mounted_new(cluster_join_client());
+    assert_int_equal(mounted_mkdir(mounted[0], "/d"), 0);
+    assert_int_equal(write_file(mounted[0], "/d/before", PIECE), 0);
+    limit(0, "d", FAR_LIMIT, 0);
+    bytes_used();
+    cluster_run_ms(1000);
+    assert_int_equal(write_file(mounted[0], "/d/after", PIECE), 0);
+    assert_int_equal(bytes_used(), PIECE);
+    cluster_run_ms(10000);
+    assert_int_equal(bytes_used(), 2 * PIECE);
+    stop(mounted);
+}
+
 static void a_mount_that_only_deletes_reports_before_it_ends(void **state)
 {
     struct mounted *mounted[2];
@@ -291,17 +375,6 @@ static void a_mount_that_only_deletes_reports_before_it_ends(void **state)
     mounted_free(brief);
     assert_int_equal(first_write(), 0);
     stop(mounted);
-}
-
-static void call_simply(const char *key, enum toystore_change change, size_t size)
-{
-    static const char zeros[2 * LIMIT];
-    struct toystore_request put = {.type = TOYSTORE_PUT,
-                                   .key = bytes_text(key),
-                                   .change = change,
-                                   .value = {zeros, size},
-                                   .simple = true};
-    assert_int_equal(cluster_call(1, &put)->status, TOYSTORE_OK);
 }
 
 static void path_based_requests_are_reported(void **state)
@@ -480,6 +553,7 @@ static void room_that_another_mount_has_made_is_there_for_the_first_name(void **
     (void)state;
     start(mounted);
     unsigned count = fill(mounted, "f", 40);
+    cluster_run_ms(REPORTED_MS);
     assert_int_equal(mounted_mkdir(mounted[0], "/d/no"), -EDQUOT);
     cluster_run_ms(20000);
     for (unsigned i = 0; i < count; i += 2) {
@@ -518,6 +592,9 @@ int main(void)
         cmocka_unit_test(a_counter_that_returns_knows_what_was_freed_meanwhile),
         cmocka_unit_test(a_report_that_arrives_late_counts_once),
         cmocka_unit_test(a_lost_report_starts_a_count),
+        cmocka_unit_test(a_file_counts_while_it_has_a_name_below_the_quota),
+        cmocka_unit_test(the_stored_usage_applies_at_once_when_its_counter_fails),
+        cmocka_unit_test(a_last_write_just_after_the_first_count_is_found),
         cmocka_unit_test(a_mount_that_only_deletes_reports_before_it_ends),
         cmocka_unit_test(path_based_requests_are_reported),
         cmocka_unit_test(a_recount_finds_deletions_that_nobody_has_reported),

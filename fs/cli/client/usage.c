@@ -78,7 +78,8 @@ static void usage_on_reply(void *arg, const struct toystore_result *result)
     struct quota_usage *usage = arg;
     struct use_aged_reply reply;
     *usage = (struct quota_usage){.state = USAGE_UNKNOWN};
-    if (result->status != TOYSTORE_OK) {
+    /* If the counter has failed, the result may still have the stored usage. */
+    if (result->status != TOYSTORE_OK && result->version_count == 0) {
         snprintf(usage->problem, sizeof usage->problem, "%s; see toystore status",
                  toystore_status_meaning(result->status));
     } else if (result->version_count > 0 &&

@@ -169,6 +169,7 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
     json_t *all = json_array();
     size_t shown = 0;
     bool alive = true;
+    int status = EXIT_DONE;
     for (size_t i = 0; alive && i < list->count; i++) {
         struct quota_item named = list->items[i];
         const struct quota_item *item = &named;
@@ -181,6 +182,8 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
         if (!alive)
             break;
         bool is_known = use.state == USAGE_KNOWN;
+        if (use.state == USAGE_UNKNOWN)
+            status = EXIT_NO_QUORUM;
         if (!cli->json && shown == 0)
             printf("%15s %15s %15s %15s  directory\n", "bytes used", "of", "files used", "of");
         if (!cli->json)
@@ -208,7 +211,7 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
     json_decref(all);
     if (!alive)
         return cli_finish(cli, false);
-    return file != NULL && shown == 0 ? EXIT_NO : EXIT_DONE;
+    return file != NULL && shown == 0 ? EXIT_NO : status;
 }
 
 bool quotas_each(struct cli *cli, void (*each)(void *arg, const struct quota_item *item), void *arg)

@@ -121,10 +121,12 @@ void quotas_account(struct fs *fs, struct slice directory, const struct slice *o
         quota_report_merge(&above.quotas[i]->change, &change);
         quotas_in_use(fs, above.quotas[i]);
     }
-    if (list_is_fresh(fs))
+    if (list_is_fresh(fs)) {
         fs->quotas->unlisted_us = change.first_us;
-    else if (fs_allows(fs, PROTOCOL_QUOTAS))
+        quotas_report_soon(fs);
+    } else if (fs_allows(fs, PROTOCOL_QUOTAS)) {
         keep_for_next_list(fs, directory, other, &change);
+    }
 }
 
 static void clear_unlisted(struct quotas *quotas)

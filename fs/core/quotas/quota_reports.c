@@ -32,10 +32,13 @@ static void flush_quota(struct fs *fs, struct quota *quota)
     quotas_ask_use(fs, quota);
 }
 
-static void keep_report(struct quota *quota)
+/* `stored` is the usage that the counter last stored. It can lack this file system's additions. */
+static void keep_report(struct quota *quota, const struct use_reply *stored)
 {
+    const uint64_t at_least[QUOTA_KINDS] = {stored->bytes, stored->files};
     for (enum quota_kind k = 0; k < QUOTA_KINDS; k++)
-        quota->used[k] += quota->told.added[k];
+        quota->used[k] = max_u64(quota->used[k] + quota->told.added[k], at_least[k]);
+    quota->known = quota->known || stored->known;
     quota_report_failed(&quota->told);
 }
 
@@ -52,9 +55,10 @@ static void report_on_reply(void *arg, const struct toystore_result *result)
     bool is_first_of_older = false;
     quota->asking = false;
     quota->answered_ns = fs_now_ns(fs);
-    if (result->status == TOYSTORE_OK && result->version_count > 0 &&
-        use_reply_decode(slice_from(result->versions[0].value), &reply) &&
-        reply.status == TOYSTORE_OK) {
+    bool has_usage = result->version_count > 0 &&
+                     use_reply_decode(slice_from(result->versions[0].value), &reply) &&
+                     reply.status == TOYSTORE_OK;
+    if (result->status == TOYSTORE_OK && has_usage) {
         is_first_of_older = reply.known && !quota->known && quotas_are_enforced(fs) &&
                             !use_aged_reply_decode(slice_from(result->versions[0].value), &aged);
         quota->known = reply.known;
@@ -64,7 +68,7 @@ static void report_on_reply(void *arg, const struct toystore_result *result)
         quota->used[QUOTA_FILES] = reply.files;
         quota->told = (struct quota_report){0};
     } else {
-        keep_report(quota);
+        keep_report(quota, has_usage ? &reply : &(struct use_reply){0});
         quotas_report_soon(fs);
     }
     /* A counter of protocol version 7 has counted before this reply, and ignores the additions in
@@ -109,7 +113,7 @@ static void report_on_timer(void *arg)
     struct quotas *quotas = fs->quotas;
     uint64_t now_ns = fs_now_ns(fs);
     quotas->timer = 0;
-    if (quotas->unlisted.count > 0) {
+    if (quotas->unlisted.count > 0 || quotas->unlisted_us != 0) {
         quotas_refresh_list(fs);
         quotas_report_soon(fs);
     }

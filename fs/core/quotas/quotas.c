@@ -1,6 +1,7 @@
 /* quotas: see quotas.h. */
 #include "fs/core/quotas/quotas_priv.h"
 
+#include "fs/core/inodes/inode.h"
 #include "rules/listing.h"
 
 #include <stdlib.h>
@@ -151,14 +152,42 @@ int quotas_list_error(const struct fs *fs)
     return quotas_are_enforced(fs) ? fs->quotas->list_error : 0;
 }
 
-void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t bytes)
+static struct quota_report report_of_file(int count, uint64_t bytes, bool is_sure)
 {
     struct quota_report change = {0};
-    uint64_t *amounts = count > 0 ? change.added : change.removed;
+    uint64_t *amounts = count > 0 ? is_sure ? change.added : change.unsure
+                        : is_sure ? change.removed
+                                  : change.unsure_removed;
     amounts[QUOTA_BYTES] = stored_blocks(bytes);
     amounts[QUOTA_FILES] = 1;
+    return change;
+}
+
+void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t bytes)
+{
     if (count != 0)
-        quotas_account(fs, directory, NULL, change);
+        quotas_account(fs, directory, NULL, report_of_file(count, bytes, true));
+}
+
+void quotas_count_unsure(struct fs *fs, struct slice directory, const struct slice *other,
+                         int count, uint64_t bytes)
+{
+    quotas_account(fs, directory, other, report_of_file(count, bytes, false));
+}
+
+void quotas_count_link(const struct inode *inode, struct slice key, int count, unsigned others)
+{
+    LIST_EACH(link, &inode->names)
+    {
+        const struct name *name = container_of(link, struct name, link);
+        struct slice other = key_parent_of(name->key);
+        if (slice_equal(name->key, key))
+            continue;
+        quotas_account(inode->fs, key_parent_of(key), &other,
+                       report_of_file(count, inode_stored(inode), others == 1));
+        return;
+    }
+    quotas_count_unsure(inode->fs, key_parent_of(key), NULL, count, inode_stored(inode));
 }
 
 void quotas_count_resize(const struct content *content, uint64_t before)
@@ -193,12 +222,13 @@ void quotas_discount_end(struct fs *fs, bool freed)
     blob_unref(&quotas->discounted);
 }
 
-void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes)
+void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes,
+                       unsigned links)
 {
     if (slice_equal(from, to))
         return;
-    quotas_account(fs, from, &to, (struct quota_report){.removed = {stored_blocks(bytes), 1}});
-    quotas_account(fs, to, &from, (struct quota_report){.added = {stored_blocks(bytes), 1}});
+    quotas_account(fs, from, &to, report_of_file(-1, bytes, links <= 1));
+    quotas_account(fs, to, &from, report_of_file(1, bytes, links <= 1));
 }
 
 bool quotas_space(struct fs *fs, struct slice directory, enum quota_kind kind, uint64_t *ret_size,

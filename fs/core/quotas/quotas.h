@@ -11,6 +11,7 @@
 
 #include "rules/quota.h"
 
+struct inode;
 struct quotas;
 void quotas_new(struct fs *fs);
 void quotas_free(struct fs *fs);
@@ -42,10 +43,19 @@ void quotas_expire(struct fs *fs);
 
 /* Accounts for an entry with `bytes` stored bytes that was created (`count` 1) or removed (-1). */
 void quotas_count(struct fs *fs, struct slice directory, int count, uint64_t bytes);
+/* Accounts for the name `key` of a file that has `others` further names; `count` is 1 or -1. A file
+ * counts once in each quota that covers any of its names. */
+void quotas_count_link(const struct inode *inode, struct slice key, int count, unsigned others);
+/* Like quotas_count(), for a change that may or may not alter the usage, so that a count must
+ * decide. Leaves out the quotas that also cover `other`, unless that is NULL. */
+void quotas_count_unsure(struct fs *fs, struct slice directory, const struct slice *other,
+                         int count, uint64_t bytes);
 /* Accounts for a change in the content's stored size, which was `before` bytes. */
 void quotas_count_resize(const struct content *content, uint64_t before);
-/* Transfers a moved file's usage from the quotas above the directory `from` to those above `to`. */
-void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes);
+/* Transfers a moved file's usage from the quotas above the directory `from` to those above `to`.
+ * `links` is its number of names; 0 means one. */
+void quotas_moved_file(struct fs *fs, struct slice from, struct slice to, uint64_t bytes,
+                       unsigned links);
 /* Transfers a moved directory tree's usage from the quotas above `from` to those above `to`.
  * `prefix` is that of the moved directory. The tree is measured in the background. */
 void quotas_moved_tree(struct fs *fs, struct slice from, struct slice to, struct slice prefix);

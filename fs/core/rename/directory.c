@@ -511,7 +511,7 @@ static void update_quotas(struct fs *fs, const struct seen *seen, struct slice f
         quotas_moved_tree(fs, key_parent_of(from), key_parent_of(to),
                           dir_prefix_of(seen, from, &scratch));
     else
-        quotas_moved_file(fs, key_parent_of(from), key_parent_of(to), bytes);
+        quotas_moved_file(fs, key_parent_of(from), key_parent_of(to), bytes, seen->links);
 }
 
 static void move_update_local_state(struct fs_move *move)

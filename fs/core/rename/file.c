@@ -489,7 +489,7 @@ static void relink_update_local_state(struct relink *relink)
         struct content *content = inode->content;
         bool named = content && slice_equal(content->key, relink->from);
         quotas_moved_file(fs, key_parent_of(relink->from), key_parent_of(relink->to),
-                          inode_stored(inode));
+                          inode_stored(inode), source->links);
         inode_add_name(inode, relink->to);
         inode_remove_name(inode, relink->from);
         inode_expire(inode);

@@ -82,6 +82,7 @@ static void link_on_counted(void *arg, int error, unsigned count)
     (void)error;
     inode_add_name(inode, op->key);
     inode->seen.links = count > 2 ? count : 2;
+    quotas_count_link(inode, op->key, 1, inode->seen.links - 1);
     inode_names_changed(inode, op->seen.attributes.ctime_ns);
     link_end(op, 0);
 }

@@ -320,6 +320,8 @@ void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen)
     unsigned others = seen->links > 1 ? seen->links - 1 : 0;
     if (others == 0 && !seen->sibling)
         quotas_count(fs, key_parent_of(key), -1, inode_stored(inode));
+    else if (others > 0 && inode->seen.links > 1)
+        quotas_count_link(inode, key, -1, others);
     struct toystore_attributes *attributes = &inode->seen.attributes;
     if (seen->kind == TOYSTORE_DIRECTORY) { /* a new one of that name has times of its own */
         struct slice prefix = inode_prefix(inode);

@@ -5,6 +5,7 @@
 #include "vfs/versions/change.h"
 
 #include "fs/core/quotas/quotas.h"
+#include "rules/annex.h"
 
 static void close_given_file(struct versioning *op)
 {
@@ -177,16 +178,42 @@ static struct vfs_placement placement_of(struct versioning *op, struct vfs_attri
                                       version_twin(op->name, op_from_public(version->identity))};
 }
 
+/* Returns the prefix of the directory, at or above `dir`, whose annex has the version's data file.
+ */
+static struct slice data_owner(const struct versioning *op, const struct vfs_node *dir,
+                               const struct object_version *version)
+{
+    for (; dir->parent != NULL && dir != op->key.call.path.at; dir = dir->parent) {
+        struct buf key = {0};
+        annex_key(&key, slice_of(NULL, 0), vfs_node_prefix(dir), ANNEX_VERSIONS);
+        struct slice name = key_last_of(buf_slice(&key));
+        bool is_owner =
+            memmem(version->place, strlen(version->place), name.data, name.size) != NULL;
+        buf_free(&key);
+        if (is_owner)
+            break;
+    }
+    return vfs_node_prefix(dir);
+}
+
+/* A quota that is newer than a version does not cover its data file, but only its visible copy. */
 static void count_old_file(struct versioning *op)
 {
     const struct vfs_node *node = op->key.file_node;
+    enum plan_work work = op->plan.work;
     if (op->key.file.kind != VISIBLE_FILE)
         return;
-    bool is_copy = version_list_find(&op->key.list, &op->key.file.identity) != NULL;
-    int count =
-        op->plan.work == WORK_REMOVE ? is_copy : -(op->plan.work == WORK_RESTORE && !is_copy);
-    if (count != 0)
-        quotas_count(op->fs, vfs_node_prefix(node->parent), count, inode_stored(vfs_inode(node)));
+    const struct list_entry *copied = version_list_find(&op->key.list, &op->key.file.identity);
+    struct slice directory = vfs_node_prefix(node->parent);
+    uint64_t bytes = inode_stored(vfs_inode(node));
+    int count = work == WORK_REMOVE ? copied != NULL : -(work == WORK_RESTORE && copied == NULL);
+    quotas_count(op->fs, directory, count, bytes);
+    if (copied != NULL && (work != WORK_INSTALL || op->plan.keeps_current))
+        quotas_moved_file(op->fs, directory, data_owner(op, node->parent, &copied->version), bytes,
+                          1);
+    if (work == WORK_RESTORE)
+        quotas_moved_file(op->fs, data_owner(op, node->parent, &op->plan.entry.version), directory,
+                          op->plan.entry.version.size, 1);
 }
 
 static void note_swapped(struct versioning *op)

@@ -49,6 +49,7 @@ struct raw {
     struct raw_replaced {
         bool is_known;
         uint64_t bytes, files;
+        bool has_other_names;
     } replaced; /* the usage that the request frees (raw_usage.c) */
 
     /* a get of a file whose content is in chunks */

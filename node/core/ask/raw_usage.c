@@ -29,10 +29,10 @@ void raw_note_replaced(struct raw *raw, const struct toystore_version *version)
 {
     uint64_t size =
         version->kind == TOYSTORE_REFERENCE ? version->attributes.size : version->value.size;
-    raw->replaced = (struct raw_replaced){true, stored_blocks(size), 1};
+    raw->replaced =
+        (struct raw_replaced){.is_known = true, .bytes = stored_blocks(size), .files = 1};
 }
 
-/* A file that has other names frees nothing. */
 static void note_record(struct raw *raw, const struct toystore_version *record)
 {
     const struct toystore_attributes *attributes = &record->attributes;
@@ -40,8 +40,8 @@ static void note_record(struct raw *raw, const struct toystore_version *record)
     struct file_names names;
     raw->replaced.bytes =
         stored_blocks(attributes->size - min_u64(attributes->rdev, attributes->size));
-    if (file_names_open(&arena, slice_public(record->value), &names) == 0 && names.count > 1)
-        raw->replaced.bytes = raw->replaced.files = 0;
+    raw->replaced.has_other_names =
+        file_names_open(&arena, slice_public(record->value), &names) == 0 && names.count > 1;
     arena_free(&arena);
 }
 
@@ -95,7 +95,9 @@ void raw_account(struct core *core, const struct raw *raw, const struct toystore
     bool is_sure = result->status == TOYSTORE_OK && !raw->request.retry;
     bool is_new = result->created || raw->request.condition == TOYSTORE_IF_ABSENT ||
                   (old->is_known && old->files == 0);
-    if (raw->request.change == TOYSTORE_DELETE)
+    if (raw->request.change == TOYSTORE_DELETE && old->has_other_names)
+        change = (struct quota_report){.unsure_removed = {old->bytes, old->files}};
+    else if (raw->request.change == TOYSTORE_DELETE)
         change = (struct quota_report){.removed = {old->bytes, old->files}};
     else if (is_sure && is_new)
         change = (struct quota_report){.added = {bytes, 1}};

@@ -88,6 +88,7 @@ static struct counter *counter_get(struct core *core, const struct use_aged_requ
     if (counter != NULL || (counter = pool_new(&counters->all, &handle)) == NULL)
         return counter;
     counter->handle = handle;
+    counter->changed_us = core->now_us;
     counter->key = blob_copy(request->quota);
     counter->prefix = blob_copy(request->prefix);
     map_put(&counters->by_key, request->quota, counter);
@@ -114,6 +115,7 @@ static void apply_report(struct core *core, struct counter *counter, const struc
     if (quota_report_is_empty(report) || was_applied(counters, &call->id))
         return;
     counters->applied[counters->applied_next++ % APPLIED_REPORTS] = call->id;
+    counter->changed_us = core->now_us;
     quota_add_report(&counter->use, report, core->now_us);
     if (report->tree_left || report->is_repeated || report->unreported_us > counter->count.began_us)
         counter->history.is_outdated = counter->count.is_outdated = true;

@@ -24,8 +24,9 @@ struct counter {
     uint64_t limits[QUOTA_KINDS];
     struct quota_use use;
     struct count_history history;
-    uint64_t asked_us;  /* the last request */
-    struct buf waiting; /* requests that wait for a read of the record (counter.c) */
+    uint64_t asked_us;   /* the last request */
+    uint64_t changed_us; /* the last report with a change, or else the counter's creation */
+    struct buf waiting;  /* requests that wait for a read of the record (counter.c) */
 
     struct {
         uint64_t handle;   /* of the running count */

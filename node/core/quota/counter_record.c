@@ -34,14 +34,6 @@ static struct quota_record record_of(const struct core *core, const struct count
                                  .high_files = (uint64_t)files->high};
 }
 
-static void bounds_of(const struct quota_record *record, struct quota_bounds ret[QUOTA_KINDS])
-{
-    ret[QUOTA_BYTES] = (struct quota_bounds){
-        (int64_t)record->low_bytes, (int64_t)record->estimate_bytes, (int64_t)record->high_bytes};
-    ret[QUOTA_FILES] = (struct quota_bounds){
-        (int64_t)record->low_files, (int64_t)record->estimate_files, (int64_t)record->high_files};
-}
-
 /* ---- reading ---- */
 
 /* Continues from a record that another counter has stored, unless this one has a later count. */
@@ -55,8 +47,8 @@ static void adopt(struct core *core, struct counter *counter, const struct quota
         return;
     uint64_t ended_us =
         core->now_us - min_u64(core->now_us, counter_age_us(core, found->counted_us));
-    bounds_of(stored, from);
-    bounds_of(found, to);
+    quota_record_bounds(stored, from);
+    quota_record_bounds(found, to);
     if (history->counted_us != stored->counted_us) /* the difference is not that of reports */
         memcpy(from, counter->use.bounds, sizeof from);
     quota_adopt(&counter->use, from, to, ended_us);
@@ -144,8 +136,8 @@ static void record_on_put(struct core *core, uint64_t handle, const struct toyst
 static bool records_equal(const struct quota_record *a, const struct quota_record *b)
 {
     struct quota_bounds of_a[QUOTA_KINDS], of_b[QUOTA_KINDS];
-    bounds_of(a, of_a);
-    bounds_of(b, of_b);
+    quota_record_bounds(a, of_a);
+    quota_record_bounds(b, of_b);
     return a->counted_us == b->counted_us && a->used_us == b->used_us &&
            a->is_outdated == b->is_outdated && memcmp(of_a, of_b, sizeof of_a) == 0;
 }

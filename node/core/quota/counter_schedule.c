@@ -10,6 +10,7 @@
 
 enum {
     NEAR_PAUSE_S = 2,
+    QUIET_S = 3, /* longer than the time between two reports of a busy writer */
     FAR_PAUSE_S = 60,
     UNUSED_PAUSE_S = 86400,
     COST_FACTOR = 20, /* a pause is this multiple of the cost, for each eighth that is free */
@@ -44,7 +45,9 @@ static bool recount_is_due(const struct core *core, const struct counter *counte
 {
     const struct count_history *last = &counter->history;
     uint64_t eighths = free_eighths(counter);
-    if (last->is_outdated)
+    bool is_quiet =
+        core->now_us - counter->changed_us >= max_u64(QUIET_S * SECOND_US, last->cost_us);
+    if (last->is_outdated || (is_quiet && !quota_is_exact(&counter->use)))
         return has_paused(core, last->counted_us, NEAR_PAUSE_S, last->cost_us);
     if (last->used_us == 0)
         return has_paused(core, last->counted_us, UNUSED_PAUSE_S,

@@ -254,6 +254,27 @@ static void recounts_follow_their_cost_and_the_distance_to_the_limit(void **stat
     cluster_stop();
 }
 
+static void a_count_with_concurrent_changes_is_repeated_once_they_end(void **state)
+{
+    const struct use_aged_request show = {.action = USE_SHOW};
+    (void)state;
+    start(1);
+    add_directories(1, 100);
+    await_count(UINT64_MAX);
+    /* The count has already seen this removal. */
+    use(UINT64_MAX, (struct use_aged_request){.removed_bytes = FILE_SIZE, .age_ms = 2000});
+    for (unsigned i = 0; i < 10; i++) {
+        cluster_run_ms(2000);
+        use(UINT64_MAX, (struct use_aged_request){.added_files = 1});
+    }
+    assert_in_range(use(UINT64_MAX, show).age_ms, 20000, 30000);
+    cluster_run_ms(5000);
+    assert_int_equal(use(UINT64_MAX, show).bytes, 100 * FILE_SIZE);
+    cluster_run_ms(50000);
+    assert_in_range(use(UINT64_MAX, show).age_ms, 50000, 55000);
+    cluster_stop();
+}
+
 static void a_write_after_a_restart_starts_no_count(void **state)
 {
     (void)state;
@@ -298,6 +319,7 @@ int main(void)
         cmocka_unit_test(a_long_count_continues_after_a_node_has_failed),
         cmocka_unit_test(a_directory_counts_once_on_any_level),
         cmocka_unit_test(recounts_follow_their_cost_and_the_distance_to_the_limit),
+        cmocka_unit_test(a_count_with_concurrent_changes_is_repeated_once_they_end),
         cmocka_unit_test(a_write_after_a_restart_starts_no_count),
         cmocka_unit_test(a_count_that_seems_to_lie_ahead_is_repeated),
     };

@@ -8,11 +8,12 @@ directories=${DIRECTORIES:-120}
 within[1]="env LD_PRELOAD=$BUILD/tests/system/libfaults.so FAULTS_SCANS=$work/slow ASAN_OPTIONS=verify_asan_link_order=0"
 options=("${production_probes[@]}" --http "$(host 1):8080")
 start_s3_cluster 1 "${options[@]}"
+# One slow key on each level keeps the node responsive during a count. A mount that had created the
+# levels would prefetch all their listings at once.
+deep=photos
+for n in $(seq "$directories"); do ts 1 put "$deep/slow-to-scan" "$n" && deep=$deep/d; done
 start_mount m --seed "$(host 1)" "${production_probes[@]}"
 m=$work/m
-# One slow key on each level keeps the node responsive during a count.
-deep=$m/photos
-for n in $(seq "$directories"); do mkdir -p "$deep" && echo "$n" >"$deep/slow-to-scan" && deep=$deep/d; done
 head -c 2M /dev/urandom >"$work/large"
 mkdir "$m/source" && cp "$work/large" "$m/source/large"
 ts 1 backup "$work/large.tar" source >/dev/null 2>&1 || die "no backup"

@@ -54,6 +54,17 @@ def delete_versions(bucket):
 
 
 @change
+def delete_versions_older_than_the_quota(bucket):
+    set_versioning(bucket).expect(200)
+    ids = {key: [put(bucket, "e/" + key, body) for body in (b"small", LARGE)] for key in ("a", "b", "c")}
+    toystore("quota", bucket.name + "/e", "1T", "1000")
+    time.sleep(5)  # the servers' lists of quotas expire
+    delete(bucket, "e/a", ids["a"][1]).expect(204)
+    put(bucket, "e/b", LARGE)
+    bucket.delete("e/c").expect(204)
+
+
+@change
 def use_a_mount(bucket):
     top = bucket.path + "/d/"
     for name in "a", "b", "c", "out", "linked", "unlinked":
