@@ -5,6 +5,7 @@ base_lib = static_library('base', files(
   'base/arena.c',
   'base/base.c',
   'base/blob.c',
+  'base/block_cache.c',
   'base/buf.c',
   'base/bulk.c',
   'base/fifo.c',

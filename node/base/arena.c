@@ -1,10 +1,10 @@
 #include "base/arena.h"
+#include "base/block_cache.h"
 #include "base/bulk.h"
 
 #include <stdalign.h>
-#include <stdlib.h>
 
-enum { ARENA_BLOCK_SIZE = 2000 };
+enum { ARENA_BLOCK_SIZE = BLOCK_CACHE_SIZE_MAX - 32 }; /* the rest is for its header */
 
 struct arena_block {
     struct arena_block *next;
@@ -20,7 +20,7 @@ static void *take(struct arena *arena, size_t size)
     struct arena_block *block = arena->blocks;
     if (block == NULL || block->size - block->used < size) {
         size_t room = max_size(size, ARENA_BLOCK_SIZE);
-        block = base_realloc(NULL, sizeof *block + room);
+        block = block_cache_alloc(sizeof *block + room);
         *block = (struct arena_block){.next = arena->blocks, .size = room};
         arena->blocks = block;
     }
@@ -58,6 +58,6 @@ void arena_free(struct arena *arena)
         struct arena_block *block = arena->blocks;
         arena->blocks = block->next;
         blob_unref(&block->shared);
-        free(block);
+        block_cache_free(block);
     }
 }

@@ -1,11 +1,10 @@
 #include "base/blob.h"
+#include "base/block_cache.h"
 #include "base/bulk.h"
-
-#include <stdlib.h>
 
 struct blob *blob_new(size_t size)
 {
-    struct blob *blob = base_realloc(NULL, sizeof *blob + size);
+    struct blob *blob = block_cache_alloc(sizeof *blob + size);
     *blob = (struct blob){.refs = 1, .size = size, .data = (uint8_t *)(blob + 1)};
     return blob;
 }
@@ -36,5 +35,5 @@ void blob_unref(struct blob **blob)
         return;
     if (old->bulk != NULL)
         bulk_release(old->bulk);
-    free(old);
+    block_cache_free(old);
 }

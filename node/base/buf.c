@@ -1,4 +1,5 @@
 #include "base/buf.h"
+#include "base/block_cache.h"
 
 void buf_reserve(struct buf *buf, size_t more)
 {
@@ -8,6 +9,14 @@ void buf_reserve(struct buf *buf, size_t more)
         return;
     assert(buf->blob == NULL || buf->blob->bulk == NULL);
     size_t grown = max_size(max_size(need, capacity * 2), 128);
+    if (sizeof(struct blob) + grown <= BLOCK_CACHE_SIZE_MAX) {
+        struct blob *larger = blob_new(grown);
+        if (buf->blob != NULL)
+            memcpy(larger->data, buf->blob->data, capacity);
+        block_cache_free(buf->blob);
+        buf->blob = larger;
+        return;
+    }
     struct blob *blob = base_realloc(buf->blob, sizeof *blob + grown);
     *blob = (struct blob){.refs = 1, .size = grown, .data = (uint8_t *)(blob + 1)};
     buf->blob = blob;

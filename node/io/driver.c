@@ -5,6 +5,7 @@
  * A turn: everything that arrived since the last one has gone through core_step; now the actions
  * are carried out, the commits among them in one store write, whose results are events again,
  * until nothing is left; then each connection's frames leave in one write, and the loop waits. */
+#include "base/block_cache.h"
 #include "core/admin_log/admin_log.h"
 #include "io/driver_priv.h"
 
@@ -255,6 +256,7 @@ static void on_turn(uv_prepare_t *prepare)
         uv_idle_stop(&driver->more);
     set_deadline(driver);
     offload_trim(&driver->offload, uv_now(&driver->loop));
+    block_cache_trim(uv_now(&driver->loop));
     stop_in_steps(driver);
 }
 

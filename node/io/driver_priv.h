@@ -75,7 +75,8 @@ struct ledger_group {
     size_t write_count, write_capacity, batch_count, batch_capacity, bytes;
     struct body_change *changes; /* their keys belong to the batches */
     size_t change_count, change_capacity;
-    struct map pending; /* space and key -> index + 1 of its last write */
+    struct map pending; /* space and key -> its last struct batch_write */
+    unsigned indexed_spaces; /* a bit for each space whose writes are in `pending` */
     struct fifo waiters; /* struct ledger_waiter, like the queues of the ledger */
     struct list jobs; /* large values, written beforehand on the thread pool */
     unsigned open;    /* of them; guarded by the ledger's mutex */

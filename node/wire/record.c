@@ -250,7 +250,9 @@ static bool get_past(struct cursor *cursor, struct arena *arena, struct reg *ret
         return false;
     if (ret->past_count > PAST_VERSIONS_MAX + 1)
         return wire_fail(cursor);
-    struct past *past = arena_alloc(arena, ret->past_count * sizeof *past + 1);
+    if (ret->past_count == 0)
+        return true;
+    struct past *past = arena_alloc(arena, ret->past_count * sizeof *past);
     ret->past = past;
     for (size_t i = 0; i < ret->past_count; i++) {
         if (!get_fields(cursor, 3) || !cursor_u64(cursor, &past[i].since_us) ||
@@ -261,7 +263,7 @@ static bool get_past(struct cursor *cursor, struct arena *arena, struct reg *ret
         if (i > 0 && past[i - 1].since_us > past[i].since_us)
             return wire_fail(cursor);
     }
-    if (ret->past_count > 0 && past[ret->past_count - 1].how >= PAST_SIBLING) {
+    if (past[ret->past_count - 1].how >= PAST_SIBLING) {
         struct past *sibling = &past[--ret->past_count];
         sibling->how -= PAST_SIBLING;
         ret->sibling = sibling;

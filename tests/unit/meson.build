@@ -74,6 +74,7 @@ unit_tests = {
   'xattr': [fs_lib, wire_lib],
   'store': [store_lib],
   'sorter': [io_lib],
+  'block_cache': [base_lib],
   'stream': [io_lib],
   'window': [fs_lib],
   'wire': [wire_lib],

@@ -56,7 +56,7 @@ static struct batch_write *batch_add(struct batch *batch, enum toystore_space sp
                                      struct slice key)
 {
     if (batch->count == batch->capacity) {
-        batch->capacity = batch->capacity ? batch->capacity * 2 : 4;
+        batch->capacity = batch->capacity ? batch->capacity * 2 : 6;
         batch->writes = base_realloc(batch->writes, batch->capacity * sizeof *batch->writes);
     }
     struct batch_write *write = &batch->writes[batch->count++];

@@ -60,15 +60,34 @@ static struct slice pending_key(struct buf *out, enum toystore_space space, stru
     return buf_slice(out);
 }
 
+static void index_write(struct ledger_group *group, struct batch_write *write)
+{
+    if (group->indexed_spaces & 1u << write->space)
+        map_put(&group->pending,
+                pending_key(&group->ledger->name, write->space, blob_slice(write->key)), write);
+}
+
+/* Most writes are index rows, which are rarely loaded. A space therefore enters group->pending
+ * only with its first load. */
+static void index_space(struct ledger_group *group, enum toystore_space space)
+{
+    if (group->indexed_spaces & 1u << space)
+        return;
+    group->indexed_spaces |= 1u << space;
+    for (size_t i = 0; i < group->batch_count; i++)
+        for (size_t k = 0; k < group->batches[i].count; k++)
+            if (group->batches[i].writes[k].space == space)
+                index_write(group, &group->batches[i].writes[k]);
+}
+
 const struct batch_write *ledger_find_pending(struct ledger *ledger, enum toystore_space space,
                                               struct slice key)
 {
-    if (list_empty(&ledger->groups))
-        return NULL;
-    struct slice name = pending_key(&ledger->name, space, key);
     for (struct list *link = ledger->groups.prev; link != &ledger->groups; link = link->prev) {
         struct ledger_group *group = container_of(link, struct ledger_group, link);
-        const struct batch_write *write = map_get(&group->pending, name);
+        index_space(group, space);
+        const struct batch_write *write =
+            map_get(&group->pending, pending_key(&ledger->name, space, key));
         if (write != NULL)
             return write;
     }
@@ -90,7 +109,7 @@ static void add_write(struct ledger *ledger, struct ledger_group *group, struct 
     size_t bytes = key.size + value.size + write->rest.size;
     group->bytes += bytes;
     ledger->bytes += bytes;
-    map_put(&group->pending, pending_key(&ledger->name, write->space, key), write);
+    index_write(group, write);
 }
 
 static struct ledger_group *group_to_add(struct ledger *ledger, bool is_alone)
@@ -146,6 +165,7 @@ static void group_end(struct ledger *ledger, struct ledger_group *group)
     group->may_share = false;
     map_free(&group->pending);
     group->pending = (struct map){0};
+    group->indexed_spaces = 0;
     ledger->bytes -= group->bytes;
     bool is_oversized =
         capacity_to_keep(group->write_count, group->write_capacity) < group->write_capacity;
