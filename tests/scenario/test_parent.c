@@ -201,9 +201,7 @@ static const struct situation {
     /* A mount and a raw put accept writes while the parent's replicas are away, and rely on the
      * second listing by the mount that removes a directory (inodes/second_look.c), which this test
      * omits. A batch waits for the replicas. An installation must not succeed unconfirmed. */
-    {"removed, and unreadable",
-     remove_and_lose_reads,
-     {"unreachable", "unreachable", "d.conflict", "error"}},
+    {"removed, and unreadable", remove_and_lose_reads, {"unreachable", "d", "d.conflict", "error"}},
 };
 
 /* ---- running one case ---- */

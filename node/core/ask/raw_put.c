@@ -7,7 +7,7 @@
 #include "rules/delegation.h"
 #include "rules/key_suffix.h"
 
-enum { MAKE_TRIES_MAX = 16, RENAME_PAUSE_MS = 100 };
+enum { MAKE_TRIES_MAX = 16, RENAME_PAUSE_MS = 100, FAILURE_PAUSE_MS = 1000 };
 
 /* The directory exists. Goes on with the nearest one above that has got a new entry. */
 static void check_next(struct core *core, struct raw *raw)
@@ -46,6 +46,19 @@ static void await_rename(struct core *core, struct raw *raw)
     timer_set_after_ms(core, &raw->pause, RENAME_PAUSE_MS, behind_on_timer);
 }
 
+/* The client that has removed the directory lists it again later, but it may not live that long. A
+ * failed step therefore starts the check again, unless this node is about to stop. */
+static void retry_check(struct core *core, struct raw *raw)
+{
+    if (++raw->tries >= MAKE_TRIES_MAX || core->stopping || core->asks->refuses_simple) {
+        raw_move(core, raw, RAW_DONE);
+        return;
+    }
+    raw->deadline_us = core->now_us + 1000ULL * (FAILURE_PAUSE_MS + PUT_DEADLINE_MS);
+    raw->pause.handle = raw->op.handle;
+    timer_set_after_ms(core, &raw->pause, FAILURE_PAUSE_MS, behind_on_timer);
+}
+
 static void looked_again(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
@@ -65,8 +78,10 @@ static void looked_again(struct core *core, uint64_t handle, const struct toysto
         raw_move(core, raw, RAW_REVIVE);
         break;
     case PARENT_PRESENT:
-    case PARENT_UNKNOWN: /* left to the second listing by the client that removes it */
         check_next(core, raw);
+        break;
+    case PARENT_UNKNOWN:
+        retry_check(core, raw);
         break;
     }
 }
@@ -93,7 +108,7 @@ static void home_seen(struct core *core, uint64_t handle, const struct toystore_
     bool is_taken = raw->verdict == PARENT_REPLACED;
     raw->location = location;
     if (!exists && result->status != TOYSTORE_NOT_FOUND) {
-        raw_move(core, raw, RAW_DONE);
+        retry_check(core, raw);
     } else if (!slice_equal(home, raw->above) || (is_taken && is_newer)) {
         raw->above = arena_copy(&raw->arena, home);
         raw_move(core, raw, RAW_BEHIND);
@@ -122,8 +137,10 @@ void raw_home(struct core *core, struct operation *operation)
 static void claim_on_put(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
-    bool again = result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT;
-    raw_move(core, raw, again ? RAW_BEHIND : RAW_DONE);
+    if (result->status == TOYSTORE_OK || result->status == TOYSTORE_CONFLICT)
+        raw_move(core, raw, RAW_BEHIND);
+    else
+        retry_check(core, raw);
 }
 
 void raw_claim(struct core *core, struct operation *operation)
@@ -145,9 +162,12 @@ void raw_claim(struct core *core, struct operation *operation)
 static void revived(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
-    if (result->status == TOYSTORE_OK && raw->verdict != PARENT_SEALED)
+    /* A put that has failed may still take effect. */
+    if (result->status != TOYSTORE_CONFLICT && raw->verdict != PARENT_SEALED)
         raw->directory->is_new = true;
-    if (result->status == TOYSTORE_CONFLICT && ++raw->tries < MAKE_TRIES_MAX)
+    if (result->status != TOYSTORE_OK && result->status != TOYSTORE_CONFLICT)
+        retry_check(core, raw);
+    else if (result->status == TOYSTORE_CONFLICT && ++raw->tries < MAKE_TRIES_MAX)
         raw_move(core, raw, RAW_BEHIND);
     else
         check_next(core, raw);
