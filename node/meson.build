@@ -35,6 +35,7 @@ wire_sources = files(
   'wire/cursor.c',
   'wire/entry.c',
   'wire/file_names.c',
+  'wire/file_pages.c',
   'wire/file_pieces.c',
   'wire/frame.c',
   'wire/head.c',

@@ -217,10 +217,10 @@ void file_names_encode(struct buf *out, struct slice record, const struct file_n
     size_t rest_at = names_at + pieces.names.size;
     buf_append(out, record.data + rest_at, record.size - rest_at);
     uint8_t *bytes = out->blob->data + head;
-    bytes[0] = FILE_RECORD_FORMAT;
+    bool has_buckets = false;
     for (size_t i = 0; i < names->count; i++)
-        if (file_name_is_bucket(names->items[i].key))
-            bytes[0] = FILE_RECORD_BUCKETS;
+        has_buckets = has_buckets || file_name_is_bucket(names->items[i].key);
+    bytes[0] = file_record_format(pieces.is_indexed, has_buckets);
     bytes[FLAGS_AT] =
         (uint8_t)((bytes[FLAGS_AT] & FILE_FLAG_TAIL) | file_names_flags(names->count, sure_count));
     bytes[NAME_COUNT_AT] = (uint8_t)names->count;

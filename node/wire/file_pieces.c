@@ -1,7 +1,7 @@
 /* file_pieces: reading a file record, bounded by what is there. Numbers are little-endian. */
 #include "wire/file_pieces.h"
 
-enum { HEAD_SIZE = 36, OFFSET_BITS = 62, COUNTS_AT = 4 /* of extents and pages */ };
+enum { HEAD_SIZE = 36, NOTES_SIZE = 9, COUNTS_AT = 4 /* of extents and pages */ };
 
 static uint64_t take(struct slice *in, size_t size)
 {
@@ -10,15 +10,6 @@ static uint64_t take(struct slice *in, size_t size)
         value |= (uint64_t)in->data[i] << (8 * i);
     *in = slice_of(in->data + size, in->size - size);
     return value;
-}
-
-static struct op_id take_op(struct slice *in)
-{
-    struct op_id op;
-    memcpy(op.session.bytes, in->data, SESSION_SIZE);
-    *in = slice_of(in->data + SESSION_SIZE, in->size - SESSION_SIZE);
-    op.sequence = take(in, 8);
-    return op;
 }
 
 static struct slice split(struct slice *in, size_t size)
@@ -62,23 +53,62 @@ static int take_tail(struct file_pieces *pieces)
     return 0;
 }
 
+static size_t page_row_size(const struct file_pieces *pieces)
+{
+    return pieces->is_indexed ? FILE_INDEX_SIZE : FILE_PAGE_SIZE;
+}
+
+/* Checks the rows of the pages, and counts those of the usage tree. */
+static int check_pages(struct file_pieces *pieces)
+{
+    struct file_page page;
+    for (uint32_t i = 0; i < pieces->page_count; i++) {
+        file_page_at(pieces, i, &page);
+        if (page.rows > FILE_PAGE_EXTENTS_MAX)
+            return -EBADMSG;
+        pieces->usage_page_count += page.tree != FILE_TREE_EXTENTS;
+    }
+    if (!pieces->is_indexed || pieces->page_count == 0)
+        return 0;
+    struct slice usage = pieces->pages;
+    struct slice extents =
+        split(&usage, (size_t)(pieces->page_count - pieces->usage_page_count) * FILE_INDEX_SIZE);
+    bool is_valid = file_index_row(pieces->pages, 0).tree == FILE_TREE_EXTENTS &&
+                    file_index_is_valid(extents) && file_index_is_valid(usage);
+    return is_valid ? 0 : -EBADMSG;
+}
+
+uint8_t file_record_format(bool is_indexed, bool has_buckets)
+{
+    if (is_indexed)
+        return has_buckets ? FILE_RECORD_INDEXED_BUCKETS : FILE_RECORD_INDEXED;
+    return has_buckets ? FILE_RECORD_BUCKETS : FILE_RECORD_FORMAT;
+}
+
 int file_pieces_open(struct slice bytes, struct file_pieces *ret)
 {
     if (bytes.size < 1)
         return -EBADMSG;
-    if (bytes.data[0] > FILE_RECORD_BUCKETS)
+    if (bytes.data[0] > FILE_RECORD_INDEXED_BUCKETS)
         return -EPROTO;
-    if (bytes.data[0] < FILE_RECORD_FORMAT || bytes.size < HEAD_SIZE)
+    bool is_indexed = bytes.data[0] >= FILE_RECORD_INDEXED;
+    if (bytes.data[0] < FILE_RECORD_FORMAT ||
+        bytes.size < HEAD_SIZE + (is_indexed ? NOTES_SIZE : 0))
         return -EBADMSG;
     struct slice in = bytes;
-    bool buckets = take(&in, 1) == FILE_RECORD_BUCKETS;
+    bool buckets = take(&in, 1) == file_record_format(is_indexed, true);
     unsigned flags = (unsigned)take(&in, 1);
-    struct file_pieces pieces = {.name_count = (uint32_t)take(&in, 2), .buckets = buckets};
+    struct file_pieces pieces = {
+        .name_count = (uint32_t)take(&in, 2), .is_indexed = is_indexed, .buckets = buckets};
     pieces.sure_count = sure_count(flags, pieces.name_count);
     size_t extents = take(&in, 4);
     pieces.page_count = (uint32_t)take(&in, 4);
     size_t patch_size = take(&in, 4);
-    pieces.made_from = take_op(&in);
+    pieces.made_from = file_op_at(split(&in, SESSION_SIZE + 8).data);
+    if (is_indexed) {
+        pieces.notes = (unsigned)take(&in, 1);
+        pieces.compaction_offset = take(&in, 8);
+    }
     if (pieces.name_count > FILE_NAMES_MAX + (buckets ? FILE_BUCKETS_MAX : 0) ||
         pieces.page_count > FILE_PAGES_MAX)
         return -EBADMSG;
@@ -90,50 +120,30 @@ int file_pieces_open(struct slice bytes, struct file_pieces *ret)
     if (extents > in.size / FILE_EXTENT_SIZE)
         return -EBADMSG;
     pieces.extents = split(&in, extents * FILE_EXTENT_SIZE);
-    if (pieces.page_count > in.size / FILE_PAGE_SIZE)
+    if (pieces.page_count > in.size / page_row_size(&pieces))
         return -EBADMSG;
-    pieces.pages = split(&in, pieces.page_count * (size_t)FILE_PAGE_SIZE);
+    pieces.pages = split(&in, pieces.page_count * page_row_size(&pieces));
     if (in.size != patch_size)
         return -EBADMSG;
     pieces.patches = in;
     if ((flags & FILE_FLAG_TAIL) && take_tail(&pieces) != 0)
         return -EBADMSG;
-    struct file_page page;
-    for (uint32_t i = 0; i < pieces.page_count; i++) {
-        file_page_at(&pieces, i, &page);
-        if (page.extents > FILE_PAGE_EXTENTS_MAX)
-            return -EBADMSG;
-    }
+    if (check_pages(&pieces) != 0)
+        return -EBADMSG;
     *ret = pieces;
-    return 0;
-}
-
-int file_extent_take(struct slice *extents, size_t patch_size, struct file_extent *ret)
-{
-    if (extents->size < FILE_EXTENT_SIZE)
-        return -EBADMSG;
-    struct file_extent extent = {.offset = take(extents, 8)};
-    extent.size = (uint32_t)take(extents, 4);
-    extent.start = (uint32_t)take(extents, 4);
-    extent.chunk = take_op(extents);
-    extent.chunk_size = (uint32_t)take(extents, 4);
-    extent.checksum = take(extents, 8);
-    size_t limit = extent.chunk.sequence ? extent.chunk_size : patch_size;
-    if (extent.size == 0 || limit > TOYSTORE_VALUE_SIZE_MAX || extent.start > limit ||
-        extent.size > limit - extent.start || extent.offset >> OFFSET_BITS)
-        return -EBADMSG;
-    *ret = extent;
     return 0;
 }
 
 void file_page_at(const struct file_pieces *pieces, uint32_t index, struct file_page *ret)
 {
     assert(index < pieces->page_count);
-    struct slice row =
-        slice_of(pieces->pages.data + (size_t)index * FILE_PAGE_SIZE, FILE_PAGE_SIZE);
-    ret->page = take_op(&row);
-    ret->extents = (uint32_t)take(&row, 4);
-    ret->checksum = take(&row, 8);
+    if (pieces->is_indexed) {
+        *ret = file_index_row(pieces->pages, index);
+        return;
+    }
+    const uint8_t *row = pieces->pages.data + (size_t)index * FILE_PAGE_SIZE;
+    *ret = (struct file_page){
+        .page = file_op_at(row), .rows = file_u32_at(row + 20), .checksum = file_u64_at(row + 24)};
 }
 
 bool file_extent_is_hidden(const struct file_pieces *pieces, struct slice *rows,
@@ -157,29 +167,6 @@ static void put(struct buf *out, uint64_t value, size_t size)
         buf_append(out, &(uint8_t){(uint8_t)(value >> (8 * i))}, 1);
 }
 
-static void put_op(struct buf *out, const struct op_id *op)
-{
-    buf_append(out, op->session.bytes, SESSION_SIZE);
-    put(out, op->sequence, 8);
-}
-
-void file_extent_put(struct buf *out, const struct file_extent *extent)
-{
-    put(out, extent->offset, 8);
-    put(out, extent->size, 4);
-    put(out, extent->start, 4);
-    put_op(out, &extent->chunk);
-    put(out, extent->chunk_size, 4);
-    put(out, extent->checksum, 8);
-}
-
-void file_page_put(struct buf *out, const struct file_page *page)
-{
-    put_op(out, &page->page);
-    put(out, page->extents, 4);
-    put(out, page->checksum, 8);
-}
-
 void file_pieces_replace(struct buf *out, struct slice record, struct slice extents,
                          struct slice pages)
 {
@@ -190,7 +177,7 @@ void file_pieces_replace(struct buf *out, struct slice record, struct slice exte
                   *rest = old.pages.data + old.pages.size;
     buf_append(out, record.data, COUNTS_AT);
     put(out, extents.size / FILE_EXTENT_SIZE, 4);
-    put(out, pages.size / FILE_PAGE_SIZE, 4);
+    put(out, pages.size / page_row_size(&old), 4);
     buf_append(out, counts_end, (size_t)(old.extents.data - counts_end));
     buf_append(out, extents.data, extents.size);
     buf_append(out, pages.data, pages.size);

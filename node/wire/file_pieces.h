@@ -4,7 +4,7 @@
 #ifndef TOYSTORE_WIRE_FILE_PIECES_H
 #define TOYSTORE_WIRE_FILE_PIECES_H
 
-#include "wire/types.h"
+#include "wire/file_pages.h"
 
 /* Then FILEID, with the number of a bucket in its first byte: where the file has more names. */
 #define FILE_BUCKETS ".toystore/names/"
@@ -12,12 +12,11 @@
 enum {
     FILE_RECORD_FORMAT = 1,
     FILE_RECORD_BUCKETS = 2, /* the same with buckets among the names */
-    FILE_NAMES_MAX = 1000,   /* of one list */
+    FILE_RECORD_INDEXED = 3, /* with trees of pages, and notes (PROTOCOL_PAGE_TREES) */
+    FILE_RECORD_INDEXED_BUCKETS = 4,
+    FILE_NAMES_MAX = 1000, /* of one list */
     FILE_BUCKETS_MAX = 128,
     FILE_PAGES_MAX = 4096,
-    FILE_PAGE_EXTENTS_MAX = 2048,
-    FILE_EXTENT_SIZE = 48,
-    FILE_PAGE_SIZE = 32,
     FILE_TAIL_SIZE = 12, /* without extended attributes */
     FILE_XATTRS_MAX =
         64 * 1024 /* bytes of extended attributes, as fs/core/store/xattr_list.h writes them */
@@ -31,26 +30,18 @@ enum {
     FILE_DOUBT_MAX = 63
 };
 
-struct file_extent {
-    uint64_t offset;    /* in the file */
-    uint32_t size;      /* > 0 */
-    uint32_t start;     /* in the chunk, or in the patch bytes */
-    struct op_id chunk; /* none: the patch bytes */
-    uint32_t chunk_size;
-    uint64_t checksum; /* of the whole chunk: hash64 */
-};
-
-struct file_page {
-    struct op_id page;
-    uint32_t extents;
-    uint64_t checksum;
-};
+/* The notes of an indexed record. */
+enum { FILE_NOTE_DURABLE = 1 /* all its chunks and pages were durable before it was put */ };
 
 struct file_pieces {
     struct op_id made_from; /* the inline version that the record was made from */
     uint32_t name_count, page_count;
-    bool buckets;                                /* some names are buckets (wire/file_names.h) */
-    uint32_t sure_count;                         /* so many of the first names are not in doubt */
+    bool is_indexed; /* its page rows are those of an index page: extent tree, then usage tree */
+    uint32_t usage_page_count; /* the last of `page_count`; 0: it has no usage tree */
+    unsigned notes;
+    uint64_t compaction_offset; /* where the next search for sparse chunks begins */
+    bool buckets;               /* some names are buckets (wire/file_names.h) */
+    uint32_t sure_count;        /* so many of the first names are not in doubt */
     struct slice names, extents, pages, patches; /* rows; patches: without the tail */
     uint64_t stored;     /* bytes that all extents show, as the tail has it; 0: it does not say */
     struct slice xattrs; /* the extended attributes, or nothing */
@@ -60,18 +51,15 @@ struct file_pieces {
 int file_pieces_open(struct slice bytes, struct file_pieces *ret);
 /* The first of a row of names, which then begins behind it. 0 or -EBADMSG. */
 int file_name_take(struct slice *names, struct slice *ret);
-/* The first of a row of extents (a record's, or a page's whole value). Without a chunk it is a
- * piece of `patch_size` bytes. 0 or -EBADMSG. */
-int file_extent_take(struct slice *extents, size_t patch_size, struct file_extent *ret);
+/* Decodes the row of a page that the record itself refers to. It may be an index page. */
 void file_page_at(const struct file_pieces *pieces, uint32_t index, struct file_page *ret);
 /* Returns true if the record's own extents cover all of `extent`, which is from a page. `rows` has
  * those that may, and is advanced for the later extents of the page. */
 bool file_extent_is_hidden(const struct file_pieces *pieces, struct slice *rows,
                            const struct file_extent *extent);
 
-/* These append one row. */
-void file_extent_put(struct buf *out, const struct file_extent *extent);
-void file_page_put(struct buf *out, const struct file_page *page);
+/* Returns the first byte of a record. */
+uint8_t file_record_format(bool is_indexed, bool has_buckets);
 /* Appends the valid `record` with other rows of extents and pages. */
 void file_pieces_replace(struct buf *out, struct slice record, struct slice extents,
                          struct slice pages);

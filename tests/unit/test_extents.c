@@ -96,7 +96,7 @@ static void a_record_comes_back(void **state)
     extents_copy(&back.extents.top, &decoded.extents);
     file_record_free(&decoded);
     check_same(&back, &model);
-    bytes.blob->data[0] = FILE_RECORD_BUCKETS + 1;
+    bytes.blob->data[0] = FILE_RECORD_INDEXED_BUCKETS + 1;
     assert_int_equal(file_record_decode(buf_slice(&bytes), &file, &decoded), -EPROTO);
     bytes.blob->data[0] = FILE_RECORD_FORMAT;
     for (size_t size = 0; size < bytes.size; size += 7)

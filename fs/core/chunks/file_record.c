@@ -138,7 +138,7 @@ static void take_pages(const struct file_pieces *pieces, struct file_record *rec
         struct file_page page;
         file_page_at(pieces, i, &page);
         record->pages[i] = (struct page_name){
-            .page = op_to_public(page.page), .extents = page.extents, .checksum = page.checksum};
+            .page = op_to_public(page.page), .extents = page.rows, .checksum = page.checksum};
     }
 }
 

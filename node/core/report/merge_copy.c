@@ -226,7 +226,7 @@ static void page_on_stored(struct core *core, uint64_t handle, const struct toys
     }
     file_page_put(&copy->pages,
                   &(struct file_page){.page = copy->stored,
-                                      .extents = (uint32_t)(copy->new_page.size / FILE_EXTENT_SIZE),
+                                      .rows = (uint32_t)(copy->new_page.size / FILE_EXTENT_SIZE),
                                       .checksum = hash64(buf_slice(&copy->new_page))});
     copy->new_page.size = 0;
     next_piece(core);

@@ -1,0 +1,128 @@
+/* file_pages: the pages of a large file as bytes (PROTOCOL 8, "Pages").
+ *
+ * A file has up to two trees of immutable pages. The leaves of the *extent tree* are rows of
+ * extents, in file order. The leaves of the *usage tree* have one row for each chunk of the extent
+ * tree, in the order of their names. An *index page* has one row for each of its children, and the
+ * file record has the rows of both roots. A reader that only needs the references of a file visits
+ * every page, and takes the chunks from the leaves of the extent tree.
+ *
+ *     extent   see fs/core/chunks/file_record.h
+ *     usage    12+8 chunk, u32 its size, u64 the sum of the sizes of its extents
+ *     page     12+8 name, u32 rows, u64 checksum; in an index page or an indexed record also
+ *              u8 tree, u8 height, u16 zero, 12+8 first, u64 end, bytes, count, score
+ *
+ * A leaf of the extent tree has only its rows. Every other page begins with u8 tree, u8 height,
+ * five zeroes and 0xff, with which no extent begins. Numbers are little-endian. */
+#ifndef TOYSTORE_WIRE_FILE_PAGES_H
+#define TOYSTORE_WIRE_FILE_PAGES_H
+
+#include "base/buf.h"
+#include "wire/types.h"
+
+#include <endian.h>
+
+enum file_tree { FILE_TREE_EXTENTS, FILE_TREE_USAGE };
+
+enum {
+    FILE_EXTENT_SIZE = 48,
+    FILE_USAGE_SIZE = 32,
+    FILE_PAGE_SIZE = 32,          /* of a page's row in a record that is not indexed */
+    FILE_INDEX_SIZE = 88,         /* of a page's row anywhere else */
+    FILE_PAGE_EXTENTS_MAX = 2048, /* rows of any page */
+    FILE_HEIGHT_MAX = 32
+};
+
+struct file_extent {
+    uint64_t offset;    /* in the file */
+    uint32_t size;      /* > 0 */
+    uint32_t start;     /* in the chunk, or in the patch bytes */
+    struct op_id chunk; /* none: the patch bytes */
+    uint32_t chunk_size;
+    uint64_t checksum; /* of the whole chunk: hash64 */
+};
+
+struct chunk_usage {
+    struct op_id chunk;
+    uint32_t size;
+    uint64_t referenced; /* > 0 */
+};
+
+/* What the leaves below a page contain. All zero: unknown, as in a record that is not indexed. */
+struct page_summary {
+    struct op_id first; /* the first chunk; in the extent tree, the first offset as a sequence */
+    uint64_t end;       /* of the last extent; 0 in the usage tree */
+    uint64_t bytes;     /* the sum of the sizes of the extents, or of the chunks */
+    uint64_t count;     /* of extents or chunks */
+    /* Extent tree: the fragmentation of the worst leaf, in adjoining extents per MiB of data. Usage
+     * tree: the unreferenced bytes of the sparse chunks. */
+    uint64_t score;
+};
+
+struct file_page {
+    struct op_id page;
+    uint32_t rows;
+    uint64_t checksum; /* of its value: hash64 */
+    enum file_tree tree;
+    unsigned height; /* 0: a leaf */
+    struct page_summary summary;
+};
+
+static inline uint64_t file_u64_at(const uint8_t *bytes)
+{
+    uint64_t little;
+    memcpy(&little, bytes, sizeof little);
+    return le64toh(little);
+}
+
+static inline uint32_t file_u32_at(const uint8_t *bytes)
+{
+    uint32_t little;
+    memcpy(&little, bytes, sizeof little);
+    return le32toh(little);
+}
+
+struct op_id file_op_at(const uint8_t *bytes);
+
+/* A chunk is *sparse* if less than half of it is in use. */
+static inline bool chunk_is_sparse(uint64_t size, uint64_t live)
+{
+    return live < size - size / 2;
+}
+
+/* ---- rows ---- */
+
+/* Takes the first of a row of extents. Without a chunk it is a piece of `patch_size` bytes. Returns
+ * 0 or -EBADMSG. */
+int file_extent_take(struct slice *extents, size_t patch_size, struct file_extent *ret);
+/* These decode the row with the number `index`, and check nothing. */
+struct file_extent file_extent_row(struct slice rows, size_t index);
+struct chunk_usage file_usage_row(struct slice rows, size_t index);
+struct file_page file_index_row(struct slice rows, size_t index);
+/* Returns true if `rows` are well-formed, in order, and of one tree and one height. */
+bool file_index_is_valid(struct slice rows);
+
+/* These append one row. */
+void file_extent_put(struct buf *out, const struct file_extent *extent);
+void file_usage_put(struct buf *out, const struct chunk_usage *usage);
+void file_index_put(struct buf *out, const struct file_page *page);
+void file_page_put(struct buf *out, const struct file_page *page); /* FILE_PAGE_SIZE bytes */
+
+/* ---- pages ---- */
+
+size_t file_row_size(enum file_tree tree, unsigned height);
+/* Returns the size of the page's value. */
+size_t file_page_size(const struct file_page *page);
+/* Appends the value of a page with these rows. */
+void file_page_encode(struct buf *out, enum file_tree tree, unsigned height, struct slice rows);
+/* Checks the value of any page, and fills in `ret` except for the name and the checksum. Returns 0
+ * or -EBADMSG. */
+int file_page_describe(struct slice value, struct file_page *ret);
+/* Returns true if `value` is well-formed and agrees with `page`, the row that refers to it. Does
+ * not compare the checksum. */
+bool file_page_fits(const struct file_page *page, struct slice value);
+/* Returns the rows in a value that fits `page`. */
+struct slice file_page_rows(const struct file_page *page, struct slice value);
+/* Returns the summary of the valid rows of a page at this height, which may be any number. */
+struct page_summary file_rows_summary(enum file_tree tree, unsigned height, struct slice rows);
+
+#endif
