@@ -16,6 +16,7 @@ fs_names = [
   'core/content/publish_pages.c',
   'core/content/publish_record.c',
   'core/content/publish_renew.c',
+  'core/content/renew.c',
   'core/entries/bucket_guard.c',
   'core/entries/bucket_watch.c',
   'core/entries/dir_location.c',

@@ -28,6 +28,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'client/connect.c',
   'client/dial.c',
   'client/directory.c',
+  'client/file_extents.c',
   'client/file_version.c',
   'client/forgotten_version.c',
   'client/health.c',

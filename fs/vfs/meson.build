@@ -29,6 +29,7 @@ fs_names += [
   'vfs/vfs_copy.c',
   'vfs/vfs_directories.c',
   'vfs/vfs_edit.c',
+  'vfs/vfs_extents.c',
   'vfs/vfs_expendable.c',
   'vfs/vfs_fingerprint.c',
   'vfs/vfs_inspect.c',

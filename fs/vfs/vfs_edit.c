@@ -89,23 +89,28 @@ void vfs_gather(struct vfs_file *file, const struct vfs_range *ranges, size_t co
     uint64_t size = 0;
     content_hold(content, file->version);
     extent_map_copy(&before, &content->view.extents);
+    bool is_durable = extent_map_is_durable(&before);
+    enum find_result result = FIND_NOTHING;
     content_truncate(content, 0);
-    for (size_t i = 0; i < count; i++) {
-        uint64_t start = ranges[i].offset, end = start + ranges[i].size;
-        for (uint64_t at = start; extent_map_piece(&before, at, &piece) && piece.offset < end;
-             at = piece.offset + piece.size)
-            content_change(
-                content, (struct change){.type = CHANGE_WRITE,
-                                         .offset = size + piece.offset - start,
-                                         .size = (uint32_t)min_u64(piece.size, end - piece.offset),
-                                         .start = piece.start,
-                                         .segment = segment_ref(piece.segment)});
+    for (size_t i = 0; i < count && result != FIND_UNKNOWN; i++) {
+        struct file_range rest = {ranges[i].offset, ranges[i].offset + ranges[i].size};
+        for (; (result = extent_map_find(&before, rest, NULL, &piece)) == FIND_FOUND;
+             rest.offset = piece.offset + piece.size) {
+            piece.segment->synced = piece.segment->synced || is_durable;
+            content_change(content,
+                           (struct change){.type = CHANGE_WRITE,
+                                           .offset = size + piece.offset - ranges[i].offset,
+                                           .size = piece.size,
+                                           .start = piece.start,
+                                           .segment = segment_ref(piece.segment)});
+        }
         size += ranges[i].size;
     }
     content_change(content, (struct change){.type = CHANGE_GROW, .offset = size});
     extent_map_free(&before);
     vfs_file_reaches(file, size);
-    if (!op_equal(&file->version, content_op(content))) /* a lookup has loaded a newer version */
+    /* A lookup may have loaded a newer version. */
+    if (result == FIND_UNKNOWN || !op_equal(&file->version, content_op(content)))
         file->error = -EAGAIN;
 }
 

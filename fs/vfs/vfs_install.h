@@ -101,7 +101,8 @@ struct vfs_range {
 void vfs_punch(struct vfs_file *file, struct vfs_range range); /* makes a hole */
 uint64_t vfs_stored(const struct vfs_file *file);              /* bytes outside holes */
 /* Replaces the contents by the concatenation of these ranges of them. No data is read or copied.
- * The publication fails with -EAGAIN if the file has changed since it was opened. */
+ * Call vfs_load_extents() first. The publication fails with -EAGAIN if the file has changed since
+ * it was opened. */
 void vfs_gather(struct vfs_file *file, const struct vfs_range *ranges, size_t count);
 /* Publishes the changes durably, on top of those of other clients, and closes the file. -ECANCELED:
  * the file was removed, or has lost the extended attribute `mark`, a string constant. */

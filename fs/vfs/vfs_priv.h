@@ -65,8 +65,9 @@ struct vfs_file {
     struct vfs *vfs;
     struct vfs_node *node;
     uint64_t handle;
-    struct toystore_op version; /* that is being read */
-    bool large;                 /* counted in vfs->large_files */
+    struct toystore_op version;   /* that is being read */
+    bool large;                   /* counted in vfs->large_files */
+    struct content_access access; /* see vfs_extent_at() and vfs_load_extents() */
 
     /* Only while writing. */
     struct vfs_node *at; /* the path as given */

@@ -34,6 +34,7 @@ static void file_on_released(void *arg, const struct fs_answer *answer)
 void vfs_file_free(struct vfs_file *file)
 {
     file->vfs->large_files -= file->large;
+    page_hold_free(&file->access.pages);
     fs_release(file->vfs->fs, file->handle, file_on_released, NULL);
     vfs_node_unref(file->node);
     vfs_node_unref(file->old);

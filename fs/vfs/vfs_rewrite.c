@@ -33,7 +33,9 @@ struct rewrite {
     const struct vfs_node *directory; /* whose class applies; NULL: the file's own */
     struct vfs_file *file;
     struct extent *pieces; /* with references, sorted by chunk */
-    size_t piece_count, next;
+    size_t piece_count, piece_capacity, next;
+    uint64_t listed; /* the offset up to which the pieces are listed */
+    struct content_access access;
     struct swap swaps[STEP_CHUNKS];
     size_t swap_count, pending;
     uint64_t step_bytes;
@@ -47,10 +49,11 @@ static void rewrite_close(struct rewrite *rewrite)
     for (size_t i = 0; i < rewrite->piece_count; i++)
         segment_unref(rewrite->pieces[i].segment);
     free(rewrite->pieces);
+    page_hold_free(&rewrite->access.pages);
     vfs_close(rewrite->file);
     rewrite->pieces = NULL;
     rewrite->file = NULL;
-    rewrite->piece_count = rewrite->next = 0;
+    rewrite->piece_count = rewrite->piece_capacity = rewrite->next = rewrite->listed = 0;
 }
 
 static void rewrite_end(struct rewrite *rewrite, int error)
@@ -121,10 +124,29 @@ static void log_swap(struct rewrite *rewrite, const struct swap *swap)
     }
 }
 
-static void rewrite_publish(struct rewrite *rewrite)
+/* A swap has no effect where the pages are not in memory. */
+static bool has_pages_of_swaps(struct rewrite *rewrite)
 {
+    for (size_t i = rewrite->swaps[0].first; i < rewrite->next; i++) {
+        const struct extent *piece = &rewrite->pieces[i];
+        extent_map_cover(&vfs_content(rewrite->file)->view.extents,
+                         (struct file_range){piece->offset, piece->offset + piece->size},
+                         &rewrite->access.pages);
+    }
+    return !page_hold_lacks(&rewrite->access.pages);
+}
+
+static void rewrite_publish(void *arg, int error)
+{
+    struct rewrite *rewrite = arg;
     struct content *content = vfs_content(rewrite->file);
     bool uncoded = false;
+    if (error < 0) {
+        rewrite->error = error;
+    } else if (!has_pages_of_swaps(rewrite)) {
+        content_fetch_pages(content, &rewrite->access, rewrite_publish, rewrite);
+        return;
+    }
     rewrite->step_bytes = 0;
     for (size_t i = 0; i < rewrite->swap_count; i++) {
         const struct swap *swap = &rewrite->swaps[i];
@@ -151,7 +173,7 @@ static void swap_on_ended(void *arg, int error)
     if (error < 0)
         rewrite->error = error;
     if (--rewrite->pending == 0)
-        rewrite_publish(rewrite);
+        rewrite_publish(rewrite, 0);
 }
 
 static void swap_on_fetched(void *arg, int error)
@@ -178,7 +200,8 @@ static void rewrite_upload(void *arg)
 {
     struct rewrite *rewrite = arg;
     rewrite->pending = 1;
-    rewrite->swap_count = 0;
+    rewrite->swap_count = rewrite->access.renewals = 0;
+    page_hold_free(&rewrite->access.pages);
     while (rewrite->swap_count < STEP_CHUNKS && rewrite->next < rewrite->piece_count) {
         struct swap *swap = &rewrite->swaps[rewrite->swap_count++];
         struct segment *old = rewrite->pieces[rewrite->next].segment;
@@ -206,35 +229,43 @@ static int compare_chunks(const void *left, const void *right)
     return order != 0 ? order : (counter_a > counter_b) - (counter_a < counter_b);
 }
 
-static void list_pieces(struct rewrite *rewrite, const struct content *content)
+static void add_piece(struct rewrite *rewrite, struct extent piece)
 {
-    struct extent piece;
-    size_t capacity = 0;
-    for (uint64_t at = 0; extent_map_piece(&content->view.extents, at, &piece);
-         at = piece.offset + piece.size) {
-        if (op_none(&piece.segment->chunk) || has_class(content, piece.segment))
-            continue;
-        if (rewrite->piece_count == capacity) {
-            capacity = max_size(STEP_CHUNKS, 2 * capacity);
-            rewrite->pieces = base_realloc(rewrite->pieces, capacity * sizeof piece);
-        }
-        segment_ref(piece.segment);
-        rewrite->pieces[rewrite->piece_count++] = piece;
+    if (rewrite->piece_count == rewrite->piece_capacity) {
+        rewrite->piece_capacity = max_size(STEP_CHUNKS, 2 * rewrite->piece_capacity);
+        rewrite->pieces = base_realloc(rewrite->pieces, rewrite->piece_capacity * sizeof piece);
     }
-    if (rewrite->piece_count > 0)
-        qsort(rewrite->pieces, rewrite->piece_count, sizeof piece, compare_chunks);
+    segment_ref(piece.segment);
+    rewrite->pieces[rewrite->piece_count++] = piece;
 }
 
-static void rewrite_on_classes_read(void *arg, int error)
+/* Returns false if it needs a page to go on. */
+static bool list_pieces(struct rewrite *rewrite, const struct content *content)
+{
+    struct extent piece;
+    enum find_result result;
+    while ((result = extent_map_find(&content->view.extents,
+                                     (struct file_range){rewrite->listed, UINT64_MAX},
+                                     &rewrite->access.pages, &piece)) == FIND_FOUND) {
+        if (!op_none(&piece.segment->chunk) && !has_class(content, piece.segment))
+            add_piece(rewrite, piece);
+        rewrite->listed = piece.offset + piece.size;
+        rewrite->access.renewals = 0;
+        page_hold_free(&rewrite->access.pages);
+    }
+    if (result == FIND_NOTHING && rewrite->piece_count > 0)
+        qsort(rewrite->pieces, rewrite->piece_count, sizeof piece, compare_chunks);
+    return result == FIND_NOTHING;
+}
+
+static void rewrite_list(void *arg, int error)
 {
     struct rewrite *rewrite = arg;
     struct vfs_call *call = &rewrite->call;
     struct content *content = vfs_content(rewrite->file);
-    if (error == 0) {
-        outbox_set_directory(content->outbox,
-                             vfs_node_prefix(rewrite->directory ? rewrite->directory : call->dir));
-        classes_apply(content);
-        list_pieces(rewrite, content);
+    if (error == 0 && !list_pieces(rewrite, content)) {
+        content_fetch_pages(content, &rewrite->access, rewrite_list, rewrite);
+        return;
     }
     if (rewrite->progress == NULL)
         call->result.size = rewrite->piece_count;
@@ -244,6 +275,19 @@ static void rewrite_on_classes_read(void *arg, int error)
         rewrite_end(rewrite, -ESTALE);
     else
         rewrite_upload(rewrite);
+}
+
+static void rewrite_on_classes_read(void *arg, int error)
+{
+    struct rewrite *rewrite = arg;
+    struct content *content = vfs_content(rewrite->file);
+    if (error == 0) {
+        outbox_set_directory(
+            content->outbox,
+            vfs_node_prefix(rewrite->directory ? rewrite->directory : rewrite->call.dir));
+        classes_apply(content);
+    }
+    rewrite_list(rewrite, error);
 }
 
 static void rewrite_on_opened(void *arg, const struct fs_answer *answer)
@@ -289,22 +333,4 @@ void vfs_rewrite_as(struct vfs *vfs, struct vfs_path path, const struct vfs_node
     rewrite->progress = progress;
     rewrite->call.writes = true;
     vfs_call_start(&rewrite->call, rewrite_open);
-}
-
-uint64_t vfs_each_chunk(const struct vfs_file *file, void (*each)(void *arg, struct slice key),
-                        void *arg)
-{
-    const struct extent_map *map = &vfs_content(file)->view.extents;
-    struct extent piece;
-    struct file_key key;
-    uint64_t others = 0;
-    for (uint64_t at = 0; extent_map_piece(map, at, &piece); at = piece.offset + piece.size) {
-        if (op_none(&piece.segment->chunk)) {
-            others += piece.size;
-        } else {
-            segment_key(piece.segment, &key);
-            each(arg, file_key_slice(&key));
-        }
-    }
-    return others;
 }

@@ -21,9 +21,4 @@ void vfs_rewrite(struct vfs *vfs, struct vfs_path path, vfs_progress_fn *progres
 void vfs_rewrite_as(struct vfs *vfs, struct vfs_path path, const struct vfs_node *directory,
                     vfs_progress_fn *progress, vfs_done_fn *done, void *arg);
 
-/* Calls `each` with the key of the chunk of every extent of a file that is open for reading, before
- * it returns. Returns the bytes that are stored in the file's entry or record instead. */
-uint64_t vfs_each_chunk(const struct vfs_file *file, void (*each)(void *arg, struct slice key),
-                        void *arg);
-
 #endif

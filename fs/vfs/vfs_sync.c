@@ -81,22 +81,6 @@ void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_d
     vfs_call_start_restartable(&move->call, rename_start, true);
 }
 
-/* ---- extents ---- */
-
-bool vfs_extent_at(const struct vfs_file *file, uint64_t offset, struct vfs_extent *ret)
-{
-    const struct image *view = &vfs_content(file)->view;
-    struct extent piece;
-    if (!extent_map_piece(&view->extents, offset, &piece) || piece.offset >= view->attributes.size)
-        return false;
-    *ret = (struct vfs_extent){.offset = piece.offset,
-                               .size = min_u64(piece.size, view->attributes.size - piece.offset),
-                               .chunk = piece.segment->chunk,
-                               .start = piece.start,
-                               .checksum = segment_checksum(piece.segment)};
-    return true;
-}
-
 /* ---- resumable writes ---- */
 
 static void update_on_opened(void *arg, const struct fs_answer *answer)

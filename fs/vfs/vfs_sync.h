@@ -1,5 +1,5 @@
-/* The part of the vfs for programs that keep one tree equal to another: renames, the extents of a
- * file, and files that are written in several sittings. The rules of vfs.h apply. */
+/* The part of the vfs for programs that keep one tree equal to another: renames, and files that
+ * are written in several sittings. The rules of vfs.h apply. */
 #ifndef TOYSTORE_FS_TRANSFER_VFS_SYNC_H
 #define TOYSTORE_FS_TRANSFER_VFS_SYNC_H
 
@@ -10,18 +10,6 @@
  * vfs_set_staging(). */
 void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
                 void *arg);
-
-/* A range of a file that is stored in one place. */
-struct vfs_extent {
-    uint64_t offset, size;
-    struct toystore_op chunk; /* none: the bytes are in the file's record or entry */
-    uint64_t start;           /* in the chunk */
-    uint64_t checksum;        /* of the whole chunk */
-};
-
-/* Finds the first data at or after `offset` in an open file, without a request. Returns false if
- * only a hole follows. Equal places in equal chunks have equal bytes. */
-bool vfs_extent_at(const struct vfs_file *file, uint64_t offset, struct vfs_extent *ret);
 
 /* Opens an existing regular file for vfs_write(), vfs_copy() and vfs_commit(), and keeps its
  * contents. */

@@ -101,6 +101,25 @@ struct file_page file_index_row(struct slice rows, size_t index);
 /* Returns true if `rows` are well-formed, in order, and of one tree and one height. */
 bool file_index_is_valid(struct slice rows);
 
+/* Returns the offset at which a row of the extent tree ends, in a page of this height. */
+static inline uint64_t file_row_end(struct slice rows, unsigned height, size_t index)
+{
+    if (height > 0)
+        return file_u64_at(rows.data + index * FILE_INDEX_SIZE + 56);
+    const uint8_t *row = rows.data + index * FILE_EXTENT_SIZE;
+    return file_u64_at(row) + file_u32_at(row + 8);
+}
+
+/* Returns true if `next` follows `extent` both in the file and in their chunk. */
+static inline bool file_extent_continues(const struct file_extent *extent,
+                                         const struct file_extent *next)
+{
+    return extent->offset + extent->size == next->offset &&
+           extent->start + extent->size == next->start &&
+           op_id_equal(&extent->chunk, &next->chunk) && extent->chunk_size == next->chunk_size &&
+           extent->checksum == next->checksum;
+}
+
 /* These append one row. */
 void file_extent_put(struct buf *out, const struct file_extent *extent);
 void file_usage_put(struct buf *out, const struct chunk_usage *usage);

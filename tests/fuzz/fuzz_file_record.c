@@ -1,4 +1,4 @@
-/* File records, pages of extents and the moves of a name: the first byte says which. */
+/* File records, and the moves of a name: the first byte says which. */
 #include "fuzz.h"
 
 #include "fs/core/chunks/file_record.h"
@@ -65,20 +65,13 @@ static void one_record(struct slice bytes)
     bool same = file_record_decode(buf_slice(&out), &file, &again) == 0;
     assert(same);
     assert(again.name_count == record.name_count && again.page_count == record.page_count);
+    assert(again.is_durable == record.is_durable && again.is_indexed == record.is_indexed);
     assert(again.stored == record.stored && slice_equal(again.xattrs, record.xattrs));
     assert(bytes_shown(&again.extents) == bytes_shown(&record.extents));
     other_names(bytes, &record);
     file_record_free(&again);
     file_record_free(&record);
     buf_free(&out);
-}
-
-static void one_page(struct slice bytes)
-{
-    struct extents extents = {0};
-    if (page_decode(bytes, &file, &extents) == 0)
-        check_extents(&extents);
-    extents_free(&extents);
 }
 
 static void one_moves(struct slice bytes)
@@ -94,17 +87,17 @@ static void one_moves(struct slice bytes)
 
 void fuzz_one(struct slice bytes)
 {
-    static void (*const all[])(struct slice bytes) = {one_record, one_page, one_moves};
+    static void (*const all[])(struct slice bytes) = {one_record, one_moves};
     if (bytes.size > 0)
         all[bytes.data[0] % ARRAY_COUNT(all)](slice_of(bytes.data + 1, bytes.size - 1));
 }
 
-static void fill_extents(struct prng *prng, struct extents *extents, bool patches)
+static void fill_extents(struct prng *prng, struct extents *extents)
 {
     uint64_t offset = 0;
     for (uint64_t i = prng_below(prng, 20); i > 0; i--) {
         struct toystore_op chunk = {.session = {2}, .sequence = i};
-        struct segment *segment = patches && prng_chance(prng, 1, 3)
+        struct segment *segment = prng_chance(prng, 1, 3)
                                       ? segment_of_bytes(slice_str("some patched bytes"))
                                       : segment_of_chunk(&file, &chunk, 1000, 77);
         offset += prng_below(prng, 100);
@@ -119,25 +112,21 @@ static void fill_extents(struct prng *prng, struct extents *extents, bool patche
 static void example_record(struct prng *prng, struct buf *out)
 {
     struct slice names[2] = {slice_str("a/name"), slice_str("another")};
-    struct page_name page = {.page = {.session = {3}, .sequence = 9}, .extents = 5};
+    struct file_page page = {.page = {.session = {{3}}, .sequence = 9},
+                             .rows = 5,
+                             .summary = {.end = 900, .bytes = 800, .count = 5}};
     struct file_record record = {.names = names,
                                  .name_count = prng_below(prng, 3),
                                  .pages = &page,
                                  .page_count = prng_below(prng, 2),
                                  .stored = prng_below(prng, 2) * 5000};
+    record.is_indexed = prng_chance(prng, 1, 2);
+    record.is_durable = record.is_indexed && prng_chance(prng, 1, 2);
     record.sure_count = prng_below(prng, record.name_count + 1);
     record.xattrs = slice_str(prng_chance(prng, 1, 2) ? "" : "some attributes");
-    fill_extents(prng, &record.extents, true);
+    fill_extents(prng, &record.extents);
     file_record_encode(out, &record);
     extents_free(&record.extents);
-}
-
-static void example_page(struct prng *prng, struct buf *out)
-{
-    struct extents extents = {0};
-    fill_extents(prng, &extents, false);
-    page_encode(out, extents.items, extents.count);
-    extents_free(&extents);
 }
 
 static void example_moves(struct prng *prng, struct buf *out)
@@ -155,8 +144,8 @@ static void example_moves(struct prng *prng, struct buf *out)
 
 void fuzz_example(struct prng *prng, struct buf *out)
 {
-    static void (*const all[])(struct prng * prng,
-                               struct buf * out) = {example_record, example_page, example_moves};
+    static void (*const all[])(struct prng * prng, struct buf * out) = {example_record,
+                                                                        example_moves};
     uint8_t which = (uint8_t)prng_below(prng, ARRAY_COUNT(all));
     buf_append(out, &which, 1);
     all[which](prng, out);

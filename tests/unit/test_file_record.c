@@ -13,7 +13,7 @@ enum { FLAGS_AT = 1, PATCH = 11 };
 static const struct toystore_op file = {.session = {1}, .sequence = 5};
 static struct slice names[] = {
     {(const uint8_t *)"a/b", 3}, {(const uint8_t *)"c", 1}, {(const uint8_t *)"d", 1}};
-static struct page_name page = {.page = {.session = {3}, .sequence = 9}, .extents = 5};
+static struct file_page page = {.page = {.session = {{3}}, .sequence = 9}, .rows = 5};
 
 /* One chunk and one patch. */
 static void encode(struct buf *out, struct file_record record)

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "fs_calls.h"
+#include "stored_pages.h"
 #include "fs/core/chunks/file_record.h"
 
 static struct fs *a, *b; /* mounts of one cluster */
@@ -197,31 +197,14 @@ static void a_read_renews_nothing_that_is_being_published(void **state)
  * file has, as the record says. */
 static uint64_t named_bytes(uint64_t *ret_stored)
 {
-    struct extents rows = {0};
-    uint64_t sum = 0;
-    MAP_EACH(entry, &store.versions)
-    {
-        const struct double_version *version = entry->value;
-        struct toystore_bytes key = bytes_of(map_key(entry));
-        struct file_record record;
-        if (!is_below(key, NAMES_RESERVED "/files/") || version->kind == TOYSTORE_TOMBSTONE)
-            continue;
-        assert_int_equal(
-            file_record_decode(blob_slice(version->value), &version->attributes.file, &record), 0);
-        assert_true(record.page_count > 0);
-        *ret_stored = record.stored;
-        sum = record.extents.bytes;
-        for (size_t i = 0; i < record.page_count; i++) {
-            struct file_key page;
-            page_key(&page, &version->attributes.file, &record.pages[i].page);
-            const struct double_version *at = map_get(&store.versions, file_key_slice(&page));
-            assert_int_equal(page_decode(blob_slice(at->value), &version->attributes.file, &rows),
-                             0);
-        }
-        file_record_free(&record);
-    }
-    sum += rows.bytes;
-    extents_free(&rows);
+    struct stored_file file = stored_file_read(&store.versions);
+    struct file_extent extent;
+    uint64_t sum = file.paged_bytes;
+    assert_true(file.pages > 0);
+    *ret_stored = file.pieces.stored;
+    while (file_extent_take(&file.pieces.extents, file.pieces.patches.size, &extent) == 0)
+        sum += extent.size;
+    stored_file_free(&file);
     return sum;
 }
 

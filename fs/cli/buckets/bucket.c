@@ -1,13 +1,13 @@
 /* Blocking reads of a bucket's settings and versions; see bucket.h. */
 #include "cli/buckets/bucket.h"
 
+#include "cli/client/file_extents.h"
 #include "cli/client/forgotten_version.h"
 #include "cli/cli.h"
 #include "fs/core/store/keys.h"
 #include "rules/annex.h"
 #include "rules/key.h"
 #include "vfs/vfs_snapshots.h"
-#include "vfs/vfs_sync.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -183,7 +183,12 @@ int bucket_verify_version(struct bucket *bucket, const char *key, struct saved_v
     struct vfs_file *file = bucket->call.file;
     uint8_t *buffer = base_realloc(NULL, min_u64(size, READ_SIZE) + 1);
     struct vfs_extent data;
-    for (uint64_t at = 0; error == 0 && vfs_extent_at(file, at, &data);) {
+    for (uint64_t at = 0; error == 0;) {
+        int found = file_extent_at(bucket->io, file, at, bucket_next_call(bucket), &data);
+        if (found <= 0) {
+            error = found;
+            break;
+        }
         uint64_t wanted = min_u64(size - data.offset, READ_SIZE);
         vfs_read(file, data.offset, buffer, wanted, reply_store, bucket_next_call(bucket));
         error = bucket_wait(bucket);

@@ -1,9 +1,9 @@
 /* Asks for the origins of a file's chunks, several at a time; see chunk_origins.h. */
 #include "cli/client/chunk_origins.h"
 
+#include "cli/client/file_extents.h"
 #include "fs/core/store/keys.h"
 #include "rules/key.h"
-#include "vfs/vfs_rewrite.h"
 
 enum { ASKING_MAX = 64 };
 
@@ -52,12 +52,18 @@ static void visit_chunk(void *arg, struct slice key)
     visit_wait(visit, ASKING_MAX - 1);
 }
 
-enum toystore_status chunk_origins_visit(struct remote *remote, const struct vfs_file *file,
+enum toystore_status chunk_origins_visit(struct store_io *io, struct vfs_file *file,
                                          chunk_origin_fn *each, void *arg)
 {
-    struct visit visit = {.remote = remote, .each = each, .arg = arg};
-    vfs_each_chunk(file, visit_chunk, &visit);
-    if (*remote_error(remote) == '\0')
+    struct visit visit = {.remote = io->remote, .each = each, .arg = arg};
+    struct reply failed = {0};
+    file_each_chunk(io, file, &failed, visit_chunk, &visit);
+    if (*remote_error(io->remote) == '\0')
         visit_wait(&visit, 0);
+    if (failed.error < 0 && visit.failure == TOYSTORE_OK)
+        visit.failure = failed.error == -EPIPE         ? TOYSTORE_STOPPING
+                        : failed.status != TOYSTORE_OK ? failed.status
+                                                       : TOYSTORE_IO;
+    reply_clear(&failed);
     return visit.failure;
 }

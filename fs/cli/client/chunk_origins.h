@@ -2,8 +2,7 @@
 #ifndef TOYSTORE_CLI_CLIENT_CHUNK_ORIGINS_H
 #define TOYSTORE_CLI_CLIENT_CHUNK_ORIGINS_H
 
-#include "cli/client/remote.h"
-#include "vfs/vfs.h"
+#include "cli/client/store_io.h"
 #include "wire/types.h"
 
 typedef void chunk_origin_fn(void *arg, struct op_id file);
@@ -11,7 +10,7 @@ typedef void chunk_origin_fn(void *arg, struct op_id file);
 /* Calls `each` with the FILEID of the origin of every chunk of `file`, which is open for reading.
  * Blocks. Returns the status of a request that has failed, or STOPPING if the connection is lost.
  */
-enum toystore_status chunk_origins_visit(struct remote *remote, const struct vfs_file *file,
+enum toystore_status chunk_origins_visit(struct store_io *io, struct vfs_file *file,
                                          chunk_origin_fn *each, void *arg);
 
 #endif

@@ -27,7 +27,7 @@ static void take_record(struct answer *answer, struct slice value)
     answer->is_upload = xattr_has(record.xattrs, XATTR_UPLOAD_KEY);
     answer->piece_is_page = record.page_count > 0;
     if (answer->piece_is_page)
-        answer->piece = op_from_public(record.pages[record.page_count - 1].page);
+        answer->piece = record.pages[record.page_count - 1].page;
     for (size_t i = record.extents.count; answer->piece.sequence == 0 && i-- > 0;)
         answer->piece = op_from_public(record.extents.items[i].segment->chunk);
     file_record_free(&record);

@@ -3,13 +3,13 @@
  * their files. */
 #include "cli/client/lost_files.h"
 
+#include "cli/client/file_extents.h"
 #include "cli/client/loss_pending.h"
 #include "cli/client/loss_record.h"
 #include "rules/reported_ids.h"
 #include "fs/core/store/keys.h"
 #include "rules/lost_parts.h"
 #include "vfs/vfs_install.h"
-#include "vfs/vfs_rewrite.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>
@@ -108,6 +108,21 @@ static bool is_of_listed_file(const struct lost_files *lost, struct slice key)
     return reported_files_cover(buf_slice(&lost->files), reported_id_of(key, false));
 }
 
+/* A lost page is listed under the file that it belongs to. */
+static bool has_listed_record(const struct lost_files *lost, const struct toystore_op *file)
+{
+    struct file_key record;
+    file_record_key(&record, file);
+    return is_listed_part(lost, file_key_slice(&record)) ||
+           is_of_listed_file(lost, file_key_slice(&record));
+}
+
+static bool may_be_loss(const struct reply *failed)
+{
+    return failed->error == -EIO &&
+           (!reply_is_outage(failed) || failed->status == TOYSTORE_NOT_FOUND);
+}
+
 /* ---- chunks ---- */
 
 struct chunk_search {
@@ -137,14 +152,16 @@ static bool has_listed_origin(const struct lost_files *lost, struct remote *remo
 }
 
 /* A restored disk may have brought a listed chunk back, so it is read first. */
-bool lost_files_have_data(const struct lost_files *lost, struct store_io *io,
-                          const struct vfs_file *file)
+bool lost_files_have_data(const struct lost_files *lost, struct store_io *io, struct vfs_file *file)
 {
     struct chunk_search search = {.lost = lost, .is_listed_file = -1};
     bool is_lost = false;
     if (lost_files_are_none(lost) || file == NULL)
         return false;
-    vfs_each_chunk(file, note_chunk, &search);
+    struct reply failed = {0};
+    file_each_chunk(io, file, &failed, note_chunk, &search);
+    bool lacks_page = may_be_loss(&failed) && has_listed_record(lost, vfs_file_id(file));
+    reply_clear(&failed);
     MAP_EACH(entry, &search.keys)
     {
         struct slice key = map_key(entry);
@@ -159,7 +176,7 @@ bool lost_files_have_data(const struct lost_files *lost, struct store_io *io,
         break;
     }
     map_free(&search.keys);
-    return is_lost;
+    return is_lost || lacks_page;
 }
 
 /* ---- records ---- */
@@ -178,19 +195,14 @@ bool lost_files_have_name(const struct lost_files *lost, struct store_io *io,
                           const struct reply *failed)
 {
     struct buf key = {0};
-    struct file_key record;
-    if (lost_files_are_none(lost) || failed->error != -EIO ||
-        (reply_is_outage(failed) && failed->status != TOYSTORE_NOT_FOUND))
+    if (lost_files_are_none(lost) || !may_be_loss(failed))
         return false;
     vfs_entry_key(directory, name, &key);
     struct answer entry =
         submit_and_wait(io->remote, *vfs_face(vfs_of(directory)), get_of(buf_slice(&key)));
     bool is_lost = entry.status == TOYSTORE_IO && is_listed_part(lost, buf_slice(&key));
-    if (entry.status == TOYSTORE_OK) {
-        file_record_key(&record, &entry.file);
-        is_lost = is_listed_part(lost, file_key_slice(&record)) ||
-                  is_of_listed_file(lost, file_key_slice(&record));
-    }
+    if (entry.status == TOYSTORE_OK)
+        is_lost = has_listed_record(lost, &entry.file);
     buf_free(&entry.value);
     buf_free(&key);
     if (is_lost)

@@ -23,9 +23,9 @@ static inline bool lost_files_are_none(const struct lost_files *lost)
     return lost->parts.size + lost->files.size == 0;
 }
 
-/* Returns true if an open file lacks a chunk. Sends no request for a file that no list has. */
+/* Returns true if an open file lacks a chunk or a page. Sends no request if nothing is listed. */
 bool lost_files_have_data(const struct lost_files *lost, struct store_io *io,
-                          const struct vfs_file *file);
+                          struct vfs_file *file);
 /* Returns true if `failed`, a call for the entry `name` of `directory`, has failed because that
  * entry, its file record or an extent page is lost. */
 bool lost_files_have_name(const struct lost_files *lost, struct store_io *io,

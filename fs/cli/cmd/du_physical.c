@@ -2,6 +2,7 @@
  *
  * The nodes keep no sums of physical sizes, so this opens every large file and asks for the size of
  * each chunk. A file with several names, or a body that chunks share, counts once in each line. */
+#include "cli/client/file_extents.h"
 #include "cli/cmd/class.h"
 
 #include "cli/client/cluster_version.h"
@@ -10,7 +11,6 @@
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "fs/core/store/keys.h"
-#include "vfs/vfs_rewrite.h"
 #include "wire/messages.h"
 
 #include <inttypes.h>
@@ -87,6 +87,18 @@ static void note_failure(struct meter *meter, const char *path, const char *why)
         report_path(path, why);
 }
 
+/* Measures the chunks of an open file, and returns its other bytes. */
+static uint64_t measure_chunks(struct meter *meter, struct vfs_file *file)
+{
+    struct reply failed = {0};
+    uint64_t others = file_each_chunk(&meter->io, file, &failed, measure_chunk, meter);
+    wait_for_chunks(meter, 0);
+    if (failed.error < 0)
+        meter->failure = failed.status != TOYSTORE_OK ? failed.status : TOYSTORE_CONFLICT;
+    reply_clear(&failed);
+    return others;
+}
+
 static void measure_file(struct meter *meter, struct vfs_path at, const char *path,
                          const struct stat *attr)
 {
@@ -95,10 +107,8 @@ static void measure_file(struct meter *meter, struct vfs_path at, const char *pa
     meter->failure = TOYSTORE_OK;
     if (size > VFS_SMALL_MAX) {
         vfs_open(meter->io.vfs, at, reply_store, &opened);
-        replicated = store_io_wait(&meter->io, &opened) == 0
-                         ? vfs_each_chunk(opened.file, measure_chunk, meter)
-                         : 0;
-        wait_for_chunks(meter, 0);
+        replicated =
+            store_io_wait(&meter->io, &opened) == 0 ? measure_chunks(meter, opened.file) : 0;
     }
     if ((opened.error < 0 && opened.error != -ENOENT) || meter->failure != TOYSTORE_OK) {
         meter->failures++;
@@ -190,8 +200,7 @@ static void measure_versions(struct version_walk *walk, const struct reply *read
         why = error == -ENOENT ? NULL : opened.why;
         if (error < 0)
             continue;
-        uint64_t replicated = vfs_each_chunk(opened.file, measure_chunk, meter);
-        wait_for_chunks(meter, 0);
+        uint64_t replicated = measure_chunks(meter, opened.file);
         why = meter->failure != TOYSTORE_OK ? toystore_status_meaning(meter->failure) : NULL;
         store_io_note_progress(&meter->io);
         /* The size of the current version has been counted, as the visible file. */

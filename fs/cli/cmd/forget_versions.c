@@ -230,7 +230,7 @@ static int collect_origins(struct key_versions *versions, struct path_view *view
     if (error < 0)
         return excuse(view, versions, error);
     enum toystore_status status =
-        chunk_origins_visit(view->io.remote, view->reply.file, note_origin, versions);
+        chunk_origins_visit(&view->io, view->reply.file, note_origin, versions);
     if (*remote_error(view->io.remote) == '\0')
         vfs_close(view->reply.file);
     if (status != TOYSTORE_OK)

@@ -2,8 +2,8 @@
 #include "cli/mirror/ranges.h"
 
 #include "base/hash.h"
+#include "cli/client/file_extents.h"
 #include "fs/core/store/keys.h"
-#include "vfs/vfs_sync.h"
 
 #include <stdlib.h>
 
@@ -32,15 +32,33 @@ static uint64_t size_of(struct opened file)
     return (uint64_t)file.reply->attr.st_size;
 }
 
+/* Like file_extent_at(). A failure stops the run if the extent is `needed`. */
+static int extent_at(struct opened file, uint64_t offset, bool needed, struct vfs_extent *ret)
+{
+    struct reply reply = {0};
+    int found = file_extent_at(&file.scanned->io, file.reply->file, offset, &reply, ret);
+    if (found < 0 && needed)
+        scanned_tree_wait(file.scanned, &reply, &file.scanned->tree, file.entry);
+    else if (found < 0)
+        scanned_tree_try(file.scanned, &reply);
+    reply_clear(&reply);
+    return found;
+}
+
+static bool must_be_readable(struct opened old)
+{
+    return old.scanned->damage == DAMAGE_STOPS_COMPARISON;
+}
+
 /* Finds the next data of the new file that lies in one extent of either file. */
 static bool next_piece(const struct walk *walk, uint64_t offset, struct span *ret)
 {
     struct vfs_extent new, old;
-    if (!vfs_extent_at(walk->new.reply->file, offset, &new))
+    if (extent_at(walk->new, offset, true, &new) <= 0)
         return false;
     *ret = (struct span){new.offset, new.size, RELATION_NEW};
     if (walk->old.reply == NULL || walk->old.reply->file == NULL ||
-        !vfs_extent_at(walk->old.reply->file, new.offset, &old))
+        extent_at(walk->old, new.offset, must_be_readable(walk->old), &old) <= 0)
         return true;
     if (old.offset > new.offset) {
         ret->size = min_u64(new.size, old.offset - new.offset);
@@ -96,8 +114,7 @@ static bool visit_span(struct walk *walk, struct span span)
     const uint8_t *new = read_span(walk->new, span, &walk->new_bytes, true);
     const uint8_t *old = NULL;
     if (span.relation != RELATION_NEW)
-        old = read_span(walk->old, span, &walk->old_bytes,
-                        walk->old.scanned->damage == DAMAGE_STOPS_COMPARISON);
+        old = read_span(walk->old, span, &walk->old_bytes, must_be_readable(walk->old));
     if (old == NULL)
         return walk->visit(walk->arg, span.offset, span.size, new);
     for (uint64_t at = 0, end; at < span.size; at = end) {
@@ -131,13 +148,15 @@ static bool count_if_equal(void *arg, uint64_t offset, uint64_t size, const uint
     return bytes == NULL;
 }
 
-static uint64_t data_size_of(struct opened file)
+/* Returns UINT64_MAX if it is unknown. */
+static uint64_t data_size_of(struct opened old)
 {
     uint64_t size = 0;
+    int found;
     for (struct vfs_extent extent = {0};
-         vfs_extent_at(file.reply->file, extent.offset + extent.size, &extent);)
+         (found = extent_at(old, extent.offset + extent.size, must_be_readable(old), &extent)) > 0;)
         size += extent.size;
-    return size;
+    return found < 0 ? UINT64_MAX : size;
 }
 
 bool ranges_are_equal(struct opened new, struct opened old)
@@ -158,8 +177,10 @@ uint64_t ranges_fingerprint(struct opened file)
         return 0;
     if (size_of(file) <= VFS_SMALL_MAX)
         return hash64(slice_of(file.reply->text, size_of(file)));
+    int found;
+    bool needed = file.scanned->damage != DAMAGE_HIDES;
     for (struct vfs_extent extent = {0};
-         vfs_extent_at(file.reply->file, extent.offset + extent.size, &extent);) {
+         (found = extent_at(file, extent.offset + extent.size, needed, &extent)) > 0;) {
         uint64_t numbers[] = {extent.offset, extent.size, extent.start, extent.checksum};
         if (op_none(&extent.chunk)) { /* a patch, which is in memory */
             struct span span = {extent.offset, min_u64(extent.size, READ_SIZE), RELATION_NEW};
@@ -169,5 +190,5 @@ uint64_t ranges_fingerprint(struct opened file)
         hash = hash64_seeded(slice_of(numbers, sizeof numbers), hash);
     }
     free(buffer);
-    return hash;
+    return found < 0 ? 0 : hash;
 }

@@ -23,7 +23,7 @@ bool ranges_walk(struct opened new, struct opened old, uint64_t offset, range_fn
 /* Returns true if the files have the same size, data and holes. */
 bool ranges_are_equal(struct opened new, struct opened old);
 
-/* Returns a hash of a file's contents that needs no further request, and that renames and links do
+/* Returns a hash of a file's contents that reads no chunk, and that renames and links do
  * not change. It can be compared only with another fingerprint of the same file. */
 uint64_t ranges_fingerprint(struct opened file);
 

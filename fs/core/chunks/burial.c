@@ -8,11 +8,10 @@
  * record before a cleanup can, and every stat would read all the names in doubt.
  *
  * A cleanup that fails leaves its names in the notes of the process (store/leftovers.h). */
-#include "fs/core/chunks/chunk_refs.h"
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/chunks/record_load.h"
+#include "fs/core/chunks/record_pieces.h"
 #include "fs/core/chunks/segments.h"
 #include "fs/core/store/leftovers.h"
 
@@ -58,9 +57,8 @@ struct unlink {
     bool is_undecided;  /* a name could not be read, or the record could not be deleted */
     size_t sure;        /* names that were not in doubt when the record was read */
     unsigned tries, waited_ms;
-    struct file_record record; /* decoded only to be deleted */
-    struct extent_map map;
-    links_count_fn *done; /* NULL once it has been called */
+    struct piece_list pieces; /* of the record that is to be deleted */
+    links_count_fn *done;     /* NULL once it has been called */
     void *arg;
 };
 
@@ -359,8 +357,8 @@ static void unlink_recount(struct unlink *op)
 static void unlink_on_loaded(void *arg, int error)
 {
     struct unlink *op = arg;
-    if (error < 0 && !fs_allows(op->fs, PROTOCOL_IN_USE))
-        unlink_finish(op, error);
+    if (error == -EBADMSG || (error < 0 && !fs_allows(op->fs, PROTOCOL_IN_USE)))
+        unlink_finish(op, error == -EBADMSG ? -EIO : error);
     else
         unlink_move(op, UNLINK_DELETE);
 }
@@ -368,30 +366,21 @@ static void unlink_on_loaded(void *arg, int error)
 static void unlink_load(struct unlink *op)
 {
     const struct links_version *version = &op->version;
-    extent_map_free(&op->map);
-    file_record_free(&op->record);
-    if (file_record_decode(blob_slice(version->value), &version->file, &op->record) < 0)
-        unlink_finish(op, -EIO);
-    else
-        record_load(op->fs, &version->file, &op->record, NULL, &op->map, unlink_on_loaded, op);
+    op->pieces.count = 0;
+    record_list_pieces(op->fs, &version->file, blob_slice(version->value), &op->pieces,
+                       unlink_on_loaded, op);
 }
 
 /* If the record may have been deleted, the next attempt cannot find its pieces. */
 static void release_pieces(const struct unlink *op, bool is_deleted)
 {
     static const struct extent_map nothing;
-    struct segments gone = {0};
-    struct chunk_refs named = {0};
-    chunk_refs_replace(&named, &op->map, &nothing, &gone);
     if (is_deleted)
         reclaim_replaced(
             op->fs, &op->version.file,
-            &(struct replaced_record){.old = op->version.op, .gone = &gone, .map = &nothing});
-    for (size_t i = 0; !is_deleted && i < gone.count; i++)
-        leftovers_note_piece(op->fs, &op->version.file,
-                             (struct leftover_piece){gone.items[i]->chunk, gone.items[i]->page});
-    chunk_refs_free(&named);
-    segments_free(&gone);
+            &(struct replaced_record){.old = op->version.op, .gone = &op->pieces, .map = &nothing});
+    for (size_t i = 0; !is_deleted && i < op->pieces.count; i++)
+        leftovers_note_piece(op->fs, &op->version.file, op->pieces.items[i]);
 }
 
 static void unlink_on_deleted(void *arg, const struct toystore_result *result)
@@ -427,8 +416,7 @@ static void unlink_free(struct unlink *op)
         map_remove(&chunks->settling, file_key_slice(&op->key));
     chunks->burials--;
     drop_gone(op, op->gone_count);
-    extent_map_free(&op->map);
-    file_record_free(&op->record);
+    piece_list_free(&op->pieces);
     links_version_free(&op->version);
     free(op->gone);
     free(op);

@@ -1,31 +1,34 @@
-/* compaction: limits the space that a file under random overwrites takes. A chunk is kept while any
- * of its bytes is *live*, that is, part of the file. When the chunks of a file take more than 1.7
- * times its data, a publication copies the live bytes of some chunks that are less than half live
- * into new chunks, so that its version no longer uses the old ones.
+/* compaction: limits the space and the fragmentation of a file under random overwrites. As part of
+ * a publication, it copies some of the file's data into new chunks, in file order:
  *
- * The copies are made after the version's own data and pages are stored, and are used only once
- * they are durable. After any failure the version is published as it was. */
+ * - A chunk is kept while any of its bytes is *live*, that is, part of the file. When the chunks of
+ *   a file take more than 1.7 times its data, the live bytes of sparse chunks are copied. In a file
+ *   with many extents, each run searches only a window, from the file's `compaction_offset` on.
+ * - The ranges with the smallest adjoining extents are copied whole, which merges those extents.
+ *
+ * The copies are made after the version's own data and pages are stored, in rounds of bounded
+ * memory, and are used only once they are durable. A round that fails leaves the version as it was.
+ */
 #ifndef TOYSTORE_FS_CHUNKS_COMPACTION_H
 #define TOYSTORE_FS_CHUNKS_COMPACTION_H
 
-#include "fs/core/chunks/chunk_refs.h"
-#include "fs/core/store/fs_priv.h"
+#include "fs/core/chunks/map_merge.h"
 
 /* The copies made for one publication. They are reused if it is repeated after a conflict. */
 struct compaction;
 
 struct compaction_input {
     struct toystore_op file;
-    const struct extent_map *base; /* the published version */
-    struct chunk_refs *refs;       /* of `base`; restored before compaction_run() returns */
-    struct extent_map *target;     /* the next version, all stored; must live until `done` */
-    const struct segments *chunks; /* of `target`; includes all that `base` lacks */
+    struct extent_map *target;   /* the next version, all stored; must live until `done` */
+    struct map_changes *changes; /* of the merges that have made `target`; likewise */
+    uint64_t written_bytes;      /* in its new chunks */
+    size_t writes;               /* since the last version */
 };
 
-/* Compacts a file version: copies the live bytes of sparse chunks into new chunks, and replaces
- * input->target with a map that uses the copies. Creates `*compaction` if it is NULL and needed.
- * Returns false if there is nothing to do. Otherwise calls `done`, possibly before returning: with
- * 0 if the target was replaced, or with an error if it is unchanged. */
+/* Compacts a file version: replaces input->target with a map that uses the copies, and adds to
+ * input->changes. Creates `*compaction` if it is NULL and needed. Returns false if there is nothing
+ * to do. Otherwise calls `done`, possibly before returning; its argument is 0 if the target has
+ * changed. */
 bool compaction_run(struct compaction **compaction, struct fs *fs,
                     const struct compaction_input *input, waitq_fn *done, void *arg);
 /* Frees the compaction (may be NULL), as soon as its requests have ended. `error` is the result of

@@ -1,33 +1,50 @@
-/* extent_map: maps a file's bytes to segments, in the same form as its file record: extent pages,
- * and a *top layer* of newer extents that override the pages.
+/* extent_map: maps a file's bytes to segments, in the same form as its file record: a tree of
+ * stored pages, and a *top layer* of newer extents that override the pages.
  *
- * A page is immutable, and shared by all maps that contain it. Copying or comparing maps therefore
- * costs only as much as the list of pages, and a write adds one extent to the top layer. From time
- * to time the top layer is merged into the pages. */
+ * A change goes into the top layer or the list of holes, and needs no page. A publication merges
+ * both into the pages from time to time (chunks/map_merge.h). Copying a map costs only as much as
+ * what is not merged. Reading it may need pages, which are loaded on demand: functions with a
+ * `hold` note the missing ones there, unless it is NULL (chunks/page_cache.h). */
 #ifndef TOYSTORE_FS_CHUNKS_EXTENT_MAP_H
 #define TOYSTORE_FS_CHUNKS_EXTENT_MAP_H
 
-#include "fs/core/chunks/extents.h"
+#include "fs/core/chunks/page_tree.h"
 
-struct extent_page {
-    unsigned refs;
-    uint32_t count;         /* > 0 */
-    uint64_t bytes;         /* of all its extents */
-    struct segment *stored; /* the encoded page in the store; NULL: not sent yet */
-    bool durable;           /* an fsync has covered it and all its chunks */
-    struct extent items[];  /* extents of chunks, all before those of the next page */
+/* Sorted ranges that neither overlap nor adjoin. */
+struct holes {
+    struct file_range *items;
+    size_t count, capacity;
 };
 
+/* Returns the number of the first hole that ends after `offset`, or their count. */
+size_t holes_find(const struct holes *holes, uint64_t offset);
+
+/* Each layer overrides those that follow it here. Zeroed, the map is empty. */
 struct extent_map {
-    struct extent_page **pages; /* references, sorted by offset */
-    size_t page_count, page_capacity;
     struct extents top;
-    size_t merged;  /* extents left in `top` by the last merge */
-    uint64_t bytes; /* excluding holes */
+    struct extents older; /* extents of chunks that have left `top`, so that it stays short */
+    struct holes holes;
+    struct page_tree pages;
+
+    struct page_tree usage;     /* of the chunks in `pages`; may be empty until they are counted */
+    struct page_cache *cache;   /* a reference; may be NULL without pages */
+    struct segments resident;   /* see extent_map_keep_pages() */
+    bool has_unsynced_pages;    /* no sync is known to have covered the pages and their chunks */
+    size_t unsettled;           /* extents that last had to stay in `top` */
+    uint64_t compaction_offset; /* see chunks/compaction.h */
+    /* Excluding holes. After a change whose pages were not in memory it is an estimate, until
+     * extent_map_recount() or a merge. */
+    uint64_t bytes;
 };
 
 void extent_map_free(struct extent_map *map);
 void extent_map_copy(struct extent_map *to, const struct extent_map *from); /* `to` is zeroed */
+static inline bool extent_map_has_pages(const struct extent_map *map)
+{
+    return map->pages.root != NULL;
+}
+
+/* ---- changing ---- */
 
 /* Maps a range of the file to `segment`, from its byte `start`. Takes its own reference. */
 void extent_map_write(struct extent_map *map, uint64_t offset, uint32_t size,
@@ -36,51 +53,55 @@ void extent_map_write(struct extent_map *map, uint64_t offset, uint32_t size,
 void extent_map_punch(struct extent_map *map, uint64_t offset, uint64_t size);
 /* Removes all extents from offset `size` on. */
 void extent_map_truncate(struct extent_map *map, uint64_t size);
+/* Moves the older extents back, so that `top` has all that are not in pages. */
+void extent_map_gather_top(struct extent_map *map);
+/* Sets map->bytes to the exact value, or returns false if that needs pages that `hold` lacks. */
+bool extent_map_recount(struct extent_map *map, struct page_hold *hold);
 
-/* Returns the first visible extent at or after `offset`, trimmed so that it does not start before
- * `offset`. Its segment is borrowed. Returns false if there is none. */
-bool extent_map_piece(const struct extent_map *map, uint64_t offset, struct extent *ret);
+/* ---- reading ---- */
+
+/* Finds the first visible extent in `range`, trimmed to it. Its segment is borrowed, like rows
+ * without a hold. With FIND_UNKNOWN, ret->offset is where the missing page begins to matter. */
+enum find_result extent_map_find(const struct extent_map *map, struct file_range range,
+                                 struct page_hold *hold, struct extent *ret);
+/* Looks up all pages that `range` needs. Returns true if they are in memory. */
+bool extent_map_cover(const struct extent_map *map, struct file_range range,
+                      struct page_hold *hold);
+/* Like extent_map_find(), in a range that is covered. Returns false if there is no extent. */
+bool extent_map_piece(const struct extent_map *map, uint64_t offset, uint64_t end,
+                      struct extent *ret);
+/* Returns the bytes of data in `range`. It is an estimate if pages are missing. */
+uint64_t extent_map_bytes_in(const struct extent_map *map, struct file_range range,
+                             struct page_hold *hold);
+/* Advances `*offset` over contiguous data. Returns false if it has stopped at a missing page. */
+bool extent_map_skip_data(const struct extent_map *map, uint64_t *offset, struct page_hold *hold);
+/* Returns true if `longer` has the same extents as `shorter` below `size`, and `shorter` has data
+ * just below `size`. Reads no chunks, so returns false if the data in memory does not prove it. */
+bool extent_map_extends(const struct extent_map *longer, const struct extent_map *shorter,
+                        uint64_t size, struct page_hold *hold);
 /* Returns true if all data is in memory, as extent_map_copy_bytes() requires. */
 bool extent_map_in_memory(const struct extent_map *map);
 void extent_map_copy_bytes(const struct extent_map *map, uint64_t offset, uint8_t *to, size_t size);
 
-/* ---- chunks/extent_pages.c ---- */
-
-void extent_page_unref(struct extent_page *page);
-/* Appends a page to a map that is being loaded. Takes over the extents of `row`, and takes a
- * reference to `stored`. -EBADMSG: the page is empty, or starts before the previous page ends. */
-int extent_map_add_page(struct extent_map *map, struct extents *row, struct segment *stored);
-/* Like extent_map_add_page(), but appends a reference to a page of another map. */
-int extent_map_share_page(struct extent_map *map, struct extent_page *page);
-/* Removes [offset, end) from all pages. */
-void extent_map_cut_pages(struct extent_map *map, uint64_t offset, uint64_t end);
-/* Merges the top layer into the pages until at most `most` extents are left, starting with the
- * pages that have the most. Extents that are not in a chunk yet stay in the top layer. */
-void extent_map_merge(struct extent_map *map, size_t most);
-/* Merges the whole top layer, so that no page overlaps an extent that remains in it. */
-void extent_map_flatten(struct extent_map *map);
-/* Repacks the map into as few pages as possible. */
-void extent_map_pack(struct extent_map *map);
-
 /* ---- chunks/extent_lists.c ---- */
 
-/* A list of segments that holds a reference to each. */
-struct segments {
-    struct segment **items;
-    size_t count, capacity;
-};
-
-void segments_free(struct segments *segments);
-void segments_add(struct segments *segments, struct segment *segment);
-/* Returns the next page of `map` that `than` lacks, or NULL. Start with the cursor `at` zeroed. */
-struct extent_page *extent_map_differs(const struct extent_map *map, const struct extent_map *than,
-                                       size_t at[2]);
-/* Lists, once each, the chunks in the top layer of `map` and in the pages that `than` lacks. */
-void extent_map_new_chunks(const struct extent_map *map, const struct extent_map *than,
-                           struct segments *ret);
-/* Lists the chunks and stored pages that no fsync has covered, up to about `most`. */
-void extent_map_unsynced(const struct extent_map *map, size_t most, struct segments *ret);
-/* Marks all chunks and pages of the map as durable. Sends no request. */
+/* Lists one segment for each chunk in `top`, sorted by name. */
+void extent_map_top_chunks(const struct extent_map *map, struct segments *ret);
+/* Sorts `segments` by name, and keeps one for each. */
+void segments_sort(struct segments *segments);
+/* Returns true if sorted `segments` have this name. */
+bool segments_have(const struct segments *segments, const struct toystore_op *name);
+/* Lists the segments in `top` that no fsync has covered, up to `limit`. */
+void extent_map_unsynced(const struct extent_map *map, size_t limit, struct segments *ret);
+/* Returns true if all pages, and the chunks that they refer to, are known to be durable. */
+bool extent_map_pages_are_durable(const struct extent_map *map);
+/* Returns true if that is known of the chunks in `top` too. */
+bool extent_map_is_durable(const struct extent_map *map);
+/* These mark the pages and their chunks, or everything, as durable. They send no request. */
+void extent_map_pages_synced(struct extent_map *map);
 void extent_map_synced(struct extent_map *map);
+/* Keeps the leaves of a flat tree in memory, as far as they are there, for as long as the map has
+ * them. The state of a handover to an older release must contain them (chunks/extent_state.h). */
+void extent_map_keep_pages(struct extent_map *map);
 
 #endif

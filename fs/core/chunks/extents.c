@@ -74,6 +74,24 @@ void segment_unref(struct segment *segment)
         free(segment);
 }
 
+void segments_add(struct segments *segments, struct segment *segment)
+{
+    if (segments->count == segments->capacity) {
+        segments->capacity = max_size(16, 2 * segments->capacity);
+        segments->items =
+            base_realloc(segments->items, segments->capacity * sizeof(struct segment *));
+    }
+    segments->items[segments->count++] = segment_ref(segment);
+}
+
+void segments_free(struct segments *segments)
+{
+    for (size_t i = 0; i < segments->count; i++)
+        segment_unref(segments->items[i]);
+    free(segments->items);
+    *segments = (struct segments){0};
+}
+
 void extents_free(struct extents *extents)
 {
     for (size_t i = 0; i < extents->count; i++)
@@ -110,6 +128,8 @@ static uint64_t extent_end(const struct extent *extent)
 size_t extents_find(const struct extents *extents, uint64_t offset)
 {
     size_t low = 0, high = extents->count;
+    if (high > 0 && extent_end(&extents->items[high - 1]) <= offset) /* an append */
+        return high;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         if (extent_end(&extents->items[middle]) <= offset)

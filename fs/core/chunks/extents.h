@@ -60,6 +60,15 @@ struct segment *segment_ref(struct segment *segment);
 /* The last one frees it, or leaves it in `unnamed`, linked by `cached`, without data. */
 void segment_unref(struct segment *segment);
 
+/* A list of segments that holds a reference to each. */
+struct segments {
+    struct segment **items;
+    size_t count, capacity;
+};
+
+void segments_free(struct segments *segments);
+void segments_add(struct segments *segments, struct segment *segment);
+
 struct extent {
     uint64_t offset;         /* in the file */
     uint32_t size;           /* > 0 */

@@ -11,15 +11,15 @@ static bool is_patch(const struct extent *extent)
     return extent->segment->chunk.sequence == 0;
 }
 
-static void put_extent(struct buf *out, const struct extent *extent, uint32_t start)
+struct file_extent file_extent_of(const struct extent *extent)
 {
     const struct segment *segment = extent->segment;
-    put_number(out, extent->offset, 8);
-    put_number(out, extent->size, 4);
-    put_number(out, start, 4);
-    put_op(out, &segment->chunk);
-    put_number(out, is_patch(extent) ? 0 : segment->size, 4);
-    put_number(out, is_patch(extent) ? 0 : segment_checksum(segment), 8);
+    return (struct file_extent){.offset = extent->offset,
+                                .size = extent->size,
+                                .start = extent->start,
+                                .chunk = op_from_public(segment->chunk),
+                                .chunk_size = is_patch(extent) ? 0 : segment->size,
+                                .checksum = is_patch(extent) ? 0 : segment_checksum(segment)};
 }
 
 /* What of the tail the rest of the record does not say: without pages all extents are in it. */
@@ -51,13 +51,17 @@ void file_record_encode(struct buf *out, const struct file_record *record)
     bool buckets = false;
     for (size_t i = 0; i < record->name_count; i++)
         buckets = buckets || file_name_is_bucket(record->names[i]);
-    put_number(out, buckets ? FILE_RECORD_BUCKETS : FILE_RECORD_FORMAT, 1);
+    put_number(out, file_record_format(record->is_indexed, buckets), 1);
     put_number(out, flags | (has_tail(record) ? FILE_FLAG_TAIL : 0), 1);
     put_number(out, record->name_count, 2);
     put_number(out, record->extents.count, 4);
     put_number(out, record->page_count, 4);
     put_number(out, patch_size, 4);
     put_op(out, &record->made_from);
+    if (record->is_indexed) {
+        put_number(out, record->is_durable ? FILE_NOTE_DURABLE : 0, 1);
+        put_number(out, record->compaction_offset, 8);
+    }
     for (size_t i = 0; i < record->name_count; i++) {
         put_number(out, record->names[i].size, 2);
         buf_append(out, record->names[i].data, record->names[i].size);
@@ -65,14 +69,17 @@ void file_record_encode(struct buf *out, const struct file_record *record)
     uint32_t patched = 0;
     for (size_t i = 0; i < record->extents.count; i++) {
         const struct extent *extent = &record->extents.items[i];
-        put_extent(out, extent, is_patch(extent) ? patched : extent->start);
+        struct file_extent row = file_extent_of(extent);
+        row.start = is_patch(extent) ? patched : extent->start;
+        file_extent_put(out, &row);
         if (is_patch(extent))
             patched += extent->size;
     }
     for (size_t i = 0; i < record->page_count; i++) {
-        put_op(out, &record->pages[i].page);
-        put_number(out, record->pages[i].extents, 4);
-        put_number(out, record->pages[i].checksum, 8);
+        if (record->is_indexed)
+            file_index_put(out, &record->pages[i]);
+        else
+            file_page_put(out, &record->pages[i]);
     }
     for (size_t i = 0; i < record->extents.count; i++) {
         const struct extent *extent = &record->extents.items[i];
@@ -83,19 +90,12 @@ void file_record_encode(struct buf *out, const struct file_record *record)
         put_tail(out, record);
 }
 
-void page_encode(struct buf *out, const struct extent *extents, size_t count)
-{
-    buf_reserve(out, count * EXTENT_SIZE);
-    for (size_t i = 0; i < count; i++)
-        put_extent(out, &extents[i], extents[i].start);
-}
-
 /* Appends one extent; `patches` is what an extent without a chunk shows pieces of. */
 static int take_extent(struct slice *in, const struct toystore_op *file, struct segment *patches,
                        struct extents *extents)
 {
     struct file_extent piece;
-    int error = file_extent_take(in, patches ? patches->size : 0, &piece);
+    int error = file_extent_take(in, patches->size, &piece);
     if (error != 0)
         return error;
     const struct extent *last = extents->count ? &extents->items[extents->count - 1] : NULL;
@@ -118,28 +118,13 @@ static int take_extent(struct slice *in, const struct toystore_op *file, struct 
     return 0;
 }
 
-int page_decode(struct slice bytes, const struct toystore_op *file, struct extents *extents)
-{
-    if (bytes.size % EXTENT_SIZE != 0 || bytes.size / EXTENT_SIZE > PAGE_EXTENTS_MAX)
-        return -EBADMSG;
-    while (bytes.size > 0) {
-        int error = take_extent(&bytes, file, NULL, extents);
-        if (error < 0)
-            return error;
-    }
-    return 0;
-}
-
 static void take_pages(const struct file_pieces *pieces, struct file_record *record)
 {
     record->pages = base_alloc((pieces->page_count + 1) * sizeof *record->pages);
     record->page_count = pieces->page_count;
-    for (uint32_t i = 0; i < pieces->page_count; i++) {
-        struct file_page page;
-        file_page_at(pieces, i, &page);
-        record->pages[i] = (struct page_name){
-            .page = op_to_public(page.page), .extents = page.rows, .checksum = page.checksum};
-    }
+    record->usage_page_count = pieces->usage_page_count;
+    for (uint32_t i = 0; i < pieces->page_count; i++)
+        file_page_at(pieces, i, &record->pages[i]);
 }
 
 static uint64_t bytes_of_extents(const struct extents *extents)
@@ -159,6 +144,9 @@ int file_record_decode(struct slice bytes, const struct toystore_op *file,
         return error;
     struct file_record record = {.made_from = op_to_public(pieces.made_from),
                                  .sure_count = pieces.sure_count,
+                                 .is_indexed = pieces.is_indexed,
+                                 .is_durable = (pieces.notes & FILE_NOTE_DURABLE) != 0,
+                                 .compaction_offset = pieces.compaction_offset,
                                  .stored = pieces.stored,
                                  .xattrs = pieces.xattrs};
     record.names = base_alloc((pieces.name_count + 1) * sizeof *record.names);

@@ -9,6 +9,7 @@
  * Enters from requests/fsync.c, content/publish_record.c, rename/file.c; leaves to
  * store/submit.c. */
 #include "fs/core/chunks/firm.h"
+#include "fs/core/chunks/page_walk.h"
 #include "fs/core/chunks/record_load.h"
 #include "fs/core/chunks/segments.h"
 
@@ -33,8 +34,13 @@ struct firm {
     struct firm_key *keys;
     size_t count, capacity;
     size_t synced, asked;
-    bool pauses; /* all that try, when this one fails */
-    int failure; /* of the sync, while the remaining keys are being read */
+    bool pauses;             /* all that try, when this one fails */
+    bool is_quiet;           /* see firm_attempt() */
+    struct page_walk *walk;  /* of pages whose batches are synced before `keys`; or NULL */
+    struct toystore_op file; /* of the segments */
+    struct piece_list batch;
+    bool has_skipped; /* the walk has met a deleted page */
+    int failure;      /* of the sync, while the remaining keys are being read */
     void (*done)(void *arg, int error);
     void *arg;
 };
@@ -108,6 +114,7 @@ void firm_segment(struct firm *firm, struct segment *segment)
 {
     struct file_key key;
     segment_key(segment, &key);
+    firm->file = segment->file;
     firm_add(firm, file_key_slice(&key))->segment = segment_ref(segment);
 }
 
@@ -120,21 +127,30 @@ bool firm_is_whole(const struct fs *fs, const struct toystore_op *file,
     return durable && durable->whole;
 }
 
+void firm_map(struct firm *firm, const struct extent_map *map)
+{
+    struct segments segments = {0};
+    extent_map_unsynced(map, SIZE_MAX, &segments);
+    for (size_t i = 0; i < segments.count; i++)
+        firm_segment(firm, segments.items[i]);
+    segments_free(&segments);
+    if (extent_map_pages_are_durable(map))
+        return;
+    assert(firm->walk == NULL);
+    firm->walk = page_walk_new(firm->fs, map, WALK_UNSYNCED);
+    firm->file = *page_cache_file(map->cache);
+}
+
 /* The record comes last: when that is durable, all the others are. */
 void firm_whole(struct firm *firm, const struct toystore_op *file, struct toystore_op version,
                 const struct extent_map *map)
 {
     if (firm_is_whole(firm->fs, file, &version))
         return;
-    struct segments segments = {0};
     struct file_key key;
     file_record_key(&key, file);
-    extent_map_unsynced(map, SIZE_MAX, &segments);
-    for (size_t i = 0; i < segments.count; i++)
-        firm_segment(firm, segments.items[i]);
-    bool stands = segments.count == 0 && known(firm->fs, file_key_slice(&key), &version);
-    segments_free(&segments);
-    if (stands)
+    firm_map(firm, map);
+    if (extent_map_is_durable(map) && known(firm->fs, file_key_slice(&key), &version))
         note_durable(firm->fs, file_key_slice(&key), &(struct durable){version, true});
     else
         firm_add(firm, file_key_slice(&key))->becomes = (struct durable){version, true};
@@ -160,6 +176,8 @@ static void firm_end(struct firm *firm, int error)
             segment_unref(firm->keys[i].segment);
     }
     free(firm->keys);
+    page_walk_free(firm->walk);
+    piece_list_free(&firm->batch);
     firm->done(firm->arg, error);
     free(firm);
 }
@@ -198,28 +216,43 @@ static void firm_probe_next(struct firm *firm)
     firm_end(firm, firm->failure);
 }
 
-static void firm_synced(void *arg, const struct toystore_result *result)
+static void firm_fail(struct firm *firm, int error)
 {
-    struct firm *firm = arg;
-    if (result->status == TOYSTORE_INDETERMINATE) {
-        struct slice first = result->entry_count > 0 ? slice_from(result->entries[0].name)
-                                                     : firm->keys[firm->synced].text;
+    firm->failure = error;
+    if (firm->pauses)
+        firm_probe_next(firm);
+    else
+        firm_end(firm, error);
+}
+
+/* Ends the operation, and returns true, if a SYNC has failed. */
+static bool firm_ends_with(struct firm *firm, const struct toystore_result *result)
+{
+    if (result->status == TOYSTORE_INDETERMINATE && firm->is_quiet) {
+        firm_end(firm, FIRM_VANISHED);
+    } else if (result->status == TOYSTORE_INDETERMINATE) {
+        struct slice first = result->entry_count > 0      ? slice_from(result->entries[0].name)
+                             : firm->synced < firm->count ? firm->keys[firm->synced].text
+                                                          : slice_str("a large file");
         fs_log(firm->fs, 1, "%.*s: %s", (int)first.size, (const char *)first.data, result->message);
         for (size_t i = 0; i < result->entry_count; i++)
             firm->fs->lost(firm->fs, LOSS_VANISHED, slice_from(result->entries[i].name),
                            "a quorum of its replicas lacks its last version; they probably lost "
                            "power before it was synced");
         firm_end(firm, firm->pauses && result->entry_count > 0 ? FIRM_VANISHED : -EIO);
-        return;
+    } else if (result->status != TOYSTORE_OK) {
+        firm_fail(firm, error_of(result));
     }
-    if (result->status != TOYSTORE_OK) {
-        firm->failure = error_of(result);
-        if (firm->pauses)
-            firm_probe_next(firm);
-        else
-            firm_end(firm, firm->failure);
+    return result->status != TOYSTORE_OK;
+}
+
+static void firm_synced(void *arg, const struct toystore_result *result)
+{
+    struct firm *firm = arg;
+    if (firm_ends_with(firm, result))
         return;
-    }
+    if (!op_none(&firm->file))
+        chunks_note_progress(firm->fs, &firm->file);
     for (; firm->asked > 0; firm->asked--) {
         struct firm_key *key = &firm->keys[firm->synced++];
         if (key->segment)
@@ -255,8 +288,71 @@ static void firm_on_released(void *arg, int error)
     firm_next(arg);
 }
 
+/* ---- the pages of a file, and their chunks ---- */
+
+static void batch_on_synced(void *arg, const struct toystore_result *result)
+{
+    struct firm *firm = arg;
+    if (firm_ends_with(firm, result))
+        return;
+    chunks_note_progress(firm->fs, &firm->file);
+    firm_next(firm);
+}
+
+static void sync_batch(struct firm *firm)
+{
+    size_t count = min_size(firm->batch.count, FIRM_KEYS_MAX);
+    struct file_key *texts = base_alloc(count * sizeof *texts);
+    struct toystore_bytes *keys = base_alloc(count * sizeof *keys);
+    struct toystore_op *ops = base_alloc(count * sizeof *ops);
+    for (size_t i = 0; i < count; i++) {
+        const struct leftover_piece *piece = &firm->batch.items[--firm->batch.count];
+        (piece->is_page ? page_key : chunk_key)(&texts[i], &firm->file, &piece->op);
+        keys[i] = bytes_of(file_key_slice(&texts[i]));
+    }
+    struct toystore_request request = {
+        .type = TOYSTORE_SYNC, .key = keys[0], .keys = keys, .key_count = count, .key_ops = ops};
+    fs_submit(firm->fs, &request, batch_on_synced, firm);
+    free(texts);
+    free(keys);
+    free(ops);
+}
+
+/* A page is synced before it is read. If it is gone then, it was deleted and not lost: a later
+ * version, which is durable, has replaced it. The pages that were not read prove nothing. */
+static void walk_on_batch(void *arg, int error)
+{
+    struct firm *firm = arg;
+    firm->has_skipped = firm->has_skipped || error < 0;
+    if (error < 0 && error != -ESTALE)
+        firm_fail(firm, error);
+    else
+        firm_next(firm);
+}
+
+/* Returns false once the walk is over. */
+static bool walk_continue(struct firm *firm)
+{
+    while (firm->batch.count == 0 && !page_walk_is_over(firm->walk))
+        if (!page_walk_next(firm->walk, &firm->batch, walk_on_batch, firm))
+            return true;
+    if (firm->batch.count > 0) {
+        sync_batch(firm);
+        return true;
+    }
+    if (!firm->has_skipped)
+        page_walk_note_durable(firm->walk);
+    page_walk_free(firm->walk);
+    firm->walk = NULL;
+    return false;
+}
+
+/* ---- all keys ---- */
+
 static void firm_next(struct firm *firm)
 {
+    if (firm->walk != NULL && walk_continue(firm))
+        return;
     size_t count = min_size(firm->count - firm->synced, FIRM_KEYS_MAX);
     if (count == 0) {
         firm_end(firm, 0);
@@ -314,6 +410,12 @@ void firm_sync(struct firm *firm, void (*done)(void *arg, int error), void *arg)
     firm_next(firm);
 }
 
+void firm_attempt(struct firm *firm, void (*done)(void *arg, int error), void *arg)
+{
+    firm->is_quiet = true;
+    firm_sync(firm, done, arg);
+}
+
 void firm_try(struct firm *firm, void (*done)(void *arg, int error), void *arg)
 {
     if (firm_pauses(firm->fs)) {
@@ -328,51 +430,19 @@ void firm_try(struct firm *firm, void (*done)(void *arg, int error), void *arg)
 
 /* ---- a whole file, from its record ---- */
 
-struct firm_file {
-    struct fs *fs;
-    struct toystore_op file, version;
-    struct blob *value;
-    struct file_record record; /* borrows from it */
-    struct extent_map map;
-    void (*done)(void *arg, int error);
-    void *arg;
-};
-
-static void file_end(void *arg, int error)
-{
-    struct firm_file *file = arg;
-    extent_map_free(&file->map);
-    file_record_free(&file->record);
-    blob_unref(&file->value);
-    file->done(file->arg, error);
-    free(file);
-}
-
-static void file_loaded(void *arg, int error)
-{
-    struct firm_file *file = arg;
-    if (error < 0) {
-        file_end(file, error);
-        return;
-    }
-    struct firm *firm = firm_new(file->fs);
-    firm_whole(firm, &file->file, file->version, &file->map);
-    firm_try(firm, file_end, file);
-}
-
 void firm_file(struct fs *fs, const struct seen *seen, void (*done)(void *arg, int error),
                void *arg)
 {
-    struct firm_file *file = base_alloc(sizeof *file);
-    *file = (struct firm_file){.fs = fs,
-                               .file = seen->file,
-                               .version = seen->record_op,
-                               .value = blob_ref(seen->value),
-                               .done = done,
-                               .arg = arg};
-    if (file_record_decode(blob_slice(file->value), &file->file, &file->record) < 0) {
-        file_end(file, -EIO);
+    struct file_record record;
+    struct extent_map map = {0};
+    if (file_record_decode(blob_slice(seen->value), &seen->file, &record) < 0) {
+        done(arg, -EIO);
         return;
     }
-    record_load(fs, &file->file, &file->record, NULL, &file->map, file_loaded, file);
+    struct firm *firm = firm_new(fs);
+    record_outline(fs, &seen->file, &record, &map);
+    firm_whole(firm, &seen->file, seen->record_op, &map);
+    extent_map_free(&map);
+    file_record_free(&record);
+    firm_try(firm, done, arg);
 }

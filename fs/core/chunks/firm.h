@@ -16,6 +16,8 @@ struct firm *firm_new(struct fs *fs);
 void firm_name(struct firm *firm, struct slice key, struct toystore_op version);
 void firm_record(struct firm *firm, const struct toystore_op *file, struct toystore_op version);
 void firm_segment(struct firm *firm, struct segment *segment); /* a chunk or a page */
+/* The chunks and pages of `map` that are not known to be durable. */
+void firm_map(struct firm *firm, const struct extent_map *map);
 /* The record, and of the chunks and pages that it names those that no sync has covered. */
 void firm_whole(struct firm *firm, const struct toystore_op *file, struct toystore_op version,
                 const struct extent_map *map);
@@ -55,6 +57,8 @@ static inline bool firm_found_no_data(int error)
 /* The same for who goes on in any case: for some seconds after a failure nothing is asked, so that
  * not everything waits for owners that are away. */
 void firm_try(struct firm *firm, void (*done)(void *arg, int error), void *arg);
+/* Like firm_sync(), but reports a loss only as FIRM_VANISHED, and records none. */
+void firm_attempt(struct firm *firm, void (*done)(void *arg, int error), void *arg);
 /* Those seconds: a durable put would wait in vain as well. */
 bool firm_pauses(const struct fs *fs);
 void firm_pause(struct fs *fs); /* one has */

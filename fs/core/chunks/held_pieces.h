@@ -1,7 +1,8 @@
-/* held_pieces: the bytes that a read has collected while it waits for others.
+/* held_pieces: fetches the bytes of many extents, and keeps them until all have arrived.
  *
  * The cache of chunks is bounded, and may drop a chunk before the last one of a range has arrived.
- * A read therefore keeps its own piece of each, and never needs a chunk twice. */
+ * A read therefore keeps its own piece of each, and never needs a chunk twice. Where it needs
+ * little of a chunk, it fetches only that part. */
 #ifndef TOYSTORE_FS_CHUNKS_HELD_PIECES_H
 #define TOYSTORE_FS_CHUNKS_HELD_PIECES_H
 
@@ -11,17 +12,37 @@
 
 /* Zeroed, it holds nothing. */
 struct held_pieces {
-    struct map by_place; /* in a segment */
+    struct map by_place; /* in a chunk */
+    size_t pending;      /* requests of held_pieces_fetch() */
+    int error;
+    waitq_fn *done;
+    void *arg;
 };
 
+/* What the reader is likely to need next. */
+enum piece_access {
+    ACCESS_ALL,       /* the whole file: every chunk is fetched whole */
+    ACCESS_SMALL,     /* a small file that stays in the cache: small chunks are fetched whole */
+    ACCESS_CACHEABLE, /* a file that fits in the cache: a chunk follows after several parts */
+    ACCESS_SPARING    /* any other file */
+};
+
+struct piece_request {
+    const struct extent *pieces; /* of stored chunks */
+    size_t count;
+    enum piece_access access;
+    bool is_random;           /* a few bytes, with no reason to expect their neighbours next */
+    struct page_cache *parts; /* keeps what is read ahead in a chunk; NULL: nothing is */
+};
+
+/* Returns true if so many bytes of the chunk justify fetching all of it. */
+bool piece_is_large(const struct segment *chunk, uint64_t bytes);
 /* Returns the piece's bytes, from its segment or from `held`, or NULL if neither has them. */
 uint8_t *held_pieces_find(const struct held_pieces *held, const struct extent *piece);
-
-/* Fetches the stored segment of `piece` if needed, and keeps the piece's bytes. Calls `done` once,
- * like segment_fetch(). `held` must live until then. */
-void held_pieces_add(struct fs *fs, struct held_pieces *held, const struct extent *piece,
-                     void (*done)(void *arg, int error), void *arg);
-
+/* Fetches the pieces that `held` lacks, and keeps their bytes. Calls `done` once, possibly before
+ * returning, with an error of segment_fetch() if any has failed. `held` must live until then. */
+void held_pieces_fetch(struct fs *fs, struct held_pieces *held, struct piece_request request,
+                       waitq_fn *done, void *arg);
 void held_pieces_free(struct held_pieces *held);
 
 #endif

@@ -111,7 +111,7 @@ void links_put(struct fs *fs, struct links_version *version, toystore_done_fn *d
 void links_put_done(struct fs *fs, const struct links_version *version,
                     const struct toystore_op *op)
 {
-    static const struct segments nothing;
+    static const struct piece_list nothing;
     reclaim_replaced(fs, &version->file,
                      &(struct replaced_record){.old = version->op, .now = *op, .gone = &nothing});
 }

@@ -22,8 +22,9 @@
 #include "fs/core/chunks/extent_map.h"
 #include "fs/core/chunks/extent_state.h"
 #include "fs/core/chunks/file_record.h"
+#include "fs/core/chunks/firm.h"
+#include "fs/core/chunks/record_pieces.h"
 #include "fs/core/chunks/reclaim_throttle.h"
-#include "fs/core/chunks/record_load.h"
 #include "fs/core/chunks/segments.h"
 
 #include "base/heap.h"
@@ -197,10 +198,10 @@ static void piece_free(struct piece *piece)
     free(piece);
 }
 
-static void reclaim_add(struct remains *remains, const struct segment *segment)
+static void reclaim_add(struct remains *remains, struct leftover_piece name)
 {
     struct piece *piece = base_alloc(sizeof *piece);
-    *piece = (struct piece){.remains = remains, .op = segment->chunk, .page = segment->page};
+    *piece = (struct piece){.remains = remains, .op = name.op, .page = name.is_page};
     list_push_back(&remains->garbage, &piece->link);
     remains->backlog->throttle.added++;
 }
@@ -277,6 +278,40 @@ static void failed(struct remains *remains)
     }
 }
 
+/* The version in their place is lost, so the next look finds out which one is there now. */
+static void forget_version(struct remains *remains)
+{
+    extent_map_free(&remains->needed);
+    remains->durable_record = (struct toystore_op){0};
+    remains->own = remains->anchored = false;
+}
+
+static void pages_on_synced(void *arg, int error)
+{
+    struct remains *remains = arg;
+    remains->backlog->syncs--;
+    remains->open--;
+    if (error == FIRM_VANISHED)
+        forget_version(remains);
+    if (error < 0)
+        failed(remains);
+    else
+        remains->needed.has_unsynced_pages = false;
+    schedule(remains);
+    reclaim_run(remains->fs);
+}
+
+/* Pages are rarely unsynced, but may then be more than one request takes. */
+static void sync_pages(struct remains *remains)
+{
+    struct firm *firm = firm_new(remains->fs);
+    list_remove(&remains->queued);
+    remains->backlog->syncs++;
+    remains->open++;
+    firm_map(firm, &remains->needed);
+    firm_attempt(firm, pages_on_synced, remains);
+}
+
 /* One SYNC, for the remains of different files. */
 struct sync_batch {
     size_t count, key_count;
@@ -291,13 +326,9 @@ static void batch_on_synced(void *arg, const struct toystore_result *result)
     for (size_t i = 0; i < batch->count; i++) {
         struct remains *remains = batch->members[i];
         remains->open--;
-        /* The version is lost, so find out what is in its place. The other members of a batch
-         * still need their pieces synced: the retries single out the lost one. */
-        if (result->status == TOYSTORE_INDETERMINATE && batch->count == 1) {
-            extent_map_free(&remains->needed);
-            remains->durable_record = (struct toystore_op){0};
-            remains->own = remains->anchored = false;
-        }
+        /* In a larger batch, the retries single out the version that is lost. */
+        if (result->status == TOYSTORE_INDETERMINATE && batch->count == 1)
+            forget_version(remains);
         if (result->status != TOYSTORE_OK) {
             failed(remains);
         } else {
@@ -328,7 +359,8 @@ static void batch_fill(struct sync_batch *batch, struct backlog *backlog)
         struct file_key key;
         file_record_key(&key, &remains->file);
         size_max = min_size(size_max, batch_size_max(remains));
-        if (batch->count >= size_max || map_get(&records, file_key_slice(&key)))
+        if (batch->count >= size_max || map_get(&records, file_key_slice(&key)) ||
+            !extent_map_pages_are_durable(&remains->needed))
             break;
         map_put(&records, file_key_slice(&key), remains);
         list_remove(&remains->queued);
@@ -344,6 +376,11 @@ static void batch_fill(struct sync_batch *batch, struct backlog *backlog)
 
 static void sync_next_batch(struct fs *fs, struct backlog *backlog)
 {
+    struct remains *first = container_of(backlog->to_sync.next, struct remains, queued);
+    if (!extent_map_pages_are_durable(&first->needed)) {
+        sync_pages(first);
+        return;
+    }
     struct sync_batch *batch = base_alloc(sizeof *batch);
     batch_fill(batch, backlog);
     size_t count = batch->key_count;
@@ -384,68 +421,34 @@ static void now_durable(struct remains *remains)
     remains->durable = true;
 }
 
-/* The check that a version of another mount uses none of the garbage. It could if a power cut has
- * brought back the replaced version, and that mount has built on it. */
-struct version_check {
-    struct remains *remains;
-    struct blob *value;
-    struct file_record record;
-    struct extent_map map;
-};
-
-static bool uses_garbage(const struct remains *remains, const struct extent_map *map)
+static void check_on_searched(void *arg, int result)
 {
-    struct segments used = {0};
-    struct map keys = {0};
-    struct file_key key;
-    bool uses = false;
-    extent_map_new_chunks(map, &remains->needed, &used);
-    for (size_t i = 0; i < map->page_count; i++)
-        segments_add(&used, map->pages[i]->stored);
-    for (size_t i = 0; i < used.count; i++) {
-        segment_key(used.items[i], &key);
-        map_put(&keys, file_key_slice(&key), used.items[i]);
-    }
-    LIST_EACH(link, &remains->garbage)
-    {
-        piece_key(&key, container_of(link, struct piece, link));
-        uses = uses || map_get(&keys, file_key_slice(&key));
-    }
-    map_free(&keys);
-    segments_free(&used);
-    return uses;
-}
-
-static void check_on_loaded(void *arg, int error)
-{
-    struct version_check *check = arg;
-    struct remains *remains = check->remains;
+    struct remains *remains = arg;
     count_requests(remains, -1);
-    if (error < 0)
-        failed(remains);
-    else if (uses_garbage(remains, &check->map))
+    if (result == RECORD_USES_PIECE)
         forget_garbage(remains);
+    else if (result < 0)
+        failed(remains);
     else
         now_durable(remains);
-    extent_map_free(&check->map);
-    file_record_free(&check->record);
-    blob_unref(&check->value);
-    free(check);
     schedule(remains);
     reclaim_run(remains->fs);
 }
 
+/* Checks that a version of another mount uses none of the garbage. It could if a power cut has
+ * brought back the replaced version, and that mount has built on it. */
 static void check_version(struct remains *remains, const struct toystore_version *version)
 {
-    struct version_check *check = base_alloc(sizeof *check);
-    *check = (struct version_check){remains, .value = blob_copy(slice_from(version->value))};
-    count_requests(remains, 1);
-    if (file_record_decode(blob_slice(check->value), &remains->file, &check->record) < 0) {
-        check_on_loaded(check, -EIO);
-        return;
+    struct piece_list garbage = {0};
+    LIST_EACH(link, &remains->garbage)
+    {
+        const struct piece *piece = container_of(link, struct piece, link);
+        piece_list_add(&garbage, piece->op, piece->page);
     }
-    record_load(remains->fs, &remains->file, &check->record, &remains->needed, &check->map,
-                check_on_loaded, check);
+    count_requests(remains, 1);
+    record_uses_pieces(remains->fs, &remains->file, slice_from(version->value), &garbage,
+                       check_on_searched, remains);
+    piece_list_free(&garbage);
 }
 
 static void reclaim_looked(void *arg, const struct toystore_result *result)
@@ -629,7 +632,7 @@ static void take_unnamed(struct fs *fs)
         struct segment *segment = container_of(fs->chunks->unnamed.next, struct segment, cached);
         struct remains *remains = unnamed_of(fs, &segment->file);
         list_remove(&segment->cached);
-        reclaim_add(remains, segment);
+        reclaim_add(remains, (struct leftover_piece){segment->chunk, segment->page});
         schedule(remains);
         free(segment);
     }
@@ -757,7 +760,7 @@ void reclaim_adopt(struct fs *fs, const struct toystore_op *file, struct toystor
     remains->since_ns = UINT64_MAX;
     remains->record = remains->durable_record = record;
     for (size_t i = 0; i < count; i++)
-        reclaim_add(remains, &(struct segment){.chunk = pieces[i].op, .page = pieces[i].is_page});
+        reclaim_add(remains, pieces[i]);
     schedule(remains);
     reclaim_run(fs);
 }
@@ -797,7 +800,7 @@ static void remains_state(struct state_io *io, struct remains *remains)
     count++;
     count = state_count(io, count);
     for (; state_is_read(io) && count > 0; count--)
-        reclaim_add(remains, &(struct segment){0});
+        reclaim_add(remains, (struct leftover_piece){0});
     LIST_EACH(link, &remains->garbage)
     {
         struct piece *piece = container_of(link, struct piece, link);

@@ -2,14 +2,14 @@
 #ifndef TOYSTORE_FS_CHUNKS_RECLAIM_H
 #define TOYSTORE_FS_CHUNKS_RECLAIM_H
 
-#include "fs/core/store/leftovers.h"
+#include "fs/core/chunks/piece_list.h"
 
 /* A version of a file record and what is in its place. */
 struct replaced_record {
-    struct toystore_op old, now;  /* now: none: the record was deleted */
-    const struct segments *gone;  /* chunks and pages that `old` names and `now` does not */
-    const struct extent_map *map; /* what `now` shows */
-    bool durable;                 /* `now` was put durably */
+    struct toystore_op old, now;   /* now: none: the record was deleted */
+    const struct piece_list *gone; /* chunks and pages that `old` names and `now` does not */
+    const struct extent_map *map;  /* what `now` shows */
+    bool durable;                  /* `now` was put durably */
 };
 
 /* It was replaced in an exclusive put that was answered OK. */

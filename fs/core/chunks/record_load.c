@@ -1,135 +1,148 @@
-/* record_load: loads the extent map of a file record, and fetches the extent pages that another
- * version of the file does not already have. */
+/* record_load: see record_load.h. A record that is not indexed does not say which range each page
+ * covers. Its pages are read once to find out, a few at a time, unless the known version has them.
+ */
 #include "fs/core/chunks/record_load.h"
-#include "fs/core/chunks/segments.h"
-
-#include "base/map.h"
+#include "fs/core/chunks/map_merge.h"
 
 #include <stdlib.h>
 
-/* Versions have most pages in common, and in the same order. */
-enum { SEEK_PAGES = 64 };
-
-/* One page of the record: known from another version, or being fetched. */
-struct part {
-    struct extent_page *known;
-    struct segment *fetched;
+enum {
+    BATCH_PAGES = 64,
+    SEEK_PAGES = 64 /* versions have most pages in common, and in the same order */
 };
 
 struct record_load {
-    struct toystore_op file;
+    struct fs *fs;
     const struct file_record *record;
     struct extent_map *map;
-    struct part *parts;
-    size_t pending;
-    int error;
-    void (*done)(void *arg, int error);
+    struct extent_map known; /* only its trees */
+    struct file_page *pages; /* the record's, with the summaries so far */
+    size_t described;        /* the first pages, which all have a summary */
+    struct page_hold hold;
+    waitq_fn *done;
     void *arg;
 };
 
-/* Pieces of one chunk share a segment, wherever they are, so that it is fetched once. */
-static void share_segments(struct map *chunks, struct extents *row)
+static void set_root(struct page_tree *tree, const struct file_page *pages, size_t count)
 {
-    for (size_t i = 0; i < row->count; i++) {
-        struct segment *segment = row->items[i].segment;
-        uint8_t key[sizeof segment->chunk.session + sizeof segment->chunk.sequence];
-        memcpy(key, segment->chunk.session, sizeof segment->chunk.session);
-        memcpy(key + sizeof segment->chunk.session, &segment->chunk.sequence,
-               sizeof segment->chunk.sequence);
-        struct segment *first = map_get(chunks, slice_of(key, sizeof key));
-        if (first == NULL) {
-            map_put(chunks, slice_of(key, sizeof key), segment);
-        } else if (first->size == segment->size && segment_checksum(first) == segment->checksum) {
-            row->items[i].segment = segment_ref(first);
-            segment_unref(segment);
-        }
-    }
+    struct buf rows = {0};
+    for (size_t i = 0; i < count; i++)
+        file_index_put(&rows, &pages[i]);
+    if (count > 0)
+        page_tree_set(tree, pages[0].tree, pages[0].height + 1, buf_slice(&rows));
+    buf_free(&rows);
 }
 
-static int take_page(struct record_load *load, const struct part *part, struct map *chunks)
+static void outline(struct fs *fs, const struct toystore_op *file, const struct file_record *record,
+                    struct page_cache *cache, struct extent_map *map)
 {
-    if (part->known)
-        return extent_map_share_page(load->map, part->known);
-    struct extents row = {0};
-    int error = page_decode(slice_of(part->fetched->data, part->fetched->size), &load->file, &row);
-    if (error < 0) {
-        extents_free(&row);
-        return error;
+    size_t extent_pages = record->page_count - record->usage_page_count;
+    extents_copy(&map->top, &record->extents);
+    map->bytes = record->stored;
+    map->compaction_offset = record->compaction_offset;
+    if (record->page_count > 0) {
+        map->cache =
+            page_cache_is_of(cache, file) ? page_cache_ref(cache) : page_cache_new(fs, file);
+        map->has_unsynced_pages = true;
+        set_root(&map->pages, record->pages, extent_pages);
+        set_root(&map->usage, record->pages + extent_pages, record->usage_page_count);
     }
-    share_segments(chunks, &row);
-    segment_forget(part->fetched);
-    return extent_map_add_page(load->map, &row, part->fetched);
+    if (record->is_durable)
+        extent_map_synced(map);
 }
 
-static int take_all(struct record_load *load)
+void record_outline(struct fs *fs, const struct toystore_op *file, const struct file_record *record,
+                    struct extent_map *map)
 {
-    const struct extents *own = &load->record->extents;
-    struct map chunks = {0};
-    int error = 0;
-    for (size_t i = 0; i < load->record->page_count && error == 0; i++)
-        error = take_page(load, &load->parts[i], &chunks);
-    map_free(&chunks);
-    for (size_t i = 0; i < own->count && error == 0; i++)
-        extent_map_write(load->map, own->items[i].offset, own->items[i].size, own->items[i].segment,
-                         own->items[i].start);
-    return error < 0 ? -EIO : 0;
+    outline(fs, file, record, NULL, map);
 }
 
-static void got_page(void *arg, int error)
+static void load_end(struct record_load *load, int error)
 {
-    struct record_load *load = arg;
-    if (error < 0)
-        load->error = error;
-    if (--load->pending > 0)
-        return;
-    error = load->error < 0 ? load->error : take_all(load);
-    for (size_t i = 0; i < load->record->page_count; i++) {
-        if (load->parts[i].known)
-            extent_page_unref(load->parts[i].known);
-        if (load->parts[i].fetched)
-            segment_unref(load->parts[i].fetched);
-    }
-    free(load->parts);
+    if (error == 0 && !map_is_indexed(load->fs, load->map))
+        extent_map_keep_pages(load->map);
+    page_hold_free(&load->hold);
+    extent_map_free(&load->known);
+    free(load->pages);
     load->done(load->arg, error);
     free(load);
 }
 
-static struct extent_page *find_known(const struct extent_map *known, const struct page_name *name,
-                                      size_t *at)
+static void take_known_summaries(struct record_load *load)
 {
-    size_t end = min_size(*at + SEEK_PAGES, known->page_count);
-    for (size_t i = *at; i < end; i++) {
-        struct extent_page *page = known->pages[i];
-        if (page->stored == NULL || !op_equal(&page->stored->chunk, &name->page) ||
-            segment_checksum(page->stored) != name->checksum)
-            continue;
-        *at = i + 1;
-        page->refs++;
-        return page;
+    const struct page_tree *known = &load->known.pages;
+    size_t at = 0;
+    for (struct file_page *page = load->pages; page < load->pages + load->record->page_count;
+         page++)
+        for (size_t i = at; i < min_size(at + SEEK_PAGES, page_tree_page_count(known)); i++) {
+            struct file_page same = page_tree_page(known, i);
+            if (!op_id_equal(&same.page, &page->page) || same.checksum != page->checksum ||
+                same.height > 0)
+                continue;
+            page->summary = same.summary;
+            at = i + 1;
+            break;
+        }
+}
+
+/* Returns false if the next batch has pages that are not in memory. */
+static bool describe_batch(struct record_load *load)
+{
+    size_t end = min_size(load->described + BATCH_PAGES, load->record->page_count);
+    struct slice rows;
+    for (struct file_page *page = load->pages + load->described; page < load->pages + end; page++)
+        if (page->summary.count == 0 && page_cache_rows(load->map->cache, page, &load->hold, &rows))
+            page->summary = file_rows_summary(FILE_TREE_EXTENTS, 0, rows);
+    if (page_hold_lacks(&load->hold))
+        return false;
+    load->described = end;
+    if (map_is_indexed(load->fs, load->map)) /* otherwise they all stay; see load_end() */
+        page_hold_free(&load->hold);
+    return true;
+}
+
+static int set_described_root(struct record_load *load)
+{
+    struct extent_map *map = load->map;
+    set_root(&map->pages, load->pages, load->record->page_count);
+    if (slice_equal(blob_slice(map->pages.root), blob_slice(load->known.pages.root)))
+        page_tree_copy(&map->usage, &load->known.usage);
+    return file_index_is_valid(blob_slice(map->pages.root)) ? 0 : -EIO;
+}
+
+static void load_continue(void *arg, int error)
+{
+    struct record_load *load = arg;
+    size_t count = load->record->page_count;
+    while (error == 0 && load->described < count && describe_batch(load)) {
+        chunks_note_progress(load->fs, page_cache_file(load->map->cache));
+        if (load->described == count)
+            error = set_described_root(load);
     }
-    return NULL;
+    /* The first releases did not store the sum. */
+    if (error == 0 && load->described == count && load->record->stored == 0)
+        extent_map_recount(load->map, &load->hold);
+    if (error == 0 && page_hold_lacks(&load->hold))
+        page_hold_fetch(&load->hold, load_continue, load);
+    else
+        load_end(load, error);
 }
 
 void record_load(struct fs *fs, const struct toystore_op *file, const struct file_record *record,
-                 const struct extent_map *known, struct extent_map *map,
-                 void (*done)(void *arg, int error), void *arg)
+                 const struct extent_map *known, struct extent_map *map, waitq_fn *done, void *arg)
 {
-    struct record_load *load = base_alloc(sizeof *load);
-    size_t at = 0;
-    *load = (struct record_load){
-        .file = *file, .record = record, .map = map, .pending = 1, .done = done, .arg = arg};
-    load->parts = base_alloc((record->page_count + 1) * sizeof *load->parts);
-    for (size_t i = 0; i < record->page_count; i++) {
-        const struct page_name *name = &record->pages[i];
-        struct part *part = &load->parts[i];
-        part->known = known ? find_known(known, name, &at) : NULL;
-        if (part->known)
-            continue;
-        part->fetched =
-            segment_of_chunk(file, &name->page, name->extents * EXTENT_SIZE, name->checksum);
-        part->fetched->page = true;
-        load->pending++;
-        segment_fetch(fs, part->fetched, got_page, load);
+    outline(fs, file, record, known != NULL ? known->cache : NULL, map);
+    if (record->page_count == 0 || record->is_indexed) {
+        done(arg, 0);
+        return;
     }
-    got_page(load, 0);
+    struct record_load *load = base_alloc(sizeof *load);
+    *load = (struct record_load){.fs = fs, .record = record, .map = map, .done = done, .arg = arg};
+    load->pages = base_copy(record->pages, record->page_count * sizeof *record->pages);
+    if (known != NULL && known->cache == map->cache) {
+        page_tree_copy(&load->known.pages, &known->pages);
+        page_tree_copy(&load->known.usage, &known->usage);
+        take_known_summaries(load);
+    }
+    load_continue(load, 0);
 }

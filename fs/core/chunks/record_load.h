@@ -6,12 +6,15 @@
 #include "fs/core/chunks/file_record.h"
 #include "fs/core/store/fs_priv.h"
 
-/* Loads the extents of `record`, including its extent pages, into the zeroed `map`. All arguments
- * are borrowed until `done`, which may be called before this returns. `known` (may be NULL) is the
- * map of another version of the file, whose pages are reused. Errors: -EIO if a page cannot be
- * read; -ESTALE if it was deleted. */
+/* Fills the zeroed `map` with the top layer and the roots of `record`, without a request. That is
+ * enough to list its chunks (chunks/page_walk.h), but not to look up an offset. */
+void record_outline(struct fs *fs, const struct toystore_op *file, const struct file_record *record,
+                    struct extent_map *map);
+/* Builds the whole map of `record` in the zeroed `map`. Only a record that is not indexed needs its
+ * pages for that. `file` and `record` are borrowed until `done`, which may be called before this
+ * returns. `known` (may be NULL) is the map of another version, whose cache is shared. Errors:
+ * those of page_hold_fetch(). */
 void record_load(struct fs *fs, const struct toystore_op *file, const struct file_record *record,
-                 const struct extent_map *known, struct extent_map *map,
-                 void (*done)(void *arg, int error), void *arg);
+                 const struct extent_map *known, struct extent_map *map, waitq_fn *done, void *arg);
 
 #endif

@@ -3,7 +3,6 @@
  * Enters from writes, publications and reads; leaves to store/submit.c. */
 #include "fs/core/chunks/segments.h"
 #include "fs/core/chunks/reclaim.h"
-#include "fs/core/chunks/file_record.h"
 
 #include "base/bulk.h"
 #include "base/hash.h"
@@ -53,6 +52,16 @@ size_t chunks_send_window(struct fs *fs)
 {
     return min_size(window_size(&fs->chunks->send_window, SEND_WINDOW_MIN),
                     chunks_transfers(fs)->uploads.limit_bytes);
+}
+
+void chunks_note_progress(struct fs *fs, const struct toystore_op *file)
+{
+    fs->chunks->progress_ns[file->sequence % PROGRESS_SLOTS] = fs_clock_ns(fs);
+}
+
+uint64_t chunks_progress_ns(const struct fs *fs, const struct toystore_op *file)
+{
+    return fs->chunks->progress_ns[file->sequence % PROGRESS_SLOTS];
 }
 
 struct outbox *outbox_new(void)
@@ -159,7 +168,7 @@ bool segment_is_read_randomly(const struct segment *segment)
     return segment->parts >= max_size(PARTS_MIN, segment->size / PART_COST);
 }
 
-/* Pages are kept by who reads a version, until all of them are there, and not after that. */
+/* Pages have their own cache (chunks/page_cache.h). */
 static void segment_used(struct fs *fs, struct segment *segment)
 {
     struct fs_memory *memory = fs->chunks->memory;
@@ -240,6 +249,7 @@ static void sent(void *arg, const struct toystore_result *result)
     }
     if (error == 0) {
         segment->checksum = segment_checksum(segment);
+        chunks_note_progress(fs, &segment->file);
         segment->state = SEGMENT_STORED;
         segment->synced = segment->durable && !result->sloppy;
         segment_used(fs, segment);
@@ -357,21 +367,6 @@ void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toyst
     if (stored)
         outbox_add(fs, outbox, segment->size);
     segment_send(fs, outbox, file, segment);
-}
-
-void extent_page_send(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
-                      struct extent_page *page, bool durable)
-{
-    struct buf out = {0};
-    page_encode(&out, page->items, page->count);
-    if (page->stored)
-        segment_unref(page->stored);
-    page->stored = segment_of_bytes(buf_slice(&out));
-    page->stored->page = true;
-    page->stored->durable = durable;
-    page->durable = false;
-    segment_send(fs, outbox, file, page->stored);
-    buf_free(&out);
 }
 
 /* ---- shared ---- */

@@ -4,9 +4,12 @@
 
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/extent_map.h"
+#include "fs/core/chunks/piece_list.h"
 #include "fs/core/chunks/transfer_queue.h"
 #include "fs/core/chunks/window.h"
 #include "fs/core/store/fs_priv.h"
+
+enum { PROGRESS_SLOTS = 64 };
 
 /* This module's state for one file system. */
 struct chunks {
@@ -28,6 +31,7 @@ struct chunks {
     struct waitq unnamed_waiters; /* see reclaim_unnamed_wait() */
     uint64_t compact_again_ns;    /* no compaction starts before then (compaction.c) */
     struct map settling;          /* link cleanups that others may join, by file record key */
+    uint64_t progress_ns[PROGRESS_SLOTS]; /* see chunks_note_progress() */
     struct last_bucket last_bucket;
     unsigned names_in_record;     /* NAMES_IN_RECORD, except in tests */
     unsigned burials, reclaiming; /* link cleanups, and reclaim requests, in flight */
@@ -42,6 +46,11 @@ struct chunks *chunks_new(struct fs_memory *memory); /* NULL: use a private budg
 struct transfer_queues *chunks_transfers(struct fs *fs);
 /* Returns how many bytes of uploads the file system may have in flight now. */
 size_t chunks_send_window(struct fs *fs);
+
+/* Notes that a job whose work grows with the file has advanced: an upload, a sync, or the reading
+ * or rewriting of its pages. Deadlines count from then. Files may share such a note. */
+void chunks_note_progress(struct fs *fs, const struct toystore_op *file);
+uint64_t chunks_progress_ns(const struct fs *fs, const struct toystore_op *file);
 
 /* How a file's new chunks are stored. LAYOUT_DEFAULT makes copies, but shares any chunk. */
 struct chunk_class {
@@ -81,9 +90,6 @@ void segment_send(struct fs *fs, struct outbox *outbox, const struct toystore_op
 /* Uploads a stored or failed segment again. Its data must be in memory. */
 void segment_send_again(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
                         struct segment *segment);
-/* Uploads the page under a new id, as page->stored. */
-void extent_page_send(struct fs *fs, struct outbox *outbox, const struct toystore_op *file,
-                      struct extent_page *page, bool durable);
 /* Makes a chunk of `file` that shares the body of the stored chunk `source`. Calls `done` with a
  * reference to it, or with NULL if the bytes must be copied instead. Like an uploaded chunk, it is
  * deleted if it is released before a file record names it. */

@@ -9,6 +9,9 @@
 
 #include <stdlib.h>
 
+/* Extents that are in no chunk stay in one sorted array, which must not grow long. */
+enum { TAIL_PIECES_MAX = 4096 };
+
 struct content *content_new(struct fs *fs, struct inode *inode, struct rename_pin *pin,
                             struct slice key, const struct toystore_op *file)
 {
@@ -57,7 +60,6 @@ void published_free(struct published *published)
     for (size_t i = 0; i < published->name_count; i++)
         blob_unref(&published->names[i]);
     free(published->names);
-    chunk_refs_free(&published->named);
     *published = (struct published){0};
 }
 
@@ -292,7 +294,8 @@ void content_write(struct content *content, uint64_t offset, struct slice data, 
     while (data.size > 0) {
         /* A write that is a chunk by itself would have to be copied to continue the tail. */
         bool starts_chunk = offset != content->tail_end || data.size == SEQUENTIAL_CHUNK_SIZE;
-        if (content->tail && starts_chunk && content->tail->size >= CHUNK_SIZE_MAX)
+        if (content->tail && starts_chunk &&
+            (content->tail->size >= CHUNK_SIZE_MAX || content->tail_pieces >= TAIL_PIECES_MAX))
             close_tail(content);
         if (content->tail == NULL)
             content->tail = segment_new(0);

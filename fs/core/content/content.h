@@ -9,7 +9,6 @@
 
 #include "fs/core/chunks/file_record.h"
 #include "fs/core/chunks/segments.h"
-#include "fs/core/chunks/chunk_refs.h"
 #include "fs/core/content/log.h"
 #include "fs/core/identity/identity.h"
 
@@ -27,7 +26,6 @@ struct published {
     size_t name_count;
     size_t sure_count; /* as in struct file_record */
     struct image image;
-    struct chunk_refs named; /* reference counts of its chunks, computed on demand */
 };
 
 /* All contents of a file system. */
@@ -171,6 +169,22 @@ static inline bool content_loading(const struct content *content)
 /* Calls `done` when the current load ends. */
 void content_wait_loaded(struct content *content, void (*done)(void *arg, int error), void *arg);
 
+/* ---- content/renew.c ---- */
+/* The state of a call that reads the view's extents. Zeroed at first; free `pages` at the end. */
+struct content_access {
+    struct page_hold pages;
+    unsigned renewals;
+};
+/* Loads the newest version, because a chunk or page of the version `record` is gone. Then calls
+ * `done`, whose caller repeats its lookups. Errors: -EIO if `record` is the newest version; -ESTALE
+ * if the file no longer exists, or has been replaced too often during this access. */
+void content_renew(struct content *content, struct content_access *access,
+                   struct toystore_op record, waitq_fn *done, void *arg);
+/* Fetches the pages that lookups in the view have just missed, and renews the content if one is
+ * gone. Calls `done` from the event loop. */
+void content_fetch_pages(struct content *content, struct content_access *access, waitq_fn *done,
+                         void *arg);
+
 /* ---- content/content.c ---- */
 /* Returns true if the file has lost its last name, so that changes are no longer published. */
 static inline bool content_is_unlinked(const struct content *content)
@@ -289,6 +303,10 @@ void content_notify(struct content *content, enum content_event event);
 /* Publishes the logged changes as a new version of the file, which other mounts can read. Calls
  * `done` (may be NULL) when a quorum has it, possibly before returning. */
 void content_publish(struct content *content, void (*done)(void *arg, int error), void *arg);
+/* Bounds the memory of the logs of all files. Call it before a write. It starts a publication if
+ * the logs are long; if that must wait for the current one, it returns true and calls `go` later.
+ */
+bool content_limit_log(struct content *content, waitq_fn *go, void *arg);
 /* Calls `done` when the publication in progress ends, without asking for another. */
 void content_wait_published(struct content *content, waitq_fn *done, void *arg);
 struct publish_options {

@@ -19,7 +19,8 @@ struct loading {
     uint64_t key; /* see struct seen */
     struct published next;
     struct file_record record;
-    bool append_only; /* use the version only if it appends to the current one */
+    struct page_hold pages; /* that the comparison with the current version needs */
+    bool append_only;       /* use the version only if it appends to the current one */
 };
 
 /* Returns true if the base already contains the frozen changes. A record that was made from the
@@ -31,30 +32,9 @@ static bool includes_frozen(const struct publication *publication)
            op_equal(&base->made_from, &publication->put_record_from);
 }
 
-/* The parts of an upload come from several writers in turn, each of which would count the chunks of
- * the whole file for every version. This updates the counts by the pages that differ. The writer of
- * the new version deletes what has become unused. Other files are counted afresh, because their
- * extents may have moved, and the counts note where a chunk was first seen. */
-static void carry_chunk_refs(struct loading *loading)
-{
-    struct published *base = &loading->content->base, *next = &loading->next;
-    const struct publication *publication = loading->content->publication;
-    struct segments unused = {0};
-    bool counts_base = base->named.generation > 0 && !(publication && publication->named);
-    if (!counts_base || !base->reference || !next->reference ||
-        !op_equal(&base->file, &next->file) ||
-        !xattr_has(blob_slice(next->image.xattrs), XATTR_UPLOAD_KEY))
-        return;
-    next->named = base->named;
-    base->named = (struct chunk_refs){0};
-    chunk_refs_replace(&next->named, &base->image.extents, &next->image.extents, &unused);
-    segments_free(&unused);
-}
-
 static void install_version(struct loading *loading)
 {
     struct content *content = loading->content;
-    carry_chunk_refs(loading);
     published_free(&content->base);
     content->base = loading->next;
     if (loading->key != hash64(content->key)) /* the version was read under another name */
@@ -70,16 +50,33 @@ static void install_version(struct loading *loading)
     content_notify(content, CONTENT_LOADED);
 }
 
+static void load_end(void *arg, int error);
+
+/* A current version that has lost a page cannot be kept. */
+static void load_on_compared_pages(void *arg, int error)
+{
+    struct loading *loading = arg;
+    loading->append_only = error != -ESTALE;
+    load_end(loading, error == -ESTALE ? 0 : error);
+}
+
 static void load_end(void *arg, int error)
 {
     struct loading *loading = arg;
     struct content *content = loading->content;
     bool keep_current =
-        content->loaded &&
+        content->loaded && error == 0 &&
         (content_nameless(content) || /* the view is the only copy */
-         (loading->append_only && !image_extends(&loading->next.image, &content->base.image)));
+         (loading->append_only &&
+          !image_extends(&loading->next.image, &content->base.image, &loading->pages)));
+    if (page_hold_lacks(&loading->pages)) {
+        page_hold_fetch(&loading->pages, load_on_compared_pages, loading);
+        return;
+    }
+    page_hold_free(&loading->pages);
     struct published *next = &loading->next;
-    if (next->reference && firm_is_whole(content->fs, &loading->file, &next->record_op))
+    if (error == 0 && next->reference &&
+        firm_is_whole(content->fs, &loading->file, &next->record_op))
         extent_map_synced(&next->image.extents); /* an fsync before its last close covered it */
     if (error == 0 && !keep_current)
         install_version(loading);

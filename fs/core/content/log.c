@@ -212,13 +212,14 @@ static void set_xattr(struct image *image, const struct change *change)
         image->attributes.flags |= FLAG_VERSIONED;
 }
 
-/* Leaves the times alone, and everything that was written since the change was logged. */
+/* Leaves the times alone, and everything that was written since the change was logged. Does nothing
+ * where the pages are not in memory. */
 static void swap_chunk(struct extent_map *map, const struct change *change)
 {
     struct extent piece;
-    for (uint64_t at = change->offset;
-         extent_map_piece(map, at, &piece) && piece.offset < change->offset + change->length;
-         at = piece.offset + piece.size)
+    for (struct file_range rest = {change->offset, change->offset + change->length};
+         extent_map_find(map, rest, NULL, &piece) == FIND_FOUND;
+         rest.offset = piece.offset + piece.size)
         if (op_equal(&piece.segment->chunk, &change->swapped))
             extent_map_write(map, piece.offset, piece.size, change->segment, piece.start);
 }
@@ -279,29 +280,8 @@ void image_free(struct image *image)
     blob_unref(&image->xattrs);
 }
 
-static bool same_bytes(const struct extent *a, const struct extent *b, uint64_t size)
+bool image_extends(const struct image *longer, const struct image *shorter, struct page_hold *hold)
 {
-    if (a->segment->chunk.sequence != 0 && b->segment->chunk.sequence != 0)
-        return a->start == b->start && op_equal(&a->segment->chunk, &b->segment->chunk);
-    if (a->segment->data == NULL || b->segment->data == NULL)
-        return false;
-    return memcmp(a->segment->data + a->start, b->segment->data + b->start, size) == 0;
-}
-
-/* Compares the two images extent by extent, up to the size of `shorter`. A hole in `shorter` must
- * still be a hole in `longer`; a hole at its end gives false. */
-bool image_extends(const struct image *longer, const struct image *shorter)
-{
-    uint64_t at = 0, end = shorter->attributes.size;
-    struct extent a, b;
-    while (at < end) {
-        if (!extent_map_piece(&shorter->extents, at, &a) ||
-            !extent_map_piece(&longer->extents, at, &b) || a.offset != b.offset)
-            return false;
-        uint64_t size = min_u64(a.size, b.size);
-        if (!same_bytes(&a, &b, size))
-            return false;
-        at = a.offset + size;
-    }
-    return longer->attributes.size >= end;
+    return longer->attributes.size >= shorter->attributes.size &&
+           extent_map_extends(&longer->extents, &shorter->extents, shorter->attributes.size, hold);
 }

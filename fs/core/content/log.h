@@ -81,7 +81,7 @@ void image_replay(struct image *image, const struct changes *changes, size_t fro
 void image_copy(struct image *to, const struct image *from); /* `to` is replaced */
 void image_free(struct image *image);
 /* Returns true if `longer` begins with all the data of `shorter`. Reads no chunks, so returns false
- * if the data in memory does not prove it. */
-bool image_extends(const struct image *longer, const struct image *shorter);
+ * if the data in memory does not prove it. That is final unless `hold` lacks pages. */
+bool image_extends(const struct image *longer, const struct image *shorter, struct page_hold *hold);
 
 #endif

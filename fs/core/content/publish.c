@@ -11,6 +11,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+/* Merging more changes at once rewrites each page less often, but a change takes 250 bytes. */
+enum { LOGGED_CHANGES_MAX = 128 << 10, LOG_CHECK_FRACTION = 128 };
+
 #define LOSS_EVERY_NS (10 * 1000000000ull)
 
 static void publication_begin(struct content *content);
@@ -32,6 +35,25 @@ void content_wait_published(struct content *content, waitq_fn *done, void *arg)
 {
     assert(content->publication);
     waitq_add(&content->waiters, done, arg);
+}
+
+bool content_limit_log(struct content *content, waitq_fn *go, void *arg)
+{
+    size_t max = fs_threshold(content->fs->config.thresholds.logged_changes, LOGGED_CHANGES_MAX);
+    size_t own = content->log.count - content->frozen, all = 0;
+    if (own == 0 || own % (max / LOG_CHECK_FRACTION + 1) != 0 || content->held)
+        return false;
+    LIST_EACH(link, &content->fs->contents->all)
+    {
+        const struct content *other = container_of(link, struct content, link);
+        all += other->log.count - other->frozen;
+    }
+    bool waits = all >= max && content->publication != NULL;
+    if (waits)
+        content_wait_published(content, go, arg);
+    else if (all >= max)
+        content_publish_later(content, 0);
+    return waits;
 }
 
 /* A call of content_publish_with() that has not ended. */
@@ -137,6 +159,8 @@ static void prepare(struct publication *publication)
     const struct image *target = &publication->target;
     bool small = !content->base.reference && !content->as_record &&
                  blob_slice(target->xattrs).size == 0 && target->attributes.size <= INLINE_SIZE_MAX;
+    publish_undo_pages(publication);
+    extent_map_gather_top(&publication->target.extents);
     if (content_is_unlinked(content))
         publish_end(publication, 0);
     else if (content->lock_lost)
@@ -156,8 +180,8 @@ static void take_over(struct publication *publication)
     publication->target = (struct image){0};
     content_drop_log(content, content->frozen);
     content->frozen = 0;
-    if (!publication->named)
-        chunk_refs_free(&content->base.named);
+    /* Only now does the view stop using the replaced version (chunks/reclaim.c). */
+    content->base.at_ns = max_u64(content->base.at_ns, publication->replaced_ns);
     content_rebase(content);
     content->known_ns = max_u64(content->known_ns, publication->from_ns);
     content->put_ns = fs_now_ns(content->fs);
@@ -288,7 +312,6 @@ static bool end_failed(struct publication *publication, int error)
         base->reference = base->name_pending = false;
         base->name_op = base->record_op = (struct toystore_op){0};
     }
-    chunk_refs_free(&base->named); /* it may have been counted for what was to be published */
     bool shared = publication->others_record; /* then another mount may put its name */
     if (!shared)
         content->orphan = publication->put_record;
@@ -316,7 +339,9 @@ static void publication_free(struct publication *publication)
 {
     compaction_release(publication->compaction, publication->error);
     blob_unref(&publication->extra);
+    publish_undo_pages(publication);
     segments_free(&publication->chunks);
+    segments_free(&publication->base_chunks);
     image_free(&publication->target);
     free(publication);
 }

@@ -16,9 +16,10 @@ typedef void publish_step_fn(struct publication *publication);
  *   PREPARE      chooses between an inline file and a file record
  *   CHUNKS       uploads the data that no chunk holds
  *   ANEW         uploads again what was stored for another FILEID or session
- *   PAGES        uploads the extent pages, if there are many extents
- *   COMPACT      rewrites sparse chunks, if the file takes too much space
- *   SYNC_DATA    makes the new chunks durable, if the record replaces another
+ *   PAGES        merges extents into the pages, if the record has many
+ *   COMPACT      rewrites sparse chunks and fragmented ranges, if there are too many
+ *   GARBAGE      lists the chunks and pages that only the replaced version uses
+ *   SYNC_DATA    makes the new chunks durable, if the record replaces another or has many
  *   RECORD       puts the file record
  *   RENEW        puts the file's entries again, if a conditional delete has sealed the record
  *   RIVAL        reads the record that was there instead of the expected one
@@ -38,8 +39,9 @@ typedef void publish_step_fn(struct publication *publication);
     S(PREPARE, prepare, TO(NAME) | TO(CHUNKS) | TO(END))                                           \
     S(CHUNKS, publish_chunks, TO(ANEW) | TO(END))                                                  \
     S(ANEW, publish_anew, TO(PAGES) | TO(END))                                                     \
-    S(PAGES, publish_pages, TO(COMPACT) | TO(END))                                                 \
-    S(COMPACT, publish_compact, TO(SYNC_DATA))                                                     \
+    S(PAGES, publish_pages, TO(COMPACT) | TO(RIVAL) | TO(END))                                     \
+    S(COMPACT, publish_compact, TO(GARBAGE))                                                       \
+    S(GARBAGE, publish_garbage, TO(SYNC_DATA) | TO(RIVAL) | TO(END))                               \
     S(SYNC_DATA, publish_sync_data, TO(RECORD) | TO(END))                                          \
     S(RECORD, publish_record,                                                                      \
       TO(SYNC_RECORD) | TO(RENEW) | TO(RIVAL) | TO(RETIRED) | TO(CHUNKS) | TO(END))                \
@@ -89,12 +91,21 @@ struct publication {
     struct toystore_op renewed_for;     /* the sealed record whose entries were put again */
     size_t renew_at, renewed_count;     /* RENEW: the next name; the names that were put */
     struct toystore_op abandoned;       /* the FILEID of a record that no name will show */
-    struct segments chunks; /* of the target; the version that is replaced has those in the pages
-                               that it shares with the target, and perhaps some of these */
-    size_t anew_at;         /* the first of them that content/publish_anew.c has not looked at */
-    bool named;             /* the published version's chunks are counted for the target */
-    struct compaction *compaction; /* NULL: the file was not near its limit */
-    uint64_t transfer_ns;          /* when the step CHUNKS or COMPACT began */
+
+    /* The target's data. The lists of chunks are sorted by name. */
+    struct segments chunks;      /* in its record; after GARBAGE, also those that were merged */
+    struct segments base_chunks; /* in the record of the base */
+    size_t anew_at;              /* the first of `chunks` that publish_anew() has not looked at */
+    uint64_t written_bytes;      /* of the new ones among `chunks` */
+    struct extent_map unpaged;   /* the target's map before PAGES, from which a retry starts */
+    bool has_unpaged;
+    bool lacks_page;       /* a page of the base is gone */
+    struct page_hold hold; /* of the current step */
+    struct map_changes changes;
+    struct piece_list garbage;
+    uint64_t replaced_ns;          /* when its record has replaced the base's; 0: not yet */
+    struct compaction *compaction; /* NULL: the file was not near its limits */
+    uint64_t transfer_ns;          /* when the current step that transfers data began */
     bool compacted;                /* the target uses rewritten chunks */
 };
 
@@ -126,13 +137,24 @@ static inline bool publish_again(struct publication *publication)
     return false;
 }
 
+/* The time that chunks and pages spend on a slow link must not use up the retries after a conflict.
+ */
+static inline void publish_discount_transfer(struct publication *publication)
+{
+    publication->until_ns += fs_clock_ns(publication->fs) - publication->transfer_ns;
+}
+
 /* If a caller waits for a sync, the put itself is made durable, which saves a separate sync. Like
  * every other request it may take the whole timeout of the mount. */
 static inline void publish_durably(struct publication *publication,
                                    struct toystore_request *request)
 {
-    /* After a compaction, a durable put proves that the old chunks may go (chunks/reclaim.c). */
-    request->durable = publish_options_of(publication->content).durable || publication->compacted;
+    /* A durable put proves that the garbage may go, without a search of all pages of a later
+     * version (chunks/reclaim.c). */
+    bool frees_much =
+        publication->compacted ||
+        (publication->garbage.count > 0 && extent_map_has_pages(&publication->target.extents));
+    request->durable = publish_options_of(publication->content).durable || frees_much;
     publication->durable = request->durable;
 }
 
@@ -172,12 +194,16 @@ publish_step_fn publish_anew;
 /* Returns true if the version that is being replaced uses the chunk. */
 bool publish_names(struct publication *publication, const struct segment *chunk);
 /* content/publish_pages.c */
-publish_step_fn publish_pages;
+publish_step_fn publish_pages, publish_garbage;
+/* Takes the target back to what it was before PAGES, if that step has run. */
+void publish_undo_pages(struct publication *publication);
 /* Returns true if a new chunk or page was stored for another FILEID or session than the current
  * ones, and must be uploaded again. */
 bool publish_is_stale(struct publication *publication, const struct toystore_op *now);
 /* content/publish_firm.c */
 publish_step_fn publish_sync_data, publish_sync_record;
+/* Returns true if the target's record is to say whether all its chunks and pages are durable. */
+bool publish_notes_durability(const struct publication *publication);
 /* content/publish_record.c */
 publish_step_fn publish_record, publish_rival;
 /* Returns true if the file record lists the name `key`. */

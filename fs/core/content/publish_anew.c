@@ -9,11 +9,14 @@
 bool publish_names(struct publication *publication, const struct segment *chunk)
 {
     struct content *content = publication->content;
-    struct published *base = &content->base;
+    const struct published *base = &content->base;
     if (!base->reference || !op_equal(&chunk->file, &content->file))
         return false;
-    chunk_refs_count(&base->named, &base->image.extents);
-    return chunk_refs_has(&base->named, &chunk->chunk);
+    /* A change can take over an extent of the base's pages (vfs_gather()). Unlike an upload, such a
+     * chunk is not deleted with its segment. */
+    return segments_have(&publication->base_chunks, &chunk->chunk) ||
+           (chunk->state == SEGMENT_STORED && chunk->unnamed == NULL &&
+            extent_map_has_pages(&base->image.extents));
 }
 
 /* Returns true if the segment was stored for another FILEID or session. */
@@ -76,11 +79,8 @@ void publish_anew(struct publication *publication)
 
 bool publish_is_stale(struct publication *publication, const struct toystore_op *now)
 {
-    const struct extent_map *base = &publication->content->base.image.extents;
-    const struct extent_page *page;
-    for (size_t at[2] = {0};
-         (page = extent_map_differs(&publication->target.extents, base, at)) != NULL;)
-        if (page->stored == NULL || is_stale(publication, page->stored, now))
+    for (size_t i = 0; i < publication->changes.pages.count; i++)
+        if (is_stale(publication, publication->changes.pages.items[i], now))
             return true;
     publication->anew_at = 0;
     return next_stale(publication, now) != NULL;

@@ -17,7 +17,9 @@ static bool has_no_chunk(const struct extent *extent)
  * for patches. */
 static size_t patch_space(const struct extent_map *map)
 {
-    size_t index_bytes = map->page_count * FILE_PAGE_SIZE + map->top.count * FILE_EXTENT_SIZE;
+    size_t index_bytes = (page_tree_page_count(&map->pages) + page_tree_page_count(&map->usage)) *
+                             (map->usage.height > 0 ? FILE_INDEX_SIZE : FILE_PAGE_SIZE) +
+                         map->top.count * FILE_EXTENT_SIZE;
     return INLINE_SIZE_MAX - min_size(index_bytes, INLINE_SIZE_MAX / 4 * 3);
 }
 
@@ -77,12 +79,6 @@ static void upload_as_chunks(struct publication *publication, size_t bytes)
     pack_end(&pack);
 }
 
-/* The time that chunks spend on a slow link must not use up the retries after a conflict. */
-static void discount_transfer(struct publication *publication)
-{
-    publication->until_ns += fs_clock_ns(publication->fs) - publication->transfer_ns;
-}
-
 static void chunks_on_uploaded(void *arg, int error)
 {
     struct publication *publication = arg;
@@ -91,7 +87,7 @@ static void chunks_on_uploaded(void *arg, int error)
         publication->error = error;
     if (--publication->pending > 0)
         return;
-    discount_transfer(publication);
+    publish_discount_transfer(publication);
     if (publication->error < 0)
         publish_end(publication, failed ? failed : publication->error);
     else
@@ -104,6 +100,7 @@ void publish_chunks(struct publication *publication)
     struct extent_map *map = &publication->target.extents;
     struct segments *chunks = &publication->chunks;
     size_t bytes = 0, patches = 0;
+    publish_undo_pages(publication);
     for (size_t i = 0; i < map->top.count; i++)
         if (has_no_chunk(&map->top.items[i])) {
             bytes += map->top.items[i].size;
@@ -118,7 +115,10 @@ void publish_chunks(struct publication *publication)
     else
         keep_patches(publication);
     segments_free(chunks);
-    extent_map_new_chunks(map, &content->base.image.extents, chunks);
+    extent_map_top_chunks(map, chunks);
+    segments_free(&publication->base_chunks);
+    if (content->base.reference)
+        extent_map_top_chunks(&content->base.image.extents, &publication->base_chunks);
     publication->anew_at = 0;
     for (size_t i = 0; i < chunks->count; i++) {
         struct segment *chunk = chunks->items[i];
@@ -137,32 +137,24 @@ void publish_chunks(struct publication *publication)
 static void compact_on_done(void *arg, int error)
 {
     struct publication *publication = arg;
-    discount_transfer(publication);
-    if (error == 0) {
-        publication->compacted = true;
-        segments_free(&publication->chunks);
-        extent_map_new_chunks(&publication->target.extents,
-                              &publication->content->base.image.extents, &publication->chunks);
-    }
-    publish_next(publication, PUBLISH_SYNC_DATA);
+    publish_discount_transfer(publication);
+    publication->compacted = error == 0;
+    publish_next(publication, PUBLISH_GARBAGE);
 }
 
 void publish_compact(struct publication *publication)
 {
-    static const struct extent_map no_chunks;
-    struct published *base = &publication->content->base;
-    struct chunk_refs no_refs = {0};
-    struct compaction_input input = {.file = publication->content->file,
-                                     .base = base->reference ? &base->image.extents : &no_chunks,
-                                     .refs = base->reference ? &base->named : &no_refs,
+    const struct content *content = publication->content;
+    struct compaction_input input = {.file = content->file,
                                      .target = &publication->target.extents,
-                                     .chunks = &publication->chunks};
+                                     .changes = &publication->changes,
+                                     .written_bytes = publication->written_bytes,
+                                     .writes = content->frozen};
     publication->compacted = false;
     publication->transfer_ns = fs_clock_ns(publication->fs);
-    /* While the entry is pending, the base's counts may already be those of the target. */
-    if (base->name_pending || publication->named ||
+    /* While the entry is pending, the garbage of an earlier put may already be on its way out. */
+    if (content->base.name_pending || publication->replaced_ns != 0 ||
         !compaction_run(&publication->compaction, publication->fs, &input, compact_on_done,
                         publication))
-        publish_next(publication, PUBLISH_SYNC_DATA);
-    chunk_refs_free(&no_refs);
+        publish_next(publication, PUBLISH_GARBAGE);
 }

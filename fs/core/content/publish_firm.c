@@ -6,24 +6,24 @@
  * lose power together, and the writer would otherwise fail now. But if the new data cannot even be
  * read, the publication fails, and the old version stays.
  *
+ * A record with many chunks notes that they are all durable, so that an fsync on any mount need not
+ * look each one up. That passes from version to version, and is established once where it is
+ * missing.
+ *
  * This file also finds the outcome of a durable put whose sync has failed. */
 #include "fs/core/chunks/firm.h"
 #include "fs/core/content/publish.h"
 
-/* Adds the new chunks and pages to the sync. Those of the replaced record are already as durable as
- * that record was. */
-static void add_new(struct firm *firm, struct publication *publication)
+/* With fewer chunks, looking them up costs about as much as a small write. */
+enum { UNNOTED_CHUNKS_MAX = 16 };
+
+bool publish_notes_durability(const struct publication *publication)
 {
-    const struct extent_map *base = &publication->content->base.image.extents;
-    const struct segments *chunks = &publication->chunks;
-    const struct extent_page *page;
-    for (size_t i = 0; i < chunks->count; i++)
-        if (!chunks->items[i]->synced && !publish_names(publication, chunks->items[i]))
-            firm_segment(firm, chunks->items[i]);
-    for (size_t at[2] = {0};
-         (page = extent_map_differs(&publication->target.extents, base, at)) != NULL;)
-        if (!page->stored->synced)
-            firm_segment(firm, page->stored);
+    const struct extent_map *map = &publication->target.extents;
+    if (extent_map_has_pages(map))
+        return map->usage.height > 0;
+    return fs_allows(publication->fs, PROTOCOL_PAGE_TREES) &&
+           publication->chunks.count > UNNOTED_CHUNKS_MAX;
 }
 
 static void unsynced_looked(void *arg, const struct toystore_result *result)
@@ -50,31 +50,96 @@ bool publish_unsynced(struct publication *publication, struct slice key,
     return true;
 }
 
-static void sync_on_done(void *arg, int error)
+/* Ends the publication, and returns true, if a sync has shown that the new data is missing. */
+static bool ends_without_data(struct publication *publication, int error)
 {
-    struct publication *publication = arg;
     if (error == FIRM_VANISHED) {
         publication->why = "the replicas have lost the new data, probably in a power cut";
         publication->last_try = true;
     }
-    if (firm_found_no_data(error)) {
+    if (firm_found_no_data(error))
         publish_end(publication, -EIO);
+    return firm_found_no_data(error);
+}
+
+static void record_on_synced(void *arg, int error)
+{
+    if (!ends_without_data(arg, error))
+        publish_next(arg, PUBLISH_REFERENCE);
+}
+
+/* ---- SYNC_DATA ---- */
+
+/* Returns true if the chunks of earlier versions are worth a sync, for the sake of the note. */
+static bool syncs_all(const struct publication *publication)
+{
+    return publish_notes_durability(publication) &&
+           (publication->changes.pages.count > 0 ||
+            publish_options_of(publication->content).durable);
+}
+
+/* If the pages were durable before the merges, those have added only pieces that are listed. */
+static void note_merges_synced(struct publication *publication)
+{
+    struct extent_map *map = &publication->target.extents;
+    bool is_durable =
+        map->has_unsynced_pages && extent_map_pages_are_durable(&publication->unpaged);
+    for (size_t i = 0;
+         is_durable && publication->changes.pages.count > 0 && i < publication->chunks.count; i++)
+        is_durable = publication->chunks.items[i]->synced;
+    if (is_durable || extent_map_pages_are_durable(map))
+        extent_map_pages_synced(map);
+}
+
+/* A loss among the old chunks must not keep the file from being overwritten. An fsync reports it.
+ */
+static void old_data_on_synced(void *arg, int error)
+{
+    struct publication *publication = arg;
+    publish_discount_transfer(publication);
+    if (error == 0)
+        note_merges_synced(publication);
+    publish_next(publication, PUBLISH_RECORD);
+}
+
+static void new_data_on_synced(void *arg, int error)
+{
+    struct publication *publication = arg;
+    if (ends_without_data(publication, error))
+        return;
+    if (error < 0 || (!syncs_all(publication) && publication->changes.pages.count == 0)) {
+        old_data_on_synced(publication, error);
         return;
     }
-    publish_next(publication,
-                 publication->state == PUBLISH_SYNC_DATA ? PUBLISH_RECORD : PUBLISH_REFERENCE);
+    struct firm *firm = firm_new(publication->fs);
+    if (syncs_all(publication) && !extent_map_pages_are_durable(&publication->unpaged))
+        firm_map(firm, &publication->target.extents);
+    else
+        for (size_t i = 0; i < publication->chunks.count; i++)
+            if (!publication->chunks.items[i]->synced)
+                firm_segment(firm, publication->chunks.items[i]);
+    firm_attempt(firm, old_data_on_synced, publication);
 }
 
 void publish_sync_data(struct publication *publication)
 {
-    if (!publication->content->base.reference) {
+    const struct segments *chunks = &publication->chunks, *pages = &publication->changes.pages;
+    if (!publication->content->base.reference && !syncs_all(publication)) {
         publish_next(publication, PUBLISH_RECORD);
         return;
     }
     struct firm *firm = firm_new(publication->fs);
-    add_new(firm, publication);
-    firm_try(firm, sync_on_done, publication);
+    for (size_t i = 0; i < chunks->count; i++)
+        if (!chunks->items[i]->synced && !publish_names(publication, chunks->items[i]))
+            firm_segment(firm, chunks->items[i]);
+    for (size_t i = 0; i < pages->count; i++)
+        if (!pages->items[i]->synced)
+            firm_segment(firm, pages->items[i]);
+    publication->transfer_ns = fs_clock_ns(publication->fs);
+    firm_try(firm, new_data_on_synced, publication);
 }
+
+/* ---- SYNC_RECORD ---- */
 
 void publish_sync_record(struct publication *publication)
 {
@@ -86,5 +151,5 @@ void publish_sync_record(struct publication *publication)
     }
     struct firm *firm = firm_new(publication->fs);
     firm_whole(firm, &content->file, base->record_op, &publication->target.extents);
-    firm_try(firm, sync_on_done, publication);
+    firm_try(firm, record_on_synced, publication);
 }

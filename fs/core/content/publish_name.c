@@ -152,6 +152,7 @@ void publish_on_loaded(void *arg, int error)
 void publish_rebase(struct publication *publication)
 {
     struct content *content = publication->content;
+    publish_undo_pages(publication);
     if (publication->included &&
         !content->base.name_pending) { /* another mount has put the entry */
         image_copy(&publication->target, &content->base.image);

@@ -168,7 +168,14 @@ static void got_rival(void *arg, const struct toystore_result *result)
     struct published *base = &publication->content->base;
     bool none = result->status == TOYSTORE_NOT_FOUND ||
                 (result->status == TOYSTORE_OK && result->version_count == 0);
-    if (none && base->reference) { /* its last name is gone, or a raw put has made it small */
+    bool lacks_page = publication->lacks_page;
+    publication->lacks_page = false;
+    if (lacks_page && (!base->reference || (result->status == TOYSTORE_OK && !none &&
+                                            op_equal(&result->versions[0].op, &base->record_op)))) {
+        publication->why = "a page of its extents is lost; see toystore check";
+        publish_end(publication, -EIO);
+    } else if (none &&
+               base->reference) { /* its last name is gone, or a raw put has made it small */
         publish_next(publication, PUBLISH_CONFLICT);
     } else if (none) {
         base->record_op = (struct toystore_op){0};
@@ -199,17 +206,14 @@ static bool replaced(struct publication *publication, const struct toystore_op *
 {
     struct content *content = publication->content;
     struct published *base = &content->base;
-    struct segments gone = {0};
-    chunk_refs_replace(&base->named, &base->image.extents, &publication->target.extents, &gone);
-    publication->named = true;
     if (!sloppy)
         reclaim_replaced(content->fs, &content->file,
-                         &(struct replaced_record){*old, base->record_op, &gone,
+                         &(struct replaced_record){*old, base->record_op, &publication->garbage,
                                                    &publication->target.extents,
                                                    publication->durable});
-    bool has_garbage = !sloppy && gone.count > 0;
-    segments_free(&gone);
-    base->at_ns = fs_now_ns(content->fs); /* behind that: nothing here shows what was replaced */
+    bool has_garbage = !sloppy && publication->garbage.count > 0;
+    piece_list_free(&publication->garbage);
+    publication->replaced_ns = fs_now_ns(content->fs);
     return has_garbage;
 }
 
@@ -221,13 +225,10 @@ static void record_on_delayed(void *arg)
 /* Marks the new chunks and pages as used by a record, so that they outlive their segments. */
 static void mark_named(struct publication *publication)
 {
-    const struct extent_map *base = &publication->content->base.image.extents;
-    const struct extent_page *page;
     for (size_t i = 0; i < publication->chunks.count; i++)
         publication->chunks.items[i]->named = true;
-    for (size_t at[2] = {0};
-         (page = extent_map_differs(&publication->target.extents, base, at)) != NULL;)
-        page->stored->named = true;
+    for (size_t i = 0; i < publication->changes.pages.count; i++)
+        publication->changes.pages.items[i]->named = true;
 }
 
 static void record_put(void *arg, const struct toystore_result *result)
@@ -290,7 +291,10 @@ static void encode_target(struct publication *publication, struct buf *out)
     const struct extent_map *map = &target->extents;
     struct file_record record = {.made_from = publication->made_from,
                                  .extents = map->top,
-                                 .page_count = map->page_count,
+                                 .usage_page_count = page_tree_page_count(&map->usage),
+                                 .is_durable = publish_notes_durability(publication) &&
+                                               extent_map_is_durable(map),
+                                 .compaction_offset = map->compaction_offset,
                                  .stored = map->bytes,
                                  .xattrs = blob_slice(target->xattrs)};
     record.names = base_alloc((base->name_count + 1) * sizeof *record.names);
@@ -299,10 +303,14 @@ static void encode_target(struct publication *publication, struct buf *out)
         record.names[record.name_count] = blob_slice(base->names[record.name_count]);
     if (record.name_count == 0 || (base->name_pending && !publish_lists(base, content->key)))
         record.names[record.name_count++] = content->key;
-    record.pages = base_alloc((map->page_count + 1) * sizeof *record.pages);
-    for (size_t i = 0; i < map->page_count; i++)
-        record.pages[i] = (struct page_name){map->pages[i]->stored->chunk, map->pages[i]->count,
-                                             segment_checksum(map->pages[i]->stored)};
+    size_t extent_pages = page_tree_page_count(&map->pages);
+    record.page_count = extent_pages + record.usage_page_count;
+    record.is_indexed = record.is_durable || record.usage_page_count > 0 || map->pages.height > 1;
+    record.pages = base_alloc((record.page_count + 1) * sizeof *record.pages);
+    for (size_t i = 0; i < record.page_count; i++)
+        record.pages[i] = i < extent_pages ? page_tree_page(&map->pages, i)
+                                           : page_tree_page(&map->usage, i - extent_pages);
+    assert(map->holes.count == 0 && map->older.count == 0);
     file_record_encode(out, &record);
     free(record.pages);
     free(record.names);

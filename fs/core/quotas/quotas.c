@@ -190,6 +190,21 @@ void quotas_count_link(const struct inode *inode, struct slice key, int count, u
     quotas_count_unsure(inode->fs, key_parent_of(key), NULL, count, inode_stored(inode));
 }
 
+bool quotas_wait_for_pages(struct content *content, struct file_range range,
+                           struct content_access *access, waitq_fn *go, void *arg)
+{
+    struct above above = {.count = 0};
+    if (content->fs->quotas != NULL && extent_map_has_pages(&content->view.extents) &&
+        !content_nameless(content))
+        quotas_find_above(content->fs, key_parent_of(content->key), &above);
+    if (above.count > 0)
+        extent_map_bytes_in(&content->view.extents, range, &access->pages);
+    bool waits = page_hold_lacks(&access->pages);
+    if (waits)
+        content_fetch_pages(content, access, go, arg);
+    return waits;
+}
+
 void quotas_count_resize(const struct content *content, uint64_t before)
 {
     uint64_t was = stored_blocks(before), is = stored_blocks(content->view.extents.bytes);

@@ -50,6 +50,10 @@ void quotas_count_link(const struct inode *inode, struct slice key, int count, u
  * decide. Leaves out the quotas that also cover `other`, unless that is NULL. */
 void quotas_count_unsure(struct fs *fs, struct slice directory, const struct slice *other,
                          int count, uint64_t bytes);
+/* Prepares a change of `range` in a large file, whose effect on the stored size a quota must know
+ * exactly. If that needs pages, returns true and calls `go` as content_fetch_pages() does. */
+bool quotas_wait_for_pages(struct content *content, struct file_range range,
+                           struct content_access *access, waitq_fn *go, void *arg);
 /* Accounts for a change in the content's stored size, which was `before` bytes. */
 void quotas_count_resize(const struct content *content, uint64_t before);
 /* Transfers a moved file's usage from the quotas above the directory `from` to those above `to`.

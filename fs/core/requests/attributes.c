@@ -69,6 +69,12 @@ static void get_seen(void *arg, int error, const struct seen *seen)
     inode_switch_version(inode, seen, attr_followed, op);
 }
 
+uint64_t fs_progress_ns(struct fs *fs, uint64_t node)
+{
+    const struct inode *inode = inode_get(fs, node);
+    return inode && inode->content ? chunks_progress_ns(fs, &inode->content->file) : 0;
+}
+
 void fs_node_path(struct fs *fs, uint64_t node, struct buf *out)
 {
     enum { NAMES_MAX = 64 }; /* outdated inodes can form a cycle */

@@ -15,6 +15,7 @@ struct change_op {
     struct inode *inode;     /* held */
     struct content *content; /* a reference */
     struct seen seen;
+    struct content_access access;
     struct change changes[CHANGES_MAX_EACH];
     size_t count;
     bool by_handle;
@@ -33,6 +34,7 @@ static void change_end(void *arg, int error)
     for (size_t i = 0; i < op->count; i++)
         change_free(&op->changes[i]);
     seen_free(&op->seen);
+    page_hold_free(&op->access.pages);
     inode_release(op->inode);
     free(op);
 }
@@ -109,6 +111,10 @@ static void change_on_loaded(void *arg, int error)
         return;
     }
     const struct change *change = &op->changes[0];
+    if (change->type == CHANGE_TRUNCATE && change->offset > 0 &&
+        quotas_wait_for_pages(content, (struct file_range){change->offset, UINT64_MAX}, &op->access,
+                              change_on_loaded, op))
+        return;
     bool empties = change->type == CHANGE_TRUNCATE && change->offset == 0;
     bool replaces = content->replacing || (empties && content->base.image.attributes.size > 0);
     bool deferred = content->writers > 0 && content_dirty(content) && !content->publication;

@@ -40,6 +40,7 @@ struct copy {
     size_t count, next;
     size_t pending; /* requests in progress, and one more while copy_run() is on the stack */
     bool at_end;    /* of the source */
+    struct content_access access; /* of the source */
     int error;
     fs_done_fn *done;
     void *arg;
@@ -51,17 +52,17 @@ static struct handle *handle_at(struct fs_position position)
     return handle && handle->content ? handle : NULL;
 }
 
-/* Returns the next piece of [at, end), which has no segment if it is a hole. */
-static struct extent piece_at(const struct extent_map *map, uint64_t at, uint64_t end)
+/* Finds the piece at the start of `range`, which has no segment if it is a hole. Returns false if
+ * that needs a page. */
+static bool piece_at(const struct extent_map *map, struct file_range range, struct page_hold *hold,
+                     struct extent *ret)
 {
-    struct extent piece;
-    bool found = extent_map_piece(map, at, &piece);
-    if (!found || piece.offset > at)
-        piece = (struct extent){
-            .offset = at,
-            .size = (uint32_t)min_u64(found ? piece.offset - at : end, REQUEST_BYTES)};
-    piece.size = (uint32_t)min_u64(piece.size, end - at);
-    return piece;
+    range.end = min_u64(range.end, range.offset + REQUEST_BYTES);
+    enum find_result result = extent_map_find(map, range, hold, ret);
+    uint64_t data = result == FIND_NOTHING ? range.end : ret->offset;
+    if (data > range.offset && result != FIND_UNKNOWN)
+        *ret = (struct extent){.offset = range.offset, .size = (uint32_t)(data - range.offset)};
+    return result != FIND_UNKNOWN;
 }
 
 static uint64_t end_in_source(const struct content *source, uint64_t offset, uint64_t size)
@@ -96,8 +97,9 @@ bool fs_copy_may_share(struct fs_position from, struct fs_position to, uint64_t 
         return false;
     uint64_t end = end_in_source(source->content, from.offset, size);
     for (uint64_t at = from.offset; at < end;) {
-        struct extent piece = piece_at(&source->content->view.extents, at, end);
-        if (is_worth_sharing(&piece))
+        struct extent piece;
+        if (!piece_at(&source->content->view.extents, (struct file_range){at, end}, NULL, &piece) ||
+            is_worth_sharing(&piece))
             return true;
         at += piece.size;
     }
@@ -136,6 +138,14 @@ static void copy_on_classes_read(void *arg, int error)
     copy_on_request_ended(arg);
 }
 
+static void copy_on_pages_fetched(void *arg, int error)
+{
+    struct copy *copy = arg;
+    if (error < 0)
+        copy->error = error;
+    copy_on_request_ended(copy);
+}
+
 static void copy_plan(struct copy *copy)
 {
     const struct handle *source = handle_at(copy->from);
@@ -155,7 +165,10 @@ static void copy_plan(struct copy *copy)
     }
     classes_apply(target->content);
     while (at < end && copy->count < BATCH_PIECES) {
-        struct extent extent = piece_at(&source->content->view.extents, at, end);
+        struct extent extent;
+        if (!piece_at(&source->content->view.extents, (struct file_range){at, end},
+                      &copy->access.pages, &extent))
+            break;
         struct copy_piece *piece = &copy->pieces[copy->count++];
         *piece = (struct copy_piece){copy, extent.segment ? PIECE_BYTES : PIECE_HOLE, extent};
         piece->extent.segment = NULL;
@@ -168,6 +181,12 @@ static void copy_plan(struct copy *copy)
         at += extent.size;
         if (at - copy->from.offset >= REQUEST_BYTES)
             break;
+    }
+    if (copy->count > 0 || copy->at_end) {
+        page_hold_free(&copy->access.pages);
+    } else {
+        copy->pending++;
+        content_fetch_pages(source->content, &copy->access, copy_on_pages_fetched, copy);
     }
 }
 
@@ -252,6 +271,7 @@ static void copy_run(struct copy *copy)
             return;
     }
     batch_clear(copy);
+    page_hold_free(&copy->access.pages);
     reclaim_unnamed(copy->to.fs);
     /* The kernel drops the target's pages only after a successful copy. */
     const struct handle *target = handle_at(copy->to);

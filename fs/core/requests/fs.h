@@ -59,6 +59,9 @@ uint64_t fs_inode_number(struct fs *fs, uint64_t node);
  * key prefix if an ancestor is unknown. It is empty for the root or an unknown node. */
 struct buf;
 void fs_node_path(struct fs *fs, uint64_t node, struct buf *out);
+/* Returns when a job on the open file `node` whose work grows with the file has last advanced, or 0
+ * (chunks_note_progress()). */
+uint64_t fs_progress_ns(struct fs *fs, uint64_t node);
 /* Replies with the attributes of `node`, revalidated if the cached ones are too old. `handle` is 0
  * if there is none. */
 void fs_getattr(struct fs *fs, uint64_t node, uint64_t handle, fs_done_fn *done, void *arg);

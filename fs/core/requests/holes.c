@@ -21,6 +21,7 @@ struct allocate_op {
     uint32_t thread;
     fs_done_fn *done;
     void *arg;
+    struct content_access access;
 };
 
 static int allocate_check(const struct handle *handle, const struct allocate_op *op)
@@ -32,19 +33,31 @@ static int allocate_check(const struct handle *handle, const struct allocate_op 
     return op->offset > FILE_SIZE_MAX - op->size ? -EFBIG : 0;
 }
 
-static void allocate(const struct allocate_op *op)
+static void allocate_end(struct allocate_op *op, int error)
 {
+    op->done(op->arg, &(struct fs_answer){.error = error});
+    page_hold_free(&op->access.pages);
+    free(op);
+}
+
+static void allocate(void *arg, int error)
+{
+    struct allocate_op *op = arg;
     struct handle *handle = handle_get(op->fs, op->handle);
-    int error = allocate_check(handle, op); /* it may have been closed meanwhile */
+    if (error == 0)
+        error = allocate_check(handle, op); /* it may have been closed meanwhile */
     if (error == 0)
         error = content_is_lost(handle->content) ? -ESTALE : handle_failure(handle);
     if (error < 0) {
-        answer_error(error, op->done, op->arg);
+        allocate_end(op, error);
         return;
     }
     struct content *content = handle->content;
     bool punches = (op->mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) != 0;
     uint64_t end = op->offset + op->size;
+    if (punches && quotas_wait_for_pages(content, (struct file_range){op->offset, end}, &op->access,
+                                         allocate, op))
+        return;
     uint64_t before = content->view.extents.bytes;
     content_note_changer(content, op->thread);
     content_punch(content, op->offset, punches ? op->size : 0);
@@ -55,19 +68,7 @@ static void allocate(const struct allocate_op *op)
     content_lose_privileges(content, op->clears_set_id);
     handle->written = handle->unconfirmed = true;
     content_publish_later(content, content->replacing ? REPLACE_DELAY_MS : PUBLISH_DELAY_MS);
-    answer_ok(op->done, op->arg);
-}
-
-/* Returns true if at least `needed` bytes of the range are data, not holes. */
-static bool has_data(const struct extent_map *map, uint64_t offset, uint64_t size, uint64_t needed)
-{
-    struct extent piece;
-    uint64_t end = offset + size, data = 0;
-    while (data < needed && extent_map_piece(map, offset, &piece) && piece.offset < end) {
-        offset = piece.offset + piece.size;
-        data += min_u64(offset, end) - piece.offset;
-    }
-    return data >= needed;
+    allocate_end(op, 0);
 }
 
 static void allocate_on_statfs(void *arg, const struct fs_answer *answer)
@@ -80,11 +81,12 @@ static void allocate_on_statfs(void *arg, const struct fs_answer *answer)
     fs->room_free = answer->error == 0 ? free_bytes : 0;
     fs->room_ns = fs_now_ns(fs);
     if (handle && handle->content &&
-        !has_data(&handle->content->view.extents, op->offset, op->size, shortfall))
-        answer_error(-ENOSPC, op->done, op->arg);
+        extent_map_bytes_in(&handle->content->view.extents,
+                            (struct file_range){op->offset, op->offset + op->size},
+                            NULL) < shortfall)
+        allocate_end(op, -ENOSPC);
     else
-        allocate(op);
-    free(op);
+        allocate(op, 0);
 }
 
 /* Performs fallocate(2): extends the file or zeroes a range. Reserves nothing, because the
@@ -94,7 +96,8 @@ static void allocate_on_statfs(void *arg, const struct fs_answer *answer)
 void fs_allocate(struct fs *fs, uint64_t id, int mode, uint64_t offset, uint64_t size,
                  struct fs_caller caller, fs_done_fn *done, void *arg)
 {
-    struct allocate_op op = {fs, id, mode, offset, size, caller.uid != 0, caller.pid, done, arg};
+    struct allocate_op op = {fs,         id,   mode,      offset, size, caller.uid != 0,
+                             caller.pid, done, .arg = arg};
     int error = allocate_check(handle_get(fs, id), &op);
     if (error < 0) {
         answer_error(error, done, arg);
@@ -104,7 +107,7 @@ void fs_allocate(struct fs *fs, uint64_t id, int mode, uint64_t offset, uint64_t
     if ((mode & FALLOC_FL_PUNCH_HOLE) || (known && size <= fs->room_free / 4)) {
         if (!(mode & FALLOC_FL_PUNCH_HOLE))
             fs->room_free -= size;
-        allocate(&op);
+        allocate(base_copy(&op, sizeof op), 0);
         return;
     }
     fs_statfs(fs, allocate_on_statfs, base_copy(&op, sizeof op));
@@ -112,13 +115,52 @@ void fs_allocate(struct fs *fs, uint64_t id, int mode, uint64_t offset, uint64_t
 
 /* ---- data and holes ---- */
 
-/* Returns the end of the contiguous data at `offset`, or `offset` if it is in a hole. */
-static uint64_t data_until(const struct extent_map *map, uint64_t offset)
+struct seek {
+    struct content *content; /* a reference */
+    uint64_t start, offset;  /* the data from `start` to `offset` has been passed */
+    int whence;
+    struct content_access access;
+    fs_done_fn *done;
+    void *arg;
+};
+
+/* Returns false if it needs a page. */
+static bool seek_advance(struct seek *op, int *ret_error)
 {
-    struct extent piece;
-    while (extent_map_piece(map, offset, &piece) && piece.offset == offset)
-        offset += piece.size;
-    return offset;
+    const struct image *view = &op->content->view;
+    struct page_hold *hold = &op->access.pages;
+    struct extent piece = {0};
+    if (op->start >= view->attributes.size) {
+        *ret_error = -ENXIO;
+        return true;
+    }
+    if (op->whence == SEEK_DATA) {
+        struct file_range rest = {op->start, view->attributes.size};
+        enum find_result result = extent_map_find(&view->extents, rest, hold, &piece);
+        *ret_error = result == FIND_NOTHING ? -ENXIO : 0;
+        op->offset = piece.offset;
+        return result != FIND_UNKNOWN;
+    }
+    uint64_t before = op->offset;
+    if (!extent_map_skip_data(&view->extents, &op->offset, NULL) && op->offset > before)
+        page_hold_free(hold); /* of the pages that it has passed */
+    bool is_at_hole = extent_map_skip_data(&view->extents, &op->offset, hold);
+    op->offset = min_u64(op->offset, view->attributes.size);
+    return is_at_hole;
+}
+
+static void seek_continue(void *arg, int error)
+{
+    struct seek *op = arg;
+    if (error == 0 && !seek_advance(op, &error)) {
+        content_fetch_pages(op->content, &op->access, seek_continue, op);
+        return;
+    }
+    op->done(op->arg,
+             &(struct fs_answer){.error = error, .offset = error == 0 ? op->offset : op->start});
+    page_hold_free(&op->access.pages);
+    content_unref(op->content);
+    free(op);
 }
 
 void fs_seek(struct fs *fs, uint64_t id, uint64_t offset, int whence, fs_done_fn *done, void *arg)
@@ -128,15 +170,7 @@ void fs_seek(struct fs *fs, uint64_t id, uint64_t offset, int whence, fs_done_fn
         answer_error(-EBADF, done, arg);
         return;
     }
-    const struct image *view = &handle->content->view;
-    struct extent piece;
-    bool data = extent_map_piece(&view->extents, offset, &piece);
-    struct fs_answer answer = {.offset = offset};
-    if (offset >= view->attributes.size || (whence == SEEK_DATA && !data))
-        answer.error = -ENXIO;
-    else if (whence == SEEK_DATA)
-        answer.offset = piece.offset;
-    else
-        answer.offset = min_u64(data_until(&view->extents, offset), view->attributes.size);
-    done(arg, &answer);
+    struct seek op = {
+        content_ref(handle->content), offset, offset, whence, .done = done, .arg = arg};
+    seek_continue(base_copy(&op, sizeof op), 0);
 }

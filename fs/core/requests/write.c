@@ -33,6 +33,7 @@ struct writing {
     uint32_t thread; /* that made the change; 0: unknown */
     bool set_id_goes, writes_back;
     unsigned waited; /* for quotas: first for their list, then for their usage */
+    struct content_access access;
     fs_done_fn *done;
     void *arg;
 };
@@ -43,6 +44,7 @@ static void write_reply(void *arg)
     struct fs_answer answer = {.error = writing->error, .size = writing->size};
     writing->done(writing->arg, &answer);
     blob_unref(&writing->data);
+    page_hold_free(&writing->access.pages);
     if (writing->piece.segment)
         segment_unref(writing->piece.segment);
     free(writing);
@@ -114,21 +116,21 @@ static bool must_wait(struct fs *fs, const struct handle *handle)
     return fs->chunks->sending > 0 && (!has_memory(fs, handle) || is_ahead_of_link(fs, handle));
 }
 
+static struct file_range range_of(const struct writing *writing)
+{
+    return (struct file_range){writing->offset, writing->offset + writing->size};
+}
+
 /* Returns true if the write increases the file's stored size, and so needs a quota check.
  * Overwriting data does not count, nor does refilling space that a truncation has freed, as cp(1)
  * does when it overwrites. */
 static bool is_growing(const struct content *content, const struct writing *writing)
 {
-    struct extent piece;
-    uint64_t at = writing->offset, end = at + writing->size;
     if (writing->source == SOURCE_HOLE ||
         content->view.extents.bytes + writing->size <= stored_blocks(content->had_bytes))
         return false;
-    if ((writing->flags & O_APPEND) || end > content->view.attributes.size)
-        return true;
-    while (at < end && extent_map_piece(&content->view.extents, at, &piece) && piece.offset <= at)
-        at = piece.offset + piece.size;
-    return at < end;
+    return (writing->flags & O_APPEND) || range_of(writing).end > content->view.attributes.size ||
+           extent_map_bytes_in(&content->view.extents, range_of(writing), NULL) < writing->size;
 }
 
 /* Fails the write with -EDQUOT. If O_TRUNC has emptied the file and nothing was written since, also
@@ -295,6 +297,14 @@ static void write_on_settings_read(void *arg, int error)
         write_when_possible(writing);
 }
 
+/* Returns true if the write waits for a long log to be published, or for pages. */
+static bool waits_for_extents(struct writing *writing, const struct handle *handle)
+{
+    return content_limit_log(handle->content, room_made, writing) ||
+           quotas_wait_for_pages(handle->content, range_of(writing), &writing->access, tried_again,
+                                 writing);
+}
+
 static void write_when_possible(struct writing *writing)
 {
     struct fs *fs = writing->fs;
@@ -309,7 +319,8 @@ static void write_when_possible(struct writing *writing)
             press(fs);
         return;
     }
-    write_now(writing, blob_slice(writing->data));
+    if (handle == NULL || !waits_for_extents(writing, handle))
+        write_now(writing, blob_slice(writing->data));
 }
 
 static void write_begin(struct writing wanted, struct slice data, struct fs_caller caller)
@@ -339,12 +350,14 @@ static void write_begin(struct writing wanted, struct slice data, struct fs_call
         writing->data = bulk_share(data);
         return;
     }
-    if (!is_behind_failure(handle) && !must_wait(fs, handle)) {
+    if (is_behind_failure(handle) || must_wait(fs, handle)) {
+        writing->data = bulk_share(data);
+        write_when_possible(writing);
+    } else if (waits_for_extents(writing, handle)) {
+        writing->data = bulk_share(data);
+    } else {
         write_now(writing, data);
-        return;
     }
-    writing->data = bulk_share(data);
-    write_when_possible(writing);
 }
 
 void fs_write(struct fs *fs, uint64_t id, uint64_t offset, struct slice data, int flags,

@@ -16,15 +16,18 @@ struct fs_memory {
     struct waitq room_waiters;    /* writes that wait for `unsent` to fall */
     struct segment_cache passing; /* read or written sequentially; the kernel caches these too */
     struct segment_cache kept;    /* read randomly; uses the machine's spare memory */
+    struct segment_cache pages;   /* the entries of all page caches (chunks/page_cache.h) */
+    uint64_t holds;               /* of pages, so far */
 };
 
-enum { CACHED_MAX = 48 << 20 };
+enum { CACHED_MAX = 48 << 20, CACHED_PAGES_MAX = 32 << 20 };
 
 static inline void fs_memory_init(struct fs_memory *memory)
 {
-    *memory = (struct fs_memory){.passing.max = CACHED_MAX};
+    *memory = (struct fs_memory){.passing.max = CACHED_MAX, .pages.max = CACHED_PAGES_MAX};
     list_init(&memory->passing.segments);
     list_init(&memory->kept.segments);
+    list_init(&memory->pages.segments);
 }
 
 #endif

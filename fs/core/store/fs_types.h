@@ -21,13 +21,17 @@ enum locks_where { LOCKS_CLUSTER, LOCKS_LOCAL, LOCKS_NONE };
 typedef void fs_lost_fn(void *arg, enum loss_cause cause, struct slice path, const char *reason);
 
 /* When a large file changes its stored form. Simulations lower these, so that small files go
- * through the same steps. 0: the default of content/publish_chunks.c or content/publish_pages.c. */
+ * through the same steps. 0: the default of the file that reads it. */
 struct fs_thresholds {
     uint32_t patches;        /* more are uploaded as a chunk, which may start a compaction */
     uint32_t record_extents; /* more need extent pages */
     uint32_t top_extents;    /* more beside the pages are merged into them */
     uint32_t hidden_bytes;   /* likewise, of overwritten data that pages keep allocated */
-    uint32_t loose_pages;    /* more pages are packed into as few as possible */
+    uint32_t page_rows;      /* of any page; at least 2 */
+    uint32_t page_cache_bytes;
+    uint32_t searched_extents; /* more are searched for sparse chunks in windows */
+    uint32_t many_extents;     /* with more, ranges of whole blocks are merged too */
+    uint32_t logged_changes;   /* more unpublished ones start a publication */
 };
 
 static inline size_t fs_threshold(uint32_t configured, size_t by_default)

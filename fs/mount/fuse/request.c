@@ -144,7 +144,8 @@ void ops_sweep(struct ops *ops)
         struct request *request = container_of(link, struct request, link);
         if (now_ns - request->begun_ns < limit_ns)
             break;
-        if (request->waits || request->has_own_deadline)
+        if (request->waits || request->has_own_deadline ||
+            fs_progress_ns(request->fs, request->call.node) + limit_ns > now_ns)
             continue;
         log_if_late(request, -ETIMEDOUT);
         count_load(request, &(struct fs_answer){.error = -ETIMEDOUT});

@@ -10,6 +10,7 @@
 #include "s3/lifecycle/lifecycle.h"
 #include "s3/object/upload.h"
 #include "s3/versions/versioned.h"
+#include "vfs/vfs_extents.h"
 #include "vfs/vfs_uploads.h"
 #include "wire/messages.h"
 
@@ -237,6 +238,19 @@ static void completion_gather(struct completion *completion)
     buf_free(&sizes);
 }
 
+static void completion_on_extents(void *arg, const struct vfs_result *result)
+{
+    struct completion *completion = arg;
+    if (result->error == -ESTALE) {
+        completion_retry(completion);
+    } else if (result->error < 0) {
+        s3_upload_fail(completion->upload, result);
+    } else {
+        completion_gather(completion);
+        completion_publish(completion);
+    }
+}
+
 static void completion_on_table(void *arg, const struct vfs_result *result)
 {
     struct completion *completion = arg;
@@ -257,12 +271,11 @@ static void completion_on_table(void *arg, const struct vfs_result *result)
                      s3_error_info(error)->message);
         return;
     }
+    completion->writer->size = 0;
     for (size_t i = 0; i < completion->count; i++)
         completion->writer->size += completion->parts[i].size;
-    if (!check_whole_object(completion, completion->writer->size))
-        return;
-    completion_gather(completion);
-    completion_publish(completion);
+    if (check_whole_object(completion, completion->writer->size))
+        vfs_load_extents(upload->file, completion_on_extents, completion);
 }
 
 /* ---- the other states ---- */

@@ -185,5 +185,8 @@ void large_workload_new(struct sim *sim)
     movers->thresholds.record_extents = (uint32_t)movers_between(sim, 1, 32);
     movers->thresholds.top_extents = (uint32_t)movers_between(sim, 4, 128);
     movers->thresholds.hidden_bytes = (uint32_t)movers_between(sim, 1, LARGE_FILE_SIZE / 2);
-    movers->thresholds.loose_pages = (uint32_t)movers_between(sim, 1, 12);
+    movers->thresholds.page_rows = (uint32_t)movers_between(sim, 6, 64);
+    movers->thresholds.page_cache_bytes = (uint32_t)movers_between(sim, 1, 64 << 10);
+    movers->thresholds.searched_extents = (uint32_t)movers_between(sim, 64, FILE_BLOCKS);
+    movers->thresholds.logged_changes = (uint32_t)movers_between(sim, 16, 512);
 }

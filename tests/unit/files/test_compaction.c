@@ -93,9 +93,16 @@ static void the_ratio_holds_for_any_pattern(void **state)
         size_t size, block, batch;
         unsigned protocol;
     } cases[] = {
-        {(size_t)4 * MIB, BLOCK, 64, 2},  {MIB, BLOCK, 1, 2},    {MIB, 512, 100, 2},
-        {MIB / 8, BLOCK, 3, 2},           {MIB, 50000, 2, 2},    {(size_t)2 * MIB, BLOCK, 20, 1},
-        {(size_t)4 * MIB, BLOCK, 700, 2}, {MIB, BLOCK, 5000, 2},
+        {(size_t)4 * MIB, BLOCK, 64, 2},
+        {MIB, BLOCK, 1, 2},
+        {MIB, 512, 100, 2},
+        {MIB / 8, BLOCK, 3, 2},
+        {MIB, 50000, 2, 2},
+        {(size_t)2 * MIB, BLOCK, 20, 1},
+        {(size_t)4 * MIB, BLOCK, 700, 2},
+        {MIB, BLOCK, 5000, 2},
+        {(size_t)4 * MIB, BLOCK, 64, 8},
+        {MIB, BLOCK, 1, 8},
     };
     for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
         begin(cases[i].size, i);
@@ -106,6 +113,32 @@ static void the_ratio_holds_for_any_pattern(void **state)
         }
         end();
     }
+}
+
+static size_t searches_in_windows;
+
+static bool count_parts(const struct toystore_request *request)
+{
+    searches_in_windows += request->type == TOYSTORE_PART;
+    return false;
+}
+
+/* Most chunks then have extents outside the window, and are emptied over several publications. */
+static void the_ratio_holds_for_a_file_that_is_searched_in_windows(void **state)
+{
+    (void)state;
+    for (size_t batch = 9; batch <= 900; batch *= 100) {
+        begin((size_t)SIZE_LARGEST, batch);
+        store.protocol = 8;
+        store.holds = count_parts;
+        a->config.thresholds = (struct fs_thresholds){.searched_extents = 256, .page_rows = 32};
+        for (unsigned round = 0; round < 3; round++) {
+            overwrite(1, BLOCK, batch);
+            assert_compact();
+        }
+        end();
+    }
+    assert_true(searches_in_windows > 0);
 }
 
 static void a_single_large_publication_compacts_its_own_chunks(void **state)
@@ -350,6 +383,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_ratio_holds_for_any_pattern),
+        cmocka_unit_test(the_ratio_holds_for_a_file_that_is_searched_in_windows),
         cmocka_unit_test(a_single_large_publication_compacts_its_own_chunks),
         cmocka_unit_test(appends_with_fsync_leave_no_dead_bytes),
         cmocka_unit_test(the_work_of_a_publication_does_not_grow_with_the_file),

@@ -74,7 +74,7 @@ static void a_file_with_extent_pages_goes_on_and_frees_its_chunks(void **unused)
     for (size_t turn = 0; turn < 3; turn++) {
         scatter(worker.fs, handle, bytes, 100 * turn);
         hand_over(&worker);
-        assert_true(handle_get(worker.fs, handle)->content->view.extents.page_count > 0);
+        assert_true(extent_map_has_pages(&handle_get(worker.fs, handle)->content->view.extents));
         assert_reads(worker.fs, handle, bytes, sizeof bytes);
     }
     struct fs *other = mount_new();

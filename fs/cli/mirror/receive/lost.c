@@ -1,6 +1,7 @@
 /* Finds the receiver's lost files; see lost.h. */
 #include "cli/mirror/receive/lost.h"
 
+#include "cli/client/file_extents.h"
 #include "cli/client/loss_record.h"
 #include "cli/mirror/format/codec.h"
 #include "cli/mirror/receive/notes.h"
@@ -8,7 +9,6 @@
 #include "cli/mirror/receive/staging.h"
 #include "cli/mirror/window.h"
 #include "fs/core/store/keys.h"
-#include "vfs/vfs_sync.h"
 
 #include <stdlib.h>
 #include <time.h>
@@ -119,11 +119,15 @@ static bool is_readable(struct scanned_tree *scanned, const struct reply *opened
     uint64_t size = (uint64_t)opened->attr.st_size;
     uint8_t *buffer = base_realloc(NULL, min_u64(size, READ_SIZE));
     bool readable = true;
-    struct vfs_extent data;
-    for (uint64_t at = 0; readable && vfs_extent_at(opened->file, at, &data);) {
+    struct vfs_extent data = {0};
+    for (uint64_t at = 0; readable;) {
         struct reply reply = {0};
+        int found = file_extent_at(&scanned->io, opened->file, at, &reply, &data);
+        if (found == 0)
+            break;
         uint64_t wanted = min_u64(size - data.offset, READ_SIZE);
-        vfs_read(opened->file, data.offset, buffer, wanted, reply_store, &reply);
+        if (found > 0)
+            vfs_read(opened->file, data.offset, buffer, wanted, reply_store, &reply);
         readable = scanned_tree_try(scanned, &reply) == 0 && reply.size == wanted;
         reply_clear(&reply);
         at = data.offset + wanted;

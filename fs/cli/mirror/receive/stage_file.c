@@ -3,6 +3,7 @@
  * A small file appears complete or not at all. A large one grows as N.part, is made durable every
  * second, and is renamed when it is complete. Ranges arrive in ascending order, so the size of
  * N.part is the offset at which the next run continues. */
+#include "cli/client/file_extents.h"
 #include "cli/mirror/receive/stage.h"
 
 #include "cli/mirror/receive/lost.h"
@@ -140,7 +141,12 @@ bool stage_file_keep(struct stage_file *file, uint64_t offset, uint64_t size)
         reply_clear(&reply);
     }
     uint64_t end = offset + size;
-    while (vfs_extent_at(file->basis, offset, &data) && data.offset < end) {
+    for (int found; (found = file_extent_at(&base->io, file->basis, offset, &reply, &data)) != 0;) {
+        if (found < 0)
+            wait_for_basis(file, base, &reply); /* which ends the run */
+        assert(found > 0);
+        if (data.offset >= end)
+            break;
         vfs_copy(file->stage->writing, data.offset, file->basis, data.offset,
                  min_u64(end - data.offset, KEEP_STEP), reply_store, &reply);
         wait_for_basis(file, &file->stage->scanned, &reply);

@@ -1,0 +1,26 @@
+/* compaction_plan: chooses the extents that a compaction (chunks/compaction.h) copies.
+ *
+ * A publication may spend twice the cost of its own writes, plus 2 MiB. The cost of an extent is
+ * its size plus 1 KiB. Each sparse chunk frees more than half of its size, and each write adds at
+ * most two extents, so that keeps up with any rate of overwrites, whatever the size of the file. */
+#ifndef TOYSTORE_FS_CHUNKS_COMPACTION_PLAN_H
+#define TOYSTORE_FS_CHUNKS_COMPACTION_PLAN_H
+
+#include "fs/core/chunks/compaction.h"
+
+struct compaction_plan {
+    struct fs *fs;
+    uint64_t budget, spent;
+    uint64_t searched;  /* extents in the windows so far */
+    bool is_space_done; /* a further search for sparse chunks would find nothing */
+};
+
+/* Returns the budget of this publication, or 0 if no compaction is needed. */
+uint64_t compaction_budget(const struct fs *fs, const struct compaction_input *input);
+/* Plans the next round. FIND_FOUND: appends the extents to copy to the empty `ret`. There may be
+ * none, if a merge of the top layer frees space by itself. FIND_UNKNOWN: `hold` lacks pages.
+ * Changes nothing in `map` but its compaction offset. */
+enum find_result compaction_plan_round(struct compaction_plan *plan, struct extent_map *map,
+                                       struct page_hold *hold, struct extents *ret);
+
+#endif

@@ -1,0 +1,34 @@
+/* leaf_edits: what a merge (chunks/map_merge.h) does to the rows of leaves. In the extent tree, the
+ * top layer and the holes of a map replace what they overlap. In the usage tree, the counts change
+ * by the extents that this has added and removed. */
+#ifndef TOYSTORE_FS_CHUNKS_LEAF_EDITS_H
+#define TOYSTORE_FS_CHUNKS_LEAF_EDITS_H
+
+#include "fs/core/chunks/page_edit.h"
+
+struct usage_change {
+    struct op_id chunk;
+    uint32_t size;
+    int64_t bytes; /* by which its extents have grown */
+};
+
+struct leaf_edits {
+    const struct extent_map *map;
+    struct usage_change *changes;
+    size_t change_count, change_capacity;
+    struct piece_list *unused; /* gets the chunks whose count reaches zero */
+    bool is_inconsistent;      /* a count would have become negative */
+};
+
+/* Also notes the references of the map's top layer as changes. */
+void leaf_edits_init(struct leaf_edits *edits, const struct extent_map *map,
+                     struct piece_list *unused);
+void leaf_edits_free(struct leaf_edits *edits);
+/* Notes the references of the extent rows of a leaf as changes. */
+void leaf_edits_count(struct leaf_edits *edits, struct slice rows);
+struct tree_edits leaf_edits_of_extents(struct leaf_edits *edits);
+/* Sorts the changes, and adds up those of each chunk, as leaf_edits_of_usage() requires. */
+void leaf_edits_sort_changes(struct leaf_edits *edits);
+struct tree_edits leaf_edits_of_usage(struct leaf_edits *edits);
+
+#endif

@@ -1,0 +1,38 @@
+/* map_merge: moves the holes of an extent map, and the extents of chunks in its top layer, into its
+ * pages. It rewrites the pages that change, in rounds of bounded memory, and keeps the usage tree
+ * in step, so it knows which chunks the pages no longer refer to. */
+#ifndef TOYSTORE_FS_CHUNKS_MAP_MERGE_H
+#define TOYSTORE_FS_CHUNKS_MAP_MERGE_H
+
+#include "fs/core/chunks/segments.h"
+
+/* What the merges for one version of a file have done. Zeroed: nothing. */
+struct map_changes {
+    struct segments pages;  /* that were uploaded, including some that a later round has replaced */
+    struct segments chunks; /* that have left the top layer; may have duplicates */
+    struct piece_list unused; /* pages and chunks that the trees no longer have */
+};
+
+void map_changes_free(struct map_changes *changes);
+/* Appends `from` to `to`, and frees it. */
+void map_changes_move(struct map_changes *to, struct map_changes *from);
+
+struct map_merge_input {
+    struct toystore_op file;
+    struct extent_map *map; /* all its chunks are stored, and it has no older extents */
+    struct outbox *outbox;
+    size_t durable_pages; /* new pages are stored durably until `changes` has this many */
+    struct map_changes *changes;
+};
+
+/* Returns true if the map is stored, or is to be stored, in an indexed record. */
+bool map_is_indexed(const struct fs *fs, const struct extent_map *map);
+/* Returns true if only a merge can bring the map into the form that its record must have. */
+bool map_needs_merge(const struct fs *fs, const struct extent_map *map);
+/* Merges input->map, which afterwards has only patches in its top layer, and no page that overlaps
+ * them. Calls `done` when all new pages are stored, possibly before returning. After an error the
+ * map can only be freed. Errors: those of page_hold_fetch() and of uploads; -EFBIG if the pages do
+ * not fit in a record that older members can read. */
+void map_merge(struct fs *fs, const struct map_merge_input *input, waitq_fn *done, void *arg);
+
+#endif

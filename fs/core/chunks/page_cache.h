@@ -1,0 +1,69 @@
+/* page_cache: the pages of one file that are in memory, and the segments of the chunks that they
+ * refer to. All versions of an open file share its cache, and all caches of a process share one
+ * budget (store/budget.h), beyond which the least recently used entries are dropped.
+ *
+ * A lookup never waits. If a page is missing, the lookup notes it in a *hold*; the caller then
+ * fetches the hold's missing pages, and repeats the lookup. A hold also keeps every page that its
+ * lookups have used, so each repetition gets further, however small the budget is. */
+#ifndef TOYSTORE_FS_CHUNKS_PAGE_CACHE_H
+#define TOYSTORE_FS_CHUNKS_PAGE_CACHE_H
+
+#include "fs/core/chunks/extents.h"
+
+#include "wire/file_pages.h"
+
+struct fs;
+struct page_cache;
+
+/* Zeroed, it holds nothing. It must not be moved or freed during page_hold_fetch(). */
+struct page_hold {
+    struct fs *fs; /* NULL: it has not been used */
+    uint64_t id;
+    struct segments kept;
+    struct page_fetch *missing;
+    size_t missing_count, missing_capacity;
+    size_t pending;
+    int error;
+    waitq_fn *done;
+    void *arg;
+};
+
+struct page_cache *page_cache_new(struct fs *fs, const struct toystore_op *file);
+struct page_cache *page_cache_ref(struct page_cache *cache); /* NULL stays NULL */
+void page_cache_unref(struct page_cache *cache);             /* may be NULL */
+bool page_cache_is_of(const struct page_cache *cache, const struct toystore_op *file);
+const struct toystore_op *page_cache_file(const struct page_cache *cache);
+
+/* Sets *ret to the checked rows of `page`, or returns false if it is not in memory. `hold` may be
+ * NULL; the rows are then valid until any hold is freed, or the event loop runs. */
+bool page_cache_rows(struct page_cache *cache, const struct file_page *page, struct page_hold *hold,
+                     struct slice *ret);
+/* Adds a page whose value is known to fit, and keeps it in `hold`. */
+void page_cache_add(struct page_cache *cache, const struct file_page *page, struct blob *value,
+                    struct page_hold *hold);
+/* Returns the one segment of the chunk of `extent`. It is borrowed, like rows without a hold. */
+struct segment *page_cache_chunk(struct page_cache *cache, const struct file_extent *extent);
+
+/* A *part* is a range of a chunk that was read ahead. The cache has at most one for each chunk. */
+void page_cache_set_part(struct page_cache *cache, const struct segment *chunk, uint32_t start,
+                         struct slice bytes);
+/* Returns the chunk's part, borrowed like rows without a hold, or an empty slice. */
+struct slice page_cache_part(struct page_cache *cache, const struct segment *chunk,
+                             uint32_t *ret_start);
+
+/* These note and report that a page, and everything below it, is durable. */
+void page_cache_note_durable(struct page_cache *cache, const struct file_page *page);
+bool page_cache_is_durable(const struct page_cache *cache, const struct file_page *page);
+
+static inline bool page_hold_lacks(const struct page_hold *hold)
+{
+    return hold->missing_count > 0;
+}
+/* Fetches the missing pages, of which there must be some, and calls `done` from the event loop.
+ * Errors: -ESTALE if a page does not exist; -EIO if it is corrupt; those of the request. */
+void page_hold_fetch(struct page_hold *hold, waitq_fn *done, void *arg);
+/* Starts to fetch the missing pages without waiting for them, and frees the hold. */
+void page_hold_prefetch(struct page_hold *hold);
+void page_hold_free(struct page_hold *hold); /* it can then be used again */
+
+#endif

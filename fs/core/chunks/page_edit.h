@@ -1,0 +1,51 @@
+/* page_edit: applies sorted edits to a tree of pages (chunks/page_tree.h), one range of keys at a
+ * time. Each such *round* needs only a bounded number of pages in memory. It replaces the pages
+ * that change, and their ancestors, and begins to upload the new ones. */
+#ifndef TOYSTORE_FS_CHUNKS_PAGE_EDIT_H
+#define TOYSTORE_FS_CHUNKS_PAGE_EDIT_H
+
+#include "fs/core/chunks/page_tree.h"
+#include "fs/core/chunks/segments.h"
+
+/* The keys from `from` up to, but without, `until`. */
+struct key_range {
+    struct op_id from, until;
+};
+
+struct op_id key_after_all(void);
+
+/* The edits of one tree. */
+struct tree_edits {
+    enum file_tree kind;
+    bool (*touches)(void *arg, struct key_range range);
+    /* Appends the rows of a leaf to `out`, with the edits in `range` applied. It may extend the
+     * last row in `out`. */
+    void (*apply)(void *arg, struct slice rows, struct key_range range, struct buf *out);
+    void *arg;
+};
+
+/* Where the results of rounds go. */
+struct page_writer {
+    struct fs *fs;
+    struct page_cache *cache;
+    struct outbox *outbox;
+    /* False while older members read the file: the root of the extent tree then lists all leaves,
+     * and the usage tree is not stored. */
+    bool is_indexed;
+    size_t durable_max;          /* new pages are stored durably while `created` has fewer */
+    struct segments *created;    /* the uploads of the new pages */
+    struct piece_list *replaced; /* the pages that the tree no longer has */
+    struct page_hold *fresh;     /* keeps the new pages, which cannot be fetched yet */
+};
+
+/* Shortens range->until to what one round can do, and looks up the pages of that round. */
+void page_edit_plan(const struct page_tree *tree, struct page_cache *cache,
+                    const struct tree_edits *edits, struct key_range *range,
+                    struct page_hold *hold);
+/* Applies the edits in a planned range, all of whose pages are in memory. */
+void page_edit_apply(struct page_tree *tree, const struct page_writer *writer,
+                     const struct tree_edits *edits, struct key_range range);
+/* Returns how many pages the root of an indexed tree may refer to. */
+size_t page_edit_root_max(const struct fs *fs);
+
+#endif

@@ -1,0 +1,67 @@
+/* page_tree: a copy-on-write B-tree of immutable pages (wire/file_pages.h). The root is in memory,
+ * and belongs in the file record. All other pages are read through the file's page cache.
+ *
+ * Both trees of a file are sorted by a key in the form of an op id: the name of a chunk, or a file
+ * offset as the sequence. */
+#ifndef TOYSTORE_FS_CHUNKS_PAGE_TREE_H
+#define TOYSTORE_FS_CHUNKS_PAGE_TREE_H
+
+#include "fs/core/chunks/page_cache.h"
+
+/* Zeroed, it is empty. */
+struct page_tree {
+    struct blob *root; /* its rows; NULL: empty */
+    unsigned height;   /* 0: the root is the only leaf, and nothing is stored */
+    struct page_summary summary;
+};
+
+struct file_range {
+    uint64_t offset, end;
+};
+
+void page_tree_free(struct page_tree *tree);
+void page_tree_copy(struct page_tree *to, const struct page_tree *from); /* `to` is empty */
+/* Replaces the root by a copy of the valid `rows`. */
+void page_tree_set(struct page_tree *tree, enum file_tree kind, unsigned height, struct slice rows);
+/* These give the pages that the root refers to. */
+size_t page_tree_page_count(const struct page_tree *tree);
+struct file_page page_tree_page(const struct page_tree *tree, size_t index);
+
+/* ---- lookups. Each takes a hold, which may be NULL (chunks/page_cache.h). ---- */
+
+enum find_result {
+    FIND_NOTHING,
+    FIND_FOUND,
+    FIND_UNKNOWN /* it needs a page that is not in memory */
+};
+
+/* An extent tree, with the means to read it. */
+struct tree_reader {
+    const struct page_tree *tree;
+    struct page_cache *cache;
+    struct page_hold *hold;
+};
+
+/* Finds the first extent that overlaps `range`, and does not trim it. With FIND_UNKNOWN, *ret_span
+ * is the range of the missing page. */
+enum find_result page_tree_extent(struct tree_reader reader, struct file_range range,
+                                  struct file_extent *ret, struct file_range *ret_span);
+/* Looks up all pages that overlap `range`. Returns true if they are in memory. */
+bool page_tree_cover(struct tree_reader reader, struct file_range range);
+/* Sets *ret_end to the end of some data that continues from `offset` without a hole. It needs no
+ * page that has no holes. FIND_NOTHING: `offset` is in a hole. */
+enum find_result page_tree_data_end(struct tree_reader reader, uint64_t offset, uint64_t *ret_end);
+/* Returns the bytes of data in `range`. If it needs a page that is missing, it takes as much of
+ * that part of the range for data as the page has. */
+uint64_t page_tree_bytes(struct tree_reader reader, struct file_range range);
+/* Returns the end of the highest page at `offset` that both trees have, or `offset` if the pages in
+ * memory show none. */
+uint64_t page_tree_shared_end(struct tree_reader one, struct tree_reader other, uint64_t offset);
+/* Finds the first leaf that ends after `offset` and has at least this score. */
+enum find_result page_tree_scored_leaf(struct tree_reader reader, uint64_t offset, uint64_t score,
+                                       struct file_page *ret);
+/* Finds a chunk in a usage tree. */
+enum find_result page_tree_usage(struct tree_reader reader, const struct op_id *chunk,
+                                 struct chunk_usage *ret);
+
+#endif

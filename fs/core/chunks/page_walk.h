@@ -1,0 +1,25 @@
+/* page_walk: lists the pages of a version of a file, and the chunks that they refer to, a batch at
+ * a time. It leaves out the top layer. A page is listed in an earlier batch than anything below it.
+ */
+#ifndef TOYSTORE_FS_CHUNKS_PAGE_WALK_H
+#define TOYSTORE_FS_CHUNKS_PAGE_WALK_H
+
+#include "fs/core/chunks/extent_map.h"
+#include "fs/core/chunks/piece_list.h"
+
+enum page_walk_scope { WALK_ALL, WALK_UNSYNCED /* leaves out what is known to be durable */ };
+
+struct page_walk;
+
+struct page_walk *page_walk_new(struct fs *fs, const struct extent_map *map,
+                                enum page_walk_scope scope);
+void page_walk_free(struct page_walk *walk); /* may be NULL; not during page_walk_next() */
+bool page_walk_is_over(const struct page_walk *walk);
+/* Appends the next batch to `ret`, and calls `done`: with 0, or with an error of page_hold_fetch().
+ * The walk can go on after an error, but lacks what is below the pages that it could not read. If
+ * no page has to be fetched, it returns true instead of calling `done`. */
+bool page_walk_next(struct page_walk *walk, struct piece_list *ret, waitq_fn *done, void *arg);
+/* Notes that all that the walk has listed is durable. */
+void page_walk_note_durable(struct page_walk *walk);
+
+#endif

@@ -1,0 +1,44 @@
+/* piece_list: a list of the names of chunks and pages of one file. */
+#ifndef TOYSTORE_FS_CHUNKS_PIECE_LIST_H
+#define TOYSTORE_FS_CHUNKS_PIECE_LIST_H
+
+#include "fs/core/store/leftovers.h"
+
+#include <stdlib.h>
+
+/* Zeroed, it is empty. */
+struct piece_list {
+    struct leftover_piece *items;
+    size_t count, capacity;
+};
+
+static inline void piece_list_add(struct piece_list *list, struct toystore_op name, bool is_page)
+{
+    if (list->count == list->capacity) {
+        list->capacity = max_size(16, 2 * list->capacity);
+        list->items = base_realloc(list->items, list->capacity * sizeof *list->items);
+    }
+    list->items[list->count++] = (struct leftover_piece){name, is_page};
+}
+
+static inline void piece_list_free(struct piece_list *list)
+{
+    free(list->items);
+    *list = (struct piece_list){0};
+}
+
+/* A name without padding, for use as the key of a map. */
+struct piece_key {
+    uint64_t sequence;
+    uint8_t session[SESSION_SIZE];
+    uint32_t is_page;
+};
+
+static inline struct piece_key piece_key_of(const struct toystore_op *name, bool is_page)
+{
+    struct piece_key key = {.sequence = name->sequence, .is_page = is_page};
+    memcpy(key.session, name->session, sizeof key.session);
+    return key;
+}
+
+#endif

@@ -1,0 +1,19 @@
+/* record_pieces: finds all chunks and pages that one version of a file record refers to. Both
+ * functions need their arguments only until they return, and may call `done` before that. */
+#ifndef TOYSTORE_FS_CHUNKS_RECORD_PIECES_H
+#define TOYSTORE_FS_CHUNKS_RECORD_PIECES_H
+
+#include "fs/core/chunks/piece_list.h"
+
+/* Appends them to `ret`, which must live until `done`. After an error, it has those that could be
+ * found. Errors: -EBADMSG if `value` is no file record; those of page_hold_fetch(). */
+void record_list_pieces(struct fs *fs, const struct toystore_op *file, struct slice value,
+                        struct piece_list *ret, waitq_fn *done, void *arg);
+
+enum { RECORD_USES_PIECE = 1 };
+/* Calls `done` with RECORD_USES_PIECE if any of them is in `wanted`, with 0 if none is, or with an
+ * error as above. */
+void record_uses_pieces(struct fs *fs, const struct toystore_op *file, struct slice value,
+                        const struct piece_list *wanted, waitq_fn *done, void *arg);
+
+#endif

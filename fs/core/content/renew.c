@@ -1,0 +1,107 @@
+/* renew: continues with the newest version of a file when a chunk or page of the loaded one is
+ * gone. A replaced version keeps them only for some seconds (chunks/reclaim.c). */
+#include "fs/core/content/content.h"
+#include "fs/core/entries/look.h"
+
+#include <stdlib.h>
+
+enum { RENEWALS_MAX = 10 };
+
+struct renewal {
+    struct content *content;   /* a reference */
+    struct toystore_op record; /* the version that lacks something */
+    struct content_access *access;
+    waitq_fn *done;
+    void *arg;
+};
+
+static void renewal_end(struct renewal *renewal, int error)
+{
+    renewal->done(renewal->arg, error);
+    content_unref(renewal->content);
+    free(renewal);
+}
+
+static void renewal_on_loaded(void *arg, int error)
+{
+    renewal_end(arg, error == -ESTALE ? 0 : error); /* replaced once more, during the load */
+}
+
+static void read_record(void *arg, int error);
+
+/* A publication loads the newest version too, and its base must not change meanwhile. */
+static bool waits_for_publication(struct renewal *renewal)
+{
+    if (renewal->content->publication == NULL)
+        return false;
+    content_wait_published(renewal->content, read_record, renewal);
+    return true;
+}
+
+/* The record is gone. If the name still has this file, a path-based put has made it inline. */
+static void renewal_on_entry_read(void *arg, int error, const struct seen *seen)
+{
+    struct renewal *renewal = arg;
+    if (waits_for_publication(renewal))
+        return;
+    if (error == 0 && op_equal(&seen->file, &renewal->content->base.file))
+        content_load(renewal->content, seen, renewal_on_loaded, renewal);
+    else
+        renewal_end(renewal, error == 0 || error == -ENOENT ? -ESTALE : error);
+}
+
+static void renewal_on_record_read(void *arg, const struct toystore_result *result)
+{
+    struct renewal *renewal = arg;
+    struct content *content = renewal->content;
+    if (result->status == TOYSTORE_NOT_FOUND)
+        dentry_read(content->fs, content->key, renewal_on_entry_read, renewal);
+    else if (result->status != TOYSTORE_OK || result->version_count == 0)
+        renewal_end(renewal, result->status == TOYSTORE_OK ? -EIO : error_of(result));
+    else if (!op_equal(&content->base.record_op, &renewal->record))
+        renewal_end(renewal, 0); /* another call has renewed it */
+    else if (op_equal(&content->base.record_op, &result->versions[0].op))
+        renewal_end(renewal, -EIO); /* the newest version refers to something that is missing */
+    else if (!waits_for_publication(renewal))
+        content_load_record(content, &result->versions[0], renewal_on_loaded, renewal);
+}
+
+static void read_record(void *arg, int error)
+{
+    struct renewal *renewal = arg;
+    struct file_key key;
+    (void)error; /* of a publication, which is reported to the writers */
+    if (waits_for_publication(renewal))
+        return;
+    file_record_key(&key, &renewal->content->file);
+    fs_get(renewal->content->fs, file_key_slice(&key), 0, renewal_on_record_read, renewal);
+}
+
+static void renew_if_stale(void *arg, int error)
+{
+    struct renewal *renewal = arg;
+    if (error == -ESTALE && ++renewal->access->renewals <= RENEWALS_MAX)
+        read_record(renewal, 0);
+    else
+        renewal_end(renewal, error);
+}
+
+static struct renewal *renewal_new(struct content *content, struct content_access *access,
+                                   struct toystore_op record, waitq_fn *done, void *arg)
+{
+    struct renewal renewal = {content_ref(content), record, access, done, arg};
+    return base_copy(&renewal, sizeof renewal);
+}
+
+void content_renew(struct content *content, struct content_access *access,
+                   struct toystore_op record, waitq_fn *done, void *arg)
+{
+    renew_if_stale(renewal_new(content, access, record, done, arg), -ESTALE);
+}
+
+void content_fetch_pages(struct content *content, struct content_access *access, waitq_fn *done,
+                         void *arg)
+{
+    page_hold_fetch(&access->pages, renew_if_stale,
+                    renewal_new(content, access, content->base.record_op, done, arg));
+}

@@ -1,0 +1,24 @@
+/* The part of the vfs that tells where an open file's data is stored. The rules of vfs.h apply. */
+#ifndef TOYSTORE_FS_VFS_VFS_EXTENTS_H
+#define TOYSTORE_FS_VFS_VFS_EXTENTS_H
+
+#include "vfs/vfs.h"
+
+/* A range of a file that is stored in one place. Equal places in equal chunks have equal bytes. */
+struct vfs_extent {
+    uint64_t offset, size;
+    struct toystore_op chunk; /* none: the bytes are in the file's record or entry */
+    uint64_t start;           /* in the chunk */
+    uint64_t checksum;        /* of the whole chunk */
+};
+
+const struct toystore_op *vfs_file_id(const struct vfs_file *file); /* whose chunks it has */
+/* Finds the first data at or after `offset`, without a request. Returns 1, or 0 if only a hole
+ * follows. After -EAGAIN, call vfs_fetch_extents() and try again. */
+int vfs_extent_at(struct vfs_file *file, uint64_t offset, struct vfs_extent *ret);
+/* Fetches the pages that vfs_extent_at() has missed. -ESTALE: the file has changed. */
+void vfs_fetch_extents(struct vfs_file *file, vfs_done_fn *done, void *arg);
+/* Loads all pages of the file, and keeps them in memory until it is closed. Errors as above. */
+void vfs_load_extents(struct vfs_file *file, vfs_done_fn *done, void *arg);
+
+#endif
