@@ -6,9 +6,13 @@
 #include "mount/caller.h"
 #include "mount/proc.h"
 
+#include "base/hash.h"
+
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 static uint64_t bit_of(int signal)
 {
@@ -96,6 +100,38 @@ bool caller_is_exiting(uint32_t thread)
     bool has_no_files = status != NULL && strstr(status, "\nFDSize:\t0\n") != NULL;
     free(status);
     return has_no_files;
+}
+
+uint64_t caller_program(uint32_t thread)
+{
+    char path[32], target[PATH_MAX];
+    if (thread == 0 || !proc_matches_pids())
+        return 0;
+    snprintf(path, sizeof path, "%u/exe", thread);
+    ssize_t size = readlinkat(proc_descriptor(), path, target, sizeof target);
+    return size > 0 ? hash64(slice_of(target, (size_t)size)) | 1 : 0;
+}
+
+int caller_descriptor_inode(uint32_t thread, int fd, uint64_t *ret_inode)
+{
+    static const char field[] = "\nino:\t";
+    char path[48], text[256]; /* the number is in the fourth line */
+    if (thread == 0 || !proc_matches_pids())
+        return -ESRCH;
+    snprintf(path, sizeof path, "%u/fdinfo/%d", thread, fd);
+    int info = proc_open(path);
+    if (info < 0 && errno != ENOENT)
+        return -errno;
+    if (info < 0) /* hidepid gives ENOENT too */
+        return process_of(thread) != 0 ? -EBADF : -ESRCH;
+    ssize_t size = read(info, text, sizeof text - 1);
+    close(info);
+    text[size > 0 ? size : 0] = '\0';
+    const char *at = strstr(text, field);
+    if (at == NULL)
+        return -ENODATA;
+    *ret_inode = strtoull(at + sizeof field - 1, NULL, 10);
+    return 0;
 }
 
 bool caller_has_resumed(struct caller_progress *caller)

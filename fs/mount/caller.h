@@ -37,4 +37,11 @@ bool caller_has_resumed(struct caller_progress *caller);
 /* Returns true if the kernel is closing the thread's files because it has exited or was killed. */
 bool caller_is_exiting(uint32_t thread);
 
+/* Returns a hash of the path of the thread's executable, or 0 if /proc does not show it. */
+uint64_t caller_program(uint32_t thread);
+/* Gets the inode number of the thread's descriptor `fd`, without a request to its file system.
+ * Errors: -EBADF if the descriptor is closed; others if /proc does not show the number, as before
+ * Linux 5.14. */
+int caller_descriptor_inode(uint32_t thread, int fd, uint64_t *ret_inode);
+
 #endif

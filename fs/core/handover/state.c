@@ -227,6 +227,12 @@ static void handle_state(struct state_io *io, struct handle *handle)
     state_text(io, &handle->text);
     open_directory_state(io, handle);
     bool has_content = state_number(io, handle->content != NULL) != 0;
+    STATE_FIELD(io, handle->writer);
+    STATE_FIELD(io, handle->signs.program);
+    STATE_FIELD(io, handle->signs.only_inheritors);
+    STATE_FIELD(io, handle->signs.is_assumed);
+    STATE_FIELD(io, handle->signs.start);
+    STATE_FIELD(io, handle->signs.end);
     state_end(io, group);
     if (!state_is_read(io))
         return;

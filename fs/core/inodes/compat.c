@@ -1,29 +1,142 @@
 /* compat: recognizes shell redirections, SQLite and LMDB (see inodes/compat.h). */
 #include "fs/core/inodes/compat.h"
 
-/* Records a FLUSH, and returns true if its publication must be deferred because it precedes the
- * first write of a shell redirection. Deferring keeps the old content visible until the first
- * write, and saves a new file one put. */
-bool compat_note_flush(struct handle *handle)
+#include <unistd.h>
+
+/* Returns true for the flags of a shell's > and >>. */
+static bool has_output_flags(const struct handle *handle)
+{
+    return (handle->flags & O_ACCMODE) == O_WRONLY && (handle->flags & (O_TRUNC | O_APPEND));
+}
+
+/* Returns true for the flags of a shell's <>. */
+static bool has_update_flags(const struct handle *handle)
+{
+    return (handle->flags & (O_ACCMODE | O_TRUNC | O_APPEND | O_EXCL)) == O_RDWR;
+}
+
+/* Returns true for the flags of a shell's > under `set -C`. */
+static bool has_noclobber_flags(const struct handle *handle)
+{
+    return (handle->flags & (O_ACCMODE | O_EXCL)) == (O_WRONLY | O_EXCL);
+}
+
+static uint64_t program_of(const struct handle *handle, uint32_t thread)
+{
+    const struct fs_config *config = &handle->inode->fs->config;
+    return config->program_of ? config->program_of(thread) : 0;
+}
+
+static bool stays_small(const struct handle *handle, uint64_t end)
+{
+    return max_u64(handle->content->view.attributes.size, end) <= INLINE_SIZE_MAX;
+}
+
+/* A redirection that writes a whole file is buffered once the file is large. An append never is. */
+static bool may_be_awaited(const struct handle *handle, uint64_t end)
+{
+    return stays_small(handle, end) || !(handle->made || handle->truncates);
+}
+
+/* The flags of <> are left out: programs also pass disk images to their helpers with them. */
+void compat_note_open(struct handle *handle)
+{
+    if (has_output_flags(handle) && !has_noclobber_flags(handle))
+        handle->signs.program = program_of(handle, handle->pid);
+}
+
+/* Deferring the publication keeps the old content visible until the first write, and saves a new
+ * file one put. */
+bool compat_note_flush(struct handle *handle, uint32_t thread)
 {
     const struct content *content = handle->content;
+    struct redirection_signs *signs = &handle->signs;
     bool first = !handle->flushed && !handle->written;
     bool creates = handle->made && (handle->flags & (O_TRUNC | O_APPEND)) && !content->base.born;
+    if (!handle->written) {
+        bool by_opener = thread == 0 || thread == handle->pid;
+        signs->only_inheritors = !by_opener && (first || signs->only_inheritors);
+        if (by_opener && signs->program == 0)
+            signs->program = program_of(handle, thread);
+        handle->redirection = true;
+    }
     handle->flushed = true;
-    handle->redirection = handle->redirection || !handle->written;
     return first && (content->replacing || creates);
 }
 
-/* Returns true if this write is a small one by a shell redirection, and must be published before it
- * returns. A redirection that writes a whole file is buffered once the file is large. An append
- * never is. */
+/* Returns 1 if the writer has inherited the file, or has it as its standard output or error; 0 if
+ * not; a negative errno if that is unknown. */
+static int writer_is_redirected(const struct handle *handle)
+{
+    const struct fs_config *config = &handle->inode->fs->config;
+    struct stat attr;
+    if (handle->writer == 0 || config->has_descriptor == NULL)
+        return -ESRCH;
+    inode_stat(handle->inode, &attr);
+    int found = config->has_descriptor(config->arg, handle->writer, STDOUT_FILENO, &attr);
+    if (found == 0)
+        found = config->has_descriptor(config->arg, handle->writer, STDERR_FILENO, &attr);
+    if (found != 0 || handle->signs.program == 0)
+        return found;
+    uint64_t program = program_of(handle, handle->writer);
+    return program == 0 ? -ESRCH : program != handle->signs.program;
+}
+
+/* Returns true if a handle whose first write ends at `end` is a redirection. Inspecting the writer
+ * takes several system calls, which the ordinary writes of cp or tar are spared. */
+static bool first_write_is_redirected(struct handle *handle, uint64_t end)
+{
+    bool opener_closed = handle->flushed && !handle->signs.only_inheritors;
+    bool has_shell_flags = has_output_flags(handle) || has_update_flags(handle);
+    if (opener_closed && handle->writer != 0 && handle->writer == handle->pid)
+        return true;
+    if (!handle->flushed &&
+        (!has_shell_flags || has_noclobber_flags(handle) || !may_be_awaited(handle, end)))
+        return false;
+    if (handle->writer == 0 && handle->pid != 0) /* a mapping, or a descriptor that was passed on */
+        return opener_closed;
+    int found = writer_is_redirected(handle);
+    if (found >= 0)
+        return found;
+    handle->signs.is_assumed = true;
+    return handle->flushed && (has_shell_flags || has_noclobber_flags(handle));
+}
+
+void compat_note_write(struct handle *handle, uint32_t thread, uint64_t offset, size_t size)
+{
+    struct redirection_signs *signs = &handle->signs;
+    uint64_t end = offset + size;
+    /* A write that has failed is repeated at its start. */
+    bool seeks = offset < signs->start || offset > signs->end;
+    if (!handle->written) {
+        handle->writer = thread;
+        handle->redirection = first_write_is_redirected(handle, end);
+    } else if (signs->is_assumed && seeks && has_update_flags(handle) &&
+               !stays_small(handle, end)) {
+        handle->redirection = false; /* a database or a disk image */
+    }
+    signs->start = offset;
+    signs->end = end;
+}
+
+bool compat_close_is_unchecked(const struct handle *handle, uint32_t thread)
+{
+    const struct fs_config *config = &handle->inode->fs->config;
+    if (handle->redirection || (config->is_exiting && config->is_exiting(thread)))
+        return true;
+    if (thread == handle->writer || config->process_of == NULL)
+        return false;
+    uint32_t closer = config->process_of(thread);
+    uint32_t writer = config->process_of(handle->writer);
+    if (writer == 0) /* that thread has ended */
+        writer = config->process_of(handle->pid);
+    return closer != 0 && writer != 0 && closer != writer;
+}
+
 bool compat_write_is_awaited(const struct handle *handle, uint64_t offset, size_t size)
 {
-    const struct content *content = handle->content;
-    bool small = max_u64(content->view.attributes.size, offset + size) <= INLINE_SIZE_MAX;
-    bool whole = handle->made || handle->truncates;
-    return handle->redirection && (small || !whole) &&
-           content->outbox->unsent + size <= INLINE_SIZE_MAX;
+    return handle->redirection && may_be_awaited(handle, offset + size) &&
+           handle->content->outbox->unsent + size <= INLINE_SIZE_MAX;
 }
 
 bool compat_is_sqlite_shm(struct slice key)

@@ -1,7 +1,16 @@
 /* compat: all code that recognizes a particular application by its behaviour.
  *
  * - Shells. bash, dash and awk ignore the result of close, so a redirection's small writes are
- *   published before they return. The shell's dup2 and close give a FLUSH before the first WRITE.
+ *   published before they return. The first write decides whether a handle is a redirection. Any of
+ *   these signs suffices:
+ *
+ *     The opener has closed a copy (dup2, close), and writes.   echo > f
+ *     The file is the writer's standard output or error.        exec 3> f; echo >&3
+ *     The writer runs another program than the opener did.      cmd 3> f
+ *
+ *   A close by a child is no sign, because every child closes its inherited descriptors at exec or
+ *   exit. But if the writer cannot be inspected, as outside the mount's PID namespace, any close
+ *   before the first write counts, because a missed redirection would hide a write error.
  * - SQLite and LMDB. Their processes share memory by mapping a file, which cannot work between
  *   mounts. Only one mount at a time may lock such a file. */
 #ifndef TOYSTORE_FS_INODES_COMPAT_H
@@ -9,9 +18,17 @@
 
 #include "fs/core/inodes/inode.h"
 
-/* Records a FLUSH, which marks a handle that has not written as a shell redirection. Returns true
- * if the FLUSH must not publish, because the redirection's first write is about to follow. */
-bool compat_note_flush(struct handle *handle);
+/* Records the open of a regular file, after the handle has got its flags and its `pid`. */
+void compat_note_open(struct handle *handle);
+/* Records a FLUSH by `thread` (0: unknown). Returns true if the FLUSH must not publish, because a
+ * redirection's first write may be about to follow. */
+bool compat_note_flush(struct handle *handle, uint32_t thread);
+/* Records a write by `thread` (0: unknown), and updates handle->redirection. Call it before
+ * handle->written is set. */
+void compat_note_write(struct handle *handle, uint32_t thread, uint64_t offset, size_t size);
+/* Returns true if the writer may never see the result of a close by `thread` (0: unknown): the
+ * handle is a redirection, the thread is exiting, or it belongs to another process. */
+bool compat_close_is_unchecked(const struct handle *handle, uint32_t thread);
 /* Returns true if this write is a small redirection, which returns only once it is published. */
 bool compat_write_is_awaited(const struct handle *handle, uint64_t offset, size_t size);
 /* Returns true for the key of SQLite's shared-memory file, NAME-shm. */

@@ -402,18 +402,28 @@ void second_looks_free(struct fs *fs);
 /* ---- handles ---- */
 struct dir;
 
+/* The evidence that a handle is a shell redirection; see inodes/compat.h. */
+struct redirection_signs {
+    uint64_t program;     /* that the opener ran; 0: unknown, or not needed */
+    bool only_inheritors; /* every close before the first write came from another thread */
+    bool is_assumed;      /* the first writer could not be inspected */
+    uint64_t start, end;  /* of the latest write */
+};
+
 struct handle {
     uint64_t id;
     struct inode *inode; /* held */
     struct content *content;
     int flags;
-    bool redirection; /* a FLUSH before the first WRITE: a shell's > */
+    bool redirection; /* a shell's >; before the first write: it may be one */
+    struct redirection_signs signs;
     bool written, flushed, made, truncates, direct;
     bool unconfirmed;       /* no program has seen a result for its acknowledged changes yet */
     bool reading;           /* has started reading, and has not reached the end */
     bool lock_lost;         /* another mount may have taken its lock */
     uint32_t pid;           /* the thread that opened it */
-    uint32_t process;       /* that thread's process; 0: unknown */
+    uint32_t writer;        /* the thread that wrote first; 0: unknown */
+    uint32_t process;       /* the process of `pid`; 0: unknown */
     bool traced;            /* `process` has been looked up */
     uint64_t truncated;     /* number of its truncation among the content's changes */
     uint64_t failures_told; /* how many of the content's failures were reported to it */

@@ -10,6 +10,7 @@
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/content/file_id.h"
+#include "fs/core/inodes/compat.h"
 #include "fs/core/listing/control.h"
 #include "fs/core/quotas/quotas.h"
 #include "fs/core/requests/promote.h"
@@ -104,6 +105,7 @@ static void answer_open(struct opening *opening)
     handle->made = opening->made;
     handle->truncates = (opening->flags & O_TRUNC) != 0;
     handle->truncated = content->logged;
+    compat_note_open(handle);
     handle->unconfirmed = (handle->made || handle->truncates) && content_dirty(content);
     content_count_handles(content, handle_writable(handle), 0);
     if (opening->made)

@@ -1,7 +1,7 @@
 /* write: write and flush.
  *
- * A handle that gets a FLUSH before its first WRITE is a shell's redirection. bash, dash and awk
- * never check the result of close, so each small WRITE reaches its quorum before it is answered. */
+ * bash, dash and awk never check the result of close, so each small WRITE to a shell's redirection
+ * (inodes/compat.h) reaches its quorum before it is answered. */
 #include "fs/core/classes/classes.h"
 #include "fs/core/inodes/compat.h"
 #include "fs/core/quotas/quotas.h"
@@ -216,6 +216,7 @@ static void write_now(struct writing *writing, struct slice data)
     }
     if (!handle->written) /* what failed before is not its own */
         handle->failures_told = content->failures;
+    compat_note_write(handle, writing->thread, writing->offset, writing->size);
     handle->written = true;
     bool append = (writing->flags & O_APPEND) != 0;
     if (append)
@@ -404,18 +405,15 @@ struct flushing {
     void *arg;
 };
 
-/* Replies to a FLUSH. Its error reaches no program if a shell closes a redirection, or if the
- * kernel closes the files of a process that has ended. */
+/* Replies to a FLUSH, and notes whether a program sees its result. */
 static void flush_reply(struct flushing *flushing, int error)
 {
-    const struct fs_config *config = &flushing->fs->config;
     struct handle *handle = handle_get(flushing->fs, flushing->handle);
     if (handle != NULL && handle->unconfirmed && error == 0)
         handle->unconfirmed = /* a handle that has not written gets no earlier failure */
             content_dirty(handle->content) || handle_result(handle, 0, true) < 0;
     else if (handle != NULL && handle->unconfirmed)
-        handle->unconfirmed =
-            handle->redirection || (config->is_exiting && config->is_exiting(flushing->thread));
+        handle->unconfirmed = compat_close_is_unchecked(handle, flushing->thread);
     flushing->done(flushing->arg, &(struct fs_answer){.error = error});
     free(flushing);
 }
@@ -440,7 +438,7 @@ void handle_flush(struct fs *fs, uint64_t id, uint32_t thread, fs_done_fn *done,
         answer_ok(done, arg);
         return;
     }
-    if (compat_note_flush(handle)) {
+    if (compat_note_flush(handle, thread)) {
         content_publish_later(content, EMPTY_DELAY_MS);
         answer_ok(done, arg);
         return;

@@ -165,6 +165,17 @@ static void forget_now(void *arg, uint64_t parent, const char *name)
     fuse_lowlevel_notify_inval_entry(session->fuse, parent, name, strlen(name));
 }
 
+/* A file of another file system may have the same number, which at worst makes writes slower. */
+static int has_descriptor(void *arg, uint32_t thread, int fd, const struct stat *attr)
+{
+    struct session *session = arg;
+    uint64_t inode = 0;
+    int error = caller_descriptor_inode(thread, fd, &inode);
+    if (error < 0)
+        return error == -EBADF ? 0 : error;
+    return inode == ops_attr(&session->ops, attr).st_ino;
+}
+
 static bool mounted(void *arg, struct slice name)
 {
     struct session *session = arg;
@@ -222,6 +233,8 @@ static void make_fs(struct session *session)
                                .process_parent = process_parent,
                                .process_has_ended = process_has_ended,
                                .is_exiting = caller_is_exiting,
+                               .program_of = caller_program,
+                               .has_descriptor = has_descriptor,
                                .lost = report_loss,
                                .forget = forget,
                                .mounted = mounted,

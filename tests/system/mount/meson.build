@@ -30,6 +30,7 @@ mount_tests = [
   'programs',
   'quota_moves',
   'races',
+  'redirections',
   'retired',
   'root',
   'set_id',

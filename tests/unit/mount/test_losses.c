@@ -27,11 +27,18 @@ static void note_loss(void *arg, enum loss_cause cause, struct slice path, const
     reports++;
 }
 
+/* Threads 70 to 79 are those of the writer's process. */
+static uint32_t process_of(uint32_t thread)
+{
+    return thread / 10;
+}
+
 static int begin(void **state)
 {
     (void)state;
     store_open();
-    writer = fs_new(&(struct fs_config){.face = double_face, .lost = note_loss});
+    writer = fs_new(
+        &(struct fs_config){.face = double_face, .lost = note_loss, .process_of = process_of});
     reader = mount_new();
     reports = 0;
     return 0;
@@ -107,6 +114,29 @@ static void an_error_that_close_returns_is_not_reported(void **state)
     assert_int_equal(reports, 0);
 }
 
+static void fail_close_by(uint32_t thread)
+{
+    uint64_t handle = write_unpublished();
+    store.put_fails = TOYSTORE_NO_SPACE;
+    fs_flush_by(writer, handle, 1, thread, keep, NULL);
+    assert_int_equal(ended(), -ENOSPC);
+    release(writer, handle);
+}
+
+static void an_error_that_another_thread_gets_is_not_reported(void **state)
+{
+    (void)state;
+    fail_close_by(user.pid + 1);
+    assert_int_equal(reports, 0);
+}
+
+static void an_error_that_only_a_child_gets_is_reported(void **state)
+{
+    (void)state;
+    fail_close_by(user.pid + 10);
+    assert_int_equal(reports, 1);
+}
+
 static void the_same_error_of_a_redirection_is_reported(void **state)
 {
     static uint8_t bytes[50000];
@@ -175,6 +205,8 @@ int main(void)
         TEST(a_loss_that_grows_outlasts_the_acknowledgement_of_its_listing),
         TEST(a_full_list_forgets_paths_but_no_loss),
         TEST(an_error_that_close_returns_is_not_reported),
+        TEST(an_error_that_another_thread_gets_is_not_reported),
+        TEST(an_error_that_only_a_child_gets_is_reported),
         TEST(the_same_error_of_a_redirection_is_reported),
         TEST(an_unknown_outcome_that_no_call_returns_is_reported),
         TEST(changes_that_outlast_their_writer_are_reported_when_they_are_dropped),
