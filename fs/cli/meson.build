@@ -32,6 +32,7 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'client/file_version.c',
   'client/forgotten_version.c',
   'client/health.c',
+  'client/input.c',
   'client/job_record.c',
   'client/leftovers.c',
   'client/lookup.c',

@@ -20,6 +20,7 @@
 
 enum {
     READ_SIZE = 1 << 18,
+    SENT_KEPT_MAX = 4 << 20, /* bytes that stay in the output buffer, unless more are unsent */
     /* The default. It outlasts the file layer's deadline, at which the node reports the cause. */
     ANSWER_WAIT_MS = FS_TIMEOUT_MS + 5000
 };
@@ -244,8 +245,14 @@ static bool write_some(struct remote *remote)
     if (n < 0 && errno != EAGAIN && errno != EINTR)
         return remote_lost(remote, strerror(errno));
     remote->sent += n > 0 ? (size_t)n : 0;
-    if (remote->sent == out->size)
-        out->size = remote->sent = 0;
+    /* On a slow link, a long upload never empties the buffer. */
+    size_t unsent = out->size - remote->sent;
+    if (unsent > 0 && remote->sent < max_u64(unsent, SENT_KEPT_MAX))
+        return true;
+    if (unsent > 0)
+        memmove(out->blob->data, out->blob->data + remote->sent, unsent);
+    out->size = unsent;
+    remote->sent = 0;
     return true;
 }
 
@@ -380,11 +387,12 @@ bool remote_poll(struct remote *remote, struct pollfd *others, int wait_ms)
 }
 
 /* Like poll(), but explains a long wait to the user. */
-static int poll_explaining(const struct remote *remote, struct pollfd *poller, int wait_ms)
+static int poll_explaining(const struct remote *remote, struct pollfd *pollers, nfds_t count,
+                           int wait_ms)
 {
     for (;; wait_ms -= WAITING_TICK_MS) {
         uint64_t began_ms = now_ns(NULL) / 1000000;
-        int n = poll(poller, 1, wait_ms < WAITING_TICK_MS ? wait_ms : WAITING_TICK_MS);
+        int n = poll(pollers, count, wait_ms < WAITING_TICK_MS ? wait_ms : WAITING_TICK_MS);
         if (n < 0)
             return n;
         waiting_on_silence(remote->node,
@@ -394,7 +402,8 @@ static int poll_explaining(const struct remote *remote, struct pollfd *poller, i
     }
 }
 
-bool remote_run(struct remote *remote, const bool *finished)
+bool remote_run_with(struct remote *remote, const bool *finished,
+                     const struct remote_source *source)
 {
     while (!*finished) {
         int wait = fire_timers(remote);
@@ -402,16 +411,24 @@ bool remote_run(struct remote *remote, const bool *finished)
             break;
         bool ends = give_up_ns != 0 && remote_left_ms() < (unsigned)wait;
         wait = ends ? (int)remote_left_ms() : wait;
-        struct pollfd poller = connection_poller(remote);
-        int n = poll_explaining(remote, &poller, wait);
+        struct pollfd pollers[] = {connection_poller(remote), {.fd = source->fd, .events = POLLIN}};
+        int n = poll_explaining(remote, pollers, ARRAY_COUNT(pollers), wait);
+        bool awaits_node = source->fd < 0 || !list_empty(&remote->pending);
         if (n < 0 && errno != EINTR)
             return remote_lost(remote, strerror(errno));
-        if (n == 0 && (wait == answer_wait_ms(remote) || ends))
+        if (n == 0 && ((awaits_node && wait == answer_wait_ms(remote)) || ends))
             return remote_lost(remote, "the node does not answer");
-        if (n > 0 && !connection_on_events(remote, poller.revents))
+        if (n > 0 && !connection_on_events(remote, pollers[0].revents))
             return false;
+        if (n > 0 && pollers[1].revents != 0)
+            source->on_readable(source->arg);
     }
     return true;
+}
+
+bool remote_run(struct remote *remote, const bool *finished)
+{
+    return remote_run_with(remote, finished, &(struct remote_source){.fd = -1});
 }
 
 /* ---- one call, waited for ---- */

@@ -70,6 +70,16 @@ enum toystore_status remote_log(struct remote *remote, const struct log_request 
 
 /* Moves bytes and fires timers until *finished. False: the connection is lost. */
 bool remote_run(struct remote *remote, const bool *finished);
+/* A descriptor that is read while the connection is served. */
+struct remote_source {
+    int fd; /* negative: none for now; the callback may change it */
+    void (*on_readable)(void *arg);
+    void *arg;
+};
+/* Like remote_run(), but also calls source->on_readable when a read would not block. While it waits
+ * for the source, and no request is in flight, there is no time limit. */
+bool remote_run_with(struct remote *remote, const bool *finished,
+                     const struct remote_source *source);
 /* Like one round of remote_run(), for a caller that also waits for the two descriptors in `others`:
  * returns after any event or timer, or after `wait_ms`, and sets their `revents`. */
 struct pollfd;

@@ -2,11 +2,11 @@
  * `cat KEY` and `rm -d KEY` by root on a mount, except that a put creates missing directories, is
  * atomic, and is not refused by quotas. */
 #include "base/output.h"
+#include "cli/client/input.h"
 #include "cli/client/lookup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 /* One command, and the result of its latest call. */
 struct command {
@@ -68,44 +68,41 @@ static int command_end(struct command *command, bool writes)
 
 /* ---- put ---- */
 
-/* Fills the buffer unless the input ends. Returns the size, or a negative errno. */
-static ssize_t read_input(uint8_t *buffer, size_t size)
+/* Like command_wait(), but reads ahead meanwhile. */
+static bool put_wait(struct command *command, struct input *input)
 {
-    size_t done = 0;
-    while (done < size) {
-        ssize_t n = read(STDIN_FILENO, buffer + done, size - done);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            return -errno;
-        if (n == 0)
-            break;
-        done += (size_t)n;
-    }
-    return (ssize_t)done;
+    command->answered = false;
+    command->disconnected = !input_run(input, &command->answered);
+    return !command->disconnected && command->result.error == 0;
 }
 
-/* Stores the full buffer, and then the rest of standard input. Returns an error of the input. */
-static int put_stream(struct command *command, uint8_t *buffer)
+/* Returns false if the input has failed or the connection is lost. */
+static bool put_read(struct command *command, struct input *input, struct slice *ret_piece)
+{
+    if (input_next(input, ret_piece))
+        return true;
+    command->disconnected = remote_error(command->cli->remote)[0] != '\0';
+    return false;
+}
+
+/* Stores `piece` and the rest of the input. Publishes the file only at the end of the input. */
+static void put_stream(struct command *command, struct input *input, struct slice piece)
 {
     vfs_create(command->vfs, command->path, VFS_OVERWRITE, NULL, command_on_result, command);
-    if (!command_wait(command))
-        return 0;
+    if (!put_wait(command, input))
+        return;
     struct vfs_file *file = command->result.file;
-    ssize_t size = VFS_PUT_MAX;
-    for (uint64_t offset = 0; size > 0; size = read_input(buffer, VFS_PUT_MAX)) {
-        vfs_write(file, offset, slice_of(buffer, (size_t)size), command_on_result, command);
-        if (!command_wait(command))
-            break;
-        offset += (uint64_t)size;
+    for (uint64_t offset = 0; piece.size > 0;) {
+        vfs_write(file, offset, piece, command_on_result, command);
+        offset += piece.size;
+        if (!put_wait(command, input) || !put_read(command, input, &piece)) {
+            if (!command->disconnected)
+                vfs_close(file);
+            return;
+        }
     }
-    if (size == 0) {
-        vfs_commit(file, NULL, command_on_result, command);
-        command_wait(command);
-    } else if (!command->disconnected) {
-        vfs_close(file);
-    }
-    return size < 0 ? (int)size : 0;
+    vfs_commit(file, NULL, command_on_result, command);
+    command_wait(command);
 }
 
 static void put_whole(struct command *command, struct slice value)
@@ -114,17 +111,20 @@ static void put_whole(struct command *command, struct slice value)
     command_wait(command);
 }
 
+/* Stores standard input. Returns 0, or the error of a read. */
 static int put_input(struct command *command)
 {
-    uint8_t *buffer = base_alloc(VFS_PUT_MAX);
-    ssize_t size = read_input(buffer, VFS_PUT_MAX);
-    int error = size < 0 ? (int)size : 0;
-    if (size == VFS_PUT_MAX)
-        error = put_stream(command, buffer);
-    else if (size >= 0)
-        put_whole(command, slice_of(buffer, (size_t)size));
-    free(buffer);
-    return error;
+    struct input input;
+    struct slice piece;
+    input_open(&input, command->cli->remote, VFS_PUT_MAX);
+    if (put_read(command, &input, &piece)) {
+        if (piece.size == VFS_PUT_MAX)
+            put_stream(command, &input, piece);
+        else
+            put_whole(command, piece);
+    }
+    input_close(&input);
+    return input.error;
 }
 
 int run_put(struct cli *cli)

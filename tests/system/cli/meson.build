@@ -13,6 +13,7 @@ cli_tests = [
   'du',
   'log',
   'odd_names',
+  'put_stream',
   'quota',
   'quota_counts',
   'ring_plan',
