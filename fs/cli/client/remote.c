@@ -420,7 +420,7 @@ bool remote_run_with(struct remote *remote, const bool *finished,
             return remote_lost(remote, "the node does not answer");
         if (n > 0 && !connection_on_events(remote, pollers[0].revents))
             return false;
-        if (n > 0 && pollers[1].revents != 0)
+        if (n > 0 && source->fd >= 0 && pollers[1].revents != 0)
             source->on_readable(source->arg);
     }
     return true;
