@@ -25,6 +25,8 @@ test('bench_network', find_program('bash'), args: [files('run'), '--network', '-
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_large', find_program('bash'), args: [files('run'), '--large', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
+test('bench_disk_image', find_program('bash'), args: [files('run'), '--disk-image', '--quick'],
+     suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_rebalance', find_program('bash'),
      args: [files('run'), '--rebalance', '--quick', '--cases', 'join,replace-client'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})

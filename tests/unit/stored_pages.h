@@ -5,6 +5,7 @@
 
 #include "fs_calls.h"
 
+#include "fs/core/chunks/piece_list.h"
 #include "wire/file_pieces.h"
 
 #define PAGES_ROOM NAMES_RESERVED "/pages/"
@@ -13,7 +14,8 @@ struct stored_file {
     const struct map *versions;
     struct toystore_op id;
     struct file_pieces pieces;
-    struct map keys; /* of all its chunks and pages; for a chunk, the bytes that pages refer to */
+    struct map keys;  /* of all its chunks and pages; for a chunk, the bytes that pages refer to */
+    struct map names; /* the same by piece_key, which is quicker to make */
     size_t usage_count; /* rows of the usage tree */
     size_t paged_chunks, extents, pages;
     uint64_t paged_bytes;
@@ -23,11 +25,16 @@ struct stored_file {
 static inline uint64_t *stored_key(struct stored_file *file, const struct op_id *name, bool is_page)
 {
     struct toystore_op op = op_to_public(*name);
+    struct piece_key short_key = piece_key_of(&op, is_page);
+    uint64_t *referenced = map_get(&file->names, slice_of(&short_key, sizeof short_key));
+    if (referenced != NULL)
+        return referenced;
     struct file_key key;
     (is_page ? page_key : chunk_key)(&key, &file->id, &op);
-    if (map_get(&file->keys, file_key_slice(&key)) == NULL)
-        map_put(&file->keys, file_key_slice(&key), base_alloc(sizeof(uint64_t)));
-    return map_get(&file->keys, file_key_slice(&key));
+    referenced = base_alloc(sizeof *referenced);
+    map_put(&file->keys, file_key_slice(&key), referenced);
+    map_put(&file->names, slice_of(&short_key, sizeof short_key), referenced);
+    return referenced;
 }
 
 static inline void stored_page_read(struct stored_file *file, const struct file_page *page)
@@ -98,6 +105,7 @@ static inline void stored_file_free(struct stored_file *file)
         free(entry->value);
     }
     map_free(&file->keys);
+    map_free(&file->names);
 }
 
 /* Returns true if a power cut would leave all chunks and pages of the file. */

@@ -32,7 +32,7 @@ static bool gets_record_or_stores(const struct toystore_request *request)
 }
 
 /* More pieces than a file record has room for: they need pages. */
-enum { PIECES = PAGE_EXTENTS_MAX + 50, PIECE_STEP = 100 };
+enum { PIECES = FILE_PAGE_EXTENTS_MAX + 50, PIECE_STEP = 100 };
 
 static void make_pieces(struct fs *fs, const char *name)
 {

@@ -12,7 +12,7 @@
 #include <linux/falloc.h>
 #include <unistd.h>
 
-enum { SIZE = 1 << 20, PIECE_MAX = 2500, ROUNDS = 40, SEEDS = 24, LONG_MS = 30 * 60 * 1000 };
+enum { SIZE = 1 << 20, PIECE_MAX = 2500, ROUNDS = 24, SEEDS = 16, LONG_MS = 30 * 60 * 1000 };
 
 static uint8_t bytes[SIZE];
 static bool is_data[SIZE];

@@ -390,8 +390,8 @@ static void add_deleted_files(size_t count)
     static const struct extent_map nothing;
     for (size_t i = 0; i < count; i++) {
         struct toystore_op file = double_op_new(NULL);
-        struct segment chunk = {.chunk = double_op_new(NULL)}, *items[] = {&chunk};
-        struct segments gone = {.items = items, .count = 1};
+        struct leftover_piece chunk = {.op = double_op_new(NULL)};
+        struct piece_list gone = {.items = &chunk, .count = 1};
         reclaim_replaced(a, &file,
                          &(struct replaced_record){.old = file, .gone = &gone, .map = &nothing});
     }

@@ -13,9 +13,7 @@
 
 enum {
     PARTS_MIN = 4,
-    PART_COST = 64 * 1024, /* a partial read fetches one frame */
-    CODED_SIZE_MIN =
-        128 * 1024 /* smaller shards would cost more in heads and seeks than they save */
+    PART_COST = 64 * 1024 /* a partial read fetches one frame */
 };
 
 struct send {

@@ -58,6 +58,10 @@ struct chunk_class {
     bool uncompressed;
 };
 
+enum {
+    CODED_SIZE_MIN = 128 << 10
+}; /* smaller shards cost more in heads and seeks than they save */
+
 /* Returns the format bits (rules/key.h) in the name of a new chunk of this size. */
 uint64_t chunk_class_format(struct chunk_class class, size_t size);
 

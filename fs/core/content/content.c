@@ -9,8 +9,10 @@
 
 #include <stdlib.h>
 
-/* Extents that are in no chunk stay in one sorted array, which must not grow long. */
-enum { TAIL_PIECES_MAX = 4096 };
+enum {
+    TAIL_PIECES_MAX = 4096,     /* extents that are in no chunk stay in one sorted array */
+    CROWDED_TAIL_MAX = 64 << 10 /* see has_many_tails() */
+};
 
 struct content *content_new(struct fs *fs, struct inode *inode, struct rename_pin *pin,
                             struct slice key, const struct toystore_op *file)
@@ -277,14 +279,27 @@ void content_send_tail(struct content *content)
         close_tail(content);
 }
 
-/* Returns the size at which the tail is full. Writers wait at DIRTY_MAX only while uploads are in
- * progress, so memory beyond that is in the tails of many files, which must then stay small. */
+/* Writers wait at DIRTY_MAX only while uploads are in progress, so memory beyond that is in the
+ * tails of many files, which must then stay small. */
+static bool has_many_tails(const struct fs *fs)
+{
+    return fs->chunks->memory->unsent >= DIRTY_MAX + 2 * SEQUENTIAL_CHUNK_SIZE;
+}
+
+/* Returns the size at which the tail is full. */
 static size_t tail_limit(const struct content *content)
 {
     const struct fs *fs = content->fs;
-    bool large = content->tail_pieces <= 1 && fs_allows(fs, PROTOCOL_FRAMES) &&
-                 fs->chunks->memory->unsent < DIRTY_MAX + 2 * SEQUENTIAL_CHUNK_SIZE;
+    bool large = content->tail_pieces <= 1 && fs_allows(fs, PROTOCOL_FRAMES) && !has_many_tails(fs);
     return large ? SEQUENTIAL_CHUNK_SIZE : CHUNK_SIZE_MAX;
+}
+
+/* A smaller chunk of a coded file would be stored as copies. */
+static bool tail_must_leave(const struct content *content)
+{
+    bool is_coded = content->outbox->class.layout == LAYOUT_CODED;
+    return content->tail != NULL && has_many_tails(content->fs) &&
+           content->tail->size >= (is_coded ? CODED_SIZE_MIN : CROWDED_TAIL_MAX);
 }
 
 /* Appends the data to the file's tail segment, whatever its offset, and logs the write. */
@@ -320,6 +335,8 @@ void content_write(struct content *content, uint64_t offset, struct slice data, 
         if (tail->size == limit)
             close_tail(content);
     }
+    if (tail_must_leave(content))
+        close_tail(content);
 }
 
 static void lose_privileges(struct content *content, bool set_id, bool awaited)

@@ -2,6 +2,7 @@ files_tests = [
   'clean_unmount',
   'counter',
   'deep_paths',
+  'disk_image_ext4',
   'killed_command',
   'killed_mount',
   'leases',
