@@ -143,7 +143,7 @@ static struct fs *mount_for(uint64_t seed, struct prng *prng)
     if (seed % 3 != 0)
         config.thresholds =
             (struct fs_thresholds){.top_extents = 4 + (uint32_t)prng_below(prng, 100),
-                                   .page_rows = 3 + (uint32_t)prng_below(prng, 40),
+                                   .page_rows = 4 + (uint32_t)prng_below(prng, seed % 2 ? 8 : 40),
                                    .page_cache_bytes = 1 + (uint32_t)prng_below(prng, 20000),
                                    .searched_extents = 50 + (uint32_t)prng_below(prng, 1000),
                                    .many_extents = 1 + (uint32_t)prng_below(prng, 2000),

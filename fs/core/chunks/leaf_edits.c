@@ -22,10 +22,9 @@ static void note_change(struct leaf_edits *edits, const struct file_extent *exte
         (struct usage_change){extent->chunk, extent->chunk_size, bytes};
 }
 
-void leaf_edits_init(struct leaf_edits *edits, const struct extent_map *map,
-                     struct piece_list *unused)
+void leaf_edits_count_top(struct leaf_edits *edits)
 {
-    *edits = (struct leaf_edits){.map = map, .unused = unused};
+    const struct extent_map *map = edits->map;
     for (size_t i = 0; i < map->top.count; i++) {
         struct file_extent row = file_extent_of(&map->top.items[i]);
         if (row.chunk.sequence != 0)

@@ -12,6 +12,7 @@ struct usage_change {
     int64_t bytes; /* by which its extents have grown */
 };
 
+/* Starts with `map` and `unused`, and otherwise zeroed. */
 struct leaf_edits {
     const struct extent_map *map;
     struct usage_change *changes;
@@ -20,11 +21,9 @@ struct leaf_edits {
     bool is_inconsistent;      /* a count would have become negative */
 };
 
-/* Also notes the references of the map's top layer as changes. */
-void leaf_edits_init(struct leaf_edits *edits, const struct extent_map *map,
-                     struct piece_list *unused);
 void leaf_edits_free(struct leaf_edits *edits);
-/* Notes the references of the extent rows of a leaf as changes. */
+/* These note references as changes: those of the map's top layer, or of the extents of a leaf. */
+void leaf_edits_count_top(struct leaf_edits *edits);
 void leaf_edits_count(struct leaf_edits *edits, struct slice rows);
 struct tree_edits leaf_edits_of_extents(struct leaf_edits *edits);
 /* Sorts the changes, and adds up those of each chunk, as leaf_edits_of_usage() requires. */

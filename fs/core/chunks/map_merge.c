@@ -37,7 +37,7 @@ struct merge {
     uint64_t counted;        /* the offset up to which COUNT has read, or UINT64_MAX */
     struct op_id extents_at; /* where the next round of EXTENTS begins */
     struct op_id usage_at;
-    bool has_ended_round;
+    bool only_counts, has_ended_round;
     struct page_hold needed, fresh;
     size_t awaited; /* uploads in changes->pages whose end is, or was, waited for */
     size_t pending;
@@ -89,8 +89,7 @@ bool map_needs_merge(const struct fs *fs, const struct extent_map *map)
 {
     if (!extent_map_has_pages(map))
         return false;
-    return map->holes.count > 0 || map->usage.root == NULL ||
-           (map_is_indexed(fs, map) && map->usage.height == 0);
+    return map->holes.count > 0 || (map_is_indexed(fs, map) && map->usage.height == 0);
 }
 
 /* ---- rounds. Each returns false if it needs pages that are missing. ---- */
@@ -157,9 +156,10 @@ static unsigned next_state(struct merge *op)
         return MERGE_USAGE;
     if (op->state == MERGE_USAGE)
         op->edits.change_count = 0;
-    if (op->state == MERGE_USAGE && is_end(op->extents_at))
+    bool is_edited = op->counted == UINT64_MAX && is_end(op->extents_at);
+    if (op->state == MERGE_USAGE && is_edited)
         return MERGE_END;
-    if (!is_end(op->extents_at) && op->edits.change_count < USAGE_CHANGES_MAX)
+    if (!is_edited && op->edits.change_count < USAGE_CHANGES_MAX)
         return op->counted < UINT64_MAX ? MERGE_COUNT : MERGE_EXTENTS;
     leaf_edits_sort_changes(&op->edits);
     op->usage_at = (struct op_id){0};
@@ -252,7 +252,7 @@ static void merge_end(struct merge *op)
     struct extent_map *map = op->input.map;
     if (op->error == 0 && page_tree_page_count(&map->pages) > RECORD_PAGES_MAX)
         op->error = -EFBIG;
-    if (op->error == 0) {
+    if (op->error == 0 && !op->only_counts) {
         clear_merged(map);
         map->has_unsynced_pages = true;
         if (op->writer.is_indexed)
@@ -267,11 +267,11 @@ static void merge_end(struct merge *op)
     free(op);
 }
 
-void map_merge(struct fs *fs, const struct map_merge_input *input, waitq_fn *done, void *arg)
+static struct merge *merge_new(struct fs *fs, const struct map_merge_input *input, waitq_fn *done,
+                               void *arg)
 {
     struct extent_map *map = input->map;
     struct merge *op = base_alloc(sizeof *op);
-    struct segments chunks = {0};
     if (!page_cache_is_of(map->cache, &input->file)) {
         assert(!extent_map_has_pages(map));
         page_cache_unref(map->cache);
@@ -291,8 +291,25 @@ void map_merge(struct fs *fs, const struct map_merge_input *input, waitq_fn *don
                          .awaited = input->changes->pages.count,
                          .done = done,
                          .arg = arg};
-    leaf_edits_init(&op->edits, map, &input->changes->unused);
-    extent_map_top_chunks(map, &chunks);
-    map_changes_move(input->changes, &(struct map_changes){.chunks = chunks});
+    op->edits = (struct leaf_edits){.map = map, .unused = &input->changes->unused};
+    return op;
+}
+
+void map_count_usage(struct fs *fs, const struct map_merge_input *input, waitq_fn *done, void *arg)
+{
+    struct merge *op = merge_new(fs, input, done, arg);
+    assert(op->counted == 0 && !op->writer.is_indexed);
+    op->only_counts = true;
+    op->extents_at = key_after_all();
+    merge_move(op, MERGE_COUNT);
+}
+
+void map_merge(struct fs *fs, const struct map_merge_input *input, waitq_fn *done, void *arg)
+{
+    struct merge *op = merge_new(fs, input, done, arg);
+    struct map_changes merged = {0};
+    leaf_edits_count_top(&op->edits);
+    extent_map_top_chunks(input->map, &merged.chunks);
+    map_changes_move(input->changes, &merged);
     merge_move(op, op->counted == 0 ? MERGE_COUNT : MERGE_EXTENTS);
 }

@@ -34,5 +34,7 @@ bool map_needs_merge(const struct fs *fs, const struct extent_map *map);
  * map can only be freed. Errors: those of page_hold_fetch() and of uploads; -EFBIG if the pages do
  * not fit in a record that older members can read. */
 void map_merge(struct fs *fs, const struct map_merge_input *input, waitq_fn *done, void *arg);
+/* Only builds the usage tree of a map that has none and is not indexed. That stores nothing. */
+void map_count_usage(struct fs *fs, const struct map_merge_input *input, waitq_fn *done, void *arg);
 
 #endif

@@ -70,15 +70,20 @@ static void pages_on_merged(void *arg, int error)
     end_step(arg, error, PUBLISH_COMPACT);
 }
 
-static void merge(struct publication *publication)
+/* New pages must be durable before a record is replaced; many are synced together later. */
+static struct map_merge_input input_of(struct publication *publication)
 {
     struct content *content = publication->content;
-    /* They must be durable before a record is replaced; many are synced together later. */
-    struct map_merge_input input = {.file = content->file,
+    return (struct map_merge_input){.file = content->file,
                                     .map = &publication->target.extents,
                                     .outbox = content->outbox,
                                     .durable_pages = content->base.reference ? DURABLE_PAGES : 0,
                                     .changes = &publication->changes};
+}
+
+static void merge(struct publication *publication)
+{
+    struct map_merge_input input = input_of(publication);
     map_merge(publication->fs, &input, pages_on_merged, publication);
 }
 
@@ -125,6 +130,9 @@ void publish_pages(struct publication *publication)
     } else if (is_changed && (map_needs_merge(publication->fs, map) ||
                               has_too_many_extents(publication->fs, map))) {
         merge(publication);
+    } else if (is_changed && extent_map_has_pages(map) && map->usage.root == NULL) {
+        struct map_merge_input input = input_of(publication);
+        map_count_usage(publication->fs, &input, recount, publication);
     } else if (is_changed && extent_map_has_pages(map)) {
         recount(publication, 0);
     } else {
