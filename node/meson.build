@@ -41,6 +41,7 @@ wire_sources = files(
   'wire/head.c',
   'wire/messages.c',
   'wire/pack.c',
+  'wire/page_cursor.c',
   'wire/record.c',
   'wire/status.c',
   'wire/values.c',

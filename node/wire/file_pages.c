@@ -290,7 +290,7 @@ int file_page_describe(struct slice value, struct file_page *ret)
     if (value.size < HEADER_SIZE)
         return -EBADMSG;
     if (value.data[HEADER_SIZE - 1] == HEADER_MARK) {
-        if (value.data[0] > FILE_TREE_USAGE)
+        if (value.data[0] > FILE_TREE_USAGE || value.data[1] >= FILE_HEIGHT_MAX)
             return -EBADMSG;
         page = (struct file_page){.tree = (enum file_tree)value.data[0], .height = value.data[1]};
     }

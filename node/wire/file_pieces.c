@@ -183,3 +183,9 @@ void file_pieces_replace(struct buf *out, struct slice record, struct slice exte
     buf_append(out, pages.data, pages.size);
     buf_append(out, rest, (size_t)(record.data + record.size - rest));
 }
+
+void file_pieces_clear_notes(struct buf *record)
+{
+    if (record->blob->data[0] >= FILE_RECORD_INDEXED)
+        record->blob->data[HEAD_SIZE] = 0;
+}

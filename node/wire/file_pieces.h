@@ -63,5 +63,7 @@ uint8_t file_record_format(bool is_indexed, bool has_buckets);
 /* Appends the valid `record` with other rows of extents and pages. */
 void file_pieces_replace(struct buf *out, struct slice record, struct slice extents,
                          struct slice pages);
+/* Removes the notes, if any, from the valid record in `record`. */
+void file_pieces_clear_notes(struct buf *record);
 
 #endif

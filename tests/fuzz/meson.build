@@ -9,6 +9,7 @@ fuzz_targets = {
   'core': [core_lib],
   'cursor': [wire_lib],
   'entry': [wire_lib],
+  'file_pages': [wire_lib],
   'file_record': [fs_lib, wire_lib],
   'frame': [wire_lib],
   'handover': [kernel_lib, wire_lib],
@@ -58,7 +59,7 @@ subdir('s3')
 # The number of inputs that take about a second in the normal build.
 usual_runs = 1000000
 fewer_runs = {'core': 2000, 'summary': 3000, 'progress': 5000, 'verdict': 20000, 'options': 50000}
-foreach name : ['admin_list', 'backup_label', 'cursor', 'frames', 'handover', 'leftovers', 'loss_list', 's3_cors', 's3_form',
+foreach name : ['admin_list', 'backup_label', 'cursor', 'file_pages', 'frames', 'handover', 'leftovers', 'loss_list', 's3_cors', 's3_form',
                 's3_form_policy', 's3_lifecycle', 's3_payload', 's3_policy', 's3_request', 's3_tags', 's3_versions',
                 's3_xml', 'secret']
   fewer_runs += {name: 200000}
