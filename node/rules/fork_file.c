@@ -35,12 +35,36 @@ static bool readers_agree(const struct extent_reader *a, const struct extent_rea
     return memcmp(a->pieces.patches.data + x->start, b->pieces.patches.data + y->start, size) == 0;
 }
 
+/* Returns true if the extent tree of `whole` has the roots of that of `start`, and any others lie
+ * beyond `start_size`. Equal checksums mean equal subtrees. A root that an append has rewritten
+ * cannot be told from one with other changes. Flat rows have no offsets, so two flat records are
+ * compared without them. */
+static bool roots_begin_with(const struct file_pieces *whole, const struct file_pieces *start,
+                             uint64_t start_size)
+{
+    uint32_t count = whole->page_count - whole->usage_page_count;
+    uint32_t start_count = start->page_count - start->usage_page_count;
+    struct file_page x, y;
+    if (count < start_count)
+        return false;
+    for (uint32_t i = 0; i < start_count; i++) {
+        file_page_at(whole, i, &x);
+        file_page_at(start, i, &y);
+        if (x.checksum != y.checksum || x.rows != y.rows || x.height != y.height)
+            return false;
+    }
+    if (count == start_count || (!whole->is_indexed && !start->is_indexed))
+        return true;
+    file_page_at(whole, start_count, &x);
+    return x.summary.first.sequence >= start_size;
+}
+
 static bool record_begins_with(const struct version *whole, const struct version *start)
 {
     struct extent_reader a = {0}, b = {0};
     if (file_pieces_open(whole->value, &a.pieces) != 0 ||
         file_pieces_open(start->value, &b.pieces) != 0 ||
-        !begins_with(a.pieces.pages, b.pieces.pages))
+        !roots_begin_with(&a.pieces, &b.pieces, start->attributes.size))
         return false;
     for (uint32_t size = 0;;) {
         reader_skip(&a, size);

@@ -54,6 +54,7 @@ unit_tests = {
   'past': [rules_lib],
   'quota': [rules_lib],
   'pace': [core_lib],
+  'page_trees': [rules_lib, wire_lib],
   'quote': [base_lib],
   'record': [rules_lib, wire_lib],
   'record_cache': [store_lib],
