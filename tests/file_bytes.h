@@ -43,11 +43,12 @@ static inline void file_put_head(struct buf *out, uint32_t extents, uint32_t pag
     file_put_op(out, &none);
 }
 
-static inline void file_put_page(struct buf *out, const struct op_id *page, uint32_t extents)
+/* The row of a flat record for the page with this value. */
+static inline void file_put_page(struct buf *out, const struct op_id *page, struct slice value)
 {
     file_put_op(out, page);
-    file_put_number(out, extents, 4);
-    file_put_number(out, 0, 8);
+    file_put_number(out, value.size / FILE_EXTENT_SIZE, 4);
+    file_put_number(out, hash64(value), 8);
 }
 
 #endif

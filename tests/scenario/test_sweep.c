@@ -14,6 +14,7 @@ enum { RETIRED_MS = 9000, SWEPT_MS = 36000 };
 
 static unsigned client;
 static struct op_id file;
+static struct buf page_rows; /* of the page that a record names */
 
 struct part {
     char key[200];
@@ -64,7 +65,7 @@ static struct toystore_request record_put(struct buf *bytes, char key[100],
     if (chunk)
         put_extent(bytes, chunk);
     if (page)
-        file_put_page(bytes, page, 1);
+        file_put_page(bytes, page, buf_slice(&page_rows));
     return (struct toystore_request){.type = TOYSTORE_PUT,
                                      .key = bytes_text(key),
                                      .kind = TOYSTORE_INTERNAL,
@@ -122,12 +123,11 @@ static void what_no_version_names_goes(void **state)
     struct part overwritten = store_chunk(client, &file);
     struct part never = store_chunk(client, &other);
     struct part of_the_living = store_chunk(0, &other);
-    struct buf rows = {0};
-    put_extent(&rows, &in_page.op);
-    struct part page = store_part(client, KEY_PAGES, &file, buf_slice(&rows));
-    struct part old_page = store_part(client, KEY_PAGES, &file, buf_slice(&rows));
-    buf_free(&rows);
+    put_extent(&page_rows, &in_page.op);
+    struct part page = store_part(client, KEY_PAGES, &file, buf_slice(&page_rows));
+    struct part old_page = store_part(client, KEY_PAGES, &file, buf_slice(&page_rows));
     put_record(client, &named.op, &page.op);
+    buf_free(&page_rows);
     cluster_kill(client);
     cluster_run_ms(RETIRED_MS);
     assert_true(is_there(&overwritten));

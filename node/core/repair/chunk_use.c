@@ -5,9 +5,14 @@
 #include "core/ask/ask_priv.h"
 #include "rules/key.h"
 #include "wire/file_names.h"
-#include "wire/file_pieces.h"
+#include "wire/page_cursor.h"
 
 #include <stdlib.h>
+
+enum {
+    EXAMINED_MAX = 1 << 16, /* leaves that a search remembers */
+    RESTARTS_MAX = 8        /* with a newer record, after a writer has freed a page */
+};
 
 struct chunk_use {
     enum chunk_search search;
@@ -22,9 +27,12 @@ struct chunk_use {
 
     struct blob **unread; /* the siblings of that time that are still to be examined */
     size_t unread_count;
-    struct blob *record; /* the last version that was examined */
-    struct file_pieces pieces;
-    uint32_t page; /* the next one to fetch */
+    struct blob *record;       /* the last version that was examined */
+    struct page_cursor cursor; /* in `record` */
+    struct arena arena;        /* of the cursor */
+    struct map examined;       /* the names of leaves that use none of the keys; a set */
+    unsigned restarts;
+    uint64_t pages_read; /* by the earlier searches too */
 };
 
 struct chunk_use *chunk_uses_new(void)
@@ -40,10 +48,23 @@ static void unread_clear(struct chunk_use *use)
     use->unread = NULL;
 }
 
+static void examined_clear(struct chunk_use *use)
+{
+    map_free(&use->examined);
+    use->examined = (struct map){0};
+}
+
+static void search_clear(struct chunk_use *use)
+{
+    unread_clear(use);
+    examined_clear(use);
+    arena_free(&use->arena);
+}
+
 void chunk_uses_free(struct chunk_use *uses)
 {
     for (size_t i = 0; i < CHUNK_SEARCHES; i++) {
-        unread_clear(&uses[i]);
+        search_clear(&uses[i]);
         blob_unref(&uses[i].record);
     }
     free(uses);
@@ -61,7 +82,7 @@ static void search_end(struct core *core, struct chunk_use *use, enum chunk_user
     struct blob *record = use->record;
     struct arena arena = {0};
     struct file_names names;
-    unread_clear(use);
+    search_clear(use);
     use->record = NULL; /* `done` may begin the next search */
     if (record != NULL && file_names_open(&arena, blob_slice(record), &names) == 0)
         for (size_t i = names.count; i-- > 0;)
@@ -128,6 +149,13 @@ static bool may_use(const struct chunk_use *use, struct slice extents, size_t pa
 static void record_on_read(struct core *core, uint64_t search,
                            const struct toystore_result *result);
 
+static void read_present(struct core *core, struct chunk_use *use)
+{
+    char text[PART_KEY_SIZE_MAX];
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = record_key(use, text), .strict = 1};
+    ask(core, &get, NULL, record_on_read, use->search);
+}
+
 /* Reads the record in the snapshot before the one that was read last. */
 static void read_earlier(struct core *core, struct chunk_use *use)
 {
@@ -149,18 +177,46 @@ static void read_earlier(struct core *core, struct chunk_use *use)
 
 static void examine_next(struct core *core, struct chunk_use *use);
 
+static struct slice page_name(const struct chunk_use *use, char text[OP_TEXT_SIZE + 1])
+{
+    op_text(text, &use->cursor.page.page);
+    return slice_of(text, OP_TEXT_SIZE);
+}
+
+/* A writer may replace the version, and free its pages, faster than a large tree can be read. The
+ * search then goes on in the new version, which shares most of the examined leaves. */
+static void page_on_failure(struct core *core, struct chunk_use *use, enum toystore_status status)
+{
+    if (status == TOYSTORE_IO) {
+        search_end_used(core, use);
+    } else if (status == TOYSTORE_NOT_FOUND && use->at_us == UINT64_MAX &&
+               use->restarts++ < RESTARTS_MAX) {
+        blob_unref(&use->record);
+        read_present(core, use);
+    } else {
+        search_end(core, use, USER_UNKNOWN);
+    }
+}
+
 static void page_on_fetched(struct core *core, uint64_t search,
                             const struct toystore_result *result)
 {
     struct chunk_use *use = &core->chunk_uses[search];
-    bool is_read = result->status == TOYSTORE_OK && result->version_count == 1;
-    if (is_read ? may_use(use, slice_public(result->versions[0].value), 0)
-                : result->status == TOYSTORE_IO)
+    char text[OP_TEXT_SIZE + 1];
+    struct slice extents;
+    if (result->status != TOYSTORE_OK || result->version_count != 1 || core->stopping) {
+        page_on_failure(core, use, result->status);
+        return;
+    }
+    if (page_cursor_enter(&use->cursor, slice_public(result->versions[0].value), &extents) != 0 ||
+        may_use(use, extents, 0)) {
         search_end_used(core, use);
-    else if (is_read)
-        examine_next(core, use);
-    else
-        search_end(core, use, USER_UNKNOWN); /* or the version was replaced meanwhile */
+        return;
+    }
+    use->pages_read++;
+    if (use->cursor.page.height == 0 && use->examined.count < EXAMINED_MAX)
+        map_put(&use->examined, page_name(use, text), use);
+    examine_next(core, use);
 }
 
 /* Makes the next sibling the current version. Returns true if its own extents use a key. */
@@ -173,33 +229,47 @@ static bool next_version_may_use(struct chunk_use *use)
     }
     blob_unref(&use->record);
     use->record = version;
-    use->page = 0;
-    return file_pieces_open(blob_slice(use->record), &use->pieces) != 0 ||
-           may_use(use, use->pieces.extents, use->pieces.patches.size);
+    if (use->examined.count == EXAMINED_MAX)
+        examined_clear(use); /* the next versions are most like this one */
+    struct file_pieces pieces;
+    if (file_pieces_open(blob_slice(use->record), &pieces) != 0)
+        return true;
+    bool wants_pages = key_has_prefix(blob_slice(use->keys[use->count - 1]), KEY_PAGES);
+    page_cursor_start(&use->cursor, &use->arena, &pieces,
+                      wants_pages ? WALK_BOTH_TREES : WALK_EXTENT_TREE);
+    return may_use(use, pieces.extents, pieces.patches.size);
+}
+
+/* Returns true if the current page may refer to one of the keys, of which chunks sort first. */
+static bool must_read(const struct chunk_use *use)
+{
+    const struct file_page *page = &use->cursor.page;
+    char text[OP_TEXT_SIZE + 1];
+    return page->height > 0 || (page->tree == FILE_TREE_EXTENTS &&
+                                key_has_prefix(blob_slice(use->keys[0]), KEY_CHUNKS) &&
+                                map_get(&use->examined, page_name(use, text)) == NULL);
 }
 
 /* Goes on with the next page, the next sibling, or the next snapshot. */
 static void examine_next(struct core *core, struct chunk_use *use)
 {
+    const struct op_id *page = &use->cursor.page.page;
     char text[PART_KEY_SIZE_MAX];
-    struct file_page page;
-    while (use->page == use->pieces.page_count) {
-        if (use->unread_count == 0) {
+    for (bool is_used = false; !is_used;) {
+        bool has_page = use->record != NULL && page_cursor_next(&use->cursor);
+        if (!has_page && use->unread_count == 0) {
             read_earlier(core, use);
             return;
         }
-        if (next_version_may_use(use)) {
-            search_end_used(core, use);
+        is_used = has_page ? is_wanted(use, KEY_PAGES, page) : next_version_may_use(use);
+        if (has_page && !is_used && must_read(use)) {
+            struct toystore_request fetch = {.type = TOYSTORE_FETCH,
+                                             .key = key_part(text, KEY_PAGES, &use->file, page)};
+            ask(core, &fetch, NULL, page_on_fetched, use->search);
             return;
         }
     }
-    file_page_at(&use->pieces, use->page++, &page);
-    struct toystore_request fetch = {.type = TOYSTORE_FETCH,
-                                     .key = key_part(text, KEY_PAGES, &use->file, &page.page)};
-    if (is_wanted(use, KEY_PAGES, &page.page))
-        search_end_used(core, use);
-    else
-        ask(core, &fetch, NULL, page_on_fetched, use->search);
+    search_end_used(core, use);
 }
 
 static void record_on_read(struct core *core, uint64_t search, const struct toystore_result *result)
@@ -228,7 +298,6 @@ void chunk_use_find(struct core *core, enum chunk_search search, struct blob *co
                     size_t count, enum chunk_reread reread, chunk_use_done_fn *done)
 {
     struct chunk_use *use = &core->chunk_uses[search];
-    char text[PART_KEY_SIZE_MAX];
     assert(use->record == NULL && use->unread == NULL);
     *use = (struct chunk_use){.search = search,
                               .keys = keys,
@@ -236,7 +305,12 @@ void chunk_use_find(struct core *core, enum chunk_search search, struct blob *co
                               .reread = reread,
                               .done = done,
                               .file = key_file(blob_slice(keys[0])),
-                              .at_us = UINT64_MAX};
-    struct toystore_request get = {.type = TOYSTORE_GET, .key = record_key(use, text), .strict = 1};
-    ask(core, &get, NULL, record_on_read, search);
+                              .at_us = UINT64_MAX,
+                              .pages_read = use->pages_read};
+    read_present(core, use);
+}
+
+uint64_t chunk_use_pages_read(const struct core *core, enum chunk_search search)
+{
+    return core->chunk_uses[search].pages_read;
 }

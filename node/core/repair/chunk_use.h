@@ -1,6 +1,6 @@
-/* chunk_use: finds out whether a file, or one of its snapshots, uses any of some chunks or extent
- * pages. It reads the file record and its pages, first as they are now, and then in each snapshot.
- */
+/* chunk_use: finds out whether a file, or one of its snapshots, uses any of some chunks or pages.
+ * It reads the file record and the pages that may refer to them, first as they are now, and then in
+ * each snapshot. */
 #ifndef TOYSTORE_CORE_REPAIR_CHUNK_USE_H
 #define TOYSTORE_CORE_REPAIR_CHUNK_USE_H
 
@@ -31,5 +31,7 @@ void chunk_uses_free(struct chunk_use *uses);
  * before this returns. */
 void chunk_use_find(struct core *core, enum chunk_search search, struct blob *const *keys,
                     size_t count, enum chunk_reread reread, chunk_use_done_fn *done);
+/* Returns the number of pages that the searches of this kind have read. */
+uint64_t chunk_use_pages_read(const struct core *core, enum chunk_search search);
 
 #endif

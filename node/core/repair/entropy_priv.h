@@ -74,6 +74,7 @@ struct entropy {
     uint64_t started_us;
     uint64_t returned_us; /* when this node or another replica last came back */
     uint64_t verified_us; /* when the trees were last checked against the stored keys */
+    uint64_t round_fetch_passes; /* the filler's passes when a repair last asked for one */
     unsigned ticks;
     uint32_t cursor, partition_count;
     uint32_t layout; /* the only one that is live, when the view changed last; or 0 */

@@ -3,6 +3,7 @@
  * dispatch.c and report.c; leaves to entropy.c, entropy_scrub.c and back to who asked. */
 #include "base/json.h"
 #include "core/repair/body_status.h"
+#include "core/repair/chunk_use.h"
 #include "core/repair/entropy_priv.h"
 #include "core/repair/filler.h"
 #include "core/replica/replica_priv.h"
@@ -18,6 +19,7 @@ static void begin_comparing(struct core *core)
     trees_verify(core);
     entropy_ask_all(core);
     entropy_pump(core);
+    core->entropy->round_fetch_passes = filler_status(core).passes;
     filler_retry(core);
 }
 
@@ -87,6 +89,14 @@ static unsigned body_scrub_permille(const struct body_report *report)
     return report->scrub_asked && least == 1000 ? 0 : least;
 }
 
+/* A repair waits for the filler's running pass and the next, which may search large files for their
+ * missing chunks. Later passes repeat that search, and must not hide that the repair is stuck. */
+static uint64_t filler_pages_read(const struct core *core)
+{
+    bool is_awaited = filler_status(core).passes - core->entropy->round_fetch_passes < 2;
+    return is_awaited ? chunk_use_pages_read(core, SEARCH_OF_ORPHANS) : 0;
+}
+
 /* `outdated`: the last report of the body store may be from before its scrub began. */
 static void reply(struct core *core, const struct rpc_origin *origin, bool outdated)
 {
@@ -119,7 +129,7 @@ static void reply(struct core *core, const struct rpc_origin *origin, bool outda
     json_u64(&json, "chunks_to_fetch", bodies.to_fetch);
     json_u64(&json, "chunks_blocked", bodies.blocked);
     json_u64(&json, "fetch_passes", filler_status(core).passes);
-    sweep_repair_report(core, &json);
+    sweep_repair_report(core, filler_pages_read(core), &json);
     json_close(&json, '}');
     RPC_REPLY(core, origin, report_reply, {.status = TOYSTORE_OK, .json = buf_slice(&out)});
     buf_free(&out);

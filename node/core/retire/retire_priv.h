@@ -24,6 +24,7 @@ enum {
     SWEEP_REPAIR_SCAN = 256,      /* the same in a repair, which needs every key */
     SWEEP_RECENT_MS = 6000,       /* a writer frees the version that it replaced within this time */
     SWEEP_BATCH_SCANS = 64,       /* seeks whose chunks and pages are judged together */
+    SWEEP_FILE_PIECES = 65536,    /* a batch within one file goes on until it has so many */
     SWEEP_FILES_MAX = 8,          /* files that are judged at a time */
     SWEEP_KEPT_FILES_MAX = 1024,  /* files that a retry revisits; with more, it visits all */
     REPAIR_WAIT_MS = 15000        /* for a fence, or for a member that has just returned */
@@ -182,7 +183,7 @@ struct sweep {
     size_t file_count;
 
     struct sweep_repair repair;
-    uint64_t keys_read, files_read, deleted; /* since the start */
+    uint64_t keys_read, files_read, pages_read, deleted; /* since the start */
 };
 
 /* clean_end.c */

@@ -17,7 +17,7 @@
 #include "core/view/view.h"
 #include "rules/key.h"
 #include "rules/version.h"
-#include "wire/file_pieces.h"
+#include "wire/page_cursor.h"
 
 enum { JUDGE_ROUNDS = 2 };
 
@@ -26,6 +26,7 @@ struct sweep_file {
     struct op_id id;
     struct sweep_piece *candidates; /* borrowed, and sorted by op */
     size_t candidate_count;
+    size_t unnamed_chunks, unnamed_pages; /* candidates without `is_named` */
     sweep_judged_fn *done;
     char key[PART_KEY_SIZE_MAX];
     uint32_t partition;
@@ -38,8 +39,7 @@ struct sweep_file {
     struct arena arena;
     struct record decoded;
     struct visible unread; /* versions of `decoded` */
-    struct file_pieces pieces;
-    uint32_t page;
+    struct page_cursor cursor;
     struct sweep_verdict verdict; /* so far */
     struct timer timer;
 };
@@ -102,8 +102,11 @@ static void name(struct sweep_file *file, const struct op_id *op)
         bsearch(&(struct sweep_piece){.op = *op}, first, file->candidate_count, sizeof *first, by_op);
     while (found != NULL && found > first && op_id_equal(&found[-1].op, op))
         found--;
-    for (; found != NULL && found < last && op_id_equal(&found->op, op); found++)
+    for (; found != NULL && found < last && op_id_equal(&found->op, op); found++) {
+        if (!found->is_named)
+            --*(found->page ? &file->unnamed_pages : &file->unnamed_chunks);
         found->is_named = true;
+    }
 }
 
 static bool name_all(struct sweep_file *file, struct slice extents, size_t patch_size)
@@ -142,29 +145,43 @@ static void make_durable(struct core *core, struct sweep_file *file)
 static void next_page(struct core *core, struct sweep_file *file);
 static void next_version(struct core *core, struct sweep_file *file);
 
-static void page_read(struct core *core, uint64_t handle, const struct toystore_result *result)
+static void page_on_fetched(struct core *core, uint64_t handle,
+                            const struct toystore_result *result)
 {
     struct sweep_file *file = file_of(core, handle);
-    if (result->status == TOYSTORE_OK && result->version_count == 1 &&
-        name_all(file, slice_of(result->versions[0].value.data, result->versions[0].value.size), 0))
-        next_page(core, file);
-    else
+    struct slice extents;
+    if (result->status != TOYSTORE_OK || result->version_count != 1 || core->stopping ||
+        page_cursor_enter(&file->cursor, slice_public(result->versions[0].value), &extents) != 0 ||
+        !name_all(file, extents, 0)) {
         end(core, file, false);
+        return;
+    }
+    core->retire->sweep.pages_read++;
+    next_page(core, file);
+}
+
+/* A verdict that permits deletions needs every page. retire_read() only removes candidates, so it
+ * skips the pages that cannot refer to one that is left. */
+static bool must_read(const struct sweep_file *file, const struct file_page *page)
+{
+    return file->round > 0 || (file->unnamed_pages > 0 && page->height > 0) ||
+           (file->unnamed_chunks > 0 && page->tree == FILE_TREE_EXTENTS);
 }
 
 static void next_page(struct core *core, struct sweep_file *file)
 {
-    struct file_page page;
+    const struct file_page *page = &file->cursor.page;
     char text[PART_KEY_SIZE_MAX];
-    if (file->page == file->pieces.page_count) {
-        next_version(core, file);
+    while (page_cursor_next(&file->cursor)) {
+        name(file, &page->page);
+        if (!must_read(file, page))
+            continue;
+        struct toystore_request request = {
+            .type = TOYSTORE_FETCH, .key = key_part(text, KEY_PAGES, &file->id, &page->page)};
+        ask(core, &request, NULL, page_on_fetched, file->handle);
         return;
     }
-    file_page_at(&file->pieces, file->page++, &page);
-    name(file, &page.page);
-    struct toystore_request request = {.type = TOYSTORE_FETCH,
-                                       .key = key_part(text, KEY_PAGES, &file->id, &page.page)};
-    ask(core, &request, NULL, page_read, file->handle);
+    next_version(core, file);
 }
 
 static void next_version(struct core *core, struct sweep_file *file)
@@ -174,13 +191,14 @@ static void next_version(struct core *core, struct sweep_file *file)
         return;
     }
     const struct version *version = file->unread.versions[--file->unread.count];
-    file->page = 0;
-    if (version->kind == TOYSTORE_INTERNAL &&
-        file_pieces_open(version->value, &file->pieces) == 0 &&
-        name_all(file, file->pieces.extents, file->pieces.patches.size))
-        next_page(core, file);
-    else
-        end(core, file, false); /* of a newer format, perhaps */
+    struct file_pieces pieces;
+    if (version->kind != TOYSTORE_INTERNAL || file_pieces_open(version->value, &pieces) != 0 ||
+        !name_all(file, pieces.extents, pieces.patches.size)) {
+        end(core, file, false); /* it may have a newer format */
+        return;
+    }
+    page_cursor_start(&file->cursor, &file->arena, &pieces, WALK_BOTH_TREES);
+    next_page(core, file);
 }
 
 /* `bytes` must last as long as `file`. */
@@ -276,6 +294,8 @@ static struct sweep_file *file_new(struct core *core, size_t slot, struct sweep_
     file->id = pieces->file;
     file->candidates = pieces;
     file->candidate_count = count;
+    for (size_t i = 0; i < count; i++)
+        *(pieces[i].page ? &file->unnamed_pages : &file->unnamed_chunks) += !pieces[i].is_named;
     file->done = done;
     key_part(file->key, KEY_FILES, &file->id, NULL);
     file->partition = view_partition_of(core, slice_str(file->key));

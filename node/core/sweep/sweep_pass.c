@@ -201,6 +201,15 @@ static int by_file(const void *a, const void *b)
     return op_id_compare(&x->file, &y->file);
 }
 
+/* Each batch reads the pages of its files, so a large file must take few batches. */
+static bool is_within_one_file(const struct sweep *sweep, const struct core_event *scan)
+{
+    if (sweep->failed || !scan->more || sweep->count == 0)
+        return false;
+    struct op_id file = key_file(scan->pairs[scan->pair_count - 1].key);
+    return op_id_equal(&file, &sweep->pieces[0].file);
+}
+
 /* A key may be gone by now. sweep_file.c reads each piece again before it deletes it. */
 static void scan_on_keys(struct core *core, const struct core_event *event, struct resume resume)
 {
@@ -217,8 +226,9 @@ static void scan_on_keys(struct core *core, const struct core_event *event, stru
     } else {
         enter_range(sweep, sweep->range + 1);
     }
-    if (sweep->after != NULL && ++sweep->scans < SWEEP_BATCH_SCANS && !sweep->failed &&
-        !core->stopping) {
+    bool has_room = ++sweep->scans < SWEEP_BATCH_SCANS ||
+                    (is_within_one_file(sweep, event) && sweep->count < SWEEP_FILE_PIECES);
+    if (sweep->after != NULL && has_room && !sweep->failed && !core->stopping) {
         pace_request(core, &sweep->step, PACE_LOOP, PACE_NORMAL, scan_on_turn);
         return;
     }

@@ -124,7 +124,7 @@ void sweep_repair_on_pass(struct core *core, bool complete)
         set_state(core, complete ? REPAIR_DONE : REPAIR_BLOCKED, 0);
 }
 
-void sweep_repair_report(struct core *core, struct json *json)
+void sweep_repair_report(struct core *core, uint64_t other_pages, struct json *json)
 {
     static const char *const words[] = {[REPAIR_NONE] = "unsupported",
                                         [REPAIR_WANTED] = "running",
@@ -134,7 +134,8 @@ void sweep_repair_report(struct core *core, struct json *json)
     const struct sweep *sweep = &core->retire->sweep;
     const uint64_t *kept = sweep->repair.kept;
     json_text(json, "sweep", words[sweep->repair.state]);
-    json_u64(json, "sweep_read", sweep->keys_read + sweep->files_read);
+    json_u64(json, "sweep_read",
+             sweep->keys_read + sweep->files_read + sweep->pages_read + other_pages);
     json_u64(json, "chunks_swept", sweep->deleted);
     json_u64(json, "chunks_in_grace", kept[KEPT_FOR_RETURN]);
     json_u64(json, "chunks_undecided", kept[KEPT_UNKNOWN] + kept[KEPT_UNTIL_FENCED]);

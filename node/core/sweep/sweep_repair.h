@@ -11,8 +11,9 @@ struct json;
 void sweep_repair_request(struct core *core);
 /* Returns true if a repair's pass is running, or its last one is done. */
 bool sweep_repair_has_begun(const struct core *core);
-/* Adds the progress and the result of the last request to the reply to Round. */
-void sweep_repair_report(struct core *core, struct json *json);
+/* Adds the progress and the result of the last request to the reply to Round. The progress includes
+ * `other_pages`, which other jobs have read for the repair. */
+void sweep_repair_report(struct core *core, uint64_t other_pages, struct json *json);
 
 /* Advances the repair between two passes. `can_run` says that every storage node answers and no
  * layout changes. Returns true if a pass over all sessions must begin now. */
