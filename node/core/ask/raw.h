@@ -6,7 +6,7 @@
 #include "core/ask/ask_priv.h"
 #include "rules/parent.h"
 #include "rules/rename_intent.h"
-#include "wire/file_pieces.h"
+#include "wire/page_cursor.h"
 
 /* A directory on the way to the key, as the walk saw it. */
 struct raw_directory {
@@ -55,9 +55,9 @@ struct raw {
     /* a get of a file whose content is in chunks */
     struct toystore_version shown; /* the reference; then the file */
     struct file_pieces pieces;
-    struct slice rows; /* extents that are still to be read: the record's, then each page's */
-    uint32_t page;     /* the next one */
-    struct file_page at_page;
+    struct page_cursor *cursor; /* in the arena; NULL once all pages have been read */
+    struct slice rows;          /* the extents that are left, of a leaf or else of the record */
+    struct slice tops;          /* see file_extent_is_hidden() */
     struct file_extent extent; /* whose chunk is being fetched */
     uint8_t *content;
 };
@@ -72,7 +72,7 @@ enum {
     RAW_MEASURE, /* reads the size of the file that the request replaces or deletes */
     RAW_DO,     /* the request itself */
     RAW_RECORD, /* the file record of a reference */
-    RAW_PIECES, /* the next chunk, or the next page of extents */
+    RAW_PIECES, /* the next chunk, or the next page of the extent tree */
     RAW_FILES,  /* handed to the file layer */
     RAW_BEHIND, /* answered; the parent of a new name is looked at once more */
     RAW_HOME,   /* where it is, if it was renamed */

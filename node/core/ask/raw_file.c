@@ -1,9 +1,6 @@
-/* raw_file: a get of a file whose content is in chunks, put together for those who know nothing of
- * them: the file record, its pages of extents, each chunk in turn. One file record is read, so the
- * content is one version of the file; a chunk that is gone means that there is a newer one, and all
- * begins again.
- *
- * Enters from: raw.c. Leaves to: ask.c. */
+/* raw_file: a raw get of a file whose content is in chunks. It reads the file record, the pages of
+ * the extent tree, and each chunk in turn. The content is that of one version of the record. If a
+ * page or chunk is gone, there is a newer version, and the get begins again. */
 #include "core/ask/raw.h"
 
 #include <stdio.h>
@@ -60,7 +57,8 @@ static void record_read(struct core *core, uint64_t handle, const struct toystor
     raw->shown.kind = TOYSTORE_FILE;
     raw->content = arena_alloc(&raw->arena, size + 1); /* zeroed: holes */
     raw->rows = slice_of(NULL, 0);
-    raw->page = 0;
+    raw->cursor = arena_alloc(&raw->arena, sizeof *raw->cursor);
+    page_cursor_start(raw->cursor, &raw->arena, &raw->pieces, WALK_EXTENT_TREE);
     raw_move(core, raw, RAW_PIECES);
 }
 
@@ -109,11 +107,17 @@ static void chunk_read(struct core *core, uint64_t handle, const struct toystore
 static void page_read(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct raw *raw = raw_find(core, handle);
-    if (!fits(result, raw->at_page.checksum)) {
+    struct slice extents;
+    if (!fits(result, raw->cursor->page.checksum)) {
         again(core, raw);
         return;
     }
-    raw->rows = arena_copy(&raw->arena, slice_public(result->versions[0].value));
+    if (page_cursor_enter(raw->cursor, slice_public(result->versions[0].value), &extents) != 0) {
+        raw_fail(core, raw, TOYSTORE_IO, "a page of the file's record is malformed");
+        return;
+    }
+    raw->rows = arena_copy(&raw->arena, extents);
+    raw->tops = raw->pieces.extents;
     raw_move(core, raw, RAW_PIECES);
 }
 
@@ -132,8 +136,8 @@ static void finish(struct core *core, struct raw *raw)
         &(struct toystore_result){.message = "", .versions = &raw->shown, .version_count = 1});
 }
 
-/* The next extent that is in a chunk, then the next page of them, at last those of the record
- * itself: they are newer than what a page has at the same place. */
+/* Goes on with the next extent or page. The record's own extents come last, because they override
+ * those of the pages. The chunk of an extent that they hide may have been freed. */
 void raw_pieces(struct core *core, struct operation *operation)
 {
     struct raw *raw = raw_of(operation);
@@ -144,20 +148,21 @@ void raw_pieces(struct core *core, struct operation *operation)
             raw_fail(core, raw, TOYSTORE_IO, "the file's record is malformed");
             return;
         }
+        if (raw->cursor != NULL && file_extent_is_hidden(&raw->pieces, &raw->tops, &raw->extent))
+            continue;
         if (raw->extent.chunk.sequence != 0) {
             fetch(core, raw, key_part(text, KEY_CHUNKS, &file, &raw->extent.chunk), chunk_read);
             return;
         }
         place(raw, raw->pieces.patches);
     }
-    uint32_t page = raw->page++;
-    if (page < raw->pieces.page_count) {
-        file_page_at(&raw->pieces, page, &raw->at_page);
-        fetch(core, raw, key_part(text, KEY_PAGES, &file, &raw->at_page.page), page_read);
-    } else if (page == raw->pieces.page_count) {
+    if (raw->cursor == NULL) {
+        finish(core, raw);
+    } else if (page_cursor_next(raw->cursor)) {
+        fetch(core, raw, key_part(text, KEY_PAGES, &file, &raw->cursor->page.page), page_read);
+    } else {
+        raw->cursor = NULL;
         raw->rows = raw->pieces.extents;
         raw_move(core, raw, RAW_PIECES);
-    } else {
-        finish(core, raw);
     }
 }
