@@ -31,6 +31,21 @@ static void forget_extents(struct core *core, struct slice extents, size_t patch
         forget_piece(core, &extent.chunk);
 }
 
+/* A leaf of the usage tree is no reference: only an extent publishes a chunk. */
+static void forget_children(struct core *core, struct slice value)
+{
+    struct file_page page;
+    if (core->retire->end.unpublished.count == 0 || file_page_describe(value, &page) != 0)
+        return;
+    struct slice rows = file_page_rows(&page, value);
+    if (page.height == 0 && page.tree == FILE_TREE_EXTENTS)
+        forget_extents(core, rows, 0);
+    for (uint32_t i = 0; page.height > 0 && i < page.rows; i++) {
+        struct file_page child = file_index_row(rows, i);
+        forget_piece(core, &child.page);
+    }
+}
+
 static void forget_published(struct core *core, struct slice record)
 {
     struct file_pieces pieces;
@@ -52,7 +67,8 @@ void clean_end_doubt(struct core *core)
     end->unpublished = (struct map){0};
 }
 
-/* A page stands for its chunks. If the page is given up, the file layer frees or publishes them. */
+/* A page stands for the chunks or pages that it refers to, which must have been stored before it.
+ * If the page is given up, the file layer frees or publishes them. */
 void clean_end_on_store(struct core *core, struct slice key, struct slice value)
 {
     struct clean_end *end = &core->retire->end;
@@ -60,7 +76,7 @@ void clean_end_on_store(struct core *core, struct slice key, struct slice value)
     if (end->is_in_doubt || !is_own(core, &piece))
         return;
     if (key_has_prefix(key, KEY_PAGES))
-        forget_extents(core, value, 0);
+        forget_children(core, value);
     if (end->unpublished.count < UNPUBLISHED_MAX)
         map_put(&end->unpublished, piece_key(&piece), end);
     else
