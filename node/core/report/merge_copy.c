@@ -5,11 +5,17 @@
  * a reference to that file becomes a sibling of the file's name. The new FILEID follows from the
  * loser's op, so a repeated task, or that of another replica, arrives at the same file.
  *
+ * The copy of an indexed record gets a new extent tree, which is built from the leaves up while the
+ * loser's is read. It has no usage tree; its next writer builds one. A flat record stays flat.
+ *
  * If a chunk is deleted before it is cloned, the task ends as a loss. The sweep frees the clones of
  * a task that did not finish. */
 #include "core/report/merge_task.h"
 
 #include "wire/file_names.h"
+#include "wire/page_cursor.h"
+
+enum { INDEX_ROWS_MAX = 128, ROOT_ROWS_MAX = 8 }; /* of the new tree */
 
 #define STATE(name) COPY_##name
 #define TO(name)    (1u << COPY_##name)
@@ -37,10 +43,12 @@ struct copy_task {
     struct file_names names;   /* those that are still to be read */
     struct slice name;
     struct file_pieces pieces; /* of the loser */
-    uint32_t pages_read;
-    struct blob *page;         /* the loser's page that is being copied, or NULL */
-    struct buf extents, pages; /* the rows of the new record */
-    struct buf new_page;
+    struct page_cursor cursor;
+    struct blob *page;  /* the extents of the loser's leaf that is being copied, or NULL */
+    struct buf extents; /* of the new record */
+    struct buf leaf;    /* the extents of the next new leaf */
+    struct buf levels[FILE_HEIGHT_MAX]; /* by height: the rows of new pages without a parent */
+    struct buf new_page;                /* the value that is being stored */
     struct slice rows;         /* the extents that are left, in `page` or else in `pieces` */
     struct slice tops;         /* see file_extent_is_hidden() */
     struct file_extent extent; /* the first of `rows` */
@@ -69,6 +77,49 @@ static struct toystore_bytes source_key(char text[PART_KEY_SIZE_MAX], const stru
     return key_part(text, KEY_CHUNKS, &copy->source, &copy->extent.chunk);
 }
 
+/* Makes a page of `rows`, and empties them. */
+static void begin_store(struct core *core, unsigned height, struct buf *rows)
+{
+    file_page_encode(&current(core)->new_page, FILE_TREE_EXTENTS, height, buf_slice(rows));
+    rows->size = 0;
+    go_on(core, COPY_STORE_PAGE);
+}
+
+/* Returns the greatest height at which new pages have no parent; 0 if there are none. */
+static unsigned top_height(const struct copy_task *copy)
+{
+    unsigned height = FILE_HEIGHT_MAX - 1;
+    while (height > 0 && copy->levels[height].size == 0)
+        height--;
+    return height;
+}
+
+/* Gives a parent to the lowest level that needs one. Returns false if none does. Once the tree
+ * `is_complete`, only a few roots of one height may remain. */
+static bool begin_index_page(struct core *core, bool is_complete)
+{
+    struct copy_task *copy = current(core);
+    unsigned top = top_height(copy);
+    for (unsigned height = 0; copy->pieces.is_indexed && height <= top; height++) {
+        size_t rows_max = !is_complete ? INDEX_ROWS_MAX - 1 : height == top ? ROOT_ROWS_MAX : 0;
+        if (copy->levels[height].size > rows_max * FILE_INDEX_SIZE) {
+            begin_store(core, height + 1, &copy->levels[height]);
+            return true;
+        }
+    }
+    return false;
+}
+
+static void next_page(struct core *core)
+{
+    if (begin_index_page(core, false))
+        return;
+    if (page_cursor_next(&current(core)->cursor))
+        go_on(core, COPY_READ_PAGE);
+    else if (!begin_index_page(core, true))
+        go_on(core, COPY_RECORD);
+}
+
 /* Leaves out the extents of a page that the record's own hide, since their chunks may be gone. */
 static void next_piece(struct core *core)
 {
@@ -89,12 +140,13 @@ static void next_piece(struct core *core)
         }
         if (clone != NULL)
             extent->chunk = *clone;
-        file_extent_put(copy->page != NULL ? &copy->new_page : &copy->extents, extent);
+        file_extent_put(copy->page != NULL ? &copy->leaf : &copy->extents, extent);
     }
     blob_unref(&copy->page);
-    go_on(core, copy->new_page.size > 0                      ? COPY_STORE_PAGE
-                : copy->pages_read < copy->pieces.page_count ? COPY_READ_PAGE
-                                                             : COPY_RECORD);
+    if (copy->leaf.size > 0)
+        begin_store(core, 0, &copy->leaf);
+    else
+        next_page(core);
 }
 
 static void add_clone(struct core *core, struct op_id name)
@@ -187,22 +239,20 @@ static void fetch_chunk(struct core *core, struct operation *operation)
     fetch(core, source_key(text, current(core)), chunk_on_fetched);
 }
 
-static struct file_page current_page(const struct copy_task *copy)
-{
-    struct file_page page;
-    file_page_at(&copy->pieces, copy->pages_read, &page);
-    return page;
-}
-
 static void page_on_fetched(struct core *core, uint64_t handle,
                             const struct toystore_result *result)
 {
     (void)handle;
     struct copy_task *copy = current(core);
-    if (!has_fetched(core, result, current_page(copy).checksum))
+    struct slice extents;
+    if (!has_fetched(core, result, copy->cursor.page.checksum))
         return;
-    copy->page = blob_copy(slice_public(result->versions[0].value));
-    copy->pages_read++;
+    if (page_cursor_enter(&copy->cursor, slice_public(result->versions[0].value), &extents) != 0) {
+        merge_task_end(core, TASK_LOST);
+        return;
+    }
+    merge_task_note_progress(core);
+    copy->page = blob_copy(extents);
     copy->rows = blob_slice(copy->page);
     copy->tops = copy->pieces.extents;
     next_piece(core);
@@ -212,8 +262,8 @@ static void fetch_page(struct core *core, struct operation *operation)
 {
     (void)operation;
     char text[PART_KEY_SIZE_MAX];
-    struct file_page page = current_page(current(core));
-    fetch(core, key_part(text, KEY_PAGES, &current(core)->source, &page.page), page_on_fetched);
+    const struct copy_task *copy = current(core);
+    fetch(core, key_part(text, KEY_PAGES, &copy->source, &copy->cursor.page.page), page_on_fetched);
 }
 
 static void page_on_stored(struct core *core, uint64_t handle, const struct toystore_result *result)
@@ -224,12 +274,15 @@ static void page_on_stored(struct core *core, uint64_t handle, const struct toys
         merge_task_retry(core);
         return;
     }
-    file_page_put(&copy->pages,
-                  &(struct file_page){.page = copy->stored,
-                                      .rows = (uint32_t)(copy->new_page.size / FILE_EXTENT_SIZE),
-                                      .checksum = hash64(buf_slice(&copy->new_page))});
+    struct file_page page;
+    int error = file_page_describe(buf_slice(&copy->new_page), &page);
+    assert(error == 0); /* its rows come from intact pages, in their order */
+    page.page = copy->stored;
+    page.checksum = hash64(buf_slice(&copy->new_page));
+    (copy->pieces.is_indexed ? file_index_put : file_page_put)(&copy->levels[page.height], &page);
     copy->new_page.size = 0;
-    next_piece(core);
+    merge_task_note_progress(core);
+    next_page(core);
 }
 
 static void store_page(struct core *core, struct operation *operation)
@@ -351,7 +404,8 @@ static void put_record(struct core *core, struct operation *operation)
     char text[PART_KEY_SIZE_MAX];
     struct buf cloned = {0}, value = {0};
     file_pieces_replace(&cloned, merge_task_current(core)->loser.value, buf_slice(&copy->extents),
-                        buf_slice(&copy->pages));
+                        buf_slice(&copy->levels[top_height(copy)]));
+    file_pieces_clear_notes(&cloned); /* they describe the loser's chunks and pages */
     file_names_encode(&value, buf_slice(&cloned), &(struct file_names){.items = &name, .count = 1});
     buf_free(&cloned);
     struct version record = {.op.session = copy->session,
@@ -375,7 +429,9 @@ static void copy_free(void *state)
     struct copy_task *copy = state;
     blob_unref(&copy->page);
     buf_free(&copy->extents);
-    buf_free(&copy->pages);
+    buf_free(&copy->leaf);
+    for (size_t height = 0; height < ARRAY_COUNT(copy->levels); height++)
+        buf_free(&copy->levels[height]);
     buf_free(&copy->new_page);
     map_free(&copy->clones);
 }
@@ -394,5 +450,6 @@ void merge_copy_begin(struct core *core, struct merge_task *task)
         return;
     }
     copy->rows = copy->pieces.extents;
+    page_cursor_start(&copy->cursor, &task->arena, &copy->pieces, WALK_EXTENT_TREE);
     go_on(core, COPY_EARLIER);
 }
