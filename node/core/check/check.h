@@ -1,4 +1,4 @@
-/* check: follows the live tree and every snapshot from names to file records, extent pages and
+/* check: follows the live tree and every snapshot from names to file records, pages and
  * chunks, and reports what is lost, has too few copies, or is not referenced (PROTOCOL 19). A check
  * changes no file. It stores its result, and adds lost files to the record of losses. */
 #ifndef TOYSTORE_CORE_CHECK_H

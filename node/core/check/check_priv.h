@@ -117,7 +117,7 @@ void stream_take(struct core *core, struct check *check, enum stream_id id, stru
 /* Returns the number of copies or shards that the key should have. */
 unsigned scanned_wanted(const struct core *core, const struct scanned *scanned);
 
-/* ---- fetch.c: the values of extent pages, and of copies of old versions ---- */
+/* ---- fetch.c: the values of pages, and of copies of old versions ---- */
 
 enum fetch_state { FETCH_WAITS, FETCH_DONE, FETCH_UNREADABLE };
 
@@ -219,32 +219,40 @@ struct file_version {
 /* A chunk or page that a version refers to. */
 struct part {
     struct op_id name;
-    view_set views; /* that cannot be read without it; 0: newer extents hide all of it */
-    bool was_seen, is_unreadable;
+    view_set views;      /* that cannot be read without it; 0: newer extents hide all of it */
+    view_set unreadable; /* those of the views for which the page is missing or not intact */
 };
 
-struct parts {
-    struct part *items; /* by name, once they are complete */
-    size_t count, capacity;
+enum { PAGES_AHEAD = 8 };
+
+/* A row that refers to a page, and the views that have that row. */
+struct wanted_page {
+    uint8_t row[FILE_INDEX_SIZE];
+    view_set views;
 };
 
 struct file_parts {
+    enum { PARTS_RECORDS, PARTS_PAGES, PARTS_COMPLETE } step;
     struct file_version *versions;
     size_t version_count;
-    struct parts pages;
-    size_t next_page;      /* of `pages`, to be read */
-    size_t compared_pages; /* with the stored ones */
-    bool has_pages;        /* `pages` is complete */
-    view_set unreadable;   /* views whose record cannot be read or decoded */
+    unsigned height;                       /* of the pages that are being read */
+    uint32_t lower_heights;                /* a bit for each height in SORTER_LOWER_ROWS */
+    struct wanted_page ahead[PAGES_AHEAD]; /* taken from SORTER_PAGE_ROWS */
+    size_t ahead_count;
+    uint64_t chunk_records, merged_chunks; /* in SORTER_CHUNKS: now, and after the last merge */
+    view_set unreadable;                   /* views whose record cannot be read or decoded */
+    bool has_unreadable_page;
 };
 
-/* Reads the file's copies and pages, and fills `pages` and SORTER_CHUNKS. Returns true once they
- * are complete; otherwise check_continue() is called when there is news. */
+/* Reads the file's copies and pages, and fills SORTER_PAGES and SORTER_CHUNKS. Returns true once
+ * they are complete; otherwise check_continue() is called when there is news. */
 bool extents_continue(struct core *core, struct check *check);
-/* Completes `part` as the next chunk of SORTER_CHUNKS. Zero `part` to get the one after it. */
-enum stream_state extents_next_chunk(struct core *core, struct check *check, struct part *part);
-struct part *parts_find(const struct parts *parts, const struct op_id *name);
-void file_parts_free(struct file_parts *parts);
+/* Completes `part` as the next page or chunk that the versions need, depending on the stream. Zero
+ * `part` to get the one after it. */
+enum stream_state extents_next_part(struct core *core, struct check *check, enum stream_id id,
+                                    struct part *part);
+/* Frees the parts of the current file, and clears their sorters. */
+void file_parts_free(struct check *check);
 
 /* ---- files.c ---- */
 
@@ -280,9 +288,9 @@ struct checked_file {
     struct needed_copy *copies;
     struct arena arena;
     struct file_parts parts;
-    struct part chunk;      /* the least that the versions need and that has not been compared */
+    struct part needed;     /* the least that the versions need and that has not been compared */
     bool has_unreferenced;  /* in the previous pass */
-    bool may_use_any_chunk; /* its record is unreadable, or new, or the file is open */
+    bool may_use_any_chunk; /* a record or page is unreadable, or the file is new or open */
 };
 
 void check_files_begin(struct check *check);
@@ -398,6 +406,9 @@ enum sorter_id {
     SORTER_REFERENCES,         /* by FILEID */
     SORTER_FILE_NAMES,         /* of the current file: references */
     SORTER_CHUNKS,             /* of the current file: the views that need each chunk */
+    SORTER_PAGES,              /* likewise for each page that has been read */
+    SORTER_PAGE_ROWS,          /* of the current file: the rows of the unread pages */
+    SORTER_LOWER_ROWS,         /* those of them that wait for a later round; see extents.c */
     SORTER_SUSPECTS,
     SORTER_SUSPECT_FILES, /* by FILEID: whether it has an unreferenced chunk */
     SORTERS

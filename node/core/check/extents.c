@@ -1,82 +1,170 @@
-/* extents: finds the extent pages and chunks that the versions of one file need. A page that
- * several versions share is read once. The extents in a record hide those of its pages, and a chunk
- * that is hidden altogether may have been freed. */
+/* extents: finds the pages and chunks that the versions of one file need. The extents in a record
+ * hide those of its pages, and a chunk that is hidden altogether may have been freed.
+ *
+ * The trees of all versions are read together, in one *round* for each height from the top down. A
+ * round sorts the rows that refer to its pages by name. A page that several versions share is
+ * therefore read once, after all its parents, and no list of pages is in memory. */
 #include "core/check/check_priv.h"
+
+#include "wire/page_cursor.h"
 
 #include <stdlib.h>
 
-enum { PAGES_AHEAD = 8 };
+static_assert(FILE_HEIGHT_MAX <= 32, "lower_heights has a bit for each height");
 
-static int part_compare(const void *a, const void *b)
+void file_parts_free(struct check *check)
 {
-    return op_id_compare(&((const struct part *)a)->name, &((const struct part *)b)->name);
-}
-
-/* Sorts the parts, and merges those with one name. */
-static void parts_sort(struct parts *parts)
-{
-    size_t kept = 0;
-    if (parts->count > 1)
-        qsort(parts->items, parts->count, sizeof *parts->items, part_compare);
-    for (size_t i = 0; i < parts->count; i++) {
-        if (kept > 0 && op_id_equal(&parts->items[kept - 1].name, &parts->items[i].name))
-            parts->items[kept - 1].views |= parts->items[i].views;
-        else
-            parts->items[kept++] = parts->items[i];
-    }
-    parts->count = kept;
-}
-
-static void parts_add(struct parts *parts, const struct op_id *name, view_set views)
-{
-    if (parts->count == parts->capacity) {
-        parts_sort(parts);
-        parts->capacity = max_size(max_size(16, parts->capacity), 2 * parts->count);
-        parts->items = base_realloc(parts->items, parts->capacity * sizeof *parts->items);
-    }
-    parts->items[parts->count++] = (struct part){.name = *name, .views = views};
-}
-
-struct part *parts_find(const struct parts *parts, const struct op_id *name)
-{
-    struct part wanted = {.name = *name};
-    return parts->count > 0
-               ? bsearch(&wanted, parts->items, parts->count, sizeof wanted, part_compare)
-               : NULL;
-}
-
-void file_parts_free(struct file_parts *parts)
-{
+    struct file_parts *parts = &check->file.parts;
     for (size_t i = 0; i < parts->version_count; i++)
         blob_unref(&parts->versions[i].value);
     free(parts->versions);
-    free(parts->pages.items);
     *parts = (struct file_parts){0};
+    sorter_clear(&check->sorters[SORTER_CHUNKS]);
+    sorter_clear(&check->sorters[SORTER_PAGES]);
+    sorter_clear(&check->sorters[SORTER_PAGE_ROWS]);
+    sorter_clear(&check->sorters[SORTER_LOWER_ROWS]);
 }
 
-/* ---- chunks ---- */
+/* ---- SORTER_CHUNKS and SORTER_PAGES ----
+ *
+ * The key is a name. The value has the views, and then the unreadable ones if there are any. */
+
+static void part_add(struct sorter *sorter, const struct part *part)
+{
+    uint8_t key[OP_KEY_SIZE];
+    assert(part->name.sequence != 0);
+    SORTER_ADD(sorter, op_key(key, &part->name), BYTES_OF(part->views),
+               slice_of(&part->unreadable, part->unreadable != 0 ? sizeof part->unreadable : 0));
+}
+
+/* Merges the record into `part`, which may be zeroed. Returns false if it has another name. */
+static bool part_merge(struct part *part, struct sorter_record record)
+{
+    struct op_id name = op_of_key(record.key.data);
+    view_set views, unreadable = 0;
+    if (part->name.sequence != 0 && !op_id_equal(&name, &part->name))
+        return false;
+    struct slice rest = sorter_value_take(record.value, &views, sizeof views);
+    if (rest.size > 0)
+        sorter_value_take(rest, &unreadable, sizeof unreadable);
+    *part = (struct part){name, part->views | views, part->unreadable | unreadable};
+    return true;
+}
+
+enum stream_state extents_next_part(struct core *core, struct check *check, enum stream_id id,
+                                    struct part *part)
+{
+    struct sorter *sorter = &check->sorters[id == STREAM_OF_PAGES ? SORTER_PAGES : SORTER_CHUNKS];
+    for (struct sorter_record record; check_sorters_ready(core, check); sorter_pop(sorter)) {
+        if (!sorter_peek(sorter, &record))
+            return part->name.sequence != 0 ? STREAM_HAS_KEY : STREAM_AT_END;
+        if (!part_merge(part, record))
+            return STREAM_HAS_KEY;
+    }
+    return STREAM_WAITS;
+}
 
 static void add_chunk(struct check *check, const struct op_id *name, view_set views)
 {
-    uint8_t key[OP_KEY_SIZE];
-    assert(name->sequence != 0);
-    SORTER_ADD(&check->sorters[SORTER_CHUNKS], op_key(key, name), BYTES_OF(views));
+    part_add(&check->sorters[SORTER_CHUNKS], &(struct part){.name = *name, .views = views});
+    check->file.parts.chunk_records++;
 }
 
-enum stream_state extents_next_chunk(struct core *core, struct check *check, struct part *part)
+/* In a job: leaves one record for each chunk in SORTER_CHUNKS. */
+static void merge_chunks(struct check *check)
 {
-    struct sorter *chunks = &check->sorters[SORTER_CHUNKS];
-    for (struct sorter_record record; check_sorters_ready(core, check); sorter_pop(chunks)) {
-        if (!sorter_peek(chunks, &record))
-            return part->name.sequence != 0 ? STREAM_HAS_KEY : STREAM_AT_END;
-        struct op_id name = op_of_key(record.key.data);
-        view_set views;
-        if (part->name.sequence != 0 && !op_id_equal(&name, &part->name))
-            return STREAM_HAS_KEY;
-        sorter_value_take(record.value, &views, sizeof views);
-        *part = (struct part){.name = name, .views = part->views | views};
+    struct file_parts *parts = &check->file.parts;
+    struct sorter *chunks = &check->sorters[SORTER_CHUNKS], all = *chunks;
+    struct sorter_record record;
+    sorter_init(chunks, &check->scratch);
+    sorter_seal(&all);
+    parts->chunk_records = 0;
+    while (sorter_peek(&all, &record)) {
+        struct part chunk = {0};
+        while (part_merge(&chunk, record)) {
+            sorter_pop(&all);
+            if (!sorter_peek(&all, &record))
+                break;
+        }
+        add_chunk(check, &chunk.name, chunk.views);
     }
-    return STREAM_WAITS;
+    sorter_clear(&all);
+    parts->merged_chunks = parts->chunk_records;
+}
+
+/* Each extent of each snapshot adds a record. Merging them whenever their number has doubled keeps
+ * the temporary file in proportion to the chunks. Returns false if it has started that job. */
+static bool chunks_are_merged(struct core *core, struct check *check)
+{
+    const struct file_parts *parts = &check->file.parts;
+    uint64_t slack = check->scratch.buffer_size; /* in records: about 44 buffers */
+    if (parts->chunk_records < 2 * parts->merged_chunks + slack)
+        return true;
+    check_start_job(core, check, merge_chunks);
+    return false;
+}
+
+/* ---- SORTER_PAGE_ROWS and SORTER_LOWER_ROWS ----
+ *
+ * The key is the page's name and then the row, because the rows of one page may differ: a flat one
+ * has no summary, and one may be wrong. The value has the views. */
+
+static void add_row(struct check *check, const struct file_page *page, view_set views)
+{
+    uint8_t name[OP_KEY_SIZE];
+    struct buf key = {0};
+    buf_append(&key, op_key(name, &page->page).data, sizeof name);
+    file_index_put(&key, page);
+    SORTER_ADD(&check->sorters[SORTER_LOWER_ROWS], buf_slice(&key), BYTES_OF(views));
+    buf_free(&key);
+    check->file.parts.lower_heights |= UINT32_C(1) << page->height;
+}
+
+/* Begins the round of the greatest height that has rows. Returns false if none has. */
+static bool begin_round(struct check *check)
+{
+    struct file_parts *parts = &check->file.parts;
+    struct sorter *rows = &check->sorters[SORTER_PAGE_ROWS];
+    sorter_clear(rows);
+    if (parts->lower_heights == 0)
+        return false;
+    for (parts->height = 0; parts->lower_heights >> parts->height > 1;)
+        parts->height++;
+    parts->lower_heights = 0;
+    *rows = check->sorters[SORTER_LOWER_ROWS];
+    sorter_init(&check->sorters[SORTER_LOWER_ROWS], &check->scratch);
+    sorter_seal(rows);
+    return true;
+}
+
+static struct file_page page_of(const uint8_t row[FILE_INDEX_SIZE])
+{
+    return file_index_row(slice_of(row, FILE_INDEX_SIZE), 0);
+}
+
+/* Fills `ahead` with the next rows of this round, and passes the roots of lower trees on to the
+ * next round. Returns false if it has started a job. */
+static bool take_rows(struct core *core, struct check *check)
+{
+    struct file_parts *parts = &check->file.parts;
+    struct sorter *rows = &check->sorters[SORTER_PAGE_ROWS];
+    for (struct sorter_record record; check_sorters_ready(core, check); sorter_pop(rows)) {
+        if (!sorter_peek(rows, &record))
+            return true;
+        struct wanted_page wanted, *end = parts->ahead + parts->ahead_count;
+        memcpy(wanted.row, record.key.data + OP_KEY_SIZE, sizeof wanted.row);
+        sorter_value_take(record.value, &wanted.views, sizeof wanted.views);
+        struct file_page page = page_of(wanted.row);
+        if (page.height < parts->height)
+            add_row(check, &page, wanted.views);
+        else if (end > parts->ahead && memcmp(end[-1].row, wanted.row, sizeof wanted.row) == 0)
+            end[-1].views |= wanted.views;
+        else if (parts->ahead_count < ARRAY_COUNT(parts->ahead))
+            parts->ahead[parts->ahead_count++] = wanted;
+        else
+            return true;
+    }
+    return false;
 }
 
 /* ---- records ---- */
@@ -87,7 +175,9 @@ static bool add_pieces(struct check *check, const struct file_version *version,
     for (uint32_t i = 0; i < pieces->page_count; i++) {
         struct file_page page;
         file_page_at(pieces, i, &page);
-        parts_add(&check->file.parts.pages, &page.page, version->views);
+        if (page.page.sequence == 0)
+            return false;
+        add_row(check, &page, version->views);
     }
     for (struct slice rows = pieces->extents; rows.size > 0;) {
         struct file_extent extent;
@@ -149,63 +239,88 @@ static bool read_records(struct core *core, struct check *check)
 
 /* ---- pages ---- */
 
-static bool add_page(struct check *check, const struct part *page, struct slice value)
+static void add_extents(struct check *check, struct slice extents, view_set views)
 {
     const struct file_parts *parts = &check->file.parts;
-    struct slice *tops = base_alloc(parts->version_count * sizeof *tops);
-    struct file_extent extent;
+    struct sharer {
+        const struct file_version *version;
+        struct slice tops; /* see file_extent_is_hidden() */
+    } *sharers = base_alloc(parts->version_count * sizeof *sharers), *end = sharers;
     for (size_t i = 0; i < parts->version_count; i++)
-        tops[i] = parts->versions[i].pieces.extents;
-    while (file_extent_take(&value, 0, &extent) == 0) {
-        view_set views = 0;
-        for (size_t i = 0; i < parts->version_count; i++) {
-            const struct file_version *version = &parts->versions[i];
-            if ((version->views & page->views) &&
-                !file_extent_is_hidden(&version->pieces, &tops[i], &extent))
-                views |= version->views & page->views;
-        }
-        add_chunk(check, &extent.chunk, views);
+        if (parts->versions[i].views & views)
+            *end++ = (struct sharer){&parts->versions[i], parts->versions[i].pieces.extents};
+    for (struct file_extent extent; file_extent_take(&extents, 0, &extent) == 0;) {
+        view_set showing = 0;
+        for (struct sharer *sharer = sharers; sharer < end; sharer++)
+            if (!file_extent_is_hidden(&sharer->version->pieces, &sharer->tops, &extent))
+                showing |= sharer->version->views & views;
+        add_chunk(check, &extent.chunk, showing);
     }
-    free(tops);
-    return value.size == 0;
+    free(sharers);
 }
 
-static bool read_pages(struct core *core, struct check *check)
+/* `value` is NULL if the page cannot be fetched. */
+static void add_page(struct check *check, const struct wanted_page *wanted,
+                     const struct blob *value)
+{
+    struct file_page page = page_of(wanted->row);
+    bool is_intact = value != NULL && page_is_intact(&page, blob_slice(value));
+    part_add(&check->sorters[SORTER_PAGES],
+             &(struct part){page.page, wanted->views, is_intact ? 0 : wanted->views});
+    if (!is_intact) {
+        check->file.parts.has_unreadable_page = true;
+        return;
+    }
+    struct slice rows = file_page_rows(&page, blob_slice(value));
+    if (page.height == 0 && page.tree == FILE_TREE_EXTENTS)
+        add_extents(check, rows, wanted->views);
+    for (uint32_t i = 0; page.height > 0 && i < page.rows; i++) {
+        struct file_page child = file_index_row(rows, i);
+        add_row(check, &child, wanted->views);
+    }
+}
+
+static struct slice key_ahead(const struct check *check, size_t index, char text[PART_KEY_SIZE_MAX])
+{
+    struct op_id name = page_of(check->file.parts.ahead[index].row).page;
+    return slice_public(key_part(text, KEY_PAGES, &check->file.id, &name));
+}
+
+/* Reads the pages of the current round. Returns false if it has to wait. */
+static bool read_round(struct core *core, struct check *check)
 {
     struct file_parts *parts = &check->file.parts;
-    char text[PART_KEY_SIZE_MAX];
+    char text[PART_KEY_SIZE_MAX], next_text[PART_KEY_SIZE_MAX];
     struct blob *value;
-    for (; parts->next_page < parts->pages.count; parts->next_page++) {
-        if (!check_sorters_ready(core, check))
-            return false;
-        struct part *page = &parts->pages.items[parts->next_page];
-        struct slice key = slice_public(key_part(text, KEY_PAGES, &check->file.id, &page->name));
+    while (chunks_are_merged(core, check) && take_rows(core, check)) {
+        if (parts->ahead_count == 0)
+            return true;
+        struct slice key = key_ahead(check, 0, text);
         enum fetch_state state = fetch_value(core, check, key, &value);
-        if (state == FETCH_WAITS)
-            break;
-        page->is_unreadable = state != FETCH_DONE || !add_page(check, page, blob_slice(value));
-        fetch_drop(check, key);
+        if (state == FETCH_WAITS) {
+            for (size_t i = 1; i < parts->ahead_count; i++)
+                fetch_value(core, check, key_ahead(check, i, text), &value);
+            return false;
+        }
+        add_page(check, &parts->ahead[0], state == FETCH_DONE ? value : NULL);
+        if (parts->ahead_count == 1 || !slice_equal(key, key_ahead(check, 1, next_text)))
+            fetch_drop(check, key);
+        memmove(parts->ahead, parts->ahead + 1, --parts->ahead_count * sizeof *parts->ahead);
     }
-    size_t end = min_size(parts->pages.count, parts->next_page + PAGES_AHEAD);
-    for (size_t i = parts->next_page + 1; i < end; i++)
-        fetch_value(
-            core, check,
-            slice_public(key_part(text, KEY_PAGES, &check->file.id, &parts->pages.items[i].name)),
-            &value);
-    return parts->next_page == parts->pages.count;
+    return false;
 }
 
 bool extents_continue(struct core *core, struct check *check)
 {
     struct file_parts *parts = &check->file.parts;
-    if (!parts->has_pages) {
-        if (!read_records(core, check))
-            return false;
-        parts_sort(&parts->pages);
-        parts->has_pages = true;
+    assert(parts->step != PARTS_COMPLETE);
+    while (parts->step == PARTS_RECORDS ? read_records(core, check) : read_round(core, check)) {
+        parts->step = begin_round(check) ? PARTS_PAGES : PARTS_COMPLETE;
+        if (parts->step == PARTS_COMPLETE) {
+            sorter_seal(&check->sorters[SORTER_PAGES]);
+            sorter_seal(&check->sorters[SORTER_CHUNKS]);
+            return true;
+        }
     }
-    if (!read_pages(core, check))
-        return false;
-    sorter_seal(&check->sorters[SORTER_CHUNKS]);
-    return true;
+    return false;
 }

@@ -1,4 +1,4 @@
-/* files: the second half of a pass. File records, extent pages, chunks and the references from the
+/* files: the second half of a pass. File records, pages, chunks and the references from the
  * first half are all ordered by FILEID, so they are joined one file at a time. The first pass takes
  * every file in its scope, and later passes only those with a suspect. */
 #include "core/check/check_priv.h"
@@ -18,10 +18,9 @@ void checked_file_free(struct check *check)
 {
     struct checked_file *file = &check->file;
     sorter_clear(&check->sorters[SORTER_FILE_NAMES]);
-    sorter_clear(&check->sorters[SORTER_CHUNKS]);
     buf_free(&file->live_names);
     arena_free(&file->arena);
-    file_parts_free(&file->parts);
+    file_parts_free(check);
     *file = (struct checked_file){.step = FILE_NEXT};
 }
 
@@ -241,8 +240,8 @@ static void note_part(const struct core *core, struct check *check, const struct
 {
     struct suspect like = {.key = scanned->key, .file = check->file.id, .views = part->views};
     view_set lost = scanned->deleted ? part->views & VIEW_LIVE : 0;
-    if (part->is_unreadable && scanned->absent == 0)
-        lost = part->views;
+    if (scanned->absent == 0)
+        lost |= part->unreadable;
     like.views &= ~lost;
     if (like.views != 0)
         suspect_note_copies(core, check, scanned, like);
@@ -261,8 +260,8 @@ static void note_unreferenced(struct check *check, const struct scanned *scanned
         check_may_write(check, &name->session))
         return;
     /* Every version of the record, and every page of each, has been read. */
-    assert(file->parts.has_pages && file->parts.next_page == file->parts.pages.count);
-    assert(file->parts.unreadable == 0);
+    assert(file->parts.step == PARTS_COMPLETE);
+    assert(file->parts.unreadable == 0 && !file->parts.has_unreadable_page);
     suspect_note(check, &(struct suspect){.kind = CHECK_UNREFERENCED,
                                           .key = scanned->key,
                                           .file = file->id,
@@ -276,10 +275,8 @@ static void check_part(const struct core *core, struct check *check, enum stream
 {
     struct op_id name = key_part_name(scanned->key);
     bool is_referenced = part != NULL;
-    if (part != NULL) {
-        check->file.may_use_any_chunk = check->file.may_use_any_chunk || part->is_unreadable;
+    if (part != NULL)
         note_part(core, check, scanned, part);
-    }
     for (struct needed_copy *copy = check->file.copies; copy != NULL; copy = copy->next) {
         if (copy->views == 0 || id != STREAM_OF_CHUNKS || !op_id_equal(&copy->name, &name))
             continue;
@@ -299,49 +296,19 @@ static void note_missing(const struct core *core, struct check *check, enum stre
     char text[PART_KEY_SIZE_MAX];
     struct scanned none = {
         .key = slice_public(key_part(text, prefixes[id], &check->file.id, &part->name))};
-    check->file.may_use_any_chunk = check->file.may_use_any_chunk || part->is_unreadable;
     note_part(core, check, &none, part);
 }
 
-static bool read_pages(struct core *core, struct check *check)
+/* Joins the pages or chunks that the versions need with the stored ones. Both are in name order. */
+static bool join_parts(struct core *core, struct check *check, enum stream_id id)
 {
-    struct file_parts *parts = &check->file.parts;
+    struct part *needed = &check->file.needed;
     struct scanned scanned;
     struct slice key;
     for (;;) {
-        enum stream_state state = check_sorters_ready(core, check)
-                                      ? peek_own(core, check, STREAM_OF_PAGES, &key)
-                                      : STREAM_WAITS;
-        if (state == STREAM_WAITS)
-            return false;
-        if (state == STREAM_AT_END)
-            break;
-        struct op_id name = key_part_name(key);
-        struct part *page = parts_find(&parts->pages, &name);
-        if (page != NULL)
-            page->was_seen = true;
-        stream_take(core, check, STREAM_OF_PAGES, NULL, key, &scanned);
-        check_part(core, check, STREAM_OF_PAGES, page, &scanned);
-    }
-    for (; parts->compared_pages < parts->pages.count; parts->compared_pages++) {
-        if (!check_sorters_ready(core, check))
-            return false;
-        if (!parts->pages.items[parts->compared_pages].was_seen)
-            note_missing(core, check, STREAM_OF_PAGES, &parts->pages.items[parts->compared_pages]);
-    }
-    return true;
-}
-
-/* Joins the chunks that the versions need with those that are stored. Both are ordered by name. */
-static bool read_chunks(struct core *core, struct check *check)
-{
-    struct part *needed = &check->file.chunk;
-    struct scanned scanned;
-    struct slice key;
-    for (;;) {
-        enum stream_state wanted = extents_next_chunk(core, check, needed);
+        enum stream_state wanted = extents_next_part(core, check, id, needed);
         enum stream_state stored =
-            wanted != STREAM_WAITS ? peek_own(core, check, STREAM_OF_CHUNKS, &key) : STREAM_WAITS;
+            wanted != STREAM_WAITS ? peek_own(core, check, id, &key) : STREAM_WAITS;
         if (stored == STREAM_WAITS || (stored == STREAM_AT_END && wanted == STREAM_AT_END))
             return stored == STREAM_AT_END;
         int order = stored == STREAM_AT_END ? -1 : 1;
@@ -350,10 +317,10 @@ static bool read_chunks(struct core *core, struct check *check)
             order = name.sequence != 0 ? op_id_compare(&needed->name, &name) : 1;
         }
         if (order < 0) {
-            note_missing(core, check, STREAM_OF_CHUNKS, needed);
+            note_missing(core, check, id, needed);
         } else {
-            stream_take(core, check, STREAM_OF_CHUNKS, NULL, key, &scanned);
-            check_part(core, check, STREAM_OF_CHUNKS, order == 0 ? needed : NULL, &scanned);
+            stream_take(core, check, id, NULL, key, &scanned);
+            check_part(core, check, id, order == 0 ? needed : NULL, &scanned);
         }
         if (order <= 0)
             *needed = (struct part){0};
@@ -424,18 +391,19 @@ static bool take_step(struct core *core, struct check *check)
         if (!extents_continue(core, check))
             return false;
         note_record_lost(check, file->parts.unreadable);
-        file->may_use_any_chunk = file->may_use_any_chunk || file->parts.unreadable != 0;
+        file->may_use_any_chunk = file->may_use_any_chunk || file->parts.unreadable != 0 ||
+                                  file->parts.has_unreadable_page;
         file->step = ask_if_open(core, check) ? FILE_IN_USE : FILE_PAGES;
         break;
     case FILE_IN_USE:
         return false;
     case FILE_PAGES:
-        if (!read_pages(core, check))
+        if (!join_parts(core, check, STREAM_OF_PAGES))
             return false;
         file->step = FILE_CHUNKS;
         break;
     case FILE_CHUNKS:
-        if (!read_chunks(core, check))
+        if (!join_parts(core, check, STREAM_OF_CHUNKS))
             return false;
         note_unseen_copies(core, check);
         file->step = FILE_END;

@@ -6,7 +6,7 @@ loss      records a loss whose cause is PATH
 alias     gives the directory a further name, which is a fourth argument
 record    deletes the file record, and leaves its name
 chunk     deletes a chunk of the file, also from the snapshots
-page      likewise an extent page
+page      likewise the first page that the record names, which may be an index page
 paged     likewise a chunk that only an extent page names
 stray     stores a chunk of the file that its record does not name
 annex     deletes all files of the only annex whose name begins with PATH, such as lists or versions
@@ -26,6 +26,8 @@ GET, PUT, LIST, STORE, FETCH = 0, 1, 2, 3, 4
 DELETE, DIRECTORY, INTERNAL = 2, 3, 6
 NO_OP = [bytes(12), 0]
 EXTENT_SIZE = 48
+INDEXED = 3  # the first format of a record with trees of pages
+PAGE_MARK = b'\xff'  # ends the header of every page but an extent leaf
 SMALL_MAX = 32 << 10
 SIZE = 4  # its place among the attributes
 
@@ -82,10 +84,16 @@ def part_name(row):
 
 def extents_and_pages(record):
     names, extents = struct.unpack('<HI', record[2:8])
-    at = 36
+    at = 45 if record[0] >= INDEXED else 36
     for _ in range(names):
         at += 2 + struct.unpack('<H', record[at:at + 2])[0]
     return record[at:at + extents * EXTENT_SIZE], record[at + extents * EXTENT_SIZE:]
+
+
+def first_leaf(file, rows):
+    """Returns the extents of the first leaf below these rows of pages."""
+    page = call(FETCH, f'.toystore/pages/{file}/{part_name(rows)}')[1]
+    return first_leaf(file, page[8:]) if page[7:8] == PAGE_MARK else page
 
 
 def damage_annex_entry(key):
@@ -137,7 +145,7 @@ def main():
         call(STORE, f'.toystore/pages/{file}/{part_name(pages)}', DELETE, time_us=1)
     else:
         if action == 'paged':
-            extents = call(FETCH, f'.toystore/pages/{file}/{part_name(pages)}')[1]
+            extents = first_leaf(file, pages)
         call(STORE, f'.toystore/chunks/{file}/{part_name(extents[16:])}', DELETE, time_us=1)
 
 
