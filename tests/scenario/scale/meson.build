@@ -9,3 +9,8 @@ foreach name, wrapped : {'check_attempts': 'survey_start', 'check_size': 'base_r
   scenarios += {'scale/' + name: program}
   test('scenario_' + name, program, suite: 'scenario', timeout: 120)
 endforeach
+test('scenario_page_readers',
+     executable('scenario_page_readers', 'test_page_readers.c', include_directories: include,
+                link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads],
+                link_args: ['-Wl,--wrap=base_realloc', '-Wl,--wrap=coord_fetch']),
+     suite: 'scenario', timeout: 120)
