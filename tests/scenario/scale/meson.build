@@ -13,4 +13,4 @@ test('scenario_page_readers',
      executable('scenario_page_readers', 'test_page_readers.c', include_directories: include,
                 link_with: scenario_lib, dependencies: [cmocka, rocksdb, threads],
                 link_args: ['-Wl,--wrap=base_realloc', '-Wl,--wrap=coord_fetch']),
-     suite: 'scenario', timeout: 120)
+     suite: 'scenario', timeout: 300)

@@ -18,7 +18,7 @@
 
 #include <sys/stat.h>
 
-enum { SWEPT_MS = 45000, PARTS_MAX = 40000, CHUNKS = 16, NODES = 3 };
+enum { SWEPT_MS = 45000, PARTS_MAX = 70000, CHUNKS = 16, NODES = 3 };
 
 #define NAME       "image"
 #define CHUNK_SIZE sizeof(uint64_t)
@@ -312,7 +312,7 @@ static void search_begin(const char *prefix, const struct op_id *name)
 
 static enum chunk_user search_finish(void)
 {
-    cluster_run_until(&search.is_done, 60000);
+    cluster_run_until(&search.is_done, 3600000);
     return search.user;
 }
 
@@ -582,8 +582,11 @@ static void displace(struct tree_record record, uint64_t extent_count)
     loser.op = core_op_new(cluster_core(writer));
     loser.checksum = version_checksum(&loser);
     cluster_resume(0, resume_to(displace_in_core, 0, 0));
-    cluster_run_ms(30000);
-    assert_false(merge_tasks_are_pending(cluster_core(0)));
+    for (unsigned ms = 0; merge_tasks_are_pending(cluster_core(0)); ms += 1000) {
+        assert_in_range(ms, 0, 3600000);
+        cluster_run_ms(1000);
+    }
+    cluster_run_ms(5000); /* a loss is recorded meanwhile */
 }
 
 static struct slice read_copy(const struct op_id *copy, const char *prefix,
@@ -671,6 +674,34 @@ static void a_version_with_a_page_that_does_not_fit_is_a_loss(void **state)
     assert_int_equal(cluster_get(0, KEY_LOSSES)->status, TOYSTORE_OK);
 }
 
+/* ---- a disk image ---- */
+
+/* Each walk over the tree takes minutes. */
+static void the_jobs_end_for_60000_pages(void **state)
+{
+    enum { COUNT = 60000, LOAD_MS = 5 };
+    struct buf rows = {0};
+    (void)state;
+    start(1, false);
+    store_chunks(CHUNKS + 1);
+    tree_build(&rows, (struct tree_shape){FILE_TREE_EXTENTS, 2, 1, 128},
+               extents_of(0, COUNT, CHUNKS), store_page);
+    struct tree_record record = {.roots = keep(&rows)};
+    cluster_slow_reads(0, LOAD_MS, 0);
+    displace(record, COUNT);
+    assert_int_equal(cluster_get(0, NAME)->version_count, 2);
+    publish(record, COUNT);
+    uint64_t began_us = cluster_now_us();
+    assert_int_equal(user_of(KEY_CHUNKS, &chunks[CHUNKS]), USER_NONE);
+    assert_true(cluster_now_us() - began_us > UINT64_C(1000) * COUNT * LOAD_MS);
+    cluster_kill(writer);
+    for (unsigned minutes = 0; exists(KEY_CHUNKS, &chunks[CHUNKS]); minutes++) {
+        assert_in_range(minutes, 0, 30);
+        cluster_run_ms(MINUTE_MS);
+    }
+    assert_int_equal(cluster_core(0)->retire->sweep.deleted, 1);
+}
+
 #define TEST(name) cmocka_unit_test_teardown(name, stop)
 
 int main(void)
@@ -689,6 +720,7 @@ int main(void)
                                        TEST(a_raw_get_reads_the_extent_tree),
                                        TEST(the_copy_has_an_extent_tree_of_its_own),
                                        TEST(the_copy_of_a_flat_record_is_flat),
-                                       TEST(a_version_with_a_page_that_does_not_fit_is_a_loss)};
+                                       TEST(a_version_with_a_page_that_does_not_fit_is_a_loss),
+                                       TEST(the_jobs_end_for_60000_pages)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
