@@ -7,6 +7,7 @@
 #include "core/client_traffic.h"
 #include "core/collect/collect.h"
 #include "core/coord/lead.h"
+#include "core/coord/relay/relay_serve.h"
 #include "core/delegate/delegate.h"
 #include "core/history/audit.h"
 #include "core/history/history.h"
@@ -45,6 +46,7 @@ static bool needs_store(enum wire_method method)
     case METHOD_SETTLED:
     case METHOD_HINT_PUT:
     case METHOD_TRANSFER:
+    case METHOD_RELAY:
     case METHOD_LEAD:
     case METHOD_TREE:
     case METHOD_SUBTREE:
@@ -108,6 +110,7 @@ static handler *const handlers[METHOD_COUNT] = {
     [METHOD_SETTLED] = replica_handle,
     [METHOD_HINT_PUT] = replica_handle,
     [METHOD_TRANSFER] = replica_handle,
+    [METHOD_RELAY] = relay_handle,
     [METHOD_SYNC] = replica_handle,
     [METHOD_BODY] = replica_handle,
     [METHOD_KEEPS] = replica_handle,
@@ -181,6 +184,8 @@ void dispatch_request(struct core *core, const struct rpc_request *received)
         timed.origin.is_load = is_load(timed.method);
         timed.origin.size = (uint32_t)timed.params.size;
         timed.origin.began_us = core->now_us;
+        if (timed.method == METHOD_TRANSFER)
+            relay_on_transfer(core, request);
     }
     timed.origin.is_client = is_client_traffic(request);
     if (timed.origin.is_client)

@@ -71,6 +71,7 @@ void node_init(struct sim *sim, unsigned index, bool storing, unsigned seed_of)
     config->probe_interval_ms = sim->plan.probe_interval_ms;
     config->collect_min = sim->plan.collect_min;
     config->body_min = sim->plan.body_min;
+    config->relay_min = sim->seed % 11 != 0; /* clients relay chunks of any size */
     config->all_deltas = sim->seed % 4 >= 2; /* most simulated values are small */
     config->all_trees_deep = sim->seed % 5 == 3; /* and most simulated stores */
     config->omits_all_deleted = sim->seed % 7 < 4; /* and most simulated directories */

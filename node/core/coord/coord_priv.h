@@ -44,6 +44,11 @@ struct coord {
     struct timer own_timer;
     struct quota_relay *quota_relay; /* usage/quota_relay.c */
     struct sent_value *sent_values; /* put/sent_values.c */
+    struct relays *relays;          /* relay/relay_priv.h */
+    struct {
+        struct pool all;
+        struct map expected; /* struct expected_transfer -> the first that waits for it */
+    } relay_serves;          /* relay/relay_serve.c */
     struct {
         struct buf parked; /* struct rpc_request; not empty while a measurement runs */
         uint64_t valid_until_us;
@@ -87,6 +92,8 @@ void settle_refuse(struct core *core, settle_done_fn *done, uint64_t handle, uin
     P(name_log)                                                                                    \
     P(chunk_copy)                                                                                  \
     P(quota_relay)                                                                                 \
+    P(relay)                                                                                       \
+    P(relay_serve)                                                                                 \
     P(retry)                                                                                       \
     P(get) P(list) P(store) P(fetch) P(footprint) P(sync) P(members) P(put) P(sloppy) P(sum) P(use)
 #define PART(name)                                                                                 \

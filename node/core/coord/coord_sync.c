@@ -16,6 +16,7 @@
  * Enters from: ask.c. Leaves to: coord_get.c, coord_sync_repair.c, SYNC (replica_transfer.c). */
 #include "core/coord/coord_sync_priv.h"
 #include "core/coord/get/coord_get.h"
+#include "core/coord/relay/relay.h"
 #include "core/coord/stand_in.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
@@ -340,11 +341,11 @@ static void ask_member(struct core *core, struct coord_sync *sync, struct sync_m
     member->question = ++sync->questions;
     member->open = true;
     causes_on_request(core, &sync->causes, member->id, METHOD_SYNC);
-    rpc_call(core, member->id, METHOD_SYNC,
-             RPC_PARAMS(sync_request, {.keys = {member->count, buf_slice(&member->keys)},
-                                       .ops = {member->count, buf_slice(&member->ops)}}),
-             until_ms(core, sync->deadline_us, SYNC_TIMEOUT_MS), on_synced, sync->op.handle,
-             member->question);
+    relay_call_sync(core, member->id,
+                    RPC_PARAMS(sync_request, {.keys = {member->count, buf_slice(&member->keys)},
+                                              .ops = {member->count, buf_slice(&member->ops)}}),
+                    until_ms(core, sync->deadline_us, SYNC_TIMEOUT_MS), on_synced, sync->op.handle,
+                    member->question);
 }
 
 /* All owners as they are now, but for those that still work on the same question, or have answered

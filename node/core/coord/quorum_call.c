@@ -150,6 +150,17 @@ void quorum_send_one(struct core *core, struct quorum_call *call, unsigned membe
                    call->op.handle, index_of(call, member));
 }
 
+void quorum_send_relay(struct core *core, struct quorum_call *call, unsigned member, node_id relay,
+                       rpc_done_fn *answered)
+{
+    node_id to = call->tally.electorate.members[member];
+    call->asked |= 1U << member;
+    causes_on_request(core, &call->causes, to, call->method);
+    rpc_call(core, relay, METHOD_RELAY,
+             RPC_PARAMS(relay_request, {.key = call->key, .size = call->params->size, .to = to}),
+             timeout_ms_of(core, call), answered, call->op.handle, index_of(call, member));
+}
+
 void quorum_send_outsider(struct core *core, struct quorum_call *call, node_id id)
 {
     causes_on_request(core, &call->causes, id, call->method);

@@ -24,6 +24,12 @@ unsigned members_far(const struct core *core, node_id id)
     return member != NULL && protocol_allows(core, PROTOCOL_FAR) ? member->far : 0;
 }
 
+uint64_t members_far_us(const struct core *core, node_id id)
+{
+    unsigned level = (unsigned)min_size(members_far(core, id), FAR_MAX);
+    return level < FAR_MIN ? 0 : (uint64_t)FAR_US << (level - FAR_MIN);
+}
+
 /* Whether most other live storage nodes are beyond the limit of distance `level`. Once this node
  * has announced that level, the limit is a third lower, as hysteresis. */
 static bool is_far_from_most(const struct core *core, unsigned level)

@@ -23,6 +23,8 @@ uint64_t members_distance_us(const struct core *core, node_id id);
 /* How far it is from most others, as it says. 0: near; 2: more than 3 ms there and back, and each
  * further step is twice as far. */
 unsigned members_far(const struct core *core, node_id id);
+/* Returns the round-trip time that members_far() stands for, or 0 for a member that is near. */
+uint64_t members_far_us(const struct core *core, node_id id);
 /* A request to this member went unanswered: it is probed next. */
 void members_doubt(struct core *core, node_id id);
 

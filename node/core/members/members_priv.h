@@ -46,6 +46,11 @@ struct member_entry {
     unsigned trip_count;           /* so far */
 
     uint64_t stalled_until_us, refuses_until_us; /* coord/stand_in.c */
+    struct {
+        uint64_t took_us, took_until_us; /* of its recent chunks; forgotten at that time */
+        uint64_t avoided_until_us;
+        uint64_t turn; /* when it was last chosen, as a count of choices */
+    } relay;           /* coord/relay/relay_choice.c */
     struct spoken spoken; /* negotiate.c */
 
     /* progress.c */

@@ -251,6 +251,18 @@ uint64_t rpc_late_reply_us(const struct core *core)
     return core->rpc->late_reply_us;
 }
 
+/* A Relay is left out, because it waits for another member. */
+static const struct pending *oldest_open(struct peer *peer)
+{
+    LIST_EACH(link, &peer->open)
+    {
+        const struct pending *pending = container_of(link, struct pending, link);
+        if (pending->method != METHOD_RELAY)
+            return pending;
+    }
+    return NULL;
+}
+
 uint64_t rpc_longest_wait_us(const struct core *core, node_id id, enum wire_method *ret_method)
 {
     uint64_t longest_us = 0;
@@ -258,10 +270,8 @@ uint64_t rpc_longest_wait_us(const struct core *core, node_id id, enum wire_meth
     LIST_EACH(link, &core->rpc->peers)
     {
         struct peer *peer = container_of(link, struct peer, link);
-        if (peer->id != id || list_empty(&peer->open))
-            continue;
-        const struct pending *oldest = container_of(peer->open.next, struct pending, link);
-        if (core->now_us - oldest->sent_us > longest_us) {
+        const struct pending *oldest = peer->id == id ? oldest_open(peer) : NULL;
+        if (oldest != NULL && core->now_us - oldest->sent_us > longest_us) {
             longest_us = core->now_us - oldest->sent_us;
             *ret_method = (enum wire_method)oldest->method;
         }

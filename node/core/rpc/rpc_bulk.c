@@ -31,6 +31,13 @@ static bool writes_large_chunk(enum wire_method method, struct slice params, str
     return transfer.reason == TRANSFER_IMMUTABLE || key_is_chunk(item.key);
 }
 
+/* A Relay must use the connection of the Transfer that follows it. */
+static bool announces_large_chunk(enum wire_method method, struct slice params)
+{
+    struct relay_request relay;
+    return method == METHOD_RELAY && relay_request_decode(params, &relay) && is_bulk(relay.size);
+}
+
 static bool reads_chunk(enum wire_method method, struct slice params)
 {
     struct get_request get;
@@ -107,6 +114,8 @@ struct peer *peer_for_request(struct core *core, struct peer *main, struct pendi
     struct peer *peer = NULL;
     if (writes_large_chunk(method, params, &key)) {
         pending->chunk_hash = hash64(key);
+        peer = usable_lane(core, main, LANE_WRITES);
+    } else if (announces_large_chunk(method, params)) {
         peer = usable_lane(core, main, LANE_WRITES);
     } else if (reads_chunk(method, params)) {
         peer = least_busy_reader(core, main);

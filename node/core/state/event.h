@@ -253,6 +253,7 @@ struct core_config {
     int log_level;
     bool takes_parts;         /* the driver: values of batches may come in two parts */
     uint32_t body_min;        /* a chunk's value of this size or more is a body; 0: BODY_SIZE_MIN */
+    uint32_t relay_min;       /* for tests: a Transfer of this size is relayed; 0: RELAY_SIZE_MIN */
     uint32_t check_buffer_size; /* of each sorter of a check or a usage count; 0: the default */
     bool all_deltas;          /* sends a delta wherever one is possible, even if it saves nothing */
     bool all_trees_deep;      /* for tests: comparisons split even the smallest buckets */

@@ -6,11 +6,14 @@
  * quorum. Neither case makes the store sloppy, or repeats a write that is queued or done.
  *
  * A witness has no body of a file chunk, so it counts only in place of data replicas that are down
- * (stand_in.h). Those get their hints with the acknowledgement, even if they may yet reply. */
+ * (stand_in.h). Those get their hints with the acknowledgement, even if they may yet reply.
+ *
+ * A client sends a large chunk through one replica (relay/relay.h), and still gets every reply. */
 #include "base/bulk.h"
 #include "core/coord/get/coord_get.h"
 #include "core/coord/put/sent_values.h"
 #include "core/coord/put/store_payload.h"
+#include "core/coord/relay/relay.h"
 #include "core/coord/stand_in.h"
 #include "core/retire/clean_end.h"
 #include "core/retire/retire.h"
@@ -25,6 +28,7 @@ enum { BUSY_DOUBLINGS_MAX = 4, UNCODED_LOG_MS = 60000 };
 struct coord_store {
     struct quorum_call call;
     struct store_payload payload;
+    struct relay relay;
     unsigned w;
     bool strict, no_space;
     bool rewrites;   /* STORE_REWRITES */
@@ -43,6 +47,7 @@ enum { QUORUM_STATES(STORE), STORE_SLOPPY, STORE_BEHIND };
 static void store_ask(struct core *core, struct operation *operation);
 static void store_sloppy(struct core *core, struct operation *operation);
 static void store_behind(struct core *core, struct operation *operation);
+static void store_stale(struct core *core, struct operation *operation);
 static void store_end(struct core *core, struct operation *operation);
 
 #define STORE_ROWS(S)                                                                              \
@@ -51,7 +56,7 @@ static void store_end(struct core *core, struct operation *operation);
     S(SLOPPY, store_sloppy, TO(PAUSE) | TO(DONE))                                                  \
     S(BEHIND, store_behind, TO(DONE))                                                              \
     S(PAUSE, quorum_pause, TO(ASK) | TO(DONE))                                                     \
-    S(STALE, quorum_stale, TO(ASK) | TO(DONE))                                                     \
+    S(STALE, store_stale, TO(ASK) | TO(DONE))                                                      \
     S(DONE, store_end, 0)
 
 /* Who has gone on behind the answer has it at a quorum. */
@@ -75,8 +80,15 @@ static void store_move(struct core *core, struct coord_store *store, unsigned st
     operation_move(core, &store->call.op, state);
 }
 
+static void store_stale(struct core *core, struct operation *operation)
+{
+    relay_end(core, &store_of(operation)->relay);
+    quorum_stale(core, operation);
+}
+
 static void store_end(struct core *core, struct operation *operation)
 {
+    relay_end(core, &store_of(operation)->relay);
     payload_free(&store_of(operation)->payload);
     quorum_end(core, operation);
 }
@@ -184,17 +196,31 @@ static void note_reply(struct core *core, struct coord_store *store, unsigned me
     stand_in_on_answer(core, store->call.tally.electorate.members[member]);
 }
 
+static bool suffices(const struct coord_store *store, uint32_t members)
+{
+    return electorate_enough(&store->call.tally.electorate, members, store->w) &&
+           is_quorum(store, members);
+}
+
+/* Sends the copies that the relay has not delivered. */
+static void send_directly(struct core *core, struct coord_store *store)
+{
+    payload_send(core, &store->payload, &store->call, relay_take_back(core, &store->relay));
+}
+
 static void check(struct core *core, struct coord_store *store)
 {
     const struct quorum_call *call = &store->call;
+    if (store->relay.state == RELAY_WAITING && !suffices(store, call->good | quorum_pending(call)))
+        send_directly(core, store);
     uint32_t open = quorum_pending(call);
     if (call->op.state == STORE_BEHIND) {
         if (open == 0 && store->hints_open == 0)
             store_move(core, store, STORE_DONE);
         return;
     }
-    if (electorate_enough(&call->tally.electorate, call->good, store->w) &&
-        is_quorum(store, call->good)) {
+    if (suffices(store, call->good)) {
+        relay_on_quorum(core, &store->relay);
         answer(core, store, TOYSTORE_OK, STORE_BEHIND);
         return;
     }
@@ -209,14 +235,17 @@ static void check(struct core *core, struct coord_store *store)
         store_move(core, store, store->strict ? STORE_PAUSE : STORE_SLOPPY);
 }
 
-/* By the first that has it. */
+/* Asks a replica that has the chunk to keep a hint. That is not the relay if another data replica
+ * has the chunk, since the relay may be the reason why the chunk is missing. */
 static void send_hint(struct core *core, const struct coord_store *store, unsigned missing,
                       struct slice record, rpc_done_fn *done)
 {
     const struct quorum_call *call = &store->call;
     const node_id *members = call->tally.electorate.members;
+    uint32_t others = call->good & ~call->tally.electorate.witnesses & ~(1U << store->relay.member);
+    uint32_t holders = store->relay.state != RELAY_UNUSED && others != 0 ? others : call->good;
     rpc_call(
-        core, members[__builtin_ctz(call->good)], METHOD_HINT_PUT,
+        core, members[__builtin_ctz(holders)], METHOD_HINT_PUT,
         RPC_PARAMS(
             hint_put_request,
             {.view = call->view, .owner = members[missing], .key = call->key, .record = record}),
@@ -262,7 +291,7 @@ static void store_on_timer(struct core *core, struct timer *timer)
     timer_set_after_ms(core, timer, REPLICA_TIMEOUT_MS, store_on_timer);
     if (call->op.state == STORE_BEHIND) {
         leave_hints(core, store, silent);
-    } else {
+    } else if (store->relay.state != RELAY_WAITING) {
         uint32_t again = reachable & ~call->good & ~quorum_pending(call);
         call->asked &= ~again;
         call->failed &= ~again;
@@ -290,6 +319,9 @@ static void on_stored(struct core *core, uint64_t handle, uint64_t index,
         quorum_on_reply(core, &core->coord->stores, handle, index, answer, &reply);
     if (!store)
         return;
+    if (answer->status != TOYSTORE_OK && store->relay.state == RELAY_WAITING &&
+        quorum_member(index) == store->relay.member) /* it may lack the chunk to pass on */
+        send_directly(core, store);
     store->no_space = store->no_space || reply.status == TOYSTORE_NO_SPACE;
     note_reply(core, store, quorum_member(index),
                answer->status == TOYSTORE_BUSY ? TOYSTORE_BUSY : reply.status);
@@ -298,6 +330,52 @@ static void on_stored(struct core *core, uint64_t handle, uint64_t index,
     else if (reply.status == TOYSTORE_BUSY || answer->status == TOYSTORE_BUSY)
         note_busy(core, store, quorum_member(index));
     check(core, store);
+}
+
+static void store_on_relayed(struct core *core, uint64_t handle, uint64_t index,
+                             const struct rpc_answer *answer)
+{
+    struct coord_store *store = pool_get(&core->coord->stores, handle);
+    unsigned member = quorum_member(index);
+    if (store == NULL || !quorum_is_current(&store->call, index))
+        return;
+    struct rpc_answer of_replica = *answer;
+    of_replica.from = store->call.tally.electorate.members[member];
+    switch (relay_on_reply(core, &store->relay, member, answer)) {
+    case RELAY_REPLIED:
+        on_stored(core, handle, index, &of_replica);
+        break;
+    case RELAY_FAILED:
+        if (store->call.op.state == STORE_BEHIND)
+            leave_hints(core, store, 1U << member);
+        check(core, store);
+        break;
+    case RELAY_OBSOLETE:
+        break;
+    }
+}
+
+static void store_on_relay_overdue(struct core *core, struct relay *relay)
+{
+    struct coord_store *store = container_of(relay, struct coord_store, relay);
+    send_directly(core, store);
+    check(core, store);
+}
+
+/* Returns true if a relay will pass the value on to the other data replicas among `replicas`. */
+static bool begin_relay(struct core *core, struct coord_store *store, uint32_t replicas)
+{
+    struct quorum_call *call = &store->call;
+    uint64_t patience_us = stand_in_due_us(call->begun_us, call->deadline_us) - call->begun_us;
+    /* A witness must not stand in for a replica that has had no time to confirm a direct copy. */
+    if (witnesses_of(store) != 0)
+        patience_us /= 2;
+    return relay_begin(core, &store->relay, call,
+                       &(struct relay_options){.replicas = replicas,
+                                               .reachable = reachable_replicas(core, store),
+                                               .limit_us = call->begun_us + patience_us,
+                                               .on_reply = store_on_relayed,
+                                               .on_overdue = store_on_relay_overdue});
 }
 
 /* Returns true if shards would get their full redundancy: enough replicas are reachable, and no
@@ -322,6 +400,7 @@ static void store_ask(struct core *core, struct operation *operation)
     const struct electorate *electorate = &call->tally.electorate;
     store->no_space = false;
     store->busy = 0;
+    relay_end(core, &store->relay);
     quorum_begin(core, call);
     uint32_t reachable = reachable_replicas(core, store);
     if (has_substitute(store) && key_is_coded(call->key) &&
@@ -330,12 +409,12 @@ static void store_ask(struct core *core, struct operation *operation)
         return;
     }
     payload_begin(&store->payload, call, on_stored);
-    if (store->payload.kind == PAYLOAD_VALUE)
-        sent_values_use_for_chunk(core, call);
     bool few = !electorate_has(electorate, reachable, QUORUM_ACCEPT);
     store->down = witnesses_of(store) != 0 ? stand_in_down(core, call->partition, electorate) : 0;
     if (witnesses_of(store) != 0) /* a silent replica is not down yet */
         reachable |= electorate_all(electorate) & ~store->down;
+    if (store->payload.kind == PAYLOAD_VALUE && (few || !begin_relay(core, store, reachable)))
+        sent_values_use_for_chunk(core, call);
     payload_send(core, &store->payload, call, few ? electorate_all(electorate) : reachable);
     timer_set_after_ms(core, &call->timer, REPLICA_TIMEOUT_MS, store_on_timer);
 }
@@ -343,8 +422,11 @@ static void store_ask(struct core *core, struct operation *operation)
 static void store_behind(struct core *core, struct operation *operation)
 {
     struct coord_store *store = store_of(operation);
-    const struct quorum_call *call = &store->call;
+    struct quorum_call *call = &store->call;
     uint32_t unasked = electorate_all(&call->tally.electorate) & ~call->asked;
+    /* Otherwise a stalled replica would keep a full queue of chunks here for each relay. */
+    if (store->relay.state != RELAY_UNUSED)
+        payload_drop(&store->payload, call);
     leave_hints(core, store, (unasked | call->failed | store->down) & ~call->good);
     check(core, store);
 }

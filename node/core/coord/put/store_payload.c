@@ -124,6 +124,13 @@ void payload_free(struct store_payload *payload)
         blob_unref(&payload->shards[i]);
 }
 
+void payload_drop(struct store_payload *payload, struct quorum_call *call)
+{
+    payload_free(payload);
+    payload->record = slice_of(NULL, 0);
+    blob_unref(&call->params);
+}
+
 /* Copies the value only if its message names another view than this attempt. A copy for each retry
  * would pile up behind a replica that does not read. */
 static void update_view(struct store_payload *payload, const struct quorum_call *call)

@@ -22,6 +22,8 @@ void payload_init(struct core *core, struct store_payload *payload, const struct
                   const struct toystore_request *request, struct op_id name,
                   const struct encoded_value *value);
 void payload_free(struct store_payload *payload);
+/* Frees the bytes early, and leaves `record` empty. The request cannot be sent any more. */
+void payload_drop(struct store_payload *payload, struct quorum_call *call);
 
 /* Begins the request of a new attempt of `call`. */
 void payload_begin(struct store_payload *payload, struct quorum_call *call, rpc_done_fn *answered);

@@ -1,0 +1,43 @@
+/* relay_priv: what the files of the writer's side of relays share. */
+#ifndef TOYSTORE_CORE_COORD_RELAY_PRIV_H
+#define TOYSTORE_CORE_COORD_RELAY_PRIV_H
+
+#include "core/coord/relay/relay.h"
+
+struct relays {
+    struct map by_key;       /* chunk key -> struct relay that is in use */
+    uint64_t took_us;        /* see relay_recent_peak(); of all relays */
+    uint64_t overtaken_us;   /* the latest start of a chunk that has got its quorum */
+    uint64_t turns;          /* relays chosen so far */
+    struct pool held_syncs;  /* relay_sync.c */
+};
+
+static inline bool relay_lacks_quorum(const struct relay *relay)
+{
+    return relay->state == RELAY_WAITING || relay->state == RELAY_TAKEN_BACK;
+}
+
+/* Returns a duration that rises to each longer sample at once, and falls slowly. */
+static inline uint64_t relay_recent_peak(uint64_t peak_us, uint64_t sample_us)
+{
+    return max_u64(sample_us, peak_us - peak_us / 4);
+}
+
+/* ---- relay_choice.c ---- */
+
+/* Returns the index of the member of `candidates` that relays the next chunk, or -1 for none. */
+int relay_choose(struct core *core, const struct electorate *electorate, uint32_t candidates);
+/* Notes how long a chunk that `node` has relayed took to get its quorum. */
+void relay_note_duration(struct core *core, node_id node, uint64_t took_us);
+/* Keeps `node` from being chosen for a while. */
+void relay_avoid(struct core *core, node_id node);
+bool relay_is_avoided(const struct core *core, node_id node);
+
+/* ---- relay_sync.c ---- */
+
+void relay_syncs_init(struct relays *relays);
+void relay_syncs_free(struct relays *relays);
+/* Sends the held Syncs that waited for `relay`, unless they must wait for another copy. */
+void relay_syncs_resume(struct core *core, const struct relay *relay);
+
+#endif
