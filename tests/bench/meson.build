@@ -23,6 +23,8 @@ test('bench', find_program('bash'), args: [files('run'), '--quick', '--on', 'one
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_network', find_program('bash'), args: [files('run'), '--network', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
+test('bench_links', find_program('bash'), args: [files('run'), '--links', '--quick'],
+     suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_large', find_program('bash'), args: [files('run'), '--large', '--quick'],
      suite: 'system', timeout: 600, env: {'BUILD': meson.project_build_root()})
 test('bench_disk_image', find_program('bash'), args: [files('run'), '--disk-image', '--quick'],

@@ -298,6 +298,12 @@ start_mount() {
 # A dead mount does not, and what is below it is no FUSE.
 answers() { [ "$(stat -f -c %t "$1")" = 65735546 ]; }
 
+# acknowledged_bytes NAME: prints the bytes that a node or mount has sent on its open connections.
+acknowledged_bytes() {
+    ${within[$1]:-} ss -tinpHO | grep -F "pid=${pid_of[$1]}," | grep -o 'bytes_acked:[0-9]*' |
+        awk -F: '{ sum += $2 } END { printf "%.0f\n", sum }'
+}
+
 # check_emptied_store: for the end of a test. Deletes all files and snapshots, and fails if
 # toystore check finds damage before that, or if any chunk stays.
 check_emptied_store() {

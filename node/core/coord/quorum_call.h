@@ -104,8 +104,9 @@ void quorum_send(struct core *core, struct quorum_call *call, uint32_t members);
 /* Sends the current request to one member, with its own `params`. Takes their reference. */
 void quorum_send_one(struct core *core, struct quorum_call *call, unsigned member,
                      struct blob *params);
-/* Asks `relay` to pass the current request, a Transfer, on to `member`. The Transfer to `relay` must
- * follow. `answered` gets the reply, with the same handle and index as for a direct request. */
+/* Asks `relay` to pass the current request, a Transfer, on to `member`. The Transfer to `relay`
+ * must follow. `answered` gets the reply, with the same handle and index as for a direct request.
+ */
 void quorum_send_relay(struct core *core, struct quorum_call *call, unsigned member, node_id relay,
                        rpc_done_fn *answered);
 /* Sends the current request to a node that is not a member of the attempt. Its reply is counted in

@@ -12,6 +12,7 @@ cluster_tests = [
   'passing_address',
   'rebalance_partitions',
   'refused_or_unknown',
+  'relays',
   'seed_no_failures',
   'seed_nodes_join',
   'seed_partition_heals',

@@ -19,6 +19,11 @@ net_place() {
     within[$1]="nsenter --net=/run/netns/$1"
 }
 
+# net_limit NAME KBIT: the link of NAME carries KBIT kbit/s in each direction. False: no tbf.
+net_limit() {
+    local shape=(root tbf rate "$2kbit" burst 64k latency 50ms)
+    tc -n "$1" qdisc replace dev eth0 "${shape[@]}" && tc qdisc replace dev "to$1" "${shape[@]}"
+}
 
 net_mute() { tc -n "$1" qdisc replace dev eth0 root blackhole; } # nobody hears NAME
 net_deaf() { tc qdisc replace dev "to$1" root blackhole; }       # NAME hears nobody

@@ -35,9 +35,9 @@ struct relay {
 };
 
 struct relay_options {
-    uint32_t replicas;  /* that are to get the current request */
-    uint32_t reachable; /* those of them that may be the relay */
-    uint64_t limit_us;  /* then the relay is overdue, however slow the writer's own link is */
+    uint32_t replicas;     /* that are to get the current request */
+    uint32_t reachable;    /* those of them that may be the relay */
+    uint64_t limit_us;     /* then the relay is overdue, however slow the writer's own link is */
     rpc_done_fn *on_reply; /* like the callback of the request; must call relay_on_reply() */
     void (*on_overdue)(struct core *core, struct relay *relay); /* must call relay_take_back() */
 };
@@ -49,9 +49,9 @@ bool relay_begin(struct core *core, struct relay *relay, struct quorum_call *cal
                  const struct relay_options *options);
 
 enum relay_outcome {
-    RELAY_REPLIED,  /* `answer` is the replica's own reply */
-    RELAY_FAILED,   /* the replica's only copy has failed, and now counts so in `call` */
-    RELAY_OBSOLETE  /* the relayed copy has failed, and no longer matters */
+    RELAY_REPLIED, /* `answer` is the replica's own reply */
+    RELAY_FAILED,  /* the replica's only copy has failed, and now counts so in `call` */
+    RELAY_OBSOLETE /* the relayed copy has failed, and no longer matters */
 };
 
 /* Examines the answer to the Relay request for the replica `member`. A failure of the relay says

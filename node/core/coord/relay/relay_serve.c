@@ -75,10 +75,11 @@ void relay_handle(struct core *core, const struct rpc_request *request)
         rpc_fail(core, &request->origin, TOYSTORE_BUSY, "too many chunks are being relayed");
         return;
     }
-    *serve = (struct relay_serve){.own = own,
-                                  .origin = request->origin,
-                                  .to = relay.to,
-                                  .transfer = {request->origin.conn, hash64(relay.key), relay.size}};
+    *serve =
+        (struct relay_serve){.own = own,
+                             .origin = request->origin,
+                             .to = relay.to,
+                             .transfer = {request->origin.conn, hash64(relay.key), relay.size}};
     struct map *expected = &core->coord->relay_serves.expected;
     struct relay_serve *first = map_get(expected, map_key_of(&serve->transfer));
     if (first != NULL) {
@@ -128,6 +129,7 @@ void relay_on_transfer(struct core *core, const struct rpc_request *request)
     if (serve == NULL)
         return;
     timer_cancel(core, &serve->timer);
+    core_log(core, LOG_DEBUG, "relays a chunk of %zu bytes", request->params.size);
     struct blob *params = bulk_share(request->params);
     for (; serve != NULL; serve = serve->next)
         rpc_call(core, serve->to, METHOD_TRANSFER, blob_ref(params), PASS_TIMEOUT_MS,
