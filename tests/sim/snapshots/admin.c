@@ -143,8 +143,9 @@ static void on_taken(struct sim *sim, struct actor *actor, const struct toystore
         return;
     if (!snapshot_reply_decode(slice_public(result->versions[0].value), &reply))
         sim_fail(sim, "the reply to taking a snapshot is malformed");
-    bool slow =
-        sim->now_us > admin->requested_us + INSTANT_US && !has_dead_member(actor->node->core);
+    /* The barrier checks each new body, which takes seconds on disks that seek. */
+    bool slow = sim->now_us > admin->requested_us + INSTANT_US && sim->plan.seek_max_us == 0 &&
+                !has_dead_member(actor->node->core);
     if (is_ideal(sim) && (reply.delayed.size != 0 || slow))
         sim_fail(sim, "a snapshot of a healthy cluster is not instant: %.*s",
                  (int)reply.delayed.size, (const char *)reply.delayed.data);
