@@ -242,10 +242,24 @@ static void a_relay_that_reaches_no_replica_is_bypassed(void **state)
         }
         assert_in_range(store_many(30), 0, silently ? PATIENCE_MS + 100 : 100);
         cluster_run_ms(10);
-        assert_int_equal(bodies_at(B) + bodies_at(C) >= chunks, true);
+        assert_true(bodies_at(B) + bodies_at(C) >= chunks);
         assert_int_equal(relayed_by(A, 6), 0);
         cluster_stop();
     }
+}
+
+static void relays_that_are_all_cut_off_fail_no_store(void **state)
+{
+    (void)state;
+    struct burst burst;
+    start(3);
+    for (unsigned from = 0; from < 3; from++)
+        for (unsigned to = 0; to < 3; to++)
+            cluster_lose_where(METHOD_TRANSFER, from, to, true);
+    burst_begin(&burst, 3);
+    cluster_run_until(&burst.done, 13000);
+    assert_in_range(store_many(6), 0, 20);
+    cluster_stop();
 }
 
 static void a_relay_with_a_thin_link_loses_its_turn(void **state)
@@ -298,9 +312,9 @@ static void a_slow_writer_sends_no_further_copies(void **state)
     start(3);
     store_many(30);
     cluster_run_ms(10);
-    cluster_slow(METHOD_TRANSFER, client, CLUSTER_ANY_NODE, 4000);
+    cluster_slow(METHOD_TRANSFER, client, CLUSTER_ANY_NODE, 14000);
     burst_begin(&burst, 4);
-    cluster_run_until(&burst.done, 4100);
+    cluster_run_until(&burst.done, 14100);
     store_many(3); /* alone, each of these has only the measurement of the burst */
     cluster_run_ms(10);
     assert_int_equal(cluster_sent(METHOD_TRANSFER), 3 * chunks);
@@ -527,6 +541,7 @@ int main(void)
         cmocka_unit_test(a_stalled_relay_delays_one_chunk),
         cmocka_unit_test(a_stalled_relay_holds_only_its_share_of_a_stream),
         cmocka_unit_test(a_relay_that_reaches_no_replica_is_bypassed),
+        cmocka_unit_test(relays_that_are_all_cut_off_fail_no_store),
         cmocka_unit_test(a_relay_with_a_thin_link_loses_its_turn),
         cmocka_unit_test(a_distant_replica_is_no_relay),
         cmocka_unit_test(a_full_relay_passes_chunks_on),

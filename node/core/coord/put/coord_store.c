@@ -366,14 +366,14 @@ static void store_on_relay_overdue(struct core *core, struct relay *relay)
 static bool begin_relay(struct core *core, struct coord_store *store, uint32_t replicas)
 {
     struct quorum_call *call = &store->call;
-    uint64_t patience_us = stand_in_due_us(call->begun_us, call->deadline_us) - call->begun_us;
+    uint64_t limit_us = call->deadline_us;
     /* A witness must not stand in for a replica that has had no time to confirm a direct copy. */
     if (witnesses_of(store) != 0)
-        patience_us /= 2;
+        limit_us = (call->begun_us + stand_in_due_us(call->begun_us, call->deadline_us)) / 2;
     return relay_begin(core, &store->relay, call,
                        &(struct relay_options){.replicas = replicas,
                                                .reachable = reachable_replicas(core, store),
-                                               .limit_us = call->begun_us + patience_us,
+                                               .limit_us = limit_us,
                                                .on_reply = store_on_relayed,
                                                .on_overdue = store_on_relay_overdue});
 }

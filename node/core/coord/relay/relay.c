@@ -47,8 +47,13 @@ static bool are_all_slow(const struct relays *relays, const struct relay *relay)
 static bool is_overdue(const struct core *core, const struct relay *relay)
 {
     const struct relays *relays = core->coord->relays;
+    const struct quorum_call *call = relay->call;
     if (core->now_us >= relay->limit_us || !members_alive(core, relay->node) ||
         relay_is_avoided(core, relay->node))
+        return true;
+    /* All relays may be cut off from their peers. Direct copies need the rest of the time. */
+    bool has_chunk = (quorum_pending(call) & 1U << relay->member) == 0;
+    if (has_chunk && core->now_us >= (relay->begun_us + call->deadline_us) / 2)
         return true;
     uint64_t patience_us = PATIENCE_MIN_MS * 1000ULL + 2 * relays->took_us;
     return core->now_us - relay->begun_us >= patience_us && !are_all_slow(relays, relay);
