@@ -423,6 +423,7 @@ static bool a_late_copy_does_not_outlive_the_deletion(void)
     struct toystore_request deletion = {
         .type = TOYSTORE_STORE, .key = bytes_text(chunk_key(chunks)), .change = TOYSTORE_DELETE};
     assert_int_equal(cluster_call(client, &deletion)->status, TOYSTORE_OK);
+    assert_true(ms_since(begun_us) < LATE_MS / 2);
     cluster_run_ms(LATE_MS - 100 - ms_since(begun_us));
     for (unsigned node = 0; node < 3; node++)
         assert_false(has_record(node, chunk_key(chunks)));
