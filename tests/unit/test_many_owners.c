@@ -11,6 +11,7 @@
 #include "core/coord/chunk_copy.h"
 #include "core/coord/coord_priv.h"
 #include "core/coord/get/coord_get.h"
+#include "core/coord/relay/relay.h"
 #include "core/coord/stand_in.h"
 #include "core/view/view.h"
 
@@ -162,6 +163,12 @@ void rpc_call(struct core *core, node_id to, enum wire_method method, struct blo
     blob_unref(&params);
     assert_true(call_count < CALLS);
     calls[call_count++] = (struct call){to, done, handle, index};
+}
+
+void relay_call_sync(struct core *core, node_id to, struct blob *params, unsigned timeout_ms,
+                     rpc_done_fn *done, uint64_t handle, uint64_t index)
+{
+    rpc_call(core, to, METHOD_SYNC, params, timeout_ms, done, handle, index);
 }
 
 void coord_get_find(struct core *core, struct slice key, const struct op_id *op,
