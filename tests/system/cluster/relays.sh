@@ -39,16 +39,29 @@ mount_anew
 wait_for 30 sends_once || fail "the mount sends bytes more than once"
 files+=(once)
 
+# Starts the process $writer, and leaves node I stopped with one of its chunks. On a busy machine the
+# node may look distant and get none, so that takes several attempts.
+stop_relay_during_write() { # I
+    local attempt
+    for ((attempt = 0; attempt < 5; attempt++)); do
+        mount_anew
+        # A chunk of this size opens the connections to all nodes, and needs no relay.
+        head -c 100K "$work/data" >"$work/m/small" && sync "$work/m/small" || fail "a small write fails"
+        kill -STOP "${pid_of[$1]}"
+        write "killed$1" &
+        writer=$!
+        wait_for 10 has_unread_chunk_of_mount "$1" && return
+        kill -CONT "${pid_of[$1]}"
+        wait "$writer" || fail "the write fails while node $1 is stopped"
+    done
+    die "node $1 never relays"
+}
+
 for victim in 1 2 3; do
-    mount_anew
-    write "before$victim" || fail "the write before the kill fails"
-    kill -STOP "${pid_of[$victim]}"
-    write "killed$victim" &
-    writer=$!
-    wait_for 30 has_unread_chunk_of_mount "$victim" || fail "node $victim was no relay"
+    stop_relay_during_write "$victim"
     kill_node "$victim"
     wait "$writer" || fail "the write fails when node $victim is killed"
-    files+=("before$victim" "killed$victim")
+    files+=("killed$victim")
     start_node "$victim" "${options[@]}"
     wait_for 90 ts "$victim" status || die "node $victim does not catch up"
 done
