@@ -34,7 +34,7 @@ enum {
     SEND_WINDOW_MIN = 4 << 20,       /* bytes of uploads, beyond which no further one starts */
     READ_AHEAD_MIN = 2 << 20,        /* how far before a sequential reader a fetch may begin */
     DIRTY_MAX = 64 << 20,            /* unsent bytes in memory; then writers wait */
-    REDIRECTION_DIRTY_MAX = 4 << 20, /* of one redirection */
+    REDIRECTION_DIRTY_MAX = 8 << 20, /* of one redirection; less would not fill a relay's path */
     VALUES_MAX = 16 << 20,           /* bytes of values that inodes keep between requests */
     MOVES_MAX = 16,                  /* forwarding pointers of one name */
     NAMES_AT_ONCE = 32, /* a listing of so many is remembered (core/lease/dir_cache.h) */
