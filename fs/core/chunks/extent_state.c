@@ -1,8 +1,8 @@
 /* extent_state: see extent_state.h.
  *
  * An older release knows only maps whose pages are all in memory, and the state has them inline.
- * That form is written for as long as such a release can follow. Otherwise the state has no inline
- * pages, and ends with the roots of the trees. */
+ * That form is written for as long as such a release can follow. Otherwise the state has one empty
+ * page, and ends with the roots of the trees. */
 #include "fs/core/chunks/extent_state.h"
 
 #include "fs/core/chunks/file_record.h"
@@ -119,7 +119,7 @@ static void write_page(struct state_io *io, struct segment_table *table,
                        const struct extents *extents)
 {
     write_extents(io, table, extents->items, extents->count);
-    bool is_stored = extents->bytes == page->summary.bytes;
+    bool is_stored = page != NULL && extents->bytes == page->summary.bytes;
     state_number(io, is_stored && extent_map_pages_are_durable(map));
     if (!state_number(io, is_stored))
         return;
@@ -191,7 +191,7 @@ static void read_pages(struct state_io *io, struct segment_table *table, struct 
         read_extents(io, table, &extents);
         bool is_durable = state_number(io, 0) != 0, is_stored = state_number(io, 0) != 0;
         const struct segment *stored = is_stored ? read_segment(io, table) : NULL;
-        state_require(io, extents.count > 0 && extents.items[0].offset >= end);
+        state_require(io, extents.count > 0 ? extents.items[0].offset >= end : !is_stored);
         for (size_t i = 0; i < extents.count && !io->has_failed; i++) {
             const struct extent *extent = &extents.items[i];
             state_require(io, extent->segment->state == SEGMENT_STORED);
@@ -263,10 +263,12 @@ static void trees_state(struct state_io *io, struct fs *fs, struct extent_map *m
 static void write_map(struct state_io *io, struct segment_table *table, struct extent_map *map)
 {
     bool is_inline = !extent_map_has_pages(map) || has_pages_inline(table->fs, map);
-    if (is_inline)
+    if (is_inline) {
         write_pages(io, table, map);
-    else
-        state_count(io, 0);
+    } else { /* an older release refuses an empty page, and so cannot take the trees for holes */
+        state_count(io, 1);
+        write_page(io, table, map, NULL, &(struct extents){0});
+    }
     extent_map_gather_top(map);
     write_extents(io, table, map->top.items, map->top.count);
     state_number(io, map->unsettled);

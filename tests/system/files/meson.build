@@ -13,6 +13,7 @@ files_tests = [
   'random_writes',
   'same_size_and_time',
   'space_comes_back',
+  'sparse_quota',
   'trees_move',
 ]
 foreach name : files_tests

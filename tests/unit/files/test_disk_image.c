@@ -275,6 +275,35 @@ static void an_old_version_is_left_when_its_pages_are_replaced(void **state)
     }
 }
 
+/* A reader that has not reached the end takes a new version only if that appends. */
+static void a_reader_follows_appends_without_reading_all_pages(void **state)
+{
+    (void)state;
+    enum { COUNT = 100000, MORE = 1000 };
+    for (unsigned overwrites = 0; overwrites < 2; overwrites++) {
+        begin(8, (struct fs_thresholds){0});
+        write_pieces(a, COUNT, 0);
+        uint64_t node = lookup(b, "f"), reader = open_file(b, "f", O_RDONLY);
+        assert_int_equal(read_piece_at(b, reader, 0, 0), 0);
+        uint64_t writer = open_file(a, "f", O_RDWR);
+        for (size_t i = COUNT; i < COUNT + MORE; i++)
+            write_piece_at(a, writer, i, 0);
+        if (overwrites)
+            write_piece_at(a, writer, COUNT / 2, 1);
+        assert_int_equal(sync_file(a, writer), 0);
+        release(a, writer);
+        pass_ms(1000);
+        size_t fetches = store.fetches;
+        fs_getattr(b, node, reader, keep, NULL);
+        assert_int_equal(ended(), 0);
+        assert_int_equal(last.answer.attr.st_size,
+                         (COUNT + (overwrites ? 0 : MORE) - 1) * STRIDE + PIECE);
+        assert_in_range(store.fetches - fetches, 1, 16);
+        release(b, reader);
+        end_both(a, b);
+    }
+}
+
 static void lose_first_leaf(void)
 {
     struct stored_file file = counts_of_file();
@@ -321,6 +350,7 @@ int main(void)
         cmocka_unit_test(a_file_at_the_limit_of_flat_records_is_writable_after_the_upgrade),
         cmocka_unit_test(a_version_whose_sync_has_failed_is_not_noted_as_durable),
         cmocka_unit_test(an_old_version_is_left_when_its_pages_are_replaced),
+        cmocka_unit_test(a_reader_follows_appends_without_reading_all_pages),
         cmocka_unit_test(a_lost_page_is_an_error_and_not_a_hole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,6 +10,8 @@
 #include "fs_calls.h"
 #include "handover_double.h"
 
+#include <linux/falloc.h>
+
 #include "fs/core/locks/locks_priv.h"
 
 enum { LARGE_SIZE = 600000 };
@@ -61,12 +63,11 @@ static void scatter(struct fs *fs, uint64_t handle, uint8_t *bytes, size_t from)
     }
 }
 
-static void a_file_with_extent_pages_goes_on_and_frees_its_chunks(void **unused)
+static void hand_over_pages(unsigned protocol)
 {
     static uint8_t bytes[LARGE_SIZE];
-    (void)unused;
     store_open();
-    store.protocol = 6;
+    store.protocol = protocol;
     struct worker worker = worker_new(true);
     fill(bytes, sizeof bytes, 1);
     write_large(worker.fs, "f", bytes, sizeof bytes);
@@ -85,6 +86,10 @@ static void a_file_with_extent_pages_goes_on_and_frees_its_chunks(void **unused)
     assert_int_equal(ended(), 0);
     pass_ms(2000);
     scatter(worker.fs, handle, bytes, 5000);
+    fs_allocate(worker.fs, handle, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 1000, 99000, user,
+                keep, NULL);
+    assert_int_equal(ended(), 0);
+    memset(bytes + 1000, 0, 99000);
     hand_over(&worker);
     pass_ms(60000);
     assert_reads(worker.fs, handle, bytes, sizeof bytes);
@@ -93,6 +98,13 @@ static void a_file_with_extent_pages_goes_on_and_frees_its_chunks(void **unused)
     assert_int_equal(count_of(CHUNKS_ROOM), 0);
     worker_free(&worker);
     store_close();
+}
+
+static void a_file_with_extent_pages_goes_on_and_frees_its_chunks(void **unused)
+{
+    (void)unused;
+    hand_over_pages(6);
+    hand_over_pages(PROTOCOL_PAGE_TREES);
 }
 
 static void forgotten_nodes_stay_stale_and_new_names_are_still_synced(void **unused)
