@@ -46,7 +46,7 @@ static void computation_on_done(struct job *job)
 void node_compute(struct toystore *node, size_t size, void (*run)(void *arg),
                   void (*done)(void *arg), void *arg)
 {
-    if (!is_bulk(size)) {
+    if (!is_offloaded(size)) {
         run(arg);
         done(arg);
         return;

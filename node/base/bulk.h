@@ -1,4 +1,4 @@
-/* bulk: buffers for values that are too large to copy or checksum on the event loop.
+/* bulk: buffers for values that are too large to be copied or checksummed repeatedly.
  *
  * Bytes in a bulk buffer never change once a slice of them has been passed on. They can therefore
  * be shared instead of copied, and checksummed once per process. A buffer is found by the address
@@ -11,11 +11,18 @@
 
 #include "base/blob.h"
 
-enum { SMALL_VALUE_MAX = 32 << 10 };
+enum { SMALL_VALUE_MAX = 32 << 10, LOOP_VALUE_MAX = 512 << 10 };
 
 static inline bool is_bulk(size_t size)
 {
     return size > SMALL_VALUE_MAX;
+}
+
+/* Returns true if so many bytes are handled on a thread. With fewer, the two wake-ups cost more
+ * than they spare the event loop. */
+static inline bool is_offloaded(size_t size)
+{
+    return size > LOOP_VALUE_MAX;
 }
 
 /* Like blob_new() and blob_copy(), but in a bulk buffer if the size calls for one. */

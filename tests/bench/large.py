@@ -128,7 +128,7 @@ def timed(action):
 
 
 def measure_medium(cluster):
-    """These files are just large enough for the bulk threads, and so pay most for waking them."""
+    """Each of these files is a small chunk, a file record and an entry."""
     directory, count, data = f"data/{time.monotonic_ns()}", options.mib, os.urandom(100_000)
     os.makedirs(f"{cluster.writer}/{directory}")
     written, read = ([pathlib.Path(mount, directory, str(i)) for i in range(count)]

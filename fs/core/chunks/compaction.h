@@ -22,6 +22,7 @@ struct compaction_input {
     struct extent_map *target;   /* the next version, all stored; must live until `done` */
     struct map_changes *changes; /* of the merges that have made `target`; likewise */
     uint64_t written_bytes;      /* in its new chunks */
+    uint64_t removed_bytes;      /* by which its data has shrunk */
     size_t writes;               /* since the last version */
 };
 

@@ -70,10 +70,11 @@ static bool is_fragmented(const struct fs *fs, const struct extent_map *map)
 
 uint64_t compaction_budget(const struct fs *fs, const struct compaction_input *input)
 {
-    if (input->written_bytes == 0 ||
+    uint64_t changed_bytes = input->written_bytes + input->removed_bytes;
+    if (changed_bytes == 0 ||
         (!is_fragmented(fs, input->target) && !takes_too_much_space(fs, input->target)))
         return 0;
-    return 2 * (input->written_bytes + (uint64_t)input->writes * EXTENT_COST) + BATCH_BYTES;
+    return 2 * (changed_bytes + (uint64_t)input->writes * EXTENT_COST) + BATCH_BYTES;
 }
 
 /* Appends the visible extents of chunks in a covered range. */

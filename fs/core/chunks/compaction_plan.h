@@ -1,8 +1,9 @@
 /* compaction_plan: chooses the extents that a compaction (chunks/compaction.h) copies.
  *
- * A publication may spend twice the cost of its own writes, plus 2 MiB. The cost of an extent is
- * its size plus 1 KiB. Each sparse chunk frees more than half of its size, and each write adds at
- * most two extents, so that keeps up with any rate of overwrites, whatever the size of the file. */
+ * A publication may spend twice the cost of its writes and holes, plus 2 MiB. The cost of an extent
+ * is its size plus 1 KiB. Each sparse chunk frees more than half of its size, and each write adds
+ * at most two extents, so that keeps up with any rate of overwrites, whatever the size of the file.
+ */
 #ifndef TOYSTORE_FS_CHUNKS_COMPACTION_PLAN_H
 #define TOYSTORE_FS_CHUNKS_COMPACTION_PLAN_H
 

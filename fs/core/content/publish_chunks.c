@@ -145,11 +145,14 @@ static void compact_on_done(void *arg, int error)
 void publish_compact(struct publication *publication)
 {
     const struct content *content = publication->content;
-    struct compaction_input input = {.file = content->file,
-                                     .target = &publication->target.extents,
-                                     .changes = &publication->changes,
-                                     .written_bytes = publication->written_bytes,
-                                     .writes = content->frozen};
+    uint64_t had_bytes = content->base.reference ? content->base.image.extents.bytes : 0;
+    struct compaction_input input = {
+        .file = content->file,
+        .target = &publication->target.extents,
+        .changes = &publication->changes,
+        .written_bytes = publication->written_bytes,
+        .removed_bytes = had_bytes - min_u64(had_bytes, publication->target.extents.bytes),
+        .writes = content->frozen};
     publication->compacted = false;
     publication->transfer_ns = fs_clock_ns(publication->fs);
     /* While the entry is pending, the garbage of an earlier put may already be on its way out. */

@@ -38,13 +38,6 @@ static bool may_be_awaited(const struct handle *handle, uint64_t end)
     return stays_small(handle, end) || !(handle->made || handle->truncates);
 }
 
-/* The flags of <> are left out: programs also pass disk images to their helpers with them. */
-void compat_note_open(struct handle *handle)
-{
-    if (has_output_flags(handle) && !has_noclobber_flags(handle))
-        handle->signs.program = program_of(handle, handle->pid);
-}
-
 /* Deferring the publication keeps the old content visible until the first write, and saves a new
  * file one put. */
 bool compat_note_flush(struct handle *handle, uint32_t thread)
@@ -56,8 +49,9 @@ bool compat_note_flush(struct handle *handle, uint32_t thread)
     if (!handle->written) {
         bool by_opener = thread == 0 || thread == handle->pid;
         signs->only_inheritors = !by_opener && (first || signs->only_inheritors);
-        if (by_opener && signs->program == 0)
-            signs->program = program_of(handle, thread);
+        /* Programs also pass disk images to their helpers, with the flags of <>. */
+        if (signs->program == 0 && (by_opener || has_output_flags(handle)))
+            signs->program = program_of(handle, handle->pid);
         handle->redirection = true;
     }
     handle->flushed = true;
@@ -82,24 +76,22 @@ static int writer_is_redirected(const struct handle *handle)
     return program == 0 ? -ESRCH : program != handle->signs.program;
 }
 
-/* Returns true if a handle whose first write ends at `end` is a redirection. Inspecting the writer
- * takes several system calls, which the ordinary writes of cp or tar are spared. */
-static bool first_write_is_redirected(struct handle *handle, uint64_t end)
+/* Returns true if a handle that is about to write for the first time is a redirection. Inspecting
+ * the writer takes several system calls, which a file that nobody has closed yet is spared. */
+static bool first_write_is_redirected(struct handle *handle)
 {
-    bool opener_closed = handle->flushed && !handle->signs.only_inheritors;
-    bool has_shell_flags = has_output_flags(handle) || has_update_flags(handle);
+    bool opener_closed = !handle->signs.only_inheritors;
+    if (!handle->flushed)
+        return false;
     if (opener_closed && handle->writer != 0 && handle->writer == handle->pid)
         return true;
-    if (!handle->flushed &&
-        (!has_shell_flags || has_noclobber_flags(handle) || !may_be_awaited(handle, end)))
-        return false;
     if (handle->writer == 0 && handle->pid != 0) /* a mapping, or a descriptor that was passed on */
         return opener_closed;
     int found = writer_is_redirected(handle);
     if (found >= 0)
         return found;
     handle->signs.is_assumed = true;
-    return handle->flushed && (has_shell_flags || has_noclobber_flags(handle));
+    return has_output_flags(handle) || has_update_flags(handle) || has_noclobber_flags(handle);
 }
 
 void compat_note_write(struct handle *handle, uint32_t thread, uint64_t offset, size_t size)
@@ -110,7 +102,7 @@ void compat_note_write(struct handle *handle, uint32_t thread, uint64_t offset, 
     bool seeks = offset < signs->start || offset > signs->end;
     if (!handle->written) {
         handle->writer = thread;
-        handle->redirection = first_write_is_redirected(handle, end);
+        handle->redirection = first_write_is_redirected(handle);
     } else if (signs->is_assumed && seeks && has_update_flags(handle) &&
                !stays_small(handle, end)) {
         handle->redirection = false; /* a database or a disk image */

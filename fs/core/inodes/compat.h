@@ -1,16 +1,16 @@
 /* compat: all code that recognizes a particular application by its behaviour.
  *
  * - Shells. bash, dash and awk ignore the result of close, so a redirection's small writes are
- *   published before they return. The first write decides whether a handle is a redirection. Any of
- *   these signs suffices:
+ *   published before they return. A shell's dup2 and close give a FLUSH before the first WRITE.
+ *   After such a FLUSH, any of these signs makes the handle a redirection:
  *
- *     The opener has closed a copy (dup2, close), and writes.   echo > f
- *     The file is the writer's standard output or error.        exec 3> f; echo >&3
- *     The writer runs another program than the opener did.      cmd 3> f
+ *     The opener has closed the copy, and writes.               echo > f
+ *     The file is the writer's standard output or error.        { ls; } > f
+ *     The writer runs another program than the opener did.      cmd 7> f
  *
- *   A close by a child is no sign, because every child closes its inherited descriptors at exec or
- *   exit. But if the writer cannot be inspected, as outside the mount's PID namespace, any close
- *   before the first write counts, because a missed redirection would hide a write error.
+ *   A close by a child alone is no sign, because every child closes its inherited descriptors at
+ * exec or exit. But if the writer cannot be inspected, as outside the mount's PID namespace, any
+ * close before the first write counts, because a missed redirection would hide a write error.
  * - SQLite and LMDB. Their processes share memory by mapping a file, which cannot work between
  *   mounts. Only one mount at a time may lock such a file. */
 #ifndef TOYSTORE_FS_INODES_COMPAT_H
@@ -18,8 +18,6 @@
 
 #include "fs/core/inodes/inode.h"
 
-/* Records the open of a regular file, after the handle has got its flags and its `pid`. */
-void compat_note_open(struct handle *handle);
 /* Records a FLUSH by `thread` (0: unknown). Returns true if the FLUSH must not publish, because a
  * redirection's first write may be about to follow. */
 bool compat_note_flush(struct handle *handle, uint32_t thread);

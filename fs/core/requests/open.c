@@ -105,7 +105,6 @@ static void answer_open(struct opening *opening)
     handle->made = opening->made;
     handle->truncates = (opening->flags & O_TRUNC) != 0;
     handle->truncated = content->logged;
-    compat_note_open(handle);
     handle->unconfirmed = (handle->made || handle->truncates) && content_dirty(content);
     content_count_handles(content, handle_writable(handle), 0);
     if (opening->made)

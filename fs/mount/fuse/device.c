@@ -221,7 +221,7 @@ ssize_t device_write(struct device *device, int fd, const struct iovec *iov, int
     size_t size = 0;
     for (int i = 0; i < count; i++)
         size += iov[i].iov_len;
-    bool is_large = size > sizeof(struct fuse_out_header) + SMALL_VALUE_MAX;
+    bool is_large = is_offloaded(size - min_size(size, sizeof(struct fuse_out_header)));
     struct reply *reply = is_large ? reply_new(device, iov, count) : NULL;
     if (reply == NULL)
         return writev(fd, iov, count);

@@ -132,7 +132,7 @@ static bool load_cached(struct request *request, struct disk *disk)
         return false;
     struct pack_name name = pack_name_of(disk, disk->dir, request->place.pack);
     struct slice key = blob_slice(request->key);
-    request->body = blob_new(request->part.size != 0 ? request->part.size : request->place.size);
+    request->body = bulk_new(request->part.size != 0 ? request->part.size : request->place.size);
     int status = request->part.size != 0
                      ? pack_read_part_cached(
                            &name, part_offset(&request->place, key, request->part), request->body)
@@ -152,7 +152,7 @@ static void load(struct request *request, struct disk *disk)
         request_finish(request, -ENODATA);
         return;
     }
-    bool is_small = request->part.size != 0 || !is_bulk(request->place.size);
+    bool is_small = request->part.size != 0 || !is_offloaded(request->place.size);
     if (!background && is_small && load_cached(request, disk)) {
         request_finish(request, 0);
         return;

@@ -114,7 +114,7 @@ static int write_body(struct write_job *write)
                              blob_slice(write->key), write->bytes);
     if (status == 0 && write->ends_extent)
         status = pack_end_extent(write->file->fd, write->staged.place.offset, write->staged.span);
-    else if (status == 0 && is_bulk(write->bytes.size))
+    else if (status == 0 && is_offloaded(write->bytes.size))
         pack_start_writeback(write->file->fd, write->staged.place.offset, write->staged.span);
     write->watch.after = pack_stamp_of(write->file->fd);
     write->space.available -= write->staged.span;
@@ -275,7 +275,7 @@ static void write_begin(struct request *request, struct disk *disk)
     list_push_back(&disk->writes, &request->link);
     /* A punch holds the file's lock while it waits for the disk. */
     if (disk->number == DATA_DISK && priority_of(request) == JOB_CLIENT && !disk->writes_slowly &&
-        !is_bulk(write->bytes.size) && !write->ends_extent && !pack->tidying &&
+        !is_offloaded(write->bytes.size) && !write->ends_extent && !pack->tidying &&
         lane_jobs(disk->lanes[LANE_WRITE]) == 0) {
         write_run(&write->job);
         write_finish(write);

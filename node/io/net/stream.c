@@ -19,7 +19,7 @@ enum {
 
 bool stream_is_in_large_frame(const struct stream *stream)
 {
-    return stream->in.size > 0 && is_bulk(max_size(stream->in.size, stream->scanner.least));
+    return stream->in.size > 0 && is_offloaded(max_size(stream->in.size, stream->scanner.least));
 }
 
 bool stream_has_frames(const struct stream *stream)

@@ -168,7 +168,7 @@ void tcp_conn_go_on(struct tcp_conn *conn)
 /* A large frame is likely to follow another. */
 static bool expects_large_frame(const struct stream *stream)
 {
-    return stream_is_in_large_frame(stream) || is_bulk(stream->last_frame_size);
+    return stream_is_in_large_frame(stream) || is_offloaded(stream->last_frame_size);
 }
 
 static void receive(struct tcp_conn *conn)
@@ -303,7 +303,7 @@ static void refill(struct tcp_conn *conn)
 static bool has_large_output(const struct stream *stream)
 {
     for (size_t i = stream->out_first; i < stream->out.count; i++)
-        if (is_bulk(stream->out.items[i].size))
+        if (is_offloaded(stream->out.items[i].size))
             return true;
     return false;
 }

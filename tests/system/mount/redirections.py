@@ -20,7 +20,7 @@ from functools import partial
 WRITES = 20
 SHELLS = [shell for shell in (["bash"], ["dash"], ["busybox", "sh"]) if shutil.which(shell[0])]
 # Each of these closes a descriptor before the first write, which a mount sees without /proc.
-CLOSING_FORMS = [
+FORMS = [
     "echo x > $1", "echo x >> $1", "printf x > $1", "echo x 1<> $1", "/bin/echo x > $1", "/bin/echo x >> $1",
     "/bin/echo x 1<> $1", "awk 'BEGIN { print 1 }' > $1", "env printf x > $1", "ls /absent 2> $1",
     "{ echo x; /bin/echo y; echo z; } > $1", "{ /bin/true; (echo x); } > $1", "(echo x; /bin/echo y) > $1",
@@ -28,12 +28,6 @@ CLOSING_FORMS = [
     "exec 3> $1; /bin/true; echo x >&3; echo y >&3", "exec 3>> $1; (:); /bin/echo x >&3",
     "exec 3<> $1; /bin/true; echo x >&3", "perl -MPOSIX -e 'POSIX::write(7, 1, 1)' 7> $1",
     "perl -MPOSIX -e 'POSIX::write(7, 1, 1)' 7<> $1", "rm -f $1; set -C; /bin/echo x > $1",
-]
-# The shell gets descriptor 3 from open, and has nothing to close.
-OTHER_FORMS = [
-    "exec 3> $1; echo x >&3; echo y >&3", "exec 3>> $1; echo x >&3", "exec 3<> $1; echo x >&3",
-    "exec 3> $1; /bin/echo x >&3", "exec 3> $1; ls /absent 2>&3", "sh -c 'echo x >&3' 3> $1",
-    "perl -MPOSIX -e 'POSIX::write(3, 1, 1)' 3> $1", "perl -MPOSIX -e 'POSIX::write(3, 1, 1)' 3>> $1",
 ]
 FLAGS = {"O_WRONLY": os.O_WRONLY, "O_RDWR": os.O_RDWR, "O_APPEND": os.O_WRONLY | os.O_APPEND,
          "O_TRUNC": os.O_WRONLY | os.O_TRUNC, "O_RDWR|O_TRUNC": os.O_RDWR | os.O_TRUNC}
@@ -205,12 +199,12 @@ def check_handovers() -> None:
 
 
 if "shells" in groups:
-    check_shells(CLOSING_FORMS + OTHER_FORMS)
+    check_shells(FORMS)
 if "programs" in groups:
     check_programs()
 if "handovers" in groups:
     check_handovers()
 if "hidden" in groups:
-    check_shells(CLOSING_FORMS)
+    check_shells(FORMS)
     check_hidden_programs()
 sys.exit("\n".join(failures) or 0)

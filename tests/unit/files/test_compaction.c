@@ -9,6 +9,8 @@
 #include "fs/core/chunks/extents.h"
 #include "fs_calls.h"
 
+#include <linux/falloc.h>
+
 enum { MIB = 1 << 20, SIZE_LARGEST = 20 * MIB, BLOCK = 4096, SETTLE_MS = 120000 };
 
 static struct fs *a, *b;
@@ -148,6 +150,28 @@ static void a_single_large_publication_compacts_its_own_chunks(void **state)
     overwrite(1, BLOCK, 3 * size / BLOCK);
     assert_compact();
     end();
+}
+
+static void punched_holes_free_their_space(void **state)
+{
+    (void)state;
+    enum { STRIDE = 16 * BLOCK };
+    for (size_t file_size = SIZE_LARGEST / 10; file_size <= SIZE_LARGEST; file_size *= 10) {
+        begin(file_size, 1);
+        store.protocol = 8;
+        uint64_t handle = open_file(a, "f", O_RDWR);
+        for (size_t at = 0; at < size; at += STRIDE) {
+            fs_allocate(a, handle, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, at, STRIDE - BLOCK,
+                        user, keep, NULL);
+            assert_int_equal(ended(), 0);
+            memset(bytes + at, 0, STRIDE - BLOCK);
+        }
+        sync_file(a, handle);
+        release(a, handle);
+        pass_ms(SETTLE_MS);
+        assert_in_range(stored_percent(), 6, 220 * BLOCK / STRIDE);
+        end();
+    }
 }
 
 static void appends_with_fsync_leave_no_dead_bytes(void **state)
@@ -385,6 +409,7 @@ int main(void)
         cmocka_unit_test(the_ratio_holds_for_any_pattern),
         cmocka_unit_test(the_ratio_holds_for_a_file_that_is_searched_in_windows),
         cmocka_unit_test(a_single_large_publication_compacts_its_own_chunks),
+        cmocka_unit_test(punched_holes_free_their_space),
         cmocka_unit_test(appends_with_fsync_leave_no_dead_bytes),
         cmocka_unit_test(the_work_of_a_publication_does_not_grow_with_the_file),
         cmocka_unit_test(two_mounts_overwrite_one_file),

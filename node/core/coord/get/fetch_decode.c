@@ -58,7 +58,7 @@ static void decoding_free(struct work *work)
 static bool needs_work(const struct record *record)
 {
     struct frame_span whole;
-    if (!frames_span(record->chunk.frames, 0, UINT64_MAX, &whole) || !is_bulk(whole.size))
+    if (!frames_span(record->chunk.frames, 0, UINT64_MAX, &whole) || !is_offloaded(whole.size))
         return false;
     return record->chunk.stripe != 0 ||
            (record->chunk.body_size == 0 && whole.stored_size != whole.size);

@@ -100,7 +100,7 @@ static void note_points(const struct core *core, struct encoding *encoding)
 void store_encode(struct core *core, const struct toystore_request *request, struct op_id op,
                   store_encoded_fn *encoded, ask_done_fn *done, uint64_t handle)
 {
-    if (!is_bulk(request->value.size)) {
+    if (!is_offloaded(request->value.size)) {
         struct arena arena = {0};
         struct encoded_value value = {0};
         encode_frames(&arena, request, gets_frames(core, request), &value);
