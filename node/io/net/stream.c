@@ -17,9 +17,15 @@ enum {
 
 /* ---- receiving ---- */
 
+/* Returns the size that is known of the frame that has begun to arrive, or 0 if there is none. */
+static size_t frame_size(const struct stream *stream)
+{
+    return stream->in.size > 0 ? max_size(stream->in.size, stream->scanner.least) : 0;
+}
+
 bool stream_is_in_large_frame(const struct stream *stream)
 {
-    return stream->in.size > 0 && is_offloaded(max_size(stream->in.size, stream->scanner.least));
+    return is_offloaded(frame_size(stream));
 }
 
 bool stream_has_frames(const struct stream *stream)
@@ -65,7 +71,7 @@ static uint8_t *destination(struct stream *stream, uint8_t *other, size_t *size)
 {
     struct buf *in = &stream->in;
     size_t missing = missing_size(stream, in->size);
-    if (!stream_is_in_large_frame(stream) || missing == 0 || in->blob->size - in->size < missing)
+    if (!is_bulk(frame_size(stream)) || missing == 0 || in->blob->size - in->size < missing)
         return other;
     *size = min_size(missing + BEHIND_SIZE, in->blob->size - in->size);
     return in->blob->data + in->size;
