@@ -121,7 +121,8 @@ static void write_page(struct state_io *io, struct segment_table *table,
     write_extents(io, table, extents->items, extents->count);
     bool is_stored = page != NULL && extents->bytes == page->summary.bytes;
     state_number(io, is_stored && extent_map_pages_are_durable(map));
-    if (!state_number(io, is_stored))
+    state_number(io, is_stored);
+    if (!is_stored)
         return;
     struct toystore_op name = op_to_public(page->page);
     struct segment *stored = segment_of_chunk(page_cache_file(map->cache), &name,
