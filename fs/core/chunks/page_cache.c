@@ -122,8 +122,9 @@ static void trim(struct fs *fs)
     struct segment_cache *budget = &fs->chunks->memory->pages;
     size_t max = fs_threshold(fs->config.thresholds.page_cache_bytes, budget->max);
     for (unsigned skips = 0; budget->bytes > max && skips < BUSY_SKIPS_MAX;) {
-        struct cache_entry *oldest =
-            container_of(list_pop_front(&budget->segments), struct cache_entry, link);
+        struct list *link = list_pop_front(&budget->segments);
+        assert(link != NULL);
+        struct cache_entry *oldest = container_of(link, struct cache_entry, link);
         if (oldest->segment->refs == 1) {
             entry_remove(oldest);
         } else {
