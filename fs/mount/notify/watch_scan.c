@@ -275,11 +275,27 @@ static uint64_t process_cpu_ns(uint32_t pid)
     return (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
 }
 
+/* Storage nodes and mounts watch nothing, but are always busy, and may have thousands of files
+ * open.
+ */
+static bool is_toystore(uint32_t pid)
+{
+    char name[32];
+    FILE *file = proc_fopen_of(pid, "comm");
+    bool is_ours = file != NULL && fgets(name, sizeof name, file) != NULL &&
+                   (strcmp(name, "toystored\n") == 0 || strcmp(name, "mount.toystore\n") == 0);
+    if (file != NULL)
+        fclose(file);
+    return is_ours;
+}
+
 /* Reads the watches of `pid`. If it has any, and they differ from the recorded ones, adds the
  * process to the table and inspects it. Call it without the mutex. */
 static void scan_process(struct watch_scan *watchers, uint32_t pid, int64_t since_ns)
 {
     struct watch_list list = {0};
+    if (is_toystore(pid))
+        return;
     watch_list_read(&list, pid, watchers->config.device);
     pthread_mutex_lock(&watchers->mutex);
     struct process *process = list.count > 0 ? process_get(watchers, pid) : NULL;

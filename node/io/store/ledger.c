@@ -207,6 +207,23 @@ void ledger_measure_room(struct ledger *ledger)
     ledger->reserve = reserve_on(ledger, &now);
 }
 
+/* From here on, rewriting a record must not take as much space as the record itself. */
+static bool space_is_short(const struct ledger *ledger)
+{
+    return ledger->room / SHORT_RESERVES < ledger->reserve;
+}
+
+static bool room_is_recent(const struct ledger *ledger)
+{
+    return uv_now(&ledger->driver->loop) - ledger->measured_ms < MEASURED_VALID_MS;
+}
+
+void ledger_refresh_room(struct ledger *ledger)
+{
+    if (!room_is_recent(ledger) || space_is_short(ledger))
+        ledger_measure_room(ledger);
+}
+
 static size_t added_bytes(const struct batch *batch)
 {
     size_t added = 0;
@@ -223,7 +240,7 @@ static size_t added_bytes(const struct batch *batch)
 static bool too_much(struct ledger *ledger, const struct batch *batch)
 {
     size_t added = added_bytes(batch);
-    bool is_recent = uv_now(&ledger->driver->loop) - ledger->measured_ms < MEASURED_VALID_MS;
+    bool is_recent = room_is_recent(ledger);
     if (batch->need == BATCH_OPTIONAL) {
         if (!is_recent)
             ledger_measure_room(ledger);
@@ -242,12 +259,6 @@ static bool too_much(struct ledger *ledger, const struct batch *batch)
     if (added > SMALL)
         return ledger->room < ledger->reserve + added;
     return ledger->room < ledger->reserve / 2;
-}
-
-/* From here on, rewriting a record must not take as much space as the record itself. */
-static bool space_is_short(const struct ledger *ledger)
-{
-    return ledger->room / SHORT_RESERVES < ledger->reserve;
 }
 
 /* ---- commits ---- */

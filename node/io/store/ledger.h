@@ -54,6 +54,8 @@ void ledger_names_synced(struct ledger *ledger);
 void ledger_names_free(struct ledger *ledger);
 
 void ledger_measure_room(struct ledger *ledger); /* sets room and reserve */
+/* The same, unless the last measurement is recent and has found ample space. */
+void ledger_refresh_room(struct ledger *ledger);
 
 /* ledger_bodies.c */
 /* Returns false if the change certainly needs no translation (io/disks/sharing.h). */

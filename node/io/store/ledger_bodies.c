@@ -222,7 +222,7 @@ void ledger_stop_workers(struct ledger *ledger)
  * reserve: each body adds a head record there. A body that replaces another is never refused. */
 static bool metadata_disk_is_full(struct ledger *ledger, const struct body_call *call)
 {
-    ledger_measure_room(ledger);
+    ledger_refresh_room(ledger);
     return (call->flags & BODY_REPLACES) == 0 && ledger->room < ledger->reserve;
 }
 

@@ -17,6 +17,7 @@ enum {
     PINNED_PER_TABLE_MAX = 24 << 10,
     MEMTABLE_MIN = 4 << 20,
     MEMTABLE_DATABASE_SHARE = 8,
+    MEMTABLE_FILTER_SHARE = 128, /* about 10 bits for each row */
     LEVEL_1_MAX = 128 << 20, /* about the size of level 0, with which it is rewritten each time */
     TABLE_CACHE_SHARD_BITS = 4, /* each shard rounds its part of the open tables up */
     ARENA_BLOCK_SIZE = 256 << 10,
@@ -27,6 +28,7 @@ enum {
     WAL_BYTES_PER_SYNC = 1 << 20,
     COMPACTION_READ_SIZE = 256 << 10, /* else each block is read by itself */
     CHECKSUM_XXH3 = 4,
+    PERF_COUNTERS_OFF = 1,
     WORKSPACE_MIN = 8 << 20,
     SMALL_DISK_WORKSPACE = 256 << 20,
 };
@@ -255,6 +257,10 @@ void rocks_options_make(struct rocks *rocks)
         options, rocksdb_mergeoperator_create(NULL, merge_destroy, merge_deltas, keep_deltas, NULL,
                                               merge_name));
     rocksdb_options_set_paranoid_checks(options, 1);
+    /* Most writes look for a row that does not exist yet. */
+    rocksdb_options_set_memtable_whole_key_filtering(options, 1);
+    rocksdb_options_set_memtable_prefix_bloom_size_ratio(options, 1.0 / MEMTABLE_FILTER_SHARE);
+    rocksdb_set_perf_level(PERF_COUNTERS_OFF); /* for this thread, which normally runs the loop */
     rocksdb_options_set_wal_bytes_per_sync(options, WAL_BYTES_PER_SYNC);
     rocksdb_options_compaction_readahead_size(options, COMPACTION_READ_SIZE);
     rocksdb_options_set_max_manifest_file_size(options, MANIFEST_SIZE_MAX);
