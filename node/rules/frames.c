@@ -52,12 +52,52 @@ static size_t compress_frame(ZSTD_CCtx *context, struct slice frame, uint8_t *ou
     return ZSTD_isError(size) ? 0 : size;
 }
 
+/* ---- data that is already compressed or encrypted. zstd takes ten times as long to give up. ----
+ */
+
+/* Returns true if a sample of the bytes is so evenly distributed that no code can shorten them. */
+static bool has_even_bytes(struct slice frame)
+{
+    enum { SAMPLES = 1024, RUN = 16, EVEN_PAIRS = SAMPLES * SAMPLES / 2 / 256 };
+    uint16_t counts[256] = {0};
+    size_t equal_pairs = 0, stride = (frame.size / (SAMPLES / RUN) - 1) | 1;
+    for (size_t i = 0; i < SAMPLES; i++)
+        equal_pairs += counts[frame.data[i / RUN * stride + i % RUN]]++;
+    return equal_pairs < EVEN_PAIRS + EVEN_PAIRS / 4;
+}
+
+/* Returns true if a string repeats. It compares only those that begin with one particular byte,
+ * which any long string of even bytes contains. */
+static bool has_repeats(struct slice frame)
+{
+    enum { ANCHOR = 0x9e, SLOTS = 512 };
+    uint64_t seen[SLOTS] = {0}, word;
+    const uint8_t *at = frame.data, *end = frame.data + frame.size - sizeof word;
+    size_t anchors = 0;
+    for (; (at = memchr(at, ANCHOR, (size_t)(end - at))) != NULL; at++, anchors++) {
+        uint64_t *slot = &seen[(size_t)(at[1] << 8 | at[2]) % SLOTS];
+        memcpy(&word, at, sizeof word);
+        if (*slot == word)
+            return true;
+        *slot = word;
+    }
+    return anchors < frame.size / 256 / 2; /* too few to tell */
+}
+
+static bool looks_random(struct slice frame)
+{
+    return frame.size >= FRAME_SIZE / 2 && has_even_bytes(frame) && !has_repeats(frame);
+}
+
+/* ---- values ---- */
+
 struct slice frames_encode(struct arena *arena, struct slice value, bool compress,
                            struct slice *ret_table)
 {
     size_t count = frame_count(value.size), used = 0;
     uint8_t *table = arena_alloc(arena, TABLE_HEAD + count * TABLE_ENTRY), *stored = NULL;
-    ZSTD_CCtx *context = compress ? ZSTD_createCCtx() : NULL;
+    struct slice first = slice_of(value.data, full_size(value.size, 0));
+    ZSTD_CCtx *context = compress && !looks_random(first) ? ZSTD_createCCtx() : NULL;
     put_little(table, value.size, TABLE_HEAD);
     *ret_table = slice_of(table, TABLE_HEAD + count * TABLE_ENTRY);
     for (size_t i = 0; i < count; i++) {

@@ -69,6 +69,33 @@ static void test_only_compressible_values_are_compressed_and_copied(void **state
     assert_int_equal(span.count, 1);
 }
 
+static bool is_compressed(const uint8_t *frame)
+{
+    struct slice table;
+    return frames_encode(&arena, slice_of(frame, FRAME_SIZE), true, &table).size < FRAME_SIZE;
+}
+
+static void test_data_that_looks_random_only_in_part_is_compressed(void **state)
+{
+    static const size_t periods[] = {7, 256, 1000, 4096, 30001, FRAME_SIZE / 4 * 3};
+    uint8_t *frame = arena_alloc(&arena, FRAME_SIZE);
+    (void)state;
+    for (size_t round = 0; round < 10 * ARRAY_COUNT(periods); round++) {
+        size_t period = periods[round / 10];
+        prng_bytes(&prng, frame, period);
+        for (size_t i = period; i < FRAME_SIZE; i++)
+            frame[i] = frame[i - period];
+        assert_true(is_compressed(frame));
+    }
+    prng_bytes(&prng, frame, FRAME_SIZE);
+    memset(frame + 1000, 0, FRAME_SIZE / 6);
+    assert_true(is_compressed(frame));
+    prng_bytes(&prng, frame, FRAME_SIZE);
+    for (size_t i = 0; i < FRAME_SIZE; i++)
+        frame[i] = (uint8_t)(0x80 + frame[i] % 64);
+    assert_true(is_compressed(frame));
+}
+
 /* Replaces `bytes` with a copy that the caller may change through the returned pointer. */
 static uint8_t *make_writable(struct slice *bytes)
 {
@@ -196,6 +223,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(any_range_of_a_framed_value_is_read_back),
         TEST(only_compressible_values_are_compressed_and_copied),
+        TEST(data_that_looks_random_only_in_part_is_compressed),
         TEST(a_corrupt_frame_or_table_is_refused),
         TEST(a_frame_that_expands_beyond_its_size_is_refused),
         TEST(any_k_shards_give_the_value),
