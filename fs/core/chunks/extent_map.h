@@ -2,9 +2,9 @@
  * stored pages, and a *top layer* of newer extents that override the pages.
  *
  * A change goes into the top layer or the list of holes, and needs no page. A publication merges
- * both into the pages from time to time (chunks/map_merge.h). Copying a map costs only as much as
- * what is not merged. Reading it may need pages, which are loaded on demand: functions with a
- * `hold` note the missing ones there, unless it is NULL (chunks/page_cache.h). */
+ * both into the pages from time to time (chunks/map_merge.h). A copy of a map shares the pages.
+ * Pages are loaded on demand: a function with a `hold` parameter adds those that it lacks to the
+ * hold, unless that is NULL (chunks/page_cache.h). */
 #ifndef TOYSTORE_FS_CHUNKS_EXTENT_MAP_H
 #define TOYSTORE_FS_CHUNKS_EXTENT_MAP_H
 
