@@ -240,7 +240,7 @@ void vfs_write(struct vfs_file *file, uint64_t offset, struct slice data, vfs_do
 void vfs_copy(struct vfs_file *file, uint64_t offset, struct vfs_file *from, uint64_t from_offset,
               uint64_t size, vfs_done_fn *done, void *arg);
 /* Publishes the contents together with `attributes` (may be NULL), and closes the file whatever the
- * result. Fails without publishing if a write has failed. -EAGAIN: another client removed or
+ * result. Fails without publishing if a write has failed. -EAGAIN: another client removed, moved or
  * replaced the file or its directory since vfs_create(); nothing was stored. */
 void vfs_commit(struct vfs_file *file, const struct vfs_attributes *attributes, vfs_done_fn *done,
                 void *arg);

@@ -1,4 +1,4 @@
-/* vfs_commit(): checks that the directory of a written file (vfs_write.c) is still the same,
+/* vfs_commit(): checks that the path of a written file (vfs_write.c) still leads to it,
  * applies the attributes, and then publishes the file, or links an unnamed one into place. */
 #include "fs/core/chunks/reclaim.h"
 #include "vfs/vfs_priv.h"
@@ -134,6 +134,23 @@ static void commit_on_resolved(void *arg, const struct vfs_result *result)
         commit_apply(call);
 }
 
+/* Like any open file, the old one would take the new contents along to another name, where someone
+ * may have moved it to keep the old ones. */
+static void commit_on_found_again(void *arg, const struct vfs_result *result)
+{
+    struct vfs_call *call = arg;
+    const struct vfs_file *file = commit_of(call)->file;
+    bool has_moved = result->error == 0
+                         ? result->attr.st_ino != fs_inode_number(call->vfs->fs, file->node->id)
+                         : result->error == -ENOENT || result->error == -ENOTDIR;
+    if (has_moved)
+        commit_end(call, vfs_is_conditional(&file->condition) ? -ECANCELED : -EAGAIN);
+    else if (result->error < 0)
+        commit_end(call, result->error);
+    else
+        commit_apply(call);
+}
+
 static void commit_start(struct vfs_call *call)
 {
     struct vfs_file *file = commit_of(call)->file;
@@ -145,14 +162,23 @@ static void commit_start(struct vfs_call *call)
         commit_apply(call);
 }
 
+static void commit_start_after_pause(struct vfs_call *call)
+{
+    const struct vfs_file *file = commit_of(call)->file;
+    if (file->error == 0 && file->existing == VFS_OVERWRITE && file->old && !vfs_is_unnamed(file))
+        vfs_stat(call->vfs, call->path, commit_on_found_again, call);
+    else
+        commit_start(call);
+}
+
 static int commit_finish(struct vfs_call *call, int error)
 {
     vfs_close(commit_of(call)->file);
     return error;
 }
 
-void vfs_commit(struct vfs_file *file, const struct vfs_attributes *attributes, vfs_done_fn *done,
-                void *arg)
+static struct vfs_call *commit_new(struct vfs_file *file, const struct vfs_attributes *attributes,
+                                   vfs_done_fn *done, void *arg)
 {
     static const struct vfs_call_kind kind = {commit_finish, vfs_place_release};
     struct commit_call *commit = base_alloc(sizeof *commit);
@@ -160,5 +186,16 @@ void vfs_commit(struct vfs_file *file, const struct vfs_attributes *attributes, 
     vfs_file_call_init(call, &kind, file, done, arg);
     commit->file = file;
     commit->attributes = vfs_attributes_copy(call, attributes);
-    vfs_call_start(call, commit_start);
+    return call;
+}
+
+void vfs_commit(struct vfs_file *file, const struct vfs_attributes *attributes, vfs_done_fn *done,
+                void *arg)
+{
+    vfs_call_start(commit_new(file, attributes, done, arg), commit_start_after_pause);
+}
+
+void vfs_commit_at_once(struct vfs_file *file, vfs_done_fn *done, void *arg)
+{
+    vfs_call_start(commit_new(file, NULL, done, arg), commit_start);
 }

@@ -257,6 +257,8 @@ void vfs_file_call_init(struct vfs_call *call, const struct vfs_call_kind *kind,
 void vfs_create_or_repair(struct vfs *vfs, struct vfs_path path, enum vfs_existing existing,
                           const struct vfs_condition *condition, const struct slice *over_corrupt,
                           vfs_done_fn *done, void *arg);
+/* Like vfs_commit() just after vfs_create(): does not look up the name of an old file again. */
+void vfs_commit_at_once(struct vfs_file *file, vfs_done_fn *done, void *arg);
 
 /* What vfs_write() and vfs_copy() share. */
 struct vfs_write_call {

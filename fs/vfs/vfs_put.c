@@ -35,7 +35,7 @@ static void put_on_written(void *arg, const struct vfs_result *result)
 {
     struct put_call *put = arg;
     (void)result;
-    vfs_commit(put->file, NULL, put_on_committed, put);
+    vfs_commit_at_once(put->file, put_on_committed, put);
 }
 
 static void put_on_created(void *arg, const struct vfs_result *result)

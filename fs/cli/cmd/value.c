@@ -96,7 +96,9 @@ static void put_stream(struct command *command, struct input *input, struct slic
         vfs_write(file, offset, piece, command_on_result, command);
         offset += piece.size;
         if (!put_wait(command, input) || !put_read(command, input, &piece)) {
-            if (!command->disconnected)
+            if (command->disconnected)
+                cli_complain(command->cli->argv[1], "nothing was stored; repeat the command");
+            else
                 vfs_close(file);
             return;
         }

@@ -185,7 +185,7 @@ def check_failures() -> None:
     relay.is_open.set()
     put = start_upload("cut", os.pipe(), relay_host)
     relay.client.shutdown(socket.SHUT_RDWR)
-    expect_failure(put, "cut", "the node closed the connection")
+    expect_failure(put, "cut", "(?s)nothing was stored.*the node closed the connection")
 
     ends = tcp_socket()
     put = start_upload("reset", ends)

@@ -18,6 +18,21 @@ done
 
 python3 -B "$(dirname "$0")/put_stream.py" "$(host 1)" "$(host 9)" "$work" || fail "put_stream.py"
 
+# A file that is moved away during an upload keeps its contents, whether it is inline or not.
+start_mount m --seed "$(host 1)" --host "$(host 101)"
+put_across_move() { # KEY SOURCE TARGET
+    { head -c 4M "$work/data" && mv "$work/m/$2" "$work/m/$3"; } | ts 1 put "$1" 2>"$work/said" &&
+        fail "put $1 succeeds although $2 was moved"
+    grep -q 'nothing was stored' "$work/said" || fail "put $1 says: $(cat "$work/said")"
+}
+for old_size in 10 100000; do
+    head -c $old_size /dev/urandom >"$work/old"
+    ts 1 put "d$old_size/f" <"$work/old"
+    put_across_move "d$old_size/f" "d$old_size/f" "d$old_size/g"
+    put_across_move "d$old_size/g" "d$old_size" "e$old_size"
+    ts 1 get "e$old_size/g" | cmp - "$work/old" || fail "a put has followed a file of $old_size bytes"
+done
+
 for size in 10 3000000; do
     wait "${pid_of[$size]}" || fail "a pause after $size bytes: status $?"
     unset "pid_of[$size]"
