@@ -143,6 +143,9 @@ def measure(cluster):
     memory = peak_memory(cluster.mounts[top])
     row("Peak memory of the reading mount", f"{memory // MIB} MiB", memory < MEMORY_MAX)
     has_ended.set()
+    # A node that has restarted makes writers retry until the leases that it may have granted expire.
+    with open(f"{top}/probe", "xb") as probe:
+        os.fsync(probe.fileno())
     row("Peak size of the data directory", f"{max(disk) / 1e9:.1f} GB", max(disk) < DISK_MAX)
     costs = zip(("read", "write and fsync"), first_costs(cluster, "image"), first_costs(cluster, "small"))
     for call, large, small in costs:

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Large files pass through bulk threads, not through the event loops, and arrive whole: with TLS,
+# Large values pass through bulk threads, not through the event loops. Files arrive whole: with TLS,
 # compressed, erasure-coded and through S3, and while a node is paused or stops.
 # shellcheck source=tests/system/classes/common.sh
 . "$(dirname "$0")/common.sh"
@@ -43,9 +43,10 @@ passes() { # FILE PATH BLOCK
 # Forming the cluster costs a loop 3 to 9 MiB, which the bound on its bytes leaves out.
 declare -A bytes_before
 for i in 1 2 3 4; do bytes_before[$i]=$(od -An -tu8 "$work/loop$i"); done
+# The bounds hold for values over 512 KiB, so not for compressed chunks or a small kernel readahead.
 for class in copies coded; do
-    passes random $class/random 1M
-    passes text $class/text 1M
+    dd if="$work/random" of="$work/writer/$class/random" bs=1M conv=fsync status=none || fail "writing $class"
+    dd if="$work/reader/$class/random" bs=1M iflag=direct status=none | cmp - "$work/random" || fail "$class differs"
 done
 # The loop of the writer also reads a WRITE that comes after a pause, so it has no such bound.
 for name in reader 1 2 3 4; do
@@ -53,7 +54,7 @@ for name in reader 1 2 3 4; do
 done
 for i in 1 2 3 4; do
     bytes=$(($(od -An -tu8 "$work/loop$i") - bytes_before[$i]))
-    ((bytes > 0 && bytes < size_mib * MIB / 4)) || fail "the loop of node $i has sent, received or copied $bytes bytes"
+    ((bytes > 0 && bytes < size_mib * MIB / 8)) || fail "the loop of node $i has sent, received or copied $bytes bytes"
 done
 for name in reader 1; do
     nice_values=$(ps -L -o nice= "${pid_of[$name]}" | sort -nu | xargs)
@@ -62,6 +63,8 @@ done
 connections=$(ss -Htn src "$(host 101)" dst "$(host 2):3001" | wc -l)
 [ "$connections" = 2 ] || fail "the writer has $connections connections to a node, not one more for chunks"
 
+passes text copies/text 1M
+passes text coded/text 1M
 passes random copies/small-writes 100K
 passes random copies/short-writes 1000K
 # Python's buffer is not aligned, so the kernel splits each of these writes.
