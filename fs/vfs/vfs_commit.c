@@ -134,8 +134,8 @@ static void commit_on_resolved(void *arg, const struct vfs_result *result)
         commit_apply(call);
 }
 
-/* Like any open file, the old one would take the new contents along to another name, where someone
- * may have moved it to keep the old ones. */
+/* Fails the commit if the path no longer leads to the file that is being overwritten. The new
+ * contents would otherwise follow a file that was renamed to keep the old ones. */
 static void commit_on_found_again(void *arg, const struct vfs_result *result)
 {
     struct vfs_call *call = arg;

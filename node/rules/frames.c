@@ -52,8 +52,7 @@ static size_t compress_frame(ZSTD_CCtx *context, struct slice frame, uint8_t *ou
     return ZSTD_isError(size) ? 0 : size;
 }
 
-/* ---- data that is already compressed or encrypted. zstd takes ten times as long to give up. ----
- */
+/* ---- recognizing compressed or encrypted data sooner than zstd does ---- */
 
 /* Returns true if a sample of the bytes is so evenly distributed that no code can shorten them. */
 static bool has_even_bytes(struct slice frame)
@@ -66,9 +65,9 @@ static bool has_even_bytes(struct slice frame)
     return equal_pairs < EVEN_PAIRS + EVEN_PAIRS / 4;
 }
 
-/* Returns true if a string repeats. It compares only those that begin with one particular byte,
- * which any long string of even bytes contains. */
-static bool has_repeats(struct slice frame)
+/* Returns false if no long string repeats. It compares only those that begin with one particular
+ * byte, which any long string of even bytes contains. */
+static bool may_repeat(struct slice frame)
 {
     enum { ANCHOR = 0x9e, SLOTS = 512 };
     uint64_t seen[SLOTS] = {0}, word;
@@ -86,7 +85,7 @@ static bool has_repeats(struct slice frame)
 
 static bool looks_random(struct slice frame)
 {
-    return frame.size >= FRAME_SIZE / 2 && has_even_bytes(frame) && !has_repeats(frame);
+    return frame.size >= FRAME_SIZE / 2 && has_even_bytes(frame) && !may_repeat(frame);
 }
 
 /* ---- values ---- */

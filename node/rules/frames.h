@@ -14,7 +14,7 @@ enum { FRAME_SIZE = 64 << 10 };
 
 /* Returns the stored form of `value`, which is not empty, and its table. Both are in `arena`, or
  * the stored form is `value` itself if no frame is compressed. Compression is given up if the first
- * frame shrinks by less than an eighth. */
+ * frame looks random, or shrinks by less than an eighth. */
 struct slice frames_encode(struct arena *arena, struct slice value, bool compress,
                            struct slice *ret_table);
 

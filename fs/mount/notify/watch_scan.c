@@ -275,9 +275,7 @@ static uint64_t process_cpu_ns(uint32_t pid)
     return (uint64_t)used.tv_sec * 1000000000u + (uint64_t)used.tv_nsec;
 }
 
-/* Storage nodes and mounts watch nothing, but are always busy, and may have thousands of files
- * open.
- */
+/* Storage nodes and mounts watch nothing, but are always busy, and have many files open. */
 static bool is_toystore(uint32_t pid)
 {
     char name[32];
