@@ -100,6 +100,7 @@ subdir('core/listing')
 subdir('core/locks')
 subdir('core/quotas')
 subdir('vfs')
+subdir('tree')
 fs_sources = files(fs_names)
 fs_lib = static_library('toystore_fs', fs_sources, include_directories: include,
   link_with: [rules_lib, wire_lib, base_lib], dependencies: jansson, pic: true)
@@ -181,6 +182,10 @@ else
     install_dir: get_option('prefix') / 'sbin')
 endif
 
+subdir('client')
+subdir('buckets')
+subdir('backup')
+subdir('mirror')
 subdir('cli')
 subdir('service')
 subdir('containers')

@@ -1,6 +1,6 @@
 /* cli: see cli.h. */
 #include "cli/cli.h"
-#include "cli/client/lookup.h"
+#include "client/lookup.h"
 
 #include <jansson.h>
 #include <stdarg.h>
@@ -33,6 +33,11 @@ int cli_complain(const char *what, const char *why)
     snprintf(last_complaint, sizeof last_complaint, "%s: %s", name, why);
     cli_say("%s: %s", name, why);
     return EXIT_NO_QUORUM;
+}
+
+void report_path(const char *path, const char *cause)
+{
+    cli_complain(*path ? path : ".", cause);
 }
 
 int cli_complain_of_file(const char *file, int error)

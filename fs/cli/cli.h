@@ -5,7 +5,7 @@
 
 #include "base/quote.h"
 #include "cli/cmd/change.h"
-#include "cli/client/remote.h"
+#include "client/remote.h"
 #include "cli/cmd/secret.h"
 
 struct json_t; /* jansson.h conflicts with base/json.h */
@@ -90,6 +90,8 @@ static inline struct toystore_bytes cli_key(const char *text)
 __attribute__((format(printf, 1, 2))) void cli_say(const char *format, ...);
 /* Prints "toystore: WHAT: WHY" like cli_say(), and returns EXIT_NO_QUORUM. Quotes `what` itself. */
 int cli_complain(const char *what, const char *why);
+/* Prints "toystore: PATH: CAUSE"; the empty path is shown as ".". */
+void report_path(const char *path, const char *cause);
 const char *cli_last_complaint(void); /* "WHAT: WHY", or "" */
 /* The same of a file of this machine, standard output for instance; `error` is a negative errno.
  * EXIT_NO: it is not the cluster's fault. */

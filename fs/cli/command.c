@@ -3,9 +3,9 @@
 #include "cli/command.h"
 
 #include "cli/backup.h"
-#include "cli/client/dial.h"
-#include "cli/client/snapshot_time.h"
-#include "cli/mirror/run.h"
+#include "client/dial.h"
+#include "cli/snapshot_time.h"
+#include "mirror/run.h"
 #include "release.h"
 
 #include <getopt.h>

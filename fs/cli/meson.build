@@ -1,8 +1,4 @@
 # The command line; wants fs_lib, the pure part of the file layer, and wire_lib.
-libarchive = dependency('libarchive')
-subdir('backup')
-subdir('buckets')
-subdir('mirror')
 # The parsers of arguments need neither a node nor the file layer.
 cli_parse_sources = files(
   'parse/change_numbers.c',
@@ -13,44 +9,8 @@ cli_parse_sources = files(
   'parse/typo.c',
   'parse/when.c',
   )
-cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sources + files(
-  'access/barrier.c',
-  'access/parents.c',
-  'backup/extract_access.c',
-  'backup/increment_guard.c',
+cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources + cli_parse_sources + files(
   'cli.c',
-  'client/change_log.c',
-  'client/check_call.c',
-  'client/deleted_files.c',
-  'client/directory_queue.c',
-  'client/chunk_origins.c',
-  'client/cluster_version.c',
-  'client/connect.c',
-  'client/dial.c',
-  'client/directory.c',
-  'client/file_extents.c',
-  'client/file_version.c',
-  'client/forgotten_version.c',
-  'client/health.c',
-  'client/input.c',
-  'client/job_record.c',
-  'client/leftovers.c',
-  'client/lookup.c',
-  'client/loss_guard.c',
-  'client/loss_match.c',
-  'client/loss_pending.c',
-  'client/loss_record.c',
-  'client/lost_files.c',
-  'client/remote.c',
-  'client/remote_clock.c',
-  'client/results.c',
-  'client/setting.c',
-  'client/snapshot_settings.c',
-  'client/snapshot_time.c',
-  'client/store_io.c',
-  'client/usage.c',
-  'client/version_walk.c',
-  'client/waiting.c',
   'cmd/change.c',
   'cmd/check.c',
   'cmd/check_versions.c',
@@ -91,22 +51,24 @@ cli_sources = backup_sources + bucket_sources + mirror_sources + cli_parse_sourc
   'cmd/stripe.c',
   'cmd/top.c',
   'cmd/top_rates.c',
+  'cmd/undelete.c',
   'cmd/value.c',
   'columns.c',
   'command.c',
   'default_mount.c',
   'help.c',
+  'input.c',
   'json_names.c',
   'local_call.c',
   'local_path.c',
   'path_argument.c',
   'rebalance_line.c',
   'render.c',
+  'snapshot_time.c',
   'toystore.c',
+  'usage.c',
   'watch.c',
   )
-# The only source that names protocol versions. Tests compile it again for an older command line.
-cli_hello_source = files('client/remote_methods.c')
 cli_objects = [node_lib.extract_objects(node_client_sources), s3_text_lib.extract_objects(s3_policy_source),
                io_lib.extract_objects(temporary_file_source)]
 cli_libs = [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, release_lib, base_lib]

@@ -1,9 +1,9 @@
 /* toystore(1): parses the command line (command.h), connects to one node, and runs the command. */
 #include "base/output.h"
 #include "cli/command.h"
-#include "cli/client/leftovers.h"
-#include "cli/client/snapshot_time.h"
-#include "cli/client/waiting.h"
+#include "client/leftovers.h"
+#include "cli/snapshot_time.h"
+#include "client/waiting.h"
 #include "cli/path_argument.h"
 #include "secret/guard.h"
 

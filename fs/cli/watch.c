@@ -3,7 +3,7 @@
 
 #include "base/output.h"
 #include "base/quote.h"
-#include "cli/client/waiting.h"
+#include "client/waiting.h"
 #include "cli/columns.h"
 #include "cli/rebalance_line.h"
 #include "verdict/fields.h"

@@ -2,6 +2,7 @@
 fs_names += [
   'vfs/bucket_settings.c',
   'vfs/mirror_name.c',
+  'vfs/owned.c',
   'vfs/pax.c',
   'vfs/simple.c',
   'vfs/trusted_clock.c',

@@ -14,7 +14,8 @@ was_moved() { # FILE
     local name=${1##*/}
     case $1 in
     fs/core/chunks/*) set -- "fs/${1#fs/core/}" ;;
-    fs/cli/cmd/* | fs/cli/client/* | node/io/*/* | node/core/coord/*/*) ;;
+    fs/client/*) set -- "fs/cli/${1#fs/}" ;;
+    fs/cli/cmd/* | node/io/*/* | node/core/coord/*/*) ;;
     tests/system/mount/*) name=mount_$name ;;
     tests/system/cli/* | tests/system/cluster/* | tests/system/disk/* | tests/system/entry_points/*) ;;
     tests/system/files/* | tests/system/lib/* | tests/system/platform/* | tests/system/upgrade/*) ;;

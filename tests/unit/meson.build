@@ -96,7 +96,7 @@ test('api', executable('test_api', 'test_api.c', include_directories: include,
 test('resolve', executable('test_resolve', 'test_resolve.c', include_directories: include,
                            link_with: io_lib, dependencies: [cmocka, uv]), suite: 'unit')
 test('output', executable('test_output', 'test_output.c',
-                          objects: [toystore_cli.extract_objects(backup_output_sources),
+                          objects: [toystore_cli.extract_objects(backup_output_sources, local_sync_source),
                                     node_lib.extract_objects(trusted_path_source),
                                     fs_lib.extract_objects('vfs/pax.c')],
                           include_directories: [include, include_directories('../../fs')],

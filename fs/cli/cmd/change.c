@@ -5,9 +5,9 @@
 #include "base/hash.h"
 #include "base/output.h"
 #include "cli/cli.h"
-#include "cli/client/change_log.h"
-#include "cli/client/health.h"
-#include "cli/client/waiting.h"
+#include "client/change_log.h"
+#include "client/health.h"
+#include "client/waiting.h"
 #include "cli/watch.h"
 #include "verdict/fields.h"
 

@@ -7,7 +7,7 @@
 #include "cli/cmd/check_versions.h"
 
 #include "base/sorter.h"
-#include "cli/client/version_walk.h"
+#include "client/version_walk.h"
 #include "fs/core/store/keys.h"
 #include "io/temporary_file.h"
 #include "vfs/vfs_annex.h"

@@ -5,9 +5,9 @@
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "fs/core/classes/class_list.h"
-#include "cli/client/cluster_version.h"
-#include "cli/client/directory.h"
-#include "cli/client/setting.h"
+#include "client/cluster_version.h"
+#include "client/directory.h"
+#include "client/setting.h"
 #include "cli/cmd/class_snapshots.h"
 #include "wire/messages.h"
 

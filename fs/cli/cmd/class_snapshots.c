@@ -3,7 +3,7 @@
  * failure, another run changes the rest. */
 #include "cli/cmd/class_snapshots.h"
 
-#include "cli/backup/scan.h"
+#include "backup/scan.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* toystore clock: shows the trusted time of object locks and lifecycle rules (vfs/trusted_clock.h),
  * or confirms that the clocks are right. */
 #include "cli/cli.h"
-#include "cli/client/change_log.h"
+#include "client/change_log.h"
 
 #include "base/utc.h"
 #include "verdict/fields.h"

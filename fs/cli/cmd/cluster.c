@@ -1,6 +1,6 @@
 /* The commands that print a node's reports, and the entry points of those that change the cluster's
  * membership (change.h) or repair it (repair.h). */
-#include "cli/client/lookup.h"
+#include "client/lookup.h"
 #include "cli/cmd/members.h"
 #include "cli/render.h"
 #include "cli/cmd/repair.h"

@@ -3,7 +3,7 @@
 #include "cli/cmd/class.h"
 #include "cli/cmd/intervals.h"
 #include "cli/cmd/quota.h"
-#include "cli/client/snapshot_settings.h"
+#include "client/snapshot_settings.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "rules/key.h"

@@ -3,9 +3,9 @@
  * The present is read from an unnamed snapshot, because a walk over changing files would take a
  * renamed one for removed. The connection holds both snapshots, so the node releases them however
  * this process ends. A failed read stops the process (mirror/run.h) before any line is printed. */
-#include "cli/client/loss_guard.h"
-#include "cli/client/snapshot_settings.h"
-#include "cli/client/snapshot_time.h"
+#include "client/loss_guard.h"
+#include "client/snapshot_settings.h"
+#include "cli/snapshot_time.h"
 #include "cli/cmd/diff_list.h"
 
 #include <stdlib.h>

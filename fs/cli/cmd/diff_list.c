@@ -10,7 +10,7 @@
  * name without a partner was added or removed. */
 #include "cli/cmd/diff_list.h"
 
-#include "cli/mirror/send/diff.h"
+#include "mirror/send/diff.h"
 #include "fs/core/store/keys.h"
 #include "rules/retention.h"
 

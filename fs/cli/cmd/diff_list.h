@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_CLI_CMD_DIFF_LIST_H
 #define TOYSTORE_CLI_CMD_DIFF_LIST_H
 
-#include "cli/mirror/scanned_tree.h"
+#include "mirror/scanned_tree.h"
 
 struct diff_side {
     struct scanned_tree files;

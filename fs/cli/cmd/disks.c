@@ -1,12 +1,12 @@
 /* disks: `toystore disks` lists the disks and data directories of all storage nodes, each of which
  * it asks directly. `toystore disks drain NODE PATH` empties a disk, and follows the progress. */
 #include "base/output.h"
-#include "cli/backup/progress.h"
+#include "client/progress.h"
 #include "cli/cli.h"
 #include "cli/json_names.h"
 #include "cli/parse/size.h"
-#include "cli/client/change_log.h"
-#include "cli/client/waiting.h"
+#include "client/change_log.h"
+#include "client/waiting.h"
 #include "cli/render.h"
 
 #include <jansson.h>

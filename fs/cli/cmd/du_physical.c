@@ -2,11 +2,11 @@
  *
  * The nodes keep no sums of physical sizes, so this opens every large file and asks for the size of
  * each chunk. A file with several names, or a body that chunks share, counts once in each line. */
-#include "cli/client/file_extents.h"
+#include "client/file_extents.h"
 #include "cli/cmd/class.h"
 
-#include "cli/client/cluster_version.h"
-#include "cli/client/version_walk.h"
+#include "client/cluster_version.h"
+#include "client/version_walk.h"
 #include "cli/cmd/du_sums.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"

@@ -5,9 +5,9 @@
  * out the copies of versions that still exist (forget_versions.h). The old versions of these files
  * then leave all snapshots, under whichever name. The command waits until every storage node has
  * erased them from its disk, and otherwise says what remains. */
-#include "cli/client/file_version.h"
-#include "cli/client/snapshot_settings.h"
-#include "cli/client/waiting.h"
+#include "client/file_version.h"
+#include "client/snapshot_settings.h"
+#include "client/waiting.h"
 #include "cli/cmd/forget_versions.h"
 
 #include <stdio.h>

@@ -2,9 +2,9 @@
  * deleted only if the key's list lacks it now, and its data file has no record any more. */
 #include "cli/cmd/forget_versions.h"
 
-#include "cli/client/chunk_origins.h"
-#include "cli/client/version_walk.h"
-#include "cli/client/waiting.h"
+#include "client/chunk_origins.h"
+#include "client/version_walk.h"
+#include "client/waiting.h"
 #include "fs/core/store/keys.h"
 #include "rules/key.h"
 #include "vfs/versions/data_files.h"

@@ -6,7 +6,7 @@
 #define TOYSTORE_CLI_CMD_FORGET_VERSIONS_H
 
 #include "base/map.h"
-#include "cli/client/file_version.h"
+#include "client/file_version.h"
 #include "rules/history_settings.h"
 #include "vfs/versions/versions.h"
 

@@ -1,9 +1,9 @@
 /* history: `toystore history` lists the snapshots, or the versions that they have of one path.
  * Piped output and JSON are released formats; a terminal also gets the time zone and the space in
  * use. */
-#include "cli/client/file_version.h"
-#include "cli/client/snapshot_time.h"
-#include "cli/client/snapshot_settings.h"
+#include "client/file_version.h"
+#include "cli/snapshot_time.h"
+#include "client/snapshot_settings.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "rules/content_version.h"

@@ -2,9 +2,9 @@
 #include "cli/cmd/intervals.h"
 
 #include "base/quote.h"
-#include "cli/client/health.h"
-#include "cli/client/job_record.h"
-#include "cli/client/setting.h"
+#include "client/health.h"
+#include "client/job_record.h"
+#include "client/setting.h"
 #include "cli/parse/when.h"
 #include "verdict/fields.h"
 #include "verdict/job_failures.h"

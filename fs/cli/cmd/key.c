@@ -1,9 +1,9 @@
 /* The command key: adds, lists and revokes the access keys of the S3 endpoint. All keys are in one
  * record, which is changed by a conditional put. A secret key is printed only by `key add`. */
 #include "base/output.h"
-#include "cli/client/change_log.h"
-#include "cli/client/lookup.h"
-#include "cli/client/snapshot_settings.h"
+#include "client/change_log.h"
+#include "client/lookup.h"
+#include "client/snapshot_settings.h"
 #include "cli/json_names.h"
 #include "cli/parse/key_pair.h"
 #include "cli/path_argument.h"

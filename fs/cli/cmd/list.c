@@ -2,8 +2,8 @@
  * order, and half a listing looks like a complete one. An entry whose attributes cannot be read is
  * printed without them, as by ls(1), and makes the command fail. */
 #include "base/json.h"
-#include "cli/backup/paths.h"
-#include "cli/client/lookup.h"
+#include "tree/paths.h"
+#include "client/lookup.h"
 #include "cli/columns.h"
 
 #include <grp.h>

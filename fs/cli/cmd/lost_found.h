@@ -4,7 +4,7 @@
 #define TOYSTORE_CLI_CMD_LOST_FOUND_H
 
 #include "cli/cli.h"
-#include "cli/client/check_call.h"
+#include "client/check_call.h"
 
 #define LOST_FOUND "lost+found"
 

@@ -5,7 +5,7 @@
 
 #include "base/base.h"
 #include "base/quote.h"
-#include "cli/client/remote.h"
+#include "client/remote.h"
 #include "cli/parse/size.h"
 #include "cli/render.h"
 

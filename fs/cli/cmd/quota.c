@@ -2,11 +2,11 @@
  * is changed by a conditional put. Mounts read that record and enforce the limits. */
 #include "cli/cmd/quota.h"
 
-#include "cli/client/cluster_version.h"
-#include "cli/client/directory.h"
-#include "cli/client/setting.h"
-#include "cli/client/usage.h"
-#include "cli/client/waiting.h"
+#include "client/cluster_version.h"
+#include "client/directory.h"
+#include "client/setting.h"
+#include "cli/usage.h"
+#include "client/waiting.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "cli/parse/size.h"

@@ -3,7 +3,7 @@
 #include "cli/cmd/repair.h"
 
 #include "base/quote.h"
-#include "cli/client/waiting.h"
+#include "client/waiting.h"
 #include "cli/cmd/repair_priv.h"
 
 #include <stdio.h>

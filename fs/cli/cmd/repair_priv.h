@@ -2,8 +2,8 @@
 #ifndef TOYSTORE_FS_CLI_CMD_REPAIR_PRIV_H
 #define TOYSTORE_FS_CLI_CMD_REPAIR_PRIV_H
 
-#include "cli/client/remote.h"
-#include "cli/client/waiting.h"
+#include "client/remote.h"
+#include "client/waiting.h"
 #include "verdict/fields.h"
 
 #include <time.h>

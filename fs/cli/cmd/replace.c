@@ -3,8 +3,8 @@
  * admit the new node otherwise. */
 #include "base/output.h"
 #include "cli/cli.h"
-#include "cli/client/health.h"
-#include "cli/client/waiting.h"
+#include "client/health.h"
+#include "client/waiting.h"
 #include "cli/cmd/change_priv.h"
 #include "cli/watch.h"
 #include "verdict/fields.h"

@@ -9,10 +9,10 @@
 #include "base/output.h"
 #include "cli/cmd/class.h"
 
-#include "cli/backup/progress.h"
-#include "cli/backup/scan.h"
-#include "cli/client/version_walk.h"
-#include "cli/client/waiting.h"
+#include "client/progress.h"
+#include "backup/scan.h"
+#include "client/version_walk.h"
+#include "client/waiting.h"
 #include "vfs/vfs_rewrite.h"
 
 #include <inttypes.h>

@@ -2,9 +2,9 @@
  *
  * The node takes an instant snapshot. If it falls back to the next full minute, or the cluster
  * still has protocol version 4, the command says so and waits until that minute is listed. */
-#include "cli/client/snapshot_time.h"
-#include "cli/client/snapshot_settings.h"
-#include "cli/client/waiting.h"
+#include "cli/snapshot_time.h"
+#include "client/snapshot_settings.h"
+#include "client/waiting.h"
 #include "fs/core/store/snapshot.h"
 
 #include "rules/delegation.h"

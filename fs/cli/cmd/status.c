@@ -2,7 +2,7 @@
  * a rebalance, or when the cluster is healthy. */
 #include "base/output.h"
 #include "cli/cli.h"
-#include "cli/client/usage.h"
+#include "cli/usage.h"
 #include "cli/rebalance_line.h"
 #include "cli/render.h"
 #include "cli/watch.h"

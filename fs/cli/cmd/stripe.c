@@ -1,9 +1,9 @@
 /* toystore config stripe: shows and sets the number of data shards of erasure coding. The node that
  * is asked keeps the request only in memory, so it is repeated until a layout has the stripe. */
-#include "cli/client/change_log.h"
-#include "cli/client/cluster_version.h"
-#include "cli/client/health.h"
-#include "cli/client/waiting.h"
+#include "client/change_log.h"
+#include "client/cluster_version.h"
+#include "client/health.h"
+#include "client/waiting.h"
 #include "cli/cmd/class.h"
 #include "cli/watch.h"
 

@@ -3,7 +3,7 @@
  * elsewhere once. It changes no mode of the terminal, so any signal may end it. */
 #include "base/output.h"
 #include "cli/cli.h"
-#include "cli/client/waiting.h"
+#include "client/waiting.h"
 #include "cli/cmd/top_rates.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"

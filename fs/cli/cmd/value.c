@@ -2,8 +2,8 @@
  * `cat KEY` and `rm -d KEY` by root on a mount, except that a put creates missing directories, is
  * atomic, and is not refused by quotas. */
 #include "base/output.h"
-#include "cli/client/input.h"
-#include "cli/client/lookup.h"
+#include "cli/input.h"
+#include "client/lookup.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* The index of incremental backups: whatever decodes also survives encoding. */
 #include "fuzz.h"
 
-#include "cli/backup/index.h"
+#include "backup/index.h"
 
 #include <stdlib.h>
 

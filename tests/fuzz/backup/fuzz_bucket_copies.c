@@ -2,8 +2,8 @@
  * outside its bucket, and encodes to the same key again. */
 #include "fuzz.h"
 
-#include "cli/backup/bucket_member.h"
-#include "cli/mirror/format/buckets.h"
+#include "backup/bucket_member.h"
+#include "mirror/format/buckets.h"
 #include "wire/pack.h"
 
 static void check_key(const struct saved_key *saved)

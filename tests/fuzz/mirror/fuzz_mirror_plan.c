@@ -3,8 +3,8 @@
  */
 #include "fuzz.h"
 
-#include "cli/mirror/format/needs.h"
-#include "cli/mirror/format/plan.h"
+#include "mirror/format/needs.h"
+#include "mirror/format/plan.h"
 
 #include <stdlib.h>
 

@@ -2,9 +2,9 @@
  * snapshots. Whatever decodes also survives encoding. */
 #include "fuzz.h"
 
-#include "cli/mirror/format/journal.h"
-#include "cli/mirror/format/source.h"
-#include "cli/mirror/format/state.h"
+#include "client/overlay/journal.h"
+#include "client/overlay/source.h"
+#include "mirror/format/state.h"
 #include "vfs/mirror_name.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-executable('older_peer', 'older_peer.c', objects: toystore_cli.extract_objects(mirror_decoder_sources),
+executable('older_peer', 'older_peer.c', objects: toystore_cli.extract_objects(mirror_decoder_sources, receiver_note_decoder_sources),
   include_directories: include, link_with: [fs_lib, wire_lib, base_lib])
 
 foreach name : ['acknowledged', 'chains', 'changes', 'costs', 'losses', 'membership', 'named_losses', 'parents',

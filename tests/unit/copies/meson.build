@@ -1,8 +1,8 @@
 # The pure rules that mirrors, backups and restores share.
 foreach name, sources : {
-  'barrier': files('../../../fs/cli/access/barrier.c'),
+  'barrier': files('../../../fs/client/access/barrier.c'),
   'lost_parts': [],
-  'loss_match': files('../../../fs/cli/client/loss_match.c', '../../../fs/cli/backup/paths.c')}
+  'loss_match': files('../../../fs/client/loss_match.c')}
   test(name, executable('test_' + name, 'test_' + name + '.c', sources,
                         include_directories: [include, include_directories('../../../fs')],
                         link_with: [fs_lib, rules_lib, wire_lib, base_lib], dependencies: [cmocka, jansson]),

@@ -1,19 +1,11 @@
 /* Which removals of a mirror or an incremental backup a loss may explain. */
-#include "cli/cli.h"
-#include "cli/client/loss_match.h"
+#include "client/loss_match.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 
 #include <cmocka.h>
-
-/* The helpers for paths can also print, which the code under test never does. */
-int cli_complain(const char *object, const char *cause)
-{
-    fail_msg("%s: %s", object, cause);
-    return EXIT_NO;
-}
 
 /* The store has these now. Directories end with a slash. */
 static const char *const present[] = {"/", "docs/", "docs/e/", "docs/e/kept", "other/", "other/f"};

@@ -1,0 +1,453 @@
+/* toystore backup; see backup.h. passes.h writes the archive, and index_file.h has the order in
+ * which the archive and the index become durable. */
+#include "backup/backup.h"
+
+#include "client/access/parents.h"
+#include "cli/backup.h"
+#include "backup/chain.h"
+#include "backup/index_file.h"
+#include "backup/passes.h"
+#include "client/job_record.h"
+#include "client/loss_guard.h"
+#include "cli/snapshot_time.h"
+#include "client/snapshot_settings.h"
+#include "client/overlay/overlay.h"
+
+#include "base/quote.h"
+#include "rules/key.h"
+#include "vfs/pax.h"
+#include "verdict/job_failures.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <time.h>
+
+/* ---- the archive ---- */
+
+/* Finds the directory, and gives `io` an overlay (client/overlay/overlay.h) unless that fails. */
+static int open_top(const struct cli *cli, struct store_io *io, const char *directory,
+                    struct reply *top)
+{
+    overlay_open_top(io, directory, cli->at ? remote_at_us(cli->remote) : 0, top);
+    int error = store_io_wait(io, top);
+    if (error == 0 && !S_ISDIR(top->attr.st_mode))
+        error = -ENOTDIR;
+    if (error < 0)
+        report_path(*directory ? directory : "/",
+                    error == -ENOENT || top->why == NULL ? strerror(-error) : top->why);
+    return error == -EBUSY ? EXIT_NO : cli_exit_of_errno(error);
+}
+
+/* Returns true unless the backup was read from a snapshot that has expired meanwhile; otherwise
+ * records the failure in copier->io. Fetches the list of snapshots only if there is doubt: older
+ * nodes cannot hold a snapshot and answer with other data once it has expired, and a listed file
+ * that was missing is suspect with any node. A snapshot that is still listed was intact
+ * throughout. */
+static bool snapshot_was_kept(struct cli *cli, const struct copier *copier)
+{
+    struct store_io *io = copier->io;
+    if (!remote_is_past(cli->remote) ||
+        (cluster_allows(cli, PROTOCOL_SEALS) && copier->vanished == 0))
+        return true;
+    json_t *report = snapshots_fetch(cli);
+    const json_t *snapshots = json_object_get(report, "moments");
+    bool listed = false;
+    for (size_t i = 0; i < json_array_size(snapshots); i++)
+        listed |= (uint64_t)json_integer_value(json_object_get(json_array_get(snapshots, i),
+                                                               "us")) == remote_at_us(cli->remote);
+    json_decref(report);
+    if (!listed)
+        io->state = *remote_error(cli->remote) ? STORE_IO_DISCONNECTED : STORE_IO_EXPIRED;
+    return listed;
+}
+
+static int complain_of_output(const struct tar_output *output)
+{
+    if (output->error != TRUSTED_FOREIGN_FILE && output->error != TRUSTED_FOREIGN_LINK)
+        return cli_complain_of_file(output->file, output->error);
+    report_path(output->file, trusted_strerror(output->error));
+    return EXIT_NO;
+}
+
+/* Ends the archive, gives it its final name, and returns an exit status. If files could not be
+ * read, the name gets request->incomplete_suffix, so that an incomplete archive never replaces one
+ * that may be complete. */
+static int publish(struct copier *copier, const struct backup_request *request, bool *ret_written)
+{
+    struct tar_output *output = copier->output;
+    bool complete = copier->failures == 0;
+    if (tar_output_end(output) < 0)
+        return complain_of_output(output);
+    int status = complete && request->before_publish ? request->before_publish(request->arg, output)
+                                                     : EXIT_DONE;
+    if (status != EXIT_DONE)
+        return status;
+    if (tar_output_publish(output, complete ? "" : request->incomplete_suffix) < 0)
+        return complain_of_output(output);
+    *ret_written = true;
+    if (complete)
+        return EXIT_DONE;
+    fprintf(stderr, "toystore: %u files or directories could not be read", copier->failures);
+    if (output->temporary && *request->incomplete_suffix)
+        fprintf(stderr, "; the others are in %s%s", quote_name(request->file),
+                request->incomplete_suffix);
+    fputc('\n', stderr);
+    return EXIT_NO;
+}
+
+/* If the barriers cannot be read, the archive is incomplete, and only root can reach its restore.
+ */
+static void read_barriers(struct copier *copier, struct label *label)
+{
+    struct reply call = {0};
+    int error =
+        parents_visit(copier->io, copier->directory, barriers_add, &label->barriers_above, &call);
+    if (error == 0)
+        error = access_inspect(copier->io, copier->directory, &call);
+    if (error < 0) {
+        fprintf(stderr, "toystore: %s: cannot read the permissions of its parents: %s\n",
+                quote_name(copier->directory),
+                call.why != NULL ? quote_text(call.why) : strerror(-error));
+        label->barriers_above = (struct barriers){.count = 1};
+        copier->failures++;
+    }
+    label->has_barriers = true;
+    label->barriers_within = label->barriers_above;
+    if (error == 0)
+        barriers_add(&label->barriers_within, &call.attr,
+                     access_acl_among(call.xattrs, call.count));
+    reply_clear(&call);
+}
+
+/* Reads the quotas and classes, and gives the output its label. Snapshots do not have them, so they
+ * are the current ones. If they cannot be read, the archive is incomplete. */
+static void prepare_label(struct cli *cli, const struct backup_request *request,
+                          struct copier *copier, const struct vfs_node *top,
+                          struct settings *ret_settings)
+{
+    struct label label = {.whole_store = *request->directory == '\0', .has_checksum = true};
+    uint8_t inherited[CLASS_SETTINGS] = {CLASS_INHERITED};
+    uint64_t at_us = remote_at_us(cli->remote);
+    remote_be_at(cli->remote, 0);
+    label.has_settings = settings_read(cli, ret_settings) &&
+                         settings_inherited(cli, ret_settings, request->directory, inherited);
+    remote_be_at(cli->remote, at_us);
+    copier->failures += !label.has_settings;
+    label.top = settings_of_node(ret_settings, top);
+    for (size_t i = 0; i < CLASS_SETTINGS; i++)
+        if (label.top.class[i] == CLASS_INHERITED)
+            label.top.class[i] = inherited[i];
+    if (!label.whole_store)
+        read_barriers(copier, &label);
+    if (request->index) {
+        struct timespec now;
+        clock_gettime(CLOCK_REALTIME, &now);
+        label.link = request->index->next;
+        label.written_us = (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+    }
+    struct buf text = {0};
+    label_encode(&text, &label);
+    pax_global_comment(&copier->output->label, buf_slice(&text));
+    buf_free(&text);
+}
+
+static int write_archive(struct cli *cli, const struct backup_request *request,
+                         struct tar_output *output, bool *ret_written)
+{
+    struct store_io io;
+    struct reply top = {0};
+    struct settings settings = {0};
+    struct lost_files lost;
+    struct copier copier = {.settings = &settings,
+                            .lost = &lost,
+                            .io = &io,
+                            .output = output,
+                            .index = request->index,
+                            .cli = cli,
+                            .directory = request->directory,
+                            .progress.verb = "written"};
+    lost_files_read(cli, &lost);
+    store_io_open(&io, cli->remote);
+    int status = open_top(cli, &io, request->directory, &top);
+    if (status == EXIT_DONE) {
+        overlay_announce(&io);
+        prepare_label(cli, request, &copier, top.node, &settings);
+        passes_run(&copier, top.node);
+    }
+    settings_free(&settings);
+    if (copier.refusal != EXIT_DONE)
+        status = copier.refusal;
+    else if (output->error < 0)
+        status = complain_of_output(output);
+    else if (status == EXIT_DONE && (store_io_failed(&io) || !snapshot_was_kept(cli, &copier)))
+        status = store_io_explain(&io, request->command);
+    else if (status == EXIT_DONE)
+        status = publish(&copier, request, ret_written);
+    map_free(&copier.lacking);
+    lost_files_free(&lost);
+    reply_clear(&top);
+    store_io_close(&io);
+    return status;
+}
+
+static int require_directory(struct cli *cli, const char *directory)
+{
+    struct store_io io;
+    struct reply top = {0};
+    store_io_open(&io, cli->remote);
+    int status = open_top(cli, &io, directory, &top);
+    reply_clear(&top);
+    store_io_close(&io);
+    return status;
+}
+
+/* Takes a snapshot and switches the remote to it, unless --live was given. If no snapshot can be
+ * taken, the backup reads the current files. Returns an exit status. */
+static int choose_source(struct cli *cli)
+{
+    /* Directory times must include the changes that ended before this command began. */
+    struct timespec lag = {.tv_nsec = (long)directory_time_lag_ms * 1000000};
+    char why[400];
+    nanosleep(&lag, NULL);
+    if (cli->live || snapshot_take_and_switch(cli, why, sizeof why))
+        return EXIT_DONE;
+    if (cli->exit_status == EXIT_DONE && why[0] != '\0')
+        fprintf(stderr, "toystore: cannot take a snapshot: %s; backing up the current files\n",
+                quote_text(why));
+    return cli->exit_status;
+}
+
+/* Writes the archive, from a snapshot if possible, and returns an exit status. Checks the directory
+ * and opens the output first, because taking a snapshot can be slow. */
+int backup_write(struct cli *cli, const struct backup_request *request, bool *ret_written)
+{
+    struct tar_output output = {.fd = -1};
+    *ret_written = false;
+    int status = require_directory(cli, request->directory);
+    if (status == EXIT_DONE && tar_output_open(&output, request->file) < 0)
+        status = complain_of_output(&output);
+    if (status == EXIT_DONE && !remote_is_past(cli->remote))
+        status = choose_source(cli);
+    if (status == EXIT_DONE)
+        status = write_archive(cli, request, &output, ret_written);
+    tar_output_close(&output);
+    return status;
+}
+
+/* ---- the command ---- */
+
+struct command {
+    struct cli *cli;
+    struct index_cluster cluster;
+    struct index index;
+    struct index_file index_file;
+    uint64_t last_loss; /* for the next index; see struct index */
+    time_t began;
+    bool is_recorded; /* its outcome counts for status */
+    bool is_increment, is_piped;
+};
+
+/* A full backup deletes nothing, and saves what a loss has left. */
+static int check_losses(const struct command *command)
+{
+    return command->is_increment ? loss_guard_check(command->cli, "backup") : EXIT_DONE;
+}
+
+/* An archive without members changes nothing, so the next one is also correct without it. */
+static int prepare_index(void *arg, const struct tar_output *output)
+{
+    struct command *command = arg;
+    struct chain_link *link = &command->index.next;
+    int status = check_losses(command);
+    if (status != EXIT_DONE || command->cli->index == NULL)
+        return status;
+    command->is_piped = tar_output_is_piped(output);
+    if (!output->is_empty)
+        link->follows_count = 0;
+    chain_link_allow(link, link->id);
+    link->number++;
+    link->id = 0;
+    command->index.last_loss = command->last_loss;
+    command->index.began_s = command->is_recorded && command->is_piped ? command->began : 0;
+    return index_file_prepare(&command->index_file, &command->index) ? EXIT_DONE : EXIT_NO;
+}
+
+static bool advance_index(struct command *command)
+{
+    if (!command->is_piped)
+        return index_file_commit(&command->index_file);
+    fprintf(
+        stderr,
+        "toystore: the archive went into a pipe, so the next backup repeats its changes, unless "
+        "you confirm that it is stored: toystore backup --confirm %s\n",
+        quote_shell_operand(slice_str(command->cli->index)));
+    return true;
+}
+
+/* Returns a random id that is positive in JSON, and none of the FOLLOWS_ values. */
+static uint64_t new_id(void)
+{
+    uint64_t id = 0;
+    ssize_t size = getrandom(&id, sizeof id, 0);
+    assert(size == sizeof id); /* the connection's session has needed it already */
+    return max_u64(id >> 1, FOLLOWS_UNLABELLED + 1);
+}
+
+static int open_index(struct command *command, const char *directory)
+{
+    struct cli *cli = command->cli;
+    int status = index_cluster_read(cli, &command->cluster);
+    if (status == EXIT_DONE)
+        status = index_file_open(&command->index_file, cli->index, &command->cluster, directory,
+                                 &command->index);
+    if (status != EXIT_DONE)
+        return status;
+    struct chain_link *link = &command->index.next;
+    link->chain = link->chain != 0 ? link->chain : new_id();
+    link->id = new_id();
+    command->is_increment = command->index.stamps.count > 0;
+    if (!index_file_is_named(&command->index_file, cli->argv[1]))
+        return chain_may_replace(link, cli->argv[1]) ? EXIT_DONE : EXIT_NO;
+    report_path(cli->index, "the archive and its index must be different files");
+    return EXIT_NO;
+}
+
+/* backup --check: prints the cluster's id, also if the index is from another cluster. */
+static int check_index(struct cli *cli, const char *name)
+{
+    struct index_cluster cluster;
+    int status = index_cluster_read(cli, &cluster);
+    if (status != EXIT_DONE)
+        return status;
+    if (cli->json)
+        printf("{\"cluster\": \"%s\"}\n", cluster.id);
+    else
+        puts(cluster.id);
+    return index_file_check(name, &cluster);
+}
+
+static void on_time_recorded(void *arg, const struct toystore_result *result)
+{
+    *(enum toystore_status *)arg = result->status;
+}
+
+/* Stores the backup's start time in the cluster, for the metric
+ * toystore_last_backup_timestamp_seconds. A failure only prints a warning. */
+static void record_time(struct remote *remote, time_t began)
+{
+    char text[32];
+    enum toystore_status status = TOYSTORE_UNAVAILABLE;
+    snprintf(text, sizeof text, "%lld", (long long)began);
+    struct toystore_request request = {.type = TOYSTORE_PUT,
+                                       .key = cli_key(KEY_BACKUP),
+                                       .kind = TOYSTORE_INTERNAL,
+                                       .value = cli_key(text)};
+    remote_be_at(remote, 0);
+    if (*remote_error(remote) || !remote_call(remote, &request, on_time_recorded, &status) ||
+        status != TOYSTORE_OK)
+        fprintf(stderr, "toystore: the backup is complete, but its time was not recorded: %s\n",
+                toystore_status_meaning(status));
+}
+
+static int back_up(struct command *command, const char *directory)
+{
+    struct cli *cli = command->cli;
+    struct backup_request request = {.command = "backup",
+                                     .file = cli->argv[1],
+                                     .directory = directory,
+                                     .index = cli->index ? &command->index : NULL,
+                                     .incomplete_suffix = ".incomplete",
+                                     .before_publish = prepare_index,
+                                     .arg = command};
+    command->began = time(NULL);
+    bool written;
+    int status = check_losses(command);
+    if (status == EXIT_DONE && cli->index)
+        status = loss_guard_last_acknowledged(cli, "backup", &command->last_loss);
+    if (status == EXIT_DONE)
+        status = backup_write(cli, &request, &written);
+    if (status == EXIT_DONE && cli->index && !advance_index(command))
+        status = EXIT_NO;
+    return status;
+}
+
+static void on_time_read(void *arg, const struct toystore_result *result)
+{
+    if (result->status != TOYSTORE_OK || result->version_count == 0)
+        return;
+    char *text = base_string(slice_public(result->versions[0].value));
+    *(long long *)arg = strtoll(text, NULL, 10);
+    free(text);
+}
+
+/* Records the success of a piped backup, unless another one has begun later and succeeded. The
+ * index has advanced by now, so a failure only prints a warning. */
+static void record_confirmed(struct cli *cli, const struct index *index)
+{
+    const struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_BACKUP)};
+    char error[400] = "see toystore status", cluster[INDEX_CLUSTER_SIZE];
+    long long last_s = 0;
+    cli->remote = cli_connect_once(cli, error, sizeof error);
+    bool is_known = cli->remote != NULL && cli_cluster_id(cli, cluster, sizeof cluster);
+    if (!is_known || strcmp(cluster, index->cluster) != 0) {
+        fprintf(stderr,
+                "toystore: the backup is confirmed, but toystore status does not count it: %s\n",
+                is_known ? "this node is in another cluster; give --node" : quote_text(error));
+    } else if (!remote_call(cli->remote, &get, on_time_read, &last_s) || last_s <= index->began_s ||
+               last_s > time(NULL)) {
+        record_time(cli->remote, (time_t)index->began_s);
+        job_record_end(cli, JOB_BACKUP, "", EXIT_DONE);
+    }
+    if (cli->remote != NULL)
+        remote_close(cli->remote);
+    cli->remote = NULL;
+}
+
+static int confirm(struct cli *cli)
+{
+    struct index index;
+    bool is_confirmed = index_file_confirm(cli->argv[1], &index);
+    if (is_confirmed && index.began_s != 0)
+        record_confirmed(cli, &index);
+    index_free(&index);
+    return is_confirmed ? EXIT_DONE : EXIT_NO;
+}
+
+int backup_command(struct cli *cli)
+{
+    struct command command = {.cli = cli};
+    const char *directory = cli->argc > 2 ? cli->argv[2] : "";
+    command.is_recorded = *directory == '\0' && cli->at == NULL;
+    if (cli->live && cli->at) {
+        fprintf(stderr, "toystore: backup takes either --at or --live, not both\n");
+        return EXIT_USAGE;
+    }
+    if ((cli->confirm || cli->check) &&
+        (cli->live || cli->at || cli->index || cli->argc > 2 || cli->confirm == cli->check)) {
+        fprintf(stderr, "toystore: backup %s takes only the INDEX\n",
+                cli->confirm ? "--confirm" : "--check");
+        return EXIT_USAGE;
+    }
+    if (cli->confirm)
+        return confirm(cli);
+    if (!cli_is_ready(cli))
+        return EXIT_NO_QUORUM;
+    /* A fallback node that has never seen a file would report it as deleted. */
+    remote_be_strict(cli->remote);
+    if (cli->check)
+        return check_index(cli, cli->argv[1]);
+    int status = cli->index                              ? open_index(&command, directory)
+                 : chain_may_replace(NULL, cli->argv[1]) ? EXIT_DONE
+                                                         : EXIT_NO;
+    if (status == EXIT_DONE)
+        status = back_up(&command, directory);
+    index_file_close(&command.index_file);
+    index_free(&command.index);
+    bool awaits_confirmation = status == EXIT_DONE && command.is_piped;
+    if (command.is_recorded && status == EXIT_DONE && !awaits_confirmation)
+        record_time(cli->remote, command.began);
+    if (command.is_recorded && !awaits_confirmation)
+        job_record_end(cli, JOB_BACKUP, "", status);
+    return status;
+}

@@ -1,0 +1,454 @@
+/* Restores buckets from an archive; see bucket_restore.h.
+ *
+ * A key member opens an import, which its data members feed, and which any other member closes. The
+ * data of a version is stored only when the next member or the intact end shows that it is whole.
+ */
+#include "backup/bucket_restore.h"
+
+#include "backup/refusal_store.h"
+#include "buckets/import.h"
+#include "vfs/vfs_sync.h"
+#include "wire/messages.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* What the command knows about a bucket. */
+struct known {
+    enum import_authority authority;
+    bool has_rules; /* in the last archive */
+};
+
+struct members {
+    struct bucket_member *items;
+    size_t count;
+};
+
+struct bucket_restore {
+    struct extraction *extraction;
+    bool activates_rules;
+    struct store_io io; /* durable and strict, unlike that of the files */
+    struct import_outcome outcome;
+    struct map known;   /* path in the archive -> struct known */
+    bool is_supported;  /* by all members of the cluster, when the command began */
+    struct map skipped; /* if not: the set of the buckets' paths in the archive */
+
+    char *path; /* of the open bucket, in the archive; NULL: none */
+    char *store_path;
+    struct import import; /* its node is NULL if the directory is missing */
+
+    struct bucket_member current; /* a key; its `path` is NULL if there is none */
+    struct key_import key;
+    size_t unseen; /* the data of the versions from here on has passed */
+
+    struct members removals, ties; /* wait for the end of the archive */
+};
+
+struct bucket_restore *bucket_restore_new(struct extraction *extraction, bool activates_rules)
+{
+    struct bucket_restore *restore = base_alloc(sizeof *restore);
+    struct remote *remote = extraction->io->remote;
+    struct vfs_config config = {.face = remote_face(remote), .durable = true, .strict = 1};
+    restore->extraction = extraction;
+    restore->activates_rules = activates_rules;
+    restore->is_supported = config.face.protocol(config.face.arg) >= PROTOCOL_BUCKET_SETTINGS;
+    restore->io = (struct store_io){.remote = remote, .vfs = vfs_new(&config)};
+    return restore;
+}
+
+/* Passes this module's failures on to the extraction, and the state of the store both ways. */
+static void settle(struct bucket_restore *restore)
+{
+    struct store_io *files = restore->extraction->io;
+    restore->extraction->failures += restore->outcome.failures;
+    restore->outcome.failures = 0;
+    files->state = restore->io.state =
+        files->state > restore->io.state ? files->state : restore->io.state;
+}
+
+static void members_add(struct members *members, struct bucket_member *member)
+{
+    if ((members->count & (members->count - 1)) == 0)
+        members->items =
+            base_realloc(members->items, (2 * members->count + 1) * sizeof *members->items);
+    members->items[members->count++] = *member;
+    *member = (struct bucket_member){0};
+}
+
+static void members_free(struct members *members)
+{
+    for (size_t i = 0; i < members->count; i++)
+        bucket_member_free(&members->items[i]);
+    free(members->items);
+    *members = (struct members){0};
+}
+
+bool bucket_member_read(struct tar_reader *reader, const struct member *member,
+                        struct bucket_member *ret)
+{
+    struct buf contents = {0};
+    struct slice data;
+    uint64_t offset;
+    bool is_data = bucket_member_kind_of(member->path) == BUCKET_MEMBER_DATA;
+    while (!is_data && member->attr.st_size <= BUCKET_MEMBER_SIZE_MAX &&
+           tar_reader_data(reader, &offset, &data))
+        buf_append(&contents, data.data, data.size);
+    bool valid = bucket_member_decode(member->path, buf_slice(&contents), ret);
+    buf_free(&contents);
+    return valid && !tar_reader_is_broken(reader);
+}
+
+/* ---- the open bucket ---- */
+
+static void close_bucket(struct bucket_restore *restore)
+{
+    vfs_node_unref(restore->import.bucket.node);
+    bucket_close(&restore->import.bucket);
+    free(restore->path);
+    free(restore->store_path);
+    restore->path = restore->store_path = NULL;
+    restore->import = (struct import){0};
+}
+
+/* Returns 0 or a negative errno, with the cause in the bucket's call. Follows no symbolic link, so
+ * the bucket is inside the target. */
+static int open_bucket(struct bucket_restore *restore, const char *path)
+{
+    struct bucket *bucket = &restore->import.bucket;
+    const char *top = restore->extraction->top_path;
+    if (restore->path && bucket->node && strcmp(restore->path, path) == 0)
+        return 0;
+    close_bucket(restore);
+    restore->path = base_string(slice_str(path));
+    restore->store_path = *path ? path_join(top, path) : base_string(slice_str(top));
+    restore->import = (struct import){.bucket = {.io = &restore->io, .path = restore->store_path},
+                                      .outcome = &restore->outcome};
+    vfs_stat(restore->io.vfs, (struct vfs_path){.text = restore->store_path}, reply_store,
+             &bucket->call);
+    if (bucket_wait(bucket) < 0)
+        return bucket->call.error;
+    if (*restore->store_path && S_ISDIR(bucket->call.attr.st_mode))
+        bucket->node = vfs_node_ref(bucket->call.node);
+    else
+        reply_store(bucket_next_call(bucket),
+                    &(struct vfs_result){
+                        .error = -ENOTDIR,
+                        .why = *restore->store_path
+                                   ? "is no directory, so it cannot take the archived S3 bucket"
+                                   : "the root of the store cannot take the settings and versions "
+                                     "of the archived S3 bucket; give a DIR"});
+    return bucket->call.error;
+}
+
+static bool is_missing(int error)
+{
+    return error == -ENOENT || error == -ENOTDIR;
+}
+
+bool bucket_restore_has_bucket(struct bucket_restore *restore, const char *path)
+{
+    int error = open_bucket(restore, path);
+    if (error < 0 && !is_missing(error))
+        import_fail(&restore->import, NULL, NULL, restore->import.bucket.call.why);
+    settle(restore);
+    return error == 0 && bucket_is_marked(restore->import.bucket.node);
+}
+
+static void restore_settings(struct bucket_restore *restore, const struct bucket_member *member)
+{
+    struct bucket *bucket = &restore->import.bucket;
+    struct known *known = map_get(&restore->known, slice_str(member->path));
+    struct bucket_settings own = {0};
+    if (open_bucket(restore, member->path) < 0 || bucket_read_settings(bucket, &own) < 0) {
+        import_fail(&restore->import, NULL, NULL, bucket->call.why);
+        return;
+    }
+    if (known == NULL) {
+        bool has_own = own.versioning != BUCKET_UNVERSIONED || own.lifecycle.size > 0;
+        known = base_alloc(sizeof *known);
+        known->authority = has_own ? IMPORT_ADDS : IMPORT_FOLLOWS;
+        map_put(&restore->known, slice_str(member->path), known);
+    }
+    known->has_rules = member->settings.lifecycle.size > 0;
+    import_settings(&restore->import, &member->settings, known->authority,
+                    restore->activates_rules || own.lifecycle_paused);
+}
+
+/* ---- keys ---- */
+
+/* Fails the versions whose data should have come before that of versions[at - 1]. */
+static void pass_over(struct bucket_restore *restore, size_t at)
+{
+    const struct saved_key *saved = &restore->current.saved;
+    for (; restore->unseen > at; restore->unseen--)
+        if (saved->versions[restore->unseen - 1].data == SAVED_FOLLOWS &&
+            key_import_needs(&restore->key, restore->unseen - 1))
+            import_fail(&restore->import, saved->key,
+                        &saved->versions[restore->unseen - 1].version.id,
+                        "not restored: the archive lacks its data");
+}
+
+static bool is_in_file(const struct saved_key *saved)
+{
+    return saved->count > 0 && saved->versions[0].data == SAVED_IN_FILE;
+}
+
+static void close_key(struct bucket_restore *restore)
+{
+    const struct saved_key *saved = &restore->current.saved;
+    if (restore->current.path == NULL)
+        return;
+    key_import_store(&restore->key);
+    pass_over(restore, 0);
+    char *path = path_join(restore->current.path, saved->key);
+    bool has_file = is_in_file(saved) && !extraction_has_failed(restore->extraction, path);
+    free(path);
+    if (is_in_file(saved) && key_import_needs(&restore->key, 0) &&
+        !(has_file && key_import_from_file(&restore->key)))
+        import_fail(&restore->import, saved->key, &saved->versions[0].version.id,
+                    "not restored, because its file was not, or has been changed since");
+    key_import_complete(&restore->key);
+    bool waits = has_file && !key_import_tie(&restore->key);
+    key_import_end(&restore->key);
+    if (waits) /* the archive may remove the newer versions */
+        members_add(&restore->ties, &restore->current);
+    bucket_member_free(&restore->current);
+}
+
+static void open_key(struct bucket_restore *restore, struct bucket_member *member)
+{
+    if (open_bucket(restore, member->path) < 0) {
+        import_fail(&restore->import, member->saved.key, NULL, restore->import.bucket.call.why);
+        return;
+    }
+    if (map_get(&restore->known, slice_str(member->path)) == NULL) /* with --only */
+        map_put(&restore->known, slice_str(member->path),
+                base_copy(&(struct known){.authority = IMPORT_ADDS}, sizeof(struct known)));
+    restore->current = *member;
+    *member = (struct bucket_member){0};
+    restore->unseen = restore->current.saved.count;
+    if (!key_import_begin(&restore->key, &restore->import, &restore->current.saved))
+        bucket_member_free(&restore->current);
+}
+
+static void discard_data(struct bucket_restore *restore)
+{
+    if (restore->current.path == NULL || restore->key.file == NULL)
+        return;
+    key_import_discard(&restore->key);
+    restore->unseen++; /* so that it counts as lacking */
+}
+
+/* The data comes from the oldest version to the newest. */
+static void stage_data(struct bucket_restore *restore, struct tar_reader *reader,
+                       const struct version_id *id)
+{
+    const struct saved_key *saved = &restore->current.saved;
+    size_t at = restore->current.path ? restore->unseen : 0;
+    struct slice data;
+    uint64_t offset;
+    while (at > 0 && !version_id_equal(&saved->versions[at - 1].version.id, id))
+        at--;
+    if (at == 0) /* its key has failed, or is not selected */
+        return;
+    key_import_store(&restore->key);
+    pass_over(restore, at);
+    restore->unseen = --at;
+    if (!key_import_needs(&restore->key, at))
+        return;
+    key_import_stage(&restore->key, at);
+    while (restore->key.file && tar_reader_data(reader, &offset, &data))
+        key_import_write(&restore->key, offset, data);
+    if (tar_reader_is_broken(reader))
+        discard_data(restore);
+}
+
+void bucket_restore_decoded(struct bucket_restore *restore, struct tar_reader *reader,
+                            struct bucket_member *member)
+{
+    if (!restore->is_supported) {
+        if (member->path)
+            map_put(&restore->skipped, slice_str(member->path), restore);
+        bucket_member_free(member);
+        return;
+    }
+    settle(restore);
+    if (member->kind != BUCKET_MEMBER_DATA && member->kind != BUCKET_MEMBER_VOID)
+        close_key(restore);
+    if (member->kind == BUCKET_MEMBER_SETTINGS)
+        restore_settings(restore, member);
+    else if (member->kind == BUCKET_MEMBER_KEY)
+        open_key(restore, member);
+    else if (member->kind == BUCKET_MEMBER_DATA)
+        stage_data(restore, reader, &member->id);
+    else if (member->kind == BUCKET_MEMBER_VOID)
+        discard_data(restore);
+    else
+        members_add(&restore->removals, member);
+    bucket_member_free(member);
+    settle(restore);
+}
+
+void bucket_restore_member(struct bucket_restore *restore, struct tar_reader *reader,
+                           const struct member *member)
+{
+    struct bucket_member decoded;
+    if (bucket_member_read(reader, member, &decoded)) {
+        bucket_restore_decoded(restore, reader, &decoded);
+        return;
+    }
+    bucket_member_free(&decoded);
+    close_key(restore); /* the data that follows belongs to another key */
+    report_path(member->path, "not restored: it is malformed, or a newer toystore wrote it");
+    restore->outcome.failures++;
+    settle(restore);
+}
+
+/* ---- removing ---- */
+
+/* Returns false if a version stays. */
+static bool remove_within(struct bucket_restore *restore, const char *top)
+{
+    struct import *import = &restore->import;
+    bool are_gone = true;
+    for (size_t i = 0; i < restore->removals.count && !store_io_failed(&restore->io); i++) {
+        struct bucket_member *list = &restore->removals.items[i];
+        if (!path_is_within(list->path, top) || !bucket_restore_has_bucket(restore, list->path))
+            continue;
+        for (; list->removed_count > 0 && !store_io_failed(&restore->io); list->removed_count--) {
+            const struct removed_version *removed = &list->removed[list->removed_count - 1];
+            are_gone &= import_remove(import, removed->key, &removed->id);
+        }
+    }
+    return are_gone;
+}
+
+/* Renames the directory at `path` within its parent. */
+static void move_aside(struct bucket_restore *restore, const char *path)
+{
+    struct bucket *bucket = &restore->import.bucket;
+    if (open_bucket(restore, path) < 0)
+        return;
+    const char *slash = strrchr(bucket->path, '/');
+    char *parent = base_string(slice_of(bucket->path, slash ? (size_t)(slash - bucket->path) : 0));
+    char *name = bucket_name_aside(&restore->io, slash ? slash + 1 : bucket->path);
+    char *aside = path_join(parent, name);
+    vfs_stat(restore->io.vfs, (struct vfs_path){.text = parent}, reply_store,
+             bucket_next_call(bucket));
+    if (bucket_wait(bucket) == 0) {
+        struct vfs_node *directory = vfs_node_ref(bucket->call.node);
+        vfs_rename(restore->io.vfs, (struct vfs_path){.text = bucket->path},
+                   (struct vfs_path){.at = directory, .text = name}, reply_store,
+                   bucket_next_call(bucket));
+        vfs_node_unref(directory);
+    }
+    if (bucket_wait(bucket) < 0)
+        import_fail(&restore->import, NULL, NULL, bucket->call.why);
+    else
+        bucket_announce_aside(bucket->path, aside);
+    free(parent);
+    free(name);
+    free(aside);
+}
+
+void bucket_restore_make_way(struct bucket_restore *restore, const char *path)
+{
+    close_key(restore);
+    if (!remove_within(restore, path) && restore->outcome.failures == 0)
+        move_aside(restore, path);
+    close_bucket(restore);
+    settle(restore);
+}
+
+static void tie_late(struct bucket_restore *restore, const struct bucket_member *member)
+{
+    if (!bucket_restore_has_bucket(restore, member->path) ||
+        !key_import_begin(&restore->key, &restore->import, &member->saved))
+        return;
+    key_import_tie(&restore->key);
+    key_import_end(&restore->key);
+}
+
+void bucket_restore_end_archive(struct bucket_restore *restore, bool complete)
+{
+    settle(restore);
+    if (!complete)
+        discard_data(restore);
+    close_key(restore);
+    settle(restore);
+    if (complete && restore->extraction->failures == 0) {
+        remove_within(restore, "");
+        for (size_t i = 0; i < restore->ties.count && restore->removals.count > 0; i++)
+            tie_late(restore, &restore->ties.items[i]);
+    } else if (restore->removals.count > 0) {
+        fputs("toystore: the versions that the archive lists as deleted were kept, because not all "
+              "of "
+              "it was restored\n",
+              stderr);
+    }
+    members_free(&restore->removals);
+    members_free(&restore->ties);
+    close_bucket(restore);
+    settle(restore);
+}
+
+/* ---- the end of the command ---- */
+
+static void finish_rules(struct bucket_restore *restore, const char *path, bool has_succeeded)
+{
+    const struct known *known = map_get(&restore->known, slice_str(path));
+    struct bucket *bucket = &restore->import.bucket;
+    struct bucket_settings settings;
+    if (!bucket_restore_has_bucket(restore, path))
+        return;
+    if (bucket_read_settings(bucket, &settings) < 0)
+        import_fail(&restore->import, NULL, NULL, bucket->call.why);
+    else if (settings.lifecycle.size > 0 && !settings.lifecycle_paused)
+        bucket_report(bucket, NULL, NULL,
+                      "its own lifecycle rules are active, and also apply to what was restored");
+    else if (known->has_rules && restore->activates_rules && has_succeeded)
+        import_activate_rules(&restore->import);
+    else if (known->has_rules)
+        bucket_report(bucket, NULL, NULL,
+                      restore->activates_rules
+                          ? "its lifecycle rules are disabled, because not everything was restored"
+                          : "its lifecycle rules are restored, but disabled; to let them delete "
+                            "objects, restore with --lifecycle, or enable them through S3");
+}
+
+static void report_skipped(const struct bucket_restore *restore)
+{
+    const char *top = restore->extraction->top_path;
+    char **paths = paths_sorted(&restore->skipped);
+    for (char **path = paths; *path; path++) {
+        char *store_path = **path ? path_join(top, *path) : base_string(slice_str(top));
+        report_path(store_path,
+                    "the settings and versions of this S3 bucket were not restored, because a "
+                    "member runs an older version of toystore; upgrade it, and restore again");
+        free(store_path);
+    }
+    paths_free(paths);
+}
+
+bool bucket_restore_finish(struct bucket_restore *restore, bool has_succeeded)
+{
+    unsigned failures = restore->extraction->failures;
+    char **paths = paths_sorted(&restore->known);
+    settle(restore);
+    for (char **path = paths; *path && !store_io_failed(&restore->io); path++)
+        finish_rules(restore, *path, has_succeeded);
+    bool is_accepted =
+        refusal_store_report(&restore->io, restore->extraction->top, &restore->outcome.refusals);
+    paths_free(paths);
+    report_skipped(restore);
+    close_bucket(restore);
+    store_io_close(&restore->io);
+    settle(restore);
+    bool is_done =
+        is_accepted && restore->skipped.count == 0 && restore->extraction->failures == failures;
+    map_free(&restore->skipped);
+    map_free_with_values(&restore->known);
+    refusals_free(&restore->outcome.refusals);
+    free(restore);
+    return is_done;
+}

@@ -1,0 +1,25 @@
+/* The part of restore --only that concerns buckets (selection.h). It restores the settings of the
+ * buckets at or below the path, and the versions of the keys there that the last archive still has.
+ */
+#ifndef TOYSTORE_FS_BACKUP_BUCKET_SELECTION_H
+#define TOYSTORE_FS_BACKUP_BUCKET_SELECTION_H
+
+#include "backup/extract.h"
+
+struct selection;
+
+struct bucket_selection {
+    struct map versions; /* path, NUL and ID -> struct selected_version */
+    struct map archives; /* a set of the numbers of those that have selected members */
+    bool has_versions;
+};
+
+/* Reads a MEMBER_BUCKET of the archive `file` while the selection is being made. */
+void bucket_selection_note(struct selection *selection, size_t file, struct tar_reader *reader,
+                           const struct member *member);
+/* Call after the selected files have been restored. Returns false if an archive is broken. */
+bool bucket_selection_extract(const struct selection *selection, struct extraction *extraction,
+                              enum verification verification);
+void bucket_selection_free(struct bucket_selection *buckets);
+
+#endif

@@ -1,0 +1,49 @@
+/* Decides whether an archive may be restored next, from its label and from what was restored
+ * before.
+ *
+ * Archives that belong to no chain are admitted. So is a single archive that the user names, unless
+ * the target's record shows that it does not continue the last restore there. A blank archive
+ * (LABEL_BLANK) is admitted only alone, and never passes a check. A full backup starts a new chain
+ * after any archive that is older. */
+#ifndef TOYSTORE_FS_BACKUP_CHAIN_H
+#define TOYSTORE_FS_BACKUP_CHAIN_H
+
+#include "backup/label.h"
+
+/* What a target directory has of a chain. All zeros: nothing is known. */
+struct chain_record {
+    uint64_t chain;
+    uint64_t number, id; /* the last archive that was restored completely; 0: none */
+    uint64_t begun_id;   /* a later one that was not */
+};
+
+struct chain_position {
+    struct chain_record record;
+    const char *file;      /* of record.id, if this command has restored it; borrowed */
+    int64_t written_us;    /* of `file`; see struct label */
+    bool after_unlabelled; /* an archive without a label has come since `file` */
+    bool is_check;         /* restore --check */
+    bool is_directory;     /* the user has named a directory of archives */
+    bool replays;          /* and it has the record's archive, so earlier ones do no harm */
+    bool target_has_files; /* which an archive without a label may have restored */
+};
+
+/* Returns true if the archive is a full backup that follows another chain in a directory. */
+bool chain_starts_over(const struct chain_position *position, const struct chain_link *link);
+/* Returns false, after printing the reason, if restoring the archive now may lose changes. */
+bool chain_admits(const struct chain_position *position, const struct label *label,
+                  const char *file);
+/* Update the position before the first change, and after a complete restore of the archive. */
+void chain_begin(struct chain_position *position, const struct label *label);
+void chain_advance(struct chain_position *position, const struct label *label, const char *file);
+
+/* Checks all `files`, which ends with NULL, as chain_admits() will when they are restored, and sets
+ * position->replays. Prints each gap. */
+bool chain_admits_all(struct chain_position *position, char *const *files);
+
+/* Returns false, after printing the reason, if the chain needs the existing `file`, or may need it,
+ * so that its archive `next` must not take that name. `next` is NULL for a backup without an index,
+ * which must replace no archive of any chain. */
+bool chain_may_replace(const struct chain_link *next, const char *file);
+
+#endif

@@ -1,0 +1,26 @@
+/* The checksum of an archive: the sum of the XXH3 hashes of its blocks, each seeded with its
+ * number. It covers all bytes before the end marker, so the last block may be short. A sum lets the
+ * writer take blocks back. format.h has its place in the archive. */
+#ifndef TOYSTORE_FS_BACKUP_CHECKSUM_H
+#define TOYSTORE_FS_BACKUP_CHECKSUM_H
+
+#include "base/buf.h"
+
+#define CHECKSUM_PREFIX "toystore-checksum "
+
+enum { CHECKSUM_BLOCK = 20 * 512, CHECKSUM_TEXT_SIZE = sizeof CHECKSUM_PREFIX + 16 };
+
+/* For a reader, which gets the bytes in pieces of any size. A zeroed struct is at the beginning. */
+struct checksum {
+    uint64_t sum, blocks;
+    size_t buffered;
+    uint8_t block[CHECKSUM_BLOCK];
+};
+
+uint64_t checksum_of_block(uint64_t number, struct slice block);
+void checksum_add(struct checksum *checksum, struct slice bytes);
+uint64_t checksum_value(const struct checksum *checksum);
+/* Writes the comment that stands for `value` in an archive. */
+void checksum_text(uint64_t value, char ret[CHECKSUM_TEXT_SIZE]);
+
+#endif

@@ -1,0 +1,443 @@
+/* Copies entries from the store into an archive; see copy.h. */
+#include "backup/copy.h"
+
+#include "backup/acl_text.h"
+#include "backup/format.h"
+#include "backup/origin.h"
+#include "client/overlay/overlay.h"
+
+#include "vfs/pax.h"
+#include "vfs/vfs_fingerprint.h"
+#include "vfs/vfs_snapshots.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { READ_SIZE = 1 << 20, ATTEMPTS_MAX = 3, PREFETCH = 32 };
+enum { ERROR_LOST = -ENOTRECOVERABLE }; /* a chunk is, and that is acknowledged */
+
+/* The file that the hard links in this pass refer to. */
+struct first_link {
+    const char *path; /* borrowed from the scan */
+    struct stamp stamp;
+};
+
+struct pass {
+    struct copier *copier;
+    struct store_io *io;
+    struct scan *scan;
+    struct map links; /* inode number and part -> struct first_link */
+    uint8_t *buffer;
+    /* The next files are looked up ahead, or each small file would cost a round trip. */
+    struct reply prefetched[PREFETCH];
+    size_t started, taken, next_to_start;
+    struct reply call; /* the last call, which has the cause of an error */
+    bool was_open;     /* the file of the current attempt */
+};
+
+static int wait_for_call(struct pass *pass)
+{
+    return store_io_wait(pass->io, &pass->call);
+}
+
+static struct reply *next_call(struct pass *pass)
+{
+    reply_clear(&pass->call);
+    return &pass->call;
+}
+
+static void write_zeros(struct tar_output *output, uint64_t count)
+{
+    static const uint8_t zeros[TAR_OUTPUT_BLOCK];
+    for (; count > 0 && output->error == 0; count -= min_u64(count, sizeof zeros))
+        tar_output_write(output, slice_of(zeros, (size_t)min_u64(count, sizeof zeros)));
+}
+
+static void write_header(struct tar_output *output, const struct pax_entry *member)
+{
+    struct buf header = {0};
+    pax_begin(&header, member);
+    tar_output_write(output, buf_slice(&header));
+    buf_free(&header);
+}
+
+void copy_notice(struct copier *copier)
+{
+    struct pax_entry member = {.path = BACKUP_NOTICE, .attr.st_mode = S_IFREG | 0600};
+    struct buf comment = {0};
+    directory_settings_encode_unreadable(&comment);
+    pax_comment(&member.records, buf_slice(&comment));
+    write_header(copier->output, &member);
+    buf_free(&member.records);
+    buf_free(&comment);
+}
+
+void copy_list(struct copier *copier, const char *name, struct buf *list)
+{
+    struct pax_entry member = {.path = name,
+                               .attr = {.st_mode = S_IFREG | 0600, .st_size = (off_t)list->size}};
+    if (list->size > 0) {
+        write_header(copier->output, &member);
+        tar_output_write(copier->output, buf_slice(list));
+        write_zeros(copier->output, -list->size % PAX_BLOCK);
+    }
+    buf_free(list);
+    *list = (struct buf){0};
+}
+
+void copy_note_lost(struct copier *copier, const char *path, const char *why)
+{
+    if (map_get(&copier->lacking, slice_str(path)) != NULL)
+        return;
+    map_put(&copier->lacking, slice_str(path), copier);
+    report_path(path,
+                why != NULL ? why : "left out, because it is lost (the loss is acknowledged)");
+}
+
+void copy_lost_list(struct copier *copier)
+{
+    struct buf list = {0};
+    char **paths = paths_sorted(&copier->lacking);
+    for (char **path = paths; *path != NULL; path++)
+        buf_append(&list, *path, strlen(*path) + 1);
+    paths_free(paths);
+    copy_list(copier, BACKUP_LOST, &list);
+}
+
+/* ---- the contents of a regular file ---- */
+
+/* Advances *offset to the next data or hole, or to `end` if there is none. */
+static int seek(struct pass *pass, struct vfs_file *file, int whence, uint64_t end,
+                uint64_t *offset)
+{
+    if (*offset >= end)
+        return 0;
+    vfs_seek(file, *offset, whence, reply_store, next_call(pass));
+    int error = wait_for_call(pass);
+    *offset = error == 0 ? min_u64(pass->call.size, end) : end;
+    return error == -ENXIO ? 0 : error;
+}
+
+/* Appends a `struct pax_piece` for each range of data. The last one ends where the file does, and
+ * is empty if the file ends with a hole. */
+static int find_pieces(struct pass *pass, struct vfs_file *file, uint64_t end, struct buf *pieces)
+{
+    uint64_t at = 0;
+    int error;
+    do {
+        error = seek(pass, file, SEEK_DATA, end, &at);
+        struct pax_piece piece = {.offset = at};
+        if (error == 0)
+            error = seek(pass, file, SEEK_HOLE, end, &at);
+        piece.size = at - piece.offset;
+        if (error == 0 && piece.size == 0 && at < end)
+            error = -ESTALE; /* data that is also a hole: these were two versions */
+        buf_append(pieces, &piece, sizeof piece);
+    } while (error == 0 && at < end);
+    return error;
+}
+
+static int copy_piece(struct pass *pass, struct vfs_file *file, struct pax_piece piece)
+{
+    struct copier *copier = pass->copier;
+    while (piece.size > 0 && copier->output->error == 0) {
+        size_t size = (size_t)min_u64(READ_SIZE, piece.size);
+        vfs_read(file, piece.offset, pass->buffer, size, reply_store, next_call(pass));
+        int error = wait_for_call(pass);
+        if (error < 0 || pass->call.size != size)
+            return error < 0 ? error : -ESTALE;
+        tar_output_write(copier->output, slice_of(pass->buffer, size));
+        piece.offset += size;
+        piece.size -= size;
+        copier->progress.done_bytes += size;
+        progress_update(&copier->progress);
+    }
+    return 0;
+}
+
+static int copy_contents(struct pass *pass, struct vfs_file *file, struct pax_entry *member)
+{
+    struct tar_output *output = pass->copier->output;
+    uint64_t size = (uint64_t)member->attr.st_size, stored = 0;
+    struct buf found = {0};
+    int error = find_pieces(pass, file, size, &found);
+    struct pax_piece *pieces = base_copy(buf_slice(&found).data, found.size);
+    size_t count = found.size / sizeof *pieces;
+    buf_free(&found);
+    if (error == 0) {
+        member->pieces = pieces[0].size < size ? pieces : NULL;
+        member->piece_count = count;
+        write_header(output, member);
+        uint64_t start = tar_output_position(output);
+        for (size_t i = 0; i < count; i++) {
+            stored += pieces[i].size;
+            error = error < 0 ? error : copy_piece(pass, file, pieces[i]);
+        }
+        /* The header has promised this many bytes, unless the caller can take it back. */
+        if (error == 0 || (!tar_output_can_truncate(output) && !store_io_failed(pass->io)))
+            write_zeros(output, start + stored + -stored % PAX_BLOCK - tar_output_position(output));
+    }
+    member->pieces = NULL;
+    free(pieces);
+    return error;
+}
+
+int copy_open_file(struct copier *copier, const char *name, struct vfs_file *file, uint64_t size,
+                   struct reply *cause)
+{
+    struct pass pass = {
+        .copier = copier, .io = copier->io, .buffer = base_alloc(min_u64(size + 1, READ_SIZE))};
+    struct pax_entry member = {.path = name,
+                               .attr = {.st_mode = S_IFREG | 0600, .st_size = (off_t)size}};
+    uint64_t start = tar_output_position(copier->output);
+    int error = copy_contents(&pass, file, &member);
+    if (error < 0 && tar_output_can_truncate(copier->output))
+        tar_output_truncate(copier->output, start);
+    reply_clear(cause);
+    *cause = pass.call;
+    free(pass.buffer);
+    return error;
+}
+
+/* ---- one member ---- */
+
+static int add_xattrs(struct pass *pass, struct vfs_path file, struct buf *records)
+{
+    vfs_xattrs(vfs_of(file.at), file, reply_store, next_call(pass));
+    int error = wait_for_call(pass);
+    for (size_t i = 0; error == 0 && i < pass->call.count; i++) {
+        const struct vfs_xattr *xattr = &pass->call.xattrs[i];
+        struct buf text = {0};
+        pax_xattr(records, xattr->name, xattr->value);
+        if (acl_to_text(xattr->name, xattr->value, &text))
+            pax_acl(records, acl_is_default(xattr->name), buf_slice(&text));
+        buf_free(&text);
+    }
+    return error;
+}
+
+static char *member_name(const char *path)
+{
+    if (*path == '\0')
+        return base_string(slice_str("./"));
+    return path_join(path_is_within(path, BACKUP_RESERVED) ? "." : "", path);
+}
+
+static int copy_member(struct pass *pass, const char *path, struct vfs_node *node,
+                       const struct stat *attr)
+{
+    struct vfs *vfs = vfs_of(node);
+    struct vfs_path self = {.at = node};
+    char *name = member_name(path);
+    struct pax_entry member = {.path = name, .attr = *attr};
+    int error = add_xattrs(pass, self, &member.records);
+    if (S_ISDIR(attr->st_mode) && *path) /* those of the top directory are in the label */
+        settings_record(pass->copier->settings, node, &member.records);
+    if (error == 0 && S_ISREG(attr->st_mode)) {
+        vfs_open(vfs, self, reply_store, next_call(pass));
+        if ((error = wait_for_call(pass)) == 0) {
+            struct vfs_file *file = pass->call.file;
+            pass->was_open = true;
+            member.attr = pass->call.attr;
+            origin_record(vfs_origin(file), &member.records);
+            /* First, because a pipe cannot take a partial copy back. */
+            error = lost_files_have_data(pass->copier->lost, pass->io, file)
+                        ? ERROR_LOST
+                        : copy_contents(pass, file, &member);
+            if (pass->io->state != STORE_IO_DISCONNECTED)
+                vfs_close(file);
+        }
+    } else if (error == 0) {
+        if (S_ISLNK(attr->st_mode)) {
+            vfs_readlink(vfs, self, reply_store, next_call(pass));
+            error = wait_for_call(pass);
+            member.target = pass->call.text ? pass->call.text : "";
+        }
+        if (error == 0)
+            write_header(pass->copier->output, &member);
+    }
+    buf_free(&member.records);
+    free(name);
+    return error;
+}
+
+/* Makes one attempt to archive a file that is not a directory. Writes only a hard link member if
+ * this pass has already copied the file under another name. Returns 0 or a negative errno. */
+static int copy_file_once(struct pass *pass, struct scan_entry *entry, const struct reply *found)
+{
+    uint64_t numbers[] = {found->attr.st_ino, overlay_part_of(pass->io, found->node)};
+    struct slice inode = slice_of(numbers, sizeof numbers);
+    bool has_links = found->attr.st_nlink > 1;
+    const struct first_link *first = has_links ? map_get(&pass->links, inode) : NULL;
+    if (first) {
+        char *name = member_name(entry->path), *target = member_name(first->path);
+        write_header(pass->copier->output,
+                     &(struct pax_entry){
+                         .path = name, .target = target, .linked = true, .attr = found->attr});
+        free(target);
+        free(name);
+        entry->stamp = first->stamp;
+        return 0;
+    }
+    struct first_link link = {
+        .path = entry->path,
+        .stamp = stamp_of(&found->attr, vfs_node_identity(found->node).content_version)};
+    int error = copy_member(pass, entry->path, found->node, &found->attr);
+    if (error == 0)
+        entry->stamp = link.stamp;
+    if (error == 0 && has_links)
+        map_put(&pass->links, inode, base_copy(&link, sizeof link));
+    return error;
+}
+
+static void look_up(struct pass *pass, const struct scan_entry *entry, struct reply *reply)
+{
+    struct vfs_path path = {.at = pass->scan->entries[entry->parent].directory->node,
+                            .text = scan_entry_name(entry)};
+    vfs_stat(vfs_of(path.at), path, reply_store, reply);
+}
+
+static void copy_failed(struct pass *pass, const char *path, const char *why)
+{
+    pass->copier->failures++;
+    if (!store_io_failed(pass->io))
+        report_path(path, why);
+}
+
+/* Once the file was open, its record and pages were readable. */
+static bool is_lost(struct pass *pass, const struct scan_entry *entry, int error,
+                    const struct reply *cause)
+{
+    return error == ERROR_LOST ||
+           (!pass->was_open &&
+            lost_files_have_name(pass->copier->lost, pass->io,
+                                 pass->scan->entries[entry->parent].directory->node,
+                                 scan_entry_name(entry), cause));
+}
+
+/* Copies a file that is not a directory into the archive, with up to ATTEMPTS_MAX attempts if it
+ * changes meanwhile. `found` is the entry's lookup, which the caller has started. Returns true if
+ * the file was copied; otherwise marks it as vanished or lost, or reports the failure. */
+static bool copy_file(struct pass *pass, struct scan_entry *entry, struct reply *found)
+{
+    struct tar_output *output = pass->copier->output;
+    uint64_t start = tar_output_position(output);
+    for (unsigned attempt = 1;; attempt++) {
+        bool partial_copy_stays = tar_output_position(output) != start;
+        pass->was_open = false;
+        int error = store_io_wait(pass->io, found);
+        if (error == -ENOENT ||
+            (error == 0 && (S_ISDIR(found->attr.st_mode) || S_ISSOCK(found->attr.st_mode)))) {
+            entry->mark = SCAN_VANISHED;
+            if (partial_copy_stays)
+                copy_failed(pass, entry->path,
+                            "removed while it was being read; the archive has "
+                            "an incomplete copy");
+            return false;
+        }
+        const struct reply *cause = error < 0 ? found : &pass->call;
+        if (error == 0 && (error = copy_file_once(pass, entry, found)) == 0) {
+            if (partial_copy_stays)
+                report_path(entry->path, "changed while it was being read, and was read again; "
+                                         "its last copy in the archive is the complete one");
+            return true;
+        }
+        if (tar_output_can_truncate(output))
+            tar_output_truncate(output, start);
+        if (tar_output_position(output) == start && is_lost(pass, entry, error, cause)) {
+            entry->mark = SCAN_LOST;
+            copy_note_lost(pass->copier, entry->path, NULL);
+            return false;
+        }
+        bool changed = error == -ESTALE || error == -ENOENT;
+        if (!changed || attempt == ATTEMPTS_MAX || store_io_failed(pass->io)) {
+            bool live = !remote_is_past(pass->io->remote);
+            copy_failed(pass, entry->path,
+                        changed && live ? "changed each time that it was read; back up from a "
+                                          "snapshot (toystore config history on)"
+                        : cause->why    ? cause->why
+                                        : strerror(-error));
+            return false;
+        }
+        reply_clear(found);
+        look_up(pass, entry, found);
+    }
+}
+
+/* Writes the archive member of the directory itself, without its entries. Returns true if the
+ * member was written or is not needed; otherwise marks it as vanished or reports the failure. */
+static bool copy_directory(struct pass *pass, struct scan_entry *entry)
+{
+    if (entry == pass->scan->entries && !pass->scan->top_is_stored)
+        return true;
+    int error = copy_member(pass, entry->path, entry->directory->node, &entry->directory->attr);
+    if (error == -ENOENT || (error == -ESTALE && !remote_is_past(pass->io->remote)))
+        entry->mark = SCAN_VANISHED;
+    else if (error < 0)
+        copy_failed(pass, entry->path, pass->call.why);
+    return error == 0;
+}
+
+/* ---- all of them ---- */
+
+static bool is_file_to_copy(const struct scan_entry *entry)
+{
+    return entry->mark == SCAN_CHANGED && entry->directory == NULL;
+}
+
+static struct reply *take_prefetched(struct pass *pass)
+{
+    const struct scan *scan = pass->scan;
+    for (; pass->next_to_start < scan->count && pass->started < pass->taken + PREFETCH;
+         pass->next_to_start++)
+        if (is_file_to_copy(&scan->entries[pass->next_to_start]))
+            look_up(pass, &scan->entries[pass->next_to_start],
+                    &pass->prefetched[pass->started++ % PREFETCH]);
+    return &pass->prefetched[pass->taken++ % PREFETCH];
+}
+
+static void copy_entry(struct pass *pass, struct scan_entry *entry)
+{
+    struct copier *copier = pass->copier;
+    struct reply *found = entry->directory ? NULL : take_prefetched(pass);
+    bool copied = false;
+    if (pass->scan->entries[entry->parent].mark == SCAN_VANISHED) {
+        entry->mark = SCAN_VANISHED;
+        if (found)
+            store_io_wait(pass->io, found);
+    } else {
+        copied = found ? copy_file(pass, entry, found) : copy_directory(pass, entry);
+    }
+    if (found)
+        reply_clear(found);
+    if (!copied)
+        return;
+    if (copier->index)
+        index_put(copier->index, entry->path, entry->stamp);
+    store_io_note_progress(pass->io);
+    copier->progress.files++;
+    progress_update(&copier->progress);
+}
+
+void copy_changed(struct copier *copier, struct scan *scan)
+{
+    struct pass pass = {
+        .copier = copier, .io = copier->io, .scan = scan, .buffer = base_alloc(READ_SIZE)};
+    for (size_t i = 0; i < scan->count; i++)
+        if (is_file_to_copy(&scan->entries[i]))
+            copier->progress.total_bytes += scan->entries[i].stamp.size;
+    for (size_t i = 0; i < scan->count; i++) {
+        if (store_io_failed(pass.io) || copier->output->error < 0)
+            break;
+        if (scan->entries[i].mark == SCAN_CHANGED)
+            copy_entry(&pass, &scan->entries[i]);
+        copier->vanished += scan->entries[i].mark == SCAN_VANISHED;
+    }
+    for (; pass.taken < pass.started; pass.taken++) {
+        store_io_wait(pass.io, &pass.prefetched[pass.taken % PREFETCH]);
+        reply_clear(&pass.prefetched[pass.taken % PREFETCH]);
+    }
+    reply_clear(&pass.call);
+    map_free_with_values(&pass.links);
+    free(pass.buffer);
+}

@@ -1,0 +1,48 @@
+/* Copies the changed entries of a scan from the store into an archive.
+ *
+ * Each file is copied from one version. If that version is deleted while it is being read, the
+ * partial copy is taken back and the file is read again. A pipe cannot take bytes back, so there
+ * the partial copy is padded with zeros and the complete copy follows under the same name. */
+#ifndef TOYSTORE_FS_BACKUP_COPY_H
+#define TOYSTORE_FS_BACKUP_COPY_H
+
+#include "base/buf.h"
+#include "backup/tar_output.h"
+#include "client/progress.h"
+#include "backup/scan.h"
+#include "backup/settings.h"
+
+struct copier {
+    struct store_io *io;
+    struct tar_output *output;
+    struct index *index; /* receives the stamp of each entry that was copied; may be NULL */
+    const struct settings *settings;
+    struct cli *cli; /* these two are for increment_guard.h */
+    const char *directory;
+    int refusal; /* its exit status; nothing is written after a refusal */
+    const struct lost_files *lost;
+    struct map lacking; /* a set: the entries of BACKUP_LOST (format.h) */
+    struct progress progress;
+    unsigned failures; /* entries that could not be copied; each was printed */
+    uint64_t vanished; /* entries that were listed, but gone when they were to be read */
+};
+
+/* Copies the entries marked SCAN_CHANGED into the archive, and marks those that no longer exist
+ * SCAN_VANISHED, and lost ones SCAN_LOST. Stops early if the store or the output fails. */
+void copy_changed(struct copier *copier, struct scan *scan);
+/* Notes that the archive lacks `path` because of an acknowledged loss, and prints that once. `why`
+ * is NULL for a file that cannot be read. */
+void copy_note_lost(struct copier *copier, const char *path, const char *why);
+/* Writes the member BACKUP_LOST, unless it is empty. */
+void copy_lost_list(struct copier *copier);
+/* Writes the member BACKUP_NOTICE (format.h). */
+void copy_notice(struct copier *copier);
+/* Writes a list, such as one of deletions (format.h), into the archive as the member `name`, unless
+ * it is empty, and frees the list. */
+void copy_list(struct copier *copier, const char *name, struct buf *list);
+/* Writes an open file of `size` bytes as the private member `name`. After a failure, `cause` has
+ * the reason, and the member is taken back if the output allows that, and otherwise padded. */
+int copy_open_file(struct copier *copier, const char *name, struct vfs_file *file, uint64_t size,
+                   struct reply *cause);
+
+#endif

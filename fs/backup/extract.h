@@ -1,0 +1,64 @@
+/* Creates the members of an archive below a target directory, by the rules of GNU tar.
+ *
+ * Nothing is removed before its replacement is complete. Deletion lists therefore take effect only
+ * in extraction_finish(), except for the entries of a directory that a file replaces. Directory
+ * times are set there too, because every change to a directory's entries alters them. So are
+ * the permissions of a directory that an incremental backup opens up: until then it may hold files
+ * that only its former permissions protect. */
+#ifndef TOYSTORE_FS_BACKUP_EXTRACT_H
+#define TOYSTORE_FS_BACKUP_EXTRACT_H
+
+#include "client/access/barrier.h"
+#include "backup/settings_restore.h"
+#include "backup/tar_reader.h"
+#include "client/store_io.h"
+
+enum { COMMITS_MAX = 32 };
+
+/* A regular file that has been written, and is being published. */
+struct commit {
+    char *path;
+    struct reply reply;
+};
+
+struct extraction {
+    struct store_io *io;
+    struct vfs_node *top;
+    const char *top_path;              /* of `top` in the store */
+    enum vfs_existing existing;        /* VFS_REPLACE or VFS_EXCLUSIVE */
+    bool keeps_top;                    /* the member "./" is ignored */
+    bool is_increment;                 /* the archive builds on the files that exist */
+    struct settings_restore *settings; /* NULL: quotas and classes are ignored */
+    struct bucket_restore *versions;   /* NULL only if no member comes from an archive */
+    unsigned failures;                 /* each was printed */
+
+    /* Private. The maps are by path. */
+    struct map deletions;   /* set */
+    struct map directories; /* -> struct directory_times */
+    struct map failed;      /* -> mode_t, the kind of a member that was not restored */
+    struct map implied;     /* see implied.c */
+    struct map buckets;     /* see bucket_access.c; lasts for the whole command */
+    struct map outward;     /* set: symbolic links from the archive with ".." in their target */
+    bool has_leftovers;     /* an archive of the chain has kept files that it deletes */
+    char *parent_path;      /* the directory of the previous member */
+    struct vfs_node *parent;
+    struct barriers barriers_above, barriers_within; /* see extract_access.h and struct label */
+    bool has_narrowed;                               /* and has printed that */
+    struct commit commits[COMMITS_MAX];
+    uint64_t commits_started, commits_ended;
+};
+
+/* `reader` supplies the data, and may be NULL for a member that has none, or has a `file`. The
+ * member may still be in progress on return. */
+void extract_member(struct extraction *extraction, struct tar_reader *reader,
+                    const struct member *member);
+/* Creates a directory from its member only if it is missing. */
+void extract_enclosing_directory(struct extraction *extraction, const struct member *member);
+/* Returns true if the current archive's member at `path` could not be restored. */
+bool extraction_has_failed(struct extraction *extraction, const char *path);
+/* Ends the extraction of an archive: waits for pending commits, carries out the deletion lists, and
+ * sets the directory times. The deletions are skipped unless the archive was `complete` and nothing
+ * failed. */
+void extraction_finish(struct extraction *extraction, bool complete);
+
+#endif

@@ -1,0 +1,334 @@
+/* Creates one member of an archive in the store; see extract_job.h. */
+#include "backup/extract_job.h"
+
+#include "base/quote.h"
+#include "backup/bucket_access.h"
+#include "backup/bucket_restore.h"
+#include "backup/deletions.h"
+#include "backup/implied.h"
+
+#include "fs/core/store/acl.h"
+#include "vfs/vfs_fingerprint.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+static struct reply *next_call(struct job *job)
+{
+    reply_clear(&job->call);
+    return &job->call;
+}
+
+static int wait_for_call(struct job *job)
+{
+    return store_io_wait(job->io, &job->call);
+}
+
+static int refuse(struct job *job, const char *why)
+{
+    job->why = why;
+    return -ECANCELED;
+}
+
+/* ---- where ---- */
+
+void job_forget_parent(struct extraction *extraction)
+{
+    vfs_node_unref(extraction->parent);
+    free(extraction->parent_path);
+    extraction->parent = NULL;
+    extraction->parent_path = NULL;
+}
+
+/* Returns a message if `path` cannot be restored because an ancestor is a directory that failed, or
+ * a symbolic link from the archive that is absolute or contains ".."; otherwise NULL. The failed
+ * directory would be created with default permissions, and GNU tar does not follow such links
+ * either. */
+static const char *obstacle_above(const struct extraction *extraction, const char *path)
+{
+    if (extraction->failed.count + extraction->outward.count == 0)
+        return NULL;
+    const mode_t *top = map_get(&extraction->failed, slice_str(""));
+    if (*path && top && S_ISDIR(*top))
+        return "not restored, because its directory was not";
+    for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
+        struct slice above = slice_of(path, (size_t)(slash - path));
+        const mode_t *failed = map_get(&extraction->failed, above);
+        if (failed && S_ISDIR(*failed))
+            return "not restored, because its directory was not";
+        if (map_get(&extraction->outward, above))
+            return "not restored: it is below a symbolic link that is absolute or contains \"..\"";
+    }
+    return NULL;
+}
+
+static int stat_parent(struct job *job)
+{
+    const struct extraction *extraction = job->extraction;
+    vfs_stat(job->io->vfs, (struct vfs_path){extraction->top, extraction->parent_path, VFS_FOLLOW},
+             reply_store, next_call(job));
+    return wait_for_call(job);
+}
+
+/* Sets job->path, relative to the member's parent, which is created if it is missing. Members of
+ * one directory mostly follow each other, so the parent's node is cached. */
+static int locate(struct job *job)
+{
+    struct extraction *extraction = job->extraction;
+    const char *path = job->member->path;
+    struct slice parent = path_parent(path);
+    if (parent.size == 0) { /* this member may replace a component of the kept path */
+        job_forget_parent(extraction);
+        job->path = (struct vfs_path){.at = extraction->top, .text = path};
+        return 0;
+    }
+    if (!(extraction->parent && slice_equal(parent, slice_str(extraction->parent_path)))) {
+        job_forget_parent(extraction);
+        extraction->parent_path = base_string(parent);
+        int error = implied_make(extraction, extraction->parent_path, false, &job->call);
+        if (error == 0)
+            error = stat_parent(job);
+        if (error == -ENOENT &&
+            (error = implied_make(extraction, extraction->parent_path, true, &job->call)) == 0)
+            error = stat_parent(job);
+        if (error < 0)
+            return error;
+        extraction->parent = vfs_node_ref(job->call.node);
+    }
+    job->path = (struct vfs_path){.at = extraction->parent, .text = path + parent.size + 1};
+    return 0;
+}
+
+/* ---- attributes ---- */
+
+static bool is_acl(const char *name)
+{
+    return strcmp(name, ACL_ACCESS) == 0 || strcmp(name, ACL_DEFAULT) == 0;
+}
+
+static bool is_linux_xattr(const char *name)
+{
+    return is_acl(name) || strncmp(name, "user.", 5) == 0 || strncmp(name, "trusted.", 8) == 0 ||
+           strncmp(name, "security.", 9) == 0;
+}
+
+void job_add_xattr(struct job *job, struct vfs_xattr xattr)
+{
+    size_t count = job->attributes.xattr_count++;
+    job->xattrs = base_realloc(job->xattrs, (count + 1) * sizeof *job->xattrs);
+    job->xattrs[count] = xattr;
+    job->attributes.xattrs = job->xattrs;
+}
+
+void job_drop_xattr(struct job *job, const char *name)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < job->attributes.xattr_count; i++)
+        if (strcmp(job->xattrs[i].name, name) != 0)
+            job->xattrs[count++] = job->xattrs[i];
+    job->attributes.xattr_count = count;
+}
+
+static void prepare_attributes(struct job *job)
+{
+    const struct member *member = job->member;
+    job->attributes = (struct vfs_attributes){.set = VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID |
+                                                     VFS_SET_XATTRS | member_times(member),
+                                              .attr = member->attr};
+    for (size_t i = 0; i < member->xattr_count; i++) {
+        const char *name = member->xattrs[i].name;
+        if (is_linux_xattr(name))
+            job_add_xattr(job, member->xattrs[i]);
+        else /* such as com.apple.provenance; GNU tar also only warns */
+            fprintf(stderr, "toystore: %s: extended attribute %s skipped: not supported on Linux\n",
+                    quote_name(member->path), quote_name(name));
+    }
+}
+
+int job_begin(struct job *job, struct extraction *extraction, const struct member *member)
+{
+    *job = (struct job){.extraction = extraction, .io = extraction->io, .member = member};
+    const char *obstacle = obstacle_above(extraction, member->path);
+    if (obstacle)
+        return refuse(job, obstacle);
+    if (*member->path == '\0' && !member_is_directory(member))
+        return refuse(job, "not restored: the target directory cannot be replaced by a file");
+    prepare_attributes(job);
+    return locate(job);
+}
+
+void job_free(struct job *job)
+{
+    reply_clear(&job->call);
+    free(job->xattrs);
+}
+
+/* ---- the kinds of members ---- */
+
+/* Empties the directory at the member's path if a deletion list names that path, so that a file can
+ * replace the directory. Returns 0 or a negative errno. */
+static int make_way(struct job *job)
+{
+    struct extraction *extraction = job->extraction;
+    if (map_get(&extraction->deletions, slice_str(job->member->path)) == NULL)
+        return 0;
+    bucket_restore_make_way(extraction->versions, job->member->path);
+    return deletions_empty_directory(job->io, &extraction->deletions, job->path, job->member->path,
+                                     next_call(job));
+}
+
+static int write_from_archive(struct job *job, struct vfs_file *file, struct tar_reader *reader)
+{
+    struct slice data;
+    uint64_t offset = 0;
+    int error = 0;
+    while (error == 0 && tar_reader_data(reader, &offset, &data)) {
+        vfs_write(file, offset, data, reply_store, next_call(job));
+        error = wait_for_call(job);
+    }
+    if (error == 0 && tar_reader_is_broken(reader))
+        error = refuse(job, "not restored: the archive does not have all of it");
+    return error;
+}
+
+/* Skips holes itself, because a request covers at most 1 GiB of them. */
+static int write_from_file(struct job *job, struct vfs_file *file)
+{
+    struct vfs_file *from = job->member->file;
+    uint64_t size = (uint64_t)job->member->attr.st_size;
+    int error = 0;
+    for (uint64_t at = 0; error == 0 && at < size; at += job->call.size) {
+        vfs_seek(from, at, SEEK_DATA, reply_store, next_call(job));
+        error = wait_for_call(job);
+        if (error < 0)
+            return error == -ENXIO ? 0 : error;
+        at = job->call.size;
+        vfs_copy(file, at, from, at, size - at, reply_store, next_call(job));
+        error = wait_for_call(job);
+    }
+    return error;
+}
+
+int job_start_regular_file(struct job *job, struct tar_reader *reader, struct reply *commit)
+{
+    vfs_create(job->io->vfs, job->path, job->extraction->existing, NULL, reply_store,
+               next_call(job));
+    int error = wait_for_call(job);
+    if (error < 0)
+        return error;
+    struct vfs_file *file = job->call.file;
+    error = job->member->file ? write_from_file(job, file) : write_from_archive(job, file, reader);
+    if (error == 0)
+        error = make_way(job);
+    if (error < 0) {
+        if (job->io->state != STORE_IO_DISCONNECTED)
+            vfs_close(file);
+        return error;
+    }
+    job->attributes.set |= VFS_SET_SIZE;
+    vfs_set_origin(file, job->member->file ? vfs_origin(job->member->file) : job->member->origin);
+    vfs_commit(file, &job->attributes, reply_store, commit);
+    return 0;
+}
+
+int job_make_hard_link(struct job *job)
+{
+    struct extraction *extraction = job->extraction;
+    const char *target = job->member->target;
+    struct vfs_path from = {extraction->top, target, VFS_FOLLOW_PARENTS};
+    /* An older file of that name is not what the archive means. */
+    if (map_get(&extraction->failed, slice_str(target)) || obstacle_above(extraction, target))
+        return refuse(job, "not restored, because it is a hard link to a file that was not");
+    int error = make_way(job);
+    if (error < 0)
+        return error;
+    vfs_link(job->io->vfs, from, job->path, extraction->existing, reply_store, next_call(job));
+    error = wait_for_call(job);
+    return error == -ENOENT ? refuse(job, "not restored: the target of this hard link is missing")
+                            : error;
+}
+
+int job_make_special(struct job *job)
+{
+    int error = make_way(job);
+    if (error < 0)
+        return error;
+    vfs_make(job->io->vfs, job->path, &job->attributes, job->member->target,
+             job->extraction->existing, reply_store, next_call(job));
+    return wait_for_call(job);
+}
+
+const struct vfs_xattr *member_xattr(const struct member *member, const char *name)
+{
+    return xattrs_find(member->xattrs, member->xattr_count, name);
+}
+
+/* Reduces job->attributes, so that they give nobody more access than `old` ones do. */
+static void keep_narrow(struct job *job, const struct stat *old, const struct vfs_xattr *old_acl)
+{
+    struct stat *attr = &job->attributes.attr;
+    const struct vfs_xattr *acl = member_xattr(job->member, ACL_ACCESS);
+    bool same_users = attr->st_uid == old->st_uid && attr->st_gid == old->st_gid &&
+                      (acl && old_acl ? slice_equal(acl->value, old_acl->value) : acl == old_acl);
+    mode_t withheld = (S_IRWXG | S_IRWXO) & (same_users ? ~old->st_mode : ~(mode_t)0);
+    job->stays_narrow = (attr->st_mode & withheld) != 0 || !same_users;
+    if (!job->stays_narrow)
+        return;
+    attr->st_mode &= ~(acl ? (mode_t)(S_IRWXG | S_IRWXO) : withheld);
+    job_drop_xattr(job, ACL_ACCESS);
+}
+
+/* Applies the member's attributes to the existing directory job->call.node. Another tar program may
+ * have left out extended attributes, so the directory keeps those that such an archive does not
+ * mention. Its old ACLs are removed, because they would contradict the restored mode. */
+static int update_directory(struct job *job)
+{
+    struct reply old = {0};
+    struct vfs_node *node = vfs_node_ref(job->call.node);
+    struct vfs_path self = {.at = node};
+    struct stat old_attr = job->call.attr;
+    int error = 0;
+    if (!job->member->xattrs_are_complete || job->extraction->is_increment ||
+        bucket_access_applies(job)) {
+        vfs_xattrs(job->io->vfs, self, reply_store, next_call(job));
+        if ((error = wait_for_call(job)) == 0) {
+            old = job->call;
+            job->call = (struct reply){0};
+        }
+    }
+    if (job->extraction->is_increment)
+        keep_narrow(job, &old_attr, xattrs_find(old.xattrs, old.count, ACL_ACCESS));
+    for (size_t i = 0; !job->member->xattrs_are_complete && i < old.count; i++)
+        if (!is_acl(old.xattrs[i].name) && strcmp(old.xattrs[i].name, IMPLIED_MARK) != 0 &&
+            !member_xattr(job->member, old.xattrs[i].name))
+            job_add_xattr(job, old.xattrs[i]);
+    if (error == 0 && bucket_access_applies(job))
+        bucket_access_prepare(job, &old);
+    if (error == 0) {
+        vfs_set(job->io->vfs, self, &job->attributes, reply_store, next_call(job));
+        error = wait_for_call(job);
+    }
+    reply_clear(&old);
+    vfs_node_unref(node);
+    return error;
+}
+
+int job_make_directory(struct job *job, enum vfs_existing existing)
+{
+    int error = -ENOENT;
+    if (existing == VFS_REPLACE) {
+        vfs_stat(job->io->vfs, job->path, reply_store, next_call(job));
+        error = wait_for_call(job);
+    }
+    if (error == 0 && S_ISDIR(job->call.attr.st_mode)) {
+        error = update_directory(job);
+    } else if (error == 0 || error == -ENOENT) {
+        vfs_make(job->io->vfs, job->path, &job->attributes, NULL, existing, reply_store,
+                 next_call(job));
+        error = wait_for_call(job);
+        if (error == 0 && bucket_access_applies(job))
+            bucket_access_prepare(job, NULL);
+    }
+    return error;
+}

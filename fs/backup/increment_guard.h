@@ -1,0 +1,21 @@
+/* Compares the names that an incremental backup would list as deleted with the cluster's losses. */
+#ifndef TOYSTORE_FS_BACKUP_INCREMENT_GUARD_H
+#define TOYSTORE_FS_BACKUP_INCREMENT_GUARD_H
+
+#include "backup/scan.h"
+#include "cli/cli.h"
+
+/* What the losses that were acknowledged since the last backup may have done. */
+struct new_losses {
+    bool may_take_names;    /* that the scan lacks */
+    bool may_take_versions; /* of S3 objects */
+    bool may_set_back;      /* any file */
+};
+
+/* Returns an exit status as loss_guard_check_removals() does. Call it before the scan of
+ * `directory` changes the index, and before anything is written: a pipe cannot take a deletion list
+ * back. `has_buckets`: the chain has settings or versions of S3 buckets. */
+int increment_guard_check(struct cli *cli, const char *directory, const struct scan *scan,
+                          const struct index *index, bool has_buckets, struct new_losses *ret);
+
+#endif

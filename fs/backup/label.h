@@ -1,0 +1,70 @@
+/* What a backup records besides files: its place in a chain, and the quotas and classes of
+ * directories. Both are JSON in pax comments, which other tar programs ignore (format.h). */
+#ifndef TOYSTORE_FS_BACKUP_LABEL_H
+#define TOYSTORE_FS_BACKUP_LABEL_H
+
+#include "base/buf.h"
+#include "client/access/barrier.h"
+#include "fs/core/classes/class_list.h"
+
+enum {
+    FOLLOWS_MAX = 64,
+    /* Ids that stand for no archive of the chain. */
+    FOLLOWS_NOTHING = 0,   /* the archive is a full backup */
+    FOLLOWS_UNLABELLED = 1 /* it continues the index of a version that wrote no labels */
+};
+
+/* The place of an archive in its chain. Numbers alone cannot express it: after a crash or a pipe,
+ * the next archive is correct with and without the last one, and a copied index repeats numbers. */
+struct chain_link {
+    uint64_t chain;                /* random; 0: the archive was written without an index */
+    uint64_t number;               /* from 1 */
+    uint64_t id;                   /* random */
+    uint64_t follows[FOLLOWS_MAX]; /* it is correct directly after any one of these archives */
+    size_t follows_count;
+};
+
+/* A directory's own quota and class. All zeros: it has neither. */
+struct directory_settings {
+    uint64_t quota_bytes, quota_files;
+    uint8_t class[CLASS_SETTINGS];
+};
+
+enum label_state {
+    LABEL_NONE, /* the archive is from an earlier version or another program */
+    LABEL_VALID,
+    LABEL_MALFORMED,
+    LABEL_BLANK /* no label and no members: such an archive is empty, or a backup that was zeroed */
+};
+
+struct label {
+    enum label_state state;
+    struct chain_link link;
+    int64_t written_us;            /* by the writer's clock, in a chain; 0 before release 0.3.0 */
+    bool whole_store;              /* "./" is the root of a store */
+    bool has_checksum;             /* one follows the end marker, if the archive has members */
+    bool has_settings;             /* a directory without a comment has no quota or class */
+    struct directory_settings top; /* of "./", including the class that it inherits */
+    bool has_barriers;             /* the next two are known; never for a whole store */
+    struct barriers barriers_above, barriers_within; /* above "./"; those and "./" itself */
+};
+
+bool chain_link_follows(const struct chain_link *link, uint64_t id);
+/* Adds an archive that the link may follow. If there are too many, the second oldest is forgotten;
+ * the oldest is the only one that is known to exist. */
+void chain_link_allow(struct chain_link *link, uint64_t id);
+bool directory_settings_are_empty(const struct directory_settings *settings);
+
+/* The encoders append text without NUL bytes. */
+void chain_link_encode(struct buf *out, const struct chain_link *link);
+bool chain_link_decode(struct slice text, struct chain_link *ret);
+void label_encode(struct buf *out, const struct label *label);
+/* Leaves *ret alone if the comment is that of another program. */
+void label_decode(struct slice comment, struct label *ret);
+void directory_settings_encode(struct buf *out, const struct directory_settings *settings);
+/* Appends settings that directory_settings_decode() rejects in every release; see BACKUP_NOTICE. */
+void directory_settings_encode_unreadable(struct buf *out);
+/* Returns false if the comment is malformed; that of another program means no settings. */
+bool directory_settings_decode(struct slice comment, struct directory_settings *ret);
+
+#endif

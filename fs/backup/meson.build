@@ -1,0 +1,43 @@
+# toystore backup and restore. The decoders need no cluster, and have fuzz targets.
+libarchive = dependency('libarchive')
+bucket_member_source = files('bucket_member.c')
+backup_decoder_sources = files(
+  'index.c',
+  'label.c',
+  'origin.c',
+  'pax_records.c',
+  'tar_trailer.c',
+)
+backup_output_sources = files('checksum.c', 'tar_output.c') # with a unit test
+backup_sources = backup_decoder_sources + bucket_member_source + backup_output_sources + files(
+  'acl_text.c',
+  'backup.c',
+  'bucket_access.c',
+  'bucket_export.c',
+  'bucket_restore.c',
+  'bucket_selection.c',
+  'chain.c',
+  'chain_store.c',
+  'changes.c',
+  'copy.c',
+  'deletions.c',
+  'extract.c',
+  'extract_access.c',
+  'extract_job.c',
+  'implied.c',
+  'increment_guard.c',
+  'index_cluster.c',
+  'index_file.c',
+  'kept_paths.c',
+  'omissions.c',
+  'passes.c',
+  'refusal_store.c',
+  'restore.c',
+  'revive.c',
+  'scan.c',
+  'selection.c',
+  'settings.c',
+  'settings_restore.c',
+  'tar_reader.c',
+  'tar_source.c',
+)

@@ -1,0 +1,20 @@
+/* Writes a directory tree into an archive, in as many passes as it takes.
+ *
+ * A snapshot takes one pass. Among current files, an entry that is renamed from a directory not yet
+ * scanned into one already scanned would be missed. So each further pass scans the names again and
+ * appends what is new, until a pass finds every name and every directory time unchanged. */
+#ifndef TOYSTORE_FS_BACKUP_PASSES_H
+#define TOYSTORE_FS_BACKUP_PASSES_H
+
+#include "backup/copy.h"
+
+/* A mount stores the times of a directory this long after it has changed an entry, at the latest,
+ * while the cluster is healthy. */
+extern const unsigned directory_time_lag_ms;
+
+/* Writes what differs from copier->index, and updates the index; a NULL index stands for an empty
+ * one. The result is complete if neither the store nor the output has failed and copier->failures
+ * is 0. */
+void passes_run(struct copier *copier, struct vfs_node *top);
+
+#endif

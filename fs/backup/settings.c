@@ -1,0 +1,120 @@
+/* The quotas and classes of a cluster; see settings.h. */
+#include "backup/settings.h"
+
+#include "client/directory.h"
+#include "cli/cmd/class.h"
+#include "cli/cmd/quota.h"
+
+#include "rules/key.h"
+#include "vfs/pax.h"
+
+#include <stdlib.h>
+
+static struct directory_settings *entry_at(struct map *map, struct slice key)
+{
+    if (map_get(map, key) == NULL)
+        map_put(map, key, base_alloc(sizeof(struct directory_settings)));
+    return map_get(map, key);
+}
+
+static struct slice key_of(const struct op_id *file, char text[OP_TEXT_SIZE + 1])
+{
+    op_text(text, file);
+    return slice_str(text);
+}
+
+static void settings_on_quota(void *arg, const struct quota_item *item)
+{
+    struct settings *settings = arg;
+    char text[OP_TEXT_SIZE + 1];
+    struct directory_settings *own = entry_at(&settings->by_file, key_of(&item->file, text));
+    own->quota_bytes = entry_at(&settings->by_path, item->path)->quota_bytes = item->bytes;
+    own->quota_files = item->files;
+}
+
+static void settings_on_class(void *arg, const struct class_item *item)
+{
+    struct settings *settings = arg;
+    char text[OP_TEXT_SIZE + 1];
+    memcpy(entry_at(&settings->by_file, key_of(&item->file, text))->class, item->settings,
+           CLASS_SETTINGS);
+    memcpy(entry_at(&settings->by_path, item->path)->class, item->settings, CLASS_SETTINGS);
+}
+
+bool settings_read(struct cli *cli, struct settings *ret)
+{
+    *ret = (struct settings){0};
+    bool known =
+        quotas_each(cli, settings_on_quota, ret) && classes_each(cli, settings_on_class, ret);
+    cli->exit_status = EXIT_DONE; /* the caller decides */
+    return known;
+}
+
+void settings_free(struct settings *settings)
+{
+    map_free_with_values(&settings->by_file);
+    map_free_with_values(&settings->by_path);
+}
+
+struct directory_settings settings_of_file(const struct settings *settings, struct op_id file)
+{
+    char text[OP_TEXT_SIZE + 1];
+    const struct directory_settings *own = map_get(&settings->by_file, key_of(&file, text));
+    return own ? *own : (struct directory_settings){0};
+}
+
+struct directory_settings settings_of_node(const struct settings *settings,
+                                           const struct vfs_node *directory)
+{
+    return settings_of_file(settings, op_from_public(vfs_node_identity(directory).file));
+}
+
+bool settings_inherited(struct cli *cli, const struct settings *settings, const char *path,
+                        uint8_t ret_class[CLASS_SETTINGS])
+{
+    bool known = true;
+    memset(ret_class, CLASS_INHERITED, CLASS_SETTINGS);
+    for (size_t size = 0; known && settings->by_file.count > 0 && size < strlen(path); size++) {
+        if (size > 0 && path[size] != '/')
+            continue;
+        char *above = base_string(slice_of(path, size));
+        struct directory directory;
+        if (directory_find(cli, above, &directory)) {
+            struct directory_settings own = settings_of_file(settings, directory.file);
+            for (size_t i = 0; i < CLASS_SETTINGS; i++)
+                ret_class[i] = own.class[i] != CLASS_INHERITED ? own.class[i] : ret_class[i];
+        } else if (!directory_is_gone(&directory)) {
+            report_path(above, "cannot find its class; see toystore status");
+            known = false;
+        }
+        directory_free(&directory);
+        free(above);
+    }
+    return known;
+}
+
+void settings_stamp(const struct settings *settings, struct scan *scan, bool copies)
+{
+    for (size_t i = 1; settings->by_file.count > 0 && i < scan->count; i++) {
+        struct scan_entry *entry = &scan->entries[i];
+        if (entry->directory == NULL || entry->mark == SCAN_VANISHED)
+            continue;
+        struct directory_settings own = settings_of_node(settings, entry->directory->node);
+        if (directory_settings_are_empty(&own))
+            continue;
+        entry->stamp.links = 1; /* otherwise 0 for a directory */
+        entry->mark = copies ? SCAN_CHANGED : entry->mark;
+    }
+}
+
+void settings_record(const struct settings *settings, const struct vfs_node *directory,
+                     struct buf *records)
+{
+    struct directory_settings own = settings_of_node(settings, directory);
+    struct buf comment = {0};
+    if (directory_settings_are_empty(&own))
+        return;
+    directory_settings_encode(&comment, &own);
+    pax_comment(records, buf_slice(&comment));
+    buf_free(&comment);
+}

@@ -1,0 +1,33 @@
+/* The quotas and classes of a cluster, by directory, as backup and restore need them. */
+#ifndef TOYSTORE_FS_BACKUP_SETTINGS_H
+#define TOYSTORE_FS_BACKUP_SETTINGS_H
+
+#include "backup/label.h"
+#include "backup/scan.h"
+#include "cli/cli.h"
+
+struct settings {
+    struct map by_file; /* FILEID -> struct directory_settings */
+    struct map by_path; /* likewise, by the path at the time when they were set */
+};
+
+/* Reads the current settings. Returns false after printing the cause. The caller frees *ret
+ * whatever the result. */
+bool settings_read(struct cli *cli, struct settings *ret);
+void settings_free(struct settings *settings);
+struct directory_settings settings_of_file(const struct settings *settings, struct op_id file);
+struct directory_settings settings_of_node(const struct settings *settings,
+                                           const struct vfs_node *directory);
+
+/* Finds the class that the directory `path` inherits. Returns false after printing the cause. */
+bool settings_inherited(struct cli *cli, const struct settings *settings, const char *path,
+                        uint8_t ret_class[CLASS_SETTINGS]);
+/* Gives the directories that have settings another stamp, so that an incremental backup notices
+ * when they lose them. With `copies`, also marks them as changed: every archive has all settings.
+ */
+void settings_stamp(const struct settings *settings, struct scan *scan, bool copies);
+/* Appends the pax record with a directory's settings, if it has any. */
+void settings_record(const struct settings *settings, const struct vfs_node *directory,
+                     struct buf *records);
+
+#endif

@@ -1,0 +1,31 @@
+/* toystore restore --settings: gives each restored directory exactly its archived quota and class.
+ *
+ * Layout and compression are set before the directory's files are written, so that these are stored
+ * in their class. Quotas and the setting for snapshots follow after the last archive: snapshots
+ * that are off would refuse a hard link that was made before they were turned off. A setting that
+ * is refused is reported, and does not stop the restore of files. */
+#ifndef TOYSTORE_FS_BACKUP_SETTINGS_RESTORE_H
+#define TOYSTORE_FS_BACKUP_SETTINGS_RESTORE_H
+
+#include "backup/settings.h"
+
+struct settings_restore {
+    struct cli *cli;
+    const char *top_path;
+    struct settings before; /* when the command began */
+    struct map wanted;      /* path in the store -> struct wanted_settings */
+    unsigned failures;      /* each was printed */
+};
+
+/* Returns false after printing the cause. The caller frees *ret whatever the result. */
+bool settings_restore_begin(struct settings_restore *ret, struct cli *cli, const char *top_path);
+/* Call when the directory `node` has been restored at `path`, which is relative to the top. */
+void settings_restore_directory(struct settings_restore *restore, const char *path,
+                                const struct vfs_node *node,
+                                const struct directory_settings *archived);
+/* Call after a deletion list: removes the quota and class of `path` if it is no directory now. */
+void settings_restore_deleted(struct settings_restore *restore, const char *path);
+void settings_restore_finish(struct settings_restore *restore);
+void settings_restore_free(struct settings_restore *restore);
+
+#endif

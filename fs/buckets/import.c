@@ -1,0 +1,398 @@
+/* Imports the versions of a key; see import.h. */
+#include "buckets/import.h"
+
+#include "vfs/trusted_clock.h"
+#include "vfs/vfs_snapshots.h"
+
+enum { NS_PER_S = 1000000000 };
+
+static struct slice id_bytes(const struct version_id *id)
+{
+    return slice_of(id->bytes, sizeof id->bytes);
+}
+
+void import_fail(struct import *import, const char *key, const struct version_id *id,
+                 const char *text)
+{
+    import->outcome->failures++;
+    bucket_report(&import->bucket, key, id, text);
+}
+
+/* Records whether a lock keeps a change from a version. */
+static void set_refused(struct import *import, enum refusal_kind kind, const char *key,
+                        const struct version_id *id, bool is_refused)
+{
+    struct refusal refusal = {kind, &import->bucket, key, *id};
+    if (is_refused)
+        refusals_add(&import->outcome->refusals, refusal);
+    else
+        refusals_withdraw(&import->outcome->refusals, refusal);
+}
+
+/* ---- one change ---- */
+
+struct clock_call {
+    struct reply *reply;
+    int64_t *ret_ns;
+};
+
+/* If the clock has never been started, no lock has ended. */
+static void clock_on_read(void *arg, int error, const char *why, const struct trusted_time *time)
+{
+    const struct clock_call *call = arg;
+    *call->ret_ns = time ? time->earliest_ns : 0;
+    reply_store(call->reply,
+                &(struct vfs_result){.error = error == -ENOENT ? 0 : error, .why = why});
+}
+
+/* Sets import->now_ns. An earlier reading will do, because it only makes locks last longer. */
+static int read_clock(struct import *import)
+{
+    struct bucket *bucket = &import->bucket;
+    if (import->knows_time)
+        return 0;
+    struct store_face face = remote_face(bucket->io->remote);
+    struct clock_call call = {bucket_next_call(bucket), &import->now_ns};
+    trusted_clock_read(&face, clock_on_read, &call);
+    import->knows_time = bucket_wait(bucket) == 0;
+    return bucket->call.error;
+}
+
+/* Makes a change, and returns its error. Reports every error as a failure, except that the version
+ * is gone, and -EACCES of a change that a lock can forbid. */
+static int change_key(struct import *import, const char *key, struct versions_change change)
+{
+    struct bucket *bucket = &import->bucket;
+    bool meets_locks = change.action != VERSIONS_IMPORT && change.action != VERSIONS_TAG;
+    int error = meets_locks ? read_clock(import) : 0;
+    change.now_ns = import->now_ns;
+    change.leaves_file = true;
+    change.may_raise_mode = true;
+    assert(!change.bypass_governance);
+    if (error == 0) {
+        versions_change(bucket->node, key, &change, NULL, reply_store, bucket_next_call(bucket));
+        error = bucket_wait(bucket);
+    }
+    if (error < 0 && error != -ESRCH && !(error == -EACCES && meets_locks))
+        import_fail(import, key, &change.version.id, bucket->call.why);
+    return error;
+}
+
+bool import_remove(struct import *import, const char *key, const struct version_id *id)
+{
+    int error = change_key(import, key,
+                           (struct versions_change){.action = VERSIONS_DELETE, .version.id = *id});
+    set_refused(import, REFUSAL_DELETION, key, id, error == -EACCES);
+    return error == 0 || error == -ESRCH;
+}
+
+/* Each run meets a locked version again, and an attempt would read the key's whole list. */
+bool import_remove_version(struct import *import, const char *key,
+                           const struct object_version *version)
+{
+    if (!import->knows_time || !version_lock_holds(&version->lock, import->now_ns, false))
+        return import_remove(import, key, &version->id);
+    set_refused(import, REFUSAL_DELETION, key, &version->id, true);
+    return false;
+}
+
+/* ---- a key ---- */
+
+/* A version that the bucket has already may have lost chunks, which only reading shows. That is
+ * worth its cost if the wanted data is at hand. */
+static int verify_own(struct key_import *key)
+{
+    int error = 0;
+    for (size_t i = 0; i < key->wanted->count && (error == 0 || error == -ENOENT); i++) {
+        const struct saved_version *wanted = &key->wanted->versions[i];
+        struct saved_version *own = map_get(&key->own_by_id, id_bytes(&wanted->version.id));
+        if (own && saved_version_is(own, wanted) && own->data != SAVED_UNREADABLE &&
+            (wanted->data == SAVED_FOLLOWS || wanted->data == SAVED_IN_FILE))
+            error = bucket_verify_version(&key->import->bucket, key->own.key, own);
+    }
+    return error == -ENOENT ? 0 : error;
+}
+
+bool key_import_begin(struct key_import *ret, struct import *import, const struct saved_key *wanted)
+{
+    *ret = (struct key_import){.import = import, .wanted = wanted};
+    if (!bucket_is_marked(import->bucket.node)) {
+        import_fail(import, wanted->key, NULL, "its versions need a bucket with versioning");
+        return false;
+    }
+    int error = bucket_read_key(&import->bucket, wanted->key, &ret->own, NULL);
+    saved_key_index(&ret->own, &ret->own_by_id);
+    if (error == 0 && ret->own.count > 0)
+        error = read_clock(import);
+    if (error == 0 && verify_own(ret) == 0)
+        return true;
+    import_fail(import, wanted->key, NULL, import->bucket.call.why);
+    key_import_end(ret);
+    return false;
+}
+
+void key_import_end(struct key_import *key)
+{
+    key_import_discard(key);
+    map_free(&key->own_by_id);
+    saved_key_free(&key->own);
+}
+
+/* Returns the bucket's version with the ID of wanted->versions[at], or NULL. After an import, that
+ * is the wanted one itself. */
+static struct saved_version *own_of(const struct key_import *key, size_t at)
+{
+    return map_get(&key->own_by_id, id_bytes(&key->wanted->versions[at].version.id));
+}
+
+static bool has_version(const struct key_import *key, size_t at)
+{
+    const struct saved_version *own = own_of(key, at);
+    return own && saved_version_is(own, &key->wanted->versions[at]) &&
+           own->data != SAVED_UNREADABLE;
+}
+
+/* Returns true if another version has the ID of wanted->versions[at], and is locked. */
+static bool is_locked_out(const struct key_import *key, size_t at)
+{
+    const struct saved_version *own = own_of(key, at);
+    return own && !saved_version_is(own, &key->wanted->versions[at]) &&
+           version_lock_holds(&own->version.lock, key->import->now_ns, false);
+}
+
+bool key_import_needs(const struct key_import *key, size_t at)
+{
+    const struct saved_version *wanted = &key->wanted->versions[at];
+    return !wanted->version.is_marker && wanted->data != SAVED_UNREADABLE &&
+           !has_version(key, at) && !is_locked_out(key, at);
+}
+
+/* Adds a version, in the place of any other with its ID. Its data is staged by now. A version whose
+ * data is lost only gets that back, so its lock is no obstacle, and stays. */
+static void add_version(struct key_import *key, size_t at)
+{
+    struct saved_version *wanted = &key->wanted->versions[at];
+    struct saved_version *own = own_of(key, at);
+    const char *name = key->wanted->key;
+    bool heals = own && own->data == SAVED_UNREADABLE && saved_version_is(own, wanted);
+    if (own && !heals) {
+        int error = change_key(key->import, name,
+                               (struct versions_change){.action = VERSIONS_DELETE,
+                                                        .version.id = own->version.id,
+                                                        .if_identity = own->version.identity});
+        set_refused(key->import, REFUSAL_REPLACEMENT, name, &own->version.id, error == -EACCES);
+        if (error < 0)
+            return;
+    }
+    struct versions_change change = {.action = VERSIONS_IMPORT, .version = wanted->version};
+    if (!wanted->version.is_marker) {
+        int64_t seconds = wanted->mtime_ns / NS_PER_S - (wanted->mtime_ns % NS_PER_S < 0);
+        change.file = &key->file;
+        change.placement.attributes = (struct vfs_attributes){
+            .set = VFS_SET_EXACTLY,
+            .attr = {.st_mode = S_IFREG | wanted->mode,
+                     .st_uid = wanted->uid,
+                     .st_gid = wanted->gid,
+                     .st_mtim = {seconds, (wanted->mtime_ns % NS_PER_S + NS_PER_S) % NS_PER_S}},
+            .xattrs = wanted->xattrs,
+            .xattr_count = wanted->xattr_count};
+    }
+    if (heals)
+        change.if_identity = own->version.identity;
+    if (change_key(key->import, name, change) < 0)
+        return;
+    if (heals) {
+        struct object_version kept = own->version;
+        *own = *wanted;
+        own->version = kept;
+        bucket_report(&key->import->bucket, name, &kept.id, "was lost here, and is back");
+    } else {
+        map_put(&key->own_by_id, id_bytes(&wanted->version.id), wanted);
+    }
+}
+
+/* ---- data ---- */
+
+void key_import_discard(struct key_import *key)
+{
+    if (key->import->bucket.io->state != STORE_IO_DISCONNECTED)
+        vfs_close(key->file);
+    key->file = NULL;
+}
+
+void key_import_stage(struct key_import *key, size_t at)
+{
+    struct bucket *bucket = &key->import->bucket;
+    assert(key->file == NULL && key_import_needs(key, at));
+    key->file = vfs_stage(vfs_of(bucket->node));
+    key->staged = at;
+    key->staged_size = 0;
+    /* Not the key: its path may lead through what is a file now. The data gets the bucket's class.
+     */
+    vfs_set_destination(key->file, (struct vfs_path){.at = bucket->node, .text = "version"});
+}
+
+static void fail_staged(struct key_import *key, const char *why)
+{
+    import_fail(key->import, key->wanted->key, &key->wanted->versions[key->staged].version.id, why);
+    key_import_discard(key);
+}
+
+void key_import_write(struct key_import *key, uint64_t offset, struct slice data)
+{
+    struct bucket *bucket = &key->import->bucket;
+    uint64_t size = key->wanted->versions[key->staged].version.size;
+    if (key->file == NULL || data.size == 0)
+        return;
+    if (offset > size || data.size > size - offset) {
+        fail_staged(key, "it has more data than its size says");
+        return;
+    }
+    vfs_write(key->file, offset, data, reply_store, bucket_next_call(bucket));
+    if (bucket_wait(bucket) < 0)
+        fail_staged(key, bucket->call.why);
+    key->staged_size = max_u64(key->staged_size, offset + data.size);
+}
+
+void key_import_store(struct key_import *key)
+{
+    uint64_t size = key->file ? key->wanted->versions[key->staged].version.size : 0;
+    if (key->file && key->staged_size < size) /* it ends with a hole */
+        key_import_write(key, size - 1, slice_of("", 1));
+    if (key->file)
+        add_version(key, key->staged);
+    key_import_discard(key);
+}
+
+/* Inspects the visible file, and returns true if it is the one that the wanted key describes. Any
+ * write would have changed its mtime. */
+static bool find_shown_file(struct key_import *key,
+                            void (*look)(struct vfs *, struct vfs_path, vfs_done_fn *, void *))
+{
+    struct bucket *bucket = &key->import->bucket;
+    const struct saved_key *wanted = key->wanted;
+    const struct stat *attr = &bucket->call.attr;
+    look(vfs_of(bucket->node), (struct vfs_path){.at = bucket->node, .text = wanted->key},
+         reply_store, bucket_next_call(bucket));
+    return bucket_wait(bucket) == 0 && S_ISREG(attr->st_mode) &&
+           (uint64_t)attr->st_size == wanted->versions[0].version.size &&
+           saved_time_ns(attr->st_mtim) == wanted->shown_mtime_ns;
+}
+
+bool key_import_from_file(struct key_import *key)
+{
+    struct bucket *bucket = &key->import->bucket;
+    assert(key->wanted->is_shown);
+    bool is_found = find_shown_file(key, vfs_open);
+    struct vfs_file *from = bucket->call.file;
+    uint64_t size = key->wanted->versions[0].version.size;
+    if (is_found)
+        key_import_stage(key, 0);
+    for (uint64_t at = 0; key->file && at < size; at += bucket->call.size) {
+        vfs_copy(key->file, at, from, at, size - at, reply_store, bucket_next_call(bucket));
+        if (bucket_wait(bucket) < 0 || bucket->call.size == 0)
+            fail_staged(key, bucket->call.why ? bucket->call.why : "its file has become shorter");
+        key->staged_size = at + bucket->call.size;
+    }
+    if (bucket->io->state != STORE_IO_DISCONNECTED)
+        vfs_close(from);
+    key_import_store(key);
+    return is_found;
+}
+
+/* ---- all else ---- */
+
+static bool same_retention(const struct version_lock *a, const struct version_lock *b)
+{
+    return a->mode == b->mode && a->until_ms == b->until_ms;
+}
+
+/* If each retention is stronger in one respect, the own one stays. Combining them would make an
+ * irrevocable lock that nobody has set. */
+static void update_lock(struct import *import, const char *key, const struct version_lock *own,
+                        const struct object_version *wanted)
+{
+    struct versions_change change = {.action = VERSIONS_RETAIN, .version = *wanted};
+    bool is_refused = !version_retention_covers(&wanted->lock, own, import->now_ns);
+    if (!is_refused && !same_retention(own, &wanted->lock))
+        is_refused = change_key(import, key, change) == -EACCES;
+    set_refused(import, REFUSAL_RETENTION, key, &wanted->id, is_refused);
+    if (!own->legal_hold && wanted->lock.legal_hold)
+        change_key(import, key,
+                   (struct versions_change){.action = VERSIONS_HOLD, .version = *wanted});
+    set_refused(import, REFUSAL_HOLD, key, &wanted->id,
+                own->legal_hold && !wanted->lock.legal_hold);
+}
+
+static void update_version(struct key_import *key, const struct saved_version *own,
+                           const struct saved_version *wanted)
+{
+    const char *name = key->wanted->key;
+    struct versions_change change = {.action = VERSIONS_TAG, .version = wanted->version};
+    set_refused(key->import, REFUSAL_DELETION, name, &wanted->version.id, false);
+    set_refused(key->import, REFUSAL_REPLACEMENT, name, &wanted->version.id, false);
+    update_lock(key->import, name, &own->version.lock, &wanted->version);
+    struct vfs_xattr tags = {SAVED_XATTR_TAGS, saved_version_tags(wanted)};
+    change.placement.attributes = (struct vfs_attributes){.set = VFS_SET_XATTRS_BELOW,
+                                                          .xattrs = &tags,
+                                                          .xattr_count = tags.value.size > 0,
+                                                          .xattr_prefix = SAVED_XATTR_TAGS};
+    if (own->data != SAVED_UNREADABLE && wanted->data != SAVED_UNREADABLE &&
+        !slice_equal(saved_version_tags(own), tags.value))
+        change_key(key->import, name, change);
+}
+
+/* Returns true if no version that only the bucket has comes after the newest wanted one. */
+static bool wanted_is_newest(const struct key_import *key)
+{
+    const struct object_version *newest = &key->wanted->versions[0].version;
+    for (size_t i = 0; i < key->own.count; i++) {
+        const struct object_version *own = &key->own.versions[i].version;
+        if (own->is_stored && own->order >= newest->order &&
+            !version_id_equal(&own->id, &newest->id))
+            return false;
+    }
+    return true;
+}
+
+void key_import_complete(struct key_import *key)
+{
+    const struct saved_key *wanted = key->wanted;
+    struct bucket *bucket = &key->import->bucket;
+    for (size_t i = wanted->count; i-- > 0 && !store_io_failed(bucket->io);) {
+        const struct saved_version *own = own_of(key, i);
+        if (own && saved_version_is(own, &wanted->versions[i]))
+            update_version(key, own, &wanted->versions[i]);
+        else if (wanted->versions[i].data == SAVED_UNREADABLE)
+            continue;
+        else if (is_locked_out(key, i))
+            set_refused(key->import, REFUSAL_REPLACEMENT, wanted->key, &own->version.id, true);
+        else if (wanted->versions[i].version.is_marker)
+            add_version(key, i);
+    }
+}
+
+void key_import_remove(struct key_import *key, size_t at)
+{
+    struct object_version *own = &key->own.versions[at].version;
+    own->is_stored = !import_remove_version(key->import, key->own.key, own);
+}
+
+bool key_import_tie(struct key_import *key)
+{
+    const struct saved_key *wanted = key->wanted;
+    struct bucket *bucket = &key->import->bucket;
+    if (!wanted->is_shown || !has_version(key, 0))
+        return true;
+    if (!wanted_is_newest(key))
+        return false;
+    if (!find_shown_file(key, vfs_stat))
+        return true;
+    const struct version_id *id = &wanted->versions[0].version.id;
+    struct toystore_op file_version = bucket->call.version;
+    versions_tie(bucket->node, wanted->key, id, file_version, reply_store,
+                 bucket_next_call(bucket));
+    if (bucket_wait(bucket) < 0 && bucket->call.error != -ECANCELED)
+        import_fail(key->import, wanted->key, id, bucket->call.why);
+    return true;
+}

@@ -1,0 +1,90 @@
+/* Gives a bucket the settings and versions of another one, for restore and for a mirror's receiver.
+ *
+ * Whatever an archive or a sender says, no version that is locked here is deleted or replaced, and
+ * no lock is shortened; only lost data is filled in. The version store enforces that, because no
+ * call bypasses governance; this module notes each such attempt as a *refusal* (refusals.h).
+ * Nothing here changes the contents of a visible file.
+ *
+ * Every step can be repeated. Failures are printed and counted, and the import goes on. */
+#ifndef TOYSTORE_FS_BUCKETS_IMPORT_H
+#define TOYSTORE_FS_BUCKETS_IMPORT_H
+
+#include "buckets/refusals.h"
+
+struct import_outcome {
+    unsigned failures;
+    struct refusals refusals;
+};
+
+struct import {
+    struct bucket bucket; /* its vfs is strict and durable */
+    struct import_outcome *outcome;
+    bool knows_time;
+    int64_t now_ns; /* by the trusted clock, when a lock first mattered */
+};
+
+/* ---- settings (import_settings.c) ---- */
+
+enum import_authority {
+    IMPORT_FOLLOWS, /* the bucket is a copy, and its settings follow the original */
+    IMPORT_ADDS     /* it has settings of its own, which are only added to */
+};
+
+/* Imports the settings. Lifecycle rules are stored paused; the bucket's own active ones stay unless
+ * it follows or `replaces_rules` is set. Returns true on success. */
+bool import_settings(struct import *import, const struct bucket_settings *wanted,
+                     enum import_authority authority, bool replaces_rules);
+/* Lets paused lifecycle rules run, and prints and logs that. Returns false after a failure. */
+bool import_activate_rules(struct import *import);
+
+/* ---- versions (import.c) ---- */
+
+struct key_import {
+    struct import *import;
+    const struct saved_key *wanted;
+    struct saved_key own;
+    struct map own_by_id;  /* -> struct saved_version */
+    struct vfs_file *file; /* staged for the version `staged` */
+    size_t staged;
+    uint64_t staged_size;
+};
+
+/* Reads what the bucket has of wanted->key. Returns false after a failure; the caller then calls
+ * nothing else. `wanted` must last until key_import_end(). */
+bool key_import_begin(struct key_import *ret, struct import *import,
+                      const struct saved_key *wanted);
+/* Returns true if the data of wanted->versions[at] is needed, and no lock keeps it out. */
+bool key_import_needs(const struct key_import *key, size_t at);
+/* Imports the newest version from the visible file. Returns false, without counting a failure, if
+ * that is not the file that the key describes. */
+bool key_import_from_file(struct key_import *key);
+
+/* These import the data of one version: stage, any number of writes, and store. After a failure,
+ * the later ones do nothing. */
+void key_import_stage(struct key_import *key, size_t at);
+void key_import_write(struct key_import *key, uint64_t offset, struct slice data);
+void key_import_store(struct key_import *key);
+void key_import_discard(struct key_import *key);
+
+/* Imports the delete markers, locks and tags. Of two retentions that both last, the version gets
+ * the stronger mode and the later date. */
+void key_import_complete(struct key_import *key);
+/* Deletes own.versions[at], unless it is locked. */
+void key_import_remove(struct key_import *key, size_t at);
+/* Lets the visible file count as the newest version, if it does so in the wanted key. The caller
+ * guarantees that the file came from the same source. Returns false if the bucket has a newer
+ * version.
+ */
+bool key_import_tie(struct key_import *key);
+void key_import_end(struct key_import *key);
+
+/* Both delete a version, unless it is locked, and return true if it is gone. */
+bool import_remove(struct import *import, const char *key, const struct version_id *id);
+bool import_remove_version(struct import *import, const char *key,
+                           const struct object_version *version);
+
+/* Counts a failure, and prints the text like bucket_report(). */
+void import_fail(struct import *import, const char *key, const struct version_id *id,
+                 const char *text);
+
+#endif

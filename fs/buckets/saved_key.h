@@ -1,0 +1,60 @@
+/* The stored versions of one key of an S3 bucket, without their data, as backups and mirrors carry
+ * them. Pure. */
+#ifndef TOYSTORE_FS_BUCKETS_SAVED_KEY_H
+#define TOYSTORE_FS_BUCKETS_SAVED_KEY_H
+
+#include "base/arena.h"
+#include "base/map.h"
+#include "vfs/versions/versions.h"
+#include "wire/cursor.h"
+
+#define SAVED_XATTR_TAGS "user.s3.tags" /* the only attribute of a version that can change */
+
+/* Never renumber. */
+enum saved_data {
+    SAVED_ELSEWHERE,  /* a marker has none; an earlier archive has it; or a receiver must ask */
+    SAVED_FOLLOWS,    /* in the archive, after the key */
+    SAVED_IN_FILE,    /* it is that of the visible file, which has been copied */
+    SAVED_UNREADABLE, /* and so are its attributes */
+    SAVED_DATA_KINDS
+};
+
+struct saved_version {
+    struct object_version version; /* `identity` and `place` are not encoded */
+    enum saved_data data;
+    uint32_t mode, uid, gid;
+    int64_t mtime_ns;
+    struct vfs_xattr *xattrs;
+    size_t xattr_count;
+};
+
+/* The zero value has no versions, and can be freed. */
+struct saved_key {
+    const char *key;
+    struct saved_version *versions; /* the newest first */
+    size_t count;
+    bool is_shown;          /* the visible file is a copy of the newest version */
+    int64_t shown_mtime_ns; /* of that file */
+    struct arena arena;
+};
+
+void saved_key_encode(const struct saved_key *saved, struct buf *out);
+/* Reads one key. Returns false if it is malformed. The caller frees *ret whatever the result. */
+bool saved_key_decode(struct cursor *cursor, struct saved_key *ret);
+void saved_key_free(struct saved_key *saved);
+/* Adds the versions to `ret`, which maps the bytes of an ID to its struct saved_version. */
+void saved_key_index(const struct saved_key *saved, struct map *ret);
+
+/* Returns true if `path` can be a key, or with `may_be_empty`, the path of a directory. */
+bool saved_path_is_valid(struct slice path, bool may_be_empty);
+/* Returns true if both are the same version, perhaps in different clusters. The ID alone does not
+ * tell, because null is used again. */
+bool saved_version_is(const struct saved_version *a, const struct saved_version *b);
+struct slice saved_version_tags(const struct saved_version *version);
+/* Hashes what an import makes equal. */
+uint64_t saved_version_digest(const struct saved_version *version);
+uint64_t saved_key_digest(const struct saved_key *saved);
+
+int64_t saved_time_ns(struct timespec time);
+
+#endif

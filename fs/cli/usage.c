@@ -1,0 +1,180 @@
+/* usage: see usage.h. */
+#include "cli/usage.h"
+
+#include "cli/json_names.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { PROBE_MS = 2000, LIST_DEADLINE_MS = 1000 };
+
+static struct toystore_request list_request(void)
+{
+    return (struct toystore_request){.type = TOYSTORE_GET,
+                                     .key = slice_to_public(slice_str(KEY_QUOTAS)),
+                                     .deadline_ms = LIST_DEADLINE_MS};
+}
+
+/* ---- counts ---- */
+
+/* The connection counts as lost if nothing arrives for 35 s while no timer is set. So a count is
+ * accompanied by small requests, each sent a while after the reply to the last. */
+struct counting {
+    struct store_face face;
+    uint64_t timer;
+    bool is_probing, is_counted, is_over;
+    toystore_done_fn *done;
+    void *arg;
+};
+
+static void probe_on_timer(void *arg);
+
+static void probe_on_reply(void *arg, const struct toystore_result *result)
+{
+    struct counting *counting = arg;
+    (void)result;
+    counting->is_probing = false;
+    counting->is_over = counting->is_counted;
+    if (!counting->is_over)
+        counting->timer =
+            counting->face.after(counting->face.arg, PROBE_MS, probe_on_timer, counting);
+}
+
+static void probe_on_timer(void *arg)
+{
+    struct counting *counting = arg;
+    struct toystore_request get = list_request();
+    counting->timer = 0;
+    counting->is_probing =
+        counting->face.submit(counting->face.arg, &get, probe_on_reply, counting) == 0;
+}
+
+static void count_on_result(void *arg, const struct toystore_result *result)
+{
+    struct counting *counting = arg;
+    counting->is_counted = true;
+    counting->is_over = !counting->is_probing;
+    counting->done(counting->arg, result);
+}
+
+bool usage_count(struct remote *remote, struct slice prefix, unsigned lines, toystore_done_fn *done,
+                 void *arg)
+{
+    struct counting counting = {.face = remote_face(remote), .done = done, .arg = arg};
+    struct toystore_request request = {
+        .type = TOYSTORE_SUM, .key = slice_to_public(prefix), .limit = lines};
+    counting.timer = counting.face.after(counting.face.arg, PROBE_MS, probe_on_timer, &counting);
+    bool is_alive = remote_call(remote, &request, count_on_result, &counting);
+    if (counting.timer != 0)
+        counting.face.cancel(counting.face.arg, counting.timer);
+    return is_alive && remote_run(remote, &counting.is_over);
+}
+
+/* ---- quotas ---- */
+
+static void usage_on_reply(void *arg, const struct toystore_result *result)
+{
+    struct quota_usage *usage = arg;
+    struct use_aged_reply reply;
+    *usage = (struct quota_usage){.state = USAGE_UNKNOWN};
+    /* If the counter has failed, the result may still have the stored usage. */
+    if (result->status != TOYSTORE_OK && result->version_count == 0) {
+        snprintf(usage->problem, sizeof usage->problem, "%s; see toystore status",
+                 toystore_status_meaning(result->status));
+    } else if (result->version_count > 0 &&
+               use_aged_reply_decode(slice_public(result->versions[0].value), &reply)) {
+        *usage = (struct quota_usage){.state = reply.known ? USAGE_KNOWN : USAGE_FIRST_COUNT,
+                                      .is_counting = reply.counting,
+                                      .bytes = reply.bytes,
+                                      .files = reply.files,
+                                      .age_ms = reply.age_ms};
+        if (reply.problem.size > 0)
+            memcpy(usage->problem, reply.problem.data,
+                   min_size(reply.problem.size, sizeof usage->problem - 1));
+    }
+}
+
+bool usage_ask(struct remote *remote, const struct quota_item *item,
+               struct use_aged_request request, struct quota_usage *ret)
+{
+    char key[PART_KEY_SIZE_MAX];
+    struct buf value = {0};
+    struct toystore_request use = quota_request(item, request, key, &value);
+    bool is_alive = remote_call(remote, &use, usage_on_reply, ret);
+    buf_free(&value);
+    return is_alive;
+}
+
+/* ---- all quotas at once, so that a counter that is down delays the command only once ---- */
+
+struct survey {
+    struct blob *items; /* NULL: the list cannot be read */
+    uint32_t count, open;
+    bool is_over;
+    struct surveyed {
+        struct survey *survey;
+        struct slice path;
+        struct quota_usage usage;
+    } * quotas;
+};
+
+static void survey_on_list(void *arg, const struct toystore_result *result)
+{
+    struct survey *survey = arg;
+    struct quota_list list = {0};
+    if (result->status == TOYSTORE_NOT_FOUND ||
+        (result->status == TOYSTORE_OK && result->version_count > 0 &&
+         quota_list_decode(slice_public(result->versions[0].value), &list))) {
+        survey->items = blob_copy(list.quotas.items);
+        survey->count = list.quotas.count;
+    }
+}
+
+static void survey_on_usage(void *arg, const struct toystore_result *result)
+{
+    struct surveyed *quota = arg;
+    usage_on_reply(&quota->usage, result);
+    quota->survey->is_over = --quota->survey->open == 0;
+}
+
+static bool survey_run(struct remote *remote, struct survey *survey)
+{
+    struct store_face face = remote_face(remote);
+    struct cursor cursor = cursor_of(blob_slice(survey->items));
+    struct quota_item item;
+    survey->quotas = base_alloc((survey->count + 1) * sizeof *survey->quotas);
+    for (uint32_t i = 0; i < survey->count && quota_item_read(&cursor, &item); i++) {
+        char key[PART_KEY_SIZE_MAX];
+        struct buf value = {0};
+        struct toystore_request use =
+            quota_request(&item, (struct use_aged_request){.action = USE_SHOW}, key, &value);
+        survey->quotas[i] = (struct surveyed){.survey = survey, .path = item.path};
+        survey->open += face.submit(face.arg, &use, survey_on_usage, &survey->quotas[i]) == 0;
+        buf_free(&value);
+    }
+    return survey->open == 0 || remote_run(remote, &survey->is_over);
+}
+
+json_t *usage_first_counts(struct remote *remote)
+{
+    struct survey survey = {0};
+    struct toystore_request get = list_request();
+    bool is_read = *remote_error(remote) == '\0' &&
+                   remote_call(remote, &get, survey_on_list, &survey) && survey.items != NULL &&
+                   survey_run(remote, &survey);
+    json_t *uncounted = is_read ? json_array() : NULL;
+    for (uint32_t i = 0; is_read && i < survey.count; i++) {
+        const struct quota_usage *usage = &survey.quotas[i].usage;
+        bool is_older = usage->state == USAGE_UNKNOWN && usage->problem[0] == '\0';
+        if (usage->state == USAGE_KNOWN || is_older)
+            continue;
+        json_t *one = json_object();
+        json_names_set(one, "path", survey.quotas[i].path);
+        json_object_set_new(one, "counting", json_boolean(usage->state == USAGE_FIRST_COUNT));
+        json_array_append_new(uncounted, one);
+    }
+    free(survey.quotas);
+    blob_unref(&survey.items);
+    return uncounted;
+}

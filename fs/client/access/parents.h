@@ -1,0 +1,34 @@
+/* The directories above a directory that is mirrored, backed up or restored (barrier.h).
+ *
+ * The functions return 0 or a negative errno, and `call` then has the cause. */
+#ifndef TOYSTORE_FS_CLIENT_ACCESS_PARENTS_H
+#define TOYSTORE_FS_CLIENT_ACCESS_PARENTS_H
+
+#include "client/access/barrier.h"
+#include "client/store_io.h"
+
+/* barriers_add() or barriers_remove_implied(). */
+typedef void barriers_change_fn(struct barriers *barriers, const struct stat *attr,
+                                struct slice acl);
+
+/* Reads the file at `path` with its extended attributes into `call`, through the overlay of `io`.
+ */
+int access_inspect(struct store_io *io, const char *path, struct reply *call);
+/* Returns the access ACL among the attributes, or an empty slice. */
+struct slice access_acl_among(const struct vfs_xattr *xattrs, size_t count);
+/* Returns a copy of the array, sorted by name, with `acl` as the access ACL unless that is empty.
+ * The caller frees the array, whose items are borrowed. */
+struct vfs_xattr *access_acl_replace(const struct vfs_xattr *xattrs, size_t *count,
+                                     struct slice acl);
+
+/* Calls `change` for each directory above `path`, from the root down. */
+int parents_visit(struct store_io *io, const char *path, barriers_change_fn *change,
+                  struct barriers *barriers, struct reply *call);
+/* Prepares for a copy at `path` whose source's parents are unknown: creates its parent for root
+ * alone if that is missing, and warns. `cause` says why they are unknown. */
+int parents_make_private(struct store_io *io, const char *path, const char *cause,
+                         struct reply *call);
+/* Prints that the copy at `path` has narrower permissions than its source. */
+void parents_announce_narrowed(const char *path);
+
+#endif

@@ -1,0 +1,39 @@
+/* loss_guard: keeps a mirror or an incremental backup from passing on a loss as a deletion.
+ *
+ * A file whose data is lost is still listed, and fails the copy by being unreadable. A lost name
+ * looks exactly like a deletion. Until a loss is acknowledged, it therefore stops each copy that
+ * would remove a name that the loss may have taken (loss_match.h). A loss without paths may also
+ * have set any file back, so it stops every copy. After the acknowledgement a copy runs, but keeps
+ * such names (backup/kept_paths.h, mirror/send/send_kept.h).
+ *
+ * The checks return EXIT_DONE, or print the reason and return EXIT_NO, or EXIT_NO_QUORUM if they
+ * cannot tell. `copy` is "mirror" or "backup". */
+#ifndef TOYSTORE_FS_CLIENT_LOSS_GUARD_H
+#define TOYSTORE_FS_CLIENT_LOSS_GUARD_H
+
+#include "cli/cli.h"
+#include "client/loss_match.h"
+
+/* Checks only that the current record of losses has no loss without paths. */
+int loss_guard_check(struct cli *cli, const char *copy);
+/* Checks all losses. Call it after listing the files, and before passing on the first change. It
+ * delivers the losses that wait on this machine, and waits a few seconds for those of members. */
+int loss_guard_check_removals(struct cli *cli, const char *copy, const struct removals *removals);
+
+/* Sets *ret_id to the id of the loss that was acknowledged last, or to 0 if there is none. */
+int loss_guard_last_acknowledged(struct cli *cli, const char *copy, uint64_t *ret_id);
+/* Sets *ret_may_explain if a loss that was acknowledged after the loss `id` may be the cause of one
+ * of the removals. Call it after loss_guard_check_removals(). */
+int loss_guard_check_acknowledged(struct cli *cli, const char *copy, uint64_t id,
+                                  const struct removals *removals, bool *ret_may_explain);
+/* Sets *ret_is_outdated if a loss that was acknowledged after the loss `id` may have set any file
+ * back. */
+int loss_guard_check_outdated(struct cli *cli, const char *copy, uint64_t id,
+                              bool *ret_is_outdated);
+
+/* Reads the current record of losses, and prints nothing. With TOYSTORE_OK, *ret_number is the last
+ * loss that has no paths or may explain one of the removals, or 0 if there is none. */
+enum toystore_status loss_guard_find(struct cli *cli, const struct removals *removals,
+                                     unsigned long long *ret_number);
+
+#endif

@@ -1,0 +1,41 @@
+/* loss_match: decides whether a name that a copy is about to remove may have been lost, and not
+ * deleted. Pure.
+ *
+ * A loss lists each path as it was when the loss was found. The copy may have the same file under
+ * an earlier name, and its directory may have been renamed since. A listed path therefore clears a
+ * removal only if the two are known to be different files. */
+#ifndef TOYSTORE_FS_CLIENT_LOSS_MATCH_H
+#define TOYSTORE_FS_CLIENT_LOSS_MATCH_H
+
+#include "base/map.h"
+#include "rules/loss_list.h"
+
+/* What a mirror or an incremental backup would remove. Starts zeroed, except for `directory`. */
+struct removals {
+    const char *directory; /* the clean path in the store that is copied; borrowed */
+    bool has_buckets;      /* versions of S3 objects may be removed too; they have no paths */
+    bool is_whole_copy;    /* an old copy is to be deleted, with whatever only it has */
+
+    /* Private. */
+    struct map paths, names; /* sets: paths in the store, and their last components */
+    bool has_hard_link;
+};
+
+/* Adds a path below removals->directory that is missing now, is of another kind, or is another
+ * directory. `may_be_linked`: the file may have had other names. */
+void removals_add(struct removals *removals, const char *path, bool may_be_linked);
+bool removals_are_empty(const struct removals *removals);
+void removals_free(struct removals *removals);
+
+enum path_state { PATH_IS_FILE, PATH_IS_DIRECTORY, PATH_IS_MISSING_OR_UNREADABLE };
+/* Returns what has this path in the store now. A file is anything but a directory. */
+typedef enum path_state path_probe_fn(void *arg, const char *path);
+
+/* Returns true if the loss may have changed any file: it names none, or its cause is outdated. */
+bool loss_is_unnamed(const struct loss *loss);
+/* Returns true if the loss may be the cause of one of the removals. *ret_path is then the listed
+ * path that may be, or NULL if the loss does not list all of its paths. */
+bool loss_may_explain(const struct loss *loss, const struct removals *removals,
+                      path_probe_fn *probe, void *arg, const char **ret_path);
+
+#endif

@@ -1,0 +1,51 @@
+/* Shows a tree with the last confirmed cut in place of each receiver's directory.
+ *
+ * A receiver's directory is consistent only between runs, so backups and mirrors must not read it.
+ * An overlay belongs to a store_io, and replaces such a directory by a *redirect*: its node in the
+ * snapshot of the cut, which has a vfs of its own. Use vfs_of() with every node below the top.
+ *
+ * Where there is no such snapshot, the receiver's journal decides:
+ *
+ *   no journal              the directory is read as it is, without the staging directory
+ *   of the first run        the directory is empty
+ *   of a later run, or the  the directory cannot be read: -EBUSY
+ *   notes are unreadable
+ */
+#ifndef TOYSTORE_FS_CLIENT_OVERLAY_OVERLAY_H
+#define TOYSTORE_FS_CLIENT_OVERLAY_OVERLAY_H
+
+#include "client/overlay/receivers.h"
+
+/* Gives `io` an overlay for the tree at `top`, with the cuts that are confirmed now, and holds them
+ * until overlay_close(). Cuts that are newer than the snapshot `at_us` are not used, unless it is
+ * 0.
+ */
+void overlay_open(struct store_io *io, const char *top, uint64_t at_us);
+/* Like overlay_open() followed by overlay_stat_top(). Opens none if the top is unreadable, which
+ * spares a command the further timeouts of an outage. */
+void overlay_open_top(struct store_io *io, const char *top, uint64_t at_us, struct reply *reply);
+/* Like overlay_open(), with given cuts, which the caller keeps from being released. */
+void overlay_open_with(struct store_io *io, const char *top, const struct received_cuts *cuts);
+/* Frees the overlay of `io`, if any. No node of a redirect may be referenced any more. */
+void overlay_close(struct store_io *io);
+
+/* Returns the failure that may have hidden a cut from the overlay, or NULL. */
+const struct reply *overlay_outage(const struct store_io *io);
+/* Lists the cuts that the tree is read from. */
+void overlay_list_cuts(const struct store_io *io, struct received_cuts *ret);
+/* Prints which directories are read from cuts. */
+void overlay_announce(const struct store_io *io);
+
+/* Completes the zeroed `reply` like vfs_stat() of the top. */
+void overlay_stat_top(struct store_io *io, struct reply *reply);
+/* Likewise for the top or a directory above it, by its path in the store. */
+void overlay_stat_path(struct store_io *io, const char *path, struct reply *reply);
+/* Corrects a completed page of vfs_list() for `directory`, whose path below the top is `path`. May
+ * turn the page into an error. Does nothing if `io` has no overlay. */
+void overlay_edit_page(struct store_io *io, struct vfs_node *directory, const char *path,
+                       struct reply *page);
+/* Returns 0 for a node outside of the cuts, and otherwise a number for its cut. Two names are hard
+ * links only if they have the same number, because each snapshot has its own version of a file. */
+uint8_t overlay_part_of(const struct store_io *io, const struct vfs_node *node);
+
+#endif

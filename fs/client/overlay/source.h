@@ -1,0 +1,41 @@
+/* The identity of a mirror's source, and the receiver's record of it. Pure. */
+#ifndef TOYSTORE_FS_CLIENT_OVERLAY_SOURCE_H
+#define TOYSTORE_FS_CLIENT_OVERLAY_SOURCE_H
+
+#include "base/buf.h"
+
+#include <toystore/toystore.h>
+
+struct source {
+    char cluster[65];
+    uint64_t directory; /* see source_directory_id(); 0: an older sender has not said */
+};
+
+/* Returns a hash of a directory's FILEID, which is never 0. */
+uint64_t source_directory_id(const struct toystore_op *file);
+/* Returns a hash of the identity, which is never 0. */
+uint64_t source_digest(const struct source *source);
+/* Returns true if the two are known to be different sources. */
+bool source_differs(const struct source *a, const struct source *b);
+
+/* Returns the value of --overwrite that lets `source` replace the receiver's cut `cut`; never 0.
+ * It is useless for another source, and once the receiver has confirmed another cut. */
+uint32_t overwrite_code(const struct source *source, uint32_t cut);
+/* Parses the value of --overwrite. Returns 0 if it is NULL or malformed. */
+uint32_t overwrite_code_parse(const char *text);
+
+struct source_record {
+    uint32_t mirror;
+    struct source source;
+    uint32_t overwritten_cut; /* the user has allowed the source to replace it; 0: none */
+    /* The receiver's own directory, of which the names of its snapshots have only a hash. */
+    char directory[TOYSTORE_KEY_SIZE_MAX + 1];
+};
+
+enum { SOURCE_RECORD_SIZE_MAX = TOYSTORE_KEY_SIZE_MAX + 200 };
+
+void source_record_encode(const struct source_record *record, struct buf *out);
+/* Returns false if the bytes are malformed. Ignores fields that a later version has appended. */
+bool source_record_decode(struct slice bytes, struct source_record *ret);
+
+#endif

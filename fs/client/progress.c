@@ -1,0 +1,46 @@
+/* A progress bar; see progress.h. */
+#include "client/progress.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { WIDTH = 30, REDRAW_MS = 200 };
+
+bool progress_is_shown(void)
+{
+    return isatty(STDERR_FILENO) == 1;
+}
+
+static void draw(const struct progress *progress, const char *end)
+{
+    char bar[WIDTH + 1] = {0};
+    uint64_t total = progress->total_bytes;
+    uint64_t filled = total ? progress->done_bytes * WIDTH / total : WIDTH;
+    for (unsigned i = 0; i < WIDTH; i++)
+        bar[i] = i < filled ? '#' : '.';
+    char files[40] = "";
+    if (!progress->bytes_only)
+        snprintf(files, sizeof files, "%" PRIu64 " files, ", progress->files);
+    fprintf(stderr, "\r%s [%s] %s%" PRIu64 " of %" PRIu64 " MiB%s", progress->verb, bar, files,
+            progress->done_bytes >> 20, total >> 20, end);
+}
+
+void progress_update(struct progress *progress)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    uint64_t now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    if (now_ms - progress->drawn_ms < REDRAW_MS || !progress_is_shown())
+        return;
+    draw(progress, "  ");
+    progress->drawn_ms = now_ms;
+}
+
+void progress_end(struct progress *progress)
+{
+    if (progress->drawn_ms != 0)
+        draw(progress, "\n");
+    progress->drawn_ms = 0;
+}

@@ -1,0 +1,19 @@
+/* A progress bar on standard error, drawn only on a terminal. */
+#ifndef TOYSTORE_FS_CLIENT_PROGRESS_H
+#define TOYSTORE_FS_CLIENT_PROGRESS_H
+
+#include "base/base.h"
+
+struct progress {
+    const char *verb;
+    uint64_t done_bytes, total_bytes, files;
+    bool bytes_only;   /* `files` is not shown */
+    uint64_t drawn_ms; /* 0: nothing is drawn */
+};
+
+bool progress_is_shown(void);
+void progress_update(struct progress *progress);
+/* Draws the progress bar a last time and ends its line, if the bar has been drawn before. */
+void progress_end(struct progress *progress);
+
+#endif

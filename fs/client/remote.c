@@ -1,0 +1,543 @@
+/* The command line's connection to a node. It sends requests, including the file layer's through
+ * the store face, matches the replies, and runs timers. */
+#include "client/remote_priv.h"
+
+#include "client/dial.h"
+#include "client/results.h"
+#include "client/waiting.h"
+#include "fs/core/store/backend_snapshot.h"
+#include "fs/core/store/fs_types.h"
+
+#include "secret/guard.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+enum {
+    READ_SIZE = 1 << 18,
+    SENT_KEPT_MAX = 4 << 20, /* bytes that stay in the output buffer, unless more are unsent */
+    /* The default. It outlasts the file layer's deadline, at which the node reports the cause. */
+    ANSWER_WAIT_MS = FS_TIMEOUT_MS + 5000
+};
+
+struct later {
+    struct list link;
+    uint64_t id, at_ns;
+    void (*fire)(void *arg);
+    void *arg;
+};
+
+static struct guard *guard; /* of all connections of this process */
+static bool refused;        /* see remote_refused */
+
+void remote_guard(struct guard *wanted)
+{
+    guard = wanted;
+}
+
+const char *remote_error(const struct remote *remote)
+{
+    return remote->error;
+}
+
+static uint64_t now_ns(void *arg)
+{
+    (void)arg;
+    struct timespec t;
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (uint64_t)t.tv_sec * 1000000000u + (uint64_t)t.tv_nsec;
+}
+
+static int64_t wall_ns(void *arg)
+{
+    const struct remote *remote = arg;
+    return remote_clock_wall_ns(&remote->clock);
+}
+
+void remote_be_at(struct remote *remote, uint64_t at_us)
+{
+    remote->at_us = at_us;
+}
+
+uint64_t remote_at_us(const struct remote *remote)
+{
+    return remote->at_us;
+}
+
+bool remote_is_past(const struct remote *remote)
+{
+    return remote->at_us != 0;
+}
+
+void remote_be_patient(struct remote *remote, unsigned ms)
+{
+    remote->patience_ms = (int)ms;
+}
+
+void remote_be_strict(struct remote *remote)
+{
+    remote->strict = true;
+}
+
+/* ---- how long to wait ---- */
+
+static uint64_t give_up_ns; /* 0: never */
+
+void remote_give_up_after(unsigned ms)
+{
+    give_up_ns = now_ns(NULL) + ms * UINT64_C(1000000);
+}
+
+unsigned remote_left_ms(void)
+{
+    uint64_t now = now_ns(NULL);
+    return give_up_ns > now ? (unsigned)((give_up_ns - now) / 1000000) : 0;
+}
+
+/* ---- requests ---- */
+
+struct pending *remote_send(struct remote *remote, enum wire_method method, struct slice params)
+{
+    struct pending *pending = base_alloc(sizeof *pending);
+    pending->id = remote->ids++;
+    list_push_back(&remote->pending, &pending->link);
+    frame_request_head(&remote->out, pending->id, method);
+    buf_append(&remote->out, params.data, params.size);
+    return pending;
+}
+
+static void call_answered(struct pending *pending, const struct frame *frame)
+{
+    struct remote_result decoded;
+    remote_result_decode(frame, &decoded);
+    pending->done(pending->done_arg, &decoded.result);
+    if (decoded.result.status == TOYSTORE_OK || decoded.result.status == TOYSTORE_NOT_FOUND)
+        waiting_on_reply(); /* the file layer retries a request that has failed */
+    remote_result_free(&decoded);
+}
+
+static int face_submit(void *arg, const struct toystore_request *request, toystore_done_fn *done,
+                       void *done_arg)
+{
+    struct remote *remote = arg;
+    struct buf params = {0};
+    struct toystore_request asked = *request;
+    if (remote->strict)
+        asked.strict = 1;
+    if (asked.type == TOYSTORE_STAT) /* Call has neither this nor PART */
+        asked.type = TOYSTORE_GET;
+    if (asked.type == TOYSTORE_PART) {
+        asked.type = TOYSTORE_FETCH;
+        asked.after = asked.limit = 0;
+    }
+    if (remote->at_us != 0 && !backend_snapshot_convert(&asked, remote->at_us))
+        return -EROFS;
+    remote_request_encode(&params, &asked);
+    if (params.size + 64 > FRAME_SIZE_MAX) {
+        buf_free(&params);
+        return -EINVAL;
+    }
+    remote_refresh_clock(remote);
+    struct pending *pending = remote_send(remote, METHOD_CALL, buf_slice(&params));
+    pending->answered = call_answered;
+    pending->done = done;
+    pending->done_arg = done_arg;
+    buf_free(&params);
+    return 0;
+}
+
+static struct toystore_op face_op_new(void *arg)
+{
+    struct remote *remote = arg;
+    return op_to_public((struct op_id){remote->session, ++remote->sequence});
+}
+
+static uint64_t face_after(void *arg, unsigned ms, void (*fire)(void *fire_arg), void *fire_arg)
+{
+    struct remote *remote = arg;
+    struct later *later = base_alloc(sizeof *later);
+    later->id = ++remote->timers;
+    later->at_ns = now_ns(NULL) + (uint64_t)ms * 1000000u;
+    later->fire = fire;
+    later->arg = fire_arg;
+    list_push_back(&remote->timers_set, &later->link);
+    return later->id;
+}
+
+static void face_cancel(void *arg, uint64_t timer)
+{
+    struct remote *remote = arg;
+    LIST_EACH(link, &remote->timers_set)
+    {
+        struct later *later = container_of(link, struct later, link);
+        if (later->id == timer) {
+            list_remove(link);
+            free(later);
+        }
+    }
+}
+
+void remote_hear_protocol(struct remote *remote, unsigned version)
+{
+    if (version > remote->protocol && version <= PROTOCOL_VERSION_HIGH)
+        remote->protocol = version;
+}
+
+static unsigned face_protocol(void *arg)
+{
+    const struct remote *remote = arg;
+    return remote->protocol;
+}
+
+struct store_face remote_face(struct remote *remote)
+{
+    return (struct store_face){.arg = remote,
+                               .submit = face_submit,
+                               .op_new = face_op_new,
+                               .after = face_after,
+                               .cancel = face_cancel,
+                               .now_ns = now_ns,
+                               .wall_ns = wall_ns,
+                               .protocol = face_protocol,
+                               .leftovers = remote->leftovers};
+}
+
+/* ---- bytes in and out ---- */
+
+bool remote_lost(struct remote *remote, const char *why)
+{
+    if (remote->error[0] == '\0')
+        snprintf(remote->error, sizeof remote->error, "%s", why);
+    return false;
+}
+
+bool remote_turned_away(struct remote *remote, const char *why)
+{
+    refused = true;
+    return remote_lost(remote, why);
+}
+
+/* What can be sent now: with a secret, once both have shown who they are. */
+static struct buf *to_send(struct remote *remote)
+{
+    if (remote->tls == NULL)
+        return &remote->out;
+    if (tls_ready(remote->tls) && remote->out.size > 0) {
+        if (!tls_write(remote->tls, buf_slice(&remote->out), &remote->sealed))
+            remote_lost(remote, "the connection cannot be encrypted");
+        remote->out.size = 0;
+    }
+    return &remote->sealed;
+}
+
+static bool write_some(struct remote *remote)
+{
+    struct buf *out = to_send(remote);
+    struct slice left = buf_slice(out);
+    ssize_t n = send(remote->fd, left.data + remote->sent, left.size - remote->sent, MSG_NOSIGNAL);
+    if (n < 0 && errno == EPIPE)
+        return remote_lost(remote, "the node closed the connection");
+    if (n < 0 && errno != EAGAIN && errno != EINTR)
+        return remote_lost(remote, strerror(errno));
+    remote->sent += n > 0 ? (size_t)n : 0;
+    /* On a slow link, a long upload never empties the buffer. */
+    size_t unsent = out->size - remote->sent;
+    if (unsent > 0 && remote->sent < max_u64(unsent, SENT_KEPT_MAX))
+        return true;
+    if (unsent > 0)
+        memmove(out->blob->data, out->blob->data + remote->sent, unsent);
+    out->size = unsent;
+    remote->sent = 0;
+    return true;
+}
+
+static bool take_frame(struct remote *remote, struct slice bytes)
+{
+    struct frame frame;
+    if (!frame_decode(bytes, &frame))
+        return remote_turned_away(
+            remote, "the node's reply is not MessagePack-RPC; is --node its RPC port?");
+    if (frame.type != FRAME_ANSWER)
+        return true;
+    LIST_EACH(link, &remote->pending)
+    {
+        struct pending *pending = container_of(link, struct pending, link);
+        if (pending->id != frame.id)
+            continue;
+        list_remove(link);
+        bool is_clock = pending->done_arg == &remote->clock; /* no progress of the command */
+        if (pending->answered != call_answered && !is_clock && !frame.failed)
+            waiting_on_reply();
+        pending->answered(pending, &frame);
+        free(pending);
+        return true;
+    }
+    return true;
+}
+
+static bool take_frames(struct remote *remote)
+{
+    uint8_t *data = remote->in.blob->data;
+    size_t at = 0;
+    ssize_t size;
+    while ((size = frame_scan(&remote->scanner, slice_of(data + at, remote->in.size - at))) > 0) {
+        if (!take_frame(remote, slice_of(data + at, (size_t)size)))
+            return false;
+        at += (size_t)size;
+    }
+    if (size < 0)
+        return remote_turned_away(
+            remote, "the node's reply is not MessagePack-RPC; is --node its RPC port?");
+    memmove(data, data + at, remote->in.size - at);
+    remote->in.size -= at;
+    return true;
+}
+
+/* Appends to `in` what the bytes say. */
+static bool take_sealed(struct remote *remote, struct slice bytes)
+{
+    ssize_t got;
+    do {
+        buf_reserve(&remote->in, READ_SIZE);
+        got = tls_read(remote->tls, &bytes, remote->in.blob->data + remote->in.size, READ_SIZE,
+                       &remote->sealed);
+        remote->in.size += got > 0 ? (size_t)got : 0;
+    } while (got > 0 && tls_has_pending(remote->tls));
+    return got >= 0 ||
+           remote_turned_away(remote,
+                              "the node has another secret; give its secret with --secret-file");
+}
+
+static bool read_some(struct remote *remote)
+{
+    static uint8_t sealed[READ_SIZE];
+    buf_reserve(&remote->in, READ_SIZE);
+    uint8_t *to = remote->tls ? sealed : remote->in.blob->data + remote->in.size;
+    ssize_t n = read(remote->fd, to, READ_SIZE);
+    if (n < 0)
+        return errno == EAGAIN || errno == EINTR || remote_lost(remote, strerror(errno));
+    if (n == 0 && remote->tls && !tls_ready(remote->tls))
+        return remote_turned_away(
+            remote,
+            "the node has another secret, or none; check --secret-file and /etc/toystore/secret");
+    if (n == 0)
+        return remote_lost(remote, "the node closed the connection");
+    if (remote->tls == NULL)
+        remote->in.size += (size_t)n;
+    else if (!take_sealed(remote, slice_of(sealed, (size_t)n)))
+        return false;
+    return take_frames(remote);
+}
+
+static int answer_wait_ms(const struct remote *remote)
+{
+    return remote->patience_ms ? remote->patience_ms : ANSWER_WAIT_MS;
+}
+
+/* Fires what is due; returns how long poll may wait. */
+static int fire_timers(struct remote *remote)
+{
+    int wait = answer_wait_ms(remote);
+    LIST_EACH(link, &remote->timers_set)
+    {
+        struct later *later = container_of(link, struct later, link);
+        uint64_t now = now_ns(NULL);
+        if (later->at_ns > now) {
+            uint64_t ms = (later->at_ns - now) / 1000000u + 1;
+            wait = ms < (uint64_t)wait ? (int)ms : wait;
+            continue;
+        }
+        list_remove(link);
+        struct later due = *later;
+        free(later);
+        due.fire(due.arg);
+        return 0; /* the list may have changed: look again */
+    }
+    return wait;
+}
+
+static struct pollfd connection_poller(struct remote *remote)
+{
+    bool sends = to_send(remote)->size > remote->sent;
+    return (struct pollfd){.fd = remote->fd, .events = (short)(POLLIN | (sends ? POLLOUT : 0))};
+}
+
+static bool connection_on_events(struct remote *remote, short events)
+{
+    return ((events & POLLOUT) == 0 || write_some(remote)) &&
+           ((events & (POLLIN | POLLHUP | POLLERR)) == 0 || read_some(remote));
+}
+
+bool remote_poll(struct remote *remote, struct pollfd *others, int wait_ms)
+{
+    int timer_ms = fire_timers(remote);
+    struct pollfd all[] = {connection_poller(remote), others[0], others[1]};
+    all[1].revents = all[2].revents = 0;
+    if (poll(all, ARRAY_COUNT(all), timer_ms < wait_ms ? timer_ms : wait_ms) < 0 && errno != EINTR)
+        return remote_lost(remote, strerror(errno));
+    waiting_on_silence(remote->node, 0);
+    others[0] = all[1];
+    others[1] = all[2];
+    return connection_on_events(remote, all[0].revents);
+}
+
+/* Like poll(), but explains a long wait to the user. */
+static int poll_explaining(const struct remote *remote, struct pollfd *pollers, nfds_t count,
+                           int wait_ms)
+{
+    for (;; wait_ms -= WAITING_TICK_MS) {
+        uint64_t began_ms = now_ns(NULL) / 1000000;
+        int n = poll(pollers, count, wait_ms < WAITING_TICK_MS ? wait_ms : WAITING_TICK_MS);
+        if (n < 0)
+            return n;
+        waiting_on_silence(remote->node,
+                           list_empty(&remote->pending) ? 0 : now_ns(NULL) / 1000000 - began_ms);
+        if (n > 0 || wait_ms <= WAITING_TICK_MS)
+            return n;
+    }
+}
+
+bool remote_run_with(struct remote *remote, const bool *finished,
+                     const struct remote_source *source)
+{
+    while (!*finished) {
+        int wait = fire_timers(remote);
+        if (*finished)
+            break;
+        bool ends = give_up_ns != 0 && remote_left_ms() < (unsigned)wait;
+        wait = ends ? (int)remote_left_ms() : wait;
+        struct pollfd pollers[] = {connection_poller(remote), {.fd = source->fd, .events = POLLIN}};
+        int n = poll_explaining(remote, pollers, ARRAY_COUNT(pollers), wait);
+        bool awaits_node = source->fd < 0 || !list_empty(&remote->pending);
+        if (n < 0 && errno != EINTR)
+            return remote_lost(remote, strerror(errno));
+        if (n == 0 && ((awaits_node && wait == answer_wait_ms(remote)) || ends))
+            return remote_lost(remote, "the node does not answer");
+        if (n > 0 && !connection_on_events(remote, pollers[0].revents))
+            return false;
+        if (n > 0 && source->fd >= 0 && pollers[1].revents != 0)
+            source->on_readable(source->arg);
+    }
+    return true;
+}
+
+bool remote_run(struct remote *remote, const bool *finished)
+{
+    return remote_run_with(remote, finished, &(struct remote_source){.fd = -1});
+}
+
+/* ---- one call, waited for ---- */
+
+struct waiting {
+    toystore_done_fn *seen;
+    void *arg;
+    bool finished;
+};
+
+static void waited_for(void *arg, const struct toystore_result *result)
+{
+    struct waiting *waiting = arg;
+    waiting->seen(waiting->arg, result);
+    waiting->finished = true;
+}
+
+bool remote_call(struct remote *remote, const struct toystore_request *request,
+                 toystore_done_fn *seen, void *arg)
+{
+    struct waiting waiting = {.seen = seen, .arg = arg};
+    int error = face_submit(remote, request, waited_for, &waiting);
+    if (error != 0)
+        return remote_lost(remote, error == -EROFS
+                                       ? "this request cannot be made in a snapshot"
+                                       : "the request is larger than the protocol allows");
+    return remote_run(remote, &waiting.finished);
+}
+
+/* ---- beginning and end ---- */
+
+static struct remote *open_with(const char *node, const struct guard *with, unsigned patience_ms,
+                                char *error, size_t error_size)
+{
+    int fd = dial_node(node, error, error_size);
+    if (fd < 0)
+        return NULL;
+    struct remote *remote = base_alloc(sizeof *remote);
+    remote->fd = fd;
+    snprintf(remote->node, sizeof remote->node, "%s", node);
+    remote_be_patient(remote, patience_ms);
+    list_init(&remote->pending);
+    list_init(&remote->timers_set);
+    remote->tls = with ? tls_new(with, false) : NULL;
+    if (remote->tls)
+        take_sealed(remote, slice_of(NULL, 0)); /* begins */
+    if (getrandom(remote->session.bytes, SESSION_SIZE, 0) != SESSION_SIZE ||
+        !remote_say_hello(remote)) {
+        snprintf(error, error_size, "%s: %s", node,
+                 remote->error[0] ? remote->error : "cannot get random numbers from the kernel");
+        remote_close(remote);
+        return NULL;
+    }
+    return remote;
+}
+
+bool remote_refused(void)
+{
+    return refused;
+}
+
+/* While a cluster gets its first secret some nodes have none yet. */
+struct remote *remote_open_within(const char *node, unsigned patience_ms, char *error,
+                                  size_t error_size)
+{
+    refused = false;
+    struct remote *remote = open_with(node, guard, patience_ms, error, error_size);
+    if (remote == NULL && guard && guard_is_open(guard))
+        remote = open_with(node, NULL, patience_ms, error, error_size);
+    return remote;
+}
+
+struct remote *remote_open(const char *node, char *error, size_t error_size)
+{
+    return remote_open_within(node, 0, error, error_size);
+}
+
+void remote_reopen(struct remote *remote)
+{
+    char error[sizeof remote->error];
+    struct remote *other = remote_open(remote->node, error, sizeof error);
+    if (other == NULL)
+        return;
+    if (strcmp(other->cluster, remote->cluster) == 0) {
+        struct remote old = *remote;
+        remote->fd = other->fd, other->fd = old.fd;
+        remote->tls = other->tls, other->tls = old.tls;
+        remote->sealed = other->sealed, other->sealed = old.sealed;
+        remote->in = other->in, other->in = old.in;
+        remote->out = other->out, other->out = old.out;
+        remote->sent = other->sent;
+        remote->scanner = other->scanner;
+        remote->session = other->session;
+        remote->clock = other->clock;
+        remote->error[0] = '\0';
+    }
+    remote_close(other);
+}
+
+void remote_close(struct remote *remote)
+{
+    while (!list_empty(&remote->pending))
+        free(container_of(list_pop_front(&remote->pending), struct pending, link));
+    while (!list_empty(&remote->timers_set))
+        free(container_of(list_pop_front(&remote->timers_set), struct later, link));
+    buf_free(&remote->in);
+    buf_free(&remote->out);
+    buf_free(&remote->sealed);
+    tls_free(remote->tls);
+    close(remote->fd);
+    free(remote);
+}

@@ -1,0 +1,66 @@
+/* remote_priv: the connection state that client/remote.c shares with
+ * client/remote_methods.c. */
+#ifndef TOYSTORE_FS_CLIENT_REMOTE_PRIV_H
+#define TOYSTORE_FS_CLIENT_REMOTE_PRIV_H
+
+#include "client/remote.h"
+
+#include "base/list.h"
+#include "rules/layout.h"
+#include "wire/frame.h"
+
+/* A request in flight, and the callback for its reply. */
+struct pending {
+    struct list link;
+    uint32_t id;
+    void (*answered)(struct pending *pending, const struct frame *frame);
+    toystore_done_fn *done;
+    void *done_arg;
+};
+
+/* The cluster's time, as the replies to Hello have shown it; see remote_clock.c. */
+struct remote_clock {
+    bool is_known, is_asking;
+    int64_t boot_ns;  /* the cluster's time when this machine's CLOCK_BOOTTIME was 0 */
+    int64_t asked_ns; /* CLOCK_BOOTTIME of the last Hello */
+};
+
+struct remote {
+    int fd;
+    struct tls *tls;   /* NULL: the cluster has no secret */
+    struct buf sealed; /* `out` after encryption */
+    struct session session;
+    uint64_t sequence, timers;
+    uint32_t ids;
+    uint32_t protocol;                     /* the cluster's protocol version as of Hello */
+    char cluster[2 * CLUSTER_ID_SIZE + 1]; /* its id, in hexadecimal */
+    struct leftovers *leftovers;           /* see client/leftovers.h; may be NULL */
+    struct remote_clock clock;
+    struct buf in, out;
+    size_t sent; /* bytes of `out` that the socket has taken */
+    bool strict;
+    int patience_ms; /* see remote_be_patient(); 0: the default */
+    uint64_t at_us;  /* see remote_be_at() */
+    struct frame_scanner scanner;
+    struct list pending, timers_set;
+    char node[300]; /* its address, as it was given */
+    char error[200];
+};
+
+/* Queues a request, which remote_run() sends. The caller sets the callback in the result. */
+struct pending *remote_send(struct remote *remote, enum wire_method method, struct slice params);
+/* Marks the connection as unusable, with `why` as its error message, and returns false. */
+bool remote_lost(struct remote *remote, const char *why);
+bool remote_turned_away(struct remote *remote, const char *why); /* likewise; no retry helps */
+
+bool remote_say_hello(struct remote *remote);
+/* Queues another Hello if the cluster's time is stale. Does not wait for the reply. */
+void remote_refresh_clock(struct remote *remote);
+
+int64_t remote_clock_wall_ns(const struct remote_clock *clock);
+bool remote_clock_is_stale(const struct remote_clock *clock);
+/* Call these for each Hello and its reply. */
+void remote_clock_on_request(struct remote_clock *clock);
+void remote_clock_on_reply(struct remote_clock *clock, const struct frame *frame);
+
+#endif

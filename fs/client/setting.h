@@ -1,0 +1,23 @@
+/* Changes a record of the cluster's settings, without losing a concurrent change. */
+#ifndef TOYSTORE_FS_CLIENT_SETTING_H
+#define TOYSTORE_FS_CLIENT_SETTING_H
+
+#include "base/buf.h"
+#include "cli/cli.h"
+#include "client/change_log.h"
+
+/* Reads the record, and returns its version (zero: no record) and its encoded new value. Returns
+ * false, after setting cli->exit_status, if nothing is to be written. */
+typedef bool setting_edit_fn(struct cli *cli, void *arg, struct toystore_op *ret_version,
+                             struct buf *ret_value);
+
+/* Calls `edit` and puts its value at `key`, durably and conditional on its version; repeats both
+ * after a conflict. Returns true if the value was written. Prints the cause of a failure, and
+ * always sets cli->exit_status. */
+bool setting_update(struct cli *cli, const char *key, setting_edit_fn *edit, void *arg);
+/* Like setting_update(), and adds `logged` to the log of administrative changes if there is a put.
+ */
+bool setting_update_logged(struct cli *cli, struct logged_change *logged, const char *key,
+                           setting_edit_fn *edit, void *arg);
+
+#endif

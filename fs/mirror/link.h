@@ -1,0 +1,40 @@
+/* The connection to the other side of a mirror: messages (stream.h) over two file descriptors.
+ *
+ * While it waits, the link also serves the connection to the node. It sends a PING every few
+ * seconds as long as that node answers, and treats two minutes of silence as a broken link. */
+#ifndef TOYSTORE_FS_MIRROR_LINK_H
+#define TOYSTORE_FS_MIRROR_LINK_H
+
+#include "mirror/format/stream.h"
+#include "mirror/run.h"
+
+struct link;
+
+/* Both exchange the greetings. The sender starts `command`, and sends it at most `rate` bytes per
+ * second (0: no limit). The receiver uses its standard input and output. */
+struct link *link_open_as_sender(const struct run *run, char **command, uint64_t rate);
+struct link *link_open_as_receiver(const struct run *run);
+/* Sends what is queued, closes the link, waits for the command, and frees the link. */
+void link_close(struct link *link);
+
+/* Queues a message, and waits while much is queued. */
+void link_send(struct link *link, struct message message);
+/* Sends what is queued, and waits for the next message, which is valid until the next call. Returns
+ * false if the link is broken; the caller then calls link_stop(). */
+bool link_try_receive(struct link *link, struct message *ret);
+/* Like link_try_receive(), but stops the run if the link is broken. */
+struct message link_receive(struct link *link);
+/* Like link_receive(), for a message of one type. */
+struct message link_expect(struct link *link, enum message_type type);
+
+/* While this is on, SIGHUP, SIGINT and SIGTERM break the link instead of ending the process, so
+ * that the receiver can keep or free the data that it has stored. A second signal ends the process.
+ */
+void link_catch_signals(bool on);
+
+/* Stops the run with the reason why the link is broken. */
+_Noreturn void link_stop(struct link *link);
+/* Stops the run because the other side has broken the rules of the stream. */
+_Noreturn void link_stop_malformed(const struct link *link);
+
+#endif

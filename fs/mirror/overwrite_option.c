@@ -1,0 +1,23 @@
+/* The option --overwrite; see overwrite_option.h. */
+#include "mirror/overwrite_option.h"
+
+#include "client/overlay/source.h"
+
+#include <inttypes.h>
+
+const char *overwrite_usage_problem(const struct cli *cli)
+{
+    if (cli->mirror.overwrite != NULL && overwrite_code_parse(cli->mirror.overwrite) == 0)
+        return "--overwrite takes the code of 8 digits that the refused run has printed";
+    return NULL;
+}
+
+void overwrite_refuse(const struct run *run, const char *cause, uint32_t code, const char *command)
+{
+    run_stop(EXIT_NO, run->directory,
+             "%s; the mirror is left as it is. If the source has lost data, stop this job and see "
+             "FAILOVER in toystore-mirror(7). To make the mirror equal to this source, and delete "
+             "the files and newer versions that only the mirror has, run once with --overwrite "
+             "%08" PRIx32 " for %s",
+             cause, code, command);
+}

@@ -1,0 +1,14 @@
+/* The option --overwrite CODE, which both commands have. receive/overwrite.h says when a run needs
+ * it. */
+#ifndef TOYSTORE_FS_MIRROR_OVERWRITE_OPTION_H
+#define TOYSTORE_FS_MIRROR_OVERWRITE_OPTION_H
+
+#include "mirror/run.h"
+
+/* Stops the run, and says that `command` needs --overwrite `code`, because of `cause`. */
+_Noreturn void overwrite_refuse(const struct run *run, const char *cause, uint32_t code,
+                                const char *command);
+/* Returns the message for a malformed value of --overwrite, or NULL. */
+const char *overwrite_usage_problem(const struct cli *cli);
+
+#endif

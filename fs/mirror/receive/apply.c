@@ -1,0 +1,408 @@
+/* Applies a plan; see apply.h. Every call names a directory of the comparisoned tree by its node,
+ * and one name in it, so no symbolic link is ever followed. */
+#include "mirror/receive/apply.h"
+
+#include "buckets/bucket.h"
+#include "mirror/receive/staging.h"
+#include "mirror/window.h"
+#include "rules/retention.h"
+#include "fs/core/store/keys.h"
+#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_sync.h"
+
+#include <stdlib.h>
+
+/* What happens to an entry of the directory. */
+struct move {
+    struct plan_id slot;        /* the slot that it has or moves to, or none */
+    struct found_id next_spare; /* see struct supply */
+    bool touched;               /* a directory whose entries have changed */
+};
+
+/* How an entry of the plan gets its object. */
+struct supply {
+    struct found_id
+        spare;   /* of a primary: the first of its entries that have neither place nor slot */
+    bool linked; /* of a primary: it has several names */
+    bool filled; /* it is in its place, or its slot has or will have the object */
+};
+
+struct applier {
+    const struct comparison *comparison;
+    const struct plan *plan;
+    struct found_tree found;
+    struct plan_tree wanted;
+    struct vfs *vfs;
+    struct window window;
+    struct move *moves;
+    struct supply *supplies;
+};
+
+static struct move *move_of(const struct applier *applier, struct found_id entry)
+{
+    return &applier->moves[found_row(applier->found, entry)];
+}
+
+static struct supply *supply_of(const struct applier *applier, struct plan_id entry)
+{
+    return &applier->supplies[plan_row(applier->wanted, entry)];
+}
+
+/* `name` may be NULL for the directory itself. */
+static struct vfs_path path_in(const struct applier *applier, struct found_id directory,
+                               const char *name)
+{
+    /* Without a node, the path would begin at the root of the store. */
+    assert(found_entry(applier->found, directory)->node != NULL);
+    return scanned_tree_child(applier->comparison->found, directory.at, name);
+}
+
+static struct vfs_path name_of(const struct applier *applier, struct found_id entry)
+{
+    assert(!found_same(entry, found_top()));
+    return path_in(applier, found_parent(applier->found, entry),
+                   found_entry(applier->found, entry)->name);
+}
+
+static struct vfs_path in_staging(const struct applier *applier, const struct short_name *slot)
+{
+    return path_in(applier, applier->comparison->staging, slot->text);
+}
+
+/* Both return the reply for one more call, whose failure names the entry. */
+static struct reply *call_for_found(struct applier *applier, struct found_id entry)
+{
+    return window_add(&applier->window, applier->found.tree, entry.at);
+}
+
+static struct reply *call_for_wanted(struct applier *applier, struct plan_id entry)
+{
+    return window_add(&applier->window, applier->wanted.tree, entry.at);
+}
+
+/* Waits for the calls so far if the next or the last one must run alone. Changes to the names of
+ * one file would conflict with each other, and changes of directories depend on their order. */
+static void settle_if(struct applier *applier, bool alone)
+{
+    if (alone)
+        window_drain(&applier->window);
+}
+
+static bool moves_alone(const struct applier *applier, struct plan_id entry)
+{
+    return plan_is_directory(applier->wanted, entry) ||
+           supply_of(applier, plan_primary(applier->wanted, entry))->linked;
+}
+
+/* ---- gather ---- */
+
+/* Returns true if an entry neither stays where it is nor moves. */
+static bool is_spare(const struct applier *applier, struct found_id entry)
+{
+    return !plan_exists(comparison_of_found(applier->comparison, entry)->place) &&
+           !plan_exists(move_of(applier, entry)->slot);
+}
+
+static void assign_slot(struct applier *applier, struct found_id entry, struct plan_id slot)
+{
+    assert(!plan_exists(move_of(applier, entry)->slot) && !supply_of(applier, slot)->filled);
+    assert(plan_same(comparison_object(applier->comparison, entry),
+                     plan_primary(applier->wanted, slot)));
+    move_of(applier, entry)->slot = slot;
+    supply_of(applier, slot)->filled = true;
+}
+
+/* Chooses an entry for each slot: the one that is there, or one that has a name that it must lose.
+ * Fills the other slots with new hard links, while all entries still have their comparisoned names.
+ */
+static void assign_slots(struct applier *applier)
+{
+    const struct comparison *comparison = applier->comparison;
+    struct plan_tree wanted = applier->wanted;
+    for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
+        if (supply_of(applier, id)->filled)
+            continue;
+        struct found_id there =
+            found_child(applier->found, comparison->staging, staging_slot(id.at).text);
+        if (found_exists(there) &&
+            plan_same(comparison_object(comparison, there), plan_primary(wanted, id)))
+            assign_slot(applier, there, id);
+    }
+    for (struct found_id id = {1}; id.at < found_count(applier->found); id.at++) {
+        if (!plan_exists(comparison_object(comparison, id)) || !is_spare(applier, id))
+            continue;
+        struct supply *object = supply_of(applier, comparison_object(comparison, id));
+        move_of(applier, id)->next_spare = object->spare;
+        object->spare = id;
+    }
+    for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
+        struct supply *object = supply_of(applier, plan_primary(wanted, id));
+        if (supply_of(applier, id)->filled)
+            continue;
+        if (found_exists(object->spare)) {
+            assign_slot(applier, object->spare, id);
+            object->spare = move_of(applier, object->spare)->next_spare;
+            continue;
+        }
+        struct short_name slot = staging_slot(id.at);
+        assert(
+            !plan_is_directory(wanted, id)); /* its instance is in place, in its slot, or spare */
+        vfs_link(applier->vfs, name_of(applier, comparison_instance(comparison, id)),
+                 in_staging(applier, &slot), VFS_EXCLUSIVE, reply_store,
+                 call_for_wanted(applier, id));
+        window_drain(&applier->window);
+        supply_of(applier, id)->filled = true;
+    }
+}
+
+static void gather(struct applier *applier)
+{
+    assign_slots(applier);
+    for (struct found_id id = {found_count(applier->found)}; id.at-- > 1;) {
+        struct plan_id target = move_of(applier, id)->slot;
+        struct found_id parent = found_parent(applier->found, id);
+        if (!plan_exists(target))
+            continue;
+        struct short_name slot = staging_slot(target.at);
+        if (found_same(parent, applier->comparison->staging) &&
+            strcmp(found_entry(applier->found, id)->name, slot.text) == 0)
+            continue;
+        move_of(applier, parent)->touched = true;
+        settle_if(applier, moves_alone(applier, target));
+        vfs_rename(applier->vfs, name_of(applier, id), in_staging(applier, &slot), reply_store,
+                   call_for_found(applier, id));
+        settle_if(applier, moves_alone(applier, target));
+    }
+    window_drain(&applier->window);
+}
+
+/* ---- remove ---- */
+
+/* Returns true if another file will be renamed over this one, so that readers never miss the name.
+ */
+static bool is_replaced(const struct applier *applier, struct found_id id)
+{
+    const struct tree_entry *entry = found_entry(applier->found, id);
+    struct plan_id directory =
+        comparison_object(applier->comparison, found_parent(applier->found, id));
+    struct plan_id comes = plan_child(applier->wanted, directory, entry->name);
+    if (!plan_exists(comes) || found_is_directory(applier->found, id) ||
+        plan_is_directory(applier->wanted, comes))
+        return false;
+    const struct tree_entry *other =
+        found_entry(applier->found, comparison_instance(applier->comparison, comes));
+    return !op_equal(&other->identity.file, &entry->identity.file);
+}
+
+static void remove_surplus(struct applier *applier, bool directories)
+{
+    struct found_tree found = applier->found;
+    for (struct found_id id = {found_count(found)}; id.at-- > 1;) {
+        if (found_is_directory(found, id) != directories ||
+            found_same(id, applier->comparison->staging) || !is_spare(applier, id) ||
+            is_replaced(applier, id) || comparison_keeps(applier->comparison, id))
+            continue;
+        bool alone = directories || !found_is_primary(found, id);
+        move_of(applier, found_parent(found, id))->touched = true;
+        settle_if(applier, alone);
+        vfs_remove_bucket(applier->vfs, name_of(applier, id), VFS_REMOVE, reply_store,
+                          call_for_found(applier, id));
+        settle_if(applier, alone);
+    }
+    window_drain(&applier->window);
+}
+
+/* Moves a kept bucket to the top, by way of the staging directory, which needs no rename lock. */
+static void move_aside(struct applier *applier, struct found_id id)
+{
+    const struct comparison *comparison = applier->comparison;
+    const char *top = comparison->found->path;
+    char *name = bucket_name_aside(&comparison->found->io, found_entry(applier->found, id)->name);
+    char *from = tree_path(applier->found.tree, id.at, top), *to = path_join(top, name);
+    struct vfs_path staged = path_in(applier, comparison->staging, name);
+    move_of(applier, found_parent(applier->found, id))->touched = true;
+    vfs_rename(applier->vfs, name_of(applier, id), staged, reply_store,
+               call_for_found(applier, id));
+    window_drain(&applier->window);
+    vfs_rename(applier->vfs, staged, path_in(applier, found_top(), name), reply_store,
+               call_for_found(applier, id));
+    window_drain(&applier->window);
+    bucket_announce_aside(from, to);
+    free(name);
+    free(from);
+    free(to);
+}
+
+/* Moves the kept buckets whose parent goes, or whose name another object gets. */
+static void make_way(struct applier *applier)
+{
+    const struct comparison *comparison = applier->comparison;
+    for (struct found_id id = {found_count(applier->found)}; id.at-- > 1;) {
+        if (!comparison_keeps(comparison, id))
+            continue;
+        struct plan_id parent = comparison_object(comparison, found_parent(applier->found, id));
+        const char *name = found_entry(applier->found, id)->name;
+        if (!plan_exists(parent) || plan_exists(plan_child(applier->wanted, parent, name)))
+            move_aside(applier, id);
+    }
+}
+
+/* ---- attach ---- */
+
+/* Lets a directory take a transient file. `backup --at` then knows that it may omit files. */
+static void admit_transient(struct applier *applier, struct plan_id id, struct found_id directory)
+{
+    const struct tree_entry *instance =
+        found_entry(applier->found, comparison_instance(applier->comparison, id));
+    if (!file_is_transient(instance->identity.file.sequence) ||
+        vfs_may_have_transient_files(found_entry(applier->found, directory)->node))
+        return;
+    vfs_set_snapshots(applier->vfs, path_in(applier, directory, NULL), true, reply_store,
+                      call_for_wanted(applier, id));
+    window_drain(&applier->window);
+}
+
+static void attach(struct applier *applier, bool directories)
+{
+    struct plan_tree wanted = applier->wanted;
+    for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
+        assert(supply_of(applier, id)->filled);
+        if (comparison_of_plan(applier->comparison, id)->present ||
+            plan_is_directory(wanted, id) != directories)
+            continue;
+        struct found_id directory =
+            comparison_instance(applier->comparison, plan_parent(wanted, id));
+        struct short_name slot = staging_slot(id.at);
+        move_of(applier, directory)->touched = true;
+        admit_transient(applier, id, directory);
+        settle_if(applier, moves_alone(applier, id));
+        vfs_rename(applier->vfs, in_staging(applier, &slot),
+                   path_in(applier, directory, plan_entry(wanted, id)->name), reply_store,
+                   call_for_wanted(applier, id));
+        settle_if(applier, moves_alone(applier, id));
+    }
+    window_drain(&applier->window);
+}
+
+/* ---- attributes ---- */
+
+/* Returns the path of an object of the plan. `attached` says whether the slots have been emptied.
+ */
+static struct vfs_path object_path(const struct applier *applier, struct plan_id object,
+                                   bool attached, struct short_name *slot)
+{
+    const struct comparison *comparison = applier->comparison;
+    struct plan_tree wanted = applier->wanted;
+    if (plan_is_directory(wanted, object))
+        return path_in(applier, comparison_instance(comparison, object), NULL);
+    if (attached || comparison_of_plan(comparison, object)->present)
+        return path_in(applier, comparison_instance(comparison, plan_parent(wanted, object)),
+                       plan_entry(wanted, object)->name);
+    *slot = staging_slot(object.at);
+    return in_staging(applier, slot);
+}
+
+static bool is_updated(const struct applier *applier, struct plan_id object)
+{
+    return plan_item_of(applier->plan, object)->described &&
+           base_exists(plan_origin(applier->plan, object));
+}
+
+static void set_attributes(struct applier *applier, struct plan_id object, bool attached)
+{
+    struct short_name slot;
+    struct arena arena = {0};
+    struct vfs_attributes attributes = {
+        .set = VFS_SET_ATIME | VFS_SET_MTIME,
+        .attr = tree_attributes_to_stat(&plan_entry(applier->wanted, object)->attr)};
+    if (!attached)
+        attributes = plan_attributes(applier->plan, object.at, &arena);
+    vfs_set(applier->vfs, object_path(applier, object, attached, &slot), &attributes, reply_store,
+            call_for_wanted(applier, object));
+    arena_free(&arena);
+}
+
+/* Sets the new attributes of the objects that stay, before anything gets a new name. Children come
+ * before their directories, so a directory never opens while something in it is still too open. */
+static void update_attributes(struct applier *applier)
+{
+    struct plan_tree wanted = applier->wanted;
+    for (struct plan_id id = plan_top(); id.at < plan_count(wanted); id.at++)
+        if (plan_is_primary(wanted, id) && is_updated(applier, id) &&
+            !plan_is_directory(wanted, id))
+            set_attributes(applier, id, false);
+    window_drain(&applier->window);
+    struct plan_id level = plan_none(); /* the last entry that is the parent of one in progress */
+    for (struct plan_id id = {plan_count(wanted)}; id.at-- > 0;) {
+        if (plan_same(id, level)) {
+            window_drain(&applier->window);
+            level = plan_none();
+        }
+        if (!plan_is_directory(wanted, id) || !is_updated(applier, id))
+            continue;
+        set_attributes(applier, id, false);
+        level = plan_exists(level) ? level : plan_parent(wanted, id);
+    }
+    window_drain(&applier->window);
+}
+
+static void finish(struct applier *applier)
+{
+    const struct comparison *comparison = applier->comparison;
+    struct plan_tree wanted = applier->wanted;
+    vfs_remove(applier->vfs, name_of(applier, comparison->staging), VFS_RMDIR, NULL, reply_store,
+               call_for_found(applier, comparison->staging));
+    window_drain(&applier->window);
+    move_of(applier, found_top())->touched = true;
+    bool has_base = comparison->goal->base->tree.entries[TREE_TOP].node != NULL;
+    for (struct plan_id id = {has_base || is_updated(applier, plan_top()) ? 0 : 1};
+         id.at < plan_count(wanted); id.at++) {
+        if (!plan_is_primary(wanted, id) ||
+            (is_updated(applier, id) && !plan_is_directory(wanted, id)))
+            continue;
+        struct found_id instance = comparison_instance(comparison, id);
+        const struct tree_attributes *old = &found_entry(applier->found, instance)->attr;
+        const struct tree_attributes *new = &plan_entry(wanted, id)->attr;
+        if (is_updated(applier, id) || move_of(applier, instance)->touched ||
+            old->mtime_ns != new->mtime_ns || old->atime_ns != new->atime_ns)
+            set_attributes(applier, id, true);
+    }
+    window_drain(&applier->window);
+}
+
+void apply_plan(const struct comparison *comparison)
+{
+    struct found_tree found = {&comparison->found->tree};
+    struct plan_tree wanted = plan_tree_of(&comparison->goal->plan);
+    struct applier applier = {.comparison = comparison,
+                              .plan = &comparison->goal->plan,
+                              .found = found,
+                              .wanted = wanted,
+                              .vfs = comparison->found->io.vfs,
+                              .window.scanned = comparison->found,
+                              .moves = base_alloc(found_count(found) * sizeof(struct move)),
+                              .supplies = base_alloc(plan_count(wanted) * sizeof(struct supply))};
+    assert(comparison->mode == COMPARISON_UNDER_WAY);
+    bool has_staging =
+        found_exists(comparison->staging) && found_is_directory(found, comparison->staging);
+    for (struct found_id id = found_top(); id.at < found_count(found); id.at++)
+        *move_of(&applier, id) = (struct move){.slot = plan_none(), .next_spare = found_none()};
+    for (struct plan_id id = plan_top(); id.at < plan_count(wanted); id.at++) {
+        *supply_of(&applier, id) = (struct supply){
+            .spare = found_none(), .filled = comparison_of_plan(comparison, id)->present};
+        supply_of(&applier, plan_primary(wanted, id))->linked = !plan_is_primary(wanted, id);
+        if (!found_exists(comparison_instance(comparison, id)) || !has_staging)
+            run_stop(EXIT_NO, tree_path(wanted.tree, id.at, comparison->found->path),
+                     "was changed on the receiver during the run; stop the writer, and try again");
+    }
+    gather(&applier);
+    remove_surplus(&applier, false);
+    make_way(&applier);
+    remove_surplus(&applier, true);
+    update_attributes(&applier);
+    attach(&applier, true);
+    attach(&applier, false);
+    finish(&applier);
+    free(applier.moves);
+    free(applier.supplies);
+}

@@ -1,0 +1,99 @@
+/* Matches the receiver's directory with a plan, and finds local changes.
+ *
+ * The comparison recognizes an object by its FILEID: either the base snapshot has it, or the
+ * journal says that the receiver has staged it. An object whose version is still the known one is
+ * not read. Since the comparison depends on no record of progress, it works wherever an earlier run
+ * was killed.
+ *
+ * The times of directories and access times are no local changes; apply.h corrects them. */
+#ifndef TOYSTORE_FS_MIRROR_RECEIVE_COMPARISON_H
+#define TOYSTORE_FS_MIRROR_RECEIVE_COMPARISON_H
+
+#include "mirror/format/entry_ids.h"
+#include "client/overlay/journal.h"
+#include "mirror/receive/kept_buckets.h"
+
+enum { COMPARISON_NAMED_MAX = 20 };
+
+enum comparison_mode {
+    COMPARISON_COMPLETE, /* the directory must be the plan's tree */
+    COMPARISON_UNDER_WAY /* it may be anywhere between the base and the plan's tree */
+};
+
+/* What the directory should become. */
+struct goal {
+    struct scanned_tree *base; /* its top has no node if the receiver has no cut yet */
+    struct plan plan;
+    struct journal journal;
+    const struct kept_buckets *kept; /* these may be there too */
+};
+
+/* What the comparison has learned about an entry of the directory. */
+struct comparison_of_found {
+    struct plan_id object; /* the primary whose contents it has, or none */
+    struct plan_id place;  /* the name of `object` that it has already, or none */
+};
+
+/* What the comparison has learned about an entry of the plan. */
+struct comparison_of_plan {
+    struct found_id instance; /* of a primary: an entry with its contents, or none */
+    bool altered;             /* of a primary: its attributes were changed locally */
+    bool present;             /* some entry of the directory is in this place */
+};
+
+struct comparison {
+    const struct goal *goal;
+    struct scanned_tree *found;
+    enum comparison_mode mode;
+    struct found_id staging; /* the staging directory, or none */
+    struct comparison_of_found *of_found;
+    struct comparison_of_plan *of_plan;
+
+    bool times_differ;
+    size_t change_count;
+    char *changes[COMPARISON_NAMED_MAX]; /* messages */
+};
+
+/* Compares the scanned tree `found` with the goal. The caller frees *ret. */
+void comparison_run(const struct goal *goal, struct scanned_tree *found, enum comparison_mode mode,
+                    struct comparison *ret);
+/* Prints the local changes. */
+void comparison_print(const struct comparison *comparison);
+void comparison_free(struct comparison *comparison);
+
+static inline struct comparison_of_found *comparison_of_found(const struct comparison *comparison,
+                                                              struct found_id entry)
+{
+    return &comparison->of_found[found_row((struct found_tree){&comparison->found->tree}, entry)];
+}
+
+static inline struct comparison_of_plan *comparison_of_plan(const struct comparison *comparison,
+                                                            struct plan_id entry)
+{
+    return &comparison->of_plan[plan_row(plan_tree_of(&comparison->goal->plan), entry)];
+}
+
+/* Returns the plan's primary whose contents an entry of the directory has, or plan_none(). */
+static inline struct plan_id comparison_object(const struct comparison *comparison,
+                                               struct found_id entry)
+{
+    return comparison_of_found(comparison, entry)->object;
+}
+
+/* Returns true if an entry of the directory is a bucket that stays, although the plan lacks it. */
+static inline bool comparison_keeps(const struct comparison *comparison, struct found_id entry)
+{
+    return !plan_exists(comparison_object(comparison, entry)) &&
+           kept_buckets_have(comparison->goal->kept, &comparison->found->tree.entries[entry.at]);
+}
+
+/* Returns an entry of the directory with the contents of the plan's `entry`, or found_none(). */
+static inline struct found_id comparison_instance(const struct comparison *comparison,
+                                                  struct plan_id entry)
+{
+    return comparison_of_plan(comparison,
+                              plan_primary(plan_tree_of(&comparison->goal->plan), entry))
+        ->instance;
+}
+
+#endif

@@ -1,0 +1,31 @@
+/* Buckets that a plan removes, although they have locked versions on the receiver.
+ *
+ * Such a *kept* bucket loses its files and its unlocked versions, and stays where it is. If its
+ * name is needed or its parent goes, it moves to the top of the mirror (apply.c). The confirmed cut
+ * then has a directory that the source lacks, so every later plan removes the bucket again, which
+ * succeeds once its locks have ended.
+ *
+ * Invariant: a bucket is in NOTE_KEPT before it is moved or enters a cut, so that the comparison
+ * never takes it for a local change. */
+#ifndef TOYSTORE_FS_MIRROR_RECEIVE_KEPT_BUCKETS_H
+#define TOYSTORE_FS_MIRROR_RECEIVE_KEPT_BUCKETS_H
+
+#include "base/map.h"
+#include "mirror/scanned_tree.h"
+
+struct comparison;
+
+/* Starts zeroed. */
+struct kept_buckets {
+    struct map files; /* a set of FILEIDs */
+    size_t new_count; /* of those that this run was the first to keep */
+};
+
+/* Reads NOTE_KEPT. Call it once, with the receiver's lock. */
+void kept_buckets_load(struct kept_buckets *kept, const struct run *run);
+bool kept_buckets_have(const struct kept_buckets *kept, const struct tree_entry *entry);
+/* Deletes the unlocked versions of the buckets that the compared plan removes, and keeps those
+ * buckets that still have versions. Prints and logs each one that was not kept before. */
+void kept_buckets_update(struct kept_buckets *kept, const struct comparison *comparison);
+
+#endif

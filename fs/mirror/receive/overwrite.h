@@ -1,0 +1,24 @@
+/* The guard against a run that would replace a mirror's files on the word of another source.
+ *
+ * A run continues a mirror if it comes from the recorded source, and that source has the receiver's
+ * cut. Any other run into a mirror that has files needs the user's confirmation, --overwrite CODE.
+ * The receiver records the confirmation, so it covers the repetitions of an interrupted run. */
+#ifndef TOYSTORE_FS_MIRROR_RECEIVE_OVERWRITE_H
+#define TOYSTORE_FS_MIRROR_RECEIVE_OVERWRITE_H
+
+#include "client/overlay/source.h"
+#include "mirror/format/stream.h"
+#include "mirror/receive/receiver.h"
+
+/* Reads the record of the directory's source. Its mirror is 0 if there is none. */
+void overwrite_read_record(const struct run *run, struct source_record *ret);
+
+/* Stops the run unless the sender continues the mirror run.name.mirror, or may overwrite it.
+ * Returns the record that the receiver must store for this sender. */
+struct source_record overwrite_check(const struct receiver *receiver, const struct hello *hello,
+                                     const struct source_record *known);
+/* Stores `record` as the record of the run's mirror, unless it equals `known`. */
+void overwrite_store_record(const struct run *run, struct source_record record,
+                            const struct source_record *known);
+
+#endif

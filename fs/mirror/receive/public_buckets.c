@@ -1,0 +1,67 @@
+/* Buckets that become public; see public_buckets.h. */
+#include "mirror/receive/public_buckets.h"
+
+#include "buckets/public.h"
+
+#include <stdlib.h>
+
+/* Returns true if an entry of the base, which may be TREE_NONE, is public under the name `name`. */
+static bool is_public_in_base(struct scanned_tree *base, uint32_t entry, const char *name)
+{
+    struct reply reply = {0};
+    if (entry == TREE_NONE || base->tree.entries[entry].node == NULL)
+        return false;
+    vfs_xattrs(scanned_tree_vfs(base, entry), scanned_tree_path(base, entry), reply_store, &reply);
+    scanned_tree_wait(base, &reply, &base->tree, entry);
+    bool is_public = bucket_is_public(name, reply.xattrs, reply.count);
+    reply_clear(&reply);
+    return is_public;
+}
+
+/* `before` is the entry of the base that has the name now. */
+static void check_bucket(const struct goal *goal, uint32_t entry, uint32_t before, const char *name)
+{
+    const struct plan_item *item = &goal->plan.items[entry];
+    if (name == NULL || !tree_is_directory(&goal->plan.tree, entry) ||
+        (!item->described && item->origin == before))
+        return;
+    struct arena arena = {0};
+    struct vfs_attributes new = {0};
+    if (item->described)
+        new = plan_attributes(&goal->plan, entry, &arena);
+    bool is_public = item->described ? bucket_is_public(name, new.xattrs, new.xattr_count)
+                                     : is_public_in_base(goal->base, item->origin, name);
+    if (is_public && !is_public_in_base(goal->base, before, name))
+        bucket_announce_public(name);
+    arena_free(&arena);
+}
+
+/* The bucket's ACL or policy covers a mirror inside it, whatever the permissions of its files. */
+static void check_enclosing_bucket(const struct run *run)
+{
+    struct scanned_tree live;
+    struct reply reply = {0};
+    char *name = base_string(slice_of(run->directory, strcspn(run->directory, "/")));
+    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
+    vfs_xattrs(live.io.vfs, (struct vfs_path){.text = name}, reply_store, &reply);
+    scanned_tree_wait(&live, &reply, &live.tree, TREE_TOP);
+    if (bucket_name_at(name, "") != NULL && bucket_is_public(name, reply.xattrs, reply.count))
+        bucket_announce_public(name);
+    reply_clear(&reply);
+    scanned_tree_close(&live);
+    free(name);
+}
+
+void public_buckets_announce(const struct goal *goal)
+{
+    const char *directory = goal->base->run->directory;
+    const struct tree *tree = &goal->plan.tree;
+    const struct tree_entry *top = &tree->entries[TREE_TOP];
+    if (strchr(directory, '/') != NULL && goal->base->tree.entries[TREE_TOP].node == NULL)
+        check_enclosing_bucket(goal->base->run);
+    check_bucket(goal, TREE_TOP, TREE_TOP, bucket_name_at(directory, ""));
+    for (uint32_t i = top->first_child;
+         *directory == '\0' && i < top->first_child + top->child_count; i++)
+        check_bucket(goal, i, tree_child(&goal->base->tree, TREE_TOP, tree->entries[i].name),
+                     bucket_name_at("", tree->entries[i].name));
+}

@@ -1,0 +1,16 @@
+/* The plan that returns the receiver's directory to its last confirmed cut.
+ *
+ * A file that must be restored, but that the cut has lost (lost.h), is left out. The cut then
+ * differs from the sender's, so the sender sends that file again. A promotion has no sender, and
+ * keeps a file that has been put in the place of a lost one: that may be the only good copy. */
+#ifndef TOYSTORE_FS_MIRROR_RECEIVE_REPAIRS_H
+#define TOYSTORE_FS_MIRROR_RECEIVE_REPAIRS_H
+
+#include "mirror/receive/comparison.h"
+
+/* Appends the encoded plan. `comparison` compares the live directory with the unchanged cut. A
+ * regular file that the plan creates is a copy of its basis, or without one, the live file of its
+ * name. */
+void repairs_encode(const struct comparison *comparison, struct buf *out);
+
+#endif

@@ -1,0 +1,59 @@
+/* Creates the new objects of a plan in the staging directory (staging.h). The mirrored files stay
+ * as they are meanwhile. What an interrupted run has staged for the same plan is kept. */
+#ifndef TOYSTORE_FS_MIRROR_RECEIVE_STAGE_H
+#define TOYSTORE_FS_MIRROR_RECEIVE_STAGE_H
+
+#include "mirror/format/needs.h"
+#include "mirror/receive/staging.h"
+#include "mirror/window.h"
+#include "vfs/vfs_fingerprint.h"
+
+struct stage {
+    struct scanned_tree *base;
+    const struct plan *plan;
+    char *path;
+    struct scanned_tree scanned; /* of the staging directory */
+    struct window window;
+    struct vfs_node **directories; /* for each new directory of the plan */
+    uint32_t *homes;               /* for each entry: the nearest ancestor that is not new */
+    uint32_t home;                 /* the one that was looked up last */
+    struct vfs_node *home_node;
+    struct needs needs;
+    struct vfs_file *writing; /* the file that is open for writing, or NULL */
+};
+
+/* Stages everything except the contents of regular files, which stage->needs then lists. `cut`
+ * tells this plan from earlier ones. */
+void stage_open(struct stage *stage, struct scanned_tree *base, const struct plan *plan,
+                uint32_t cut);
+/* Waits until everything that was staged is durable, and frees the stage. */
+void stage_close(struct stage *stage);
+
+/* Stages a file of stage->needs as a hard link to the live file that has its name. */
+void stage_existing_file(struct stage *stage, uint32_t entry);
+
+/* Returns where a new object is staged. The result may borrow from `slot`. */
+struct vfs_path stage_place(const struct stage *stage, uint32_t entry, struct short_name *slot);
+/* Returns the existing directory whose storage class and snapshot setting a new object gets. */
+struct vfs_node *stage_home(struct stage *stage, uint32_t entry);
+
+/* ---- stage_file.c: the contents of one file ---- */
+
+struct stage_file {
+    struct stage *stage;
+    uint32_t entry;
+    struct vfs_file *basis;
+    uint64_t offset; /* everything before it has been written */
+    uint64_t unsaved_bytes, saved_ms;
+};
+
+/* Begins the file of stage->needs at this index. */
+void stage_file_begin(struct stage_file *file, struct stage *stage, size_t index);
+/* Both add a range, and return false if it is not after the previous one and within the file. */
+bool stage_file_write(struct stage_file *file, uint64_t offset, struct slice bytes);
+bool stage_file_keep(struct stage_file *file, uint64_t offset, uint64_t size);
+void stage_file_end(struct stage_file *file);
+/* Closes an incomplete file, and keeps what it has if it is large. */
+void stage_file_suspend(struct stage_file *file);
+
+#endif

@@ -1,0 +1,157 @@
+/* The staging directory; see staging.h. */
+#include "mirror/receive/staging.h"
+
+#include "mirror/bucket_io.h"
+#include "mirror/window.h"
+#include "vfs/vfs_snapshots.h"
+#include "vfs/vfs_sync.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+struct short_name staging_name(uint32_t mirror)
+{
+    struct short_name name;
+    snprintf(name.text, sizeof name.text, STAGING_PREFIX "%08" PRIx32, mirror);
+    return name;
+}
+
+struct short_name staging_slot(uint32_t entry)
+{
+    struct short_name name;
+    snprintf(name.text, sizeof name.text, "%" PRIu32, entry);
+    return name;
+}
+
+struct short_name staging_part(uint32_t entry)
+{
+    struct short_name name;
+    snprintf(name.text, sizeof name.text, "%" PRIu32 ".part", entry);
+    return name;
+}
+
+char *staging_path(const struct run *run)
+{
+    return path_join(run->directory, staging_name(run->name.mirror).text);
+}
+
+/* Creates the mirrored directory if it is missing. It gets the source's attributes with the cut. */
+static void create_top(const struct run *run, const struct vfs_attributes *private)
+{
+    struct scanned_tree scanned;
+    struct window window = {.scanned = &scanned};
+    struct vfs_path path = {.text = run->directory, .flags = VFS_MAKE_PARENTS};
+    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    if (!scanned_tree_find(&scanned, run->directory)) {
+        vfs_make(scanned.io.vfs, path, private, NULL, VFS_EXCLUSIVE, reply_store,
+                 window_add(&window, &scanned.tree, TREE_TOP));
+        window_drain(&window);
+    }
+    scanned_tree_close(&scanned);
+}
+
+void staging_create(const struct run *run)
+{
+    struct scanned_tree scanned;
+    struct window window = {.scanned = &scanned};
+    char *path = staging_path(run);
+    struct vfs_attributes private = {.set =
+                                         VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID | VFS_SET_XATTRS,
+                                     .attr.st_mode = S_IFDIR | 0700};
+    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    if (!scanned_tree_find(&scanned, path)) {
+        create_top(run, &private);
+        vfs_make(scanned.io.vfs, (struct vfs_path){.text = path}, &private, NULL, VFS_EXCLUSIVE,
+                 reply_store, window_add(&window, &scanned.tree, TREE_TOP));
+        window_drain(&window);
+    }
+    vfs_set_staging(scanned.io.vfs, (struct vfs_path){.text = path}, reply_store,
+                    window_add(&window, &scanned.tree, TREE_TOP));
+    window_drain(&window);
+    scanned_tree_close(&scanned);
+    free(path);
+}
+
+/* Moves out the entries of the scanned staging directory that are or contain buckets, whose
+ * versions may be locked. Returns true if there were any. */
+static bool rescue_buckets(struct scanned_tree *scanned)
+{
+    struct window window = {.scanned = scanned};
+    const struct tree *tree = &scanned->tree;
+    bool *has_bucket = base_alloc(tree->count * sizeof *has_bucket);
+    struct reply top = {0};
+    vfs_stat(scanned->io.vfs, (struct vfs_path){.text = scanned->run->directory}, reply_store,
+             &top);
+    scanned_tree_wait(scanned, &top, tree, TREE_TOP);
+    for (uint32_t i = tree->count; i-- > 1;) {
+        const struct tree_entry *entry = &tree->entries[i];
+        if (!has_bucket[i] && !tree_is_bucket(tree, i))
+            continue;
+        has_bucket[entry->parent] = true;
+        if (entry->parent != TREE_TOP)
+            continue;
+        char *name = bucket_name_aside(&scanned->io, entry->name);
+        vfs_rename(scanned->io.vfs, scanned_tree_child(scanned, TREE_TOP, entry->name),
+                   (struct vfs_path){.at = top.node, .text = name}, reply_store,
+                   window_add(&window, tree, i));
+        window_drain(&window);
+        free(name);
+    }
+    bool has_moved = has_bucket[TREE_TOP];
+    free(has_bucket);
+    reply_clear(&top);
+    return has_moved;
+}
+
+/* Returns false if there is no staging directory. The caller closes *ret in either case. */
+static bool scan_staging(const struct run *run, const char *path, struct scanned_tree *ret)
+{
+    scanned_tree_open_live(ret, run, VFS_QUOTAS_COUNT);
+    if (!scanned_tree_find(ret, path))
+        return false;
+    scanned_tree_scan(ret, NULL);
+    return true;
+}
+
+void staging_remove(const struct run *run)
+{
+    struct scanned_tree scanned;
+    struct window window = {.scanned = &scanned};
+    const struct tree *tree = &scanned.tree;
+    char *path = staging_path(run);
+    bool exists = scan_staging(run, path, &scanned);
+    if (exists && rescue_buckets(&scanned)) {
+        scanned_tree_close(&scanned);
+        exists = scan_staging(run, path, &scanned);
+    }
+    if (exists) {
+        for (uint32_t i = tree->count; i-- > 0;) {
+            const struct tree_entry *entry = &tree->entries[i];
+            bool alone = tree_is_directory(tree, i) || entry->primary != i;
+            if (alone)
+                window_drain(&window);
+            vfs_remove(scanned.io.vfs,
+                       i == TREE_TOP ? (struct vfs_path){.text = path}
+                                     : scanned_tree_child(&scanned, entry->parent, entry->name),
+                       VFS_REMOVE, NULL, reply_store, window_add(&window, tree, i));
+            if (alone)
+                window_drain(&window);
+        }
+    }
+    scanned_tree_close(&scanned);
+    free(path);
+}
+
+uint32_t *staging_locate(const struct plan *plan, const struct tree *tree, uint32_t staging)
+{
+    uint32_t *found = tree_new_table(&plan->tree);
+    for (uint32_t i = 1; i < plan->tree.count; i++) {
+        const struct tree_entry *entry = &plan->tree.entries[i];
+        if (!plan_creates(plan, i))
+            continue;
+        found[i] = plan_creates(plan, entry->parent)
+                       ? tree_child(tree, found[entry->parent], entry->name)
+                       : tree_child(tree, staging, staging_slot(i).text);
+    }
+    return found;
+}

@@ -1,0 +1,39 @@
+/* The staging directory, DIR/.toystore-mirror-MIRROR, in which the receiver assembles a cut. It is
+ * inside the mirrored directory so that it has that directory's quota, and only root can enter it.
+ * It is removed before the receiver takes its snapshot.
+ *
+ *   plan-HASH   marks the plan to which the other entries belong
+ *   N           the *slot* of entry N of the plan's tree: an object on its way to that name
+ *   N.part      the beginning of a large file for that slot */
+#ifndef TOYSTORE_FS_MIRROR_RECEIVE_STAGING_H
+#define TOYSTORE_FS_MIRROR_RECEIVE_STAGING_H
+
+#include "mirror/format/plan.h"
+#include "mirror/scanned_tree.h"
+#include "vfs/mirror_name.h"
+
+#define STAGING_PREFIX      MIRROR_STAGING_PREFIX
+#define STAGING_MARK_PREFIX "plan-"
+
+struct short_name {
+    char text[32];
+};
+struct short_name staging_name(uint32_t mirror);
+struct short_name staging_slot(uint32_t entry);
+struct short_name staging_part(uint32_t entry);
+/* Returns the key of the staging directory. The caller frees it. */
+char *staging_path(const struct run *run);
+
+/* Creates the mirrored directory and its staging directory, where they are missing, for root alone.
+ */
+void staging_create(const struct run *run);
+/* Removes the staging directory with everything in it, if it exists. A directory with an S3 bucket,
+ * which an interrupted run was moving, is put into the mirrored directory instead. */
+void staging_remove(const struct run *run);
+
+/* Returns the entry of `tree` for each object that the plan creates, or TREE_NONE where it has not
+ * been staged yet. `staging` is the staging directory in `tree`. A new object is staged under its
+ * final name if its directory is new too, and otherwise in its slot. The caller frees the array. */
+uint32_t *staging_locate(const struct plan *plan, const struct tree *tree, uint32_t staging);
+
+#endif

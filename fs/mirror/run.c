@@ -1,0 +1,133 @@
+/* The beginning and the end of a run; see run.h. */
+#include "mirror/run.h"
+
+#include "base/hash.h"
+#include "base/output.h"
+#include "base/text.h"
+#include "client/job_record.h"
+#include "client/snapshot_settings.h"
+
+#include <signal.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <time.h>
+#include <unistd.h>
+
+struct progress run_progress;
+
+static struct {
+    const struct cli *cli;
+    const uint32_t *mirror;
+} recorded;
+
+void run_record_end_of(const struct cli *cli, const uint32_t *mirror)
+{
+    recorded.cli = cli;
+    recorded.mirror = mirror;
+}
+
+/* A job is known by its machine and its state file, because a first run that fails keeps no id. */
+void run_record_end(int status)
+{
+    const struct cli *cli = recorded.cli;
+    char host[65] = "", job[60], title[MIRROR_TITLE_SIZE];
+    if (cli == NULL)
+        return;
+    recorded.cli = NULL;
+    struct mirror_name name = mirror_name_of(cli->argv[1]);
+    name.mirror = *recorded.mirror;
+    mirror_name_title(&name, title);
+    char *path = text_path(cli->mirror.state);
+    gethostname(host, sizeof host - 1);
+    snprintf(job, sizeof job, "mirror-%016llx-%016llx", (unsigned long long)hash64(slice_str(host)),
+             (unsigned long long)hash64(slice_str(path)));
+    free(path);
+    job_record_end(cli, job, title, status);
+}
+
+void run_exit(int status)
+{
+    run_record_end(status);
+    _exit(output_end("toystore", status)); /* requests in progress still own memory */
+}
+
+void run_stop(int status, const char *object, const char *format, ...)
+{
+    char *message;
+    va_list args;
+    va_start(args, format);
+    if (vasprintf(&message, format, args) < 0)
+        abort();
+    va_end(args);
+    progress_end(&run_progress);
+    cli_complain(*object ? object : "/", message);
+    free(message);
+    run_exit(status);
+}
+
+void run_stop_disconnected(const struct run *run)
+{
+    run_stop(EXIT_NO_QUORUM, run->cli->node, "%s", remote_error(run->cli->remote));
+}
+
+void run_begin(struct run *run, struct cli *cli)
+{
+    *run =
+        (struct run){.cli = cli, .directory = cli->argv[1], .name = mirror_name_of(cli->argv[1])};
+    signal(SIGPIPE, SIG_IGN);
+    /* A fallback node that has never seen a file would report it as deleted. */
+    remote_be_strict(cli->remote);
+    json_t *report = cli_report(cli, "status", "");
+    if (report == NULL)
+        run_exit(cli->exit_status);
+    const char *cluster = json_string_value(json_object_get(report, "cluster"));
+    if (!json_is_true(json_object_get(report, "ready")) || cluster == NULL)
+        run_stop(EXIT_NO_QUORUM, cli->argv[0], "this node is not in a cluster yet");
+    snprintf(run->cluster, sizeof run->cluster, "%s", cluster);
+    json_decref(report);
+    struct stored_settings *stored =
+        cluster_must_allow(cli, PROTOCOL_SEALS, cli->argv[0]) ? settings_fetch(cli) : NULL;
+    if (stored == NULL)
+        run_exit(cli->exit_status);
+    bool has_history = stored->settings.minute_us != 0;
+    free(stored);
+    if (!has_history)
+        run_stop(EXIT_NO, cli->argv[0],
+                 "a mirror needs snapshots, but history is off; run toystore config history on");
+}
+
+uint32_t run_random_id(void)
+{
+    uint32_t id = 0;
+    while (id == 0)
+        if (getrandom(&id, sizeof id, 0) != sizeof id)
+            run_stop(EXIT_NO, "getrandom", "%s", strerror(errno));
+    return id;
+}
+
+uint64_t run_now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_BOOTTIME, &now); /* the lock also expires while the machine sleeps */
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+void run_until(const struct run *run, const bool *done)
+{
+    if (!remote_run(run->cli->remote, done))
+        run_stop_disconnected(run);
+}
+
+static void sleep_on_timer(void *arg)
+{
+    *(bool *)arg = true;
+}
+
+void run_sleep(const struct run *run, unsigned ms)
+{
+    struct store_face face = remote_face(run->cli->remote);
+    bool over = false;
+    face.after(face.arg, ms, sleep_on_timer, &over);
+    run_until(run, &over);
+}

@@ -1,0 +1,408 @@
+/* toystore mirror: the sender. stream.h has the order of the messages.
+ *
+ * Invariant: the source has a snapshot of the receiver's cut. It holds the last cut that it knows
+ * to be confirmed, and the one that it is sending, and the receiver has one of these two. So the
+ * receiver's word settles whatever a kill has left open. */
+#include "client/access/parents.h"
+#include "backup/passes.h"
+#include "client/loss_guard.h"
+#include "mirror/cuts.h"
+#include "mirror/overwrite_option.h"
+#include "mirror/send/send_buckets.h"
+#include "mirror/send/send_files.h"
+#include "mirror/send/send_guard.h"
+#include "mirror/send/send_kept.h"
+#include "mirror/send/state_file.h"
+#include "mirror/send/top_access.h"
+#include "cli/parse/size.h"
+#include "fs/core/store/keys.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+enum { RATE_MIN = 1024 };
+
+struct sender {
+    struct run run;
+    struct state_file file;
+    struct link *link;
+    struct source source;    /* when the run began */
+    struct cut base;         /* the receiver's cut; name.cut is 0 if the source does not have it */
+    struct scanned_tree old; /* of `base`; opened when it is needed */
+    struct slice top_xattrs; /* of the cut that is being sent; see top_access_narrow() */
+    bool receiver_knows_buckets, receiver_asks; /* see struct sent_buckets */
+    bool has_lost_files;                        /* in the cut that is being sent */
+    const char *shortfall;                      /* what a confirmed cut lacks, or NULL */
+};
+
+/* Sets *ret to the limit in bytes per second, or to 0. Returns the message for a wrong value. */
+static const char *read_rate(const struct cli *cli, uint64_t *ret)
+{
+    *ret = 0;
+    if (cli->mirror.bwlimit && (size_parse(cli->mirror.bwlimit, ret) || (*ret && *ret < RATE_MIN)))
+        return "--bwlimit takes bytes per second, such as 500K or 10M: at least 1K, or 0 for no "
+               "limit";
+    return NULL;
+}
+
+const char *mirror_usage_problem(const struct cli *cli)
+{
+    uint64_t rate;
+    if (cli->mirror.state == NULL || *cli->mirror.state == '\0')
+        return "--state FILE is required";
+    /* getopt_long() leaves "--" before the operands. Without it, the command's options are ours. */
+    if (strcmp(cli->argv[-1], "--") != 0)
+        return "put -- before COMMAND";
+    for (int i = 2; i < cli->argc; i++)
+        if (strstr(cli->argv[i], "--promote") != NULL)
+            return "--promote is for toystore receive without a sender; did you mean --demote?";
+    const char *problem = overwrite_usage_problem(cli);
+    return problem ? problem : read_rate(cli, &rate);
+}
+
+/* ---- the source directory ---- */
+
+/* Makes the mirrored directory the top of `scanned`. Returns its id, or 0 if it is missing. */
+static uint64_t find_directory(struct scanned_tree *scanned)
+{
+    return scanned_tree_find(scanned, scanned->run->directory)
+               ? source_directory_id(&scanned->tree.entries[TREE_TOP].identity.file)
+               : 0;
+}
+
+/* Opens a scanned tree of one of the source's cuts, which may be none. A cut that is only compared
+ * with needs no more than its parts: where it differs from the receiver's, files are sent again. */
+static void open_cut(struct scanned_tree *scanned, const struct run *run, const struct cut *cut,
+                     enum scanned_tree_damage damage)
+{
+    struct received_cuts parts = {0};
+    scanned_tree_open_snapshot(scanned, run, cut->time_us, damage);
+    if (cut->name.cut != 0)
+        cut_fetch_parts(run, cut, &parts);
+    if (parts.count > 0 || damage == DAMAGE_RELEASES)
+        scanned_tree_overlay(scanned, &parts);
+}
+
+static void identify_source(struct sender *sender)
+{
+    struct scanned_tree live;
+    scanned_tree_open_live(&live, &sender->run, VFS_QUOTAS_COUNT);
+    scanned_tree_overlay(&live, NULL);
+    snprintf(sender->source.cluster, sizeof sender->source.cluster, "%s", sender->run.cluster);
+    sender->source.directory = find_directory(&live);
+    scanned_tree_close(&live);
+    if (sender->source.directory == 0)
+        run_stop(EXIT_NO, sender->run.directory, "no such directory; the mirror is left as it is");
+}
+
+/* Checks that the directory is the one of which the source has a cut, if it has any. If that one
+ * was deleted or moved, any write below its path makes a new one, which is nearly empty. */
+static void require_same_directory(const struct sender *sender, const struct cuts *cuts)
+{
+    struct scanned_tree then;
+    struct cut cut = cuts_find(cuts, sender->file.state.mirror, CUT_SENT);
+    if (cut.name.cut == 0)
+        cut = cuts_find(cuts, sender->file.state.mirror, CUT_SENDING);
+    if (cut.name.cut == 0)
+        return;
+    open_cut(&then, &sender->run, &cut, DAMAGE_STOPS);
+    if (find_directory(&then) != sender->source.directory)
+        run_stop(EXIT_NO, sender->run.directory,
+                 "another directory has replaced the mirrored one; the mirror is left as it is. "
+                 "To overwrite it with the new one, run toystore snapshot --release %s, and then "
+                 "confirm the next run",
+                 cut_text(&cut));
+    scanned_tree_close(&then);
+}
+
+/* ---- the beginning ---- */
+
+static void make_hello(const struct sender *sender, const struct cuts *cuts, struct hello *ret)
+{
+    *ret = (struct hello){.mirror = sender->file.state.mirror,
+                          .source = sender->source,
+                          .knows_buckets = true,
+                          .narrows_top = true,
+                          .overwrite = overwrite_code_parse(sender->run.cli->mirror.overwrite)};
+    snprintf(ret->directory, sizeof ret->directory, "%s", sender->run.directory);
+    for (size_t i = 0; i < cuts->count; i++) {
+        const struct mirror_name *name = &cuts->items[i].name;
+        if (name->state == CUT_RECEIVED && name->mirror == ret->mirror)
+            run_stop(EXIT_NO, sender->run.directory,
+                     "this directory is the receiver of this mirror, so it cannot send; see "
+                     "FAILOVER in toystore-mirror(7)");
+        if (name->state != CUT_SENDING && name->state != CUT_SENT)
+            continue;
+        ret->offers[ret->offer_count].mirror = name->mirror;
+        ret->offers[ret->offer_count].cut = name->cut;
+        ret->offers[ret->offer_count].epoch = name->epoch;
+        ret->offers[ret->offer_count++].confirmed = name->state == CUT_SENT;
+    }
+}
+
+/* Begins a new mirror if another source has begun the first run of the state file's. An older
+ * receiver would delete the files of that run as soon as it has read the HELLO. */
+static void forget_foreign_first_run(struct sender *sender, const struct cuts *cuts)
+{
+    struct state *state = &sender->file.state;
+    if (state->cut != 0)
+        return;
+    if (state->digest != source_digest(&sender->source) &&
+        cuts_find(cuts, state->mirror, CUT_SENDING).name.cut == 0 &&
+        cuts_find(cuts, state->mirror, CUT_SENT).name.cut == 0 &&
+        cuts_find(cuts, state->mirror, CUT_RECEIVED).name.cut == 0)
+        state->mirror = run_random_id();
+    state->digest = source_digest(&sender->source);
+}
+
+/* Checks that a receiver whose cut the source does not have may be overwritten. The receiver
+ * decides that, and says so with WAIVE; an older one would accept anything. */
+static void require_waiver(const struct sender *sender, uint32_t their_cut, bool waived)
+{
+    const struct run *run = &sender->run;
+    uint32_t code = overwrite_code(&sender->source, their_cut);
+    if (!waived && overwrite_code_parse(run->cli->mirror.overwrite) != code)
+        overwrite_refuse(run, "the source has no cut in common with the mirror", code,
+                         "toystore mirror, before the --");
+    report_path(run->directory,
+                "the source does not have the receiver's cut, so all files are sent again");
+}
+
+/* Starts the receiver, and learns which mirror and which cut it has. Returns the cut that an
+ * interrupted run has left to be sent; its name.cut is 0 if there is none. */
+static struct cut connect_to_receiver(struct sender *sender)
+{
+    struct run *run = &sender->run;
+    struct cuts cuts;
+    struct hello hello;
+    struct buf bytes = {0};
+    uint64_t rate;
+    read_rate(run->cli, &rate);
+    cuts_fetch(run, &cuts);
+    forget_foreign_first_run(sender, &cuts);
+    run->name.mirror = sender->file.state.mirror;
+    make_hello(sender, &cuts, &hello);
+    require_same_directory(sender, &cuts);
+    sender->link = link_open_as_sender(run, run->cli->argv + 2, rate);
+    link_send(sender->link, hello_encode(&hello, &bytes));
+    buf_free(&bytes);
+    struct message accept = link_receive(sender->link);
+    sender->receiver_knows_buckets = accept.type == MESSAGE_CAPABLE;
+    sender->receiver_asks = sender->receiver_knows_buckets && accept.a == 1;
+    if (sender->receiver_knows_buckets)
+        accept = link_receive(sender->link);
+    bool waived = accept.type == MESSAGE_WAIVE;
+    if (waived)
+        accept = link_receive(sender->link);
+    uint32_t mirror = (uint32_t)accept.a;
+    if (accept.type != MESSAGE_ACCEPT || mirror == 0 || accept.a >> 32 > MIRROR_EPOCH_MAX ||
+        accept.b > UINT32_MAX || !hello_may_continue(&hello, mirror))
+        link_stop_malformed(sender->link);
+    run->name.mirror = sender->file.state.mirror = mirror;
+    run->name.epoch = (uint32_t)(accept.a >> 32);
+    state_file_save(&sender->file);
+
+    cuts_fetch(run, &cuts); /* the previous run may have ended just now */
+    if (mirror != hello.mirror)
+        require_same_directory(sender, &cuts);
+    struct cut pending = cuts_find(&cuts, run->name.mirror, CUT_SENDING);
+    struct cut sent = cuts_find(&cuts, run->name.mirror, CUT_SENT);
+    if (pending.name.cut != 0 && pending.name.cut == accept.b) {
+        cut_confirm(run, &pending, CUT_SENT);
+        sent = pending;
+        pending = (struct cut){0};
+    }
+    if (sent.name.cut == accept.b)
+        sender->base = sent;
+    else if (accept.b != 0)
+        require_waiver(sender, (uint32_t)accept.b, waived);
+    return pending;
+}
+
+/* ---- one cut ---- */
+
+static void open_base(struct sender *sender)
+{
+    if (sender->old.run != NULL)
+        return;
+    open_cut(&sender->old, &sender->run, &sender->base, DAMAGE_HIDES);
+    if (sender->base.name.cut != 0 && scanned_tree_find(&sender->old, sender->run.directory))
+        scanned_tree_scan(&sender->old, NULL);
+}
+
+static bool is_unchanged(struct sender *sender, uint64_t digest)
+{
+    const struct state *state = &sender->file.state;
+    if (sender->base.name.cut == 0)
+        return false;
+    if (state->cut == sender->base.name.cut)
+        return state->digest == digest;
+    open_base(sender);
+    /* Without the state file, it is unknown whether the sender of the base has narrowed its top. */
+    return tree_version_digest(&sender->old.tree) == digest &&
+           top_access_narrow(&sender->old).data == NULL;
+}
+
+/* Returns true if the receiver's top is known to be narrowed already. `digest` is that of the new
+ * cut, whose top is narrowed. Releases before 0.3.0 narrowed no top. */
+static bool base_was_narrowed(struct sender *sender, uint64_t digest)
+{
+    const struct state *state = &sender->file.state;
+    if (sender->base.name.cut == 0 || state->cut != sender->base.name.cut)
+        return false;
+    if (state->digest == digest)
+        return true;
+    open_base(sender);
+    return state->digest != tree_version_digest(&sender->old.tree);
+}
+
+static void send_changes(struct sender *sender, const struct sent_buckets *buckets,
+                         uint64_t their_digest)
+{
+    struct scanned_tree *new = buckets->cut;
+    struct plan listing = {0};
+    struct diff diff;
+    struct buf bytes = {0};
+    open_base(sender);
+    const struct tree *theirs = &sender->old.tree;
+    if (their_digest != tree_shape_digest(theirs)) {
+        link_send(sender->link, (struct message){.type = MESSAGE_LIST});
+        if (!plan_decode_listing(link_expect(sender->link, MESSAGE_LISTING).bytes, &listing))
+            link_stop_malformed(sender->link);
+        theirs = &listing.tree;
+    }
+    send_guard_require(theirs, &sender->old.tree, new);
+    uint32_t *kept = send_kept_apply(theirs, &sender->old, sender->base.name.cut != 0, new);
+    sender->has_lost_files = kept != NULL;
+    if (sender->receiver_knows_buckets)
+        sent_buckets_require_numbers(buckets);
+    diff_compute(&sender->old, new, theirs, kept, &diff);
+    free(kept);
+    if (sender->top_xattrs.data != NULL)
+        diff.items[TREE_TOP].xattrs = sender->top_xattrs;
+    plan_encode(theirs, &new->tree, diff.items, &bytes);
+    plan_free(&listing);
+    link_send(sender->link, (struct message){.type = MESSAGE_PLAN, .bytes = buf_slice(&bytes)});
+    buf_free(&bytes);
+    send_files(sender->link, &sender->old, new, &diff);
+    diff_free(&diff);
+}
+
+/* Exchanges the messages from BEGIN to CONFIRM. A tree's digest says nothing about its versions, so
+ * a cut with buckets never counts as unchanged. */
+static void transfer_cut(struct sender *sender, struct scanned_tree *new, uint32_t cut,
+                         uint64_t digest)
+{
+    struct link *link = sender->link;
+    struct sent_buckets buckets = {
+        .link = link, .cut = new, .receiver_asks = sender->receiver_asks};
+    sent_buckets_list(&buckets);
+    bool sends_buckets = buckets.list.size > 0 && sender->receiver_knows_buckets;
+    bool unchanged = !sends_buckets && new->corrupt.count == 0 && is_unchanged(sender, digest);
+    link_send(link, (struct message){MESSAGE_BEGIN, cut, unchanged, {0}});
+    if (sender->receiver_knows_buckets)
+        sent_buckets_announce(&buckets);
+    struct message answer = link_receive(link);
+    if (answer.type == MESSAGE_BASE) {
+        send_changes(sender, &buckets, answer.a);
+        answer = link_receive(link);
+    } else if (!unchanged && !sends_buckets) {
+        link_stop_malformed(link);
+    }
+    while (answer.type == MESSAGE_HOLDINGS) {
+        open_base(sender);
+        answer =
+            sent_buckets_serve(&buckets, sender->base.name.cut != 0 ? &sender->old : NULL, answer);
+    }
+    if (answer.type != MESSAGE_CONFIRM || answer.a != cut)
+        link_stop_malformed(link);
+    if (buckets.list.size > 0 && !sends_buckets)
+        sender->shortfall =
+            "the receiver or a member of its cluster runs an older version, which takes no "
+            "settings or versions of S3 buckets; upgrade it";
+    else if (buckets.has_withheld)
+        sender->shortfall = "not all object versions: the receiver runs an older version, which "
+                            "would delete those that this cluster has lost; upgrade it";
+    else if (answer.b > 0)
+        sender->shortfall =
+            "the receiver has refused to delete or weaken locked versions; find out who "
+            "has changed them here";
+    else if (buckets.unreadable > 0)
+        sender->shortfall = "some versions cannot be read; restore or delete them, or acknowledge "
+                            "their loss (toystore losses)";
+    sent_buckets_free(&buckets);
+}
+
+static void send_cut(struct sender *sender, struct cut cut)
+{
+    struct scanned_tree new;
+    struct lost_files lost;
+    lost_files_read(sender->run.cli, &lost);
+    open_cut(&new, &sender->run, &cut, DAMAGE_RELEASES);
+    new.lost = &lost;
+    sender->has_lost_files = false;
+    if (find_directory(&new) != sender->source.directory) {
+        cuts_release(&sender->run, CUT_SENDING);
+        run_stop(
+            EXIT_NO, sender->run.directory,
+            "the directory was removed or replaced during the run; the mirror is left as it is");
+    }
+    scanned_tree_scan(&new, NULL);
+    int status = loss_guard_check(sender->run.cli, "mirror");
+    if (status == EXIT_NO) /* or the next run would send this cut, which may lack files */
+        cuts_release(&sender->run, CUT_SENDING);
+    if (status != EXIT_DONE)
+        run_exit(status);
+    sender->top_xattrs = top_access_narrow(&new);
+    uint64_t digest = top_access_digest(&new.tree, sender->top_xattrs);
+    if (sender->top_xattrs.data != NULL && !base_was_narrowed(sender, digest))
+        parents_announce_narrowed(sender->run.directory);
+    transfer_cut(sender, &new, cut.name.cut, digest);
+    scanned_tree_close(&new);
+    lost_files_free(&lost);
+    scanned_tree_close(&sender->old);
+    cut_confirm(&sender->run, &cut, CUT_SENT);
+    sender->base = cut;
+    sender->file.state.cut = cut.name.cut;
+    /* The next run tries lost files again, and names them, even if nothing has changed. */
+    sender->file.state.digest = sender->has_lost_files ? ~digest : digest;
+    state_file_save(&sender->file);
+}
+
+static struct cut take_cut(const struct run *run)
+{
+    struct scanned_tree live;
+    struct received_cuts parts;
+    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
+    scanned_tree_overlay(&live, NULL);
+    overlay_list_cuts(&live.io, &parts);
+    struct cut cut = cut_take(run, run_random_id(), CUT_SENDING, &parts);
+    scanned_tree_close(&live);
+    return cut;
+}
+
+int run_mirror(struct cli *cli)
+{
+    struct sender sender = {0};
+    /* Directory times must include the changes that ended before this command began. */
+    uint64_t settled_ms = run_now_ms() + directory_time_lag_ms;
+    run_record_end_of(cli, &sender.file.state.mirror);
+    state_file_open(&sender.file, cli->mirror.state, cli->argv[1]);
+    run_begin(&sender.run, cli);
+    int status = loss_guard_check(cli, "mirror");
+    if (status != EXIT_DONE)
+        run_exit(status);
+    identify_source(&sender);
+    struct cut pending = connect_to_receiver(&sender);
+    if (pending.name.cut != 0) /* it lacks what was written since, so another cut follows */
+        send_cut(&sender, pending);
+    run_sleep(&sender.run, (unsigned)(settled_ms - min_u64(settled_ms, run_now_ms())));
+    send_cut(&sender, take_cut(&sender.run));
+    link_send(sender.link, (struct message){.type = MESSAGE_BYE});
+    link_close(sender.link);
+    if (sender.shortfall)
+        run_stop(EXIT_NO, sender.run.directory, "all files are mirrored, but %s", sender.shortfall);
+    run_record_end(EXIT_DONE);
+    state_file_close(&sender.file);
+    return EXIT_DONE;
+}

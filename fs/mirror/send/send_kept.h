@@ -1,0 +1,23 @@
+/* Keeps the receiver's copies of what the source has lost, after the loss has been acknowledged.
+ *
+ * The tree of the cut is changed before it is compared: each lost entry gives way to the receiver's
+ * copy, or is left out if there is none. An entry is lost if
+ *
+ *   - it cannot be read because of an acknowledged loss (client/lost_files.h);
+ *   - only the receiver has it, and not even the source's own snapshot of the receiver's cut, which
+ *     would still have a deleted file; or
+ *   - the receiver's copy differs from the file in that snapshot, which has not been written since.
+ */
+#ifndef TOYSTORE_FS_MIRROR_SEND_SEND_KEPT_H
+#define TOYSTORE_FS_MIRROR_SEND_SEND_KEPT_H
+
+#include "mirror/scanned_tree.h"
+
+/* Replaces new->tree, and names each lost entry. `theirs` is the receiver's tree, and `old` is the
+ * source's snapshot of that, which counts only if `has_base`. Returns, for each entry of the new
+ * tree, the entry of `theirs` that it keeps, or TREE_NONE; or NULL if nothing is lost. The caller
+ * frees the array. */
+uint32_t *send_kept_apply(const struct tree *theirs, struct scanned_tree *old, bool has_base,
+                          struct scanned_tree *new);
+
+#endif

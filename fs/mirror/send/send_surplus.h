@@ -1,0 +1,30 @@
+/* Decides which of the receiver's object versions the source has deleted, and which it has lost.
+ *
+ * A lost version is missing from the source's snapshot of the receiver's cut too, which would still
+ * have a deleted one. After a loss, the receiver therefore deletes only the versions in that
+ * snapshot. */
+#ifndef TOYSTORE_FS_MIRROR_SEND_SEND_SURPLUS_H
+#define TOYSTORE_FS_MIRROR_SEND_SEND_SURPLUS_H
+
+#include "mirror/bucket_io.h"
+#include "mirror/link.h"
+
+struct surplus_judge {
+    struct bucket *now; /* in the cut that is being sent */
+    struct bucket base; /* its node is NULL if the base lacks the bucket */
+    bool may_be_lost;
+};
+
+/* `base` is the scanned snapshot of the receiver's cut, or NULL if there is no common cut. */
+void surplus_judge_open(struct surplus_judge *ret, struct bucket *now, struct scanned_tree *cut,
+                        struct scanned_tree *base);
+void surplus_judge_close(struct surplus_judge *judge);
+/* Answers the bytes of a SURPLUS with DELETED, and names each version that the receiver keeps. */
+void surplus_answer(struct surplus_judge *judge, struct link *link, struct slice bytes);
+/* Adds the digests of the readable keys of the base to the map `digests` (format/buckets.h). */
+void surplus_survey_base(struct surplus_judge *judge, struct map *digests);
+
+/* Returns true if the cluster has a loss of current files, whether or not it is acknowledged. */
+bool source_has_loss(const struct run *run);
+
+#endif

@@ -1,0 +1,22 @@
+/* The sender's state file on the local disk, which is also the lock between runs. */
+#ifndef TOYSTORE_FS_MIRROR_SEND_STATE_FILE_H
+#define TOYSTORE_FS_MIRROR_SEND_STATE_FILE_H
+
+#include "mirror/format/state.h"
+#include "trusted_path.h"
+
+struct state_file {
+    const char *name;           /* borrowed */
+    struct trusted_entry entry; /* `name`, or the target of that symbolic link */
+    int fd;                     /* locked until it is closed */
+    struct state state;
+};
+
+/* Opens, locks and reads the state file of a mirror of `directory`. A missing or empty file gives a
+ * new mirror. Stops the run (run.h) if the file is in use, or is something else. */
+void state_file_open(struct state_file *file, const char *name, const char *directory);
+/* Writes file->state durably. */
+void state_file_save(const struct state_file *file);
+void state_file_close(struct state_file *file);
+
+#endif

@@ -1,0 +1,42 @@
+/* Keeps several calls on a scanned tree in progress, to hide round trips and to let the nodes sync
+ * many changes at once. */
+#ifndef TOYSTORE_FS_MIRROR_WINDOW_H
+#define TOYSTORE_FS_MIRROR_WINDOW_H
+
+#include "mirror/scanned_tree.h"
+
+enum { WINDOW_SIZE = 32 };
+
+/* Changes whose results are only checked. Starts zeroed, except for `scanned`. */
+struct window {
+    struct scanned_tree *scanned;
+    struct {
+        struct reply reply;
+        const struct tree *tree;
+        uint32_t entry;
+    } calls[WINDOW_SIZE];
+    size_t started, finished;
+};
+
+/* Returns the reply for one more call, which the caller starts at once. If the call fails, the run
+ * stops with a message that names `entry` of `tree`. */
+struct reply *window_add(struct window *window, const struct tree *tree, uint32_t entry);
+void window_drain(struct window *window);
+/* Waits for the calls in progress, and ignores their results. The replies stay valid. */
+void window_abandon(struct window *window);
+
+/* Inspects and opens the entries of a list in order. Starts zeroed, except for the first two. */
+struct inspector {
+    struct scanned_tree *scanned;
+    const struct entry_list *entries;
+    struct reply replies[WINDOW_SIZE];
+    size_t started, taken;
+};
+
+/* Returns the result of vfs_inspect_open() for the next entry. The reply and its file are valid
+ * until the next call. It can have an error only in a scanned tree with DAMAGE_HIDES. */
+struct reply *inspector_next(struct inspector *inspector);
+/* Frees the last reply. All entries must have been taken. */
+void inspector_end(struct inspector *inspector);
+
+#endif

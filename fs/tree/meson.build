@@ -1,0 +1,4 @@
+# Walking, comparing, copying and removing trees. Part of fs_lib. The paths are relative to fs/.
+fs_names += [
+  'tree/paths.c',
+]

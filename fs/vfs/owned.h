@@ -1,0 +1,15 @@
+/* Frees containers together with contents that were allocated with malloc(). */
+#ifndef TOYSTORE_FS_VFS_OWNED_H
+#define TOYSTORE_FS_VFS_OWNED_H
+
+#include "base/map.h"
+#include "vfs/vfs.h"
+
+/* Like free(), for a const pointer, such as those in copies of the structs of vfs.h. */
+void free_const(const void *pointer);
+/* Returns the attribute with this name, or NULL. */
+const struct vfs_xattr *xattrs_find(const struct vfs_xattr *xattrs, size_t count, const char *name);
+void xattrs_free(struct vfs_xattr *xattrs, size_t count); /* accepts NULL */
+void map_free_with_values(struct map *map);               /* leaves it empty and usable */
+
+#endif
