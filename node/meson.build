@@ -20,6 +20,7 @@ base_lib = static_library('base', files(
   'base/quote.c',
   'base/record_delta.c',
   'base/scratch.c',
+  'base/scratch_map.c',
   'base/slab.c',
   'base/sorter.c',
   'base/text.c',

@@ -9,7 +9,7 @@
 #include "backup/passes.h"
 #include "client/job_record.h"
 #include "client/loss_guard.h"
-#include "cli/snapshot_time.h"
+#include "client/snapshots.h"
 #include "client/snapshot_settings.h"
 #include "client/overlay/overlay.h"
 
@@ -29,14 +29,14 @@
 static int open_top(const struct cli *cli, struct store_io *io, const char *directory,
                     struct reply *top)
 {
-    overlay_open_top(io, directory, cli->at ? remote_at_us(cli->remote) : 0, top);
+    overlay_open_top(io, directory, cli->client.at ? remote_at_us(cli->client.remote) : 0, top);
     int error = store_io_wait(io, top);
     if (error == 0 && !S_ISDIR(top->attr.st_mode))
         error = -ENOTDIR;
     if (error < 0)
         report_path(*directory ? directory : "/",
                     error == -ENOENT || top->why == NULL ? strerror(-error) : top->why);
-    return error == -EBUSY ? EXIT_NO : cli_exit_of_errno(error);
+    return error == -EBUSY ? EXIT_NO : client_exit_of_errno(error);
 }
 
 /* Returns true unless the backup was read from a snapshot that has expired meanwhile; otherwise
@@ -47,25 +47,26 @@ static int open_top(const struct cli *cli, struct store_io *io, const char *dire
 static bool snapshot_was_kept(struct cli *cli, const struct copier *copier)
 {
     struct store_io *io = copier->io;
-    if (!remote_is_past(cli->remote) ||
-        (cluster_allows(cli, PROTOCOL_SEALS) && copier->vanished == 0))
+    if (!remote_is_past(cli->client.remote) ||
+        (cluster_allows(&cli->client, PROTOCOL_SEALS) && copier->vanished == 0))
         return true;
-    json_t *report = snapshots_fetch(cli);
+    json_t *report = snapshots_fetch(&cli->client);
     const json_t *snapshots = json_object_get(report, "moments");
     bool listed = false;
     for (size_t i = 0; i < json_array_size(snapshots); i++)
-        listed |= (uint64_t)json_integer_value(json_object_get(json_array_get(snapshots, i),
-                                                               "us")) == remote_at_us(cli->remote);
+        listed |=
+            (uint64_t)json_integer_value(json_object_get(json_array_get(snapshots, i), "us")) ==
+            remote_at_us(cli->client.remote);
     json_decref(report);
     if (!listed)
-        io->state = *remote_error(cli->remote) ? STORE_IO_DISCONNECTED : STORE_IO_EXPIRED;
+        io->state = *remote_error(cli->client.remote) ? STORE_IO_DISCONNECTED : STORE_IO_EXPIRED;
     return listed;
 }
 
 static int complain_of_output(const struct tar_output *output)
 {
     if (output->error != TRUSTED_FOREIGN_FILE && output->error != TRUSTED_FOREIGN_LINK)
-        return cli_complain_of_file(output->file, output->error);
+        return client_complain_of_file(output->file, output->error);
     report_path(output->file, trusted_strerror(output->error));
     return EXIT_NO;
 }
@@ -128,11 +129,11 @@ static void prepare_label(struct cli *cli, const struct backup_request *request,
 {
     struct label label = {.whole_store = *request->directory == '\0', .has_checksum = true};
     uint8_t inherited[CLASS_SETTINGS] = {CLASS_INHERITED};
-    uint64_t at_us = remote_at_us(cli->remote);
-    remote_be_at(cli->remote, 0);
+    uint64_t at_us = remote_at_us(cli->client.remote);
+    remote_be_at(cli->client.remote, 0);
     label.has_settings = settings_read(cli, ret_settings) &&
                          settings_inherited(cli, ret_settings, request->directory, inherited);
-    remote_be_at(cli->remote, at_us);
+    remote_be_at(cli->client.remote, at_us);
     copier->failures += !label.has_settings;
     label.top = settings_of_node(ret_settings, top);
     for (size_t i = 0; i < CLASS_SETTINGS; i++)
@@ -167,8 +168,8 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
                             .cli = cli,
                             .directory = request->directory,
                             .progress.verb = "written"};
-    lost_files_read(cli, &lost);
-    store_io_open(&io, cli->remote);
+    lost_files_read(&cli->client, &lost);
+    store_io_open(&io, cli->client.remote);
     int status = open_top(cli, &io, request->directory, &top);
     if (status == EXIT_DONE) {
         overlay_announce(&io);
@@ -195,7 +196,7 @@ static int require_directory(struct cli *cli, const char *directory)
 {
     struct store_io io;
     struct reply top = {0};
-    store_io_open(&io, cli->remote);
+    store_io_open(&io, cli->client.remote);
     int status = open_top(cli, &io, directory, &top);
     reply_clear(&top);
     store_io_close(&io);
@@ -210,12 +211,12 @@ static int choose_source(struct cli *cli)
     struct timespec lag = {.tv_nsec = (long)directory_time_lag_ms * 1000000};
     char why[400];
     nanosleep(&lag, NULL);
-    if (cli->live || snapshot_take_and_switch(cli, why, sizeof why))
+    if (cli->live || snapshot_take_and_switch(&cli->client, why, sizeof why))
         return EXIT_DONE;
-    if (cli->exit_status == EXIT_DONE && why[0] != '\0')
+    if (cli->client.exit_status == EXIT_DONE && why[0] != '\0')
         fprintf(stderr, "toystore: cannot take a snapshot: %s; backing up the current files\n",
                 quote_text(why));
-    return cli->exit_status;
+    return cli->client.exit_status;
 }
 
 /* Writes the archive, from a snapshot if possible, and returns an exit status. Checks the directory
@@ -227,7 +228,7 @@ int backup_write(struct cli *cli, const struct backup_request *request, bool *re
     int status = require_directory(cli, request->directory);
     if (status == EXIT_DONE && tar_output_open(&output, request->file) < 0)
         status = complain_of_output(&output);
-    if (status == EXIT_DONE && !remote_is_past(cli->remote))
+    if (status == EXIT_DONE && !remote_is_past(cli->client.remote))
         status = choose_source(cli);
     if (status == EXIT_DONE)
         status = write_archive(cli, request, &output, ret_written);
@@ -251,7 +252,7 @@ struct command {
 /* A full backup deletes nothing, and saves what a loss has left. */
 static int check_losses(const struct command *command)
 {
-    return command->is_increment ? loss_guard_check(command->cli, "backup") : EXIT_DONE;
+    return command->is_increment ? loss_guard_check(&command->cli->client, "backup") : EXIT_DONE;
 }
 
 /* An archive without members changes nothing, so the next one is also correct without it. */
@@ -340,9 +341,9 @@ static void record_time(struct remote *remote, time_t began)
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     snprintf(text, sizeof text, "%lld", (long long)began);
     struct toystore_request request = {.type = TOYSTORE_PUT,
-                                       .key = cli_key(KEY_BACKUP),
+                                       .key = client_key(KEY_BACKUP),
                                        .kind = TOYSTORE_INTERNAL,
-                                       .value = cli_key(text)};
+                                       .value = client_key(text)};
     remote_be_at(remote, 0);
     if (*remote_error(remote) || !remote_call(remote, &request, on_time_recorded, &status) ||
         status != TOYSTORE_OK)
@@ -364,7 +365,7 @@ static int back_up(struct command *command, const char *directory)
     bool written;
     int status = check_losses(command);
     if (status == EXIT_DONE && cli->index)
-        status = loss_guard_last_acknowledged(cli, "backup", &command->last_loss);
+        status = loss_guard_last_acknowledged(&cli->client, "backup", &command->last_loss);
     if (status == EXIT_DONE)
         status = backup_write(cli, &request, &written);
     if (status == EXIT_DONE && cli->index && !advance_index(command))
@@ -385,23 +386,24 @@ static void on_time_read(void *arg, const struct toystore_result *result)
  * index has advanced by now, so a failure only prints a warning. */
 static void record_confirmed(struct cli *cli, const struct index *index)
 {
-    const struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_BACKUP)};
+    const struct toystore_request get = {.type = TOYSTORE_GET, .key = client_key(KEY_BACKUP)};
     char error[400] = "see toystore status", cluster[INDEX_CLUSTER_SIZE];
     long long last_s = 0;
-    cli->remote = cli_connect_once(cli, error, sizeof error);
-    bool is_known = cli->remote != NULL && cli_cluster_id(cli, cluster, sizeof cluster);
+    cli->client.remote = client_connect_once(&cli->client, error, sizeof error);
+    bool is_known =
+        cli->client.remote != NULL && client_cluster_id(&cli->client, cluster, sizeof cluster);
     if (!is_known || strcmp(cluster, index->cluster) != 0) {
         fprintf(stderr,
                 "toystore: the backup is confirmed, but toystore status does not count it: %s\n",
                 is_known ? "this node is in another cluster; give --node" : quote_text(error));
-    } else if (!remote_call(cli->remote, &get, on_time_read, &last_s) || last_s <= index->began_s ||
-               last_s > time(NULL)) {
-        record_time(cli->remote, (time_t)index->began_s);
-        job_record_end(cli, JOB_BACKUP, "", EXIT_DONE);
+    } else if (!remote_call(cli->client.remote, &get, on_time_read, &last_s) ||
+               last_s <= index->began_s || last_s > time(NULL)) {
+        record_time(cli->client.remote, (time_t)index->began_s);
+        job_record_end(&cli->client, JOB_BACKUP, "", EXIT_DONE);
     }
-    if (cli->remote != NULL)
-        remote_close(cli->remote);
-    cli->remote = NULL;
+    if (cli->client.remote != NULL)
+        remote_close(cli->client.remote);
+    cli->client.remote = NULL;
 }
 
 static int confirm(struct cli *cli)
@@ -418,23 +420,23 @@ int backup_command(struct cli *cli)
 {
     struct command command = {.cli = cli};
     const char *directory = cli->argc > 2 ? cli->argv[2] : "";
-    command.is_recorded = *directory == '\0' && cli->at == NULL;
-    if (cli->live && cli->at) {
+    command.is_recorded = *directory == '\0' && cli->client.at == NULL;
+    if (cli->live && cli->client.at) {
         fprintf(stderr, "toystore: backup takes either --at or --live, not both\n");
         return EXIT_USAGE;
     }
-    if ((cli->confirm || cli->check) &&
-        (cli->live || cli->at || cli->index || cli->argc > 2 || cli->confirm == cli->check)) {
+    if ((cli->confirm || cli->check) && (cli->live || cli->client.at || cli->index ||
+                                         cli->argc > 2 || cli->confirm == cli->check)) {
         fprintf(stderr, "toystore: backup %s takes only the INDEX\n",
                 cli->confirm ? "--confirm" : "--check");
         return EXIT_USAGE;
     }
     if (cli->confirm)
         return confirm(cli);
-    if (!cli_is_ready(cli))
+    if (!client_is_ready(&cli->client))
         return EXIT_NO_QUORUM;
     /* A fallback node that has never seen a file would report it as deleted. */
-    remote_be_strict(cli->remote);
+    remote_be_strict(cli->client.remote);
     if (cli->check)
         return check_index(cli, cli->argv[1]);
     int status = cli->index                              ? open_index(&command, directory)
@@ -446,8 +448,8 @@ int backup_command(struct cli *cli)
     index_free(&command.index);
     bool awaits_confirmation = status == EXIT_DONE && command.is_piped;
     if (command.is_recorded && status == EXIT_DONE && !awaits_confirmation)
-        record_time(cli->remote, command.began);
+        record_time(cli->client.remote, command.began);
     if (command.is_recorded && !awaits_confirmation)
-        job_record_end(cli, JOB_BACKUP, "", status);
+        job_record_end(&cli->client, JOB_BACKUP, "", status);
     return status;
 }

@@ -37,18 +37,18 @@ static int call(struct store_io *io, const struct vfs_node *directory,
     char key[sizeof KEY_RESTORES + OP_TEXT_SIZE] = KEY_RESTORES;
     struct op_id file = op_from_public(vfs_node_identity(directory).file);
     op_text(key + sizeof KEY_RESTORES - 1, &file);
-    request.key = cli_key(key);
+    request.key = client_key(key);
     request.strict = 1;
     *ret = (struct outcome){.status = TOYSTORE_UNAVAILABLE};
     if (!remote_call(io->remote, &request, record_on_result, ret))
         io->state = STORE_IO_DISCONNECTED;
     else if (ret->status == TOYSTORE_OK || ret->status == TOYSTORE_NOT_FOUND)
         return EXIT_DONE;
-    return cli_complain(request.type == TOYSTORE_GET
-                            ? "cannot read which archives the target directory has"
-                            : "cannot record which archives the target directory has",
-                        io->state == STORE_IO_DISCONNECTED ? remote_error(io->remote)
-                                                           : toystore_status_meaning(ret->status));
+    return client_complain(
+        request.type == TOYSTORE_GET ? "cannot read which archives the target directory has"
+                                     : "cannot record which archives the target directory has",
+        io->state == STORE_IO_DISCONNECTED ? remote_error(io->remote)
+                                           : toystore_status_meaning(ret->status));
 }
 
 int chain_record_read(struct store_io *io, const char *directory, struct chain_record *ret)
@@ -61,7 +61,7 @@ int chain_record_read(struct store_io *io, const char *directory, struct chain_r
         status = call(io, found.node, (struct toystore_request){.type = TOYSTORE_GET}, &outcome);
     } else if (error != -ENOENT) {
         report_path(directory, found.why);
-        status = cli_exit_of_errno(error);
+        status = client_exit_of_errno(error);
     }
     reply_clear(&found);
     *ret = outcome.record;

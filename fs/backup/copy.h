@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "backup/tar_output.h"
+#include "cli/cli.h"
 #include "client/progress.h"
 #include "backup/scan.h"
 #include "backup/settings.h"

@@ -81,7 +81,7 @@ int extract_access_begin(struct extraction *extraction, const struct label *labe
     if (error < 0)
         report_path(path, call.why != NULL ? call.why : strerror(-error));
     reply_clear(&call);
-    return cli_exit_of_errno(error);
+    return client_exit_of_errno(error);
 }
 
 /* Returns the barriers that nothing above the member at `path` replaces, or NULL. */

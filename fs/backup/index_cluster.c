@@ -17,13 +17,14 @@ enum { PROTOCOL_CHAINED_INDEX = 6 }; /* the first whose release reads INDEX_FORM
 
 int index_cluster_read(struct cli *cli, struct index_cluster *ret)
 {
-    bool is_chained = cluster_allows(cli, (enum protocol_allows)PROTOCOL_CHAINED_INDEX);
+    bool is_chained = cluster_allows(&cli->client, (enum protocol_allows)PROTOCOL_CHAINED_INDEX);
     *ret = (struct index_cluster){
         .cli = cli, .format = is_chained ? INDEX_FORMAT_CHAINED : INDEX_FORMAT_UNCHAINED};
-    if (!cli_cluster_id(cli, ret->id, sizeof ret->id))
+    if (!client_cluster_id(&cli->client, ret->id, sizeof ret->id))
         return EXIT_NO_QUORUM;
     if (ret->id[0] == '\0')
-        return cli_complain(cli->node, "this node does not name its cluster; see toystore status");
+        return client_complain(cli->client.node,
+                               "this node does not name its cluster; see toystore status");
     return EXIT_DONE;
 }
 
@@ -52,7 +53,7 @@ static int find_inode(struct cli *cli, const char *directory, const struct index
     struct store_io io;
     struct reply top = {0};
     struct scan scan = {0};
-    store_io_open(&io, cli->remote);
+    store_io_open(&io, cli->client.remote);
     vfs_stat(io.vfs, (struct vfs_path){.text = directory}, reply_store, &top);
     int error = store_io_wait(&io, &top), status = EXIT_NO;
     if (error == 0 && S_ISDIR(top.attr.st_mode))
@@ -61,9 +62,9 @@ static int find_inode(struct cli *cli, const char *directory, const struct index
         status = EXIT_DONE;
     else if (store_io_failed(&io) || scan.errors > 0 ||
              (error < 0 && error != -ENOENT && error != -ENOTDIR))
-        status = cli_complain(*directory ? directory : "/",
-                              "cannot list it, so it is unknown whether the index is from this "
-                              "cluster; see toystore status");
+        status = client_complain(*directory ? directory : "/",
+                                 "cannot list it, so it is unknown whether the index is from this "
+                                 "cluster; see toystore status");
     scan_free(&scan);
     reply_clear(&top);
     store_io_close(&io);

@@ -4,6 +4,7 @@
 #define TOYSTORE_FS_BACKUP_INDEX_CLUSTER_H
 
 #include "backup/index.h"
+#include "cli/cli.h"
 
 struct cli;
 

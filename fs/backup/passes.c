@@ -9,11 +9,7 @@
 #include "backup/kept_paths.h"
 #include "backup/omissions.h"
 
-#include "fs/core/store/fs_priv.h"
-
 #include <stdlib.h>
-
-const unsigned directory_time_lag_ms = TOUCH_DELAY_MS + 100;
 
 /* A busy tree never settles. It gets at least PASSES_MIN passes, and more while they are quick. */
 enum { PASSES_MIN = 3, CATCH_UP_MS = 4000 };

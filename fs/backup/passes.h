@@ -8,10 +8,6 @@
 
 #include "backup/copy.h"
 
-/* A mount stores the times of a directory this long after it has changed an entry, at the latest,
- * while the cluster is healthy. */
-extern const unsigned directory_time_lag_ms;
-
 /* Writes what differs from copier->index, and updates the index; a NULL index stands for an empty
  * one. The result is complete if neither the store nor the output has failed and copier->failures
  * is 0. */

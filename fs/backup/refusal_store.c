@@ -80,13 +80,13 @@ bool refusal_store_report(struct store_io *io, const struct vfs_node *target,
     refusals_recall(refusals, buf_slice(&record));
     size_t count = refusals_report(refusals, &record), repeated = refusals->current.count - count;
     if (repeated > 0)
-        cli_say("object locks still refuse %zu change%s that an earlier restore has reported",
-                repeated, repeated == 1 ? "" : "s");
+        client_say("object locks still refuse %zu change%s that an earlier restore has reported",
+                   repeated, repeated == 1 ? "" : "s");
     if (count > 0 && path.at != NULL && !store_io_failed(io))
         write_record(io, path, buf_slice(&record), &written);
     if (count > 0 && (directory.error < 0 || written.error < 0))
-        cli_say("cannot record that, so the next restore reports them too: %s",
-                directory.error < 0 ? directory.why : written.why);
+        client_say("cannot record that, so the next restore reports them too: %s",
+                   directory.error < 0 ? directory.why : written.why);
     reply_clear(&directory);
     reply_clear(&written);
     buf_free(&record);

@@ -114,7 +114,7 @@ static int open_target(struct extraction *extraction, const struct restore_reque
     if (error < 0)
         report_path(request->directory, reply.why ? reply.why : strerror(-error));
     reply_clear(&reply);
-    return cli_exit_of_errno(error);
+    return client_exit_of_errno(error);
 }
 
 /* ---- checks before the first change ---- */
@@ -165,7 +165,7 @@ static int look_for_base(struct store_io *io, const struct restore_request *requ
     if (error < 0)
         report_path(request->directory, reply.why ? reply.why : strerror(-error));
     reply_clear(&reply);
-    return cli_exit_of_errno(error);
+    return client_exit_of_errno(error);
 }
 
 /* Checks the labels of all archives that can be read twice. */
@@ -348,7 +348,7 @@ static int restore_chain(struct cli *cli, const struct restore_request *request,
                                     .top_path = request->directory,
                                     .existing = VFS_REPLACE,
                                     .settings = request->settings ? &settings : NULL};
-    store_io_open(&io, cli->remote);
+    store_io_open(&io, cli->client.remote);
     extraction.versions = bucket_restore_new(&extraction, cli->lifecycle);
     int status = check_ahead(&io, request, chain);
     if (status == EXIT_DONE && request->settings &&
@@ -418,7 +418,7 @@ int restore_command(struct cli *cli)
     } else if (cli->check && (only || request.settings || request.accepts_loss || cli->lifecycle ||
                               cli->argc > 2)) {
         fputs("toystore: restore --check takes only the FILE\n", stderr);
-    } else if (!cli->check && !cli_is_ready(cli)) {
+    } else if (!cli->check && !client_is_ready(&cli->client)) {
         status = EXIT_NO_QUORUM;
     } else if (!find_archives(&request, &chain)) {
         status = EXIT_NO;

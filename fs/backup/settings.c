@@ -46,7 +46,7 @@ bool settings_read(struct cli *cli, struct settings *ret)
     *ret = (struct settings){0};
     bool known =
         quotas_each(cli, settings_on_quota, ret) && classes_each(cli, settings_on_class, ret);
-    cli->exit_status = EXIT_DONE; /* the caller decides */
+    cli->client.exit_status = EXIT_DONE; /* the caller decides */
     return known;
 }
 
@@ -79,7 +79,7 @@ bool settings_inherited(struct cli *cli, const struct settings *settings, const 
             continue;
         char *above = base_string(slice_of(path, size));
         struct directory directory;
-        if (directory_find(cli, above, &directory)) {
+        if (directory_find(&cli->client, above, &directory)) {
             struct directory_settings own = settings_of_file(settings, directory.file);
             for (size_t i = 0; i < CLASS_SETTINGS; i++)
                 ret_class[i] = own.class[i] != CLASS_INHERITED ? own.class[i] : ret_class[i];

@@ -34,7 +34,7 @@ static char *store_path(const struct settings_restore *restore, const char *path
 /* Counts a change that has failed. Returns true if it has succeeded. */
 static bool count(struct settings_restore *restore, int status)
 {
-    restore->cli->exit_status = EXIT_DONE;
+    restore->cli->client.exit_status = EXIT_DONE;
     restore->failures += status != EXIT_DONE;
     return status == EXIT_DONE;
 }
@@ -45,8 +45,8 @@ static bool read_current(struct settings_restore *restore, const char *path,
     struct directory directory;
     struct settings all = {0};
     int status = EXIT_NO;
-    if (!directory_find(restore->cli, path, &directory))
-        lookup_fail(restore->cli, path, &directory.lookup);
+    if (!directory_find(&restore->cli->client, path, &directory))
+        lookup_fail(&restore->cli->client, path, &directory.lookup);
     else if (settings_read(restore->cli, &all))
         status = EXIT_DONE;
     *ret = settings_of_file(&all, directory.file);
@@ -113,7 +113,8 @@ void settings_restore_deleted(struct settings_restore *restore, const char *path
     struct directory directory;
     if (map_get(&restore->wanted, slice_str(full)) ||
         map_get(&restore->before.by_path, slice_str(full))) {
-        if (!directory_find(restore->cli, full, &directory) && directory_is_gone(&directory)) {
+        if (!directory_find(&restore->cli->client, full, &directory) &&
+            directory_is_gone(&directory)) {
             free(map_remove(&restore->wanted, slice_str(full)));
             remove_listed(restore, full);
         }

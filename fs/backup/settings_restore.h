@@ -8,6 +8,7 @@
 #define TOYSTORE_FS_BACKUP_SETTINGS_RESTORE_H
 
 #include "backup/settings.h"
+#include "cli/cli.h"
 
 struct settings_restore {
     struct cli *cli;

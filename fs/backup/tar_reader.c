@@ -6,6 +6,7 @@
 #include "vfs/owned.h"
 #include "backup/origin.h"
 #include "backup/pax_records.h"
+#include "client/client.h"
 #include "tree/paths.h"
 #include "backup/tar_output.h"
 #include "backup/tar_source.h"

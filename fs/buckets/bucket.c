@@ -3,7 +3,7 @@
 
 #include "client/file_extents.h"
 #include "client/forgotten_version.h"
-#include "cli/cli.h"
+#include "client/client.h"
 #include "fs/core/store/keys.h"
 #include "rules/annex.h"
 #include "rules/key.h"
@@ -59,7 +59,7 @@ void bucket_report(const struct bucket *bucket, const char *key, const struct ve
 {
     char *message = bucket_message(bucket, key, id, text);
     if (!store_io_failed(bucket->io))
-        cli_say("%s", message);
+        client_say("%s", message);
     free(message);
 }
 
@@ -80,8 +80,8 @@ char *bucket_name_aside(const struct store_io *io, const char *name)
 
 void bucket_announce_aside(const char *path, const char *new_path)
 {
-    cli_say("%s: cannot be deleted, because it has locked versions, and is now %s",
-            quote_name(path), quote_name(new_path));
+    client_say("%s: cannot be deleted, because it has locked versions, and is now %s",
+               quote_name(path), quote_name(new_path));
 }
 
 /* ---- settings ---- */

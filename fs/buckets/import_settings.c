@@ -1,7 +1,7 @@
 /* Imports the settings of a bucket; see import.h. */
 #include "buckets/import.h"
 
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/change_log.h"
 
 struct merge {
@@ -91,7 +91,7 @@ bool import_activate_rules(struct import *import)
     bucket_next_call(bucket);
     bucket_settings_change(bucket->node, activate_edit, bucket_on_settings, bucket);
     int error = bucket_wait(bucket);
-    change_log_end(remote, &logged, cli_exit_of_errno(error));
+    change_log_end(remote, &logged, client_exit_of_errno(error));
     if (error < 0)
         import_fail(import, NULL, NULL, bucket->call.why);
     else

@@ -1,6 +1,7 @@
 /* Public buckets; see public.h. */
 #include "buckets/public.h"
 
+#include "client/client.h"
 #include "tree/paths.h"
 #include "fs/core/store/bucket_name.h"
 #include "s3/bucket/policy.h"

@@ -2,7 +2,7 @@
 #include "buckets/refusals.h"
 
 #include "base/hash.h"
-#include "cli/cli.h"
+#include "client/client.h"
 
 #include <endian.h>
 #include <stdlib.h>
@@ -60,12 +60,12 @@ size_t refusals_report(const struct refusals *refusals, struct buf *record)
         if (map_get(&refusals->reported, map_key(entry)) != NULL)
             continue;
         if (count++ < NAMED_MAX)
-            cli_say("%s", (const char *)entry->value);
+            client_say("%s", (const char *)entry->value);
         buf_append(record, entry->key, entry->key_size);
     }
     if (count > 0)
-        cli_say("object locks have refused %zu change%s, which later runs will not report again",
-                count, count == 1 ? "" : "s");
+        client_say("object locks have refused %zu change%s, which later runs will not report again",
+                   count, count == 1 ? "" : "s");
     return count;
 }
 

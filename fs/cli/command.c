@@ -74,8 +74,8 @@ static bool read_seconds(const char *spelling, const char *text, unsigned *ret)
     char *end;
     unsigned long seconds = strtoul(text, &end, 10);
     if (*end != '\0' || end == text || text[0] == '-' || seconds > WAIT_MAX_S) {
-        cli_say("invalid %s \"%s\": use a number of seconds from 0 to %d", spelling,
-                quote_escaped(slice_str(text)), WAIT_MAX_S);
+        client_say("invalid %s \"%s\": use a number of seconds from 0 to %d", spelling,
+                   quote_escaped(slice_str(text)), WAIT_MAX_S);
         return false;
     }
     *ret = (unsigned)seconds;
@@ -115,9 +115,9 @@ static void explain_bad_option(const char *word)
 {
     const struct cli_option *option = &cli_options[option_of_code(optopt)];
     if (option->value != NULL)
-        cli_say("%s needs a value: %s %s", option->spelling, option->spelling, option->value);
+        client_say("%s needs a value: %s %s", option->spelling, option->spelling, option->value);
     else if (option->spelling != NULL)
-        cli_say("%s takes no value", option->spelling);
+        client_say("%s takes no value", option->spelling);
     else if (optopt != 0)
         fprintf(stderr, "toystore: no such option: -%c; put -- before operands that begin with -\n",
                 optopt);
@@ -170,7 +170,7 @@ static const char *broken_rule(const struct cli *cli, const struct command *comm
         return "--wait and --no-wait exclude each other";
     if (cli->details && cli->json)
         return "-l and --json exclude each other";
-    if (cli->live && cli->at != NULL)
+    if (cli->live && cli->client.at != NULL)
         return "--live and --at exclude each other";
     if (cli->forget && !has_operand)
         return "--forget needs a KEY";
@@ -207,14 +207,14 @@ static bool usage_is_valid(const struct cli *cli, const struct command *command,
 {
     for (enum cli_option_id id = 1; id < CLI_OPTION_COUNT; id++) {
         if (given[id] && !command_accepts(command, id)) {
-            cli_say("%s has no option %s", command->name, cli_options[id].spelling);
+            client_say("%s has no option %s", command->name, cli_options[id].spelling);
             return false;
         }
     }
     int operands = cli->argc - 1;
     if (operands < command->operands.min || operands > command->operands.max) {
-        cli_say("%s: too %s arguments", command->name,
-                operands < command->operands.min ? "few" : "many");
+        client_say("%s: too %s arguments", command->name,
+                   operands < command->operands.min ? "few" : "many");
         if (command->run == run_receive && operands > command->operands.max)
             fputs("toystore: ssh splits its command again, so quote a DIR with spaces twice: "
                   "\"'my photos'\"\n",
@@ -223,14 +223,14 @@ static bool usage_is_valid(const struct cli *cli, const struct command *command,
     }
     const char *rule = broken_rule(cli, command);
     if (rule != NULL)
-        cli_complain(command->name, rule);
+        client_complain(command->name, rule);
     return rule == NULL;
 }
 
 const struct command *command_parse(struct cli *cli, int argc, char **argv)
 {
     bool given[CLI_OPTION_COUNT] = {false};
-    cli->exit_status = EXIT_USAGE;
+    cli->client.exit_status = EXIT_USAGE;
     if (!parse_options(cli, argc, argv, given))
         return NULL;
     const struct command *command = cli->argc > 0 ? command_find(cli->argv[0]) : NULL;
@@ -241,7 +241,7 @@ const struct command *command_parse(struct cli *cli, int argc, char **argv)
             help_print_command(command);
         else
             help_print_all(stdout);
-        cli->exit_status = EXIT_DONE;
+        cli->client.exit_status = EXIT_DONE;
     } else if (cli->argc == 0) {
         help_print_all(stderr);
     } else if (command == NULL) {
@@ -249,10 +249,11 @@ const struct command *command_parse(struct cli *cli, int argc, char **argv)
     } else if (!usage_is_valid(cli, command, given)) {
         help_print_usage(stderr, command);
         fprintf(stderr, "See toystore help %s.\n", command->name);
-    } else if (!dial_is_node(cli->node)) {
-        cli_say("invalid --node \"%s\": use HOST[:RPCPORT]", quote_escaped(slice_str(cli->node)));
+    } else if (!dial_is_node(cli->client.node)) {
+        client_say("invalid --node \"%s\": use HOST[:RPCPORT]",
+                   quote_escaped(slice_str(cli->client.node)));
     } else {
-        cli->exit_status = EXIT_DONE;
+        cli->client.exit_status = EXIT_DONE;
         return command;
     }
     return NULL;

@@ -71,7 +71,7 @@ bool command_is_offline(const struct cli *cli, const struct command *command);
 /* Returns a pointer to the member of `cli` that holds the value of a text option. */
 const char **command_option_text(struct cli *cli, enum cli_option_id id);
 /* Parses the command line into `cli`, and returns the command to run. Returns NULL if the program
- * is to end with cli->exit_status, after printing help, the version or a usage error. */
+ * is to end with cli->client.exit_status, after printing help, the version or a usage error. */
 const struct command *command_parse(struct cli *cli, int argc, char **argv);
 
 /* Print the overview of all commands, the help of one command, and its usage line (help.c). */

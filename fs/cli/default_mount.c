@@ -20,8 +20,8 @@ static int refuse_unknown(const char *point, int error, const char *alternative)
         why = "it is too old; ";
     else if (error == -ETIME)
         why = "it does not answer; resume or restart its process, or ";
-    cli_say("%s: cannot ask this mount for its cluster: %s%s", quote_name(point), why,
-            offers_alternative ? alternative : "");
+    client_say("%s: cannot ask this mount for its cluster: %s%s", quote_name(point), why,
+               offers_alternative ? alternative : "");
     return -1;
 }
 
@@ -63,9 +63,10 @@ static int find_only_cluster(struct local_path *path, const char *alternative, u
             continue;
         }
         if (error == 0 && strcmp(other.cluster, ret->cluster) != 0) {
-            cli_say("the mounts at %s and %s belong to different clusters; run the command inside "
-                    "a mount, or %s",
-                    quote_name(chosen->point), quote_name(mount->point), alternative);
+            client_say(
+                "the mounts at %s and %s belong to different clusters; run the command inside "
+                "a mount, or %s",
+                quote_name(chosen->point), quote_name(mount->point), alternative);
             result = -1;
         } else if (error < 0 && error != -EACCES) { /* EACCES: it is another user's */
             result = refuse_unknown(mount->point, error, alternative);

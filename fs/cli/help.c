@@ -120,7 +120,7 @@ static void print_suggestions(const struct typo *typo)
 void help_unknown_command(const char *word)
 {
     struct typo typo = {.word = slice_str(word)};
-    cli_say("no such command: %s; see toystore --help", quote_name(word));
+    client_say("no such command: %s; see toystore --help", quote_name(word));
     for (const struct command *command = commands; command->name != NULL; command++)
         typo_consider(&typo, command->name, command->name);
     for (size_t i = 0; i < ARRAY_COUNT(synonyms); i++)
@@ -133,7 +133,7 @@ void help_unknown_option(const char *word)
 {
     size_t dashes = strspn(word, "-");
     struct typo typo = {.word = slice_of(word + dashes, strcspn(word + dashes, "="))};
-    cli_say("no such option: %s; see toystore help COMMAND", quote_name(word));
+    client_say("no such option: %s; see toystore help COMMAND", quote_name(word));
     for (enum cli_option_id id = 1; id < CLI_OPTION_COUNT; id++)
         if (cli_options[id].spelling[1] == '-')
             typo_consider(&typo, cli_options[id].spelling + 2, cli_options[id].spelling);

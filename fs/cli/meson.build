@@ -10,7 +10,6 @@ cli_parse_sources = files(
   'parse/when.c',
   )
 cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources + cli_parse_sources + files(
-  'cli.c',
   'cmd/change.c',
   'cmd/check.c',
   'cmd/check_versions.c',
@@ -19,6 +18,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'cmd/clock.c',
   'cmd/cluster.c',
   'cmd/config.c',
+  'cmd/config_history.c',
   'cmd/diff.c',
   'cmd/diff_list.c',
   'cmd/diff_print.c',

@@ -23,9 +23,9 @@ refuse(struct cli *cli, const struct path_argument *path, int status, const char
     va_end(args);
     if (size < 0)
         base_out_of_memory(strlen(format));
-    cli_say("%s: %s", quote_name(path->typed), why);
+    client_say("%s: %s", quote_name(path->typed), why);
     free(why);
-    cli->exit_status = status;
+    cli->client.exit_status = status;
     return false;
 }
 
@@ -70,9 +70,9 @@ static void select_cluster(struct cli *cli, struct path_argument *path)
 {
     const char *secret_file = path->identity.secret_file;
     bool has_default = access(SECRET_FILE, R_OK) == 0;
-    path->selects_node = cli->node == cli_node;
+    path->selects_node = cli->client.node == client_default_node;
     if (path->selects_node)
-        cli->node = path->identity.node;
+        cli->client.node = path->identity.node;
     if (cli->secret_file != NULL || secret_file == NULL)
         return;
     if (secret_file[0] == '\0')
@@ -168,10 +168,10 @@ static bool take_snapshot(struct cli *cli, const struct command *command,
         return refuse(cli, path, EXIT_USAGE,
                       "%s does not work inside a snapshot; the current file's key is \"%s\"",
                       command->name, quote_escaped(slice_str(path->key)));
-    if (cli->live || (cli->at != NULL && strcmp(cli->at, path->snapshot) != 0))
+    if (cli->live || (cli->client.at != NULL && strcmp(cli->client.at, path->snapshot) != 0))
         return refuse(cli, path, EXIT_USAGE, "this path already selects the snapshot %s; omit %s",
                       quote_name(path->snapshot), cli->live ? "--live" : "--at");
-    cli->at = path->snapshot;
+    cli->client.at = path->snapshot;
     return true;
 }
 
@@ -210,13 +210,13 @@ bool path_argument_use_default_mount(struct cli *cli, const char *alternative, u
                                      struct path_argument *path)
 {
     /* A script that waits for this machine's node must not get the answer of some mount. */
-    int found = default_mount_find(cli_machine_has_node(), alternative, timeout_ms, &path->local,
+    int found = default_mount_find(client_machine_has_node(), alternative, timeout_ms, &path->local,
                                    &path->identity);
     if (found < 0)
-        cli->exit_status = EXIT_NO_QUORUM;
+        cli->client.exit_status = EXIT_NO_QUORUM;
     if (found > 0) {
         path->typed = path->typed ? path->typed : path->local.mount->point; /* for messages */
-        cli->node = cli_node;
+        cli->client.node = client_default_node;
         select_cluster(cli, path);
     }
     return found >= 0;
@@ -236,7 +236,7 @@ bool path_argument_check_cluster(struct cli *cli, const struct path_argument *pa
 {
     if (path->local.mount == NULL)
         return true;
-    json_t *report = cli_report(cli, "status", "");
+    json_t *report = client_report(&cli->client, "status", "");
     if (report == NULL)
         return false;
     const char *cluster = json_string_value(json_object_get(report, "cluster"));
@@ -244,10 +244,11 @@ bool path_argument_check_cluster(struct cli *cli, const struct path_argument *pa
     bool ready = !json_is_false(json_object_get(report, "ready"));
     json_decref(report);
     if (!same && !ready)
-        return refuse(cli, path, EXIT_NO_QUORUM, "the node %s is not in a cluster yet", cli->node);
+        return refuse(cli, path, EXIT_NO_QUORUM, "the node %s is not in a cluster yet",
+                      cli->client.node);
     return same ||
            refuse(cli, path, EXIT_USAGE, "the mount at %s belongs to another cluster than %s; %s",
-                  quote_name(path->local.mount->point), cli->node,
+                  quote_name(path->local.mount->point), cli->client.node,
                   path->selects_node ? "name a node of the mount's cluster with --node"
                                      : "omit --node to use the mount's cluster");
 }
@@ -256,13 +257,13 @@ bool path_argument_check_cluster(struct cli *cli, const struct path_argument *pa
 static int exists(struct cli *cli, const char *key, uint64_t at_us, struct stat *ret_attr)
 {
     struct lookup found;
-    uint64_t selected_us = remote_at_us(cli->remote);
-    remote_be_at(cli->remote, at_us);
-    lookup_run(cli, LOOKUP_ENTRY, key, &found);
-    remote_be_at(cli->remote, selected_us);
+    uint64_t selected_us = remote_at_us(cli->client.remote);
+    remote_be_at(cli->client.remote, at_us);
+    lookup_run(&cli->client, LOOKUP_ENTRY, key, &found);
+    remote_be_at(cli->client.remote, selected_us);
     int result = found.error == 0 ? 1 : lookup_is_absent(&found) ? 0 : -1;
     if (result < 0)
-        lookup_fail(cli, key, &found);
+        lookup_fail(&cli->client, key, &found);
     *ret_attr = found.attr;
     lookup_free(&found);
     return result;
@@ -288,8 +289,8 @@ static bool check_first(struct cli *cli, const struct path_argument *path)
 {
     struct stat attr;
     int found = exists(cli, path->first, 0, &attr);
-    if (found == 0 && remote_is_past(cli->remote))
-        found = exists(cli, path->first, remote_at_us(cli->remote), &attr);
+    if (found == 0 && remote_is_past(cli->client.remote))
+        found = exists(cli, path->first, remote_at_us(cli->client.remote), &attr);
     if (found != 0)
         return found > 0;
     return refuse(cli, path, EXIT_USAGE,

@@ -1,7 +1,7 @@
 /* Turns the path argument of a command into a normalized key before the command runs, so that no
  * command has rules of its own. toystore(1), PATHS, states the rules.
  *
- * Every function that returns false has printed the cause and set cli->exit_status. */
+ * Every function that returns false has printed the cause and set cli->client.exit_status. */
 #ifndef TOYSTORE_CLI_PATH_ARGUMENT_H
 #define TOYSTORE_CLI_PATH_ARGUMENT_H
 
@@ -26,8 +26,8 @@ struct path_argument {
 };
 
 /* Replaces the command's path argument in `cli` by its key, without contacting a node. For a path
- * in a mount it may also set cli->node, cli->secret_file and cli->at. The caller frees *ret
- * whatever the result. */
+ * in a mount it may also set cli->client.node, cli->secret_file and cli->client.at. The caller
+ * frees *ret whatever the result. */
 bool path_argument_resolve(struct cli *cli, const struct command *command,
                            struct path_argument *ret);
 /* For a command whose path is in no mount: selects the node and secret file of this machine's mount

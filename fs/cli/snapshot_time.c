@@ -9,40 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-int snapshots_print_failure(enum toystore_status status, const char *text)
-{
-    cli_say("cannot list the snapshots: %s; see toystore status",
-            status == TOYSTORE_OK ? "the node's reply is malformed"
-            : text && text[0]     ? text
-                                  : toystore_status_meaning(status));
-    return EXIT_NO_QUORUM;
-}
-
-json_t *snapshots_fetch(struct cli *cli)
-{
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *text = NULL;
-    bool alive = remote_report(cli->remote, "moments", slice_str(""), &status, &text);
-    json_t *report = alive && status == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
-    if (!alive) {
-        cli->exit_status = cli_finish(cli, false);
-    } else if (status == TOYSTORE_INVALID || status == TOYSTORE_NOT_FOUND ||
-               status == TOYSTORE_NO_METHOD) {
-        cli->exit_status =
-            cli_complain(cli->node, "this node does not support snapshots; it may need an upgrade");
-    } else if (report == NULL) {
-        cli->exit_status = snapshots_print_failure(status, text);
-    } else if (!json_is_true(json_object_get(report, "history"))) {
-        fputs("toystore: snapshots are off; turn them on with toystore config history on\n",
-              stderr);
-        cli->exit_status = EXIT_NO;
-        json_decref(report);
-        report = NULL;
-    }
-    free(text);
-    return report;
-}
-
 void snapshots_print_none(void)
 {
     fputs("toystore: there are no snapshots at present; toystore snapshot NAME creates one\n",
@@ -96,19 +62,19 @@ static const json_t *find_by_time(const json_t *report, const char *word, struct
             after = snapshot;
     }
     if (before != NULL && when.kind != WHEN_EXACT)
-        cli_say("as of %s UTC", time_of(before));
+        client_say("as of %s UTC", time_of(before));
     if (before != NULL && (when.kind != WHEN_EXACT || us_of(before) == us))
         return before;
 
     if (before == NULL && after == NULL)
         snapshots_print_none();
     else if (before == NULL)
-        cli_say("%s: no snapshot is that old; the oldest is %s UTC", word, time_of(after));
+        client_say("%s: no snapshot is that old; the oldest is %s UTC", word, time_of(after));
     else
-        cli_say("%s: no snapshot has exactly this time; the nearest %s %s%s%s UTC. "
-                "Append Z or another zone to select the last one before it",
-                word, after ? "are" : "is", time_of(before), after ? " and " : "",
-                after ? time_of(after) : "");
+        client_say("%s: no snapshot has exactly this time; the nearest %s %s%s%s UTC. "
+                   "Append Z or another zone to select the last one before it",
+                   word, after ? "are" : "is", time_of(before), after ? " and " : "",
+                   after ? time_of(after) : "");
     return NULL;
 }
 
@@ -123,11 +89,11 @@ static const json_t *moment_select(const json_t *report, const char *word)
     if (why == NULL)
         return find_by_time(report, word, when);
     if (isdigit((unsigned char)word[0])) /* no name begins with a digit */
-        cli_say("invalid time \"%s\": %s", quote_escaped(slice_str(word)), why);
+        client_say("invalid time \"%s\": %s", quote_escaped(slice_str(word)), why);
     else
-        cli_say("no such snapshot: \"%s\"; use a name from toystore history, a time such "
-                "as 2026-12-24T13:05Z, or an age such as 2h",
-                quote_escaped(slice_str(word)));
+        client_say("no such snapshot: \"%s\"; use a name from toystore history, a time such "
+                   "as 2026-12-24T13:05Z, or an age such as 2h",
+                   quote_escaped(slice_str(word)));
     return NULL;
 }
 
@@ -135,7 +101,7 @@ static const json_t *moment_select(const json_t *report, const char *word)
  * Returns the time of that snapshot from the stored settings, or 0 if there is none. */
 static uint64_t find_stored(struct cli *cli, const char *word)
 {
-    struct stored_settings *stored = settings_fetch(cli);
+    struct stored_settings *stored = settings_fetch(&cli->client);
     const struct snapshot_name *name = stored ? history_find_name(&stored->settings, word) : NULL;
     const struct snapshot *found = name ? history_find_at(&stored->settings, name->at_us) : NULL;
     uint64_t time_us = found != NULL && found->state == SNAPSHOT_SEALED ? found->time_us : 0;
@@ -148,7 +114,7 @@ bool snapshot_may_be_meant(struct cli *cli, const char *word)
     struct when when;
     if (when_parse(word, &when) == NULL)
         return true;
-    json_t *report = snapshots_fetch(cli);
+    json_t *report = snapshots_fetch(&cli->client);
     bool is_listed = find_listed(json_object_get(report, "moments"), word) != NULL;
     json_decref(report);
     return is_listed;
@@ -158,13 +124,13 @@ bool snapshot_switch_to(struct cli *cli, const char *word)
 {
     uint64_t stored_us = quote_is_utf8(slice_str(word)) ? 0 : find_stored(cli, word);
     if (stored_us != 0)
-        return snapshot_hold_and_switch(cli, stored_us);
-    json_t *report = snapshots_fetch(cli);
+        return snapshot_hold_and_switch(&cli->client, stored_us);
+    json_t *report = snapshots_fetch(&cli->client);
     if (report == NULL)
         return false;
     const json_t *found = moment_select(report, word);
     uint64_t time_us = (uint64_t)us_of(found);
-    cli->exit_status = found ? EXIT_DONE : EXIT_NO;
+    cli->client.exit_status = found ? EXIT_DONE : EXIT_NO;
     json_decref(report);
-    return time_us != 0 && snapshot_hold_and_switch(cli, time_us);
+    return time_us != 0 && snapshot_hold_and_switch(&cli->client, time_us);
 }

@@ -29,22 +29,22 @@ static int explain_no_connection(const struct cli *cli, const struct command *co
                                  const struct path_argument *path, bool has_secret,
                                  const char *error)
 {
-    if (cli->node == cli_node && command->changes_this_node && !remote_refused() &&
-        !cli_machine_has_node()) {
-        cli_say("%s: no node answers at %s, and this machine has no storage node; name one with "
+    if (cli->client.node == client_default_node && command->changes_this_node && !remote_refused() &&
+        !client_machine_has_node()) {
+        client_say("%s: no node answers at %s, and this machine has no storage node; name one with "
                 "--node. A mount needs no %s, because it stores nothing",
-                command->name, cli->node, command->name);
+                command->name, cli->client.node, command->name);
         return EXIT_NO_QUORUM;
     }
-    cli_complain("no connection", error);
+    client_complain("no connection", error);
     if (!has_secret && !cli->without_secret && access(SECRET_FILE, R_OK) != 0 && errno == EACCES)
-        cli_complain(SECRET_FILE, "permission denied; if the cluster has a secret, run as a user "
+        client_complain(SECRET_FILE, "permission denied; if the cluster has a secret, run as a user "
                                   "who can read this file, or give --secret-file");
     if (path->selects_node)
-        cli_complain(path->typed, "that is the address of this mount's node; you can name another "
+        client_complain(path->typed, "that is the address of this mount's node; you can name another "
                                   "node of its cluster with --node");
     if (command->offline)
-        cli_say("%s: only a node can check this path; the key %s needs none",
+        client_say("%s: only a node can check this path; the key %s needs none",
                 quote_name(path->typed), quote_shell(path->key));
     return EXIT_NO_QUORUM;
 }
@@ -57,7 +57,7 @@ static bool use_guard(const struct cli *cli, struct guard **guard)
     *guard = NULL;
     bool found = find_guard(cli, guard, error, sizeof error);
     if (!found)
-        cli_say("%s", error);
+        client_say("%s", error);
     remote_guard(*guard);
     return found;
 }
@@ -71,7 +71,7 @@ static unsigned mount_timeout_ms(bool has_deadline)
     return (unsigned)min_u64(max_u64(left_ms, MOUNT_TIMEOUT_MIN_MS), LOCAL_CALL_TIMEOUT_MS);
 }
 
-/* Sets cli->remote, or returns an exit status. If no node answers on this machine, a mount may stand
+/* Sets cli->client.remote, or returns an exit status. If no node answers on this machine, a mount may stand
  * in for it. The caller frees *guard. */
 static int connect_to_node(struct cli *cli, const struct command *command,
                            struct path_argument *path, struct guard **guard)
@@ -84,19 +84,19 @@ static int connect_to_node(struct cli *cli, const struct command *command,
         remote_give_up_after(cli->change.wait_s * 1000);
         waiting_for("the cluster to become healthy");
     }
-    if (cli->node == cli_node && !command->changes_this_node) {
-        cli->remote = cli_connect_once(cli, error, sizeof error);
-        if (cli->remote != NULL)
+    if (cli->client.node == client_default_node && !command->changes_this_node) {
+        cli->client.remote = client_connect_once(&cli->client, error, sizeof error);
+        if (cli->client.remote != NULL)
             return EXIT_DONE;
         if (!remote_refused() &&
             !path_argument_use_default_mount(cli, "name a node with --node",
                                              mount_timeout_ms(has_deadline), path))
-            return cli->exit_status;
+            return cli->client.exit_status;
         if (path->selects_node && !use_guard(cli, guard))
             return EXIT_USAGE;
     }
-    cli->remote = cli_connect(cli, error, sizeof error);
-    return cli->remote != NULL ? EXIT_DONE
+    cli->client.remote = client_connect(&cli->client, error, sizeof error);
+    return cli->client.remote != NULL ? EXIT_DONE
                                : explain_no_connection(cli, command, path, *guard != NULL, error);
 }
 
@@ -109,17 +109,17 @@ static int run_connected(struct cli *cli, const struct command *command, struct 
         return status;
     }
     if (cli->strict)
-        remote_be_strict(cli->remote);
+        remote_be_strict(cli->client.remote);
     bool checked = path_argument_check_cluster(cli, path) &&
-                   (cli->at == NULL || snapshot_switch_to(cli, cli->at)) &&
+                   (cli->client.at == NULL || snapshot_switch_to(cli, cli->client.at)) &&
                    path_argument_check_store(cli, path);
-    struct command_leftovers *leftovers = command_leftovers_begin(cli->remote);
-    if (checked && cli->at == NULL && (command->run == run_check || command->run == run_repair))
+    struct command_leftovers *leftovers = command_leftovers_begin(cli->client.remote);
+    if (checked && cli->client.at == NULL && (command->run == run_check || command->run == run_repair))
         command_leftovers_sweep(leftovers,
-                                cli->remote); /* or deleted files would count as damage */
-    status = checked ? command->run(cli) : cli->exit_status;
+                                cli->client.remote); /* or deleted files would count as damage */
+    status = checked ? command->run(cli) : cli->client.exit_status;
     command_leftovers_end(leftovers);
-    remote_close(cli->remote);
+    remote_close(cli->client.remote);
     guard_free(guard);
     return status;
 }
@@ -135,12 +135,15 @@ static int run(struct cli *cli, const struct command *command)
 {
     struct path_argument path;
     int status;
-    if (!path_argument_resolve(cli, command, &path))
-        status = cli->exit_status;
+    bool is_resolved = path_argument_resolve(cli, command, &path);
+    cli->client.command = cli->argv[0];
+    cli->client.subject = cli->argv[cli->argc > 1];
+    if (!is_resolved)
+        status = cli->client.exit_status;
     else if (needs_secret_of_mount(cli, command) &&
              !path_argument_use_default_mount(cli, "name the secret with --secret-file",
                                               LOCAL_CALL_TIMEOUT_MS, &path))
-        status = cli->exit_status;
+        status = cli->client.exit_status;
     else if (command_is_offline(cli, command) && !path_argument_needs_node(&path))
         status = command->run(cli);
     else
@@ -151,8 +154,8 @@ static int run(struct cli *cli, const struct command *command)
 
 int main(int argc, char **argv)
 {
-    struct cli cli = {.node = cli_node};
+    struct cli cli = {.client.node = client_default_node};
     output_begin();
     const struct command *command = command_parse(&cli, argc, argv);
-    return output_end("toystore", command != NULL ? run(&cli, command) : cli.exit_status);
+    return output_end("toystore", command != NULL ? run(&cli, command) : cli.client.exit_status);
 }

@@ -1,7 +1,7 @@
 /* change_log: see change_log.h. */
 #include "client/change_log.h"
 
-#include "cli/cli.h"
+#include "client/client.h"
 #include "wire/messages.h"
 
 #include <pwd.h>
@@ -62,9 +62,9 @@ static void warn(const struct logged_change *change, enum toystore_status status
               "an older release\n",
               stderr);
     else if (change->state == LOGGED_REFUSED)
-        cli_say("warning: toystore log will not list this change: %s",
-                status == TOYSTORE_BUSY ? "too many changes wait for it; see toystore status"
-                                        : toystore_status_meaning(status));
+        client_say("warning: toystore log will not list this change: %s",
+                   status == TOYSTORE_BUSY ? "too many changes wait for it; see toystore status"
+                                           : toystore_status_meaning(status));
     else if (status == TOYSTORE_TIMEOUT)
         fputs("toystore: warning: toystore log does not list this change yet, because its record "
               "cannot be written; the node keeps trying\n",

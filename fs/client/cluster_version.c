@@ -1,27 +1,27 @@
 /* See cluster_version.h. */
 #include "client/cluster_version.h"
 
-bool cluster_allows(struct cli *cli, enum protocol_allows feature)
+bool cluster_allows(struct store_client *client, enum protocol_allows feature)
 {
-    struct store_face face = remote_face(cli->remote);
+    struct store_face face = remote_face(client->remote);
     return face.protocol(face.arg) >= (unsigned)feature;
 }
 
 /* A node reports version 1 until it has created or joined a cluster. */
-bool cluster_version_is_known(struct cli *cli)
+bool cluster_version_is_known(struct store_client *client)
 {
-    struct store_face face = remote_face(cli->remote);
-    return face.protocol(face.arg) > 1 || cli_is_ready(cli);
+    struct store_face face = remote_face(client->remote);
+    return face.protocol(face.arg) > 1 || client_is_ready(client);
 }
 
-bool cluster_must_allow(struct cli *cli, enum protocol_allows feature, const char *what)
+bool cluster_must_allow(struct store_client *client, enum protocol_allows feature, const char *what)
 {
-    if (!cluster_version_is_known(cli))
+    if (!cluster_version_is_known(client))
         return false;
-    if (cluster_allows(cli, feature))
+    if (cluster_allows(client, feature))
         return true;
-    cli->exit_status =
-        cli_complain(what, "a member runs an older version of toystore; upgrade the members that "
-                           "toystore status -v lists under protocol_waits_for");
+    client->exit_status = client_complain(
+        what, "a member runs an older version of toystore; upgrade the members that "
+              "toystore status -v lists under protocol_waits_for");
     return false;
 }

@@ -1,5 +1,5 @@
 /* Connects to the node that the command line names, or else to this machine's service. */
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/waiting.h"
 #include "host.h"
 #include "options.h"
@@ -11,7 +11,7 @@
 #define SERVICE_FILE "/etc/toystore/toystored.conf"
 #define SERVICE_LINK "/etc/systemd/system/multi-user.target.wants/toystored.service"
 #define SERVICE_DATA "/var/lib/toystore/node"
-const char cli_node[] = "127.0.0.1:3001";
+const char client_default_node[] = "127.0.0.1:3001";
 enum { CONNECT_MS = 200, REFUSALS_SURE = 2 };
 
 /* Finds the address of this machine's service in the way that the node itself does. */
@@ -34,7 +34,7 @@ static bool find_service(char *ret_node, size_t size)
     return found;
 }
 
-bool cli_machine_has_node(void)
+bool client_machine_has_node(void)
 {
     struct toystore_config config;
     struct options_more more = {.file = access(SERVICE_FILE, R_OK) == 0 ? SERVICE_FILE : NULL};
@@ -50,14 +50,14 @@ bool cli_machine_has_node(void)
     return has_node;
 }
 
-struct remote *cli_connect_once(struct cli *cli, char *error, size_t error_size)
+struct remote *client_connect_once(struct store_client *client, char *error, size_t error_size)
 {
     static char service[300];
-    struct remote *remote = remote_open(cli->node, error, error_size);
-    if (remote == NULL && !remote_refused() && cli->node == cli_node &&
+    struct remote *remote = remote_open(client->node, error, error_size);
+    if (remote == NULL && !remote_refused() && client->node == client_default_node &&
         find_service(service, sizeof service)) {
-        cli->node = service;
-        remote = remote_open(cli->node, error, error_size);
+        client->node = service;
+        remote = remote_open(client->node, error, error_size);
     }
     return remote;
 }
@@ -65,14 +65,14 @@ struct remote *cli_connect_once(struct cli *cli, char *error, size_t error_size)
 /* Connects to the node, and returns the connection, or NULL with the cause in `error`. Retries
  * until the deadline of --wait, because the node may be starting. A refusal is final when it is
  * repeated: a node that is shutting down looks the same, but only once. */
-struct remote *cli_connect(struct cli *cli, char *error, size_t error_size)
+struct remote *client_connect(struct store_client *client, char *error, size_t error_size)
 {
-    struct remote *remote = cli_connect_once(cli, error, error_size);
+    struct remote *remote = client_connect_once(client, error, error_size);
     unsigned refusals = remote_refused();
     while (remote == NULL && refusals < REFUSALS_SURE && remote_left_ms() > 0) {
         waiting_because(error);
         waiting_sleep(CONNECT_MS);
-        remote = cli_connect_once(cli, error, error_size);
+        remote = client_connect_once(client, error, error_size);
         refusals = remote_refused() ? refusals + 1 : 0;
     }
     waiting_because("");

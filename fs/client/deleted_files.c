@@ -2,7 +2,7 @@
  * the record and its names again, so a file that has got a name meanwhile stays too. */
 #include "client/deleted_files.h"
 
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/loss_pending.h"
 #include "client/loss_record.h"
 #include "client/store_io.h"
@@ -96,7 +96,7 @@ bool deleted_files_finish(struct remote *remote, const struct check_report *repo
     if (count % CLEANUPS_AT_ONCE != 0)
         store_io_close(&io);
     if (count > 0)
-        cli_say("found %zu interrupted deletion%s to finish; checking again", count,
-                count == 1 ? "" : "s");
+        client_say("found %zu interrupted deletion%s to finish; checking again", count,
+                   count == 1 ? "" : "s");
     return count > 0;
 }

@@ -27,16 +27,16 @@ static void directory_on_record(void *arg, const struct toystore_result *result)
     lookup_take_error(&directory->lookup, &failure);
 }
 
-bool directory_find(struct cli *cli, const char *path, struct directory *ret)
+bool directory_find(struct store_client *client, const char *path, struct directory *ret)
 {
     *ret = (struct directory){0};
-    if (!lookup_run(cli, LOOKUP_TARGET, path, &ret->lookup))
+    if (!lookup_run(client, LOOKUP_TARGET, path, &ret->lookup))
         return false;
     if (ret->lookup.key[0] == '\0') /* the root has no id, and its prefix is empty */
         return true;
     struct toystore_request get = {
-        .type = TOYSTORE_GET, .key = cli_key(ret->lookup.key), .strict = 1};
-    if (!remote_call(cli->remote, &get, directory_on_record, ret)) {
+        .type = TOYSTORE_GET, .key = client_key(ret->lookup.key), .strict = 1};
+    if (!remote_call(client->remote, &get, directory_on_record, ret)) {
         ret->lookup.error = -EPIPE;
         ret->lookup.exit_status = EXIT_NO_QUORUM;
     }
@@ -55,17 +55,17 @@ void directory_free(struct directory *directory)
     buf_free(&directory->prefix);
 }
 
-bool directory_has_moved(struct cli *cli, const struct op_id *file, struct slice path,
+bool directory_has_moved(struct store_client *client, const struct op_id *file, struct slice path,
                          const char *setting)
 {
     struct directory directory;
     char *text = base_string(path);
-    bool found = directory_find(cli, text, &directory);
+    bool found = directory_find(client, text, &directory);
     bool moved = found ? !op_id_equal(&directory.file, file) : directory_is_gone(&directory);
     if (!found && !moved)
-        cli_say(
+        client_say(
             "%s: cannot check whether the %s is still at this path: %s", quote_name(text), setting,
-            directory.lookup.error == -EPIPE ? remote_error(cli->remote) : directory.lookup.why);
+            directory.lookup.error == -EPIPE ? remote_error(client->remote) : directory.lookup.why);
     directory_free(&directory);
     free(text);
     return moved;

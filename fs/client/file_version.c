@@ -45,15 +45,15 @@ static void on_answer(void *arg, const struct toystore_result *result)
     answer->has_tombstone_note = result->status == TOYSTORE_NOT_FOUND && result->version_count > 0;
 }
 
-static bool get(struct cli *cli, struct toystore_bytes key, uint64_t time_us, struct answer *answer,
-                struct file_version *ret)
+static bool get(struct store_client *client, struct toystore_bytes key, uint64_t time_us,
+                struct answer *answer, struct file_version *ret)
 {
     struct toystore_request request = {.type = TOYSTORE_GET, .key = key, .strict = 1};
-    remote_be_at(cli->remote, time_us);
-    bool alive = remote_call(cli->remote, &request, on_answer, answer);
-    remote_be_at(cli->remote, 0);
+    remote_be_at(client->remote, time_us);
+    bool alive = remote_call(client->remote, &request, on_answer, answer);
+    remote_be_at(client->remote, 0);
     if (!alive) {
-        cli->exit_status = cli_finish(cli, false);
+        client->exit_status = client_finish(client, false);
         return false;
     }
     switch (answer->status) {
@@ -71,17 +71,18 @@ static bool get(struct cli *cli, struct toystore_bytes key, uint64_t time_us, st
         ret->state = VERSION_EXPIRED;
         return true;
     default:
-        cli->exit_status = cli_complain(cli->argv[1], toystore_status_meaning(answer->status));
+        client->exit_status =
+            client_complain(client->subject, toystore_status_meaning(answer->status));
         return false;
     }
 }
 
-bool file_record_at(struct cli *cli, const struct op_id *file, uint64_t time_us,
+bool file_record_at(struct store_client *client, const struct op_id *file, uint64_t time_us,
                     struct file_version *ret)
 {
     char key[PART_KEY_SIZE_MAX];
     struct answer answer = {.file = op_to_public(*file)};
-    if (!get(cli, key_part(key, KEY_FILES, file, NULL), time_us, &answer, ret))
+    if (!get(client, key_part(key, KEY_FILES, file, NULL), time_us, &answer, ret))
         return false;
     ret->record_op = op_from_public(answer.version.op);
     ret->changed_us = answer.version.time_us;
@@ -93,7 +94,8 @@ bool file_record_at(struct cli *cli, const struct op_id *file, uint64_t time_us,
     return true;
 }
 
-bool file_piece_exists(struct cli *cli, const struct file_version *version, bool *ret_exists)
+bool file_piece_exists(struct store_client *client, const struct file_version *version,
+                       bool *ret_exists)
 {
     char key[PART_KEY_SIZE_MAX];
     struct op_id file = op_from_public(version->attributes.file);
@@ -101,25 +103,26 @@ bool file_piece_exists(struct cli *cli, const struct file_version *version, bool
     struct file_version piece = {.state = VERSION_ABSENT};
     struct answer answer = {0};
     bool known = version->piece.sequence == 0 ||
-                 get(cli, key_part(key, prefix, &file, &version->piece), 0, &answer, &piece);
+                 get(client, key_part(key, prefix, &file, &version->piece), 0, &answer, &piece);
     *ret_exists = piece.state != VERSION_ABSENT;
     return known;
 }
 
-bool file_version_at(struct cli *cli, const char *path, uint64_t time_us, struct file_version *ret)
+bool file_version_at(struct store_client *client, const char *path, uint64_t time_us,
+                     struct file_version *ret)
 {
     struct lookup lookup;
     struct answer answer = {.status = TOYSTORE_NOT_FOUND};
     *ret = (struct file_version){.state = VERSION_ABSENT};
-    remote_be_at(cli->remote, time_us);
-    bool found = lookup_run(cli, LOOKUP_KEY, path, &lookup);
-    remote_be_at(cli->remote, 0);
-    bool known = found ? get(cli, cli_key(lookup.key), time_us, &answer, ret)
+    remote_be_at(client->remote, time_us);
+    bool found = lookup_run(client, LOOKUP_KEY, path, &lookup);
+    remote_be_at(client->remote, 0);
+    bool known = found ? get(client, client_key(lookup.key), time_us, &answer, ret)
                        : lookup_is_absent(&lookup) || lookup.error == -ESTALE;
     if (!found && lookup.error == -ESTALE)
         ret->state = VERSION_EXPIRED;
     if (!found && !known)
-        lookup_fail(cli, path, &lookup);
+        lookup_fail(client, path, &lookup);
     lookup_free(&lookup);
     ret->name_op = op_from_public(ret->state == VERSION_PRESENT ? answer.version.op : answer.op);
     ret->renamed = answer.has_tombstone_note;
@@ -128,5 +131,5 @@ bool file_version_at(struct cli *cli, const char *path, uint64_t time_us, struct
     struct op_id file = op_from_public(answer.version.attributes.file);
     ret->kind = answer.version.kind;
     ret->attributes = answer.version.attributes;
-    return ret->kind != TOYSTORE_REFERENCE || file_record_at(cli, &file, time_us, ret);
+    return ret->kind != TOYSTORE_REFERENCE || file_record_at(client, &file, time_us, ret);
 }

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_CLIENT_FILE_VERSION_H
 
 #include "base/hash.h"
-#include "cli/cli.h"
+#include "client/client.h"
 #include "wire/types.h"
 
 struct file_version {
@@ -27,16 +27,14 @@ struct file_version {
 
 /* These read the version of a path, or of a file's record, in the snapshot at `time_us` (0: the
  * present) into *ret. Each returns false if the answer is unknown, after printing the cause and
- * setting cli->exit_status. The remote shows the present afterwards. */
-bool file_version_at(struct cli *cli, const char *path, uint64_t time_us, struct file_version *ret);
-bool file_record_at(struct cli *cli, const struct op_id *file, uint64_t time_us,
+ * setting client->exit_status. The remote shows the present afterwards. */
+bool file_version_at(struct store_client *client, const char *path, uint64_t time_us,
+                     struct file_version *ret);
+bool file_record_at(struct store_client *client, const struct op_id *file, uint64_t time_us,
                     struct file_version *ret);
 
 /* Sets *ret_exists to whether the store still has version->piece in the present. */
-bool file_piece_exists(struct cli *cli, const struct file_version *version, bool *ret_exists);
-
-/* Runs `toystore history --forget PATH`, which deletes old versions of the path from the snapshots.
- * Returns the exit status. */
-int run_forget(struct cli *cli);
+bool file_piece_exists(struct store_client *client, const struct file_version *version,
+                       bool *ret_exists);
 
 #endif

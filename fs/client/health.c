@@ -3,7 +3,7 @@
 #include "client/health.h"
 
 #include "base/hash.h"
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/loss_record.h"
 #include "client/waiting.h"
 #include "verdict/fields.h"
@@ -180,7 +180,7 @@ void health_print_warnings(const struct health *health, enum health_warnings whi
                                              field_text(warning, "line"));
             if (!repeats && field_is_true(warning, "advisory") == advisory_in_pass[pass] &&
                 (which == ALL_WARNINGS || !is_condition(&health->verdict, warning)))
-                cli_say("%s", field_text(warning, "line"));
+                client_say("%s", field_text(warning, "line"));
         }
 }
 

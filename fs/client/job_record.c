@@ -44,20 +44,20 @@ static bool apply_outcome(const struct job_end *end)
 }
 
 /* A malformed record is replaced. */
-static bool edit_record(struct cli *cli, void *arg, struct toystore_op *ret_version,
+static bool edit_record(struct store_client *client, void *arg, struct toystore_op *ret_version,
                         struct buf *ret_value)
 {
     struct job_end *end = arg;
     struct toystore_request get = {.type = TOYSTORE_GET,
-                                   .key = cli_key(KEY_JOB_FAILURES),
+                                   .key = client_key(KEY_JOB_FAILURES),
                                    .strict = 1,
                                    .deadline_ms = READ_DEADLINE_MS};
     end->failures = NULL;
-    bool is_read = remote_call(cli->remote, &get, end_on_read, end) && end->failures != NULL;
-    cli->exit_status = EXIT_DONE;
+    bool is_read = remote_call(client->remote, &get, end_on_read, end) && end->failures != NULL;
+    client->exit_status = EXIT_DONE;
     if (!is_read && end->outcome == JOB_FORGOTTEN)
-        cli->exit_status = cli_complain("the record of failed jobs",
-                                        "too few of its replicas answered; repeat the command");
+        client->exit_status = client_complain(
+            "the record of failed jobs", "too few of its replicas answered; repeat the command");
     if (!is_read)
         return false;
     bool changes = apply_outcome(end) || end->is_malformed;
@@ -71,28 +71,30 @@ static bool edit_record(struct cli *cli, void *arg, struct toystore_op *ret_vers
     return true;
 }
 
-int job_record_forget(struct cli *cli, const char *job)
+int job_record_forget(struct store_client *client, const char *job)
 {
     struct job_end end = {.outcome = JOB_FORGOTTEN, .failure = {.job = job}};
-    setting_update(cli, KEY_JOB_FAILURES, edit_record, &end);
-    return cli->exit_status;
+    setting_update(client, KEY_JOB_FAILURES, edit_record, &end);
+    return client->exit_status;
 }
 
-void job_record_end(const struct cli *cli, const char *job, const char *subject, int exit_status)
+void job_record_end(const struct store_client *client, const char *job, const char *subject,
+                    int exit_status)
 {
     char host[65] = "", error[400];
-    struct cli own = *cli;
+    struct store_client own = *client;
     struct job_end end = {
         .outcome = exit_status == EXIT_DONE ? JOB_SUCCEEDED : JOB_FAILED,
         .failure = {.job = job, .subject = subject, .host = host, .time_s = time(NULL)}};
-    if (*remote_error(cli->remote) != '\0')
+    if (*remote_error(client->remote) != '\0')
         return;
-    own.remote = remote_open_within(cli->node, PATIENCE_MS, error, sizeof error);
+    own.remote = remote_open_within(client->node, PATIENCE_MS, error, sizeof error);
     if (own.remote == NULL)
         return;
     gethostname(host, sizeof host - 1);
     if (exit_status != EXIT_DONE)
-        end.failure.reason = *cli_last_complaint() ? cli_last_complaint() : "its log has the cause";
+        end.failure.reason =
+            *client_last_complaint() ? client_last_complaint() : "its log has the cause";
     setting_update(&own, KEY_JOB_FAILURES, edit_record, &end);
     remote_close(own.remote);
 }

@@ -7,10 +7,10 @@
 
 enum { QUORUM_TIMEOUT_MS = 5000 };
 
-struct vfs *lookup_vfs_open(struct cli *cli)
+struct vfs *lookup_vfs_open(struct store_client *client)
 {
-    return vfs_new(&(struct vfs_config){.face = remote_face(cli->remote),
-                                        .snapshot = remote_is_past(cli->remote),
+    return vfs_new(&(struct vfs_config){.face = remote_face(client->remote),
+                                        .snapshot = remote_is_past(client->remote),
                                         .quotas = VFS_QUOTAS_COUNT,
                                         .timeout_ms = QUORUM_TIMEOUT_MS});
 }
@@ -20,11 +20,11 @@ static void lookup_on_vfs_freed(void *arg)
     *(bool *)arg = true;
 }
 
-void lookup_vfs_close(struct cli *cli, struct vfs *vfs)
+void lookup_vfs_close(struct store_client *client, struct vfs *vfs)
 {
     bool freed = false;
     vfs_free(vfs, lookup_on_vfs_freed, &freed);
-    remote_run(cli->remote, &freed); /* only directory times and cleanup depend on it */
+    remote_run(client->remote, &freed); /* only directory times and cleanup depend on it */
 }
 
 void lookup_take_error(struct lookup *lookup, const struct vfs_result *result)
@@ -45,8 +45,8 @@ void lookup_take_error(struct lookup *lookup, const struct vfs_result *result)
     };
     const char *why = result->error < 0 ? result->why : "";
     lookup->error = result->error;
-    lookup->exit_status = result->status != TOYSTORE_OK ? cli_exit_of(result->status)
-                                                        : cli_exit_of_errno(result->error);
+    lookup->exit_status = result->status != TOYSTORE_OK ? client_exit_of(result->status)
+                                                        : client_exit_of_errno(result->error);
     for (size_t i = 0; i < ARRAY_COUNT(refusals) && result->status == TOYSTORE_OK; i++) {
         if (refusals[i].error == result->error) {
             lookup->exit_status = EXIT_NO;
@@ -80,19 +80,20 @@ static void lookup_on_result(void *arg, const struct vfs_result *result)
         lookup->prefix = base_string(vfs_node_prefix(result->node));
 }
 
-bool lookup_run(struct cli *cli, enum lookup_kind kind, const char *path, struct lookup *ret)
+bool lookup_run(struct store_client *client, enum lookup_kind kind, const char *path,
+                struct lookup *ret)
 {
     struct lookup_call call = {.kind = kind, .lookup = ret};
     bool follows_last = kind == LOOKUP_TARGET || kind == LOOKUP_DIRECTORY;
     struct vfs_path where = {.text = path, .flags = follows_last ? VFS_FOLLOW : VFS_FOLLOW_PARENTS};
-    struct vfs *vfs = lookup_vfs_open(cli);
+    struct vfs *vfs = lookup_vfs_open(client);
     *ret = (struct lookup){0};
     if (kind == LOOKUP_KEY || kind == LOOKUP_TARGET)
         vfs_resolve(vfs, where, lookup_on_result, &call);
     else
         vfs_stat(vfs, where, lookup_on_result, &call);
-    if (remote_run(cli->remote, &call.finished))
-        lookup_vfs_close(cli, vfs);
+    if (remote_run(client->remote, &call.finished))
+        lookup_vfs_close(client, vfs);
     else
         *ret = (struct lookup){.error = -EPIPE, .exit_status = EXIT_NO_QUORUM};
     return ret->error == 0;
@@ -103,17 +104,17 @@ bool lookup_is_absent(const struct lookup *lookup)
     return lookup->error == -ENOENT || lookup->error == -ENOTDIR;
 }
 
-int lookup_fail(struct cli *cli, const char *path, const struct lookup *lookup)
+int lookup_fail(struct store_client *client, const char *path, const struct lookup *lookup)
 {
     if (lookup->error == -EPIPE)
-        cli_finish(cli, false);
-    else if (lookup_is_absent(lookup) && cli->at != NULL)
-        cli_say("%s: %s in the snapshot (--at %s)", quote_name(path), lookup->why,
-                quote_name(cli->at));
+        client_finish(client, false);
+    else if (lookup_is_absent(lookup) && client->at != NULL)
+        client_say("%s: %s in the snapshot (--at %s)", quote_name(path), lookup->why,
+                   quote_name(client->at));
     else
-        cli_complain(path, lookup->why);
-    cli->exit_status = lookup->exit_status;
-    return cli->exit_status;
+        client_complain(path, lookup->why);
+    client->exit_status = lookup->exit_status;
+    return client->exit_status;
 }
 
 void lookup_free(struct lookup *lookup)

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_CLIENT_LOOKUP_H
 #define TOYSTORE_FS_CLIENT_LOOKUP_H
 
-#include "cli/cli.h"
+#include "client/client.h"
 #include "vfs/vfs.h"
 
 /* Each kind follows symbolic links before the last component. */
@@ -26,19 +26,20 @@ struct lookup {
 
 /* Resolves or stats `path`, a normalized key, as `kind` says, and waits for the result. Prints
  * nothing. The caller frees *ret whatever the result. */
-bool lookup_run(struct cli *cli, enum lookup_kind kind, const char *path, struct lookup *ret);
+bool lookup_run(struct store_client *client, enum lookup_kind kind, const char *path,
+                struct lookup *ret);
 /* Returns true if the lookup failed because a quorum confirmed that the path does not exist. Any
  * other failure leaves that unknown. */
 bool lookup_is_absent(const struct lookup *lookup);
-/* Prints the failure, and sets and returns cli->exit_status. */
-int lookup_fail(struct cli *cli, const char *path, const struct lookup *lookup);
+/* Prints the failure, and sets and returns client->exit_status. */
+int lookup_fail(struct store_client *client, const char *path, const struct lookup *lookup);
 void lookup_free(struct lookup *lookup);
 
 /* lookup_vfs_open() creates a vfs on the remote, for commands that make their own calls;
  * lookup_vfs_close() frees it and waits for its background work. After a lost connection calls are
  * still in progress, so the vfs must not be closed. */
-struct vfs *lookup_vfs_open(struct cli *cli);
-void lookup_vfs_close(struct cli *cli, struct vfs *vfs);
+struct vfs *lookup_vfs_open(struct store_client *client);
+void lookup_vfs_close(struct store_client *client, struct vfs *vfs);
 /* Translates the result of a vfs call into the lookup's `error`, `exit_status` and message
  * `why`. */
 void lookup_take_error(struct lookup *lookup, const struct vfs_result *result);

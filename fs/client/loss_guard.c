@@ -12,7 +12,7 @@
 enum { DEADLINE_MS = 10000, PENDING_WAIT_MS = 8000, PENDING_POLL_MS = 200, CLUSTER_TEXT_SIZE = 65 };
 
 struct guard_check {
-    struct cli *cli;
+    struct store_client *client;
     uint64_t at_us;     /* the snapshot that the caller reads */
     struct store_io io; /* of the current files */
     struct loss_list losses;
@@ -22,20 +22,20 @@ struct guard_check {
 
 static const struct removals no_removals = {.directory = ""};
 
-static struct guard_check *check_begin(struct cli *cli)
+static struct guard_check *check_begin(struct store_client *client)
 {
     struct guard_check *check = base_alloc(sizeof *check);
-    check->cli = cli;
-    check->at_us = remote_at_us(cli->remote);
-    remote_be_at(cli->remote, 0);
-    store_io_open(&check->io, cli->remote);
+    check->client = client;
+    check->at_us = remote_at_us(client->remote);
+    remote_be_at(client->remote, 0);
+    store_io_open(&check->io, client->remote);
     return check;
 }
 
 static void check_end(struct guard_check *check)
 {
     store_io_close(&check->io);
-    remote_be_at(check->cli->remote, check->at_us);
+    remote_be_at(check->client->remote, check->at_us);
     loss_list_clear(&check->losses);
     free(check);
 }
@@ -56,7 +56,8 @@ static enum path_state probe_path(void *arg, const char *path)
 
 static enum toystore_status find_loss(struct guard_check *check, const struct removals *removals)
 {
-    enum toystore_status status = loss_record_read(check->cli->remote, DEADLINE_MS, &check->losses);
+    enum toystore_status status =
+        loss_record_read(check->client->remote, DEADLINE_MS, &check->losses);
     for (size_t i = check->losses.count; status == TOYSTORE_OK && !check->found && i-- > 0;) {
         const struct loss *loss = &check->losses.items[i];
         if (loss_is_unnamed(loss) ||
@@ -68,9 +69,9 @@ static enum toystore_status find_loss(struct guard_check *check, const struct re
 
 static int refuse_unchecked(const char *copy, const char *failure, const char *cause)
 {
-    cli_say("refused: %s, so the %s could take lost files for deleted ones%s%s; see "
-            "toystore status, and try again",
-            failure, copy, *cause != '\0' ? ": " : "", cause);
+    client_say("refused: %s, so the %s could take lost files for deleted ones%s%s; see "
+               "toystore status, and try again",
+               failure, copy, *cause != '\0' ? ": " : "", cause);
     return EXIT_NO_QUORUM;
 }
 
@@ -78,7 +79,7 @@ static int check_record(struct guard_check *check, const char *copy,
                         const struct removals *removals)
 {
     enum toystore_status status = find_loss(check, removals);
-    const char *error = remote_error(check->cli->remote);
+    const char *error = remote_error(check->client->remote);
     if (status != TOYSTORE_OK)
         return refuse_unchecked(
             copy, "cannot read the record of losses",
@@ -86,23 +87,23 @@ static int check_record(struct guard_check *check, const char *copy,
     if (check->found == NULL)
         return EXIT_DONE;
     unsigned long long number = check->found->number;
-    cli_say("refused: loss %llu of this cluster %s%s, so the %s would take lost files "
-            "for deleted ones, and may have their only copies. See toystore losses, restore the "
-            "missing files from the %s first, and then run: toystore losses --acknowledge %llu",
-            number,
-            check->path != NULL             ? "names "
-            : check->found->paths.size == 0 ? "names no files"
-                                            : "names only some of its files",
-            check->path != NULL ? quote_name(check->path) : "", copy, copy, number);
+    client_say("refused: loss %llu of this cluster %s%s, so the %s would take lost files "
+               "for deleted ones, and may have their only copies. See toystore losses, restore the "
+               "missing files from the %s first, and then run: toystore losses --acknowledge %llu",
+               number,
+               check->path != NULL             ? "names "
+               : check->found->paths.size == 0 ? "names no files"
+                                               : "names only some of its files",
+               check->path != NULL ? quote_name(check->path) : "", copy, copy, number);
     return EXIT_NO;
 }
 
 static int deliver_spooled(struct guard_check *check, const char *copy)
 {
     char cluster[CLUSTER_TEXT_SIZE];
-    if (!cli_cluster_id(check->cli, cluster, sizeof cluster))
-        return check->cli->exit_status;
-    loss_record_deliver(check->cli->remote, DEADLINE_MS, cluster, &check->losses);
+    if (!client_cluster_id(check->client, cluster, sizeof cluster))
+        return check->client->exit_status;
+    loss_record_deliver(check->client->remote, DEADLINE_MS, cluster, &check->losses);
     return check->losses.count == 0
                ? EXIT_DONE
                : refuse_unchecked(copy, "cannot record a loss that waits on this machine", "");
@@ -115,25 +116,26 @@ static int wait_for_members(struct guard_check *check, const char *copy,
     enum pending_state tolerated = removals_are_empty(removals) ? PENDING_POSSIBLE : PENDING_NONE;
     uint64_t until_ms = store_io_now_ms(&check->io) + PENDING_WAIT_MS;
     char cause[PENDING_TEXT_SIZE];
-    while (loss_pending_ask(check->cli->remote, cause) > tolerated) {
-        if (*remote_error(check->cli->remote) != '\0' || store_io_now_ms(&check->io) >= until_ms)
-            return refuse_unchecked(copy, cause, remote_error(check->cli->remote));
+    while (loss_pending_ask(check->client->remote, cause) > tolerated) {
+        if (*remote_error(check->client->remote) != '\0' || store_io_now_ms(&check->io) >= until_ms)
+            return refuse_unchecked(copy, cause, remote_error(check->client->remote));
         store_io_sleep(&check->io, PENDING_POLL_MS);
     }
     return EXIT_DONE;
 }
 
-int loss_guard_check(struct cli *cli, const char *copy)
+int loss_guard_check(struct store_client *client, const char *copy)
 {
-    struct guard_check *check = check_begin(cli);
+    struct guard_check *check = check_begin(client);
     int status = check_record(check, copy, &no_removals);
     check_end(check);
     return status;
 }
 
-int loss_guard_check_removals(struct cli *cli, const char *copy, const struct removals *removals)
+int loss_guard_check_removals(struct store_client *client, const char *copy,
+                              const struct removals *removals)
 {
-    struct guard_check *check = check_begin(cli);
+    struct guard_check *check = check_begin(client);
     int status = deliver_spooled(check, copy);
     if (status == EXIT_DONE)
         status = wait_for_members(check, copy, removals);
@@ -146,15 +148,15 @@ int loss_guard_check_removals(struct cli *cli, const char *copy, const struct re
 static int read_acknowledged(struct guard_check *check, const char *copy)
 {
     enum toystore_status status =
-        loss_record_read_acknowledged(check->cli->remote, DEADLINE_MS, &check->losses);
+        loss_record_read_acknowledged(check->client->remote, DEADLINE_MS, &check->losses);
     return status == TOYSTORE_OK ? EXIT_DONE
                                  : refuse_unchecked(copy, "cannot read the record of losses",
                                                     toystore_status_meaning(status));
 }
 
-int loss_guard_last_acknowledged(struct cli *cli, const char *copy, uint64_t *ret_id)
+int loss_guard_last_acknowledged(struct store_client *client, const char *copy, uint64_t *ret_id)
 {
-    struct guard_check *check = check_begin(cli);
+    struct guard_check *check = check_begin(client);
     int status = read_acknowledged(check, copy);
     *ret_id = check->losses.count > 0 ? check->losses.items[check->losses.count - 1].id : 0;
     check_end(check);
@@ -162,10 +164,10 @@ int loss_guard_last_acknowledged(struct cli *cli, const char *copy, uint64_t *re
 }
 
 /* If the list no longer has the loss `id`, all of its losses count. */
-int loss_guard_check_acknowledged(struct cli *cli, const char *copy, uint64_t id,
+int loss_guard_check_acknowledged(struct store_client *client, const char *copy, uint64_t id,
                                   const struct removals *removals, bool *ret_may_explain)
 {
-    struct guard_check *check = check_begin(cli);
+    struct guard_check *check = check_begin(client);
     int status = read_acknowledged(check, copy);
     *ret_may_explain = false;
     for (size_t i = check->losses.count; i-- > 0 && check->losses.items[i].id != id;)
@@ -175,9 +177,10 @@ int loss_guard_check_acknowledged(struct cli *cli, const char *copy, uint64_t id
     return status;
 }
 
-int loss_guard_check_outdated(struct cli *cli, const char *copy, uint64_t id, bool *ret_is_outdated)
+int loss_guard_check_outdated(struct store_client *client, const char *copy, uint64_t id,
+                              bool *ret_is_outdated)
 {
-    struct guard_check *check = check_begin(cli);
+    struct guard_check *check = check_begin(client);
     int status = read_acknowledged(check, copy);
     *ret_is_outdated = false;
     for (size_t i = check->losses.count; i-- > 0 && check->losses.items[i].id != id;)
@@ -186,10 +189,10 @@ int loss_guard_check_outdated(struct cli *cli, const char *copy, uint64_t id, bo
     return status;
 }
 
-enum toystore_status loss_guard_find(struct cli *cli, const struct removals *removals,
+enum toystore_status loss_guard_find(struct store_client *client, const struct removals *removals,
                                      unsigned long long *ret_number)
 {
-    struct guard_check *check = check_begin(cli);
+    struct guard_check *check = check_begin(client);
     enum toystore_status status = find_loss(check, removals);
     *ret_number = check->found != NULL ? check->found->number : 0;
     check_end(check);

@@ -11,29 +11,30 @@
 #ifndef TOYSTORE_FS_CLIENT_LOSS_GUARD_H
 #define TOYSTORE_FS_CLIENT_LOSS_GUARD_H
 
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/loss_match.h"
 
 /* Checks only that the current record of losses has no loss without paths. */
-int loss_guard_check(struct cli *cli, const char *copy);
+int loss_guard_check(struct store_client *client, const char *copy);
 /* Checks all losses. Call it after listing the files, and before passing on the first change. It
  * delivers the losses that wait on this machine, and waits a few seconds for those of members. */
-int loss_guard_check_removals(struct cli *cli, const char *copy, const struct removals *removals);
+int loss_guard_check_removals(struct store_client *client, const char *copy,
+                              const struct removals *removals);
 
 /* Sets *ret_id to the id of the loss that was acknowledged last, or to 0 if there is none. */
-int loss_guard_last_acknowledged(struct cli *cli, const char *copy, uint64_t *ret_id);
+int loss_guard_last_acknowledged(struct store_client *client, const char *copy, uint64_t *ret_id);
 /* Sets *ret_may_explain if a loss that was acknowledged after the loss `id` may be the cause of one
  * of the removals. Call it after loss_guard_check_removals(). */
-int loss_guard_check_acknowledged(struct cli *cli, const char *copy, uint64_t id,
+int loss_guard_check_acknowledged(struct store_client *client, const char *copy, uint64_t id,
                                   const struct removals *removals, bool *ret_may_explain);
 /* Sets *ret_is_outdated if a loss that was acknowledged after the loss `id` may have set any file
  * back. */
-int loss_guard_check_outdated(struct cli *cli, const char *copy, uint64_t id,
+int loss_guard_check_outdated(struct store_client *client, const char *copy, uint64_t id,
                               bool *ret_is_outdated);
 
 /* Reads the current record of losses, and prints nothing. With TOYSTORE_OK, *ret_number is the last
  * loss that has no paths or may explain one of the removals, or 0 if there is none. */
-enum toystore_status loss_guard_find(struct cli *cli, const struct removals *removals,
+enum toystore_status loss_guard_find(struct store_client *client, const struct removals *removals,
                                      unsigned long long *ret_number);
 
 #endif

@@ -67,12 +67,12 @@ static bool is_all_acknowledged(struct remote *remote)
     return is_empty;
 }
 
-void lost_files_read(struct cli *cli, struct lost_files *ret)
+void lost_files_read(struct store_client *client, struct lost_files *ret)
 {
-    struct remote *remote = cli->remote;
+    struct remote *remote = client->remote;
     uint64_t at_us = remote_at_us(remote);
     remote_be_at(remote, 0);
-    *ret = (struct lost_files){.cli = cli};
+    *ret = (struct lost_files){.client = client};
     ret->parts =
         submit_and_wait(remote, remote_face(remote), get_of(slice_str(KEY_LOST_PARTS))).value;
     ret->files =
@@ -90,7 +90,7 @@ void lost_files_free(struct lost_files *lost)
 
 bool lost_files_have_all(const struct lost_files *lost)
 {
-    struct remote *remote = lost->cli->remote;
+    struct remote *remote = lost->client->remote;
     uint64_t at_us = remote_at_us(remote);
     remote_be_at(remote, 0);
     bool have_all = lost->files.size > 0 && is_all_acknowledged(remote);

@@ -6,17 +6,17 @@
 #ifndef TOYSTORE_FS_CLIENT_LOST_FILES_H
 #define TOYSTORE_FS_CLIENT_LOST_FILES_H
 
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/store_io.h"
 
 struct lost_files {
-    struct cli *cli;
+    struct store_client *client;
     struct buf parts; /* see rules/lost_parts.h */
     struct buf files; /* see rules/reported_ids.h; empty while a loss is unacknowledged */
 };
 
 /* Reads the current lists. No call may be in progress. The caller frees *ret. */
-void lost_files_read(struct cli *cli, struct lost_files *ret);
+void lost_files_read(struct store_client *client, struct lost_files *ret);
 void lost_files_free(struct lost_files *lost);
 static inline bool lost_files_are_none(const struct lost_files *lost)
 {

@@ -10,25 +10,25 @@ static void setting_on_written(void *arg, const struct toystore_result *result)
     *(enum toystore_status *)arg = result->status;
 }
 
-bool setting_update(struct cli *cli, const char *key, setting_edit_fn *edit, void *arg)
+bool setting_update(struct store_client *client, const char *key, setting_edit_fn *edit, void *arg)
 {
-    return setting_update_logged(cli, NULL, key, edit, arg);
+    return setting_update_logged(client, NULL, key, edit, arg);
 }
 
-bool setting_update_logged(struct cli *cli, struct logged_change *logged, const char *key,
-                           setting_edit_fn *edit, void *arg)
+bool setting_update_logged(struct store_client *client, struct logged_change *logged,
+                           const char *key, setting_edit_fn *edit, void *arg)
 {
     enum toystore_status status = TOYSTORE_CONFLICT;
     for (unsigned tries = 0; status == TOYSTORE_CONFLICT && tries < SETTING_TRIES_MAX; tries++) {
         struct toystore_op version;
         struct buf value = {0};
-        if (!edit(cli, arg, &version, &value)) {
-            change_log_end(cli->remote, logged, EXIT_NO);
+        if (!edit(client, arg, &version, &value)) {
+            change_log_end(client->remote, logged, EXIT_NO);
             return false;
         }
-        change_log_begin(cli->remote, logged);
+        change_log_begin(client->remote, logged);
         struct toystore_request put = {.type = TOYSTORE_PUT,
-                                       .key = cli_key(key),
+                                       .key = client_key(key),
                                        .condition = TOYSTORE_IF_MATCH,
                                        .match = &version,
                                        .match_count = version.sequence != 0,
@@ -36,14 +36,15 @@ bool setting_update_logged(struct cli *cli, struct logged_change *logged, const 
                                        .durable = true,
                                        .kind = TOYSTORE_INTERNAL,
                                        .value = slice_to_public(buf_slice(&value))};
-        bool alive = remote_call(cli->remote, &put, setting_on_written, &status);
+        bool alive = remote_call(client->remote, &put, setting_on_written, &status);
         buf_free(&value);
         if (!alive) {
-            cli->exit_status = change_log_end(cli->remote, logged, cli_finish_put(cli, false));
+            client->exit_status =
+                change_log_end(client->remote, logged, client_finish_put(client, false));
             return false;
         }
     }
-    cli_explain(cli, status, NULL);
-    cli->exit_status = change_log_end(cli->remote, logged, cli_exit_of(status));
+    client_explain(client, status, NULL);
+    client->exit_status = change_log_end(client->remote, logged, client_exit_of(status));
     return status == TOYSTORE_OK;
 }

@@ -3,21 +3,21 @@
 #define TOYSTORE_FS_CLIENT_SETTING_H
 
 #include "base/buf.h"
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/change_log.h"
 
 /* Reads the record, and returns its version (zero: no record) and its encoded new value. Returns
- * false, after setting cli->exit_status, if nothing is to be written. */
-typedef bool setting_edit_fn(struct cli *cli, void *arg, struct toystore_op *ret_version,
-                             struct buf *ret_value);
+ * false, after setting client->exit_status, if nothing is to be written. */
+typedef bool setting_edit_fn(struct store_client *client, void *arg,
+                             struct toystore_op *ret_version, struct buf *ret_value);
 
 /* Calls `edit` and puts its value at `key`, durably and conditional on its version; repeats both
  * after a conflict. Returns true if the value was written. Prints the cause of a failure, and
- * always sets cli->exit_status. */
-bool setting_update(struct cli *cli, const char *key, setting_edit_fn *edit, void *arg);
+ * always sets client->exit_status. */
+bool setting_update(struct store_client *client, const char *key, setting_edit_fn *edit, void *arg);
 /* Like setting_update(), and adds `logged` to the log of administrative changes if there is a put.
  */
-bool setting_update_logged(struct cli *cli, struct logged_change *logged, const char *key,
-                           setting_edit_fn *edit, void *arg);
+bool setting_update_logged(struct store_client *client, struct logged_change *logged,
+                           const char *key, setting_edit_fn *edit, void *arg);
 
 #endif

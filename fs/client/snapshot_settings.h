@@ -1,9 +1,9 @@
 /* Reads and changes the cluster's history settings (PROTOCOL 12) from the command line. Functions
- * that fail print the cause and set cli->exit_status. */
+ * that fail print the cause and set client->exit_status. */
 #ifndef TOYSTORE_FS_CLIENT_SNAPSHOT_SETTINGS_H
 #define TOYSTORE_FS_CLIENT_SNAPSHOT_SETTINGS_H
 
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/change_log.h"
 #include "client/cluster_version.h"
 #include "rules/history_edit.h"
@@ -19,27 +19,19 @@ struct stored_settings {
 
 /* Reads the history settings with a quorum, together with the cluster's clocks. Returns them
  * malloc()ed, or NULL after printing the cause. */
-struct stored_settings *settings_fetch(struct cli *cli);
-/* Changes the settings, or returns false after setting cli->exit_status. May run several times. */
-typedef bool settings_change_fn(struct cli *cli, struct stored_settings *stored, void *arg);
+struct stored_settings *settings_fetch(struct store_client *client);
+/* Changes the settings, or returns false after setting client->exit_status. May run several times.
+ */
+typedef bool settings_change_fn(struct store_client *client, struct stored_settings *stored,
+                                void *arg);
 /* Reads the history settings, applies `change`, writes them back and notifies the storage nodes.
  * Starts again after a conflict. Returns the exit status. */
-int settings_change(struct cli *cli, settings_change_fn *change, void *arg);
+int settings_change(struct store_client *client, settings_change_fn *change, void *arg);
 /* Like settings_change(), and adds `logged` to the log of administrative changes. */
-int settings_change_logged(struct cli *cli, struct logged_change *logged,
+int settings_change_logged(struct store_client *client, struct logged_change *logged,
                            settings_change_fn *change, void *arg);
 /* Makes all storage nodes read the history settings again. Returns an array with an object for each
  * node: name, answered, purged_serial and remains; or NULL, without a message. */
-json_t *settings_announce(struct cli *cli);
-
-/* Each pair implements one setting of `toystore config`: history, retention or history-limit. The
- * first function returns the current value as JSON, or NULL. The second sets it from `word`, and
- * returns the exit status. */
-json_t *config_history_read(struct cli *cli);
-int config_history_change(struct cli *cli, const char *word);
-json_t *config_retention_read(struct cli *cli);
-int config_retention_change(struct cli *cli, const char *word);
-json_t *config_limit_read(struct cli *cli);
-int config_limit_change(struct cli *cli, const char *word);
+json_t *settings_announce(struct store_client *client);
 
 #endif

@@ -6,12 +6,15 @@
 #ifndef TOYSTORE_FS_CLIENT_STORE_IO_H
 #define TOYSTORE_FS_CLIENT_STORE_IO_H
 
-#include "cli/cli.h"
-#include "vfs/owned.h"
+#include "client/client.h"
 #include "tree/paths.h"
 #include "client/remote.h"
 #include "fs/core/store/backend_snapshot.h"
-#include "vfs/vfs.h"
+#include "vfs/reply.h"
+
+/* A mount stores the times of a directory this long after it has changed an entry, at the latest,
+ * while the cluster is healthy. */
+extern const unsigned directory_time_lag_ms;
 
 enum store_io_state {
     STORE_IO_WORKING,
@@ -29,24 +32,6 @@ struct store_io {
     unsigned timeouts; /* since the last store_io_note_progress() */
 };
 
-/* A copy of a vfs_result. It owns everything but `file`. */
-struct reply {
-    bool done;
-    int error;
-    char *why;
-    int xattr_error; /* an extended attribute was left out; `text` is its name */
-    enum toystore_status status;
-    struct vfs_node *node;
-    struct stat attr;
-    struct toystore_op version;
-    struct vfs_file *file;
-    char *text; /* readlink */
-    uint64_t size, next;
-    struct vfs_xattr *xattrs;
-    struct vfs_entry *entries; /* only directories keep their node */
-    size_t count;
-};
-
 /* Initializes `io` for blocking calls over `remote`. The calls use the snapshot that the remote is
  * set to now, or else the current files. */
 void store_io_open(struct store_io *io, struct remote *remote);
@@ -56,16 +41,14 @@ void store_io_open_at(struct store_io *io, struct remote *remote, uint64_t at_us
  * progress. Returns false if the connection is lost. */
 bool store_io_close(struct store_io *io);
 
-vfs_done_fn reply_store;
 /* Blocks until the call that fills `reply` has completed. Returns 0, the call's error, or -EPIPE if
  * the connection is lost. */
 int store_io_wait(struct store_io *io, struct reply *reply);
-/* Frees the reply and zeroes it for the next call. */
-void reply_clear(struct reply *reply);
-
-/* Returns true if a call has failed because the cluster does not answer or the snapshot is gone,
- * and not because of the file. */
-bool reply_is_outage(const struct reply *reply);
+/* The two halves of store_io_wait(). The first serves the connection until *done, and returns false
+ * if it is lost. The second takes a reply that was awaited since `began_ms` as evidence for or
+ * against an outage. */
+bool store_io_run(struct store_io *io, const bool *done);
+void store_io_note_reply(struct store_io *io, const struct reply *reply, uint64_t began_ms);
 
 /* Resets the count of timeouts. Call this when a whole file has been handled, which shows that
  * earlier timeouts were not an outage. */

@@ -2,7 +2,7 @@
 #include "mirror/cuts.h"
 
 #include "client/snapshot_settings.h"
-#include "cli/snapshot_time.h"
+#include "client/snapshots.h"
 #include "mirror/receive/receiver_lock.h"
 
 #include <stdlib.h>
@@ -15,9 +15,9 @@ static bool is_of_directory(const struct run *run, const char *text, struct mirr
 
 void cuts_fetch(const struct run *run, struct cuts *ret)
 {
-    struct stored_settings *stored = settings_fetch(run->cli);
+    struct stored_settings *stored = settings_fetch(&run->cli->client);
     if (stored == NULL)
-        run_exit(run->cli->exit_status);
+        run_exit(run->cli->client.exit_status);
     ret->count = 0;
     for (size_t i = 0; i < stored->settings.name_count; i++) {
         const struct snapshot_name *name = &stored->settings.names[i];
@@ -60,9 +60,9 @@ static uint32_t cut_of_part(const struct run *run, const char *text, uint32_t *r
 
 void cut_fetch_parts(const struct run *run, const struct cut *cut, struct received_cuts *ret)
 {
-    struct stored_settings *stored = settings_fetch(run->cli);
+    struct stored_settings *stored = settings_fetch(&run->cli->client);
     if (stored == NULL)
-        run_exit(run->cli->exit_status);
+        run_exit(run->cli->client.exit_status);
     ret->count = 0;
     for (size_t i = 0; i < stored->settings.name_count; i++) {
         const struct snapshot_name *name = &stored->settings.names[i];
@@ -105,7 +105,7 @@ struct new_parts {
     const struct received_cuts *parts;
 };
 
-static bool name_parts(struct cli *cli, struct stored_settings *stored, void *arg)
+static bool name_parts(struct store_client *client, struct stored_settings *stored, void *arg)
 {
     const struct new_parts *new = arg;
     for (size_t i = 0; i < new->parts->count; i++) {
@@ -114,13 +114,13 @@ static bool name_parts(struct cli *cli, struct stored_settings *stored, void *ar
         enum history_refusal refusal =
             history_add_name(&stored->settings, text, new->parts->items[i].time_us);
         if (refusal == HISTORY_NO_SUCH_SNAPSHOT)
-            run_stop(EXIT_NO_QUORUM, cli->argv[1],
+            run_stop(EXIT_NO_QUORUM, client->subject,
                      "a receiver here has just replaced its cut; run the mirror again");
         if (refusal != HISTORY_DONE && refusal != HISTORY_NAME_TAKEN)
-            run_stop(EXIT_NO, cli->argv[1], "cannot keep the cuts of the receivers here: %s",
+            run_stop(EXIT_NO, client->subject, "cannot keep the cuts of the receivers here: %s",
                      history_refusal_text(refusal));
     }
-    cli->exit_status = EXIT_DONE;
+    client->exit_status = EXIT_DONE;
     return true;
 }
 
@@ -133,7 +133,7 @@ struct edit {
     uint32_t mirror; /* that `kept` belongs to afterwards */
 };
 
-static bool edit_names(struct cli *cli, struct stored_settings *stored, void *arg)
+static bool edit_names(struct store_client *client, struct stored_settings *stored, void *arg)
 {
     const struct edit *edit = arg;
     struct history_settings *settings = &stored->settings;
@@ -157,14 +157,14 @@ static bool edit_names(struct cli *cli, struct stored_settings *stored, void *ar
         else
             history_unname(settings, old.text); /* a backup may be reading it */
     }
-    cli->exit_status = EXIT_DONE;
+    client->exit_status = EXIT_DONE;
     return release_stray_parts(edit->run, settings) || changed;
 }
 
 static void change_settings(const struct run *run, settings_change_fn *change, void *arg)
 {
     receiver_lock_require(run->lock);
-    int status = settings_change(run->cli, change, arg);
+    int status = settings_change(&run->cli->client, change, arg);
     if (status != EXIT_DONE)
         run_exit(status == EXIT_INDETERMINATE ? EXIT_NO_QUORUM : status);
 }
@@ -205,7 +205,8 @@ struct cut cut_take(const struct run *run, uint32_t id, enum cut_state state,
     bool has_parts = parts != NULL && parts->count > 0;
     if (has_parts) /* first, so that no cut lacks its parts */
         change_settings(run, name_parts, &(struct new_parts){&cut.name, parts});
-    int status = snapshot_take_named(run->cli, text, &cut.time_us);
+    char time[SNAPSHOT_TEXT_SIZE];
+    int status = snapshot_take_named(&run->cli->client, text, &cut.time_us, time);
     if (status == EXIT_NO && has_parts)
         cuts_release(run, state);
     if (status != EXIT_DONE)

@@ -144,7 +144,8 @@ static void serve(struct link *link)
         waiting_for("the other side of the mirror to answer");
     else
         waiting_end();
-    if (!remote_poll(link->run->cli->remote, ends, delay_ms > 0 ? delay_ms : WAITING_TICK_MS / 2))
+    if (!remote_poll(link->run->cli->client.remote, ends,
+                     delay_ms > 0 ? delay_ms : WAITING_TICK_MS / 2))
         run_stop_disconnected(link->run);
     if (ends[1].revents)
         write_some(link);
@@ -179,7 +180,7 @@ static void ping_on_node_answered(void *arg, const struct toystore_result *resul
 static void ping_on_timer(void *arg)
 {
     struct link *link = arg;
-    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_BACKUP)};
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = client_key(KEY_BACKUP)};
     if (queued(link) == 0)
         stream_encode(&link->output, &link->position, &(struct message){MESSAGE_PING, 0, 0, {0}},
                       false);
@@ -313,7 +314,7 @@ static void greet(struct link *link, const char *own, const char *expected)
     size_t size = strlen(expected);
     fcntl(link->from, F_SETFL, fcntl(link->from, F_GETFL) | O_NONBLOCK);
     fcntl(link->to, F_SETFL, fcntl(link->to, F_GETFL) | O_NONBLOCK);
-    link->face = remote_face(link->run->cli->remote);
+    link->face = remote_face(link->run->cli->client.remote);
     link->heard_ms = run_now_ms();
     link->silence_ms = isatty(STDERR_FILENO) ? SILENCE_MS : GREETING_MS;
     buf_append(&link->output, own, strlen(own));

@@ -43,7 +43,7 @@ void run_record_end(int status)
     snprintf(job, sizeof job, "mirror-%016llx-%016llx", (unsigned long long)hash64(slice_str(host)),
              (unsigned long long)hash64(slice_str(path)));
     free(path);
-    job_record_end(cli, job, title, status);
+    job_record_end(&cli->client, job, title, status);
 }
 
 void run_exit(int status)
@@ -61,14 +61,14 @@ void run_stop(int status, const char *object, const char *format, ...)
         abort();
     va_end(args);
     progress_end(&run_progress);
-    cli_complain(*object ? object : "/", message);
+    client_complain(*object ? object : "/", message);
     free(message);
     run_exit(status);
 }
 
 void run_stop_disconnected(const struct run *run)
 {
-    run_stop(EXIT_NO_QUORUM, run->cli->node, "%s", remote_error(run->cli->remote));
+    run_stop(EXIT_NO_QUORUM, run->cli->client.node, "%s", remote_error(run->cli->client.remote));
 }
 
 void run_begin(struct run *run, struct cli *cli)
@@ -77,19 +77,20 @@ void run_begin(struct run *run, struct cli *cli)
         (struct run){.cli = cli, .directory = cli->argv[1], .name = mirror_name_of(cli->argv[1])};
     signal(SIGPIPE, SIG_IGN);
     /* A fallback node that has never seen a file would report it as deleted. */
-    remote_be_strict(cli->remote);
-    json_t *report = cli_report(cli, "status", "");
+    remote_be_strict(cli->client.remote);
+    json_t *report = client_report(&cli->client, "status", "");
     if (report == NULL)
-        run_exit(cli->exit_status);
+        run_exit(cli->client.exit_status);
     const char *cluster = json_string_value(json_object_get(report, "cluster"));
     if (!json_is_true(json_object_get(report, "ready")) || cluster == NULL)
         run_stop(EXIT_NO_QUORUM, cli->argv[0], "this node is not in a cluster yet");
     snprintf(run->cluster, sizeof run->cluster, "%s", cluster);
     json_decref(report);
-    struct stored_settings *stored =
-        cluster_must_allow(cli, PROTOCOL_SEALS, cli->argv[0]) ? settings_fetch(cli) : NULL;
+    struct stored_settings *stored = cluster_must_allow(&cli->client, PROTOCOL_SEALS, cli->argv[0])
+                                         ? settings_fetch(&cli->client)
+                                         : NULL;
     if (stored == NULL)
-        run_exit(cli->exit_status);
+        run_exit(cli->client.exit_status);
     bool has_history = stored->settings.minute_us != 0;
     free(stored);
     if (!has_history)
@@ -115,7 +116,7 @@ uint64_t run_now_ms(void)
 
 void run_until(const struct run *run, const bool *done)
 {
-    if (!remote_run(run->cli->remote, done))
+    if (!remote_run(run->cli->client.remote, done))
         run_stop_disconnected(run);
 }
 
@@ -126,7 +127,7 @@ static void sleep_on_timer(void *arg)
 
 void run_sleep(const struct run *run, unsigned ms)
 {
-    struct store_face face = remote_face(run->cli->remote);
+    struct store_face face = remote_face(run->cli->client.remote);
     bool over = false;
     face.after(face.arg, ms, sleep_on_timer, &over);
     run_until(run, &over);

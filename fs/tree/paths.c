@@ -1,4 +1,4 @@
-/* Paths inside an archive; see paths.h. */
+/* Paths within a tree; see paths.h. */
 #include "tree/paths.h"
 
 #include <stdio.h>
@@ -43,6 +43,20 @@ bool path_is_within(const char *path, const char *top)
 {
     size_t size = strlen(top);
     return size == 0 || (strncmp(path, top, size) == 0 && (!path[size] || path[size] == '/'));
+}
+
+static int rank_in_path(char byte)
+{
+    return byte == '\0' ? 0 : byte == '/' ? 1 : 1 + (uint8_t)byte;
+}
+
+int path_compare(const char *left, const char *right)
+{
+    while (*left != '\0' && *left == *right) {
+        left++;
+        right++;
+    }
+    return rank_in_path(*left) - rank_in_path(*right);
 }
 
 static int compare_paths(const void *left, const void *right)

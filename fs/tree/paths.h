@@ -1,5 +1,5 @@
-/* Paths inside an archive. A clean path is relative to the archive's top directory, which is "",
- * and has no empty, "." or ".." components. */
+/* Paths within a tree. A clean path is relative to the top directory, which is "", and has no
+ * empty, "." or ".." components. */
 #ifndef TOYSTORE_FS_TREE_PATHS_H
 #define TOYSTORE_FS_TREE_PATHS_H
 
@@ -15,6 +15,9 @@ char *path_join(const char *directory, const char *name);
 struct slice path_parent(const char *path);
 /* True if `path` is `top` or below it. Every path is within "". */
 bool path_is_within(const char *path, const char *top);
+/* Compares clean paths in the order of a walk by name: like strcmp(), except that a slash precedes
+ * every other byte. A directory is thus followed directly by the paths below it. */
+int path_compare(const char *left, const char *right);
 
 /* Returns the keys of a map as a sorted, NULL-terminated array of strings, so each directory
  * precedes the paths below it. The caller frees it with paths_free(). */

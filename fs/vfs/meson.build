@@ -4,6 +4,7 @@ fs_names += [
   'vfs/mirror_name.c',
   'vfs/owned.c',
   'vfs/pax.c',
+  'vfs/reply.c',
   'vfs/simple.c',
   'vfs/trusted_clock.c',
   'vfs/trusted_clock_keeper.c',

@@ -1,6 +1,6 @@
 #!/bin/sh
 # rooms.sh TOP FOLDER README LIBRARY: the rooms in FOLDER stand in the order of the table in README, from the
-# ground up: none includes a header of one above it, or calls it.
+# ground up: none includes a header of one above it, or calls it. Nor does the mirror use backup, below it.
 set -eu
 top=$1 folder=$2 readme=$(realpath "$1/$3") library=$(realpath "$4")
 cd "$top/$folder"
@@ -44,5 +44,6 @@ cat "$work/arrows" "$work/calls" | awk '
     NR == FNR { level[$1] = $2; next }
     function floor_of(path) { split(path, part, "/"); return path !~ "/" ? 99 : part[1] in level ? level[part[1]] : level[part[1] "/" part[2]] }
     floor_of($2) > floor_of($1) { print $1 " uses " $2 ", of a room above it"; bad = 1 }
+    $1 ~ "^mirror/" && $2 ~ "^backup/" { print $1 " uses " $2 ": put what both need into a lower module"; bad = 1 }
     END { exit bad }' "$work/floors" - || bad=1
 exit $bad

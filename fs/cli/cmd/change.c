@@ -25,7 +25,7 @@ enum {
 
 int change_lost_node(const char *node, const struct remote *remote)
 {
-    cli_say("%s: %s", node, remote_error(remote));
+    client_say("%s: %s", node, remote_error(remote));
     return EXIT_NO_QUORUM;
 }
 
@@ -86,7 +86,7 @@ static bool send_change(struct remote *remote, const char *what, const char *mem
             health_free(&health);
         }
         if (stall_ms(&stall, work_mark + hash64(slice_str(*ret_message))) > limit_ms) {
-            cli_say("%s was not removed: no progress for %u s", member, limit_ms / 1000);
+            client_say("%s was not removed: no progress for %u s", member, limit_ms / 1000);
             return true;
         }
         waiting_for("proof that removing %s loses no data", member);
@@ -108,7 +108,7 @@ static int ask_unlogged(struct remote *remote, const char *node, const char *wha
     watch_end(&watch);
     waiting_end();
     if (!is_alive) {
-        cli_say("%s: %s; the node may have accepted the change, and it is safe to repeat "
+        client_say("%s: %s; the node may have accepted the change, and it is safe to repeat "
                 "the command",
                 node, remote_error(remote));
         return EXIT_INDETERMINATE;
@@ -117,9 +117,9 @@ static int ask_unlogged(struct remote *remote, const char *node, const char *wha
         result = change_exit_of(status);
     bool of_member = member[0] && strcmp(what, "copies") != 0;
     if (message && message[0])
-        cli_say("%s: %s", quote_name(of_member ? member : node), message);
+        client_say("%s: %s", quote_name(of_member ? member : node), message);
     else if (result != EXIT_DONE)
-        cli_say("%s: %s", node, toystore_status_meaning(status));
+        client_say("%s: %s", node, toystore_status_meaning(status));
     free(message);
     return result;
 }
@@ -186,7 +186,7 @@ static bool has_stalled(struct stall *stall, const struct health *health)
     unsigned limit_ms = obstacle != NULL ? WAITING_BLOCKED_MS : WAITING_STALLED_MS;
     if (stall_ms(stall, health->work_mark) <= limit_ms)
         return false;
-    cli_say("the change has made no progress for %u s: %s", limit_ms / 1000,
+    client_say("the change has made no progress for %u s: %s", limit_ms / 1000,
             obstacle != NULL                    ? field_text(obstacle, "line")
             : *health_condition(health) != '\0' ? health_condition(health)
                                                 : "see toystore status");
@@ -214,7 +214,7 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
             status = EXIT_NO;
         bool over = status != EXIT_DONE || done(&health);
         if (status != EXIT_DONE)
-            cli_say("the change was accepted and continues in the cluster; to follow it, "
+            client_say("the change was accepted and continues in the cluster; to follow it, "
                     "run %s",
                     again);
         if (over && status == EXIT_DONE && health.verdict.lacks_chunks && done != has_left) {
@@ -238,7 +238,7 @@ static void say_who_is_away(const json_t *status)
 {
     const json_t *absent = json_object_get(status, "absent");
     for (size_t i = 0; i < json_array_size(absent); i++)
-        cli_say("%s does not answer; the decommission may have to wait for it",
+        client_say("%s does not answer; the decommission may have to wait for it",
                 json_string_value(json_array_get(absent, i)));
 }
 
@@ -258,7 +258,7 @@ static int confirm(const char *question)
 int change_cannot_check(const struct remote *remote, const char *node, const char *fact)
 {
     const char *why = remote_error(remote);
-    cli_say("%s: cannot find out %s: %s; nothing was changed", node, fact,
+    client_say("%s: cannot find out %s: %s; nothing was changed", node, fact,
             why[0] ? why : "the node is not in a cluster yet");
     return EXIT_NO_QUORUM;
 }
@@ -417,12 +417,12 @@ static int confirm_copies(struct remote *remote, const char *node, size_t copies
     if (copies >= now)
         return EXIT_DONE;
     if (down[0] != 0) {
-        cli_say("cannot change copies to %zu while %s is down: some keys would lose their "
+        client_say("cannot change copies to %zu while %s is down: some keys would lose their "
                 "quorum, and the change could not be undone; start or remove that member first",
                 copies, down);
         return EXIT_NO;
     }
-    cli_say("%s%s",
+    client_say("%s%s",
             copies == 1 ? "with one copy, a failed disk loses its files for good"
                         : "with two copies, writes stop when a member fails",
             has_witness ? "; the witness goes on standby" : "");

@@ -2,6 +2,7 @@
  * its findings. */
 #include "base/json.h"
 #include "base/output.h"
+#include "cli/cli.h"
 #include "client/check_call.h"
 #include "client/deleted_files.h"
 #include "client/lookup.h"
@@ -133,8 +134,8 @@ static void print_findings(FILE *out, const char *lead, const struct check_repor
 static void print_problem(const struct check_summary *summary)
 {
     if (summary->problem.size > 0)
-        cli_say("not everything was checked: %.*s", (int)summary->problem.size,
-                (const char *)summary->problem.data);
+        client_say("not everything was checked: %.*s", (int)summary->problem.size,
+                   (const char *)summary->problem.data);
 }
 
 static void print_text(const struct check_report *report, size_t leftovers)
@@ -218,20 +219,21 @@ static void print_json(const struct check_report *report, size_t leftovers)
 
 /* ---- commands ---- */
 
-/* A check may replace cli->remote. `original` is the connection that the command was given. */
+/* A check may replace cli->client.remote. `original` is the connection that the command was given.
+ */
 static void use_connection(struct cli *cli, const struct remote *original, struct remote *remote)
 {
-    if (remote == NULL || remote == cli->remote)
+    if (remote == NULL || remote == cli->client.remote)
         return;
-    if (cli->remote != original)
-        remote_close(cli->remote);
-    cli->remote = remote;
+    if (cli->client.remote != original)
+        remote_close(cli->client.remote);
+    cli->client.remote = remote;
 }
 
 static void check_again(struct cli *cli, const struct remote *original, struct check_report *report)
 {
     check_report_free(report);
-    use_connection(cli, original, check_call(cli->remote, "", "", report));
+    use_connection(cli, original, check_call(cli->client.remote, "", "", report));
 }
 
 int run_check(struct cli *cli)
@@ -239,14 +241,14 @@ int run_check(struct cli *cli)
     const char *path = cli->argc > 1 ? cli->argv[1] : "";
     struct lookup directory = {0};
     struct check_report report;
-    if (path[0] != '\0' && !lookup_run(cli, LOOKUP_DIRECTORY, path, &directory)) {
-        int status = lookup_fail(cli, path, &directory);
+    if (path[0] != '\0' && !lookup_run(&cli->client, LOOKUP_DIRECTORY, path, &directory)) {
+        int status = lookup_fail(&cli->client, path, &directory);
         lookup_free(&directory);
         return status;
     }
-    struct remote *original = cli->remote;
+    struct remote *original = cli->client.remote;
     const char *prefix = directory.prefix != NULL ? directory.prefix : "";
-    use_connection(cli, original, check_call(cli->remote, path, prefix, &report));
+    use_connection(cli, original, check_call(cli->client.remote, path, prefix, &report));
     lookup_free(&directory);
     size_t leftovers = check_versions(cli, path, VERSIONS_CHECK, &report).leftovers;
     use_connection(cli, original, original);
@@ -302,7 +304,7 @@ static bool repair_listed(struct cli *cli, const struct remote *original,
 {
     bool was_truncated = report->summary.truncated;
     uint64_t count = repairable_count(report);
-    if (deleted_files_finish(cli->remote, report))
+    if (deleted_files_finish(cli->client.remote, report))
         check_again(cli, original, report);
     size_t relisted = check_versions(cli, "", VERSIONS_REPAIR, report).relisted;
     if (lost_found_repair(cli, report) + relisted == 0)
@@ -317,7 +319,7 @@ static bool repair_listed(struct cli *cli, const struct remote *original,
 /* Standard output has the lines of the nodes, which scripts read, so this uses standard error. */
 int check_after_repair(struct cli *cli, bool retries)
 {
-    struct remote *original = cli->remote;
+    struct remote *original = cli->client.remote;
     struct check_report report = {0};
     check_again(cli, original, &report);
     if (retries)

@@ -31,21 +31,21 @@ static void list_on_read(void *arg, const struct toystore_result *result)
     }
 }
 
-/* Returns false after printing the cause and setting cli->exit_status. */
-static bool list_read(struct cli *cli, struct stored_list *ret)
+/* Returns false after printing the cause and setting cli->client.exit_status. */
+static bool list_read(struct store_client *client, struct stored_list *ret)
 {
     struct toystore_request get = {
-        .type = TOYSTORE_GET, .key = cli_key(CLASS_LIST_KEY), .strict = 1};
+        .type = TOYSTORE_GET, .key = client_key(CLASS_LIST_KEY), .strict = 1};
     const char *problem = NULL;
     *ret = (struct stored_list){0};
-    if (!remote_call(cli->remote, &get, list_on_read, ret))
-        problem = remote_error(cli->remote);
+    if (!remote_call(client->remote, &get, list_on_read, ret))
+        problem = remote_error(client->remote);
     else if (ret->status != TOYSTORE_OK)
         problem = toystore_status_meaning(ret->status);
     else if (ret->value && !class_list_decode(blob_slice(ret->value), &ret->list))
         problem = "a newer toystore wrote them; upgrade this program";
     if (problem)
-        cli->exit_status = cli_complain("cannot read the classes", problem);
+        client->exit_status = client_complain("cannot read the classes", problem);
     return problem == NULL;
 }
 
@@ -57,8 +57,8 @@ static void list_free(struct stored_list *stored)
 
 static int complain_no_class(const char *path)
 {
-    cli_complain(path, "this directory has no class of its own, and inherits from the "
-                       "directories above it; toystore class lists all classes");
+    client_complain(path, "this directory has no class of its own, and inherits from the "
+                          "directories above it; toystore class lists all classes");
     return EXIT_NO;
 }
 
@@ -66,7 +66,7 @@ bool classes_each(struct cli *cli, void (*each)(void *arg, const struct class_it
                   void *arg)
 {
     struct stored_list stored;
-    bool known = list_read(cli, &stored);
+    bool known = list_read(&cli->client, &stored);
     for (size_t i = 0; i < stored.list.count; i++)
         each(arg, &stored.list.items[i]);
     list_free(&stored);
@@ -108,9 +108,9 @@ static void print_row(const struct class_item *item, bool moved)
 static int show(struct cli *cli, const struct directory *directory)
 {
     struct stored_list stored;
-    if (!list_read(cli, &stored)) {
+    if (!list_read(&cli->client, &stored)) {
         list_free(&stored);
-        return cli->exit_status;
+        return cli->client.exit_status;
     }
     json_t *all = json_array();
     for (size_t i = 0; i < stored.list.count; i++) {
@@ -119,7 +119,8 @@ static int show(struct cli *cli, const struct directory *directory)
             continue;
         if (directory)
             item.path = slice_str(cli->argv[1]);
-        bool moved = !directory && directory_has_moved(cli, &item.file, item.path, "class");
+        bool moved =
+            !directory && directory_has_moved(&cli->client, &item.file, item.path, "class");
         if (!cli->json && json_array_size(all) == 0)
             print_row(NULL, false);
         if (!cli->json)
@@ -171,7 +172,7 @@ static int apply_edit(struct class_list *list, const struct class_edit *edit)
         return EXIT_DONE;
     }
     if (at == CLASSES_MAX) {
-        cli_complain(edit->path, "the limit of 1000 classes is reached; remove one first");
+        client_complain(edit->path, "the limit of 1000 classes is reached; remove one first");
         return EXIT_NO;
     }
     if (at == list->count) {
@@ -186,12 +187,12 @@ static int apply_edit(struct class_list *list, const struct class_edit *edit)
     return EXIT_DONE;
 }
 
-static bool edit_list(struct cli *cli, void *arg, struct toystore_op *ret_version,
+static bool edit_list(struct store_client *client, void *arg, struct toystore_op *ret_version,
                       struct buf *ret_value)
 {
     struct stored_list stored;
     bool accepted =
-        list_read(cli, &stored) && (cli->exit_status = apply_edit(&stored.list, arg)) == 0;
+        list_read(client, &stored) && (client->exit_status = apply_edit(&stored.list, arg)) == 0;
     if (accepted)
         class_list_encode(ret_value, &stored.list);
     *ret_version = stored.version;
@@ -206,7 +207,7 @@ static int apply_snapshots(struct cli *cli, const struct class_edit *edit)
     uint8_t setting = edit->settings[CLASS_SNAPSHOTS];
     if ((setting == CLASS_INHERITED && !edit->removes) || edit->directory->lookup.error != 0)
         return EXIT_DONE;
-    int status = list_read(cli, &stored) ? EXIT_DONE : cli->exit_status;
+    int status = list_read(&cli->client, &stored) ? EXIT_DONE : cli->client.exit_status;
     size_t at = find_item(&stored.list, edit, slice_str(edit->path));
     bool was_set = at < stored.list.count &&
                    op_id_equal(&stored.list.items[at].file, &edit->directory->file) &&
@@ -237,15 +238,16 @@ static int change(struct cli *cli, struct class_edit *edit)
     unsigned stripe = 0;
     if (edit->settings[CLASS_LAYOUT] == CLASS_CODED) {
         if (!stripe_get(cli, &stripe))
-            return cli->exit_status;
+            return cli->client.exit_status;
         if (stripe == 0) {
-            cli_complain(edit->path, "the cluster has no stripe for erasure coding; set one with "
-                                     "toystore config stripe K");
+            client_complain(edit->path,
+                            "the cluster has no stripe for erasure coding; set one with "
+                            "toystore config stripe K");
             return EXIT_NO;
         }
     }
     if (edit->settings[CLASS_SNAPSHOTS] != CLASS_INHERITED && edit->directory->prefix.size == 0) {
-        cli_complain("/", "for the whole store, use toystore config retention none or default");
+        client_complain("/", "for the whole store, use toystore config retention none or default");
         return EXIT_NO;
     }
     /* If the command is interrupted, the list must not promise snapshots that are still off. */
@@ -254,20 +256,20 @@ static int change(struct cli *cli, struct class_edit *edit)
     if (status != EXIT_DONE)
         return status;
     struct logged_change logged = describe_edit(edit);
-    setting_update_logged(cli, &logged, CLASS_LIST_KEY, edit_list, edit);
-    return turns_off && cli->exit_status == EXIT_DONE ? apply_snapshots(cli, edit)
-                                                      : cli->exit_status;
+    setting_update_logged(&cli->client, &logged, CLASS_LIST_KEY, edit_list, edit);
+    return turns_off && cli->client.exit_status == EXIT_DONE ? apply_snapshots(cli, edit)
+                                                             : cli->client.exit_status;
 }
 
 static bool cluster_has_classes(struct cli *cli)
 {
-    if (!cluster_version_is_known(cli))
+    if (!cluster_version_is_known(&cli->client))
         return false;
-    if (cluster_allows(cli, PROTOCOL_FRAMES))
+    if (cluster_allows(&cli->client, PROTOCOL_FRAMES))
         return true;
-    cli_complain("class",
-                 "a node or mount is too old for storage classes; upgrade the members that "
-                 "toystore status -v lists under protocol_waits_for");
+    client_complain("class",
+                    "a node or mount is too old for storage classes; upgrade the members that "
+                    "toystore status -v lists under protocol_waits_for");
     return false;
 }
 
@@ -279,9 +281,9 @@ int class_change(struct cli *cli, const char *path, const uint8_t *settings)
         return EXIT_NO_QUORUM;
     if (settings)
         memcpy(edit.settings, settings, CLASS_SETTINGS);
-    bool found =
-        directory_find(cli, path, &directory) || (edit.removes && directory_is_gone(&directory));
-    int status = found ? change(cli, &edit) : lookup_fail(cli, path, &directory.lookup);
+    bool found = directory_find(&cli->client, path, &directory) ||
+                 (edit.removes && directory_is_gone(&directory));
+    int status = found ? change(cli, &edit) : lookup_fail(&cli->client, path, &directory.lookup);
     directory_free(&directory);
     return status;
 }
@@ -330,8 +332,8 @@ int run_class(struct cli *cli)
     if (changes) {
         status = class_change(cli, cli->argv[1], edit.removes ? NULL : edit.settings);
     } else {
-        if (!directory_find(cli, cli->argv[1], &directory))
-            status = lookup_fail(cli, cli->argv[1], &directory.lookup);
+        if (!directory_find(&cli->client, cli->argv[1], &directory))
+            status = lookup_fail(&cli->client, cli->argv[1], &directory.lookup);
         else if (!cli->rewrite)
             status = show(cli, &directory);
         directory_free(&directory);

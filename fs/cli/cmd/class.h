@@ -10,7 +10,7 @@ struct class_item;
 
 /* ---- class.c ---- */
 /* Calls `each` for every class. Returns false after printing the cause and setting
- * cli->exit_status. */
+ * cli->client.exit_status. */
 bool classes_each(struct cli *cli, void (*each)(void *arg, const struct class_item *item),
                   void *arg);
 /* Changes those of the directory's CLASS_SETTINGS settings that are not CLASS_INHERITED in
@@ -19,7 +19,7 @@ int class_change(struct cli *cli, const char *path, const uint8_t *settings);
 
 /* ---- stripe.c ---- */
 /* Gets the number of data shards; 0: no stripe is set. Returns false after printing the cause and
- * setting cli->exit_status. */
+ * setting cli->client.exit_status. */
 bool stripe_get(struct cli *cli, unsigned *ret);
 /* Likewise, the number of nodes that have a copy of each replicated key. */
 bool copies_get(struct cli *cli, unsigned *ret);

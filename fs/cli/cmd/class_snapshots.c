@@ -81,7 +81,7 @@ static int find(struct tree_change *change, const char *path, struct reply *ret)
     int error = store_io_wait(&change->io, ret);
     if (error < 0)
         report_path(change->directory, ret->why ? ret->why : strerror(-error));
-    return cli_exit_of_errno(error);
+    return client_exit_of_errno(error);
 }
 
 int class_snapshots_apply(struct cli *cli, const char *directory, const struct class_list *list,
@@ -92,8 +92,8 @@ int class_snapshots_apply(struct cli *cli, const char *directory, const struct c
     for (size_t i = 0; i < list->count; i++)
         if (list->items[i].settings[CLASS_SNAPSHOTS] != CLASS_INHERITED)
             map_put(&change.exceptions, list->items[i].prefix, &change);
-    remote_be_strict(cli->remote);
-    store_io_open(&change.io, cli->remote);
+    remote_be_strict(cli->client.remote);
+    store_io_open(&change.io, cli->client.remote);
     int status = find(&change, directory, &top);
     if (status == EXIT_DONE && setting == CLASS_INHERITED) {
         char *above = path_join(directory, "..");

@@ -46,7 +46,7 @@ static void clock_on_record(void *arg, int error, const char *why, struct slice 
         why = "a newer toystore wrote it; upgrade this one";
     }
     if (error < 0)
-        cli_complain("the trusted clock", why);
+        client_complain("the trusted clock", why);
     command->error = error;
 }
 
@@ -65,7 +65,7 @@ static int confirm_edit(void *arg, struct slice value, struct buf *out)
  */
 static bool agrees_with_node(struct clock_command *command)
 {
-    json_t *report = cli_report(command->cli, "cluster", "1000");
+    json_t *report = client_report(&command->cli->client, "cluster", "1000");
     if (report == NULL)
         return false;
     int64_t node_s = field_number(report, "now_s");
@@ -75,10 +75,10 @@ static bool agrees_with_node(struct clock_command *command)
     char own[UTC_TEXT_SIZE], node[UTC_TEXT_SIZE];
     format_time(own_wall_ns(), own);
     utc_text((uint64_t)node_s * 1000000, true, node);
-    cli_say("not confirmed: this machine's clock shows %s, but the node's shows %s; "
-            "correct the wrong one first",
-            own, node);
-    command->cli->exit_status = EXIT_NO;
+    client_say("not confirmed: this machine's clock shows %s, but the node's shows %s; "
+               "correct the wrong one first",
+               own, node);
+    command->cli->client.exit_status = EXIT_NO;
     return false;
 }
 
@@ -87,18 +87,19 @@ static int confirm(struct clock_command *command)
     struct cli *cli = command->cli;
     char before[UTC_TEXT_SIZE], after[UTC_TEXT_SIZE];
     if (!agrees_with_node(command))
-        return cli->exit_status;
+        return cli->client.exit_status;
     format_time(command->record.passed_ns, before);
     format_time(own_wall_ns(), after);
     command->logged =
         change_describe("setting", "confirmed the time %s; the trusted time was %s", after, before);
-    change_log_begin(cli->remote, &command->logged);
+    change_log_begin(cli->client.remote, &command->logged);
     command->is_done = false;
     internal_record_update(&command->face, KEY_TRUSTED_CLOCK, INTERNAL_RECORD_DURABLE, confirm_edit,
                            clock_on_record, command);
-    int status = remote_run(cli->remote, &command->is_done) ? cli_exit_of_errno(command->error)
-                                                            : cli_finish_put(cli, false);
-    return change_log_end(cli->remote, &command->logged, status);
+    int status = remote_run(cli->client.remote, &command->is_done)
+                     ? client_exit_of_errno(command->error)
+                     : client_finish_put(&cli->client, false);
+    return change_log_end(cli->client.remote, &command->logged, status);
 }
 
 static void print(const struct clock_command *command)
@@ -123,11 +124,11 @@ static void print(const struct clock_command *command)
 
 int run_clock(struct cli *cli)
 {
-    struct clock_command command = {.cli = cli, .face = remote_face(cli->remote)};
+    struct clock_command command = {.cli = cli, .face = remote_face(cli->client.remote)};
     internal_record_read(&command.face, KEY_TRUSTED_CLOCK, clock_on_record, &command);
-    if (!remote_run(cli->remote, &command.is_done))
-        return cli_finish(cli, false);
-    int status = cli_exit_of_errno(command.error);
+    if (!remote_run(cli->client.remote, &command.is_done))
+        return client_finish(&cli->client, false);
+    int status = client_exit_of_errno(command.error);
     if (status == EXIT_DONE && cli->confirm && command.is_started)
         status = confirm(&command);
     if (status == EXIT_DONE)

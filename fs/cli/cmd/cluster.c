@@ -1,5 +1,6 @@
 /* The commands that print a node's reports, and the entry points of those that change the cluster's
  * membership (change.h) or repair it (repair.h). */
+#include "cli/cli.h"
 #include "client/lookup.h"
 #include "cli/cmd/members.h"
 #include "cli/render.h"
@@ -32,23 +33,23 @@ static int print_report(struct cli *cli, const char *what, const char *argument)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *text = NULL;
-    bool alive = remote_report(cli->remote, what, slice_str(argument), &status, &text);
+    bool alive = remote_report(cli->client.remote, what, slice_str(argument), &status, &text);
     bool answered = alive && status == TOYSTORE_OK;
     if (answered && strcmp(what, "members") == 0)
-        members_add_usage(cli->remote, &text);
+        members_add_usage(cli->client.remote, &text);
     if (answered && !cli->json && strcmp(what, "members") == 0)
         members_print(text);
     else if (answered && (cli->json || !render(text)))
         puts(quote_json(text));
     if (alive && status == TOYSTORE_OK && strcmp(what, "stat") == 0) {
         status = status_of_stat(text);
-        cli_explain(cli, status, NULL);
+        client_explain(&cli->client, status, NULL);
     } else if (alive) {
-        cli_explain(cli, status, text);
+        client_explain(&cli->client, status, text);
     }
     free(text);
-    cli->exit_status = cli_exit_of(status);
-    return cli_finish(cli, alive);
+    cli->client.exit_status = client_exit_of(status);
+    return client_finish(&cli->client, alive);
 }
 
 int run_report(struct cli *cli)
@@ -59,8 +60,8 @@ int run_report(struct cli *cli)
         return print_report(cli, "members", "versions");
     /* A top-level name is its own key. That includes .toystore, which holds the root's attributes.
      */
-    if (strchr(path, '/') != NULL && !lookup_run(cli, LOOKUP_KEY, path, &found))
-        return lookup_fail(cli, path, &found);
+    if (strchr(path, '/') != NULL && !lookup_run(&cli->client, LOOKUP_KEY, path, &found))
+        return lookup_fail(&cli->client, path, &found);
     int status = print_report(cli, cli->argv[0], found.key ? found.key : path);
     lookup_free(&found);
     return status;
@@ -81,7 +82,7 @@ int run_ring(struct cli *cli)
 /* Returns true only if the node says that its cluster's protocol version has no checks. */
 static bool predates_checks(struct cli *cli)
 {
-    json_t *report = cli_report(cli, "status", "");
+    json_t *report = client_report(&cli->client, "status", "");
     bool predates = json_is_true(json_object_get(report, "ready")) &&
                     json_integer_value(json_object_get(report, "protocol")) < PROTOCOL_CHECKS;
     json_decref(report);
@@ -92,7 +93,7 @@ static bool predates_checks(struct cli *cli)
  */
 int run_repair(struct cli *cli)
 {
-    int scrubbed = repair_run(cli->remote, cli->node, cli->json);
+    int scrubbed = repair_run(cli->client.remote, cli->client.node, cli->json);
     if (scrubbed == EXIT_NO_QUORUM)
         return scrubbed;
     if (predates_checks(cli)) {
@@ -109,20 +110,21 @@ int run_repair(struct cli *cli)
 
 int run_leave(struct cli *cli)
 {
-    return change_leave(cli->remote, cli->node, &cli->change);
+    return change_leave(cli->client.remote, cli->client.node, &cli->change);
 }
 
 int run_join(struct cli *cli)
 {
-    return change_join(cli->remote, cli->node, &cli->change);
+    return change_join(cli->client.remote, cli->client.node, &cli->change);
 }
 
 int run_remove(struct cli *cli)
 {
-    return change_remove(cli->remote, cli->node, cli->argv[1], &cli->change);
+    return change_remove(cli->client.remote, cli->client.node, cli->argv[1], &cli->change);
 }
 
 int run_replace(struct cli *cli)
 {
-    return change_replace(cli->remote, cli->node, cli->argv[1], cli->argv[2], &cli->change);
+    return change_replace(cli->client.remote, cli->client.node, cli->argv[1], cli->argv[2],
+                          &cli->change);
 }

@@ -1,8 +1,10 @@
 /* config: `toystore config` shows and changes the cluster's settings, one table row each. */
 #include "base/quote.h"
+#include "cli/cli.h"
 #include "cli/cmd/class.h"
 #include "cli/cmd/intervals.h"
 #include "cli/cmd/quota.h"
+#include "cli/cmd/config_history.h"
 #include "client/snapshot_settings.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
@@ -34,18 +36,19 @@ static void copies_on_read(void *arg, const struct toystore_result *result)
  * not in effect yet. Returns NULL after printing the cause. */
 static json_t *copies_read(struct cli *cli)
 {
-    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_COPIES), .strict = 1};
+    struct toystore_request get = {
+        .type = TOYSTORE_GET, .key = client_key(KEY_COPIES), .strict = 1};
     struct wanted_copies stored = {.status = TOYSTORE_UNAVAILABLE};
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *text = NULL;
-    if (!remote_call(cli->remote, &get, copies_on_read, &stored) ||
-        !remote_report(cli->remote, "ring", slice_str(""), &status, &text)) {
-        cli->exit_status = cli_finish(cli, false);
+    if (!remote_call(cli->client.remote, &get, copies_on_read, &stored) ||
+        !remote_report(cli->client.remote, "ring", slice_str(""), &status, &text)) {
+        cli->client.exit_status = client_finish(&cli->client, false);
         return NULL;
     }
     if (stored.status != TOYSTORE_OK) {
         free(text);
-        cli->exit_status = cli_complain("copies", toystore_status_meaning(stored.status));
+        cli->client.exit_status = client_complain("copies", toystore_status_meaning(stored.status));
         return NULL;
     }
     json_t *ring = status == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
@@ -57,7 +60,8 @@ static json_t *copies_read(struct cli *cli)
     json_decref(ring);
     free(text);
     if (now == 0) {
-        cli->exit_status = cli_complain(cli->node, "this node is not in a cluster yet");
+        cli->client.exit_status =
+            client_complain(cli->client.node, "this node is not in a cluster yet");
         return NULL;
     }
     if (wanted != now)
@@ -70,7 +74,7 @@ static json_t *copies_read(struct cli *cli)
 
 static int copies_change(struct cli *cli, const char *word)
 {
-    return change_copies(cli->remote, cli->node, word, &cli->change);
+    return change_copies(cli->client.remote, cli->client.node, word, &cli->change);
 }
 
 /* ---- quotas ---- */
@@ -169,5 +173,5 @@ int run_config(struct cli *cli)
     if (known)
         print(values, cli->json);
     json_decref(values);
-    return known ? EXIT_DONE : cli->exit_status;
+    return known ? EXIT_DONE : cli->client.exit_status;
 }

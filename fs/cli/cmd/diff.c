@@ -11,20 +11,21 @@
 #include <stdlib.h>
 
 /* Selects and holds the snapshot that `word` names, or a new one if it is NULL. Returns its time,
- * or 0 after printing the cause and setting cli->exit_status. */
+ * or 0 after printing the cause and setting cli->client.exit_status. */
 static uint64_t hold_snapshot(struct cli *cli, const char *word)
 {
     char why[400];
     if (word != NULL) {
         snapshot_switch_to(cli, word);
-    } else if (!snapshot_take_and_switch(cli, why, sizeof why) && cli->exit_status == EXIT_DONE) {
-        cli_say("cannot take a snapshot of the present: %s; --to compares with an "
-                "existing snapshot",
-                why[0] != '\0' ? why : "history is off");
-        cli->exit_status = EXIT_NO_QUORUM;
+    } else if (!snapshot_take_and_switch(&cli->client, why, sizeof why) &&
+               cli->client.exit_status == EXIT_DONE) {
+        client_say("cannot take a snapshot of the present: %s; --to compares with an "
+                   "existing snapshot",
+                   why[0] != '\0' ? why : "history is off");
+        cli->client.exit_status = EXIT_NO_QUORUM;
     }
-    uint64_t time_us = remote_at_us(cli->remote);
-    remote_be_at(cli->remote, 0);
+    uint64_t time_us = remote_at_us(cli->client.remote);
+    remote_be_at(cli->client.remote, 0);
     return time_us;
 }
 
@@ -32,17 +33,17 @@ static void side_on_failure(struct scanned_tree *scanned)
 {
     const struct diff_side *side =
         (const struct diff_side *)((char *)scanned - offsetof(struct diff_side, files));
-    cli_complain(side->title,
-                 "cannot be compared, because a part is unreadable; see toystore check");
+    client_complain(side->title,
+                    "cannot be compared, because a part is unreadable; see toystore check");
 }
 
 /* Returns false if a symbolic link in the path cannot be followed. */
 static bool side_read(struct diff_side *side, const struct run *run, uint64_t time_us,
                       unsigned path_flags)
 {
-    struct stored_settings *stored = settings_fetch(run->cli);
+    struct stored_settings *stored = settings_fetch(&run->cli->client);
     if (stored == NULL)
-        run_exit(run->cli->exit_status);
+        run_exit(run->cli->client.exit_status);
     const struct snapshot *snapshot = history_find_time(&stored->settings, time_us);
     side->is_complete = snapshot != NULL && snapshot->complete;
     free(stored);
@@ -70,9 +71,9 @@ static unsigned side_report_omissions(const struct diff_side *side)
             (i != TREE_TOP && diff_side_may_omit(side, tree->entries[i].parent)))
             continue;
         char *path = tree_path(tree, i, side->files.path);
-        cli_say("%s/: not all files were compared: this directory has had snapshots off, "
-                "and %s is an automatic snapshot; use a named one",
-                quote_name(path), quote_name(side->title));
+        client_say("%s/: not all files were compared: this directory has had snapshots off, "
+                   "and %s is an automatic snapshot; use a named one",
+                   quote_name(path), quote_name(side->title));
         free(path);
         count++;
     }
@@ -89,7 +90,7 @@ static int account_for_losses(struct cli *cli, struct diff_list *list)
         if (list->lines[i].kind == DIFF_REMOVED)
             removals_add(&removals, below + (*below == '/'), false);
     }
-    enum toystore_status status = loss_guard_find(cli, &removals, &number);
+    enum toystore_status status = loss_guard_find(&cli->client, &removals, &number);
     removals_free(&removals);
     if (status != TOYSTORE_OK)
         run_stop(EXIT_NO_QUORUM, cli->argv[0],
@@ -125,11 +126,11 @@ static int compare_sides(struct cli *cli, struct diff_side *old, struct diff_sid
 static void explain_missing(struct cli *cli, const struct diff_side *old,
                             const struct diff_side *new, const char *path)
 {
-    cli_say("%s: no such file or directory in %s or in %s", quote_name(path),
-            quote_name(old->title), quote_name(new->title));
+    client_say("%s: no such file or directory in %s or in %s", quote_name(path),
+               quote_name(old->title), quote_name(new->title));
     if (cli->to == NULL && snapshot_may_be_meant(cli, path))
-        cli_say("to compare two snapshots, run: toystore diff --to %s %s", quote_shell(path),
-                quote_shell_operand(slice_str(old->title)));
+        client_say("to compare two snapshots, run: toystore diff --to %s %s", quote_shell(path),
+                   quote_shell_operand(slice_str(old->title)));
 }
 
 int run_diff(struct cli *cli)
@@ -137,13 +138,14 @@ int run_diff(struct cli *cli)
     struct run run = {.cli = cli, .directory = cli->argc > 2 ? cli->argv[2] : ""};
     struct diff_side old = {.title = cli->argv[1]};
     struct diff_side new = {.title = cli->to != NULL ? cli->to : "the present"};
-    remote_be_strict(cli->remote); /* a fallback node would report files as absent */
-    if (!cli_is_ready(cli) || !cluster_must_allow(cli, PROTOCOL_SEALS, cli->argv[0]))
-        return cli->exit_status;
+    remote_be_strict(cli->client.remote); /* a fallback node would report files as absent */
+    if (!client_is_ready(&cli->client) ||
+        !cluster_must_allow(&cli->client, PROTOCOL_SEALS, cli->argv[0]))
+        return cli->client.exit_status;
     uint64_t old_us = hold_snapshot(cli, cli->argv[1]);
     uint64_t new_us = old_us != 0 ? hold_snapshot(cli, cli->to) : 0;
     if (new_us == 0)
-        return cli->exit_status;
+        return cli->client.exit_status;
 
     struct diff_list list = {0};
     bool is_followed = side_read(&old, &run, old_us, VFS_FOLLOW_PARENTS);
@@ -160,8 +162,9 @@ int run_diff(struct cli *cli)
     }
     int status = EXIT_NO;
     if (!is_followed)
-        cli_say("%s: %sa symbolic link in this path is absolute, loops or leads out of the store",
-                quote_name(run.directory), is_link ? "only the link is compared: " : "");
+        client_say(
+            "%s: %sa symbolic link in this path is absolute, loops or leads out of the store",
+            quote_name(run.directory), is_link ? "only the link is compared: " : "");
     if (is_link || (is_followed && (old.exists || new.exists)))
         status = compare_sides(cli, &old, &new, &list);
     else if (is_followed)

@@ -66,7 +66,7 @@ static struct remote *connect_to(const json_t *member)
     format_address(member, address);
     struct remote *remote = is_running(member) ? remote_open(address, error, sizeof error) : NULL;
     if (remote == NULL)
-        cli_complain(text(member, "name"), error);
+        client_complain(text(member, "name"), error);
     return remote;
 }
 
@@ -79,9 +79,9 @@ static json_t *ask_disks(struct remote *remote, const json_t *member)
     json_t *report = alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
     free(body);
     if (report == NULL)
-        cli_complain(text(member, "name"),
-                     alive ? "the node does not report its disks; it may need an upgrade"
-                           : remote_error(remote));
+        client_complain(text(member, "name"),
+                        alive ? "the node does not report its disks; it may need an upgrade"
+                              : remote_error(remote));
     return report;
 }
 
@@ -171,15 +171,15 @@ static void print_notes(const json_t *node)
     for (size_t i = 0; i < json_array_size(disks); i++) {
         const json_t *disk = json_array_get(disks, i);
         if (text(disk, "problem")[0] != 0)
-            cli_say("%s: %s: %s", text(node, "name"), quote_name(path_of(disk)),
-                    text(disk, "problem"));
+            client_say("%s: %s: %s", text(node, "name"), quote_name(path_of(disk)),
+                       text(disk, "problem"));
         if (text(disk, "file_system")[0] != 0 && !is(disk, "file_system", text(disk, "path")))
-            cli_say("%s: %s shares its file system with %s, which counts once", text(node, "name"),
-                    quote_name(path_of(disk)),
-                    quote_name_bytes(json_names_get(disk, "file_system")));
+            client_say("%s: %s shares its file system with %s, which counts once",
+                       text(node, "name"), quote_name(path_of(disk)),
+                       quote_name_bytes(json_names_get(disk, "file_system")));
     }
     if (is_older(node))
-        cli_say("%s does not report its data directory; upgrade the node", text(node, "name"));
+        client_say("%s does not report its data directory; upgrade the node", text(node, "name"));
 }
 
 static void print_nodes(const struct cli *cli, const json_t *nodes)
@@ -244,14 +244,16 @@ static const json_t *find_node(const json_t *members, const char *word)
         if (!matches || !has_disks(member) || (found != NULL && !is_running(member)))
             continue;
         if (found != NULL && is_running(found)) {
-            cli_complain(word, "several nodes have this name or address; use an id from toystore "
-                               "members");
+            client_complain(word,
+                            "several nodes have this name or address; use an id from toystore "
+                            "members");
             return NULL;
         }
         found = member;
     }
     if (found == NULL)
-        cli_complain(word, "no such storage node; use a name, id or address from toystore members");
+        client_complain(word,
+                        "no such storage node; use a name, id or address from toystore members");
     return found;
 }
 
@@ -298,9 +300,9 @@ static int judge_drain(const json_t *report, const char *path, struct progress *
         return -1;
     }
     progress_end(progress);
-    cli_say("%s is not drained: %s; the node continues when it can (see toystore "
-            "status)",
-            quote_name(path), problem[0] != 0 ? problem : text(disk, "state"));
+    client_say("%s is not drained: %s; the node continues when it can (see toystore "
+               "status)",
+               quote_name(path), problem[0] != 0 ? problem : text(disk, "state"));
     return EXIT_NO;
 }
 
@@ -335,7 +337,7 @@ static int start_drain(struct remote *remote, const json_t *member, const char *
         change_describe("disk", "began to drain %s on %s", path, text(member, "name"));
     change_log_begin(remote, &logged);
     bool alive = remote_drain(remote, path, &status, &body);
-    change_log_end(remote, &logged, alive ? cli_exit_of(status) : EXIT_INDETERMINATE);
+    change_log_end(remote, &logged, alive ? client_exit_of(status) : EXIT_INDETERMINATE);
     json_t *report = alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
     const char *why = NULL;
     if (!alive)
@@ -347,7 +349,7 @@ static int start_drain(struct remote *remote, const json_t *member, const char *
     else if (find_disk(report, path) == NULL)
         why = "cannot follow the drain under this path; use the one from toystore disks";
     if (why != NULL)
-        cli_say("%s: %s: %s", text(member, "name"), quote_name(path), why);
+        client_say("%s: %s: %s", text(member, "name"), quote_name(path), why);
     json_decref(report);
     free(body);
     if (!alive)
@@ -379,9 +381,9 @@ int run_disks(struct cli *cli)
         fputs("usage: toystore disks [drain NODE PATH [--no-wait]]\n", stderr);
         return EXIT_USAGE;
     }
-    json_t *members = cli_report(cli, "members", "");
+    json_t *members = client_report(&cli->client, "members", "");
     if (members == NULL)
-        return cli->exit_status;
+        return cli->client.exit_status;
     int status =
         drains ? drain_disk(cli, members, cli->argv[2], cli->argv[3]) : list_disks(cli, members);
     json_decref(members);

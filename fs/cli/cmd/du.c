@@ -1,5 +1,6 @@
 /* The command du: disk usage of a directory and of each subdirectory, counted by the nodes. */
 #include "base/json.h"
+#include "cli/cli.h"
 #include "client/lookup.h"
 #include "cli/usage.h"
 
@@ -69,14 +70,16 @@ static void du_on_sums(void *arg, const struct toystore_result *result)
     const struct du *du = arg;
     struct cli *cli = du->cli;
     struct sums sums;
-    cli->exit_status = cli_exit_of(result->status);
+    cli->client.exit_status = client_exit_of(result->status);
     if (result->status == TOYSTORE_INVALID) /* an older node */
-        cli->exit_status = cli_complain(cli->node, "this node does not support du; upgrade it");
+        cli->client.exit_status =
+            client_complain(cli->client.node, "this node does not support du; upgrade it");
     else if (result->status != TOYSTORE_OK)
-        cli_explain(cli, result->status, result->message);
+        client_explain(&cli->client, result->status, result->message);
     else if (result->version_count == 0 ||
              !sums_decode(slice_public(result->versions[0].value), &sums))
-        cli->exit_status = cli_complain(cli->node, "the node's reply is malformed");
+        cli->client.exit_status =
+            client_complain(cli->client.node, "the node's reply is malformed");
     else if (cli->json)
         print_json(&sums);
     else
@@ -87,14 +90,15 @@ int run_du(struct cli *cli)
 {
     struct du du = {.cli = cli, .path = cli->argc > 1 ? cli->argv[1] : ""};
     struct lookup directory = {0};
-    if (du.path[0] != '\0' && !lookup_run(cli, LOOKUP_DIRECTORY, du.path, &directory))
-        return lookup_fail(cli, du.path, &directory);
+    if (du.path[0] != '\0' && !lookup_run(&cli->client, LOOKUP_DIRECTORY, du.path, &directory))
+        return lookup_fail(&cli->client, du.path, &directory);
     if (cli->physical) {
         lookup_free(&directory);
         return du_physical(cli, du.path);
     }
-    bool alive = usage_count(cli->remote, slice_str(directory.prefix ? directory.prefix : ""),
-                             DU_LINES_MAX, du_on_sums, &du);
+    bool alive =
+        usage_count(cli->client.remote, slice_str(directory.prefix ? directory.prefix : ""),
+                    DU_LINES_MAX, du_on_sums, &du);
     lookup_free(&directory);
-    return cli_finish(cli, alive);
+    return client_finish(&cli->client, alive);
 }

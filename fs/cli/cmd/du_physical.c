@@ -2,6 +2,7 @@
  *
  * The nodes keep no sums of physical sizes, so this opens every large file and asks for the size of
  * each chunk. A file with several names, or a body that chunks share, counts once in each line. */
+#include "cli/cli.h"
 #include "client/file_extents.h"
 #include "cli/cmd/class.h"
 
@@ -280,7 +281,7 @@ static int measure_tree(struct meter *meter, const struct cli *cli, struct vfs_n
         print_table(sums, cli->argc > 1 ? cli->argv[1] : "");
     if (sums->scratch.error != 0) {
         scratch_explain(&sums->scratch, problem, sizeof problem);
-        cli_say("du: %s, or set TMPDIR", problem);
+        client_say("du: %s, or set TMPDIR", problem);
         status = EXIT_NO_QUORUM;
     }
     du_sums_free(sums);
@@ -291,20 +292,21 @@ int du_physical(struct cli *cli, const char *directory)
 {
     struct meter meter = {0};
     struct reply top = {0};
-    if (!cluster_version_is_known(cli))
-        return cli->exit_status;
-    if (!cluster_allows(cli, PROTOCOL_FRAMES))
-        return cli_complain("du", "a node or mount is too old for --physical; upgrade the members "
-                                  "that toystore status -v lists under protocol_waits_for");
+    if (!cluster_version_is_known(&cli->client))
+        return cli->client.exit_status;
+    if (!cluster_allows(&cli->client, PROTOCOL_FRAMES))
+        return client_complain("du",
+                               "a node or mount is too old for --physical; upgrade the members "
+                               "that toystore status -v lists under protocol_waits_for");
     if (!copies_get(cli, &meter.copies))
-        return cli->exit_status;
-    store_io_open(&meter.io, cli->remote);
+        return cli->client.exit_status;
+    store_io_open(&meter.io, cli->client.remote);
     vfs_stat(meter.io.vfs, (struct vfs_path){.text = directory, .flags = VFS_FOLLOW}, reply_store,
              &top);
     int error = store_io_wait(&meter.io, &top);
     if (error < 0)
         report_path(directory, top.why);
-    int status = error < 0 ? cli_exit_of_errno(error) : measure_tree(&meter, cli, top.node);
+    int status = error < 0 ? client_exit_of_errno(error) : measure_tree(&meter, cli, top.node);
     reply_clear(&top);
     store_io_close(&meter.io);
     return status;

@@ -5,6 +5,7 @@
  * out the copies of versions that still exist (forget_versions.h). The old versions of these files
  * then leave all snapshots, under whichever name. The command waits until every storage node has
  * erased them from its disk, and otherwise says what remains. */
+#include "cli/cli.h"
 #include "client/file_version.h"
 #include "client/snapshot_settings.h"
 #include "client/waiting.h"
@@ -75,7 +76,7 @@ static bool add_file_with_record(struct cli *cli, struct forget *forget,
     struct forgotten item = {id, OPEN_S * SECOND_US, UINT64_MAX};
     bool unlinked = forget->now.state == VERSION_ABSENT && !forget->now.renamed;
     for (unsigned polls = 0;; polls++) {
-        if (!file_record_at(cli, file, 0, &now))
+        if (!file_record_at(&cli->client, file, 0, &now))
             return false;
         if (now.state == VERSION_ABSENT || !unlinked || polls == BURIAL_POLLS)
             break;
@@ -93,7 +94,7 @@ static bool add_file_with_record(struct cli *cli, struct forget *forget,
     for (size_t i = settings->snapshot_count; now.state == VERSION_PRESENT && i-- > 0;) {
         if (settings->snapshots[i].state != SNAPSHOT_SEALED)
             continue;
-        if (!file_record_at(cli, file, settings->snapshots[i].time_us, &then))
+        if (!file_record_at(&cli->client, file, settings->snapshots[i].time_us, &then))
             return false;
         if (then.state == VERSION_PRESENT && op_id_equal(&then.record_op, &now.record_op))
             item.visible_from_us = settings->snapshots[i].at_us;
@@ -112,7 +113,7 @@ static bool collect_at(struct cli *cli, struct forget *forget, const struct stor
 {
     struct file_version then;
     bool shows_live;
-    if (!file_version_at(cli, path, time_us, &then) ||
+    if (!file_version_at(&cli->client, path, time_us, &then) ||
         !key_versions_collect(cli, &forget->versions, path, time_us, &shows_live))
         return false;
     if (then.state != VERSION_PRESENT || shows_live)
@@ -133,7 +134,7 @@ static bool collect_at(struct cli *cli, struct forget *forget, const struct stor
         return false;
     add(forget, (struct forgotten){.id = file, .visible_from_us = 1});
     /* Protocol version 4 matches versions, not files. So do the copies that it has made. */
-    if (!same_name && !cluster_allows(cli, PROTOCOL_SEALS))
+    if (!same_name && !cluster_allows(&cli->client, PROTOCOL_SEALS))
         add(forget, (struct forgotten){.id = then.name_op});
     add(forget, (struct forgotten){.id = then.record_op});
     return true;
@@ -162,7 +163,7 @@ static bool add_origin(struct cli *cli, struct forget *forget, const struct op_i
         return true;
     for (size_t i = 0; i <= forget->time_count; i++) {
         uint64_t time_us = i == 0 ? 0 : forget->times_us[i - 1];
-        if (!file_record_at(cli, file, time_us, &found))
+        if (!file_record_at(&cli->client, file, time_us, &found))
             return false;
         bool is_hidden = found.state == VERSION_PRESENT && found.is_upload && time_us != 0;
         if (found.state != VERSION_ABSENT && found.state != VERSION_EXPIRED && !is_hidden)
@@ -187,8 +188,8 @@ static void list_snapshots(struct forget *forget, const struct stored_settings *
 
 static bool collect(struct cli *cli, struct forget *forget)
 {
-    struct stored_settings *stored = settings_fetch(cli);
-    bool known = stored != NULL && file_version_at(cli, cli->argv[1], 0, &forget->now) &&
+    struct stored_settings *stored = settings_fetch(&cli->client);
+    bool known = stored != NULL && file_version_at(&cli->client, cli->argv[1], 0, &forget->now) &&
                  key_versions_read_live(cli, &forget->versions);
     if (known)
         list_snapshots(forget, stored);
@@ -210,7 +211,7 @@ static bool collect(struct cli *cli, struct forget *forget)
     return known;
 }
 
-static bool enter(struct cli *cli, struct stored_settings *stored, void *arg)
+static bool enter(struct store_client *client, struct stored_settings *stored, void *arg)
 {
     struct forget *forget = arg;
     struct history_settings *settings = &stored->settings;
@@ -222,9 +223,9 @@ static bool enter(struct cli *cli, struct stored_settings *stored, void *arg)
         if (settings->forgotten[i].until_us >= oldest_us)
             settings->forgotten[kept++] = settings->forgotten[i];
     if (forget->too_many || kept + forget->count > SNAPSHOT_FORGOTTEN_MAX) {
-        cli_complain(cli->argv[1], "the list of forgotten versions is full; `toystore config "
-                                   "history off` erases all snapshots");
-        cli->exit_status = EXIT_NO;
+        client_complain(client->subject, "the list of forgotten versions is full; `toystore config "
+                                         "history off` erases all snapshots");
+        client->exit_status = EXIT_NO;
         return false;
     }
     for (size_t i = 0; i < forget->count; i++) {
@@ -275,7 +276,7 @@ static bool report_remains(const json_t *nodes, uint64_t serial)
                           : is_working(node, serial) ? "it is still compacting its database"
                                                      : text_of(node, "remains");
         if (why[0] != '\0')
-            cli_say("old versions remain on the disk of %s: %s", text_of(node, "name"), why);
+            client_say("old versions remain on the disk of %s: %s", text_of(node, "name"), why);
         clean = clean && why[0] == '\0';
     }
     return clean;
@@ -285,7 +286,7 @@ static bool wait_for_disks(struct cli *cli, uint64_t serial)
 {
     waiting_for("the storage nodes to erase the old versions");
     for (unsigned polls = 1;; polls++) {
-        json_t *nodes = settings_announce(cli);
+        json_t *nodes = settings_announce(&cli->client);
         const json_t *node;
         size_t i, working = 0;
         json_array_foreach(nodes, i, node)
@@ -306,18 +307,18 @@ static bool chunks_remain(struct cli *cli, const struct forget *forget, bool *re
 {
     *ret_remain = false;
     for (size_t i = 0; i < forget->deleted_count && !*ret_remain; i++)
-        if (!file_piece_exists(cli, &forget->deleted[i], ret_remain))
+        if (!file_piece_exists(&cli->client, &forget->deleted[i], ret_remain))
             return false;
     for (size_t i = 0; i < forget->versions.deleted_count && !*ret_remain; i++)
-        if (!file_piece_exists(cli, &forget->versions.deleted[i].data, ret_remain))
+        if (!file_piece_exists(&cli->client, &forget->versions.deleted[i].data, ret_remain))
             return false;
     return true;
 }
 
-static bool ask_purge_again(struct cli *cli, struct stored_settings *stored, void *arg)
+static bool ask_purge_again(struct store_client *client, struct stored_settings *stored, void *arg)
 {
     struct forget *forget = arg;
-    (void)cli;
+    (void)client;
     forget->serial = ++stored->settings.forget_serial;
     return true;
 }
@@ -330,7 +331,7 @@ static int erase(struct cli *cli, struct forget *forget)
     bool remain = false;
     for (unsigned purges = 1; wait_for_disks(cli, forget->serial); purges++) {
         if (!chunks_remain(cli, forget, &remain))
-            return cli->exit_status;
+            return cli->client.exit_status;
         if (!remain)
             return EXIT_DONE;
         if (purges == PURGES_MAX) {
@@ -341,7 +342,7 @@ static int erase(struct cli *cli, struct forget *forget)
             break;
         }
         wait_for_mounts(RECLAIM_S * 1000);
-        int status = settings_change(cli, ask_purge_again, forget);
+        int status = settings_change(&cli->client, ask_purge_again, forget);
         if (status != EXIT_DONE)
             return status;
     }
@@ -352,7 +353,7 @@ static int erase(struct cli *cli, struct forget *forget)
 static bool say_what_stays(const struct cli *cli, const struct forget *forget)
 {
     if (forget->was_directory)
-        cli_complain(cli->argv[1], "this was a directory; forget its files one by one");
+        client_complain(cli->argv[1], "this was a directory; forget its files one by one");
     return key_versions_report_remains(cli, &forget->versions) || forget->was_directory;
 }
 
@@ -366,13 +367,13 @@ static int say_no_old_version(struct cli *cli, const struct forget *forget, bool
               "or replace the file first"
             : "no snapshot has a file at this path",
         compacted ? " (the databases were compacted, so they hold no earlier contents)" : "");
-    cli_complain(cli->argv[1], why);
+    client_complain(cli->argv[1], why);
     return EXIT_NO;
 }
 
 static int forget_collected(struct cli *cli, struct forget *forget)
 {
-    bool sealed = cluster_allows(cli, PROTOCOL_SEALS);
+    bool sealed = cluster_allows(&cli->client, PROTOCOL_SEALS);
     bool has_deleted_versions = forget->versions.deleted_count > 0;
     if (forget->was_directory && !has_deleted_versions) {
         say_what_stays(cli, forget);
@@ -388,7 +389,7 @@ static int forget_collected(struct cli *cli, struct forget *forget)
         wait_for_mounts(RECLAIM_S * 1000);
     struct logged_change logged =
         change_describe("snapshot", "removed the old versions of %s from snapshots", cli->argv[1]);
-    int status = settings_change_logged(cli, &logged, enter, forget);
+    int status = settings_change_logged(&cli->client, &logged, enter, forget);
     if (status != EXIT_DONE)
         return status;
     if (!sealed) {
@@ -402,16 +403,17 @@ static int forget_collected(struct cli *cli, struct forget *forget)
     status = erase(cli, forget);
     if (say_what_stays(cli, forget) && status == EXIT_DONE) {
         if (has_deleted_versions)
-            cli_say("only the deleted versions are erased from all snapshots and disks");
+            client_say("only the deleted versions are erased from all snapshots and disks");
         return EXIT_NO;
     }
     if (status != EXIT_DONE)
         return status;
     if (!forget->has_old_version)
         return say_no_old_version(cli, forget, true);
-    cli_say("the old versions are erased from all snapshots and disks%s",
-            forget->stays ? "; if the file still exists under any name, its current contents stay"
-                          : "");
+    client_say("the old versions are erased from all snapshots and disks%s",
+               forget->stays
+                   ? "; if the file still exists under any name, its current contents stay"
+                   : "");
     fputs("toystore: copies of the file, also those that share its data on disk (cp, undelete, S3 "
           "copies), still have that data; delete and forget each of them too\n",
           stderr);
@@ -422,7 +424,7 @@ int run_forget(struct cli *cli)
 {
     struct forget *forget = base_alloc(sizeof *forget);
     waiting_for("the list of the file's old versions");
-    int status = collect(cli, forget) ? forget_collected(cli, forget) : cli->exit_status;
+    int status = collect(cli, forget) ? forget_collected(cli, forget) : cli->client.exit_status;
     key_versions_free(&forget->versions);
     free(forget);
     return status;

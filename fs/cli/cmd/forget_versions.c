@@ -104,16 +104,17 @@ static int find_bucket(struct path_view *view, const char *path)
 static bool view_close(struct cli *cli, struct path_view *view, int error)
 {
     if (error < 0 && view->reply.why != NULL) {
-        cli_complain(cli->argv[1], view->reply.why);
-        cli->exit_status = view->reply.status != TOYSTORE_OK ? cli_exit_of(view->reply.status)
-                                                             : cli_exit_of_errno(error);
+        client_complain(cli->argv[1], view->reply.why);
+        cli->client.exit_status = view->reply.status != TOYSTORE_OK
+                                      ? client_exit_of(view->reply.status)
+                                      : client_exit_of_errno(error);
     }
     reply_clear(&view->reply);
     version_history_free(&view->history);
     vfs_node_unref(view->bucket);
     free(view->bucket_path);
     free(view->key);
-    if (*remote_error(cli->remote) != '\0')
+    if (*remote_error(cli->client.remote) != '\0')
         view->io.state = STORE_IO_DISCONNECTED;
     store_io_close(&view->io); /* it has only read, and the next request finds a lost connection */
     return error == 0;
@@ -154,7 +155,7 @@ bool key_versions_read_live(struct cli *cli, struct key_versions *versions)
 {
     struct path_view view = {0};
     const struct version_history *history = &view.history;
-    version_walk_open_io(&view.io, cli->remote);
+    version_walk_open_io(&view.io, cli->client.remote);
     int error = find_bucket(&view, cli->argv[1]);
     if (error == 0 && view.bucket) {
         versions_read_stored(view.bucket, view.key, &view.history, reply_store, next_reply(&view));
@@ -187,7 +188,7 @@ static bool note_data_file(struct cli *cli, struct key_versions *versions,
             return true;
     }
     for (;; versions->polls++) {
-        if (!file_record_at(cli, &file, 0, &now))
+        if (!file_record_at(&cli->client, &file, 0, &now))
             return false;
         if (now.state == VERSION_ABSENT || versions->polls == BURIAL_POLLS)
             break;
@@ -200,7 +201,7 @@ static bool note_data_file(struct cli *cli, struct key_versions *versions,
     }
     struct deleted_version *deleted = &versions->deleted[versions->deleted_count++];
     deleted->identity = op_from_public(*identity);
-    return file_record_at(cli, &file, time_us, &deleted->data);
+    return file_record_at(&cli->client, &file, time_us, &deleted->data);
 }
 
 /* Returns 0 in place of an error of the last call that concerns only this snapshot. */
@@ -263,7 +264,7 @@ bool key_versions_collect(struct cli *cli, struct key_versions *versions, const 
 {
     struct path_view view = {0};
     struct toystore_op shown = {0};
-    store_io_open_at(&view.io, cli->remote, time_us);
+    store_io_open_at(&view.io, cli->client.remote, time_us);
     int error = find_bucket(&view, path);
     if (error == 0 && view.bucket) {
         versions_read_entries(view.bucket, view.key, &view.history, reply_store, next_reply(&view));
@@ -304,7 +305,7 @@ bool key_versions_find_path(struct cli *cli, struct key_versions *versions, uint
     *ret = NULL;
     if (!versions->has_versions)
         return true;
-    store_io_open_at(&view.io, cli->remote, time_us);
+    store_io_open_at(&view.io, cli->client.remote, time_us);
     vfs_stat(view.io.vfs, (struct vfs_path){.text = versions->bucket_path}, reply_store,
              next_reply(&view));
     int error = view_wait(&view);
@@ -323,23 +324,25 @@ bool key_versions_report_remains(const struct cli *cli, const struct key_version
     char id[VERSION_ID_TEXT_SIZE];
     version_id_format(&versions->oldest, id);
     if (versions->noncurrent > 0)
-        cli_say("%s: the contents of noncurrent S3 versions stay (%zu, the oldest with the ID %s); "
-                "to erase one, delete it by its ID, and repeat this command",
-                path, versions->noncurrent, id);
+        client_say(
+            "%s: the contents of noncurrent S3 versions stay (%zu, the oldest with the ID %s); "
+            "to erase one, delete it by its ID, and repeat this command",
+            path, versions->noncurrent, id);
     if (versions->unlisted > 0)
-        cli_say(
+        client_say(
             "%s: the contents of S3 versions that still exist elsewhere stay (%zu); if the bucket "
             "was renamed, delete them there, or else run toystore repair; then repeat this "
             "command",
             path, versions->unlisted);
     else if (versions->is_untidy)
-        cli_say("%s: an unfinished change of the key may still hold a deleted S3 version; run "
-                "toystore repair, and repeat this command",
-                path);
+        client_say("%s: an unfinished change of the key may still hold a deleted S3 version; run "
+                   "toystore repair, and repeat this command",
+                   path);
     if (versions->unreadable > 0)
-        cli_say("%s: a snapshot that has lost data may still hold deleted S3 versions; `toystore "
-                "config history off` erases all snapshots",
-                path);
+        client_say(
+            "%s: a snapshot that has lost data may still hold deleted S3 versions; `toystore "
+            "config history off` erases all snapshots",
+            path);
     return versions->noncurrent + versions->unlisted + versions->unreadable > 0 ||
            versions->is_untidy;
 }

@@ -1,11 +1,12 @@
 /* The part of `toystore history --forget` for a path in a versioned bucket. Each object version has
  * a data file that no path reaches (PROTOCOL 26), and snapshots keep that too.
  *
- * A function that returns false has printed the cause and set cli->exit_status. */
+ * A function that returns false has printed the cause and set cli->client.exit_status. */
 #ifndef TOYSTORE_CLI_CMD_FORGET_VERSIONS_H
 #define TOYSTORE_CLI_CMD_FORGET_VERSIONS_H
 
 #include "base/map.h"
+#include "cli/cli.h"
 #include "client/file_version.h"
 #include "rules/history_settings.h"
 #include "vfs/versions/versions.h"

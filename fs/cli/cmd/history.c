@@ -126,9 +126,9 @@ static int list_versions(struct cli *cli, const json_t *snapshots)
     size_t i;
     json_array_foreach(snapshots, i, snapshot)
     {
-        if (!file_version_at(cli, cli->argv[1], number_of(snapshot, "us"), &version)) {
+        if (!file_version_at(&cli->client, cli->argv[1], number_of(snapshot, "us"), &version)) {
             json_decref(versions);
-            return cli->exit_status;
+            return cli->client.exit_status;
         }
         if (version.state == VERSION_EXPIRED || same_version(&version, &before))
             continue;
@@ -142,13 +142,13 @@ static int list_versions(struct cli *cli, const json_t *snapshots)
         json_names_print(versions, 0);
     json_decref(versions);
     if (none)
-        cli_complain(cli->argv[1], "no snapshot has a file at this path");
+        client_complain(cli->argv[1], "no snapshot has a file at this path");
     return none ? EXIT_NO : EXIT_DONE;
 }
 
 /* ---- the command ---- */
 
-static bool acknowledge(struct cli *cli, struct stored_settings *stored, void *arg)
+static bool acknowledge(struct store_client *client, struct stored_settings *stored, void *arg)
 {
     bool warned = stored->settings.expired_early.count != 0;
     (void)arg;
@@ -162,7 +162,7 @@ static bool acknowledge(struct cli *cli, struct stored_settings *stored, void *a
     }
     if (!warned)
         fputs("toystore: there is no warning about expired snapshots\n", stderr);
-    cli->exit_status = EXIT_DONE;
+    client->exit_status = EXIT_DONE;
     return warned;
 }
 
@@ -175,15 +175,15 @@ int run_history(struct cli *cli)
     if (cli->acknowledge) {
         struct logged_change logged =
             change_describe("snapshot", "acknowledged the warnings about snapshots");
-        return settings_change_logged(cli, &logged, acknowledge, NULL);
+        return settings_change_logged(&cli->client, &logged, acknowledge, NULL);
     }
-    if (cli->forget && !cluster_version_is_known(cli))
-        return cli->exit_status;
-    if (cli->forget && cluster_allows(cli, PROTOCOL_SEALS)) /* also with history off */
+    if (cli->forget && !cluster_version_is_known(&cli->client))
+        return cli->client.exit_status;
+    if (cli->forget && cluster_allows(&cli->client, PROTOCOL_SEALS)) /* also with history off */
         return run_forget(cli);
-    json_t *report = snapshots_fetch(cli);
+    json_t *report = snapshots_fetch(&cli->client);
     if (report == NULL)
-        return cli->exit_status;
+        return cli->client.exit_status;
     const json_t *snapshots = json_object_get(report, "moments");
     int status = EXIT_DONE;
     if (cli->forget)

@@ -39,15 +39,15 @@ static void intervals_on_read(void *arg, const struct toystore_result *result)
 }
 
 /* Returns false after printing the cause. */
-static bool intervals_fetch(struct cli *cli, struct stored_intervals *ret)
+static bool intervals_fetch(struct store_client *client, struct stored_intervals *ret)
 {
     struct toystore_request get = {
-        .type = TOYSTORE_GET, .key = cli_key(KEY_JOB_INTERVALS), .strict = 1};
+        .type = TOYSTORE_GET, .key = client_key(KEY_JOB_INTERVALS), .strict = 1};
     *ret = (struct stored_intervals){.status = TOYSTORE_UNAVAILABLE};
-    if (!remote_call(cli->remote, &get, intervals_on_read, ret))
-        cli->exit_status = cli_finish(cli, false);
+    if (!remote_call(client->remote, &get, intervals_on_read, ret))
+        client->exit_status = client_finish(client, false);
     else if (ret->status != TOYSTORE_OK)
-        cli->exit_status = cli_complain(RECORD_NAME, toystore_status_meaning(ret->status));
+        client->exit_status = client_complain(RECORD_NAME, toystore_status_meaning(ret->status));
     return ret->status == TOYSTORE_OK;
 }
 
@@ -58,10 +58,11 @@ static json_t *interval_read(struct cli *cli, const char *job)
 {
     struct stored_intervals stored;
     char text[INTERVAL_TEXT_SIZE];
-    if (!intervals_fetch(cli, &stored))
+    if (!intervals_fetch(&cli->client, &stored))
         return NULL;
     if (stored.intervals == NULL) {
-        cli->exit_status = cli_complain(RECORD_NAME, "their record is malformed; set one again");
+        cli->client.exit_status =
+            client_complain(RECORD_NAME, "their record is malformed; set one again");
         return NULL;
     }
     json_t *value = json_string(job_interval_format(job_interval_s(stored.intervals, job), text));
@@ -98,12 +99,12 @@ struct interval_change {
 };
 
 /* A malformed record is replaced. */
-static bool interval_edit(struct cli *cli, void *arg, struct toystore_op *ret_version,
+static bool interval_edit(struct store_client *client, void *arg, struct toystore_op *ret_version,
                           struct buf *ret_value)
 {
     const struct interval_change *change = arg;
     struct stored_intervals stored;
-    if (!intervals_fetch(cli, &stored))
+    if (!intervals_fetch(client, &stored))
         return false;
     json_t *intervals = stored.intervals != NULL ? stored.intervals : json_object();
     json_object_del(intervals, change->job);
@@ -117,7 +118,7 @@ static bool interval_edit(struct cli *cli, void *arg, struct toystore_op *ret_ve
         fputs("toystore: too many mirrors have an interval of their own; remove one with toystore "
               "config mirror-interval NAME=default\n",
               stderr);
-        cli->exit_status = EXIT_NO;
+        client->exit_status = EXIT_NO;
         return false;
     }
     buf_append(ret_value, text, strlen(text));
@@ -147,9 +148,9 @@ static int interval_store(struct cli *cli, const char *setting, const char *word
                           struct interval_change *change)
 {
     struct logged_change logged = change_describe("setting", "set %s to %s", setting, word);
-    if (!setting_update_logged(cli, &logged, KEY_JOB_INTERVALS, interval_edit, change))
-        return cli->exit_status;
-    return change->interval_s == 0 ? job_record_forget(cli, change->job) : EXIT_DONE;
+    if (!setting_update_logged(&cli->client, &logged, KEY_JOB_INTERVALS, interval_edit, change))
+        return cli->client.exit_status;
+    return change->interval_s == 0 ? job_record_forget(&cli->client, change->job) : EXIT_DONE;
 }
 
 int config_backup_interval_change(struct cli *cli, const char *word)
@@ -164,14 +165,14 @@ int config_backup_interval_change(struct cli *cli, const char *word)
 static int check_mirror_exists(struct cli *cli, const char *name)
 {
     struct health health;
-    health_ask(cli->remote, &health);
+    health_ask(cli->client.remote, &health);
     const json_t *mirrors = json_object_get(health.verdict.json, "mirrors");
     bool is_known = json_is_array(mirrors), exists = false;
     for (size_t i = 0; i < json_array_size(mirrors); i++)
         exists |= field_is(json_array_get(mirrors, i), "name", name);
     health_free(&health);
     if (!is_known)
-        return cli_complain("the list of mirrors", "it cannot be read; see toystore status");
+        return client_complain("the list of mirrors", "it cannot be read; see toystore status");
     if (!exists)
         fprintf(stderr, "toystore: %s: no such mirror; toystore status lists their names\n",
                 quote_name(name));

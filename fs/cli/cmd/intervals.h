@@ -7,7 +7,7 @@
 #include <jansson.h>
 
 /* Each returns the setting as a JSON string, or NULL after printing the cause and setting
- * cli->exit_status. */
+ * cli->client.exit_status. */
 json_t *config_backup_interval_read(struct cli *cli);
 json_t *config_mirror_interval_read(struct cli *cli);
 

@@ -1,6 +1,7 @@
 /* The command key: adds, lists and revokes the access keys of the S3 endpoint. All keys are in one
  * record, which is changed by a conditional put. A secret key is printed only by `key add`. */
 #include "base/output.h"
+#include "cli/cli.h"
 #include "client/change_log.h"
 #include "client/lookup.h"
 #include "client/snapshot_settings.h"
@@ -45,15 +46,15 @@ static void record_on_read(void *arg, const struct toystore_result *result)
 static int record_read(struct cli *cli, struct key_record *ret)
 {
     struct toystore_request get = {
-        .type = TOYSTORE_GET, .key = cli_key(S3_ACCESS_KEYS_RECORD), .strict = 1};
+        .type = TOYSTORE_GET, .key = client_key(S3_ACCESS_KEYS_RECORD), .strict = 1};
     *ret = (struct key_record){.decoded = false};
-    if (!remote_call(cli->remote, &get, record_on_read, ret))
-        return cli_finish(cli, false);
+    if (!remote_call(cli->client.remote, &get, record_on_read, ret))
+        return client_finish(&cli->client, false);
     if (ret->status != TOYSTORE_OK && ret->status != TOYSTORE_NOT_FOUND)
-        return cli_complain("cannot read the access keys", toystore_status_meaning(ret->status));
+        return client_complain("cannot read the access keys", toystore_status_meaning(ret->status));
     if (!ret->decoded)
-        return cli_complain("cannot read the access keys",
-                            "a newer toystore wrote them; upgrade this program");
+        return client_complain("cannot read the access keys",
+                               "a newer toystore wrote them; upgrade this program");
     return EXIT_DONE;
 }
 
@@ -67,7 +68,7 @@ static bool record_write(struct cli *cli, struct key_record *record)
     struct buf value = {0};
     s3_access_keys_encode(&record->keys, &value);
     struct toystore_request put = {.type = TOYSTORE_PUT,
-                                   .key = cli_key(S3_ACCESS_KEYS_RECORD),
+                                   .key = client_key(S3_ACCESS_KEYS_RECORD),
                                    .condition = TOYSTORE_IF_MATCH,
                                    .match = &record->op,
                                    .match_count = record->op.sequence != 0,
@@ -76,7 +77,7 @@ static bool record_write(struct cli *cli, struct key_record *record)
                                    .strict = 1,
                                    .kind = TOYSTORE_INTERNAL,
                                    .value = bytes_of(buf_slice(&value))};
-    bool alive = remote_call(cli->remote, &put, record_on_written, record);
+    bool alive = remote_call(cli->client.remote, &put, record_on_written, record);
     buf_free(&value);
     return alive;
 }
@@ -95,21 +96,21 @@ static int record_change(struct cli *cli, change_fn *change, const struct s3_acc
         int status = record_read(cli, &record);
         const char *refusal = status == EXIT_DONE ? change(&record.keys, key) : NULL;
         if (refusal) {
-            cli_complain(key->name, refusal);
+            client_complain(key->name, refusal);
             status = EXIT_NO;
         }
         if (status == EXIT_DONE) /* not earlier: a refused word may be a mistyped secret */
-            change_log_begin(cli->remote, logged);
+            change_log_begin(cli->client.remote, logged);
         if (status == EXIT_DONE && !record_write(cli, &record))
-            status = cli_finish_put(cli, false);
+            status = client_finish_put(&cli->client, false);
         s3_access_keys_free(&record.keys);
         if (status != EXIT_DONE)
-            return change_log_end(cli->remote, logged, status);
+            return change_log_end(cli->client.remote, logged, status);
     } while (record.status == TOYSTORE_CONFLICT && ++tries < TRIES_MAX);
     if (record.status != TOYSTORE_OK)
-        cli_say("%s: cannot change the access keys: %s; see toystore key ls", key->name,
-                toystore_status_meaning(record.status));
-    return change_log_end(cli->remote, logged, cli_exit_of(record.status));
+        client_say("%s: cannot change the access keys: %s; see toystore key ls", key->name,
+                   toystore_status_meaning(record.status));
+    return change_log_end(cli->client.remote, logged, client_exit_of(record.status));
 }
 
 /* Returns the index of the access key whose name or ID is `word`, or keys->count if there is none.
@@ -291,9 +292,9 @@ static const char *import(struct key_pair *pair, struct s3_access_key *key)
 static void warn_unless_directory(struct cli *cli, const char *below)
 {
     struct lookup lookup;
-    bool found = lookup_run(cli, LOOKUP_ENTRY, below, &lookup);
+    bool found = lookup_run(&cli->client, LOOKUP_ENTRY, below, &lookup);
     if (found ? !S_ISDIR(lookup.attr.st_mode) : lookup_is_absent(&lookup))
-        cli_say("warning: %s is not a directory; create it to use this key", quote_name(below));
+        client_say("warning: %s is not a directory; create it to use this key", quote_name(below));
     lookup_free(&lookup);
 }
 
@@ -330,9 +331,9 @@ static int read_directories(struct cli *cli, enum cli_option_id id, struct s3_di
             problem = "the directories of one key can have at most 1000 bytes";
         path_argument_free(&path);
         if (problem)
-            cli_complain(cli_options[id].spelling, problem);
+            client_complain(cli_options[id].spelling, problem);
         if (problem || !resolved)
-            return problem ? EXIT_USAGE : copy.exit_status;
+            return problem ? EXIT_USAGE : copy.client.exit_status;
     }
     return EXIT_DONE;
 }
@@ -354,11 +355,11 @@ static int add_encoded(struct cli *cli, const struct s3_grant *grant, const char
         problem = import(&imported, &key);
     else if (!generate(id + 2, ID_SIZE - 2, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") ||
              !generate(secret, SECRET_SIZE, "abcdefghijklmnopqrstuvwxyz234567"))
-        return cli_complain("key add", "cannot get random numbers from the kernel");
+        return client_complain("key add", "cannot get random numbers from the kernel");
     if (problem == NULL)
         problem = s3_access_key_check(&key);
     if (problem) {
-        cli_complain("key add", problem);
+        client_complain("key add", problem);
         return EXIT_USAGE;
     }
     char *scope = describe_scope(grant);
@@ -371,14 +372,16 @@ static int add_encoded(struct cli *cli, const struct s3_grant *grant, const char
         return status;
     print_added(cli, &key);
     if (imported.is_ambiguous)
-        cli_say("warning: the input is ambiguous. Its first word is now the access key, and its "
-                "whole second word, with any punctuation or label, the secret key. If that is "
-                "wrong, run toystore key rm %s, and import 'ID' 'SECRET' with these single quotes",
-                quote_shell(key.name));
+        client_say(
+            "warning: the input is ambiguous. Its first word is now the access key, and its "
+            "whole second word, with any punctuation or label, the secret key. If that is "
+            "wrong, run toystore key rm %s, and import 'ID' 'SECRET' with these single quotes",
+            quote_shell(key.name));
     if (!output_flush() && !cli->import)
-        cli_say("%s: the key was added, but its secret key could not be printed; run toystore key "
-                "rm %s, and add it again",
-                key.name, quote_shell(key.name));
+        client_say(
+            "%s: the key was added, but its secret key could not be printed; run toystore key "
+            "rm %s, and add it again",
+            key.name, quote_shell(key.name));
     S3_DIRECTORIES_EACH(path, &grant->below)
     {
         warn_unless_directory(cli, path);
@@ -388,8 +391,8 @@ static int add_encoded(struct cli *cli, const struct s3_grant *grant, const char
 
 static bool all_members_know_grants(struct cli *cli)
 {
-    return cli_is_ready(cli) &&
-           cluster_must_allow(cli, PROTOCOL_GRANTS,
+    return client_is_ready(&cli->client) &&
+           cluster_must_allow(&cli->client, PROTOCOL_GRANTS,
                               "cannot add a key with --append-only, --bypass-governance or "
                               "several directories");
 }
@@ -409,10 +412,10 @@ static int add_key(struct cli *cli)
     const char *problem = s3_grant_encode(&grant, &encoded, &read_only);
     char *below = base_string(buf_slice(&encoded));
     if (problem) {
-        cli_complain("key add", problem);
+        client_complain("key add", problem);
         status = EXIT_USAGE;
     } else if (s3_grant_is_extended(below) && !all_members_know_grants(cli)) {
-        status = cli->exit_status;
+        status = cli->client.exit_status;
     } else {
         status = add_encoded(cli, &grant, below, read_only);
     }

@@ -2,6 +2,7 @@
  * order, and half a listing looks like a complete one. An entry whose attributes cannot be read is
  * printed without them, as by ls(1), and makes the command fail. */
 #include "base/json.h"
+#include "cli/cli.h"
 #include "tree/paths.h"
 #include "client/lookup.h"
 #include "cli/columns.h"
@@ -162,7 +163,7 @@ static int print_all(const struct listing *listing)
         if (entry->error == 0)
             continue;
         char *path = path_join(listing->path, entry->name);
-        cli_say("%s: cannot read its attributes: %s", quote_name(path),
+        client_say("%s: cannot read its attributes: %s", quote_name(path),
                 entry->error == -EIO ? "its record is corrupt or too few replicas answered; see "
                                        "toystore status"
                                      : strerror(-entry->error));
@@ -209,7 +210,7 @@ static void list_on_target(void *arg, const struct vfs_result *result)
 static bool list_wait(struct listing *listing)
 {
     listing->answered = false;
-    if (!remote_run(listing->cli->remote, &listing->answered))
+    if (!remote_run(listing->cli->client.remote, &listing->answered))
         listing->outcome = (struct lookup){.error = -EPIPE, .exit_status = EXIT_NO_QUORUM};
     return listing->outcome.error == 0;
 }
@@ -246,13 +247,13 @@ static int by_name(const void *left, const void *right)
 int run_ls(struct cli *cli)
 {
     struct listing listing = {
-        .cli = cli, .vfs = lookup_vfs_open(cli), .path = cli->argc > 1 ? cli->argv[1] : ""};
+        .cli = cli, .vfs = lookup_vfs_open(&cli->client), .path = cli->argc > 1 ? cli->argv[1] : ""};
     bool complete = list_read(&listing);
     if (complete && listing.count > 0)
         qsort(listing.entries, listing.count, sizeof *listing.entries, by_name);
-    int status = complete ? print_all(&listing) : lookup_fail(cli, listing.path, &listing.outcome);
+    int status = complete ? print_all(&listing) : lookup_fail(&cli->client, listing.path, &listing.outcome);
     if (listing.outcome.error != -EPIPE)
-        lookup_vfs_close(cli, listing.vfs);
+        lookup_vfs_close(&cli->client, listing.vfs);
     for (size_t i = 0; i < listing.count; i++) {
         free(listing.entries[i].name);
         free(listing.entries[i].target);

@@ -214,19 +214,19 @@ static void print_json(const struct admin_list *list, const char *gaps)
 int run_log(struct cli *cli)
 {
     char gaps[300];
-    if (!cluster_version_is_known(cli))
-        return cli->exit_status;
-    struct log log = {.admits_older = !cluster_allows(cli, PROTOCOL_COMPLETE_LOG)};
+    if (!cluster_version_is_known(&cli->client))
+        return cli->client.exit_status;
+    struct log log = {.admits_older = !cluster_allows(&cli->client, PROTOCOL_COMPLETE_LOG)};
     struct toystore_request get = {.type = TOYSTORE_GET,
-                                   .key = cli_key(KEY_ADMIN_LOG),
+                                   .key = client_key(KEY_ADMIN_LOG),
                                    .strict = 1,
                                    .deadline_ms = DEADLINE_MS};
-    if (!remote_call(cli->remote, &get, log_on_read, &log))
-        return cli_finish(cli, false);
+    if (!remote_call(cli->client.remote, &get, log_on_read, &log))
+        return client_finish(&cli->client, false);
     if (log.status != TOYSTORE_OK) {
-        cli_say("cannot read the log: %s; see toystore status",
-                toystore_status_meaning(log.status));
-        return cli_exit_of(log.status);
+        client_say("cannot read the log: %s; see toystore status",
+                   toystore_status_meaning(log.status));
+        return client_exit_of(log.status);
     }
     describe_gaps(&log, gaps, sizeof gaps);
     struct admin_list selected = select_entries(cli, &log.list);
@@ -237,7 +237,7 @@ int run_log(struct cli *cli)
     free(selected.entries);
     output_flush();
     if (!cli->json && gaps[0] != '\0')
-        cli_say("%s", gaps);
+        client_say("%s", gaps);
     admin_list_free(&log.list);
     buf_free(&log.value);
     return log.is_corrupt ? EXIT_NO : EXIT_DONE;

@@ -52,11 +52,11 @@ static void advise_on_losses(const struct loss_list *list)
     bool names_all = true;
     for (size_t i = 0; i < list->count; i++)
         names_all = names_all && list->items[i].paths.size > 0 && !loss_is_unnamed(&list->items[i]);
-    cli_say("%s, then run: toystore losses --acknowledge %llu",
-            names_all ? "restore or write these files again"
-                      : "not all lost files are known by name; compare the store with a backup, "
-                        "restore what is missing",
-            (unsigned long long)list->last_number);
+    client_say("%s, then run: toystore losses --acknowledge %llu",
+               names_all ? "restore or write these files again"
+                         : "not all lost files are known by name; compare the store with a backup, "
+                           "restore what is missing",
+               (unsigned long long)list->last_number);
 }
 
 static void print_text(const struct loss_list *list)
@@ -128,31 +128,32 @@ static void warn_of_undelivered(const struct loss_list *undelivered)
     if (undelivered->count == 0)
         return;
     loss_list_describe(undelivered, "this machine", text);
-    cli_say("%s", text);
+    client_say("%s", text);
 }
 
 static int fail(struct cli *cli, const char *what, enum toystore_status status)
 {
     if (status == TOYSTORE_STOPPING)
-        return cli->acknowledge ? cli_finish_put(cli, false) : cli_finish(cli, false);
-    cli_say("cannot %s the record of losses: %s; see toystore status", what,
-            toystore_status_meaning(status));
-    return cli_exit_of(status);
+        return cli->acknowledge ? client_finish_put(&cli->client, false)
+                                : client_finish(&cli->client, false);
+    client_say("cannot %s the record of losses: %s; see toystore status", what,
+               toystore_status_meaning(status));
+    return client_exit_of(status);
 }
 
 static int list_losses(struct cli *cli, struct loss_list *record, struct loss_list *undelivered)
 {
     char cluster[CLUSTER_TEXT_SIZE];
-    if (!cli_cluster_id(cli, cluster, sizeof cluster))
-        return cli->exit_status;
-    loss_record_deliver(cli->remote, DEADLINE_MS, cluster, undelivered);
+    if (!client_cluster_id(&cli->client, cluster, sizeof cluster))
+        return cli->client.exit_status;
+    loss_record_deliver(cli->client.remote, DEADLINE_MS, cluster, undelivered);
     warn_of_undelivered(undelivered);
     if (cli->check)
         return loss_guard_check_removals(
-            cli, "backup", &(struct removals){.directory = "", .is_whole_copy = true});
+            &cli->client, "backup", &(struct removals){.directory = "", .is_whole_copy = true});
     char cause[PENDING_TEXT_SIZE];
-    bool is_pending = loss_pending_ask(cli->remote, cause) == PENDING_CERTAIN;
-    enum toystore_status status = loss_record_read(cli->remote, DEADLINE_MS, record);
+    bool is_pending = loss_pending_ask(cli->client.remote, cause) == PENDING_CERTAIN;
+    enum toystore_status status = loss_record_read(cli->client.remote, DEADLINE_MS, record);
     if (status != TOYSTORE_OK)
         return fail(cli, "read", status);
     if (cli->json)
@@ -161,9 +162,9 @@ static int list_losses(struct cli *cli, struct loss_list *record, struct loss_li
         print_text(record);
     output_flush();
     if (is_pending)
-        cli_say("the list may be incomplete, because %s; repeat the command", cause);
+        client_say("the list may be incomplete, because %s; repeat the command", cause);
     else if (!cli->json && record->count + undelivered->count == 0 && isatty(STDOUT_FILENO))
-        cli_say("there are no losses");
+        client_say("there are no losses");
     if (!cli->json && record->count > 0)
         advise_on_losses(record);
     return record->count + undelivered->count > 0 ? EXIT_NO : EXIT_DONE;
@@ -176,8 +177,9 @@ static void wait_for_nodes(struct remote *remote, struct loss_list *record)
     const struct timespec pause = {.tv_nsec = SETTLE_POLL_MS * 1000000L};
     for (unsigned polls = 0; record->count == 0 && loss_pending_is_unsettled(remote); polls++) {
         if (polls == SETTLE_POLLS_MAX) {
-            cli_say("the nodes are still going through the lost data; toystore status may warn of "
-                    "it until they are done");
+            client_say(
+                "the nodes are still going through the lost data; toystore status may warn of "
+                "it until they are done");
             return;
         }
         nanosleep(&pause, NULL);
@@ -193,17 +195,17 @@ static int acknowledge_losses(struct cli *cli, struct loss_list *record,
     parse_number(cli->argv[1], &number);
     struct logged_change logged =
         change_describe("loss", "acknowledged the losses up to %s", cli->argv[1]);
-    change_log_begin(cli->remote, &logged);
-    enum toystore_status status = loss_record_acknowledge(cli->remote, number, record);
-    change_log_end(cli->remote, &logged,
-                   status == TOYSTORE_STOPPING ? EXIT_INDETERMINATE : cli_exit_of(status));
+    change_log_begin(cli->client.remote, &logged);
+    enum toystore_status status = loss_record_acknowledge(cli->client.remote, number, record);
+    change_log_end(cli->client.remote, &logged,
+                   status == TOYSTORE_STOPPING ? EXIT_INDETERMINATE : client_exit_of(status));
     if (status == TOYSTORE_NOT_FOUND) {
-        cli_say("there is no loss %s; list them with toystore losses", cli->argv[1]);
+        client_say("there is no loss %s; list them with toystore losses", cli->argv[1]);
         return EXIT_NO;
     }
     if (status != TOYSTORE_OK)
         return fail(cli, "change", status);
-    wait_for_nodes(cli->remote, record);
+    wait_for_nodes(cli->client.remote, record);
     if (cli->json)
         print_json(record, undelivered);
     else if (record->count > 0)

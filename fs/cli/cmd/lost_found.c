@@ -42,7 +42,7 @@ static void repair_on_result(void *arg, const struct toystore_result *result)
 static bool call(struct repair *repair, struct toystore_request request)
 {
     request.strict = 1;
-    if (!remote_call(repair->cli->remote, &request, repair_on_result, repair))
+    if (!remote_call(repair->cli->client.remote, &request, repair_on_result, repair))
         repair->status = TOYSTORE_UNAVAILABLE;
     return repair->status == TOYSTORE_OK;
 }
@@ -75,7 +75,7 @@ static bool put(struct repair *repair, struct slice key, const struct toystore_v
 
 static struct toystore_version private_directory(struct repair *repair, struct toystore_op file)
 {
-    struct store_face face = remote_face(repair->cli->remote);
+    struct store_face face = remote_face(repair->cli->client.remote);
     int64_t now_ns = face.wall_ns(face.arg);
     return (struct toystore_version){
         .kind = TOYSTORE_DIRECTORY,
@@ -95,8 +95,8 @@ static bool find_home(struct repair *repair)
     repair->home_state = HOME_UNUSABLE;
     struct toystore_version home = private_directory(repair, (struct toystore_op){0});
     put(repair, slice_str(LOST_FOUND), &home, (struct toystore_op){0});
-    if (!lookup_run(repair->cli, LOOKUP_DIRECTORY, LOST_FOUND, &repair->home))
-        lookup_fail(repair->cli, LOST_FOUND, &repair->home);
+    if (!lookup_run(&repair->cli->client, LOOKUP_DIRECTORY, LOST_FOUND, &repair->home))
+        lookup_fail(&repair->cli->client, LOST_FOUND, &repair->home);
     else if (repair->home.attr.st_uid != 0 || (repair->home.attr.st_mode & 077) != 0 ||
              !get(repair, slice_str(LOST_FOUND)) || repair->version.kind != TOYSTORE_DIRECTORY)
         fprintf(stderr, "toystore: " LOST_FOUND ": not a directory that only root can enter; "

@@ -50,20 +50,21 @@ static void list_on_read(void *arg, const struct toystore_result *result)
 }
 
 /* Reads the list of all quotas into *ret, with a quorum. Returns false after printing the cause and
- * setting cli->exit_status. */
-static bool list_read(struct cli *cli, struct list *ret)
+ * setting cli->client.exit_status. */
+static bool list_read(struct store_client *client, struct list *ret)
 {
-    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_QUOTAS), .strict = 1};
-    if (!remote_call(cli->remote, &get, list_on_read, ret)) {
-        cli->exit_status = cli_finish(cli, false);
+    struct toystore_request get = {
+        .type = TOYSTORE_GET, .key = client_key(KEY_QUOTAS), .strict = 1};
+    if (!remote_call(client->remote, &get, list_on_read, ret)) {
+        client->exit_status = client_finish(client, false);
         return false;
     }
     bool known = ret->status == TOYSTORE_OK || ret->status == TOYSTORE_NOT_FOUND;
     if (!known || ret->malformed)
-        cli->exit_status =
-            cli_complain("cannot read the quotas",
-                         ret->malformed ? "a newer toystore wrote them; upgrade this program"
-                                        : toystore_status_meaning(ret->status));
+        client->exit_status =
+            client_complain("cannot read the quotas",
+                            ret->malformed ? "a newer toystore wrote them; upgrade this program"
+                                           : toystore_status_meaning(ret->status));
     return known && !ret->malformed;
 }
 
@@ -96,10 +97,10 @@ static void use_on_sums(void *arg, const struct toystore_result *result)
 /* An older counter has no stored usage, and may take too long to reply. */
 static bool use_of(struct cli *cli, const struct quota_item *item, struct quota_usage *ret)
 {
-    if (!usage_ask(cli->remote, item, (struct use_aged_request){.action = USE_SHOW}, ret))
+    if (!usage_ask(cli->client.remote, item, (struct use_aged_request){.action = USE_SHOW}, ret))
         return false;
-    return ret->state != USAGE_UNKNOWN || cluster_allows(cli, PROTOCOL_STORED_USAGE) ||
-           usage_count(cli->remote, item->prefix, 0, use_on_sums, ret);
+    return ret->state != USAGE_UNKNOWN || cluster_allows(&cli->client, PROTOCOL_STORED_USAGE) ||
+           usage_count(cli->client.remote, item->prefix, 0, use_on_sums, ret);
 }
 
 /* Returns the age of the usage, or why there is none. The text is valid until the next call. */
@@ -187,9 +188,10 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
         if (!cli->json && shown == 0)
             printf("%15s %15s %15s %15s  directory\n", "bytes used", "of", "files used", "of");
         if (!cli->json)
-            print_item(item, &use, directory_has_moved(cli, &item->file, item->path, "quota"));
+            print_item(item, &use,
+                       directory_has_moved(&cli->client, &item->file, item->path, "quota"));
         if (cli->json ? !is_known || use.problem[0] != '\0' : !isatty(STDOUT_FILENO))
-            cli_say("%s/: %s", quote_name_bytes(item->path), describe_usage(&use));
+            client_say("%s/: %s", quote_name_bytes(item->path), describe_usage(&use));
         json_t *one = item_json(item);
         json_object_set_new(one, "bytes_used", json_integer((json_int_t)use.bytes));
         json_object_set_new(one, "files_used", json_integer((json_int_t)use.files));
@@ -204,20 +206,20 @@ static int show(struct cli *cli, const struct list *list, const struct op_id *fi
     if (alive && cli->json) {
         json_names_print(all, 0);
     } else if (alive && shown == 0 && file != NULL) {
-        cli_complain(cli->argv[1], "this directory has no quota");
+        client_complain(cli->argv[1], "this directory has no quota");
     } else if (alive && shown == 0) {
         fprintf(stderr, "toystore: no quotas are set\n");
     }
     json_decref(all);
     if (!alive)
-        return cli_finish(cli, false);
+        return client_finish(&cli->client, false);
     return file != NULL && shown == 0 ? EXIT_NO : status;
 }
 
 bool quotas_each(struct cli *cli, void (*each)(void *arg, const struct quota_item *item), void *arg)
 {
     static struct list list;
-    bool known = list_read(cli, &list);
+    bool known = list_read(&cli->client, &list);
     for (size_t i = 0; known && i < list.count; i++)
         each(arg, &list.items[i]);
     blob_unref(&list.value);
@@ -249,7 +251,7 @@ static bool read_limits(const struct cli *cli, struct quota_item *ret)
     if (why == NULL && !removes && ret->bytes == 0)
         why = "a quota is at least 1 byte; \"none\" removes it";
     if (why != NULL) {
-        cli_say("invalid size \"%s\": %s", quote_escaped(slice_str(cli->argv[2])), why);
+        client_say("invalid size \"%s\": %s", quote_escaped(slice_str(cli->argv[2])), why);
         return false;
     }
     if (cli->argc < 4)
@@ -258,7 +260,8 @@ static bool read_limits(const struct cli *cli, struct quota_item *ret)
     if (why == NULL && ret->files == 0)
         why = "omit it to allow any number of files";
     if (why != NULL)
-        cli_say("invalid number of files \"%s\": %s", quote_escaped(slice_str(cli->argv[3])), why);
+        client_say("invalid number of files \"%s\": %s", quote_escaped(slice_str(cli->argv[3])),
+                   why);
     return why == NULL;
 }
 
@@ -278,19 +281,19 @@ static size_t find_item(const struct list *list, const struct directory *directo
 
 /* Adds, replaces or (if wanted->bytes is 0) removes the directory's quota in the list in memory.
  * Returns false after printing a refusal. */
-static bool change(struct cli *cli, const char *path, struct list *list,
+static bool change(struct store_client *client, const char *path, struct list *list,
                    const struct directory *directory, const struct quota_item *wanted)
 {
     size_t at = find_item(list, directory, wanted);
     bool removes = wanted->bytes == 0;
     if (removes && at == list->count) {
-        cli->exit_status = EXIT_NO;
-        cli_complain(path, "this directory has no quota");
+        client->exit_status = EXIT_NO;
+        client_complain(path, "this directory has no quota");
         return false;
     }
     if (at == QUOTAS_MAX) {
-        cli->exit_status = EXIT_NO;
-        cli_complain(path, "the limit of 1000 quotas is reached; remove one first");
+        client->exit_status = EXIT_NO;
+        client_complain(path, "the limit of 1000 quotas is reached; remove one first");
         return false;
     }
     if (removes)
@@ -311,13 +314,13 @@ struct quota_edit {
 };
 
 /* If this fails, the nodes delete the usage of a removed quota, and correct that of a new one. */
-static void forget_usage(struct cli *cli, const struct quota_edit *edit)
+static void forget_usage(struct store_client *client, const struct quota_edit *edit)
 {
     struct quota_item item = *edit->wanted;
     struct quota_usage usage;
     item.file = edit->file;
-    if (edit->directory->lookup.error == 0 || cluster_allows(cli, PROTOCOL_STORED_USAGE))
-        usage_ask(cli->remote, &item, (struct use_aged_request){.action = USE_FORGET}, &usage);
+    if (edit->directory->lookup.error == 0 || cluster_allows(client, PROTOCOL_STORED_USAGE))
+        usage_ask(client->remote, &item, (struct use_aged_request){.action = USE_FORGET}, &usage);
 }
 
 /* Starts the first count, and waits until its result is stored. It goes on without this command. */
@@ -328,10 +331,10 @@ static void await_first_count(struct cli *cli, const struct quota_edit *edit)
     uint64_t end_ms = watch_now_ms() + FIRST_COUNT_WAIT_MS;
     bool is_first = false;
     for (unsigned pause_ms = 2;; pause_ms = (unsigned)min_u64(2ULL * pause_ms, POLL_MAX_MS)) {
-        if (!usage_ask(cli->remote, edit->wanted, request, &usage))
+        if (!usage_ask(cli->client.remote, edit->wanted, request, &usage))
             return;
         is_first = is_first || usage.state == USAGE_FIRST_COUNT;
-        if (usage.state == USAGE_UNKNOWN && !cluster_allows(cli, PROTOCOL_STORED_USAGE))
+        if (usage.state == USAGE_UNKNOWN && !cluster_allows(&cli->client, PROTOCOL_STORED_USAGE))
             return; /* an older counter */
         if (usage.state != USAGE_UNKNOWN)
             request.unreported_ms = 0;
@@ -341,23 +344,23 @@ static void await_first_count(struct cli *cli, const struct quota_edit *edit)
         waiting_sleep(pause_ms);
     }
     if (usage.state != USAGE_KNOWN)
-        cli_say("%s/: the quota is set; %s", quote_name(edit->path), describe_usage(&usage));
+        client_say("%s/: the quota is set; %s", quote_name(edit->path), describe_usage(&usage));
 }
 
-static bool edit_list(struct cli *cli, void *arg, struct toystore_op *ret_version,
+static bool edit_list(struct store_client *client, void *arg, struct toystore_op *ret_version,
                       struct buf *ret_value)
 {
     static struct list list;
     struct quota_edit *edit = arg;
-    bool accepted = list_read(cli, &list);
+    bool accepted = list_read(client, &list);
     if (accepted) {
         size_t at = find_item(&list, edit->directory, edit->wanted);
         edit->is_new = at == list.count;
         edit->file = edit->is_new ? edit->wanted->file : list.items[at].file;
-        accepted = change(cli, edit->path, &list, edit->directory, edit->wanted);
+        accepted = change(client, edit->path, &list, edit->directory, edit->wanted);
     }
     if (accepted && edit->is_new) /* an earlier quota of the directory may have left its usage */
-        forget_usage(cli, edit);
+        forget_usage(client, edit);
     if (accepted)
         list_encode(&list, ret_value);
     *ret_version = list.op;
@@ -369,11 +372,11 @@ static bool edit_list(struct cli *cli, void *arg, struct toystore_op *ret_versio
  * is needed, because older members would ignore them. */
 static bool cluster_has_quotas(struct cli *cli)
 {
-    if (!cluster_version_is_known(cli))
+    if (!cluster_version_is_known(&cli->client))
         return false;
-    if (cluster_allows(cli, PROTOCOL_QUOTAS))
+    if (cluster_allows(&cli->client, PROTOCOL_QUOTAS))
         return true;
-    cli->exit_status = cli_complain(
+    cli->client.exit_status = client_complain(
         "quota", "a node or mount is too old to enforce quotas; upgrade the members that "
                  "toystore status -v lists under protocol_waits_for");
     return false;
@@ -399,8 +402,9 @@ int quota_change(struct cli *cli, const char *path, uint64_t bytes, uint64_t fil
 {
     struct directory directory;
     if (!cluster_has_quotas(cli))
-        return cli->exit_status;
-    if (directory_find(cli, path, &directory) || (bytes == 0 && directory_is_gone(&directory))) {
+        return cli->client.exit_status;
+    if (directory_find(&cli->client, path, &directory) ||
+        (bytes == 0 && directory_is_gone(&directory))) {
         struct quota_item wanted = {.file = directory.file,
                                     .prefix = buf_slice(&directory.prefix),
                                     .path = slice_str(path),
@@ -408,16 +412,17 @@ int quota_change(struct cli *cli, const char *path, uint64_t bytes, uint64_t fil
                                     .files = files};
         struct logged_change logged = describe_quota(path[0] ? path : "/", bytes, files);
         struct quota_edit edit = {.path = path, .directory = &directory, .wanted = &wanted};
-        bool is_changed = setting_update_logged(cli, &logged, KEY_QUOTAS, edit_list, &edit);
+        bool is_changed =
+            setting_update_logged(&cli->client, &logged, KEY_QUOTAS, edit_list, &edit);
         if (is_changed && bytes == 0)
-            forget_usage(cli, &edit);
+            forget_usage(&cli->client, &edit);
         else if (is_changed)
             await_first_count(cli, &edit);
     } else {
-        cli->exit_status = lookup_fail(cli, path, &directory.lookup);
+        cli->client.exit_status = lookup_fail(&cli->client, path, &directory.lookup);
     }
     directory_free(&directory);
-    return cli->exit_status;
+    return cli->client.exit_status;
 }
 
 int run_quota(struct cli *cli)
@@ -429,16 +434,16 @@ int run_quota(struct cli *cli)
         return read_limits(cli, &wanted) ? quota_change(cli, path, wanted.bytes, wanted.files)
                                          : EXIT_USAGE;
     if (!cluster_has_quotas(cli))
-        return cli->exit_status;
+        return cli->client.exit_status;
     struct directory directory;
     int status;
-    if (!directory_find(cli, path, &directory)) {
-        status = lookup_fail(cli, path, &directory.lookup);
-    } else if (list_read(cli, &list)) {
+    if (!directory_find(&cli->client, path, &directory)) {
+        status = lookup_fail(&cli->client, path, &directory.lookup);
+    } else if (list_read(&cli->client, &list)) {
         status = show(cli, &list, cli->argc > 1 ? &directory.file : NULL, path);
         blob_unref(&list.value);
     } else {
-        status = cli->exit_status;
+        status = cli->client.exit_status;
     }
     directory_free(&directory);
     return status;

@@ -8,7 +8,7 @@
 #include <jansson.h>
 
 /* Reads all quotas from the cluster. Returns [{"path", "bytes", "files"}], where files 0 means no
- * limit. Returns NULL after printing the cause and setting cli->exit_status. */
+ * limit. Returns NULL after printing the cause and setting cli->client.exit_status. */
 json_t *quotas_read(struct cli *cli);
 
 /* Calls `each` for every quota. Fails like quotas_read(). */

@@ -88,13 +88,13 @@ static int may_replace(struct remote *remote, const char *member, const char *wo
     if (remote_report(remote, "plan", slice_str(change), &status, &text) && status == TOYSTORE_OK)
         root = json_loads(text, 0, NULL);
     if (status == TOYSTORE_NOT_FOUND) {
-        cli_say("%s", text && text[0] ? text : "no such member");
+        client_say("%s", text && text[0] ? text : "no such member");
         result = EXIT_NO;
     } else if (root == NULL && joined) {
-        cli_say("cannot check that %s and %s are different members: %s", member, word,
-                text && text[0]           ? text
-                : remote_error(remote)[0] ? remote_error(remote)
-                                          : toystore_status_meaning(status));
+        client_say("cannot check that %s and %s are different members: %s", member, word,
+                   text && text[0]           ? text
+                   : remote_error(remote)[0] ? remote_error(remote)
+                                             : toystore_status_meaning(status));
         result = change_exit_of(status);
     }
     json_array_foreach(json_object_get(root, "members"), index, one)
@@ -105,9 +105,9 @@ static int may_replace(struct remote *remote, const char *member, const char *wo
                         : field_number(one, "will_own") == 0 && field_number(one, "owns") != 0;
         if (!goes || !is_called(one, newcomer))
             continue;
-        cli_say("replace %s %s: both name the same member; use the ids from toystore "
-                "members",
-                member, word);
+        client_say("replace %s %s: both name the same member; use the ids from toystore "
+                   "members",
+                   member, word);
         result = EXIT_USAGE;
     }
     json_decref(root);
@@ -146,15 +146,15 @@ static int check_roles(struct remote *remote, const char *node, const char *memb
     const json_t *fresh = find_node(members, newcomer, true);
     bool loses_copy = change_is_witness(fresh) && !change_is_witness(old);
     if (change_is_witness(old) && field_is(fresh, "role", "data"))
-        cli_say("warning: the role changes: %s is a witness, but %s is a data node, and stores "
-                "large files",
-                quote_name(member), quote_name(newcomer));
+        client_say("warning: the role changes: %s is a witness, but %s is a data node, and stores "
+                   "large files",
+                   quote_name(member), quote_name(newcomer));
     json_decref(members);
     if (!loses_copy)
         return EXIT_DONE;
-    cli_say("%s is a witness, and cannot replace the data node %s; start a node without "
-            "--witness, or use toystore remove",
-            newcomer, member);
+    client_say("%s is a witness, and cannot replace the data node %s; start a node without "
+               "--witness, or use toystore remove",
+               newcomer, member);
     return EXIT_NO;
 }
 
@@ -190,13 +190,13 @@ static void say_not_joined(struct remote *remote, const char *newcomer, bool nee
     health_ask(remote, &health);
     const json_t *obstacle = health_obstacle(&health, OBSTACLE_ANY);
     if (needs_force || !runs)
-        cli_say("%s has not joined the ring; %s", quote_name(newcomer),
-                needs_force ? "nothing was changed"
-                            : "start it with --seed and an empty data directory");
+        client_say("%s has not joined the ring; %s", quote_name(newcomer),
+                   needs_force ? "nothing was changed"
+                               : "start it with --seed and an empty data directory");
     else
-        cli_say("%s is running, but has not joined the ring: %s", quote_name(newcomer),
-                obstacle != NULL ? field_text(obstacle, "line")
-                                 : "see toystore status, and the log of that node");
+        client_say("%s is running, but has not joined the ring: %s", quote_name(newcomer),
+                   obstacle != NULL ? field_text(obstacle, "line")
+                                    : "see toystore status, and the log of that node");
     health_free(&health);
 }
 
@@ -248,9 +248,9 @@ static int wait_for(struct remote *remote, const char *node, const char *member,
         bool is_blocked =
             !*ret_removed && !needs_force && waits_for_removal(remote, member, newcomer);
         if (is_blocked && !options->force) {
-            cli_say("too few nodes of the ring are running to admit %s; start %s, or if "
-                    "it is lost for good, repeat the command with --force",
-                    newcomer, member);
+            client_say("too few nodes of the ring are running to admit %s; start %s, or if "
+                       "it is lost for good, repeat the command with --force",
+                       newcomer, member);
             needs_force = true;
         } else if (is_blocked) {
             status = check_roles(remote, node, member, newcomer);

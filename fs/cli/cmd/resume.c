@@ -15,19 +15,20 @@ static int request_resume(struct cli *cli)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *message = NULL;
-    if (!remote_change(cli->remote, "resume", "", false, false, &status, &message))
-        return cli_finish_put(cli, false);
-    cli_explain(cli, status,
-                status == TOYSTORE_INVALID ? "this node runs an older release, which cannot resume"
-                                           : message);
+    if (!remote_change(cli->client.remote, "resume", "", false, false, &status, &message))
+        return client_finish_put(&cli->client, false);
+    client_explain(&cli->client, status,
+                   status == TOYSTORE_INVALID
+                       ? "this node runs an older release, which cannot resume"
+                       : message);
     free(message);
-    return cli_exit_of(status);
+    return client_exit_of(status);
 }
 
 /* Returns the number of partitions that are recovering, or -1 after an error message. */
 static long long count_recovering(struct cli *cli)
 {
-    json_t *report = cli_report(cli, "status", "");
+    json_t *report = client_report(&cli->client, "status", "");
     const json_t *count = json_object_get(report, "partitions_recovering");
     long long recovering = json_is_integer(count) ? json_integer_value(count) : -1;
     json_decref(report);
@@ -37,7 +38,7 @@ static long long count_recovering(struct cli *cli)
 static bool waits_for_a_node(struct cli *cli)
 {
     struct health health;
-    health_ask(cli->remote, &health);
+    health_ask(cli->client.remote, &health);
     bool waits = health_find(&health, "recovery_waits") != NULL;
     health_free(&health);
     return waits;
@@ -52,7 +53,7 @@ static int await_recovery(struct cli *cli)
         uint64_t stalled_ms = stall_ms(&stall, (uint64_t)recovering);
         if (stalled_ms > WAITING_STALLED_MS ||
             (stalled_ms > WAITING_BLOCKED_MS && waits_for_a_node(cli))) {
-            cli_say("%lld partitions have not recovered; see toystore status", recovering);
+            client_say("%lld partitions have not recovered; see toystore status", recovering);
             return EXIT_NO;
         }
         waiting_for("the recovery of %lld partitions", recovering);
@@ -65,11 +66,11 @@ static int await_recovery(struct cli *cli)
 int run_resume(struct cli *cli)
 {
     struct logged_change logged = change_describe(
-        "membership", "asked %s to resume without the nodes that are down", cli->node);
-    change_log_begin(cli->remote, &logged);
+        "membership", "asked %s to resume without the nodes that are down", cli->client.node);
+    change_log_begin(cli->client.remote, &logged);
     int requested = request_resume(cli);
     int recovered = requested == EXIT_DONE ? await_recovery(cli) : requested;
-    change_log_end(cli->remote, &logged, requested); /* the log needs a quorum */
+    change_log_end(cli->client.remote, &logged, requested); /* the log needs a quorum */
     if (recovered == EXIT_DONE)
         puts(cli->json ? "{\"resumed\": true}" : "The node has recovered, and serves again.");
     return recovered;

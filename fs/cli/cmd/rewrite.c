@@ -7,6 +7,7 @@
  * No sweep cleans up after a command. A signal therefore lets the current step finish and the
  * replaced chunks be deleted, before it ends the process. A second signal ends it at once. */
 #include "base/output.h"
+#include "cli/cli.h"
 #include "cli/cmd/class.h"
 
 #include "client/progress.h"
@@ -263,15 +264,15 @@ int rewrite_tree(struct cli *cli, const char *directory)
 {
     struct rewriter rewriter = {.directory = directory, .progress.verb = "rewritten"};
     struct reply top = {0};
-    remote_be_strict(cli->remote);
+    remote_be_strict(cli->client.remote);
     waiting_for("the files below /%s to be converted", directory);
-    store_io_open(&rewriter.io, cli->remote);
+    store_io_open(&rewriter.io, cli->client.remote);
     vfs_stat(rewriter.io.vfs, (struct vfs_path){.text = directory, .flags = VFS_FOLLOW},
              reply_store, &top);
     int error = store_io_wait(&rewriter.io, &top);
     if (error < 0)
         report_path(directory, top.why);
-    int status = error < 0 ? cli_exit_of_errno(error) : rewrite_all(&rewriter, top.node);
+    int status = error < 0 ? client_exit_of_errno(error) : rewrite_all(&rewriter, top.node);
     reply_clear(&top);
     store_io_close(&rewriter.io);
     map_free(&rewriter.visited);

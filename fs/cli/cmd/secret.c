@@ -26,7 +26,7 @@ static FILE *make_file(const char *directory, const char *name, bool secret)
                  : -1;
     FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
     if (file == NULL)
-        cli_say("%s: %s", quote_name(path), strerror(errno));
+        client_say("%s: %s", quote_name(path), strerror(errno));
     else
         puts(columns_listed_name(slice_str(path)));
     return file;
@@ -70,8 +70,9 @@ static bool write_client(const char *directory, const struct secrets *secrets, c
     authority_free(&clients);
     own_certificate_free(&own);
     if (!good)
-        cli_complain(directory, "cannot write a complete set of credentials; use a new directory "
-                                "on a disk with free space");
+        client_complain(directory,
+                        "cannot write a complete set of credentials; use a new directory "
+                        "on a disk with free space");
     return good;
 }
 
@@ -85,7 +86,7 @@ static int print_password(const struct secrets *secrets, const char *right)
                              : secret_password(secrets->texts[0]);
     free(rights);
     if (password == NULL)
-        return cli_complain("secret", "cannot derive the password: OpenSSL failed");
+        return client_complain("secret", "cannot derive the password: OpenSSL failed");
     printf("%s%s%s\n", right ? right : "", right ? ":" : "", password);
     free(password);
     return EXIT_DONE;
@@ -98,9 +99,9 @@ static bool scope_name(const struct secret_wanted *wanted, struct buf *ret)
     struct slice below = slice_str(wanted->below ? wanted->below : "");
     if ((wanted->below && below.size == 0) ||
         !access_scope_format(!wanted->reads_only, below, ret)) {
-        cli_say("invalid --below \"%s\": name a directory of the store other than its "
-                "root, such as photos/2019",
-                below.size > 0 ? quote_escaped(below) : "/");
+        client_say("invalid --below \"%s\": name a directory of the store other than its "
+                   "root, such as photos/2019",
+                   below.size > 0 ? quote_escaped(below) : "/");
         return false;
     }
     buf_append(ret, "", 1);
@@ -132,12 +133,12 @@ int run_secret(struct cli *cli)
     struct secrets secrets;
     if (wanted->client == NULL && !wanted->http) {
         if (secret_new(text, sizeof text) < 0)
-            return cli_complain("secret", "cannot get random numbers from the kernel");
+            return client_complain("secret", "cannot get random numbers from the kernel");
         puts(text);
         return EXIT_DONE;
     }
     if (secrets_read(secret_file ? secret_file : SECRET_FILE, &secrets, error, sizeof error) < 0) {
-        cli_say("%s", error);
+        client_say("%s", error);
         return EXIT_NO;
     }
     return issue_credentials(&secrets, wanted);

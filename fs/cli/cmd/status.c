@@ -35,7 +35,7 @@ static void print_report(const struct health *health, bool as_json)
 /* Adds the quotas that do not hold yet to the report's JSON, or else prints a line for each. */
 static void show_first_counts(const struct health *health, const struct cli *cli)
 {
-    json_t *quotas = usage_first_counts(cli->remote);
+    json_t *quotas = usage_first_counts(cli->client.remote);
     if (cli->json)
         json_object_set_new(health->status, "quotas_uncounted", json_pack("O?", quotas));
     for (size_t i = 0; !cli->json && i < json_array_size(quotas); i++) {
@@ -115,7 +115,7 @@ int run_status(struct cli *cli)
     for (;;) {
         if (options->wait && remote_left_ms() < LAST_ASK_MS)
             remote_give_up_after(LAST_ASK_MS); /* a healthy node gets to say so */
-        health_ask(cli->remote, &health);
+        health_ask(cli->client.remote, &health);
         bool waits = options->wait && health.verdict.may_recover && watch_now_ms() < end_ms;
         if (!waits && !(follows && health.verdict.moves))
             break;
@@ -133,8 +133,8 @@ int run_status(struct cli *cli)
     }
     watch_end(&watch);
     if (health.status == NULL) {
-        const char *why = remote_error(cli->remote);
-        return cli_complain(cli->node, *why ? why : "the node returned no status report");
+        const char *why = remote_error(cli->client.remote);
+        return client_complain(cli->client.node, *why ? why : "the node returned no status report");
     }
     if (cli->json)
         show_first_counts(&health, cli);

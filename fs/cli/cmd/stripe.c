@@ -1,5 +1,6 @@
 /* toystore config stripe: shows and sets the number of data shards of erasure coding. The node that
  * is asked keeps the request only in memory, so it is repeated until a layout has the stripe. */
+#include "cli/cli.h"
 #include "client/change_log.h"
 #include "client/cluster_version.h"
 #include "client/health.h"
@@ -28,7 +29,7 @@ static unsigned number_in(const json_t *object, const char *name)
 
 static bool stripe_read(struct cli *cli, struct stripe *ret)
 {
-    json_t *ring = cli_report(cli, "ring", "");
+    json_t *ring = client_report(&cli->client, "ring", "");
     if (ring == NULL)
         return false;
     const json_t *layouts = json_object_get(ring, "layouts");
@@ -52,7 +53,8 @@ static bool stripe_read(struct cli *cli, struct stripe *ret)
             ret->has_zones = true;
     json_decref(ring);
     if (ret->copies == 0)
-        cli->exit_status = cli_complain(cli->node, "this node is not in a cluster yet");
+        cli->client.exit_status =
+            client_complain(cli->client.node, "this node is not in a cluster yet");
     return ret->copies != 0;
 }
 
@@ -115,18 +117,18 @@ static int stripe_ask(struct cli *cli, const char *word)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *message = NULL;
-    if (!remote_change(cli->remote, "stripe", word, false, false, &status, &message))
-        return cli_finish_put(cli, false);
-    cli_explain(cli, status, message);
+    if (!remote_change(cli->client.remote, "stripe", word, false, false, &status, &message))
+        return client_finish_put(&cli->client, false);
+    client_explain(&cli->client, status, message);
     free(message);
-    return cli_exit_of(status);
+    return client_exit_of(status);
 }
 
 /* Shows a rebalance that delays the change, and updates the mark of its progress. */
 static void follow_rebalance(struct cli *cli, struct watch *watch, uint64_t *mark)
 {
     struct health health;
-    health_ask(cli->remote, &health);
+    health_ask(cli->client.remote, &health);
     if (json_object_get(health.verdict.json, "rebalance") != NULL) {
         *mark = health.work_mark;
         if (!cli->json)
@@ -143,8 +145,8 @@ static int request_stripe(struct cli *cli, const char *word, struct watch *watch
     struct logged_change logged = change_describe("setting", "asked for stripe %s", word);
     for (unsigned asks = 0; stall_ms(&stall, mark) < WAITING_BLOCKED_MS; asks++) {
         if (asks == 0) /* the later requests repeat this one */
-            change_log_begin(cli->remote, &logged);
-        int status = change_log_end(cli->remote, &logged, stripe_ask(cli, word));
+            change_log_begin(cli->client.remote, &logged);
+        int status = change_log_end(cli->client.remote, &logged, stripe_ask(cli, word));
         if (status != EXIT_DONE)
             return status;
         if (!stripe_read(cli, &stripe))
@@ -158,20 +160,21 @@ static int request_stripe(struct cli *cli, const char *word, struct watch *watch
             follow_rebalance(cli, watch, &mark);
         waiting_sleep(ASK_EVERY_MS);
     }
-    cli_complain("stripe",
-                 "not set after a minute without progress, because a rebalance is stuck or nodes "
-                 "are down; it may still be set. See toystore status, and repeat the command");
+    client_complain(
+        "stripe", "not set after a minute without progress, because a rebalance is stuck or nodes "
+                  "are down; it may still be set. See toystore status, and repeat the command");
     return EXIT_INDETERMINATE;
 }
 
 int config_stripe_change(struct cli *cli, const char *word)
 {
-    if (!cluster_version_is_known(cli))
-        return cli->exit_status;
-    if (!cluster_allows(cli, PROTOCOL_FRAMES))
-        return cli_complain("stripe", "a node or mount is too old for erasure coding; upgrade the "
-                                      "members that toystore status -v lists under "
-                                      "protocol_waits_for");
+    if (!cluster_version_is_known(&cli->client))
+        return cli->client.exit_status;
+    if (!cluster_allows(&cli->client, PROTOCOL_FRAMES))
+        return client_complain("stripe",
+                               "a node or mount is too old for erasure coding; upgrade the "
+                               "members that toystore status -v lists under "
+                               "protocol_waits_for");
     struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
     int status = request_stripe(cli, word, &watch);
     watch_end(&watch);

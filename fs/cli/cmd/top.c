@@ -55,12 +55,12 @@ static json_t *ask_sample(struct remote *remote, enum toystore_status *ret_statu
 }
 
 /* An older node has no report "top", and a mount may be unable to reach other mounts. In both cases
- * this replaces cli->remote by the first storage node that gives a sample. */
+ * this replaces cli->client.remote by the first storage node that gives a sample. */
 static json_t *switch_to_storage_node(struct cli *cli)
 {
     static char address[300];
     char error[300];
-    json_t *members = cli_report(cli, "members", ""), *sample = NULL;
+    json_t *members = client_report(&cli->client, "members", ""), *sample = NULL;
     for (size_t i = 1; sample == NULL && i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         const char *host = field_text(member, "host");
@@ -73,9 +73,9 @@ static json_t *switch_to_storage_node(struct cli *cli)
             remote_open_within(address, OTHER_NODE_PATIENCE_MS, error, sizeof error);
         sample = remote != NULL ? ask_sample(remote, &status) : NULL;
         if (sample != NULL) {
-            remote_close(cli->remote);
-            cli->remote = remote;
-            cli->node = address;
+            remote_close(cli->client.remote);
+            cli->client.remote = remote;
+            cli->client.node = address;
         } else if (remote != NULL) {
             remote_close(remote);
         }
@@ -86,17 +86,18 @@ static json_t *switch_to_storage_node(struct cli *cli)
 
 static int explain_no_sample(struct cli *cli, enum toystore_status status)
 {
-    if (*remote_error(cli->remote) != '\0')
-        return cli_finish(cli, false);
-    return cli_complain(cli->node, status == TOYSTORE_OK ? "the node's report is malformed"
-                                   : status == TOYSTORE_INVALID
-                                       ? "top needs a storage node of this release; upgrade one"
-                                       : toystore_status_meaning(status));
+    if (*remote_error(cli->client.remote) != '\0')
+        return client_finish(&cli->client, false);
+    return client_complain(cli->client.node,
+                           status == TOYSTORE_OK ? "the node's report is malformed"
+                           : status == TOYSTORE_INVALID
+                               ? "top needs a storage node of this release; upgrade one"
+                               : toystore_status_meaning(status));
 }
 
 static json_t *first_sample(struct cli *cli, enum toystore_status *ret_status)
 {
-    json_t *sample = ask_sample(cli->remote, ret_status);
+    json_t *sample = ask_sample(cli->client.remote, ret_status);
     bool is_client = sample != NULL && !field_is_true(json_array_get(sample, 0), "storing");
     json_t *better =
         is_client || *ret_status == TOYSTORE_INVALID ? switch_to_storage_node(cli) : NULL;
@@ -236,14 +237,14 @@ int run_top(struct cli *cli)
     bool is_live = !cli->json && isatty(STDOUT_FILENO);
     enum toystore_status status;
     setvbuf(stdout, NULL, _IOFBF, 0); /* one write for each screen */
-    remote_be_patient(cli->remote, PATIENCE_MS);
+    remote_be_patient(cli->client.remote, PATIENCE_MS);
     json_t *before = first_sample(cli, &status);
-    remote_be_patient(cli->remote, PATIENCE_MS);
+    remote_be_patient(cli->client.remote, PATIENCE_MS);
     while (before != NULL) {
         if (!is_live)
             waiting_for("the end of the measurement, which takes %u s", (unsigned)interval_s(cli));
         waiting_sleep((unsigned)interval_s(cli) * 1000);
-        json_t *after = ask_sample(cli->remote, &status);
+        json_t *after = ask_sample(cli->client.remote, &status);
         json_t *rates = after != NULL ? top_rates(before, after) : NULL;
         json_decref(before);
         before = after;

@@ -20,7 +20,7 @@ static int require_absent(struct cli *cli, const char *path)
 {
     struct store_io io;
     struct reply reply = {0};
-    store_io_open(&io, cli->remote);
+    store_io_open(&io, cli->client.remote);
     vfs_stat(io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
     int error = store_io_wait(&io, &reply);
     if (error == 0 && S_ISDIR(reply.attr.st_mode))
@@ -32,7 +32,7 @@ static int require_absent(struct cli *cli, const char *path)
         report_path(path, reply.why);
     reply_clear(&reply);
     store_io_close(&io);
-    return error == -ENOENT ? EXIT_DONE : error == 0 ? EXIT_NO : cli_exit_of_errno(error);
+    return error == -ENOENT ? EXIT_DONE : error == 0 ? EXIT_NO : client_exit_of_errno(error);
 }
 
 /* ---- choosing the snapshot ---- */
@@ -43,7 +43,7 @@ static int read_names(struct cli *cli, const char *path, struct index *ret)
 {
     struct store_io io;
     struct scan scan;
-    store_io_open(&io, cli->remote);
+    store_io_open(&io, cli->client.remote);
     scan_tree(&scan, &io, NULL, path, VFS_LIST_NAMES, false);
     *ret = (struct index){0};
     for (size_t i = 0; i < scan.count && !store_io_failed(&io); i++)
@@ -91,7 +91,7 @@ static int find_last_complete(struct cli *cli, const json_t *report, const char 
         struct index names;
         if (*ret && us_of(snapshot) + DELETION_MINUTES * minute_us < us_of(*ret))
             break;
-        remote_be_at(cli->remote, us_of(snapshot));
+        remote_be_at(cli->client.remote, us_of(snapshot));
         status = read_names(cli, path, &names);
         if (!is_proper_subset(&best, &names)) {
             index_free(&names);
@@ -111,15 +111,15 @@ static int find_last_complete(struct cli *cli, const json_t *report, const char 
 static int go_to_last_complete(struct cli *cli, const char *path, json_t **ret_report)
 {
     const json_t *snapshot;
-    const json_t *report = *ret_report = snapshots_fetch(cli);
+    const json_t *report = *ret_report = snapshots_fetch(&cli->client);
     if (report == NULL)
-        return cli->exit_status;
+        return cli->client.exit_status;
     int status = find_last_complete(cli, report, path, &snapshot);
     if (status == EXIT_DONE && snapshot == NULL) {
         report_path(path, "not found in any snapshot; for backups, see toystore-backup(7)");
         status = EXIT_NO;
-    } else if (status == EXIT_DONE && !snapshot_hold_and_switch(cli, us_of(snapshot))) {
-        status = cli->exit_status;
+    } else if (status == EXIT_DONE && !snapshot_hold_and_switch(&cli->client, us_of(snapshot))) {
+        status = cli->client.exit_status;
     } else if (status == EXIT_DONE) {
         fprintf(stderr, "toystore: %s comes back as of %s\n", quote_name(path),
                 json_string_value(json_object_get(snapshot, "time")));
@@ -135,18 +135,19 @@ int run_undelete(struct cli *cli)
         return EXIT_USAGE;
     }
     json_t *report = NULL;
-    remote_be_strict(cli->remote);
-    uint64_t chosen_us = remote_at_us(cli->remote); /* by --at, and held already */
-    remote_be_at(cli->remote, 0);
+    remote_be_strict(cli->client.remote);
+    uint64_t chosen_us = remote_at_us(cli->client.remote); /* by --at, and held already */
+    remote_be_at(cli->client.remote, 0);
     int status = require_absent(cli, path);
     if (status == EXIT_DONE && chosen_us != 0)
-        remote_be_at(cli->remote, chosen_us);
+        remote_be_at(cli->client.remote, chosen_us);
     else if (status == EXIT_DONE)
         status = go_to_last_complete(cli, path, &report);
-    chosen_us = remote_at_us(cli->remote);
-    remote_be_at(cli->remote, 0);
+    chosen_us = remote_at_us(cli->client.remote);
+    remote_be_at(cli->client.remote, 0);
     if (status == EXIT_DONE) {
-        status = revive_tree(cli->remote, chosen_us, path, json_object_get(report, "moments"));
+        status =
+            revive_tree(cli->client.remote, chosen_us, path, json_object_get(report, "moments"));
         if (status == EXIT_NO_QUORUM)
             report_path(path, "if the data of this snapshot is lost, find an earlier one with "
                               "toystore history, and repeat the command with --at TIME");

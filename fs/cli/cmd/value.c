@@ -2,6 +2,7 @@
  * `cat KEY` and `rm -d KEY` by root on a mount, except that a put creates missing directories, is
  * atomic, and is not refused by quotas. */
 #include "base/output.h"
+#include "cli/cli.h"
 #include "cli/input.h"
 #include "client/lookup.h"
 
@@ -34,14 +35,14 @@ static void command_on_result(void *arg, const struct vfs_result *result)
 static bool command_wait(struct command *command)
 {
     command->answered = false;
-    command->disconnected = !remote_run(command->cli->remote, &command->answered);
+    command->disconnected = !remote_run(command->cli->client.remote, &command->answered);
     return !command->disconnected && command->result.error == 0;
 }
 
 static struct command command_begin(struct cli *cli, unsigned path_flags)
 {
     return (struct command){.cli = cli,
-                            .vfs = lookup_vfs_open(cli),
+                            .vfs = lookup_vfs_open(&cli->client),
                             .path = {.text = cli->argv[1], .flags = path_flags}};
 }
 
@@ -55,13 +56,13 @@ static int command_end(struct command *command, bool writes)
 {
     struct cli *cli = command->cli;
     if (command->disconnected) /* calls are in progress, so the vfs cannot be freed */
-        return writes ? cli_finish_put(cli, false) : cli_finish(cli, false);
+        return writes ? client_finish_put(&cli->client, false) : client_finish(&cli->client, false);
     if (command->result.error < 0)
-        lookup_fail(cli, cli->argv[1], &command->outcome);
+        lookup_fail(&cli->client, cli->argv[1], &command->outcome);
     else if (writes && command->result.sloppy)
-        cli_complain(cli->argv[1], "no quorum; other nodes keep the change until the key's "
+        client_complain(cli->argv[1], "no quorum; other nodes keep the change until the key's "
                                    "replicas can be reached");
-    lookup_vfs_close(cli, command->vfs);
+    lookup_vfs_close(&cli->client, command->vfs);
     bool reserved_name = writes && command->result.error == -EPERM;
     return reserved_name ? EXIT_USAGE : command->outcome.exit_status;
 }
@@ -81,7 +82,7 @@ static bool put_read(struct command *command, struct input *input, struct slice 
 {
     if (input_next(input, ret_piece))
         return true;
-    command->disconnected = remote_error(command->cli->remote)[0] != '\0';
+    command->disconnected = remote_error(command->cli->client.remote)[0] != '\0';
     return false;
 }
 
@@ -97,7 +98,7 @@ static void put_stream(struct command *command, struct input *input, struct slic
         offset += piece.size;
         if (!put_wait(command, input) || !put_read(command, input, &piece)) {
             if (command->disconnected)
-                cli_complain(command->cli->argv[1], "nothing was stored; repeat the command");
+                client_complain(command->cli->argv[1], "nothing was stored; repeat the command");
             else
                 vfs_close(file);
             return;
@@ -118,7 +119,7 @@ static int put_input(struct command *command)
 {
     struct input input;
     struct slice piece;
-    input_open(&input, command->cli->remote, VFS_PUT_MAX);
+    input_open(&input, command->cli->client.remote, VFS_PUT_MAX);
     if (put_read(command, &input, &piece)) {
         if (piece.size == VFS_PUT_MAX)
             put_stream(command, &input, piece);
@@ -132,7 +133,7 @@ static int put_input(struct command *command)
 int run_put(struct cli *cli)
 {
     if (cli->argc == 3 && strlen(cli->argv[2]) > VFS_PUT_MAX) {
-        cli_complain(cli->argv[1], "the value is larger than 1 MiB; give it on standard input");
+        client_complain(cli->argv[1], "the value is larger than 1 MiB; give it on standard input");
         return EXIT_USAGE;
     }
     struct command command = command_begin(cli, follow_flags(cli) | VFS_MAKE_PARENTS);
@@ -142,7 +143,7 @@ int run_put(struct cli *cli)
     else
         input_error = put_input(&command);
     int status = command_end(&command, input_error == 0);
-    return input_error < 0 ? cli_complain_of_file("standard input", input_error) : status;
+    return input_error < 0 ? client_complain_of_file("standard input", input_error) : status;
 }
 
 /* ---- get ---- */
@@ -151,7 +152,7 @@ static void get_on_versions(void *arg, const struct toystore_result *result)
 {
     const struct cli *cli = arg;
     if (result->status == TOYSTORE_OK && result->version_count > 1)
-        cli_say("%s: %zu versions exist after a network partition; this is the first. A "
+        client_say("%s: %zu versions exist after a network partition; this is the first. A "
                 "mount shows all of them in .toystore/conflicts",
                 quote_name(cli->argv[1]), result->version_count);
 }
@@ -160,11 +161,11 @@ static void get_on_versions(void *arg, const struct toystore_result *result)
 static bool get_warn(struct command *command)
 {
     struct cli *cli = command->cli;
-    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(command->key)};
+    struct toystore_request get = {.type = TOYSTORE_GET, .key = client_key(command->key)};
     if (command->result.sloppy)
-        cli_complain(cli->argv[1], "no quorum; this may not be the newest value");
+        client_complain(cli->argv[1], "no quorum; this may not be the newest value");
     if (command->result.siblings)
-        command->disconnected = !remote_call(cli->remote, &get, get_on_versions, cli);
+        command->disconnected = !remote_call(cli->client.remote, &get, get_on_versions, cli);
     return !command->disconnected;
 }
 

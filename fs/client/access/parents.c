@@ -1,7 +1,7 @@
 /* The directories above a copied directory; see parents.h. */
 #include "client/access/parents.h"
 
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/overlay/overlay.h"
 #include "fs/core/store/acl.h"
 #include "vfs/vfs_snapshots.h"
@@ -81,17 +81,17 @@ int parents_make_private(struct store_io *io, const char *path, const char *caus
     char *parent = base_string(path_parent(path));
     int error = access_inspect(io, parent, call);
     if (error == 0) {
-        cli_say("%s: %s, so only the permissions of the directories above it here "
-                "protect it; check them",
-                *path != '\0' ? quote_name(path) : "/", cause);
+        client_say("%s: %s, so only the permissions of the directories above it here "
+                   "protect it; check them",
+                   *path != '\0' ? quote_name(path) : "/", cause);
     } else if (error == -ENOENT) {
         reply_clear(call);
         vfs_make(io->vfs, (struct vfs_path){.text = parent, .flags = VFS_MAKE_PARENTS}, &private,
                  NULL, VFS_EXCLUSIVE, reply_store, call);
         error = store_io_wait(io, call);
         if (error == 0)
-            cli_say("%s: created with mode 700, because %s; set its owner and mode",
-                    quote_name(parent), cause);
+            client_say("%s: created with mode 700, because %s; set its owner and mode",
+                       quote_name(parent), cause);
     }
     free(parent);
     return error == -EEXIST ? 0 : error;

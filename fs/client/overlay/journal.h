@@ -4,7 +4,8 @@
 #define TOYSTORE_FS_CLIENT_OVERLAY_JOURNAL_H
 
 #include "base/buf.h"
-#include "mirror/format/tree.h"
+
+#include <toystore/toystore.h>
 
 /* An object that the receiver has created for a plan, as it was when it was complete. */
 struct staged {

@@ -1,5 +1,5 @@
 /* Finds the redirects of an overlay, and holds their snapshots; see overlay.h. */
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/overlay/overlay_priv.h"
 
 #include "fs/core/store/snapshot.h"
@@ -221,8 +221,8 @@ void overlay_announce(const struct store_io *io)
         if (redirect->kind != REDIRECT_CUT)
             continue;
         history_time_text(HISTORY_MINUTE_US, redirect->cut.time_us, time);
-        cli_say("%s: receives a mirror, and is read from the cut that was confirmed at "
-                "%s UTC",
-                *redirect->path ? quote_name(redirect->path) : "/", time);
+        client_say("%s: receives a mirror, and is read from the cut that was confirmed at "
+                   "%s UTC",
+                   *redirect->path ? quote_name(redirect->path) : "/", time);
     }
 }

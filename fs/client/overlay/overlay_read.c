@@ -1,7 +1,7 @@
 /* Applies an overlay to lookups and listings; see overlay.h. */
 #include "client/overlay/overlay_priv.h"
 
-#include "mirror/receive/staging.h"
+#include "client/overlay/names.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <stdlib.h>

@@ -3,8 +3,7 @@
 
 #include "client/overlay/journal.h"
 #include "client/overlay/source.h"
-#include "mirror/receive/notes.h"
-#include "mirror/receive/staging.h"
+#include "client/overlay/names.h"
 #include "rules/key.h"
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_install.h"
@@ -142,7 +141,8 @@ static void list_on_settings(void *arg, const struct toystore_result *result)
 void receivers_list_cuts(struct receivers *receivers, uint64_t at_us, struct received_cuts *ret)
 {
     struct remote *remote = receivers->io->remote;
-    struct toystore_request get = {.type = TOYSTORE_GET, .key = cli_key(KEY_HISTORY), .strict = 1};
+    struct toystore_request get = {
+        .type = TOYSTORE_GET, .key = client_key(KEY_HISTORY), .strict = 1};
     struct listing *listing = base_alloc(sizeof *listing);
     const struct history_settings *settings = &listing->settings;
     uint64_t shown_us = remote_at_us(remote);

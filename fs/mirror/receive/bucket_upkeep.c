@@ -20,12 +20,12 @@ static void clock_on_read(void *arg, int error, const char *why, const struct tr
 /* Returns the trusted time, or 0 if no bucket has ever had locks or rules. */
 static int64_t read_clock(const struct run *run)
 {
-    struct store_face face = remote_face(run->cli->remote);
+    struct store_face face = remote_face(run->cli->client.remote);
     struct clock_reading reading = {0};
     trusted_clock_read(&face, clock_on_read, &reading);
     run_until(run, &reading.reply.done);
     if (reading.reply.error < 0 && reading.reply.error != -ENOENT)
-        run_stop(cli_exit_of_errno(reading.reply.error), "the trusted clock", "%s",
+        run_stop(client_exit_of_errno(reading.reply.error), "the trusted clock", "%s",
                  reading.reply.why);
     reply_clear(&reading.reply);
     return reading.now_ns;

@@ -331,7 +331,7 @@ void comparison_run(const struct goal *goal, struct scanned_tree *found, enum co
 void comparison_print(const struct comparison *comparison)
 {
     for (size_t i = 0; i < min_size(comparison->change_count, COMPARISON_NAMED_MAX); i++)
-        cli_say("%s", comparison->changes[i]);
+        client_say("%s", comparison->changes[i]);
     if (comparison->change_count > COMPARISON_NAMED_MAX)
         fprintf(stderr, "toystore: and %zu more changes\n",
                 comparison->change_count - COMPARISON_NAMED_MAX);

@@ -56,7 +56,8 @@ static bool collect_paths(const struct loss *loss, const char *top, struct buf *
 void suspects_fetch(const struct run *run, struct suspects *ret)
 {
     struct loss_list *record = base_alloc(sizeof *record);
-    enum toystore_status status = loss_record_read(run->cli->remote, RECORD_DEADLINE_MS, record);
+    enum toystore_status status =
+        loss_record_read(run->cli->client.remote, RECORD_DEADLINE_MS, record);
     if (status == TOYSTORE_STOPPING)
         run_stop_disconnected(run);
     if (status != TOYSTORE_OK)
@@ -268,7 +269,7 @@ void lost_guard_former_source(const struct scanned_tree *base, const struct susp
              *run->directory ? run->directory : "/");
     struct loss_list *list = base_alloc(sizeof *list);
     loss_list_add(list, &like, slice_of(NULL, 0));
-    enum toystore_status status = loss_record_add(run->cli->remote, 0, list);
+    enum toystore_status status = loss_record_add(run->cli->client.remote, 0, list);
     loss_list_clear(list);
     free(list);
     if (status != TOYSTORE_OK)

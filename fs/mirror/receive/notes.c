@@ -16,14 +16,6 @@ struct note {
     struct reply reply;
 };
 
-bool note_name_parse(const char *name, const char *kind, uint32_t *ret_path)
-{
-    const char *dash = strchr(name, '-');
-    char *end = NULL;
-    *ret_path = dash ? (uint32_t)strtoul(dash + 1, &end, 16) : 0;
-    return end != NULL && *end == '.' && strcmp(end + 1, kind) == 0;
-}
-
 /* Returns false if the hidden directory does not exist. The caller ends the note in either case. */
 static bool note_begin(struct note *note, const struct run *run, const char *kind,
                        enum vfs_missing missing)

@@ -2,7 +2,6 @@
 #include "base/output.h"
 #include "client/change_log.h"
 #include "client/snapshot_settings.h"
-#include "backup/passes.h"
 #include "mirror/link.h"
 #include "mirror/overwrite_option.h"
 #include "mirror/receive/admit.h"
@@ -188,7 +187,8 @@ static void serve_sender(struct receiver *receiver)
     run->lock = receiver_lock_acquire(run, RECEIVER_LOCK_YIELDS);
     kept_buckets_load(&receiver->kept, run);
     admit_sender(receiver, &hello);
-    bool takes_buckets = hello.knows_buckets && cluster_allows(run->cli, PROTOCOL_BUCKET_SETTINGS);
+    bool takes_buckets =
+        hello.knows_buckets && cluster_allows(&run->cli->client, PROTOCOL_BUCKET_SETTINGS);
     suspects_fetch(run, &suspects);
     if (suspects.scope != SUSPECT_NOTHING)
         lost_remove_names(receiver_base(receiver));
@@ -266,9 +266,9 @@ static void promote(struct receiver *receiver)
     run->name.epoch += run->name.epoch < MIRROR_EPOCH_MAX;
     struct logged_change logged = change_describe("mirror", "promoted %s with the cut of %s",
                                                   *run->directory ? run->directory : "/", time);
-    change_log_begin(run->cli->remote, &logged);
+    change_log_begin(run->cli->client.remote, &logged);
     cut_confirm(run, &receiver->cut, CUT_SENT);
-    change_log_end(run->cli->remote, &logged, EXIT_DONE);
+    change_log_end(run->cli->client.remote, &logged, EXIT_DONE);
     printf("%s is now the source, with the cut that was confirmed at %s UTC\n",
            *run->directory ? quote_name(run->directory) : "/", time);
     output_flush(); /* the search can take long, and the failover does not wait for it */

@@ -383,8 +383,8 @@ static size_t report_refusals(const struct run *run, const struct refusals *refu
         struct logged_change logged =
             change_describe("mirror", "refused %zu change%s to locked versions in %s", count,
                             count == 1 ? "" : "s", *run->directory ? run->directory : "/");
-        change_log_begin(run->cli->remote, &logged);
-        change_log_end(run->cli->remote, &logged, EXIT_DONE);
+        change_log_begin(run->cli->client.remote, &logged);
+        change_log_end(run->cli->client.remote, &logged, EXIT_DONE);
     }
     refusals_record_repeated(refusals, &record);
     if (count > 0 || refusals->current.count != refusals->reported.count)

@@ -303,9 +303,9 @@ static void demote(struct receiver *receiver)
     struct run *run = &receiver->run;
     struct logged_change logged = change_describe("mirror", "demoted %s from source to receiver",
                                                   *run->directory ? run->directory : "/");
-    change_log_begin(run->cli->remote, &logged);
+    change_log_begin(run->cli->client.remote, &logged);
     cut_confirm(run, &receiver->cut, CUT_RECEIVED);
-    change_log_end(run->cli->remote, &logged, EXIT_DONE);
+    change_log_end(run->cli->client.remote, &logged, EXIT_DONE);
 }
 
 void receiver_require_cut(struct receiver *receiver, bool exactly)

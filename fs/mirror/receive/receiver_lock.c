@@ -93,7 +93,8 @@ static void submit(struct receiver_lock *lock, const struct toystore_request *re
 
 static void record_get(struct receiver_lock *lock, toystore_done_fn *done)
 {
-    submit(lock, &(struct toystore_request){.type = TOYSTORE_GET, .key = cli_key(lock->key)}, done);
+    submit(lock, &(struct toystore_request){.type = TOYSTORE_GET, .key = client_key(lock->key)},
+           done);
 }
 
 static void record_put(struct receiver_lock *lock, const char *value, toystore_done_fn *done)
@@ -101,13 +102,13 @@ static void record_put(struct receiver_lock *lock, const char *value, toystore_d
     lock->attempt_ms = run_now_ms();
     submit(lock,
            &(struct toystore_request){.type = TOYSTORE_PUT,
-                                      .key = cli_key(lock->key),
+                                      .key = client_key(lock->key),
                                       .condition = TOYSTORE_IF_MATCH,
                                       .match = &lock->version,
                                       .match_count = !op_none(&lock->version),
                                       .exclusive = true,
                                       .kind = TOYSTORE_INTERNAL,
-                                      .value = cli_key(value)},
+                                      .value = client_key(value)},
            done);
 }
 
@@ -216,7 +217,7 @@ struct receiver_lock *receiver_lock_acquire(const struct run *run, enum receiver
     struct receiver_lock *lock = base_alloc(sizeof *lock);
     uint64_t since_ms = 0;
     unsigned renewals = 0;
-    *lock = (struct receiver_lock){.run = run, .face = remote_face(run->cli->remote)};
+    *lock = (struct receiver_lock){.run = run, .face = remote_face(run->cli->client.remote)};
     snprintf(lock->key, sizeof lock->key, NAMES_RESERVED "/mirror/%s-%08" PRIx32, run->name.label,
              run->name.path);
     identify(lock);

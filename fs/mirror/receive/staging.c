@@ -9,13 +9,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-struct short_name staging_name(uint32_t mirror)
-{
-    struct short_name name;
-    snprintf(name.text, sizeof name.text, STAGING_PREFIX "%08" PRIx32, mirror);
-    return name;
-}
-
 struct short_name staging_slot(uint32_t entry)
 {
     struct short_name name;

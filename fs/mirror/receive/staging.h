@@ -8,17 +8,12 @@
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_STAGING_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_STAGING_H
 
+#include "client/overlay/names.h"
 #include "mirror/format/plan.h"
 #include "mirror/scanned_tree.h"
-#include "vfs/mirror_name.h"
 
-#define STAGING_PREFIX      MIRROR_STAGING_PREFIX
 #define STAGING_MARK_PREFIX "plan-"
 
-struct short_name {
-    char text[32];
-};
-struct short_name staging_name(uint32_t mirror);
 struct short_name staging_slot(uint32_t entry);
 struct short_name staging_part(uint32_t entry);
 /* Returns the key of the staging directory. The caller frees it. */

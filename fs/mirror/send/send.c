@@ -4,7 +4,6 @@
  * to be confirmed, and the one that it is sending, and the receiver has one of these two. So the
  * receiver's word settles whatever a kill has left open. */
 #include "client/access/parents.h"
-#include "backup/passes.h"
 #include "client/loss_guard.h"
 #include "mirror/cuts.h"
 #include "mirror/overwrite_option.h"
@@ -337,7 +336,7 @@ static void send_cut(struct sender *sender, struct cut cut)
 {
     struct scanned_tree new;
     struct lost_files lost;
-    lost_files_read(sender->run.cli, &lost);
+    lost_files_read(&sender->run.cli->client, &lost);
     open_cut(&new, &sender->run, &cut, DAMAGE_RELEASES);
     new.lost = &lost;
     sender->has_lost_files = false;
@@ -348,7 +347,7 @@ static void send_cut(struct sender *sender, struct cut cut)
             "the directory was removed or replaced during the run; the mirror is left as it is");
     }
     scanned_tree_scan(&new, NULL);
-    int status = loss_guard_check(sender->run.cli, "mirror");
+    int status = loss_guard_check(&sender->run.cli->client, "mirror");
     if (status == EXIT_NO) /* or the next run would send this cut, which may lack files */
         cuts_release(&sender->run, CUT_SENDING);
     if (status != EXIT_DONE)
@@ -389,7 +388,7 @@ int run_mirror(struct cli *cli)
     run_record_end_of(cli, &sender.file.state.mirror);
     state_file_open(&sender.file, cli->mirror.state, cli->argv[1]);
     run_begin(&sender.run, cli);
-    int status = loss_guard_check(cli, "mirror");
+    int status = loss_guard_check(&cli->client, "mirror");
     if (status != EXIT_DONE)
         run_exit(status);
     identify_source(&sender);

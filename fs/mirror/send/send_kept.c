@@ -291,14 +291,14 @@ static void report_uncopied(struct keeper *keeper)
 static void read_history(struct keeper *keeper, struct cli *cli)
 {
     uint64_t last_loss;
-    int status = loss_guard_last_acknowledged(cli, "mirror", &last_loss);
+    int status = loss_guard_last_acknowledged(&cli->client, "mirror", &last_loss);
     if (status == EXIT_DONE)
-        status = loss_guard_check_outdated(cli, "mirror", 0, &keeper->is_outdated);
+        status = loss_guard_check_outdated(&cli->client, "mirror", 0, &keeper->is_outdated);
     if (status != EXIT_DONE)
         run_exit(status);
     if (last_loss == 0)
         return;
-    struct stored_settings *stored = settings_fetch(cli);
+    struct stored_settings *stored = settings_fetch(&cli->client);
     if (stored == NULL)
         run_exit(EXIT_NO_QUORUM);
     keeper->may_lack_names = true;

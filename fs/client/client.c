@@ -1,6 +1,5 @@
-/* cli: see cli.h. */
-#include "cli/cli.h"
-#include "client/lookup.h"
+/* client: see client.h. */
+#include "client/client.h"
 
 #include <jansson.h>
 #include <stdarg.h>
@@ -9,12 +8,12 @@
 
 static char last_complaint[400];
 
-const char *cli_last_complaint(void)
+const char *client_last_complaint(void)
 {
     return quote_text(last_complaint); /* it may end inside a character */
 }
 
-void cli_say(const char *format, ...)
+void client_say(const char *format, ...)
 {
     char *message = NULL;
     va_list args;
@@ -27,26 +26,26 @@ void cli_say(const char *format, ...)
     free(message);
 }
 
-int cli_complain(const char *what, const char *why)
+int client_complain(const char *what, const char *why)
 {
     const char *name = what[0] ? quote_name(what) : "/";
     snprintf(last_complaint, sizeof last_complaint, "%s: %s", name, why);
-    cli_say("%s: %s", name, why);
+    client_say("%s: %s", name, why);
     return EXIT_NO_QUORUM;
 }
 
 void report_path(const char *path, const char *cause)
 {
-    cli_complain(*path ? path : ".", cause);
+    client_complain(*path ? path : ".", cause);
 }
 
-int cli_complain_of_file(const char *file, int error)
+int client_complain_of_file(const char *file, int error)
 {
-    cli_complain(strcmp(file, "-") == 0 ? "standard output" : file, strerror(-error));
+    client_complain(strcmp(file, "-") == 0 ? "standard output" : file, strerror(-error));
     return EXIT_NO;
 }
 
-int cli_exit_of(enum toystore_status status)
+int client_exit_of(enum toystore_status status)
 {
     switch (status) {
     case TOYSTORE_OK:
@@ -67,7 +66,7 @@ int cli_exit_of(enum toystore_status status)
     }
 }
 
-int cli_exit_of_errno(int error)
+int client_exit_of_errno(int error)
 {
     switch (error) {
     case 0:
@@ -89,67 +88,68 @@ int cli_exit_of_errno(int error)
     }
 }
 
-void cli_explain(const struct cli *cli, enum toystore_status status, const char *message)
+void client_explain(const struct store_client *client, enum toystore_status status,
+                    const char *message)
 {
-    const char *key = cli->argc > 1 ? cli->argv[1] : cli->argv[0];
     if (status == TOYSTORE_OK)
         return;
     if (message == NULL || message[0] == '\0')
         message = status == TOYSTORE_NOT_FOUND ? "no such file or directory"
                                                : toystore_status_meaning(status);
-    cli_complain(key, message);
+    client_complain(client->subject, message);
 }
 
-int cli_finish(struct cli *cli, bool alive)
+int client_finish(struct store_client *client, bool alive)
 {
-    return alive ? cli->exit_status : cli_complain(cli->node, remote_error(cli->remote));
+    return alive ? client->exit_status
+                 : client_complain(client->node, remote_error(client->remote));
 }
 
 /* A put whose connection broke may have happened. */
-int cli_finish_put(struct cli *cli, bool alive)
+int client_finish_put(struct store_client *client, bool alive)
 {
     if (!alive)
-        cli_complain(cli->node, remote_error(cli->remote));
-    return alive ? cli->exit_status : EXIT_INDETERMINATE;
+        client_complain(client->node, remote_error(client->remote));
+    return alive ? client->exit_status : EXIT_INDETERMINATE;
 }
 
-json_t *cli_report(struct cli *cli, const char *what, const char *argument)
+json_t *client_report(struct store_client *client, const char *what, const char *argument)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *text = NULL;
-    bool alive = remote_report(cli->remote, what, slice_str(argument), &status, &text);
+    bool alive = remote_report(client->remote, what, slice_str(argument), &status, &text);
     json_t *report = alive && status == TOYSTORE_OK ? json_loads(text, 0, NULL) : NULL;
     if (report == NULL) {
-        fprintf(stderr, "toystore: cannot get the %s report from %s: %s\n", what, cli->node,
-                !alive                  ? remote_error(cli->remote)
+        fprintf(stderr, "toystore: cannot get the %s report from %s: %s\n", what, client->node,
+                !alive                  ? remote_error(client->remote)
                 : status == TOYSTORE_OK ? "it is malformed"
                 : text[0] != '\0'       ? text
                                         : toystore_status_meaning(status));
-        cli->exit_status = EXIT_NO_QUORUM;
+        client->exit_status = EXIT_NO_QUORUM;
     } else if (strcmp(what, "status") == 0) {
         /* The node may have joined its cluster since it has answered the Hello. */
         json_int_t version = json_integer_value(json_object_get(report, "protocol"));
-        remote_hear_protocol(cli->remote, (unsigned)version);
+        remote_hear_protocol(client->remote, (unsigned)version);
     }
     free(text);
     return report;
 }
 
-bool cli_cluster_id(struct cli *cli, char *ret, size_t size)
+bool client_cluster_id(struct store_client *client, char *ret, size_t size)
 {
-    json_t *report = cli_report(cli, "status", "");
+    json_t *report = client_report(client, "status", "");
     const char *id = json_string_value(json_object_get(report, "cluster"));
     snprintf(ret, size, "%s", id ? id : "");
     json_decref(report);
     return report != NULL;
 }
 
-bool cli_is_ready(struct cli *cli)
+bool client_is_ready(struct store_client *client)
 {
-    json_t *report = cli_report(cli, "status", "");
+    json_t *report = client_report(client, "status", "");
     bool ready = json_is_true(json_object_get(report, "ready"));
     if (report != NULL && !ready)
-        cli->exit_status = cli_complain(cli->argv[0], "this node is not in a cluster yet");
+        client->exit_status = client_complain(client->command, "this node is not in a cluster yet");
     json_decref(report);
     return ready;
 }

@@ -1,0 +1,72 @@
+/* A command's connection to one node, its messages on standard error, and its exit status. */
+#ifndef TOYSTORE_FS_CLIENT_CLIENT_H
+#define TOYSTORE_FS_CLIENT_CLIENT_H
+
+#include "base/quote.h"
+#include "client/remote.h"
+
+struct json_t; /* jansson.h conflicts with base/json.h */
+
+enum {
+    EXIT_DONE = 0,
+    EXIT_NO = 1, /* not found, or a condition failed */
+    EXIT_USAGE = 2,
+    EXIT_NO_QUORUM = 3,
+    EXIT_INDETERMINATE = 4
+};
+
+extern const char client_default_node[];
+
+struct store_client {
+    const char *node; /* HOST:PORT */
+    struct remote *remote;
+    int exit_status; /* of the last function that has printed a failure */
+    /* For messages: */
+    const char *command;
+    const char *subject; /* the first operand, or else the command */
+    const char *at;      /* the snapshot as the user has named it, or NULL */
+};
+
+/* Connects to client->node. If that is client_default_node and does not answer, tries this
+ * machine's service, and updates client->node. Returns NULL with the cause in `error`. */
+struct remote *client_connect(struct store_client *client, char *error, size_t error_size);
+/* Like client_connect(), but does not wait for a node that is starting. */
+struct remote *client_connect_once(struct store_client *client, char *error, size_t error_size);
+/* Returns true if this machine's service is enabled or has a data directory, even if it is down. */
+bool client_machine_has_node(void);
+
+static inline struct toystore_bytes client_key(const char *text)
+{
+    return (struct toystore_bytes){text, strlen(text)};
+}
+
+/* Prints "toystore: " and the message to standard error, as one line whatever the arguments hold.
+ * Pass names through quote_name() or quote_shell(). */
+__attribute__((format(printf, 1, 2))) void client_say(const char *format, ...);
+/* Prints "toystore: WHAT: WHY" like client_say(), and returns EXIT_NO_QUORUM. Quotes `what` itself.
+ */
+int client_complain(const char *what, const char *why);
+/* Prints "toystore: PATH: CAUSE"; the empty path is shown as ".". */
+void report_path(const char *path, const char *cause);
+const char *client_last_complaint(void); /* "WHAT: WHY", or "" */
+/* The same of a file of this machine, standard output for instance; `error` is a negative errno.
+ * EXIT_NO: it is not the cluster's fault. */
+int client_complain_of_file(const char *file, int error);
+int client_exit_of(enum toystore_status status);
+int client_exit_of_errno(int error); /* as struct store_face has them: 0 or negative */
+/* Nothing for OK; the node's message, or what the status means. */
+void client_explain(const struct store_client *client, enum toystore_status status,
+                    const char *message);
+/* The exit status of a call: `alive` is false when the connection broke. A put whose connection
+ * broke may have happened. */
+int client_finish(struct store_client *client, bool alive);
+int client_finish_put(struct store_client *client, bool alive);
+/* Returns false, after printing the cause, if the node is not known to be in a cluster. */
+bool client_is_ready(struct store_client *client);
+/* Writes the id of the node's cluster to `ret`. Returns false like client_report(). */
+bool client_cluster_id(struct store_client *client, char *ret, size_t size);
+/* One of the node's reports. Returns NULL after printing the cause and setting client->exit_status.
+ */
+struct json_t *client_report(struct store_client *client, const char *what, const char *argument);
+
+#endif

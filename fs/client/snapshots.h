@@ -1,0 +1,31 @@
+/* Lists, takes and holds snapshots (PROTOCOL 12). */
+#ifndef TOYSTORE_FS_CLIENT_SNAPSHOTS_H
+#define TOYSTORE_FS_CLIENT_SNAPSHOTS_H
+
+#include "client/client.h"
+#include "rules/history_edit.h"
+
+#include <jansson.h>
+
+/* Fetches the list of snapshots from the node: {"history", "now_us", "moments": [{"time", "us",
+ * "names"}]}, oldest snapshot first. On failure, or if history is off, returns NULL after printing
+ * the cause and setting client->exit_status. */
+json_t *snapshots_fetch(struct store_client *client);
+/* Prints why the list of snapshots (the report "moments") could not be fetched, and returns the
+ * exit status. */
+int snapshots_print_failure(enum toystore_status status, const char *text);
+
+/* Keeps the snapshot at `time_us` from expiring until the command ends, and makes the connection
+ * read from it. Returns false after printing the cause and setting client->exit_status. */
+bool snapshot_hold_and_switch(struct store_client *client, uint64_t time_us);
+/* Takes an unnamed snapshot of now, holds it until the command ends, and switches the remote to it.
+ * If a storage node does not answer, prints that and waits for the next full minute. Returns false
+ * with the reason in `why`, which is empty if history is off. */
+bool snapshot_take_and_switch(struct store_client *client, char *why, size_t why_size);
+
+/* Takes a named snapshot as `toystore snapshot` does, but prints only failures and delays. Returns
+ * the exit status. */
+int snapshot_take_named(struct store_client *client, const char *name, uint64_t *ret_time_us,
+                        char ret_text[SNAPSHOT_TEXT_SIZE]);
+
+#endif

@@ -1,0 +1,44 @@
+/* Blocking walks over a tree (tree/walker.h), for commands.
+ *
+ *     struct walk walk;
+ *     const struct walk_step *step;
+ *     walk_begin(&walk, io, top, (struct walk_options){.detail = VFS_LIST_BRIEF});
+ *     while ((step = walk_next(&walk)) != NULL)
+ *         ...
+ *     walk_end(&walk);
+ *
+ * The caller may make other calls between the steps. If `io` has an overlay, the walk applies it,
+ * and must start at the overlay's top. Its nodes may then belong to several vfs; see vfs_of(). */
+#ifndef TOYSTORE_FS_CLIENT_WALK_H
+#define TOYSTORE_FS_CLIENT_WALK_H
+
+#include "client/store_io.h"
+#include "tree/walker.h"
+
+/* It must not be moved. */
+struct walk {
+    struct store_io *io;
+    struct walker *walker; /* for walker_skip() */
+    struct walk_options options;
+    bool is_woken;
+};
+
+/* `options` has no `wake` and no `edit_page`. For name order, its `sort_space` is spill_space(). */
+void walk_begin(struct walk *walk, struct store_io *io, struct vfs_path top,
+                struct walk_options options);
+/* Returns the next step, or NULL at the end. Also returns NULL once `io` has failed, so the walk is
+ * complete only if !store_io_failed(). */
+const struct walk_step *walk_next(struct walk *walk);
+/* Frees a walk at any point. Waits for its calls, unless the connection is lost. */
+void walk_end(struct walk *walk);
+
+/* Returns the path of a step's entry for the functions of the vfs. Its vfs is vfs_of(path.at). The
+ * step is not that of a top that is no directory. */
+static inline struct vfs_path walk_path_of(const struct walk_step *step)
+{
+    return step->entry->node != NULL
+               ? (struct vfs_path){.at = step->entry->node}
+               : (struct vfs_path){.at = step->parent, .text = step->entry->name};
+}
+
+#endif

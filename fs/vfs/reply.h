@@ -1,0 +1,35 @@
+/* The result of a call of the path API, for a caller that uses it after the callback. */
+#ifndef TOYSTORE_FS_VFS_REPLY_H
+#define TOYSTORE_FS_VFS_REPLY_H
+
+#include "vfs/owned.h"
+#include "vfs/vfs.h"
+
+/* A copy of a vfs_result. It owns everything but `file`. */
+struct reply {
+    bool done;
+    int error;
+    char *why;
+    int xattr_error; /* an extended attribute was left out; `text` is its name */
+    enum toystore_status status;
+    struct vfs_node *node;
+    struct stat attr;
+    struct toystore_op version;
+    struct vfs_file *file;
+    char *text; /* readlink */
+    uint64_t size, next;
+    struct vfs_xattr *xattrs;
+    struct vfs_entry *entries; /* only directories keep their node */
+    size_t count;
+};
+
+/* The callback of a call whose argument is a zeroed `struct reply`. */
+vfs_done_fn reply_store;
+/* Frees the reply and zeroes it for the next call. */
+void reply_clear(struct reply *reply);
+
+/* Returns true if a call has failed because the cluster does not answer or the snapshot is gone,
+ * and not because of the file. */
+bool reply_is_outage(const struct reply *reply);
+
+#endif
