@@ -12,9 +12,11 @@
 
 #include "base/output.h"
 #include "base/quote.h"
+#include "../fs/core/store/backend_node.h"
 #include "../fs/http/http.h"
 #include "../fs/s3/orderly_stop.h"
 #include "../fs/s3/server.h"
+#include "../fs/tree/trash_keeper.h"
 #include "../fs/vfs/trusted_clock.h"
 #include "io/recovery/progress.h"
 #include "secret/secrets.h"
@@ -264,6 +266,8 @@ static int run(const struct toystore_config *config, const struct options_more *
         return fail(error, status == -EADDRINUSE || status == -EADDRNOTAVAIL ? 1 : 2);
     }
     struct clock_keeper *clock_keeper = clock_keeper_start(running);
+    struct store_face face = backend_node(&running);
+    struct trash_keeper *trash_keeper = more->witness != FLAG_YES ? trash_keeper_start(&face) : NULL;
     handle_stop_signals(on_signal);
     signal(SIGPIPE, SIG_IGN);
     struct host_watch watch = {.config = config,
@@ -283,6 +287,7 @@ static int run(const struct toystore_config *config, const struct options_more *
     eventfd_read(stop_wanted, &(eventfd_t){0}); /* another node may follow */
     toystore_free(node);
     clock_keeper_free(clock_keeper);
+    trash_keeper_free(trash_keeper);
     s3_server_free(s3);
     http_free(http);
     if (status == 0 && is_readdressed && !is_told_to_stop)

@@ -33,7 +33,6 @@ backup_sources = backup_decoder_sources + bucket_member_source + backup_output_s
   'passes.c',
   'refusal_store.c',
   'restore.c',
-  'revive.c',
   'scan.c',
   'selection.c',
   'settings.c',

@@ -1,7 +1,7 @@
 /* Public buckets; see public.h. */
 #include "buckets/public.h"
 
-#include "client/client.h"
+#include "client/store_io.h"
 #include "tree/paths.h"
 #include "fs/core/store/bucket_name.h"
 #include "s3/bucket/policy.h"
@@ -36,4 +36,23 @@ void bucket_announce_public(const char *name)
     report_path(name,
                 "this S3 bucket is public: its ACL or policy lets anybody read objects without "
                 "a key, on every node that serves S3");
+}
+
+void bucket_announce_if_public(struct store_client *client, const char *path)
+{
+    struct store_io io;
+    struct reply reply = {0};
+    if (bucket_name_at("", path) == NULL || *remote_error(client->remote) != '\0')
+        return;
+    store_io_open(&io, client->remote);
+    vfs_inspect(io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
+    int error = store_io_wait(&io, &reply);
+    if (error == 0 && S_ISDIR(reply.attr.st_mode) &&
+        bucket_is_public(path, reply.xattrs, reply.count))
+        bucket_announce_public(path);
+    else if (error < 0 && error != -ENOENT)
+        client_say("%s: cannot check whether this is a public S3 bucket: %s", quote_name(path),
+                   reply.why);
+    reply_clear(&reply);
+    store_io_close(&io);
 }

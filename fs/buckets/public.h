@@ -3,6 +3,7 @@
 #ifndef TOYSTORE_FS_BUCKETS_PUBLIC_H
 #define TOYSTORE_FS_BUCKETS_PUBLIC_H
 
+#include "client/client.h"
 #include "vfs/vfs.h"
 
 /* Returns the bucket's name if `path` below the directory `top` is a top-level directory of the
@@ -14,5 +15,7 @@ bool bucket_xattr_grants_access(const char *name);
 bool bucket_is_public(const char *name, const struct vfs_xattr *xattrs, size_t count);
 /* Prints that the bucket is public, and how to change that. */
 void bucket_announce_public(const char *name);
+/* Does that if `path` is a public bucket now, or warns that it cannot be checked. */
+void bucket_announce_if_public(struct store_client *client, const char *path);
 
 #endif

@@ -22,6 +22,8 @@ struct cli {
     bool forget;      /* history: takes it out of all moments */
     bool acknowledge; /* history and losses --acknowledge */
     bool no_follow;   /* put and get */
+    bool recursive;   /* rm -r and cp -r */
+    bool no_snapshot; /* rm -r */
     bool live;        /* backup --live */
     bool confirm;     /* backup and clock --confirm */
     bool lifecycle;   /* restore and receive --lifecycle */
@@ -60,6 +62,9 @@ struct cli {
 int run_put(struct cli *cli);
 int run_get(struct cli *cli);
 int run_rm(struct cli *cli);
+/* trees.c: */
+int run_rm_tree(struct cli *cli);
+int run_cp(struct cli *cli);
 /* list.c: */
 int run_ls(struct cli *cli);
 /* check.c: */

@@ -174,6 +174,8 @@ static const char *broken_rule(const struct cli *cli, const struct command *comm
         return "--live and --at exclude each other";
     if (cli->forget && !has_operand)
         return "--forget needs a KEY";
+    if (command->run == run_rm && !cli->recursive && (cli->change.no_wait || cli->no_snapshot))
+        return "--no-wait and --no-snapshot need -r";
     if (command->run == run_losses)
         return losses_usage_problem(cli);
     if (cli->acknowledge && has_operand)

@@ -54,6 +54,7 @@ struct command {
         int operand;               /* its index in cli->argv, */
         enum cli_option_id option; /* or the option that carries it */
     } path;
+    int target_operand; /* the index of a second path, which the command creates; or 0 */
     struct option_use options[COMMAND_OPTIONS_MAX];
     const char *group; /* a heading in --help that begins with this command */
     const char *synopsis, *summary, *details;

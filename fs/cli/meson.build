@@ -51,6 +51,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'cmd/stripe.c',
   'cmd/top.c',
   'cmd/top_rates.c',
+  'cmd/trees.c',
   'cmd/undelete.c',
   'cmd/value.c',
   'columns.c',

@@ -206,6 +206,26 @@ bool path_argument_resolve(struct cli *cli, const struct command *command,
     return true;
 }
 
+bool path_argument_resolve_target(struct cli *cli, const struct command *command,
+                                  const struct path_argument *first, struct path_argument *ret)
+{
+    const struct command creating = {.name = "the target",
+                                     .path = {PATH_ENTRY, .operand = command->target_operand}};
+    *ret = (struct path_argument){0};
+    if (command->target_operand == 0)
+        return true;
+    if (!path_argument_resolve(cli, &creating, ret))
+        return false;
+    if (first->local.mount == NULL || ret->local.mount == NULL ||
+        strcmp(first->identity.cluster, ret->identity.cluster) == 0)
+        return true;
+    return refuse(
+        cli, ret, EXIT_USAGE,
+        "this path is in another cluster than %s; between clusters, use cp -a or toystore "
+        "mirror",
+        quote_name(first->typed));
+}
+
 bool path_argument_use_default_mount(struct cli *cli, const char *alternative, unsigned timeout_ms,
                                      struct path_argument *path)
 {

@@ -30,6 +30,10 @@ struct path_argument {
  * frees *ret whatever the result. */
 bool path_argument_resolve(struct cli *cli, const struct command *command,
                            struct path_argument *ret);
+/* Likewise for the command's second path, after the first. It selects the node if `first` has not.
+ */
+bool path_argument_resolve_target(struct cli *cli, const struct command *command,
+                                  const struct path_argument *first, struct path_argument *ret);
 /* For a command whose path is in no mount: selects the node and secret file of this machine's mount
  * (default_mount.h), as if the path led into it. Changes nothing if there is no mount. Fails if a
  * mount does not answer within `timeout_ms`, and then offers `alternative`. */

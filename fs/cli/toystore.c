@@ -100,10 +100,11 @@ static int connect_to_node(struct cli *cli, const struct command *command,
                                : explain_no_connection(cli, command, path, *guard != NULL, error);
 }
 
-static int run_connected(struct cli *cli, const struct command *command, struct path_argument *path)
+static int run_connected(struct cli *cli, const struct command *command, struct path_argument *path,
+                         struct path_argument *target)
 {
     struct guard *guard = NULL;
-    int status = connect_to_node(cli, command, path, &guard);
+    int status = connect_to_node(cli, command, target->selects_node ? target : path, &guard);
     if (status != EXIT_DONE) {
         guard_free(guard);
         return status;
@@ -111,6 +112,8 @@ static int run_connected(struct cli *cli, const struct command *command, struct 
     if (cli->strict)
         remote_be_strict(cli->client.remote);
     bool checked = path_argument_check_cluster(cli, path) &&
+                   path_argument_check_cluster(cli, target) &&
+                   path_argument_check_store(cli, target) &&
                    (cli->client.at == NULL || snapshot_switch_to(cli, cli->client.at)) &&
                    path_argument_check_store(cli, path);
     struct command_leftovers *leftovers = command_leftovers_begin(cli->client.remote);
@@ -133,9 +136,10 @@ static bool needs_secret_of_mount(const struct cli *cli, const struct command *c
 
 static int run(struct cli *cli, const struct command *command)
 {
-    struct path_argument path;
+    struct path_argument path, target = {0};
     int status;
-    bool is_resolved = path_argument_resolve(cli, command, &path);
+    bool is_resolved = path_argument_resolve(cli, command, &path) &&
+                       path_argument_resolve_target(cli, command, &path, &target);
     cli->client.command = cli->argv[0];
     cli->client.subject = cli->argv[cli->argc > 1];
     if (!is_resolved)
@@ -147,8 +151,9 @@ static int run(struct cli *cli, const struct command *command)
     else if (command_is_offline(cli, command) && !path_argument_needs_node(&path))
         status = command->run(cli);
     else
-        status = run_connected(cli, command, &path);
+        status = run_connected(cli, command, &path, &target);
     path_argument_free(&path);
+    path_argument_free(&target);
     return status;
 }
 

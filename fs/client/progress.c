@@ -15,6 +15,13 @@ bool progress_is_shown(void)
 
 static void draw(const struct progress *progress, const char *end)
 {
+    if (progress->has_no_total) {
+        fprintf(stderr, "\r%s %" PRIu64 " files", progress->verb, progress->files);
+        if (progress->done_bytes > 0)
+            fprintf(stderr, ", %" PRIu64 " MiB", progress->done_bytes >> 20);
+        fputs(end, stderr);
+        return;
+    }
     char bar[WIDTH + 1] = {0};
     uint64_t total = progress->total_bytes;
     uint64_t filled = total ? progress->done_bytes * WIDTH / total : WIDTH;

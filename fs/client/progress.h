@@ -8,6 +8,7 @@ struct progress {
     const char *verb;
     uint64_t done_bytes, total_bytes, files;
     bool bytes_only;   /* `files` is not shown */
+    bool has_no_total; /* so there is no bar */
     uint64_t drawn_ms; /* 0: nothing is drawn */
 };
 

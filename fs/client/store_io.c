@@ -30,6 +30,16 @@ void store_io_open(struct store_io *io, struct remote *remote)
     *io = (struct store_io){.remote = remote, .vfs = vfs_new(&config)};
 }
 
+void store_io_open_durable(struct store_io *io, struct remote *remote, enum vfs_quotas quotas)
+{
+    struct vfs_config config = {.face = remote_face(remote),
+                                .snapshot = remote_is_past(remote),
+                                .quotas = quotas,
+                                .durable = true,
+                                .strict = 1};
+    *io = (struct store_io){.remote = remote, .vfs = vfs_new(&config)};
+}
+
 void store_io_open_at(struct store_io *io, struct remote *remote, uint64_t at_us)
 {
     *io = (struct store_io){.remote = remote, .snapshot = {remote_face(remote), at_us}};

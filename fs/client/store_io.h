@@ -35,6 +35,8 @@ struct store_io {
 /* Initializes `io` for blocking calls over `remote`. The calls use the snapshot that the remote is
  * set to now, or else the current files. */
 void store_io_open(struct store_io *io, struct remote *remote);
+/* Likewise, with strict quorums, and with changes that are durable when their calls succeed. */
+void store_io_open_durable(struct store_io *io, struct remote *remote, enum vfs_quotas quotas);
 /* Reads a snapshot while the remote shows the present. `io` must not be moved. */
 void store_io_open_at(struct store_io *io, struct remote *remote, uint64_t at_us);
 /* Closes `io`: waits for its background work, and frees its vfs and its overlay. No call may be in

@@ -32,13 +32,4 @@ const struct walk_step *walk_next(struct walk *walk);
 /* Frees a walk at any point. Waits for its calls, unless the connection is lost. */
 void walk_end(struct walk *walk);
 
-/* Returns the path of a step's entry for the functions of the vfs. Its vfs is vfs_of(path.at). The
- * step is not that of a top that is no directory. */
-static inline struct vfs_path walk_path_of(const struct walk_step *step)
-{
-    return step->entry->node != NULL
-               ? (struct vfs_path){.at = step->entry->node}
-               : (struct vfs_path){.at = step->parent, .text = step->entry->name};
-}
-
 #endif

@@ -1,86 +1,61 @@
 /* GET /DIR/?tar: a directory tree as a tar file, produced while it is sent.
  *
- * Each archive_pull() that finds nothing to send starts one step: list a page of names,
- * look at one entry, or read one piece of a file. A file that has been removed since it was listed
- * is left out. Any other error breaks the connection, so that a partial archive is recognizable. */
+ * Each archive_pull() that finds nothing to send starts one step: look at the next entry of the
+ * walk, or read one piece of a file. A file that has been removed since it was listed is left out.
+ * Any other error breaks the connection, so that a partial archive is recognizable. */
 #include "http/escape.h"
 #include "http/exchange.h"
 #include "fs/core/store/acl.h"
+#include "tree/walker.h"
 #include "vfs/pax.h"
+#include "vfs/vfs_snapshots.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-/* A directory that is being traversed. */
-struct level {
-    struct level *parent;
-    struct vfs_node *node;
-    char *path;       /* in the archive: empty, or with a trailing slash */
-    struct buf names; /* of the current page, each followed by a NUL */
-    size_t next;      /* offset in `names` */
-    uint64_t after;   /* cookie of the next page */
-    bool more;
-};
-
 struct archive {
-    struct level *level; /* the deepest one; NULL at the end */
-    const char *name;    /* of the current entry, in level->names */
+    struct walker *walker;
+    const struct walk_step *step; /* the current entry; NULL while the walker is awaited */
+    bool is_walker_counted;       /* a busy walker counts as one call of the exchange */
     bool ended;
 };
 
-static char *path_of(const struct archive *archive, bool directory)
-{
-    size_t size = strlen(archive->level->path) + strlen(archive->name) + 2;
-    char *path = base_alloc(size);
-    snprintf(path, size, "%s%s%s", archive->level->path, archive->name, directory ? "/" : "");
-    return path;
-}
-
-/* Descends into the directory `node`, making it the deepest level of the traversal. Takes over
- * `path`. */
-static void level_enter(struct archive *archive, struct vfs_node *node, char *path)
-{
-    struct level *level = base_alloc(sizeof *level);
-    *level = (struct level){
-        .parent = archive->level, .node = vfs_node_ref(node), .path = path, .more = true};
-    archive->level = level;
-}
-
-static void level_leave(struct archive *archive)
-{
-    struct level *level = archive->level;
-    archive->level = level->parent;
-    vfs_node_unref(level->node);
-    buf_free(&level->names);
-    free(level->path);
-    free(level);
-}
-
-static void level_take(struct level *level, const struct vfs_result *page)
-{
-    level->names.size = level->next = 0;
-    for (size_t i = 0; i < page->count; i++) {
-        const struct vfs_entry *entry = &page->entries[i];
-        buf_append(&level->names, entry->name, strlen(entry->name) + 1);
-    }
-    level->after = page->next;
-    level->more = page->next != 0;
-}
-
 void archive_free(struct archive *archive)
 {
-    if (archive == NULL)
-        return;
-    while (archive->level)
-        level_leave(archive);
+    if (archive != NULL)
+        walker_free(archive->walker);
     free(archive);
+}
+
+/* ---- the walk ---- */
+
+static void count_walker(struct exchange *exchange)
+{
+    struct archive *archive = exchange->archive;
+    if (walker_is_busy(archive->walker) && !archive->is_walker_counted) {
+        archive->is_walker_counted = true;
+        exchange->asked++;
+    }
+}
+
+static void archive_on_walker(void *arg)
+{
+    struct exchange *exchange = arg;
+    struct archive *archive = exchange->archive;
+    if (!walker_is_busy(archive->walker)) {
+        archive->is_walker_counted = false;
+        if (!exchange_returned(exchange))
+            return;
+    }
+    if (archive->step == NULL && !exchange->gone)
+        exchange_wake(exchange);
 }
 
 /* ---- steps ---- */
 
 static struct vfs_path entry_path(const struct archive *archive)
 {
-    return (struct vfs_path){.at = archive->level->node, .text = archive->name};
+    return walk_path_of(archive->step);
 }
 
 /* The archive has no ACLs, so a mode is reduced to what is safe without the file's ACL. */
@@ -88,7 +63,9 @@ static void add_header(struct exchange *exchange, const struct vfs_result *file,
 {
     const struct stat *attr = &file->attr;
     const struct slice *acl = vfs_xattr_find(file, ACL_ACCESS);
-    char *path = path_of(exchange->archive, S_ISDIR(attr->st_mode));
+    const char *name = exchange->archive->step->path;
+    char *path = base_alloc(strlen(name) + 2);
+    snprintf(path, strlen(name) + 2, "%s%s", name, S_ISDIR(attr->st_mode) ? "/" : "");
     struct pax_entry entry = {.path = path, .target = target, .attr = *attr};
     if (acl)
         entry.attr.st_mode = acl_as_mode(*acl, attr->st_mode);
@@ -144,62 +121,60 @@ static void step_on_stat(void *arg, const struct vfs_result *result)
     } else if (S_ISLNK(mode)) {
         vfs_readlink(exchange_call(exchange), entry_path(archive), step_on_readlink, exchange);
     } else {
-        add_header(exchange, result, NULL);
-        if (S_ISDIR(mode))
-            level_enter(archive, result->node, path_of(archive, true));
+        /* A directory that has replaced a listed file is left out, like any other new one. */
+        if (!S_ISDIR(mode) || archive->step->event == WALK_ENTER)
+            add_header(exchange, result, NULL);
         step_end(exchange, 0);
     }
 }
 
-static void step_on_listed(void *arg, const struct vfs_result *result)
-{
-    struct exchange *exchange = arg;
-    if (!exchange_returned(exchange))
-        return;
-    level_take(exchange->archive->level, result);
-    step_end(exchange, result->error);
-}
+static const uint8_t zeros[2 * PAX_BLOCK];
 
-/* Advances the tar archive by one step: starts to read file data, open or stat the next entry, or
- * list more names; makes padding or the end marker the next piece; or leaves a finished
- * directory. */
-static void step(struct exchange *exchange)
+/* Returns false if the walker must be awaited. */
+static bool take_entry(struct exchange *exchange)
 {
-    static const uint8_t zeros[2 * PAX_BLOCK];
     struct archive *archive = exchange->archive;
-    struct level *level = archive->level;
-    if (exchange->file && exchange->offset < exchange->end) {
-        download_read(exchange, step_on_read);
-    } else if (exchange->file) {
-        vfs_close(exchange->file);
-        exchange->file = NULL;
-        if (exchange->end % PAX_BLOCK > 0)
-            exchange->piece = blob_copy(slice_of(zeros, -exchange->end % PAX_BLOCK));
-    } else if (level == NULL) {
+    const struct walk_step *step = archive->step = walker_next(archive->walker);
+    count_walker(exchange);
+    if (step == NULL)
+        return false;
+    if (step->failure != NULL) {
+        exchange->broken = step->failure->error != -ENOENT;
+    } else if (step->event == WALK_END) {
         exchange->piece = blob_copy(slice_of(zeros, sizeof zeros));
         archive->ended = true;
-    } else if (level->next < level->names.size) {
-        archive->name = (const char *)level->names.blob->data + level->next;
-        level->next += strlen(archive->name) + 1;
+    } else if (step->event != WALK_LEAVE && step->depth > 0) {
         vfs_inspect_open(exchange_call(exchange), entry_path(archive), step_on_stat, exchange);
-    } else if (level->more) {
-        vfs_list(exchange_call(exchange), (struct vfs_path){.at = level->node}, level->after,
-                 VFS_LIST_NAMES, step_on_listed, exchange);
-    } else {
-        level_leave(archive);
     }
+    return true;
+}
+
+static void end_file(struct exchange *exchange)
+{
+    vfs_close(exchange->file);
+    exchange->file = NULL;
+    if (exchange->end % PAX_BLOCK > 0)
+        exchange->piece = blob_copy(slice_of(zeros, -exchange->end % PAX_BLOCK));
 }
 
 enum pull_result archive_pull(struct exchange *exchange, struct blob **ret)
 {
-    while (exchange->asked == 0 && exchange->piece == NULL) {
+    const struct archive *archive = exchange->archive;
+    while (exchange->piece == NULL) {
+        if (exchange->asked > archive->is_walker_counted)
+            return PULL_WAIT;
         if (exchange->broken)
             return PULL_BROKEN;
-        if (exchange->archive->ended)
+        if (archive->ended)
             return PULL_END;
-        step(exchange);
+        if (exchange->file && exchange->offset < exchange->end)
+            download_read(exchange, step_on_read);
+        else if (exchange->file)
+            end_file(exchange);
+        else if (!take_entry(exchange))
+            return PULL_WAIT;
     }
-    if (exchange->asked > 0)
+    if (exchange->asked > archive->is_walker_counted)
         return PULL_WAIT;
     *ret = exchange->piece;
     exchange->piece = NULL;
@@ -234,13 +209,17 @@ static void archive_on_listed(void *arg, const struct vfs_result *result)
         reply_failure(exchange, result);
     } else {
         exchange->archive = base_alloc(sizeof *exchange->archive);
-        level_enter(exchange->archive, result->node, base_string(slice_str("")));
-        level_take(exchange->archive->level, result);
+        exchange->archive->walker =
+            walker_new(vfs_of(result->node), (struct vfs_path){.at = result->node},
+                       &(struct walk_options){
+                           .detail = VFS_LIST_NAMES, .wake = archive_on_walker, .arg = exchange});
+        count_walker(exchange);
         reply(exchange);
     }
     exchange_wake(exchange);
 }
 
+/* The first listing decides the status of the response. */
 void archive_serve(struct exchange *exchange)
 {
     vfs_list(exchange_call(exchange), (struct vfs_path){.text = exchange->path}, 0, VFS_LIST_NAMES,

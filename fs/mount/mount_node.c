@@ -2,8 +2,10 @@
  * network and then for a seed, and gives up after the mount's timeout, a refusal or a signal. */
 #include "mount/mount_priv.h"
 
+#include "fs/core/store/backend_node.h"
 #include "http/http.h"
 #include "s3/server.h"
+#include "tree/trash_keeper.h"
 #include "vfs/trusted_clock.h"
 
 #include "host.h"
@@ -110,6 +112,9 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
     if (result < 0)
         return result;
     mount->clock_keeper = clock_keeper_start(mount->node);
+    struct store_face face = backend_node(&mount->node);
+    if (config->data != NULL)
+        mount->trash_keeper = trash_keeper_start(&face);
     mount->stop = (struct orderly_stop){.node = mount->node, .http = mount->http, .s3 = mount->s3};
     node_load_set_server(mount->node, mount->mountpoint);
     toystore_ask_always(mount->node, mount->options.ask_always);
@@ -144,6 +149,8 @@ void mount_node_free(struct mount *mount)
     toystore_free(mount->node);
     clock_keeper_free(mount->clock_keeper);
     mount->clock_keeper = NULL;
+    trash_keeper_free(mount->trash_keeper);
+    mount->trash_keeper = NULL;
     s3_server_free(mount->s3);
     http_free(mount->http);
     free(mount->secret_file);

@@ -27,6 +27,7 @@ struct mount {
     struct http *http;
     struct s3_server *s3;
     struct clock_keeper *clock_keeper;
+    struct trash_keeper *trash_keeper; /* of a mount that stores data */
     struct orderly_stop stop;
 };
 

@@ -72,4 +72,13 @@ bool walker_is_busy(const struct walker *walker);
 /* Frees a walker that is not busy, or whose store has stopped. Accepts NULL. */
 void walker_free(struct walker *walker);
 
+/* Returns the path of a step's entry for the functions of the vfs. Its vfs is vfs_of(path.at). The
+ * step is not that of a top that is no directory. */
+static inline struct vfs_path walk_path_of(const struct walk_step *step)
+{
+    return step->entry->node != NULL
+               ? (struct vfs_path){.at = step->entry->node}
+               : (struct vfs_path){.at = step->parent, .text = step->entry->name};
+}
+
 #endif

@@ -18,6 +18,7 @@ verdict_lib = static_library('toystore_verdict', files(
   'stall.c',
   'summary.c',
   'tolerance.c',
+  'trash.c',
   'verdict.c',
   'warnings.c',
   'witness.c',

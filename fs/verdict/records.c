@@ -7,6 +7,7 @@
 #include "rules/loss_list.h"
 #include "verdict/job_failures.h"
 #include "verdict/job_intervals.h"
+#include "tree/trash_list.h"
 #include "vfs/trusted_clock.h"
 
 static const char *const keys[RECORD_COUNT] = {[RECORD_LOSSES] = KEY_LOSSES,
@@ -15,7 +16,8 @@ static const char *const keys[RECORD_COUNT] = {[RECORD_LOSSES] = KEY_LOSSES,
                                                [RECORD_FAILURES] = KEY_JOB_FAILURES,
                                                [RECORD_INTERVALS] = KEY_JOB_INTERVALS,
                                                [RECORD_CLOCK] = KEY_TRUSTED_CLOCK,
-                                               [RECORD_DISPLACED_BUCKETS] = KEY_DISPLACED_BUCKETS};
+                                               [RECORD_DISPLACED_BUCKETS] = KEY_DISPLACED_BUCKETS,
+                                               [RECORD_TRASH] = KEY_TRASH_LIST};
 
 static bool submit(struct verdict_record *record, enum toystore_request_type type,
                    toystore_done_fn *done)

@@ -13,6 +13,7 @@ enum record_name {
     RECORD_INTERVALS,
     RECORD_CLOCK,
     RECORD_DISPLACED_BUCKETS,
+    RECORD_TRASH,
     RECORD_COUNT
 };
 

@@ -65,6 +65,7 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
     judge_jobs(&judgement);
     judge_clock(&judgement);
     judge_buckets(&judgement);
+    judge_trash(&judgement);
     if (evidence->records->items[RECORD_LOSSES].state == RECORD_UNKNOWN &&
         json_array_size(ret->conditions) == 0)
         warning_add(

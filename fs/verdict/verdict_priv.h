@@ -186,6 +186,7 @@ void judge_work(struct judgement *judgement);     /* nodes.c: rebalance, catch-u
 void judge_tolerance(struct judgement *judgement);
 void judge_clock(struct judgement *judgement);
 void judge_buckets(struct judgement *judgement);
+void judge_trash(struct judgement *judgement); /* also sets "trash" */
 /* summary.c: the survey of the fault tolerance, or NULL if there is none */
 const json_t *judgement_survey(const struct judgement *judgement);
 /* summary.c: true if the survey has found that all data survives the loss of any one node */

@@ -1,6 +1,7 @@
 # File access by path, for HTTP, S3 and the command line. Part of fs_lib. The paths are relative to fs/.
 fs_names += [
   'vfs/bucket_settings.c',
+  'vfs/cleanup_note.c',
   'vfs/mirror_name.c',
   'vfs/owned.c',
   'vfs/pax.c',
@@ -27,6 +28,7 @@ fs_names += [
   'vfs/vfs.c',
   'vfs/vfs_annex.c',
   'vfs/vfs_attributes.c',
+  'vfs/vfs_cleanup.c',
   'vfs/vfs_commit.c',
   'vfs/vfs_copy.c',
   'vfs/vfs_directories.c',
@@ -49,6 +51,7 @@ fs_names += [
   'vfs/vfs_sorted.c',
   'vfs/vfs_store.c',
   'vfs/vfs_sync.c',
+  'vfs/vfs_trash.c',
   'vfs/vfs_uploads.c',
   'vfs/vfs_walk.c',
   'vfs/vfs_write.c',

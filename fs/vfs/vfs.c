@@ -1,6 +1,7 @@
 /* Creates and frees a vfs, its nodes and its calls, and builds error messages. */
 #include "fs/core/chunks/segments.h"
 #include "rules/content_version.h"
+#include "rules/key.h"
 #include "vfs/vfs_priv.h"
 #include "vfs/vfs_trace.h"
 
@@ -31,6 +32,12 @@ void vfs_trace(struct vfs *vfs, void (*log)(void *arg, int level, const char *li
     vfs->fs->config.log = log;
     vfs->fs->config.arg = arg;
     vfs->fs->config.trace = true;
+}
+
+void vfs_trace_state(struct vfs *vfs, const char *object, const char *operation, const char *from,
+                     const char *to)
+{
+    fs_trace(vfs->fs, slice_str(object), operation, from, to);
 }
 
 void vfs_abandon(struct vfs *vfs)
@@ -122,6 +129,29 @@ struct inode *vfs_inode(const struct vfs_node *node)
 struct slice vfs_node_prefix(const struct vfs_node *directory)
 {
     return inode_prefix(vfs_inode(directory));
+}
+
+char *vfs_node_path(const struct vfs_node *directory)
+{
+    size_t size = 0;
+    for (const struct vfs_node *at = directory; at->parent != NULL; at = at->parent)
+        size += key_name(inode_key(vfs_inode(at))).size + (at != directory);
+    char *path = base_alloc(size + 1);
+    for (const struct vfs_node *at = directory; at->parent != NULL; at = at->parent) {
+        struct slice name = key_name(inode_key(vfs_inode(at)));
+        size -= name.size;
+        memcpy(path + size, name.data, name.size);
+        if (size > 0)
+            path[--size] = '/';
+    }
+    return path;
+}
+
+bool vfs_node_is_within(const struct vfs_node *node, const struct vfs_node *top)
+{
+    while (node != NULL && node->id != top->id)
+        node = node->parent;
+    return node != NULL;
 }
 
 mode_t vfs_kind(const struct vfs_node *node)

@@ -63,7 +63,9 @@ struct vfs_entry {
     struct stat attr;      /* as stat(2) on a mount; with VFS_LIST_NAMES only kind and st_ino */
     struct vfs_node *node; /* NULL with an error or VFS_LIST_NAMES */
     bool siblings;         /* a network partition left several versions */
-    struct vfs_identity identity; /* not set with an error or VFS_LIST_NAMES */
+    /* Not set with an error. VFS_LIST_NAMES gives only the `version`, and only of an entry that has
+     * no file record and is no directory. */
+    struct vfs_identity identity;
 };
 
 struct vfs_result {
@@ -128,6 +130,10 @@ struct vfs_node *vfs_node_ref(struct vfs_node *node);
 void vfs_node_unref(struct vfs_node *node); /* accepts NULL */
 /* Returns the key below which a directory's entries are stored. Borrowed until the next call. */
 struct slice vfs_node_prefix(const struct vfs_node *directory);
+/* Returns the path by which a directory was found, without symbolic links. The caller frees it. */
+char *vfs_node_path(const struct vfs_node *directory);
+/* Returns true if `node` is `top`, or was found below it. Both are of one vfs. */
+bool vfs_node_is_within(const struct vfs_node *node, const struct vfs_node *top);
 
 /* Returns the identity of the version of the file that was read last. */
 struct vfs_identity vfs_node_identity(const struct vfs_node *node);

@@ -157,9 +157,12 @@ static void list_plan_lookups(struct vfs_call *call, const struct dir *dir)
         enum toystore_kind kind = dir->entries[at].seen.kind;
         bool listed = kind != TOYSTORE_DIRECTORY && kind != TOYSTORE_REFERENCE;
         entry->siblings = dir->entries[at].siblings;
-        if (page->detail != VFS_LIST_BRIEF)
+        bool is_whole = listed && !(dir->entries[at].seen.attributes.flags & TOYSTORE_FLAG_MOVING);
+        if (page->detail == VFS_LIST_NAMES && is_whole)
+            entry->identity.version = dir->entries[at].seen.op;
+        else if (page->detail != VFS_LIST_BRIEF)
             page->lookups[listed ? front++ : --back] = (struct entry_lookup){call, entry, 0};
-        else if (listed && !(dir->entries[at].seen.attributes.flags & TOYSTORE_FLAG_MOVING))
+        else if (is_whole)
             describe_listed(entry, &dir->entries[at].seen);
         else
             page->lookups[front++] = (struct entry_lookup){call, entry, 0};

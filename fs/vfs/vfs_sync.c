@@ -2,6 +2,7 @@
 #include "vfs/vfs_sync.h"
 
 #include "fs/core/content/file_id.h"
+#include "fs/core/entries/trash.h"
 #include "fs/core/inodes/transient.h"
 #include "vfs/vfs_priv.h"
 
@@ -16,6 +17,7 @@ struct rename_call {
     struct vfs_call call;
     struct vfs_node *to_dir; /* a reference */
     const char *to_name;
+    unsigned flags; /* FS_RENAME_ */
 };
 
 static struct rename_call *rename_of(struct vfs_call *call)
@@ -28,8 +30,8 @@ static void rename_now(struct vfs_call *call)
     const struct rename_call *move = rename_of(call);
     vfs_directory_changes(call->dir);
     vfs_directory_changes(move->to_dir);
-    fs_rename(call->vfs->fs, call->dir->id, call->name, move->to_dir->id, move->to_name, 0,
-              finish_with_answer, call);
+    fs_rename(call->vfs->fs, call->dir->id, call->name, move->to_dir->id, move->to_name,
+              move->flags, finish_with_answer, call);
 }
 
 static void rename_on_target_read(void *arg, const struct fs_answer *answer)
@@ -48,7 +50,8 @@ static void rename_on_target_read(void *arg, const struct fs_answer *answer)
 static void rename_on_walked(struct vfs_call *call)
 {
     const struct rename_call *move = rename_of(call);
-    bool staged = transient_setting(vfs_inode(move->to_dir)) == SNAPSHOTS_STAGING ||
+    bool staged = key_is_trash(inode_key(vfs_inode(move->to_dir))) ||
+                  transient_setting(vfs_inode(move->to_dir)) == SNAPSHOTS_STAGING ||
                   (call->dir && transient_setting(vfs_inode(call->dir)) == SNAPSHOTS_STAGING);
     bool directory = vfs_kind(call->node) == S_IFDIR;
     if (call->dir == NULL || (directory && !staged && call->dir->id != move->to_dir->id))
@@ -70,15 +73,28 @@ static void rename_release(struct vfs_call *call)
     vfs_node_unref(rename_of(call)->to_dir);
 }
 
-void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
-                void *arg)
+static void rename_with(struct vfs *vfs, struct vfs_path from, struct vfs_path to, unsigned flags,
+                        vfs_done_fn *done, void *arg)
 {
     static const struct vfs_call_kind kind = {.release = rename_release};
     struct rename_call *move = base_alloc(sizeof *move);
     vfs_call_init(&move->call, &kind, vfs, from, done, arg);
     move->to_dir = vfs_node_ref(to.at ? to.at : &vfs->root);
     move->to_name = vfs_text(&move->call, slice_str(to.text));
+    move->flags = flags;
     vfs_call_start_restartable(&move->call, rename_start, true);
+}
+
+void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
+                void *arg)
+{
+    rename_with(vfs, from, to, 0, done, arg);
+}
+
+void vfs_rename_exclusive(struct vfs *vfs, struct vfs_path from, struct vfs_path to,
+                          vfs_done_fn *done, void *arg)
+{
+    rename_with(vfs, from, to, FS_RENAME_NOREPLACE, done, arg);
 }
 
 /* ---- resumable writes ---- */

@@ -10,6 +10,9 @@
  * vfs_set_staging(). */
 void vfs_rename(struct vfs *vfs, struct vfs_path from, struct vfs_path to, vfs_done_fn *done,
                 void *arg);
+/* Like vfs_rename(), but fails with -EEXIST if `to` exists. */
+void vfs_rename_exclusive(struct vfs *vfs, struct vfs_path from, struct vfs_path to,
+                          vfs_done_fn *done, void *arg);
 
 /* Opens an existing regular file for vfs_write(), vfs_copy() and vfs_commit(), and keeps its
  * contents. */

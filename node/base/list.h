@@ -33,6 +33,11 @@ static inline void list_push_back(struct list *head, struct list *link)
 }
 
 /* Taking out what is in no list does nothing. */
+static inline void list_push_front(struct list *head, struct list *link)
+{
+    list_push_back(head->next, link);
+}
+
 static inline void list_remove(struct list *link)
 {
     if (!list_linked(link))

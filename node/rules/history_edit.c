@@ -1,6 +1,7 @@
 /* history_edit: see history_edit.h. */
 #include "rules/history_edit.h"
 
+#include "base/hash.h"
 #include "base/quote.h"
 
 #include <stdio.h>
@@ -17,6 +18,8 @@ enum {
      * offset to give up. */
     OPEN_MINUTES = 3,
     HOLD_MINUTES = 10,
+    UNDO_MINUTES = 24 * 60 + 1,
+    UNDO_LEAVES_FREE = 16,  /* snapshots, for backups, mirrors and names */
     HOLD_S = 30,            /* at least, where minutes are short */
     ABANDONED_S = 120,      /* a confirmed snapshot that is still not sealed has lost its node */
     V4_READY_SIXTIETHS = 35 /* protocol version 4 lists a minute once its longest put has ended */
@@ -510,6 +513,40 @@ void history_unhold(struct history_settings *settings, const struct session *hol
 {
     remove_holds(settings, holder, at_us);
     prune(settings);
+}
+
+static struct session undo_holder(struct slice path)
+{
+    struct session holder;
+    struct hash128 hash = hash128(path);
+    memcpy(holder.bytes, hash.bytes, sizeof holder.bytes);
+    return holder;
+}
+
+bool history_has_room_for_undo(const struct history_settings *settings)
+{
+    return schedule_capacity(&settings->schedule) + pinned_count(settings) + UNDO_LEAVES_FREE <
+           SNAPSHOTS_MAX;
+}
+
+enum history_refusal history_hold_for_undo(struct history_settings *settings, uint64_t at_us,
+                                           struct slice path)
+{
+    struct session holder = undo_holder(path);
+    enum history_refusal refusal = history_hold(settings, &holder, at_us);
+    if (refusal == HISTORY_DONE)
+        settings->holds[settings->hold_count - 1].minutes_left = UNDO_MINUTES;
+    return refusal;
+}
+
+bool history_is_undo_of(const struct history_settings *settings, uint64_t at_us, struct slice path)
+{
+    struct session holder = undo_holder(path);
+    for (size_t i = 0; i < settings->hold_count; i++)
+        if (settings->holds[i].at_us == at_us &&
+            session_compare(&settings->holds[i].holder, &holder) == 0)
+            return true;
+    return false;
 }
 
 /* ---- settings ---- */

@@ -105,6 +105,13 @@ void history_unhold(struct history_settings *settings, const struct session *hol
 /* Returns the number of minutes that a hold on a snapshot lasts without renewal. */
 uint32_t history_hold_minutes(const struct history_settings *settings);
 
+/* An *undo* is a hold that nobody renews, and that lasts for a day. Its holder is derived from the
+ * path of the tree that was removed after the snapshot. Undos leave room for other snapshots. */
+bool history_has_room_for_undo(const struct history_settings *settings);
+enum history_refusal history_hold_for_undo(struct history_settings *settings, uint64_t at_us,
+                                           struct slice path);
+bool history_is_undo_of(const struct history_settings *settings, uint64_t at_us, struct slice path);
+
 /* ---- settings ---- */
 
 /* Sets the retention schedule, unless it would allow too many snapshots. It applies from the next

@@ -3,7 +3,7 @@
  * failure, another run changes the rest. */
 #include "cli/cmd/class_snapshots.h"
 
-#include "backup/scan.h"
+#include "client/walk.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <stdio.h>
@@ -19,45 +19,56 @@ struct tree_change {
     unsigned failures; /* each was printed */
 };
 
-static void change_directory(struct tree_change *change, const struct scan_entry *entry)
+static void note_failure(struct tree_change *change, const char *below, const struct reply *failure)
+{
+    if (failure->error == -ENOENT || failure->error == -ESTALE || store_io_failed(&change->io))
+        return;
+    char *path = path_join(change->directory, below);
+    report_path(path, failure->why);
+    free(path);
+    change->failures++;
+}
+
+static void change_directory(struct tree_change *change, const struct walk_step *step)
 {
     struct reply reply = {0};
-    vfs_set_snapshots(change->io.vfs, (struct vfs_path){.at = entry->directory->node}, change->on,
-                      reply_store, &reply);
-    int error = store_io_wait(&change->io, &reply);
-    if (error == 0) {
+    vfs_set_snapshots(change->io.vfs, walk_path_of(step), change->on, reply_store, &reply);
+    if (store_io_wait(&change->io, &reply) == 0)
         store_io_note_progress(&change->io);
-    } else if (error != -ENOENT && error != -ESTALE && !store_io_failed(&change->io)) {
-        char *path = path_join(change->directory, entry->path);
-        report_path(path, reply.why);
-        free(path);
-        change->failures++;
-    }
+    else
+        note_failure(change, step->path, &reply);
     reply_clear(&reply);
+}
+
+static bool is_directory(void *arg, const char *path, const struct vfs_entry *entry)
+{
+    (void)arg;
+    (void)path;
+    return S_ISDIR(entry->attr.st_mode);
 }
 
 /* Returns true if every directory had the setting already. */
 static bool change_scan(struct tree_change *change, struct vfs_node *top)
 {
-    struct scan scan;
+    struct walk walk;
+    const struct walk_step *step;
     bool settled = true;
-    scan_tree(&scan, &change->io, top, "", VFS_LIST_NAMES, false);
-    change->failures += scan.errors;
-    bool *excepted = base_alloc((scan.count + 1) * sizeof *excepted);
-    for (size_t i = 0; i < scan.count && !store_io_failed(&change->io); i++) {
-        const struct scan_entry *entry = &scan.entries[i];
-        if (entry->directory == NULL)
+    walk_begin(&walk, &change->io, (struct vfs_path){.at = top},
+               (struct walk_options){.detail = VFS_LIST_NAMES, .wants = is_directory});
+    while ((step = walk_next(&walk)) != NULL) {
+        const struct vfs_node *node = step->entry->node;
+        if (step->failure != NULL)
+            note_failure(change, step->path, step->failure);
+        if (step->event != WALK_ENTER)
             continue;
-        const struct vfs_node *node = entry->directory->node;
-        excepted[i] = i > 0 && (excepted[entry->parent] ||
-                                map_get(&change->exceptions, vfs_node_prefix(node)) != NULL);
-        if (excepted[i] || vfs_snapshots_are_off(node) != change->on)
-            continue;
-        settled = false;
-        change_directory(change, entry);
+        if (step->depth > 0 && map_get(&change->exceptions, vfs_node_prefix(node)) != NULL) {
+            walker_skip(walk.walker);
+        } else if (vfs_snapshots_are_off(node) == change->on) {
+            settled = false;
+            change_directory(change, step);
+        }
     }
-    free(excepted);
-    scan_free(&scan);
+    walk_end(&walk);
     return settled;
 }
 

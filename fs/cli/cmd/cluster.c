@@ -1,6 +1,7 @@
 /* The commands that print a node's reports, and the entry points of those that change the cluster's
  * membership (change.h) or repair it (repair.h). */
 #include "cli/cli.h"
+#include "client/trees/copy_tree.h"
 #include "client/lookup.h"
 #include "cli/cmd/members.h"
 #include "cli/render.h"
@@ -103,6 +104,8 @@ int run_repair(struct cli *cli)
             stderr);
         return scrubbed;
     }
+    if (copies_withdraw_abandoned(&cli->client, NULL) != EXIT_DONE)
+        scrubbed = EXIT_NO;
     return check_after_repair(cli, scrubbed == EXIT_DONE) == EXIT_DONE ? scrubbed : EXIT_NO;
 }
 

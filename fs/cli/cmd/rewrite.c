@@ -6,18 +6,19 @@
  *
  * No sweep cleans up after a command. A signal therefore lets the current step finish and the
  * replaced chunks be deleted, before it ends the process. A second signal ends it at once. */
-#include "base/output.h"
+#include "base/scratch_map.h"
 #include "cli/cli.h"
 #include "cli/cmd/class.h"
 
+#include "client/interrupt.h"
 #include "client/progress.h"
-#include "backup/scan.h"
+#include "client/spill.h"
 #include "client/version_walk.h"
 #include "client/waiting.h"
+#include "client/walk.h"
 #include "vfs/vfs_rewrite.h"
 
 #include <inttypes.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -26,7 +27,7 @@ enum { SCANS_MAX = 5 };
 struct rewriter {
     struct store_io io;
     const char *directory;
-    struct map visited; /* a set of inode numbers */
+    struct scratch_map visited; /* a set of inode numbers */
     struct progress progress;
     struct reply reply; /* of the current file */
     uint64_t files, bytes;
@@ -34,33 +35,13 @@ struct rewriter {
     bool stopped;      /* all further files would fail too */
 };
 
-static volatile sig_atomic_t pending_signal;
-
-static void note_signal(int number)
-{
-    pending_signal = number;
-}
-
-static void defer_signals(void)
-{
-    static const int numbers[] = {SIGHUP, SIGINT, SIGTERM};
-    const struct sigaction note = {.sa_handler = note_signal,
-                                   .sa_flags = (int)(SA_RESETHAND | SA_RESTART)};
-    for (size_t i = 0; i < ARRAY_COUNT(numbers); i++) {
-        struct sigaction before;
-        if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
-            sigaction(numbers[i], &note, NULL);
-    }
-}
-
 static bool file_on_progress(void *arg, uint64_t bytes)
 {
     struct rewriter *rewriter = arg;
     rewriter->bytes += bytes;
-    rewriter->progress.done_bytes =
-        min_u64(rewriter->progress.done_bytes + bytes, rewriter->progress.total_bytes);
+    rewriter->progress.done_bytes += bytes;
     progress_update(&rewriter->progress);
-    return pending_signal == 0;
+    return !interrupt_is_pending();
 }
 
 static void file_on_ended(void *arg, const struct vfs_result *result)
@@ -68,81 +49,68 @@ static void file_on_ended(void *arg, const struct vfs_result *result)
     reply_store(&((struct rewriter *)arg)->reply, result);
 }
 
-static struct slice inode_of(const struct scan_entry *entry)
-{
-    return slice_of(&entry->stamp.inode, sizeof entry->stamp.inode);
-}
-
-static bool is_due(const struct rewriter *rewriter, const struct scan_entry *entry)
-{
-    return S_ISREG(entry->stamp.mode) && entry->stamp.size > 0 &&
-           map_get(&rewriter->visited, inode_of(entry)) == NULL;
-}
-
 static void note_failure(struct rewriter *rewriter, const char *path, int error, const char *why)
 {
     progress_end(&rewriter->progress);
-    if (!store_io_failed(&rewriter->io) && why != NULL && pending_signal == 0)
+    if (!store_io_failed(&rewriter->io) && why != NULL && !interrupt_is_pending())
         report_path(path, error == -ENODEV
                               ? "too few nodes are up to store its shards; see toystore status"
                               : why);
     rewriter->failures++;
-    rewriter->stopped = error == -ENODEV || error == -ENOSPC || pending_signal != 0;
+    rewriter->stopped = error == -ENODEV || error == -ENOSPC || interrupt_is_pending();
 }
 
-static void report_failure(struct rewriter *rewriter, const struct scan_entry *entry, int error)
+static void report_failure(struct rewriter *rewriter, const char *below,
+                           const struct reply *failure)
 {
-    char *path = path_join(rewriter->directory, entry->path);
-    note_failure(rewriter, path, error, rewriter->reply.why);
+    char *path = path_join(rewriter->directory, below);
+    note_failure(rewriter, path, failure->error, failure->why);
     free(path);
 }
 
 /* Returns false if the file is no longer at its listed name. */
-static bool rewrite_file(struct rewriter *rewriter, const struct scan *scan,
-                         const struct scan_entry *entry)
+static bool rewrite_file(struct rewriter *rewriter, const struct walk_step *step)
 {
-    struct progress *progress = &rewriter->progress;
-    struct vfs_path path = {.at = scan->entries[entry->parent].directory->node,
-                            .text = scan_entry_name(entry)};
-    uint64_t done_bytes = progress->done_bytes + entry->stamp.size;
-    vfs_rewrite(rewriter->io.vfs, path, file_on_progress, file_on_ended, rewriter);
+    const struct stat *attr = &step->entry->attr;
+    struct slice inode = slice_of(&attr->st_ino, sizeof attr->st_ino);
+    if (!S_ISREG(attr->st_mode) || attr->st_size == 0 ||
+        scratch_map_get(&rewriter->visited, inode, NULL))
+        return true;
+    vfs_rewrite(rewriter->io.vfs, walk_path_of(step), file_on_progress, file_on_ended, rewriter);
     int error = store_io_wait(&rewriter->io, &rewriter->reply);
-    if (pending_signal != 0) {
-        rewriter->failures++;
-        rewriter->stopped = true;
-    } else if (error == 0) {
+    if (error == 0)
         store_io_note_progress(&rewriter->io);
-    } else if (error != -ENOENT) {
-        report_failure(rewriter, entry, error);
-    }
+    else if (error != -ENOENT && !interrupt_is_pending())
+        report_failure(rewriter, step->path, &rewriter->reply);
     if (error != -ENOENT)
-        map_put(&rewriter->visited, inode_of(entry), rewriter);
+        scratch_map_put(&rewriter->visited, inode, slice_str(""));
     rewriter->files += rewriter->reply.size > 0;
     reply_clear(&rewriter->reply);
-    progress->files++;
-    progress->done_bytes = min_u64(done_bytes, progress->total_bytes);
-    progress_update(progress);
+    rewriter->progress.files++;
+    progress_update(&rewriter->progress);
     return error != -ENOENT;
 }
 
 /* Returns false if another scan is needed. */
 static bool rewrite_scan(struct rewriter *rewriter, struct vfs_node *top)
 {
-    struct scan scan;
+    struct walk walk;
+    const struct walk_step *step;
     bool complete = true;
-    scan_tree(&scan, &rewriter->io, top, "", VFS_LIST_STAT, false);
-    rewriter->failures += scan.errors;
-    if (pending_signal == 0)
-        defer_signals(); /* a scan leaves nothing behind, and may take long */
-    for (size_t i = 0; i < scan.count; i++)
-        if (is_due(rewriter, &scan.entries[i]))
-            rewriter->progress.total_bytes += scan.entries[i].stamp.size;
-    for (size_t i = 0; i < scan.count && !rewriter->stopped && !store_io_failed(&rewriter->io); i++)
-        if (scan.entries[i].mark == SCAN_VANISHED ||
-            (is_due(rewriter, &scan.entries[i]) &&
-             !rewrite_file(rewriter, &scan, &scan.entries[i])))
+    walk_begin(&walk, &rewriter->io, (struct vfs_path){.at = top},
+               (struct walk_options){.detail = VFS_LIST_BRIEF});
+    while (!rewriter->stopped && (step = walk_next(&walk)) != NULL) {
+        if (step->failure != NULL && step->failure->error != -ENOENT)
+            report_failure(rewriter, step->path, step->failure);
+        else if (step->failure != NULL ||
+                 (step->event == WALK_FILE && !rewrite_file(rewriter, step)))
             complete = false;
-    scan_free(&scan);
+        if (interrupt_is_pending()) {
+            rewriter->failures++;
+            rewriter->stopped = true;
+        }
+    }
+    walk_end(&walk);
     return complete || rewriter->failures > 0;
 }
 
@@ -201,7 +169,7 @@ static void rewrite_versions(struct version_walk *walk, const struct reply *read
     int error = read->error < 0 ? read->error : find_class_directory(walk, &directory);
     const char *why = read->error < 0 ? read->why : directory.why;
     const struct object_version *version;
-    for (size_t at = 0; error == 0 && pending_signal == 0 &&
+    for (size_t at = 0; error == 0 && !interrupt_is_pending() &&
                         (version = version_walk_next_data(walk, &at)) != NULL;) {
         error = version == walk->history.versions ? share_current(walk, directory.node) : 0;
         if (error == 0)
@@ -211,7 +179,7 @@ static void rewrite_versions(struct version_walk *walk, const struct reply *read
         why = rewriter->reply.why;
     }
     char *path = version_walk_path(walk->bucket_name, walk->key, NULL);
-    if (error < 0 || pending_signal != 0)
+    if (error < 0 || interrupt_is_pending())
         note_failure(rewriter, path, error, why);
     else
         store_io_note_progress(walk->io);
@@ -244,12 +212,11 @@ static void rewrite_all_versions(struct rewriter *rewriter)
 static int rewrite_all(struct rewriter *rewriter, struct vfs_node *top)
 {
     bool complete = false;
+    interrupt_defer();
     for (unsigned scans = 0; !complete && scans < SCANS_MAX; scans++)
         complete = rewrite_scan(rewriter, top);
     if (!rewriter->stopped && !store_io_failed(&rewriter->io))
         rewrite_all_versions(rewriter);
-    rewriter->progress.done_bytes =
-        rewriter->failures == 0 ? rewriter->progress.total_bytes : rewriter->progress.done_bytes;
     progress_end(&rewriter->progress);
     if (store_io_failed(&rewriter->io))
         return store_io_explain(&rewriter->io, "class");
@@ -262,7 +229,9 @@ static int rewrite_all(struct rewriter *rewriter, struct vfs_node *top)
 
 int rewrite_tree(struct cli *cli, const char *directory)
 {
-    struct rewriter rewriter = {.directory = directory, .progress.verb = "rewritten"};
+    struct rewriter rewriter = {.directory = directory,
+                                .visited.scratch = spill_space(),
+                                .progress = {.verb = "rewritten", .has_no_total = true}};
     struct reply top = {0};
     remote_be_strict(cli->client.remote);
     waiting_for("the files below /%s to be converted", directory);
@@ -275,7 +244,7 @@ int rewrite_tree(struct cli *cli, const char *directory)
     int status = error < 0 ? client_exit_of_errno(error) : rewrite_all(&rewriter, top.node);
     reply_clear(&top);
     store_io_close(&rewriter.io);
-    map_free(&rewriter.visited);
+    scratch_map_free(&rewriter.visited);
     if (status != EXIT_DONE)
         fputs("toystore: not everything was converted; the same command continues\n", stderr);
     else if (cli->json)
@@ -284,7 +253,6 @@ int rewrite_tree(struct cli *cli, const char *directory)
     else
         printf("converted %" PRIu64 " bytes in %" PRIu64 " files\n", rewriter.bytes,
                rewriter.files);
-    if (pending_signal != 0 && output_flush())
-        raise(pending_signal);
+    interrupt_deliver();
     return status;
 }

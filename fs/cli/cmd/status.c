@@ -50,12 +50,15 @@ static void show_first_counts(const struct health *health, const struct cli *cli
 static void print_ages(const json_t *verdict)
 {
     const json_t *mirrors = json_object_get(verdict, "mirrors");
+    const json_t *trash = json_object_get(verdict, "trash");
     puts(quote_text(field_text(json_object_get(verdict, "last_check"), "text")));
     puts(quote_text(field_text(json_object_get(verdict, "backup"), "text")));
     if (!json_is_array(mirrors))
         puts("mirrors: unknown");
     for (size_t i = 0; i < json_array_size(mirrors); i++)
         puts(quote_text(field_text(json_array_get(mirrors, i), "text")));
+    for (size_t i = 0; i < json_array_size(trash); i++)
+        puts(quote_text(field_text(json_array_get(trash, i), "text")));
     output_flush();
 }
 

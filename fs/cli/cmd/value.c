@@ -233,6 +233,8 @@ int run_get(struct cli *cli)
 
 int run_rm(struct cli *cli)
 {
+    if (cli->recursive)
+        return run_rm_tree(cli);
     struct command command = command_begin(cli, VFS_FOLLOW_PARENTS);
     vfs_remove(command.vfs, command.path, VFS_REMOVE, NULL, command_on_result, &command);
     command_wait(&command);

@@ -9,6 +9,7 @@
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/entries/bucket_guard.h"
 #include "fs/core/entries/dir_prefix.h"
+#include "fs/core/entries/trash.h"
 
 #include <stdlib.h>
 
@@ -128,6 +129,7 @@ static void put_with_seal(struct fs *fs, struct slice key, const struct seen *se
     request.match = match.ops;
     request.match_count = match.count;
     request.attributes.flags |= flag;
+    request.durable = flag == FLAG_IN_TRASH;
     fs_submit(fs, &request, done, arg);
 }
 
@@ -135,6 +137,12 @@ void dir_seal_remove(struct fs *fs, struct slice key, const struct seen *seen,
                      toystore_done_fn *done, void *arg)
 {
     put_with_seal(fs, key, seen, 0, done, arg);
+}
+
+void dir_flag_in_trash(struct fs *fs, struct slice key, const struct seen *seen,
+                       toystore_done_fn *done, void *arg)
+{
+    put_with_seal(fs, key, seen, FLAG_IN_TRASH, done, arg);
 }
 
 static void seal_on_flag_cleared(void *arg, const struct toystore_result *result)

@@ -1,6 +1,7 @@
 /* transient: see transient.h. */
 #include "fs/core/inodes/transient.h"
 
+#include "fs/core/entries/trash.h"
 #include "fs/core/store/xattr_list.h"
 
 #include "rules/retention.h"
@@ -65,6 +66,8 @@ int transient_check_move(const struct inode *entry, const struct inode *from,
 {
     enum directory_snapshots target = transient_setting(to);
     enum directory_snapshots source = transient_setting(from);
+    if (to != NULL && key_is_trash(inode_key(to)))
+        return 0;
     bool staged = source == SNAPSHOTS_STAGING || target == SNAPSHOTS_STAGING;
     if (from != NULL && !staged && (source == SNAPSHOTS_OFF) != (target == SNAPSHOTS_OFF))
         return -EXDEV;

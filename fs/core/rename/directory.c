@@ -11,6 +11,7 @@
 #include "fs/core/entries/dir_seal.h"
 #include "fs/core/entries/rename_committed.h"
 #include "fs/core/entries/look.h"
+#include "fs/core/entries/trash.h"
 #include "fs/core/inodes/transient.h"
 #include "fs/core/entries/dir_prefix.h"
 #include "fs/core/quotas/quotas.h"
@@ -94,13 +95,20 @@ static bool changes_parent(const struct fs_move *move)
     return !slice_equal(key_parent_of(move->from), key_parent_of(move->to));
 }
 
+/* Returns true if the move could put a directory below itself. The trash is below no directory. */
+static bool may_make_cycle(const struct fs_move *move)
+{
+    const struct inode *parent = inode_get(move->fs, move->to_parent);
+    return changes_parent(move) && (parent == NULL || !key_is_trash(inode_key(parent)));
+}
+
 /* Returns true if the move must take the rename lock. A move into or out of a mirror's staging
  * directory does not: the receiver is no member, so a lock that it held when it was killed would
  * never be released. It has a lease on its tree instead, in which no other program may move
  * directories. */
 static bool needs_rename_lock(const struct fs_move *move)
 {
-    return changes_parent(move) &&
+    return may_make_cycle(move) &&
            transient_setting(inode_get(move->fs, move->from_parent)) != SNAPSHOTS_STAGING &&
            transient_setting(inode_get(move->fs, move->to_parent)) != SNAPSHOTS_STAGING;
 }
@@ -187,6 +195,8 @@ static int move_check(const struct fs_move *move)
     bool absent = target->kind == TOYSTORE_TOMBSTONE;
     if (source->sibling || target->sibling)
         return -EXDEV;
+    if (seen_is_in_trash(source) || (move->exchange && seen_is_in_trash(target)))
+        return -ENOENT;
     if (move->exchange)
         return absent ? -ENOENT : 0;
     if (absent)
@@ -298,7 +308,7 @@ static void move_on_target_ancestors_checked(void *arg, int error)
 
 static void move_check_ancestors(struct fs_move *move)
 {
-    if (changes_parent(move))
+    if (may_make_cycle(move))
         ancestors_walk(move->fs, move->to, &move->source.file, move_on_target_ancestors_checked,
                        move);
     else

@@ -42,21 +42,12 @@ const struct slice *reaper_tags_of(const struct vfs_result *found)
     return tags ? tags : &none;
 }
 
-void reaper_pop_directory(struct reaper *reaper)
-{
-    struct reaper_directory *directory = reaper->directory;
-    reaper->directory = directory->parent;
-    buf_free(&directory->names);
-    free(directory->path);
-    free(directory);
-}
-
 /* ---- the end of a bucket ---- */
 
 static void free_bucket_memory(struct reaper *reaper)
 {
-    while (reaper->directory)
-        reaper_pop_directory(reaper);
+    walker_free(reaper->walker);
+    reaper->walker = NULL;
     version_history_free(&reaper->history);
     reaper->history = (struct version_history){0};
     reaper_batch_free(&reaper->batch);
@@ -68,6 +59,10 @@ static void free_bucket_memory(struct reaper *reaper)
 
 static void end_bucket(struct reaper *reaper)
 {
+    if (reaper->walker != NULL && walker_is_busy(reaper->walker)) {
+        reaper->after_walker = end_bucket;
+        return;
+    }
     if (reaper->cursor)
         versions_cursor_free(reaper->cursor);
     reaper->cursor = NULL;
@@ -193,7 +188,7 @@ void reaper_pause(struct reaper *reaper, bool is_paused)
 static void top_on_listed(void *arg, const struct vfs_result *page)
 {
     struct reaper *reaper = arg;
-    struct reaper_directory *top = &reaper->top;
+    struct reaper_top *top = &reaper->top;
     reaper->name = "";
     top->names.size = top->at = 0;
     top->next = page->next;
@@ -210,7 +205,7 @@ static void top_on_listed(void *arg, const struct vfs_result *page)
 
 static void next_bucket(struct reaper *reaper)
 {
-    struct reaper_directory *top = &reaper->top;
+    struct reaper_top *top = &reaper->top;
     if (top->at < top->names.size) {
         reaper->name = (const char *)buf_slice(&top->names).data + top->at;
         top->at += strlen(reaper->name) + 1;

@@ -14,6 +14,8 @@
 #include "base/blob.h"
 #include "s3/lifecycle/daily_record.h"
 #include "s3/lifecycle/rules.h"
+#include "s3/names.h"
+#include "tree/walker.h"
 #include "vfs/trusted_clock.h"
 #include "vfs/versions/versions.h"
 
@@ -24,15 +26,12 @@ enum { REAPER_FAILURE_SIZE = 180, UPLOAD_PREFIX_SIZE = 17 };
 struct reaper;
 typedef void reaper_step_fn(struct reaper *reaper);
 
-/* A directory whose pages are being visited. */
-struct reaper_directory {
-    struct reaper_directory *parent;
-    char *path;       /* "" or "a/b/" */
+/* The top directory of the store, whose entries are the buckets. */
+struct reaper_top {
     struct buf names; /* the candidates of the current page, each with a NUL */
     size_t at;        /* in `names` */
     uint64_t next;    /* cookie of the next page */
     bool is_listed;   /* there is no next page */
-    bool is_empty, has_deleted;
 };
 
 /* A version of the key that is being judged. */
@@ -58,7 +57,7 @@ struct reaper {
     char failure[REAPER_FAILURE_SIZE]; /* the first one */
     void (*done)(void *arg);
     void *arg;
-    struct reaper_directory top; /* of the store */
+    struct reaper_top top;
 
     /* The current bucket. */
     const char *name;
@@ -73,7 +72,10 @@ struct reaper {
     enum { REAPER_RUNS, REAPER_PAUSES, REAPER_IS_PAUSED } pause;
 
     char *key; /* that is being judged */
-    struct reaper_directory *directory;
+    struct walker *walker;
+    reaper_step_fn *after_walker;         /* runs when its next call has ended; or NULL */
+    unsigned depth;                       /* of `key` in the walk */
+    bool has_deleted[S3_KEY_MAX / 2 + 2]; /* in each directory above `key`, by depth */
     struct versions_cursor *cursor;
     struct version_history history;
     struct reaper_version judged; /* the newer versions are still to be judged */
@@ -109,7 +111,6 @@ void reaper_set_key(struct reaper *reaper, const char *directory, struct slice n
 bool reaper_is_due(const struct reaper *reaper, struct lifecycle_subject subject);
 /* Returns the stored tags in a result of vfs_inspect(); never NULL. */
 const struct slice *reaper_tags_of(const struct vfs_result *found);
-void reaper_pop_directory(struct reaper *reaper);
 void reaper_batch_free(struct reaper_batch *batch);
 
 #endif

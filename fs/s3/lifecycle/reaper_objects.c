@@ -1,6 +1,5 @@
 /* The step of the reaper that expires current objects; see reaper.h. It walks the directories that
- * a rule reaches depth first, with one page of each in memory. In a versioned bucket, a delete
- * marker takes the place of an expired object. */
+ * a rule reaches. In a versioned bucket, a delete marker takes the place of an expired object. */
 #include "s3/lifecycle/reaper.h"
 
 #include "s3/auth/access_keys.h"
@@ -8,6 +7,7 @@
 #include "s3/object/object.h"
 #include "s3/versions/versioned.h"
 #include "fs/core/store/internal_record.h"
+#include "tree/paths.h"
 #include "vfs/vfs_expendable.h"
 #include "vfs/vfs_snapshots.h"
 
@@ -36,7 +36,7 @@ static void object_on_deleted(void *arg, const struct vfs_result *result)
 {
     struct reaper *reaper = arg;
     reaper->totals[TOTAL_OBJECTS] += result->error == 0;
-    reaper->directory->has_deleted |= result->error == 0;
+    reaper->has_deleted[reaper->depth - 1] |= result->error == 0;
     reaper_continue(reaper, result, walk);
 }
 
@@ -82,14 +82,6 @@ static void object_inspect(struct reaper *reaper)
 }
 
 /* ---- directories ---- */
-
-static void enter(struct reaper *reaper)
-{
-    struct reaper_directory *directory = base_alloc(sizeof *directory);
-    directory->parent = reaper->directory;
-    directory->path = base_string(slice_str(reaper->key));
-    reaper->directory = directory;
-}
 
 static void confirm_object(struct reaper *reaper)
 {
@@ -178,80 +170,78 @@ static void leave_on_access_keys(void *arg, int error, const char *why, struct s
 /* An implicit directory goes with its last entry. Any other is the object "NAME/", and expires once
  * it has been empty for long enough. Both stay unless they are expendable (vfs_expendable.h), and
  * no access key names them. */
-static void leave(struct reaper *reaper)
+static void leave(struct reaper *reaper, const struct walk_step *step)
 {
-    bool has_deleted = reaper->directory->has_deleted, is_empty = reaper->directory->is_empty;
-    reaper_set_key(reaper, reaper->directory->path, slice_str(""));
-    reaper_pop_directory(reaper);
-    if (reaper->directory == NULL)
-        reaper_next_step(reaper);
-    else if (has_deleted || is_empty)
-        internal_record_read(reaper->face, S3_ACCESS_KEYS_RECORD,
-                             is_empty ? empty_on_access_keys : leave_on_access_keys, reaper);
-    else
-        walk(reaper);
+    internal_record_read(reaper->face, S3_ACCESS_KEYS_RECORD,
+                         step->is_empty ? empty_on_access_keys : leave_on_access_keys, reaper);
 }
 
-/* Notes an entry that may have expired, or a directory that may have such entries, with a "/". */
-static void note_entry(struct reaper *reaper, const struct vfs_entry *entry)
+/* ---- the walk ---- */
+
+static void set_key(struct reaper *reaper, const char *path, bool is_directory)
 {
-    struct reaper_directory *directory = reaper->directory;
-    bool is_directory = S_ISDIR(entry->attr.st_mode);
-    size_t start = directory->names.size;
-    buf_append(&directory->names, entry->name, strlen(entry->name));
-    buf_append(&directory->names, "/", is_directory);
-    struct slice all = buf_slice(&directory->names);
-    reaper_set_key(reaper, directory->path, slice_of(all.data + start, all.size - start));
-    bool is_candidate = strlen(reaper->key) <= S3_KEY_MAX && s3_name_is_visible(entry->name) &&
-                        lifecycle_reaches(&reaper->rules, LIFECYCLE_CURRENT, reaper->key);
-    if (is_directory)
-        is_candidate = is_candidate && !(entry->node && vfs_is_staging(entry->node));
-    else
-        is_candidate = is_candidate && S_ISREG(entry->attr.st_mode) &&
-                       (entry->error < 0 || is_due(reaper, &entry->attr, NULL));
-    if (is_candidate)
-        buf_append(&directory->names, "", 1);
-    else
-        directory->names.size = start;
+    reaper_set_key(reaper, path, slice_str(is_directory && *path != '\0' ? "/" : ""));
 }
 
-static void walk_on_listed(void *arg, const struct vfs_result *page)
+/* Wants the entries that may have expired, and the directories that may have such entries. */
+static bool is_candidate(void *arg, const char *directory, const struct vfs_entry *entry)
 {
     struct reaper *reaper = arg;
-    struct reaper_directory *directory = reaper->directory;
-    directory->is_listed = page->error < 0 || page->next == 0;
-    directory->is_empty =
-        page->error == 0 && page->count == 0 && page->next == 0 && directory->next == 0;
-    directory->next = page->next;
-    directory->names.size = directory->at = 0;
-    for (size_t i = 0; page->error == 0 && i < page->count; i++)
-        note_entry(reaper, &page->entries[i]);
-    reaper_set_key(reaper, directory->path, slice_str(""));
-    reaper_continue(reaper, page, walk);
+    char *path = path_join(directory, entry->name);
+    set_key(reaper, path, S_ISDIR(entry->attr.st_mode));
+    free(path);
+    if (strlen(reaper->key) > S3_KEY_MAX || !s3_name_is_visible(entry->name) ||
+        !lifecycle_reaches(&reaper->rules, LIFECYCLE_CURRENT, reaper->key))
+        return false;
+    if (S_ISDIR(entry->attr.st_mode))
+        return entry->node == NULL || !vfs_is_staging(entry->node);
+    return S_ISREG(entry->attr.st_mode) && (entry->error < 0 || is_due(reaper, &entry->attr, NULL));
 }
 
-static void list(struct reaper *reaper)
+/* Returns false if the step needs no work. */
+static bool take_step(struct reaper *reaper, const struct walk_step *step)
 {
-    vfs_list(reaper->vfs, path_of(reaper, reaper->directory->path), reaper->directory->next,
-             VFS_LIST_BRIEF, walk_on_listed, reaper);
+    const struct reply *failure = step->failure;
+    set_key(reaper, step->path, S_ISDIR(step->entry->attr.st_mode));
+    reaper->depth = step->depth;
+    assert(step->depth < ARRAY_COUNT(reaper->has_deleted));
+    if (step->event == WALK_ENTER)
+        reaper->has_deleted[step->depth] = false;
+    if (failure != NULL)
+        reaper_continue(reaper,
+                        &(struct vfs_result){.error = failure->error,
+                                             .status = failure->status,
+                                             .why = failure->why},
+                        walk);
+    else if (step->depth > 0 && step->event == WALK_FILE)
+        confirm_object(reaper);
+    else if (step->depth > 0 &&
+             (step->is_empty || (step->event == WALK_LEAVE && reaper->has_deleted[step->depth])))
+        leave(reaper, step);
+    else
+        return false;
+    return true;
 }
 
 static void walk(struct reaper *reaper)
 {
-    struct reaper_directory *directory = reaper->directory;
-    if (directory->at == directory->names.size) {
-        (directory->is_listed ? leave : list)(reaper);
-        return;
-    }
-    const char *name = (const char *)buf_slice(&directory->names).data + directory->at;
-    directory->at += strlen(name) + 1;
-    reaper_set_key(reaper, directory->path, slice_str(name));
-    if (s3_key_is_directory(name)) {
-        enter(reaper);
-        list(reaper);
-    } else {
-        confirm_object(reaper);
-    }
+    const struct walk_step *step;
+    while ((step = walker_next(reaper->walker)) != NULL && step->event != WALK_END)
+        if (take_step(reaper, step))
+            return;
+    if (step == NULL)
+        reaper->after_walker = walk;
+    else
+        reaper_next_step(reaper);
+}
+
+static void reaper_on_walker(void *arg)
+{
+    struct reaper *reaper = arg;
+    reaper_step_fn *next = reaper->after_walker;
+    reaper->after_walker = NULL;
+    if (next != NULL)
+        next(reaper);
 }
 
 void reaper_objects(struct reaper *reaper)
@@ -260,7 +250,10 @@ void reaper_objects(struct reaper *reaper)
         reaper_next_step(reaper);
         return;
     }
-    reaper_set_key(reaper, "", slice_str(""));
-    enter(reaper);
-    list(reaper);
+    reaper->walker = walker_new(reaper->vfs, (struct vfs_path){.at = reaper->bucket},
+                                &(struct walk_options){.detail = VFS_LIST_BRIEF,
+                                                       .wants = is_candidate,
+                                                       .wake = reaper_on_walker,
+                                                       .arg = reaper});
+    walk(reaper);
 }

@@ -22,7 +22,7 @@ struct paths {
     uint64_t after;
 };
 
-struct paths *paths_new(void)
+struct paths *path_searches_new(void)
 {
     return base_alloc(PATHS_USERS * sizeof(struct paths));
 }
@@ -35,7 +35,7 @@ static void search_clear(struct paths *paths)
     *paths = (struct paths){0};
 }
 
-void paths_free(struct paths *paths)
+void path_searches_free(struct paths *paths)
 {
     for (size_t user = 0; user < PATHS_USERS; user++)
         search_clear(&paths[user]);

@@ -6,8 +6,8 @@
 
 enum paths_user { PATHS_OF_CORRUPT, PATHS_OF_LOST, PATHS_OF_GAPS, PATHS_OF_DISPLACED, PATHS_USERS };
 
-struct paths *paths_new(void);
-void paths_free(struct paths *paths);
+struct paths *path_searches_new(void);
+void path_searches_free(struct paths *paths);
 /* Replaces each key under a directory id, and each key of a file record, with its path if that is
  * found. Only one search of each user may run at a time. `done` may be called before this function
  * returns. */

@@ -47,7 +47,7 @@ struct reports *reports_new(void)
 {
     struct reports *reports = base_alloc(sizeof *reports);
     reports->damage = corrupt_files_new();
-    reports->paths = paths_new();
+    reports->paths = path_searches_new();
     reports->lost = lost_data_new();
     reports->gaps = gap_log_new();
     reports->troubles = health_checks_new();
@@ -72,7 +72,7 @@ static void clear(struct pool *pool, void (*clear_one)(void *object))
 
 void reports_free(struct reports *reports)
 {
-    paths_free(reports->paths);
+    path_searches_free(reports->paths);
     lost_data_free(reports->lost);
     lost_sharing_clear(&reports->sharing);
     gap_log_free(reports->gaps);

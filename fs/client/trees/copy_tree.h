@@ -1,0 +1,22 @@
+/* toystore cp -r: copies a tree from a snapshot to a new path (tree/copy.h). */
+#ifndef TOYSTORE_FS_CLIENT_TREES_COPY_TREE_H
+#define TOYSTORE_FS_CLIENT_TREES_COPY_TREE_H
+
+#include "client/client.h"
+#include "tree/clone.h"
+
+struct tree_copy {
+    const char *source, *target; /* normalized keys */
+    bool is_recursive;           /* else a directory is refused */
+    struct clone_totals totals;  /* the result */
+};
+
+/* Copies from the snapshot that the remote shows, or else from one that it takes. If history is
+ * off, it copies the current files. Prints failures, and returns an exit status. */
+int copy_tree(struct store_client *client, struct tree_copy *copy);
+
+/* Moves into the trash what dead processes have left of their copies to `target`, or with NULL to
+ * any path. Takes 20 s if there is such a copy. Returns an exit status. */
+int copies_withdraw_abandoned(struct store_client *client, const char *target);
+
+#endif

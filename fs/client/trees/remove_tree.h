@@ -1,0 +1,21 @@
+/* toystore rm -r: takes a snapshot for an undo, moves a tree into the trash, and frees it. */
+#ifndef TOYSTORE_FS_CLIENT_TREES_REMOVE_TREE_H
+#define TOYSTORE_FS_CLIENT_TREES_REMOVE_TREE_H
+
+#include "client/client.h"
+#include "rules/history_settings.h"
+
+struct tree_removal {
+    const char *path; /* a normalized key */
+    bool takes_snapshot, waits;
+
+    /* Results. */
+    bool is_removed;               /* the name is gone */
+    char undo[SNAPSHOT_TEXT_SIZE]; /* the time of the snapshot, or empty */
+    uint64_t freed;                /* names that this process has deleted */
+};
+
+/* Prints failures and how to undo the removal. Returns an exit status. */
+int remove_tree(struct store_client *client, struct tree_removal *removal);
+
+#endif

@@ -1,0 +1,27 @@
+/* toystore undelete: copies a tree from a snapshot to the same path in the present. */
+#ifndef TOYSTORE_FS_CLIENT_TREES_UNDELETE_H
+#define TOYSTORE_FS_CLIENT_TREES_UNDELETE_H
+
+#include "client/client.h"
+
+#include <jansson.h>
+
+/* Finds the newest snapshot in `report`, from snapshots_fetch(), that has all of `path`. Sets *ret
+ * to it, or to NULL if none has the path. Returns an exit status. */
+int undelete_choose_snapshot(struct store_client *client, const json_t *report, const char *path,
+                             const json_t **ret);
+
+struct undeletion {
+    const char *path; /* clean */
+    uint64_t at_us;   /* of the snapshot, which must be held */
+    /* The "moments" of snapshots_fetch(), or NULL. A file whose data is lost is taken from the
+     * newest earlier one that can read it. */
+    const json_t *snapshots;
+    bool has_made_top; /* the result: the first component of the path was missing too */
+};
+
+/* Restores the path, and any missing directories above it. Never overwrites a name. The remote must
+ * show the present. Prints all failures, and returns an exit status. */
+int undelete_tree(struct store_client *client, struct undeletion *undeletion);
+
+#endif

@@ -1,0 +1,131 @@
+/* undelete_choose_snapshot().
+ *
+ * rm -rf does not delete a large tree at once, so the newest snapshot may have only a part of it.
+ * That is assumed if, since the snapshot shortly before, names have disappeared and none has
+ * appeared. A snapshot that `toystore rm -r` has taken for the tree needs no such guess. */
+#include "client/trees/undelete.h"
+
+#include "client/snapshot_settings.h"
+#include "client/spill.h"
+#include "client/walk.h"
+
+#include <stdlib.h>
+
+/* A snapshot this many minutes older than another one may show the start of the same deletion. */
+enum { DELETION_MINUTES = 5 };
+
+static uint64_t us_of(const json_t *snapshot)
+{
+    return (uint64_t)json_integer_value(json_object_get(snapshot, "us"));
+}
+
+/* Returns an exit status. An error must not pass for "not in this snapshot", which would select an
+ * older one. A snapshot that has just expired has nothing. */
+static int has_path(struct remote *remote, const json_t *snapshot, const char *path, bool *ret)
+{
+    struct store_io io;
+    struct reply reply = {0};
+    store_io_open_at(&io, remote, us_of(snapshot));
+    vfs_stat(io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
+    int error = store_io_wait(&io, &reply);
+    bool is_known =
+        error == 0 || error == -ENOENT || error == -ENOTDIR || io.state == STORE_IO_EXPIRED;
+    if (!is_known)
+        report_path(path, reply.why);
+    *ret = error == 0;
+    reply_clear(&reply);
+    store_io_close(&io);
+    return is_known ? EXIT_DONE : EXIT_NO_QUORUM;
+}
+
+struct side {
+    struct store_io io;
+    struct walk walk;
+    const struct walk_step *step; /* NULL at the end */
+};
+
+/* An entry that cannot be read counts as absent. */
+static void side_advance(struct side *side)
+{
+    do
+        side->step = walk_next(&side->walk);
+    while (side->step != NULL && side->step->event != WALK_FILE && side->step->event != WALK_ENTER);
+}
+
+static void side_open(struct side *side, struct remote *remote, const json_t *snapshot,
+                      const char *path)
+{
+    store_io_open_at(&side->io, remote, us_of(snapshot));
+    walk_begin(&side->walk, &side->io, (struct vfs_path){.text = path},
+               (struct walk_options){.detail = VFS_LIST_NAMES, .sort_space = spill_space()});
+    side_advance(side);
+}
+
+static int side_close(struct side *side, const char *path, int status)
+{
+    walk_end(&side->walk);
+    if (status == EXIT_DONE && store_io_failed(&side->io) && side->io.state != STORE_IO_EXPIRED)
+        status = store_io_explain(&side->io, path);
+    store_io_close(&side->io);
+    return status;
+}
+
+/* Sets *ret to whether `older` has all names that `newer` has below `path`, and more. Returns an
+ * exit status. */
+static int has_more_names(struct remote *remote, const json_t *older, const json_t *newer,
+                          const char *path, bool *ret)
+{
+    struct side whole, part;
+    bool has_more = false;
+    side_open(&whole, remote, older, path);
+    side_open(&part, remote, newer, path);
+    while (whole.step != NULL && part.step != NULL) {
+        int order = path_compare(whole.step->path, part.step->path);
+        if (order > 0 || (order == 0 && whole.step->event != part.step->event))
+            break;
+        has_more |= order < 0;
+        side_advance(&whole);
+        if (order == 0)
+            side_advance(&part);
+    }
+    *ret = part.step == NULL && (has_more || whole.step != NULL) && !store_io_failed(&whole.io);
+    int status = side_close(&part, path, side_close(&whole, path, EXIT_DONE));
+    return status == EXIT_DONE && spill_has_failed() ? EXIT_NO : status;
+}
+
+static bool is_undo_of(const struct history_settings *settings, const json_t *snapshot,
+                       const char *path)
+{
+    const struct snapshot *found = history_find_time(settings, us_of(snapshot));
+    struct slice above = slice_str(path);
+    while (found != NULL && above.size > 0 && !history_is_undo_of(settings, found->at_us, above)) {
+        const uint8_t *slash = memrchr(above.data, '/', above.size);
+        above.size = slash != NULL ? (size_t)(slash - above.data) : 0;
+    }
+    return found != NULL && above.size > 0;
+}
+
+int undelete_choose_snapshot(struct store_client *client, const json_t *report, const char *path,
+                             const json_t **ret)
+{
+    const json_t *snapshots = json_object_get(report, "moments");
+    uint64_t minute_us = (uint64_t)json_integer_value(json_object_get(report, "minute_us"));
+    struct stored_settings *stored = settings_fetch(client);
+    int status = stored != NULL ? EXIT_DONE : client->exit_status;
+    *ret = NULL;
+    for (size_t i = json_array_size(snapshots); i-- > 0 && status == EXIT_DONE;) {
+        const json_t *snapshot = json_array_get(snapshots, i);
+        bool is_better = false;
+        if (*ret == NULL)
+            status = has_path(client->remote, snapshot, path, &is_better);
+        else if (us_of(snapshot) + DELETION_MINUTES * minute_us >= us_of(*ret) &&
+                 !is_undo_of(&stored->settings, *ret, path))
+            status = has_more_names(client->remote, snapshot, *ret, path, &is_better);
+        if (is_better)
+            *ret = snapshot;
+        else if (*ret != NULL)
+            break;
+    }
+    free(stored);
+    return status;
+}

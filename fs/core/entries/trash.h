@@ -1,0 +1,26 @@
+/* trash: the hidden directory into which whole trees are moved for removal (PROTOCOL 27).
+ *
+ * No mount reaches the trash itself, so a tree cannot be moved out of it. A process that works
+ * inside such a tree could still move a subdirectory out. Each one therefore gets FLAG_IN_TRASH
+ * before its entries are deleted, and a directory with that flag cannot be renamed. */
+#ifndef TOYSTORE_FS_ENTRIES_TRASH_H
+#define TOYSTORE_FS_ENTRIES_TRASH_H
+
+#include "fs/core/store/fs_priv.h"
+
+#include "rules/annex.h"
+
+#define TRASH_NAME    "trash" /* below HIDDEN_ROOT */
+#define FLAG_IN_TRASH (1U << 31)
+
+static inline bool key_is_trash(struct slice key)
+{
+    return slice_equal(key, slice_str(HIDDEN_ROOT "/" TRASH_NAME));
+}
+
+static inline bool seen_is_in_trash(const struct seen *seen)
+{
+    return seen->kind == TOYSTORE_DIRECTORY && (seen->attributes.flags & FLAG_IN_TRASH) != 0;
+}
+
+#endif

@@ -1,0 +1,70 @@
+/* The state of a clone. clone.c schedules its tasks, and clone_entry.c carries them out. */
+#ifndef TOYSTORE_FS_TREE_CLONE_PRIV_H
+#define TOYSTORE_FS_TREE_CLONE_PRIV_H
+
+#include "base/waitq.h"
+#include "tree/clone.h"
+
+enum { CLONE_SLOTS = 64 }; /* tasks that run at once */
+
+enum task_state {
+    TASK_NEW,      /* its entry is to be created */
+    TASK_OPEN,     /* a directory that takes entries */
+    TASK_COMPLETE, /* a directory that is to get its attributes */
+    TASK_FAILED    /* nothing is created below it */
+};
+
+/* One entry of the tree. It is queued, runs in a slot, or is an open directory. */
+struct task {
+    struct list link; /* in clone->ready, or in the `waiting` of another task */
+    struct clone *clone;
+    struct task *parent; /* NULL for the top */
+    enum task_state state;
+    mode_t kind;
+    bool may_be_transient;
+    /* The tasks that cannot start before this one has run: the entries of a directory, or the other
+     * names of a file. */
+    struct list waiting;
+    size_t holds; /* of a directory: its own creation, the walker, and each unfinished entry */
+    struct vfs_node *source, *target; /* of a directory */
+
+    /* While it runs. */
+    unsigned slot;
+    struct reply inspected;
+    struct vfs_file *file; /* that is being written */
+    uint64_t offset;
+    struct toystore_op file_id;
+    char *link_path; /* of the file's first copy, if this is a further name */
+    bool is_large;   /* counted in clone->large_files */
+    char path[];
+};
+
+struct clone {
+    struct clone_options options;
+    struct vfs *target;
+    struct walker *walker;
+    enum { CLONE_WALKS, CLONE_HAS_WALKED } walk;
+    bool is_ended_early;
+    struct list ready;
+    size_t unfinished; /* tasks in the state TASK_NEW */
+    struct task *slots[CLONE_SLOTS];
+    unsigned running;
+    unsigned large_files;
+    struct waitq large_waiters;
+
+    /* The journal has one FILEID for each slot: that of the last task which needed a note. */
+    struct toystore_op noted[CLONE_SLOTS];
+    struct waitq journal_waiters, next_journal_waiters;
+    struct reply journal_failure;
+};
+
+/* ---- clone.c ---- */
+/* Frees the slot of a task that has run. `failure` is NULL after a success. */
+void task_end(struct task *task, const struct reply *failure);
+/* Frees the slot of a task, which runs again after `first` has ended. */
+void task_wait_for(struct task *task, struct task *first);
+
+/* ---- clone_entry.c ---- */
+void task_run(struct task *task);
+
+#endif

@@ -1,0 +1,18 @@
+/* journal: the durable cleanup notes (vfs/cleanup_note.h) of one tree that is being removed or
+ * copied. It is a single record, named after the tree's id in the trash list. Whoever removes that
+ * tree next replays it. */
+#ifndef TOYSTORE_FS_TREE_JOURNAL_H
+#define TOYSTORE_FS_TREE_JOURNAL_H
+
+#include "fs/core/store/internal_record.h"
+
+enum { JOURNAL_SIZE_MAX = 512 * 1024 };
+
+/* As internal_record_read(). */
+void journal_read(const struct store_face *face, uint64_t id, internal_record_done_fn *done,
+                  void *arg);
+/* Durably replaces the journal by a copy of `notes`. No notes delete it. */
+void journal_write(const struct store_face *face, uint64_t id, struct slice notes,
+                   internal_record_done_fn *done, void *arg);
+
+#endif

@@ -1,0 +1,51 @@
+/* trash_claim: one process's claim on an entry of the trash list (trash_list.h).
+ *
+ * The owner renews the claim every TRASH_RENEWAL_MS. Another process may take it over once it has
+ * seen the same `beat` for long enough. Only intervals are measured, so wrong clocks do no harm.
+ * Callbacks run exactly once, and never before the function that took them returns. */
+#ifndef TOYSTORE_FS_TREE_TRASH_CLAIM_H
+#define TOYSTORE_FS_TREE_TRASH_CLAIM_H
+
+#include "fs/core/store/store_face.h"
+#include "tree/trash_list.h"
+
+enum { TRASH_RENEWAL_MS = 3000 };
+
+/* `error` is 0 or a negative errno, and then `why` has the cause in words. */
+typedef void tree_done_fn(void *arg, int error, const char *why);
+
+enum claim_action {
+    CLAIM_ADD,     /* lists the entry as ours. -EBUSY: the list is full */
+    CLAIM_TAKE,    /* takes it over. -ESTALE: it no longer has the `owner` and `beat` that we saw */
+    CLAIM_RENEW,   /* -ESTALE: another process has taken it over */
+    CLAIM_LAPSE,   /* ends the renewals, so that another attempt follows after a pause */
+    CLAIM_RELEASE, /* lists it without an owner, for the first node that looks */
+    CLAIM_FINISH   /* removes the entry */
+};
+
+/* It must not be moved. */
+struct trash_claim {
+    struct store_face face;
+    struct trash_entry entry; /* as it is to be stored; the caller may update it */
+    uint64_t owner;
+    uint64_t timer;
+    bool is_updating;
+    struct claim_request {
+        enum claim_action action;
+        tree_done_fn *done; /* NULL: a periodic renewal, or no request */
+        void *arg;
+    } current, next;
+};
+
+/* Returns a random number for an entry's `id`. */
+uint64_t trash_id_new(const struct store_face *face);
+/* The slices of `entry` are borrowed for as long as the claim is used. */
+void trash_claim_init(struct trash_claim *claim, const struct store_face *face,
+                      const struct trash_entry *entry);
+/* Changes the list; one call at a time. After one of the first three actions has succeeded, the
+ * claim renews itself, until one of the last three is called. It may be freed when that has ended.
+ */
+void trash_claim_do(struct trash_claim *claim, enum claim_action action, tree_done_fn *done,
+                    void *arg);
+
+#endif

@@ -1,0 +1,17 @@
+/* trash_keeper: a storage node's part in emptying the trash (PROTOCOL 27).
+ *
+ * It reads the trash list every 10 s, and takes one entry at a time that has no owner, or whose
+ * owner has stopped renewing it. Once a minute it adds the trees that the list lacks. */
+#ifndef TOYSTORE_FS_TREE_TRASH_KEEPER_H
+#define TOYSTORE_FS_TREE_TRASH_KEEPER_H
+
+#include "fs/core/store/store_face.h"
+
+/* Call on the face's thread. The keeper stops its work when the process is about to end, as the
+ * face's `leftovers` say. */
+struct trash_keeper *trash_keeper_start(const struct store_face *face);
+/* Returns true while it works on an entry. */
+bool trash_keeper_is_busy(const struct trash_keeper *keeper);
+void trash_keeper_free(struct trash_keeper *keeper); /* after the store has stopped; accepts NULL */
+
+#endif

@@ -1,0 +1,25 @@
+/* cleanup_note: what another process needs to finish the deletion of a file that has a file record,
+ * or to delete one that never got its first name. Pure.
+ *
+ * A note is only a reason to look: the record and its names are read again before anything is
+ * deleted. It is a sequence of MessagePack values, and notes are stored one after another. */
+#ifndef TOYSTORE_FS_VFS_CLEANUP_NOTE_H
+#define TOYSTORE_FS_VFS_CLEANUP_NOTE_H
+
+#include "fs/core/chunks/piece_list.h"
+#include "wire/cursor.h"
+
+struct cleanup_note {
+    struct toystore_op file;
+    struct slice key; /* the name that is being removed; empty: any */
+    /* Once the file record is gone, only these lead to its chunks and pages. */
+    struct piece_list pieces;
+    struct slice record; /* its value, if the pieces are too many to list */
+};
+
+void cleanup_note_encode(const struct cleanup_note *note, struct buf *out);
+/* Reads the next note, whose slices borrow from the cursor. Returns false at the end, and then sets
+ * cursor->bad if the rest is malformed. After true, the caller frees ret->pieces. */
+bool cleanup_note_next(struct cursor *cursor, struct cleanup_note *ret);
+
+#endif

@@ -1,0 +1,25 @@
+/* The part of the vfs for jobs whose cleanups must survive a crash.
+ *
+ * The removal of a large file's name is followed by background work: its file record is deleted,
+ * and then its chunks. A job stores a note (cleanup_note.h) before the removal, and keeps it until
+ * that work has ended. The rules of vfs.h apply. */
+#ifndef TOYSTORE_FS_VFS_VFS_CLEANUP_H
+#define TOYSTORE_FS_VFS_VFS_CLEANUP_H
+
+#include "vfs/cleanup_note.h"
+#include "vfs/vfs.h"
+
+/* Gives the encoded note for the removal of `path` in `bytes`, which are empty if it needs none. */
+void vfs_note_removal(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
+/* Starts the background work that a note may stand for. */
+void vfs_resume_cleanup(struct vfs *vfs, const struct cleanup_note *note, vfs_done_fn *done,
+                        void *arg);
+
+/* Returns a number for vfs_finish_cleanups(). */
+uint64_t vfs_cleanup_mark(const struct vfs *vfs);
+/* Does all background work of removals now, without the usual pause for readers. Fails if the
+ * cluster has not answered some request since `mark`, because a cleanup may then be unfinished. One
+ * such call at a time. */
+void vfs_finish_cleanups(struct vfs *vfs, uint64_t mark, vfs_done_fn *done, void *arg);
+
+#endif

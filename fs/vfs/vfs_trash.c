@@ -1,0 +1,202 @@
+/* Moves trees into the trash, and changes their entries; see vfs_trash.h. */
+#include "vfs/vfs_trash.h"
+
+#include "fs/core/entries/bucket_guard.h"
+#include "fs/core/entries/dir_seal.h"
+#include "fs/core/entries/trash.h"
+#include "vfs/vfs_install_priv.h"
+#include "vfs/vfs_sync.h"
+
+void vfs_find_trash(struct vfs *vfs, vfs_done_fn *done, void *arg)
+{
+    vfs_hidden(vfs, TRASH_NAME, VFS_MISSING_FAILS, done, arg);
+}
+
+/* ---- vfs_check_removable() ---- */
+
+static const char has_versions[] =
+    "this S3 bucket has object versions, which may be locked; delete them through S3 first";
+
+static void check_on_checked(void *arg, int error)
+{
+    struct vfs_call *call = arg;
+    vfs_describe(call, call->node);
+    if (error == -ENOTEMPTY)
+        call->result.why = has_versions;
+    vfs_finish(call, error == -ENOTEMPTY ? -EPERM : error);
+}
+
+static void check_on_walked(struct vfs_call *call)
+{
+    const struct inode *inode = vfs_inode(call->node);
+    bucket_guard_check(call->vfs->fs, inode_key(inode), &inode->seen, check_on_checked, call);
+}
+
+static void check_start(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, check_on_walked);
+}
+
+void vfs_check_removable(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg)
+{
+    vfs_call_start_restartable(vfs_call_new(vfs, path, done, arg), check_start, false);
+}
+
+/* ---- vfs_move_to_trash() ---- */
+
+struct trashing {
+    struct vfs_call call;
+    const char *name;
+    struct vfs_node *trash; /* a reference */
+};
+
+static struct trashing *trashing_of(struct vfs_call *call)
+{
+    return container_of(call, struct trashing, call);
+}
+
+/* Ends the call with the result of another one. */
+static void finish_like(void *arg, const struct vfs_result *result)
+{
+    struct vfs_call *call = arg;
+    call->result.status = result->status;
+    if (result->error == -EPERM && result->status == TOYSTORE_OK)
+        call->result.why = has_versions;
+    else if (result->error < 0)
+        call->result.why = vfs_text(call, slice_str(result->why));
+    vfs_finish(call, result->error);
+}
+
+/* The trash is made durable first, or a power cut could leave the tree without a path. */
+static void trashing_on_confirmed(struct vfs_call *call, int error, struct vfs_node *dead)
+{
+    const struct trashing *trashing = trashing_of(call);
+    if (error < 0 || dead != NULL)
+        vfs_finish(call, error < 0 ? error : -EIO);
+    else
+        vfs_rename_exclusive(call->vfs, (struct vfs_path){.at = call->dir, .text = call->name},
+                             (struct vfs_path){.at = trashing->trash, .text = trashing->name},
+                             finish_like, call);
+}
+
+static void trashing_on_found(void *arg, const struct vfs_result *result)
+{
+    struct vfs_call *call = arg;
+    if (result->error < 0) {
+        finish_like(call, result);
+        return;
+    }
+    trashing_of(call)->trash = vfs_node_ref(result->node);
+    vfs_confirm(call, result->node, trashing_on_confirmed);
+}
+
+static void trashing_on_walked(struct vfs_call *call)
+{
+    if (call->dir == NULL)
+        vfs_finish(call, -EBUSY);
+    else
+        vfs_hidden(call->vfs, TRASH_NAME, VFS_MISSING_IS_MADE, trashing_on_found, call);
+}
+
+static void trashing_start(struct vfs_call *call)
+{
+    vfs_walk(call, VFS_WALK_EXISTS, trashing_on_walked);
+}
+
+static void trashing_release(struct vfs_call *call)
+{
+    vfs_node_unref(trashing_of(call)->trash);
+}
+
+void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, const char *name, vfs_done_fn *done,
+                       void *arg)
+{
+    static const struct vfs_call_kind kind = {.release = trashing_release};
+    struct trashing *trashing = base_alloc(sizeof *trashing);
+    vfs_call_init(&trashing->call, &kind, vfs, path, done, arg);
+    trashing->name = vfs_text(&trashing->call, slice_str(name));
+    vfs_call_start(&trashing->call, trashing_start);
+}
+
+/* ---- entries in the trash, which are addressed without a lookup ---- */
+
+struct entry_call {
+    struct vfs_call call;
+    struct toystore_op expected; /* a FILEID, or a version */
+    vfs_step_fn *next;
+};
+
+static const struct toystore_op *expected_of(struct vfs_call *call)
+{
+    return &container_of(call, struct entry_call, call)->expected;
+}
+
+static void entry_start(struct vfs_call *call)
+{
+    int error = vfs_find_key(call);
+    if (error < 0)
+        vfs_finish(call, error);
+    else
+        container_of(call, struct entry_call, call)->next(call);
+}
+
+static void entry_call_start(struct vfs_node *parent, const char *name, struct entry_call wanted,
+                             vfs_done_fn *done, void *arg)
+{
+    struct entry_call *entry = base_copy(&wanted, sizeof wanted);
+    vfs_call_init(&entry->call, NULL, parent->vfs, (struct vfs_path){.at = parent}, done, arg);
+    entry->call.dir = vfs_node_ref(parent);
+    entry->call.name = vfs_text(&entry->call, slice_str(name));
+    vfs_call_start_restartable(&entry->call, entry_start, true);
+}
+
+static void flag_on_put(void *arg, const struct toystore_result *result)
+{
+    struct vfs_call *call = arg;
+    vfs_finish(call,
+               result->status == TOYSTORE_CONFLICT ? vfs_again_or(call, -EBUSY) : error_of(result));
+}
+
+/* The put is conditional on this version, and so is the first step of a rename. */
+static void flag_on_read(void *arg, int error, const struct seen *seen)
+{
+    struct vfs_call *call = arg;
+    if (error == 0 &&
+        (seen->kind != TOYSTORE_DIRECTORY || !op_equal(&seen->file, expected_of(call))))
+        error = -ENOENT;
+    if (error < 0)
+        vfs_finish(call, error);
+    else
+        dir_flag_in_trash(call->vfs->fs, call->key, seen, flag_on_put, call);
+}
+
+static void flag_read(struct vfs_call *call)
+{
+    dentry_stat(call->vfs->fs, call->key, 0, flag_on_read, call);
+}
+
+void vfs_flag_in_trash(struct vfs_node *parent, const char *name, const struct vfs_node *directory,
+                       vfs_done_fn *done, void *arg)
+{
+    entry_call_start(
+        parent, name,
+        (struct entry_call){.expected = vfs_inode(directory)->seen.file, .next = flag_read}, done,
+        arg);
+}
+
+static void discard_on_put(void *arg, const struct toystore_result *result)
+{
+    vfs_finish(arg, result->status == TOYSTORE_CONFLICT ? -ECANCELED : error_of(result));
+}
+
+static void discard_put(struct vfs_call *call)
+{
+    fs_delete(call->vfs->fs, call->key, expected_of(call), discard_on_put, call);
+}
+
+void vfs_discard(struct vfs_node *parent, const char *name, struct toystore_op version,
+                 vfs_done_fn *done, void *arg)
+{
+    entry_call_start(parent, name, (struct entry_call){.expected = version, .next = discard_put},
+                     done, arg);
+}

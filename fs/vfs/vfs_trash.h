@@ -1,0 +1,26 @@
+/* The part of the vfs for trees in the trash (core/entries/trash.h). The rules of vfs.h apply. */
+#ifndef TOYSTORE_FS_VFS_VFS_TRASH_H
+#define TOYSTORE_FS_VFS_VFS_TRASH_H
+
+#include "vfs/vfs.h"
+
+/* Finds the trash, for use as `at`. -ENOENT: nothing has ever been moved there. */
+void vfs_find_trash(struct vfs *vfs, vfs_done_fn *done, void *arg);
+/* Like vfs_stat(), but fails as vfs_move_to_trash() would for a bucket with versions. */
+void vfs_check_removable(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
+/* Moves an entry into the trash as `name`, which must be unused. For a directory, that is atomic
+ * and durable. Errors: -EBUSY for the root; -EPERM for a bucket with versions. */
+void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, const char *name, vfs_done_fn *done,
+                       void *arg);
+
+/* Both take an entry of `parent`, which must be the top of a tree in the trash, or be flagged. */
+
+/* Durably flags `directory`, so that it cannot be renamed. -ENOENT: it is no longer `name`. */
+void vfs_flag_in_trash(struct vfs_node *parent, const char *name, const struct vfs_node *directory,
+                       vfs_done_fn *done, void *arg);
+/* Deletes an entry that VFS_LIST_NAMES has given a `version`, with a single put. Updates neither
+ * the times of `parent` nor any quota. -ECANCELED: the entry has changed. */
+void vfs_discard(struct vfs_node *parent, const char *name, struct toystore_op version,
+                 vfs_done_fn *done, void *arg);
+
+#endif
