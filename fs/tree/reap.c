@@ -388,11 +388,10 @@ static void reap_fill(struct reap *reap)
 
 /* ---- FLAG ---- */
 
-/* A disk that has no room for the flag has none for a rename either. */
 static void flag_on_stored(void *arg, const struct vfs_result *result)
 {
     struct item *item = arg;
-    item->state = result->error == 0 || result->error == -ENOSPC ? ITEM_READY : ITEM_SETTLED;
+    item->state = result->error == 0 ? ITEM_READY : ITEM_SETTLED;
     if (item->state == ITEM_SETTLED)
         note_result(item->reap, item->name, result);
     call_end(item->reap);

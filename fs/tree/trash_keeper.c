@@ -26,7 +26,7 @@ struct sighting {
 struct trash_keeper {
     struct store_face face;
     struct vfs *vfs; /* only during a search or a job, so that its caches go with them */
-    bool is_busy;
+    bool is_dismissed;
     uint64_t search_due_ns;
     struct trash_list list;
     struct sighting sightings[TRASH_ENTRIES_MAX];
@@ -49,7 +49,8 @@ static uint64_t now_ns(const struct trash_keeper *keeper)
 
 static bool is_ending(const struct trash_keeper *keeper)
 {
-    return keeper->face.leftovers != NULL && keeper->face.leftovers->is_hurried;
+    return keeper->is_dismissed ||
+           (keeper->face.leftovers != NULL && keeper->face.leftovers->is_hurried);
 }
 
 static void open_vfs(struct trash_keeper *keeper)
@@ -61,7 +62,6 @@ static void keeper_on_vfs_freed(void *arg)
 {
     struct trash_keeper *keeper = arg;
     keeper->vfs = NULL;
-    keeper->is_busy = false;
     keeper_wait(keeper, 0);
 }
 
@@ -121,7 +121,6 @@ static const struct trash_entry *choose_entry(struct trash_keeper *keeper)
 static void start_job(struct trash_keeper *keeper, const struct trash_entry *entry,
                       enum claim_action claim)
 {
-    keeper->is_busy = true;
     if (keeper->vfs == NULL)
         open_vfs(keeper);
     trash_job_start(&(struct trash_job_options){.vfs = keeper->vfs,
@@ -204,7 +203,9 @@ static void keeper_on_timer(void *arg)
 {
     struct trash_keeper *keeper = arg;
     const struct store_face *face = &keeper->face;
-    if (is_ending(keeper) || (face->majority != NULL && !face->majority(face->arg))) {
+    if (keeper->is_dismissed) {
+        free(keeper);
+    } else if (is_ending(keeper) || (face->majority != NULL && !face->majority(face->arg))) {
         keeper->sighting_count = 0;
         keeper_wait(keeper, TICK_MS);
     } else if (now_ns(keeper) >= keeper->search_due_ns) {
@@ -224,9 +225,9 @@ struct trash_keeper *trash_keeper_start(const struct store_face *face)
     return keeper;
 }
 
-bool trash_keeper_is_busy(const struct trash_keeper *keeper)
+void trash_keeper_dismiss(struct trash_keeper *keeper)
 {
-    return keeper->is_busy;
+    keeper->is_dismissed = true;
 }
 
 void trash_keeper_free(struct trash_keeper *keeper)

@@ -10,8 +10,8 @@
 /* Call on the face's thread. The keeper stops its work when the process is about to end, as the
  * face's `leftovers` say. */
 struct trash_keeper *trash_keeper_start(const struct store_face *face);
-/* Returns true while it works on an entry. */
-bool trash_keeper_is_busy(const struct trash_keeper *keeper);
+/* Ends a keeper whose store goes on. It leaves its work to the others, and then frees itself. */
+void trash_keeper_dismiss(struct trash_keeper *keeper);
 void trash_keeper_free(struct trash_keeper *keeper); /* after the store has stopped; accepts NULL */
 
 #endif

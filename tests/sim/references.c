@@ -26,15 +26,19 @@ static bool has_corrupt_record(const struct sim *sim, struct slice key)
     return false;
 }
 
+enum standard { DURING_FAULTS, WHEN_QUIET, WITHOUT_ORPHANS };
+
 /* A killed mount may leave a file or a directory without a name. The workloads without mounts put
  * keys and file records that never have one. */
-static void judge(struct sim *sim, const struct check_result *result, bool is_quiet)
+static void judge(struct sim *sim, const struct check_result *result, enum standard standard)
 {
+    bool is_quiet = standard != DURING_FAULTS;
     for (size_t i = 0; i < result->finding_count; i++) {
         const struct check_finding *finding = &result->findings[i];
         bool is_wrong = finding->kind == CHECK_LOST || finding->kind == CHECK_WRONG_LINKS ||
                         (is_quiet && finding->kind == CHECK_UNAVAILABLE) ||
-                        (is_quiet && finding->kind == CHECK_DEGRADED);
+                        (is_quiet && finding->kind == CHECK_DEGRADED) ||
+                        (standard == WITHOUT_ORPHANS && finding->kind >= CHECK_UNREACHABLE_FILE);
         if (is_wrong && !clients_key_is_ruined(sim, finding->key) &&
             !has_corrupt_record(sim, finding->key))
             sim_fail(sim,
@@ -86,11 +90,11 @@ void references_check_concurrently(struct sim *sim, struct concurrent_check *run
     const struct check_result *result = check_result(running->node->core, running->id);
     if (result == NULL)
         return;
-    judge(sim, result, false);
+    judge(sim, result, DURING_FAULTS);
     references_stop(running);
 }
 
-void references_check(struct sim *sim)
+static void check_to_end(struct sim *sim, enum standard standard)
 {
     struct concurrent_check running = {0};
     const struct check_result *result = NULL;
@@ -110,6 +114,16 @@ void references_check(struct sim *sim)
     if (problem.size > 0 && !must_be_incomplete)
         sim_fail(sim, "the check is not complete: %.*s", (int)problem.size,
                  (const char *)problem.data);
-    judge(sim, result, true);
+    judge(sim, result, standard);
     references_stop(&running);
+}
+
+void references_check(struct sim *sim)
+{
+    check_to_end(sim, WHEN_QUIET);
+}
+
+void references_check_reachable(struct sim *sim)
+{
+    check_to_end(sim, WITHOUT_ORPHANS);
 }

@@ -14,6 +14,8 @@ struct concurrent_check {
 bool references_miss_a_node(const struct sim *sim, const struct sim_node *node);
 /* Checks a healthy cluster. The check must be complete exactly if all storage nodes exist. */
 void references_check(struct sim *sim);
+/* Like references_check(), and also fails if a file or directory has no name. */
+void references_check_reachable(struct sim *sim);
 /* Keeps a check running among the writers and faults of a plan with mounts. It need not be
  * complete, but what it finds must be true. */
 void references_check_concurrently(struct sim *sim, struct concurrent_check *running);

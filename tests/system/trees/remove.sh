@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# toystore rm -r: what it refuses, what it spares, and its undo.
+# shellcheck source=tests/system/trees/lib.sh
+. "$(dirname "$0")/lib.sh"
+start_cluster 3 --partitions 16
+start_mount m --seed "$(host 1)" -o acl
+m=$work/m
+plant "$m/tree" || die "no tree"
+
+# ---- refusals ----
+says 1 "the root cannot be removed" rm -r /
+says 1 "the root cannot be removed" rm -r "$m"
+says 1 "No such file" rm -r missing
+says 2 "-r" rm --no-wait tree
+says 1 "rm -r" rm tree
+toystore rm -r .toystore 2>/dev/null && fail "the cluster's own directory is removed"
+[ -e "$m/tree/small" ] || die "a refused command has removed something"
+
+# ---- a final symbolic link is not followed ----
+ln -s tree "$m/pointer"
+says 0 "removed pointer" rm -r --no-snapshot pointer
+[[ ! -L $m/pointer && -e $m/tree/small ]] || die "the link is followed"
+ln -s tree "$m/pointer"
+toystore rm -r --no-snapshot "$m/pointer/" 2>/dev/null
+[ -e "$m/tree/small" ] || die "a link with a trailing slash is followed"
+
+# ---- names elsewhere stay, settings go, and the undo has the last writes ----
+ln "$m/tree/shared/medium" "$m/outside"
+sum=$(md5sum <"$m/outside")
+toystore quota tree/shared 1G >/dev/null && toystore class tree/shared --compress off >/dev/null || die "no settings"
+describe "$m/tree" | sed 's/\(medium 40960\) 2/\1 1/; /medium .*medium$/d' >"$work/before"
+said=$(toystore rm -r "$m/tree" 2>&1) || fail "rm -r exits with $?: $said"
+[ ! -e "$m/tree" ] || fail "the mount still has the tree"
+[ "$(md5sum <"$m/outside") $(stat -c %h "$m/outside")" = "$sum 1" ] || fail "the name outside the tree"
+trash_is_empty || fail "the command has left work"
+toystore --json quota | grep shared && fail "the quota stays"
+toystore --json class | grep shared && fail "the class stays"
+says 0 "removed tree after the snapshot" log
+[[ $said == *"to undo this within a day: toystore undelete "* ]] || die "no way to undo it: $said"
+eval "toystore ${said##*: toystore }" 2>"$work/undo.log" || fail "the undo exits with $?"
+diff "$work/before" <(describe "$m/tree") || fail "the tree has come back changed"
+
+echo last >"$m/tree/last"
+says 0 "to undo this" rm -r tree
+says 0 "" undelete tree
+prints last get tree/last
+
+# ---- without a snapshot ----
+says 0 '"snapshot": null' --json rm -r --no-snapshot tree/shared
+says 0 "there is no undo" rm -r --no-snapshot tree/read-only
+toystore config history off >/dev/null
+says 0 "there is no undo, because no snapshot could be kept: snapshots are off" rm -r tree
+toystore config history on >/dev/null
+
+# ---- the parent's quota is credited at once ----
+mkdir -p "$m/limited/old"
+toystore quota limited 5M >/dev/null
+head -c 4M /dev/urandom >"$m/limited/old/file"
+says 0 "removed" rm -r --no-wait limited/old
+head -c 4M /dev/urandom >"$m/limited/new" || fail "the quota still counts the tree"
+ends_clean "after --no-wait"
+
+# ---- mirrors ----
+start_node 9 --seed "$(host 9)" --partitions 16
+wait_for 60 settled 9 1 || die "node 9 does not come up"
+mkdir -p "$m/site/a" "$m/site/b"
+toystore mirror site --state "$work/state" -- toystore --node "$(host 9)" receive copies/site >"$work/mirror.log" 2>&1 ||
+    die "no mirror"
+says 1 "mirror" rm -r site
+for path in copies copies/site copies/site/a; do says 1 "mirror" --node "$(host 9)" rm -r $path; done
+says 0 "removed" rm -r site/a
+check_emptied_store
