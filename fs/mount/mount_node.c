@@ -113,7 +113,7 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
         return result;
     mount->clock_keeper = clock_keeper_start(mount->node);
     struct store_face face = backend_node(&mount->node);
-    if (config->data != NULL)
+    if (config->data != NULL || strcmp(config->store, "memory") == 0)
         mount->trash_keeper = trash_keeper_start(&face);
     mount->stop = (struct orderly_stop){.node = mount->node, .http = mount->http, .s3 = mount->s3};
     node_load_set_server(mount->node, mount->mountpoint);

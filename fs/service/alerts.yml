@@ -45,7 +45,7 @@ groups:
         annotations: {summary: "{{ $labels.job }}: the witness {{ $labels.node }} is over 85 % full; once it is full, writes stop if a data node fails"}
       # The other warnings have alerts of their own, or are about work in progress.
       - alert: ToystoreClusterWarning
-        expr: max by (job, id, node) (toystore_cluster_warning{id=~"secret_.*|backup_failing|mirror_failing|.*_unknown|upgrade_waits|witness_standby|clock_jumped|locked_bucket_moved|member_refused|member_too_old|role_changed|tolerance_reduced"}) > 0
+        expr: max by (job, id, node) (toystore_cluster_warning{id=~"secret_.*|backup_failing|mirror_failing|.*_unknown|upgrade_waits|witness_standby|clock_jumped|locked_bucket_moved|member_refused|member_too_old|removal_stuck|role_changed|tolerance_reduced"}) > 0
         for: 30m
         annotations: {summary: "{{ $labels.job }}: warning {{ $labels.id }} {{ $labels.node }}; run toystore status"}
       # Routine work is advisory, and a repair that advances may take days. What remains is stuck.

@@ -44,3 +44,5 @@ test('bench_handover', find_program('bash'), args: [files('handover'), '100', '1
      env: {'BUILD': meson.project_build_root()})
 test('bench_uncached', find_program('bash'), args: [files('uncached'), '20', '1'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})
+test('bench_trees', find_program('bash'), args: [files('trees'), '200', '1'], suite: 'system', timeout: 300,
+     env: {'BUILD': meson.project_build_root()})

@@ -499,7 +499,8 @@ static void look_on(struct mover_look *look)
     struct seen_directory *next = now_listed(look);
     if (look->listed == look->count) {
         check_notes(look->mount->sim);
-        if (look->mount->sim->movers->writers) /* files have several names there */
+        const struct movers *movers = look->mount->sim->movers;
+        if (movers->writers || (movers->workload && movers->workload->makes_hard_links))
             look->ended = true;
         else
             sum(look);

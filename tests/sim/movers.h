@@ -43,6 +43,7 @@ struct mover_workload {
     /* Blocks, after `verify`. Returns the number of files that a usage count must find, if that is
      * not the number of names in the tree. */
     unsigned (*count_files)(struct mover_mount *mount);
+    bool makes_hard_links; /* so the count is not checked */
 };
 
 /* See blocking.h. */

@@ -3,6 +3,7 @@
 
 #include "core/check/check_priv.h"
 #include "core/view/view.h"
+#include "sim/snapshots/snapshots.h"
 
 #include <stdlib.h>
 
@@ -26,6 +27,13 @@ static bool has_corrupt_record(const struct sim *sim, struct slice key)
     return false;
 }
 
+/* The snapshot workload puts keys into a directory that it never creates. */
+static bool is_orphan(const struct check_finding *finding)
+{
+    return finding->kind >= CHECK_UNREACHABLE_FILE &&
+           !slice_equal(finding->key, slice_str(SNAPSHOT_DIRECTORY));
+}
+
 enum standard { DURING_FAULTS, WHEN_QUIET, WITHOUT_ORPHANS };
 
 /* A killed mount may leave a file or a directory without a name. The workloads without mounts put
@@ -38,7 +46,7 @@ static void judge(struct sim *sim, const struct check_result *result, enum stand
         bool is_wrong = finding->kind == CHECK_LOST || finding->kind == CHECK_WRONG_LINKS ||
                         (is_quiet && finding->kind == CHECK_UNAVAILABLE) ||
                         (is_quiet && finding->kind == CHECK_DEGRADED) ||
-                        (standard == WITHOUT_ORPHANS && finding->kind >= CHECK_UNREACHABLE_FILE);
+                        (standard == WITHOUT_ORPHANS && is_orphan(finding));
         if (is_wrong && !clients_key_is_ruined(sim, finding->key) &&
             !has_corrupt_record(sim, finding->key))
             sim_fail(sim,

@@ -132,6 +132,7 @@ static void liveness_phase(struct sim *sim)
         sim_wait_for(sim, check_replicas, 120 * SECOND, "when all is swept");
     }
     if (sim->movers != NULL) {
+        movers_unseen(sim); /* a workload may take long to verify its end */
         sim_wait_for(sim, movers_unseen, 120 * SECOND, "when all is quiet");
         sim_wait_for(sim, movers_mounted, 120 * SECOND, "when all was seen");
         sim_wait_for(sim, check_replicas, 120 * SECOND, "when all was seen");

@@ -74,6 +74,7 @@ unit_tests = {
   'version': [rules_lib],
   'xattr': [fs_lib, wire_lib],
   'store': [store_lib],
+  'scratch_map': [io_lib],
   'sorter': [io_lib],
   'block_cache': [base_lib],
   'stream': [io_lib],

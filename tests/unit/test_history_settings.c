@@ -173,6 +173,26 @@ static void a_hold_lasts_only_while_it_is_renewed(void **state)
     assert_null(history_find_at(&settings, held_us));
 }
 
+static void an_undo_is_held_for_a_day_and_leaves_space_for_others(void **state)
+{
+    unsigned undos = 0;
+    (void)state;
+    pass_minutes(2);
+    uint64_t first_us = settings.snapshots[1].at_us;
+    for (; history_has_room_for_undo(&settings); undos++) {
+        uint64_t at_us = settings.snapshots[settings.snapshot_count - 1].at_us;
+        assert_int_equal(history_hold_for_undo(&settings, at_us, slice_str("tree")), HISTORY_DONE);
+        pass_minutes(1);
+    }
+    assert_int_equal(undos, 32);
+    assert_int_equal(take("named"), HISTORY_DONE);
+    pass_minutes(24 * 60 - undos);
+    assert_true(history_is_undo_of(&settings, first_us, slice_str("tree")));
+    assert_false(history_is_undo_of(&settings, first_us, slice_str("other")));
+    pass_minutes(1);
+    assert_null(history_find_at(&settings, first_us));
+}
+
 static void early_expiry_takes_held_snapshots_last_and_named_ones_never(void **state)
 {
     (void)state;
@@ -294,6 +314,7 @@ int main(void)
         TEST(the_default_schedule_lists_what_protocol_4_listed),
         TEST(names_and_holds_are_refused_before_a_key_overflows),
         TEST(a_hold_lasts_only_while_it_is_renewed),
+        TEST(an_undo_is_held_for_a_day_and_leaves_space_for_others),
         TEST(early_expiry_takes_held_snapshots_last_and_named_ones_never),
         TEST(a_cluster_that_is_off_at_midnight_has_daily_snapshots),
         TEST(logical_time_survives_wrong_clocks),

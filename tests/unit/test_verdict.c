@@ -1,6 +1,7 @@
 /* The verdict for evidence that real processes of this release cannot produce in a short test:
  * older members, missing records, and ages of days. */
 #include "rules/history_settings.h"
+#include "tree/trash_list.h"
 #include "vfs/mirror_name.h"
 #include "verdict/fields.h"
 #include "verdict/job_failures.h"
@@ -175,6 +176,35 @@ static void unknown_records_are_read_again(void **state)
     warning_ended("buckets_unknown");
     warning_ended("jobs_unknown");
     warning_ended("clock_unknown");
+}
+
+static void set_trash(enum trash_kind kind, uint64_t progress_s)
+{
+    static struct trash_list list = {.count = 1};
+    list.entries[0] = (struct trash_entry){.id = 1,
+                                           .kind = kind,
+                                           .progress_s = progress_s,
+                                           .path = slice_str("builds"),
+                                           .failure = slice_str("a/b: no quorum")};
+    records.items[RECORD_TRASH].state = RECORD_FOUND;
+    records.items[RECORD_TRASH].value.size = 0;
+    trash_list_encode(&list, &records.items[RECORD_TRASH].value);
+}
+
+static void a_removal_without_progress_is_a_warning(void **state)
+{
+    (void)state;
+    set_trash(TRASH_TREE, NOW_S - HOUR_S - 1);
+    warning_raised("removal_stuck");
+    assert_non_null(strstr(field_text(find_warning("removal_stuck"), "line"), "a/b: no quorum"));
+    set_trash(TRASH_TREE, NOW_S - HOUR_S + 1);
+    warning_ended("removal_stuck");
+    assert_int_equal(json_array_size(json_object_get(verdict.json, "trash")), 1);
+    set_trash(TRASH_COPY, NOW_S - DAY_S);
+    warning_ended("removal_stuck");
+    records.items[RECORD_TRASH].state = RECORD_UNKNOWN;
+    warning_ended("removal_stuck");
+    assert_true(json_is_null(json_object_get(verdict.json, "trash")));
 }
 
 static void only_the_older_members_are_to_be_restarted(void **state)
@@ -685,6 +715,7 @@ int main(void)
         TEST(missing_evidence_is_never_well),
         TEST(a_bad_survey_is_never_well),
         TEST(unknown_records_are_read_again),
+        TEST(a_removal_without_progress_is_a_warning),
         TEST(only_the_older_members_are_to_be_restarted),
         TEST(work_is_routine_only_if_all_nodes_have_measured_it),
         TEST(a_rebalance_with_an_older_node_has_no_figures),

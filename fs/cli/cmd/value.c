@@ -238,5 +238,8 @@ int run_rm(struct cli *cli)
     struct command command = command_begin(cli, VFS_FOLLOW_PARENTS);
     vfs_remove(command.vfs, command.path, VFS_REMOVE, NULL, command_on_result, &command);
     command_wait(&command);
-    return command_end(&command, true);
+    int status = command_end(&command, true);
+    if (!command.disconnected && command.result.error == -ENOTEMPTY)
+        client_say("to remove a directory with everything in it, use rm -r");
+    return status;
 }

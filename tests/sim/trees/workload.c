@@ -298,7 +298,8 @@ void trees_workload_new(struct sim *sim)
                                                    .run = update_keepers,
                                                    .busy = trees_busy,
                                                    .verify = trees_verify,
-                                                   .free = free};
+                                                   .free = free,
+                                                   .makes_hard_links = true};
     sim->movers->workload = &workload;
     sim->movers->state = base_alloc(sizeof(struct trees));
     sim->movers->is_strict = true;

@@ -55,9 +55,12 @@ prints secret cat "$a/link" || fail "the clone is not independent"
 is_tidy || fail "after the clone"
 
 # ---- deletion, of the claim first and of the volume first ----
+echo last >"$a/last"
 release a
 provision || fail "the deletion fails"
 wait_for 30 is_tidy || fail "after deleting a claim"
+ts 1 undelete "volumes/${a##*/}" 2>/dev/null && prints last cat "$a/last" || fail "undelete lacks the last write"
+ts 1 rm -r --no-snapshot "volumes/${a##*/}" 2>/dev/null
 api DELETE "$volumes/${b##*/}" >/dev/null
 provision
 prints changed cat "$b/link" || fail "a bound volume has lost its data"

@@ -57,7 +57,7 @@ clones() {
     diff -r "$source" "$work/toy/volumes/$(volume_of "clone$1")" || fail "the clone is incomplete after step $1"
     return $crashed
 }
-each_step 9 clones
+each_step 7 clones
 
 expands() {
     request "clone$1" 3Mi

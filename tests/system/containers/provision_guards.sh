@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# What the provisioner must not do: work without the mount, delete a foreign or retained volume, lose ACLs, or let
-# one bad claim stop the others.
+# What the provisioner must not do: work without the mount, delete a foreign or retained volume, clone without a
+# snapshot, or let one bad or slow claim stop the others.
 needs="etcd kube-apiserver kube-controller-manager kubectl"
 # shellcheck source=tests/system/containers/lib.sh
 . "$(dirname "$0")/lib.sh"
@@ -63,19 +63,44 @@ timeout 60 "${provisioner[@]}" "$work/toy" 2>"$work/out"
 [ "$before" = "$(find "$work/toy" && api GET $volumes | jq .items)" ] || fail "something has changed without the mount"
 rm -r "$root" "$work/toy/.toystore"
 
-# ---- a mount without ACLs cannot clone; a wrong secret deletes nothing ----
+# ---- a wrong secret deletes nothing; a clone needs snapshots ----
 mount_store
 (umask 077 && toystore secret >"$work/wrong")
 "${provisioner[@]}" --secret-file "$work/wrong" --once "$work/toy" 2>>"$work/provision.log" && fail "a wrong secret works"
 [ -d "$root/$doomed" ] || fail "a directory is deleted, although its quota could not be"
 claim copy 2Mi "$(clone_of source)"
+ts 1 config history off >/dev/null
 provision
-has_event copy 'with -o acl' >/dev/null && [ ! -e "$root/$(volume_of copy)" ] || fail "a clone without ACLs"
-unmount_store
-mount_store -o acl
+has_event copy 'a clone needs snapshots' >/dev/null && [ ! -e "$root/$(volume_of copy)" ] || fail "a clone without a snapshot"
+ts 1 config history on >/dev/null 2>&1
 provision || fail "the pass fails"
 await_bound copy
 wait_for 30 is_tidy || fail "after the mount has returned"
+
+# ---- a slow clone delays no other claim, and goes if its claim does ----
+mkdir "$work/slow"
+cat >"$work/slow/toystore" <<END
+#!/bin/bash
+[[ "\$*" != *" cp -r "* ]] || { echo \$\$ >>$work/clones; until [ -e $work/go ]; do sleep 0.1; done; }
+exec $(command -v toystore) "\$@"
+END
+chmod +x "$work/slow/toystore"
+has_clones() { [ "$(wc -l <"$work/clones")" = "$1" ]; }
+claim slow 2Mi "$(clone_of source)"
+claim unwanted 2Mi "$(clone_of source)"
+PATH=$work/slow:$PATH "${provisioner[@]}" "$work/toy" 2>>"$work/provision.log" &
+pid_of[provisioner]=$!
+wait_for 60 has_clones 2 || die "the clones do not start"
+api DELETE "$claims/unwanted" >/dev/null
+claim quick 1Mi
+await_bound quick
+wait_for 60 is_gone "$claims/unwanted" || fail "a claim cannot be deleted during its clone"
+: >"$work/go"
+await_bound slow
+wait_for 60 grep -q 'removed the abandoned directory .*clone' "$work/provision.log" || fail "the unwanted clone stays"
+has_clones 2 || fail "a clone was started twice"
+stop_node provisioner
+wait_for 30 is_tidy || fail "after the slow clones"
 
 # ---- volumes that are not ours to delete ----
 # foreign NAME PATH PROVISIONER: a volume with the policy Delete, whose claim is gone.

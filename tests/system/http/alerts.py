@@ -32,8 +32,8 @@ WARNING_ALERTS = {
     "ClusterWarning": ["backup_failing", "client_unknown", "clock_jumped", "clock_unknown", "jobs_unknown",
                        "buckets_unknown", "locked_bucket_moved",
                        "losses_unknown", "member_refused", "member_too_old", "member_unknown", "mirror_failing",
-                       "role_changed", "secret_absent", "secret_missing", "secret_order", "secret_unknown",
-                       "tolerance_reduced", "upgrade_waits", "witness_standby"],
+                       "removal_stuck", "role_changed", "secret_absent", "secret_missing", "secret_order",
+                       "secret_unknown", "tolerance_reduced", "upgrade_waits", "witness_standby"],
 }
 ALERTS_ON_OTHER_METRICS = {"backup_overdue": "BackupOld", "hints_pending": "WritesMissed",
                            "member_absent": "MemberAbsent", "mirror_overdue": "MirrorOld"}

@@ -7,18 +7,18 @@ mount -t tmpfs -o size=128m tmpfs "$work/d1" || die "no tmpfs"
 start_cluster 1 --partitions 16
 grow small 2 100 20000
 grow large 2 20 1000000
-used_mebibytes() { du -sm "$work/d1" --exclude filler | awk '{ print $1 }'; }
-before=$(used_mebibytes)
-head -c 1G /dev/zero >"$work/d1/filler" 2>/dev/null
-is_full() { ! head -c 20000 /dev/urandom | toystore put probe 2>/dev/null; }
-wait_for 60 is_full || die "the disk is not full"
+toystore snapshot keeps-the-disk-full >/dev/null || die "no snapshot"
+python3 "$trees_tests/archive.py" 10 1000 20000 2>/dev/null | toystore restore - filler >"$work/fill.log" 2>&1 &&
+    die "the disk does not fill up"
 
 toystore cp -r small copy 2>"$work/cp.log" && fail "a copy fits"
 grep -qi 'space\|full' "$work/cp.log" || fail "the cause is not named"
 toystore ls | grep 'copy\|clone' && fail "the copy has left something"
-says 0 "removed small" rm -r small
-says 0 "removed large" rm -r --no-snapshot large
-has_shrunk() { (($(used_mebibytes) < before - 30)); }
-toystore config history off >/dev/null || fail "the snapshots cannot be deleted"
-wait_for 120 has_shrunk || fail "the space does not come back"
+toystore rm -r small 2>"$work/rm.log" || fail "rm -r exits with $?"
+grep -q 'removed small; \(to undo\|there is no undo, because\)' "$work/rm.log" || fail "rm -r says nothing of an undo"
+says 0 "removed large" rm -r --no-wait large
+says 0 "removed filler" rm -r filler
+toystore snapshot --release keeps-the-disk-full || fail "the snapshot is not released"
+has_room() { head -c 50M /dev/urandom | toystore put new; }
+wait_for 60 has_room || die "the space does not come back"
 ends_clean "in the end"
