@@ -8,6 +8,7 @@
 
 #include "base/sorter.h"
 #include "client/version_walk.h"
+#include "client/walk.h"
 #include "fs/core/store/keys.h"
 #include "io/temporary_file.h"
 #include "vfs/vfs_annex.h"
@@ -90,22 +91,12 @@ static struct slice with_nul(const char *text)
     return slice_of(text, strlen(text) + 1);
 }
 
-/* Adds the files of one page to checker->names, and its directories to `places`. */
-static void take_page(struct versions_checker *checker, const char *place, const struct reply *page,
-                      struct buf *places)
+/* Adds a data file to checker->names, with its place: its directory in the annex, and a slash. */
+static void add_data_name(struct versions_checker *checker, const struct walk_step *step)
 {
     uint8_t type = NAME_EXISTS;
-    for (size_t i = 0; i < page->count; i++) {
-        const char *name = page->entries[i].name;
-        if (!S_ISDIR(page->entries[i].attr.st_mode)) {
-            SORTER_ADD(&checker->names, slice_str(name), BYTES_OF(type), with_nul(place));
-            continue;
-        }
-        size_t size = strlen(place) + strlen(name) + sizeof "/";
-        char *text = base_alloc(size);
-        snprintf(text, size, "%s%s/", place, name);
-        buf_append(places, (const void *)&text, sizeof text);
-    }
+    struct slice place = slice_of(step->path, strlen(step->path) - strlen(step->entry->name));
+    SORTER_ADD(&checker->names, slice_str(step->entry->name), BYTES_OF(type), place, with_nul(""));
 }
 
 static int find_annex(const struct version_walk *walk, struct reply *ret)
@@ -121,27 +112,18 @@ static void read_data_names(struct version_walk *walk)
 {
     struct versions_checker *checker = walk->arg;
     struct reply annex = {0};
-    struct buf places = {0}; /* pointers */
-    char *place = NULL;
-    if (find_annex(walk, &annex) == 0)
-        buf_append(&places, (const void *)&(char *){base_string(slice_str(""))}, sizeof place);
-    for (uint64_t after = 0; after != 0 || places.size > 0;) {
-        struct reply page = {0};
-        if (after == 0) {
-            free(place);
-            places.size -= sizeof(const char *);
-            memcpy((void *)&place, places.blob->data + places.size, sizeof(const char *));
-        }
-        vfs_list(walk->io->vfs, (struct vfs_path){.at = annex.node, .text = place}, after,
-                 VFS_LIST_NAMES, reply_store, &page);
-        if (store_io_wait(walk->io, &page) < 0)
-            note_problem(checker, walk->bucket_name, &page);
-        take_page(checker, place, &page, &places);
-        after = page.next;
-        reply_clear(&page);
+    struct walk names;
+    const struct walk_step *step;
+    if (find_annex(walk, &annex) == 0) {
+        walk_begin(&names, walk->io, (struct vfs_path){.at = annex.node},
+                   (struct walk_options){.detail = VFS_LIST_NAMES});
+        while ((step = walk_next(&names)) != NULL)
+            if (step->failure != NULL)
+                note_problem(checker, walk->bucket_name, step->failure);
+            else if (step->event == WALK_FILE)
+                add_data_name(checker, step);
+        walk_end(&names);
     }
-    free(place);
-    buf_free(&places);
     reply_clear(&annex);
 }
 

@@ -8,6 +8,7 @@
 
 #include "client/cluster_version.h"
 #include "client/version_walk.h"
+#include "client/walk.h"
 #include "cli/cmd/du_sums.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
@@ -79,7 +80,7 @@ static void measure_chunk(void *arg, struct slice key)
         meter->failure = TOYSTORE_INVALID;
 }
 
-/* ---- the tree, depth first and a page at a time ---- */
+/* ---- the tree ---- */
 
 static void note_failure(struct meter *meter, const char *path, const char *why)
 {
@@ -123,55 +124,31 @@ static void measure_file(struct meter *meter, struct vfs_path at, const char *pa
     reply_clear(&opened);
 }
 
-static void measure_directory(struct meter *meter, struct vfs_node *directory, const char *path);
-
-static void measure_entry(struct meter *meter, struct vfs_node *directory, const char *above,
-                          const struct vfs_entry *listed)
+static void measure_step(struct meter *meter, const struct walk_step *step)
 {
-    struct vfs_path at = {.at = directory, .text = listed->name};
-    char *path = path_join(above, listed->name);
-    struct reply reread = {.attr = listed->attr};
-    int error = 0;
-    /* An entry that could not be read is read again, which also yields the cause in words. */
-    bool rereads = listed->error < 0 || (S_ISDIR(listed->attr.st_mode) && listed->node == NULL);
-    if (rereads) {
-        vfs_stat(meter->io.vfs, at, reply_store, &reread);
-        error = store_io_wait(&meter->io, &reread);
-    }
-    bool is_directory = error == 0 && S_ISDIR(reread.attr.st_mode);
-    if (above[0] == '\0')
-        meter->line = slice_str(is_directory ? listed->name : "");
-    if (above[0] == '\0' && is_directory)
+    const struct reply *failure = step->failure;
+    if (step->depth == 1 && step->event != WALK_LEAVE)
+        meter->line = slice_str(step->event == WALK_ENTER ? step->entry->name : "");
+    if (step->depth == 1 && step->event == WALK_ENTER)
         du_sums_add_line(&meter->sums, meter->line);
-    if (error < 0 && error != -ENOENT)
-        note_failure(meter, path, reread.why);
-    else if (is_directory)
-        measure_directory(meter, rereads ? reread.node : listed->node, path);
-    else if (error == 0 && S_ISREG(reread.attr.st_mode))
-        measure_file(meter, at, path, &reread.attr);
-    reply_clear(&reread);
-    free(path);
+    if (failure != NULL && failure->error != -ENOENT) /* a removed directory is empty */
+        note_failure(meter, step->path, failure->why);
+    if (failure != NULL && step->depth == 0 && reply_is_outage(failure))
+        store_io_give_up(&meter->io); /* nothing at all can be read */
+    if (step->event == WALK_FILE && S_ISREG(step->entry->attr.st_mode))
+        measure_file(meter, walk_path_of(step), step->path, &step->entry->attr);
 }
 
-static void measure_directory(struct meter *meter, struct vfs_node *directory, const char *path)
+static void measure_files(struct meter *meter, struct vfs_node *top)
 {
-    uint64_t after = 0;
-    do {
-        struct reply page = {0};
-        vfs_list(meter->io.vfs, (struct vfs_path){.at = directory}, after, VFS_LIST_STAT,
-                 reply_store, &page);
-        int error = store_io_wait(&meter->io, &page);
-        if (error == 0)
-            store_io_note_progress(&meter->io);
-        else if (error != -ENOENT) /* a directory that has been removed is empty */
-            note_failure(meter, path, page.why);
-        if (path[0] == '\0' && page.status != TOYSTORE_IO && (error == -EIO || error == -ETIMEDOUT))
-            store_io_give_up(&meter->io); /* nothing at all can be read */
-        for (size_t i = 0; i < page.count && !has_stopped(meter); i++)
-            measure_entry(meter, directory, path, &page.entries[i]);
-        after = page.next;
-        reply_clear(&page);
-    } while (after != 0 && !has_stopped(meter));
+    struct walk walk;
+    const struct walk_step *step;
+    walk_begin(&walk, &meter->io, (struct vfs_path){.at = top},
+               (struct walk_options){.detail = VFS_LIST_STAT});
+    while (!has_stopped(meter) && (step = walk_next(&walk)) != NULL)
+        measure_step(meter, step);
+    walk_end(&walk);
+    meter->line = slice_str("");
 }
 
 /* ---- object versions ---- */
@@ -267,7 +244,7 @@ static int measure_tree(struct meter *meter, const struct cli *cli, struct vfs_n
     struct du_sums *sums = &meter->sums;
     char problem[300];
     du_sums_init(sums);
-    measure_directory(meter, top, "");
+    measure_files(meter, top);
     if (!has_stopped(meter))
         measure_all_versions(meter, top);
     du_sums_finish(sums);
