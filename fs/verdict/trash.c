@@ -22,8 +22,9 @@ static void warn_of(struct judgement *judgement, const struct trash_entry *entry
 
 static json_t *describe(const struct trash_entry *entry, const char *path, const char *name)
 {
-    return json_pack("{s:o, s:I, s:o}", "path", *path != '\0' ? string_of_bytes(path) : json_null(),
-                     "freed", (json_int_t)entry->removed, "text",
+    return json_pack("{s:o, s:I, s:o}", "path",
+                     *path != '\0' ? string_of_bytes(path) : null_value(), "freed",
+                     (json_int_t)entry->removed, "text",
                      json_sprintf("freeing %s: %" PRIu64 " names so far", name, entry->removed));
 }
 
@@ -35,7 +36,7 @@ void judge_trash(struct judgement *judgement)
     bool is_known =
         stored->state == RECORD_ABSENT ||
         (stored->state == RECORD_FOUND && trash_list_decode(buf_slice(&stored->value), list));
-    json_t *trees = is_known ? json_array() : json_null();
+    json_t *trees = is_known ? json_array() : null_value();
     for (size_t i = 0; is_known && i < list->count; i++) {
         const struct trash_entry *entry = &list->entries[i];
         if (entry->kind != TRASH_TREE)

@@ -4,7 +4,6 @@
 #include "tree/paths.h"
 #include "tree/trash_job.h"
 #include "vfs/vfs_install.h"
-#include "vfs/vfs_sync.h"
 #include "vfs/vfs_trash.h"
 #include "wire/messages.h"
 
@@ -150,8 +149,9 @@ static void removal_detach(struct tree_worker *worker)
 void tree_remove(struct tree_worker *worker)
 {
     trees_of(worker->sim)->doomed = worker->tree;
+    tree_start_rescues(worker->sim);
     tree_set_path(worker);
-    tree_worker_pause(worker, movers_between(worker->sim, 0, 600 * MS), removal_detach);
+    tree_worker_pause(worker, movers_between(worker->sim, 0, 100 * MS), removal_detach);
 }
 
 /* ---- programs inside a tree ---- */
@@ -159,53 +159,108 @@ void tree_remove(struct tree_worker *worker)
 static void rescue_on_done(void *arg, const struct vfs_result *result)
 {
     struct tree_worker *worker = arg;
+    bool is_too_late =
+        result->error == -ENOENT || result->error == -ESTALE || result->error == -EAGAIN;
     say(worker, "rescued", result->error);
-    if (result->error == 0)
+    if (result->error == 0) {
         record_of(worker)->rescues[worker->rescue] = CHANGE_DONE;
-    else if (result->status != TOYSTORE_OK || result->error == -ETIMEDOUT)
+    } else if (!is_too_late) {
+        movers_check_failure(worker->sim, worker->path, result->error);
         trees_of(worker->sim)->may_have_orphans = true;
+    }
     tree_worker_end(worker);
 }
 
-static void rescue_act(struct tree_worker *worker)
+/* The program acts at some time during the removal, which takes some dozen round trips. */
+static void rescue_pause(struct tree_worker *worker, tree_step_fn *act)
 {
-    const struct rescue *rescue = &rescues[worker->rescue];
-    struct vfs_path from = {.at = worker->node, .text = rescue->name}, to = {.text = worker->path};
-    if (rescue->way == RESCUE_MOVE)
-        vfs_rename_exclusive(worker->vfs, from, to, rescue_on_done, worker);
-    else if (rescue->way == RESCUE_LINK)
-        vfs_link(worker->vfs, from, to, VFS_EXCLUSIVE, rescue_on_done, worker);
-    else
-        vfs_put(worker->vfs, from, VFS_EXCLUSIVE, NULL, slice_str("new"), rescue_on_done, worker);
+    uint64_t longest_us = 100 * MS + 60 * worker->sim->plan.delay_high_us;
+    tree_worker_pause(worker, movers_between(worker->sim, 0, longest_us), act);
 }
 
-/* It acts at some time during the removal, which takes some dozen round trips. */
+static void link_or_create(struct tree_worker *worker)
+{
+    const struct rescue *rescue = &rescues[worker->rescue];
+    struct vfs_path inside = {.at = worker->node, .text = rescue->name};
+    if (rescue->way == RESCUE_LINK)
+        vfs_link(worker->vfs, inside, (struct vfs_path){.text = worker->path}, VFS_EXCLUSIVE,
+                 rescue_on_done, worker);
+    else
+        vfs_put(worker->vfs, inside, VFS_EXCLUSIVE, NULL, slice_str("new"), rescue_on_done, worker);
+}
+
 static void rescue_on_entered(void *arg, const struct vfs_result *result)
 {
     struct tree_worker *worker = arg;
-    uint64_t longest_us = 300 * MS + 60 * worker->sim->plan.delay_high_us;
     if (result->error < 0) {
         tree_worker_end(worker);
         return;
     }
     worker->node = vfs_node_ref(result->node);
-    tree_worker_pause(worker, movers_between(worker->sim, 0, longest_us), rescue_act);
+    rescue_pause(worker, link_or_create);
 }
 
-void tree_rescue(struct tree_worker *worker)
+/* A move goes through the node's mount, after the kernel's lookups. They find these in turn. */
+enum { MOVE_TARGET, MOVE_TREE, MOVE_DIRECTORY, MOVE_ENTRY };
+
+static void move_on_renamed(void *arg, const struct fs_answer *answer)
 {
-    char directory[TREE_PATH_SIZE];
-    worker->tree = trees_of(worker->sim)->doomed;
-    worker->rescue = (unsigned)movers_between(worker->sim, 0, RESCUES - 1);
-    if (record_of(worker)->rescues[worker->rescue] != CHANGE_NONE) {
+    rescue_on_done(arg, &(struct vfs_result){.error = answer->error});
+}
+
+static void move_on_found(void *arg, const struct fs_answer *answer);
+
+static void move_go_on(struct tree_worker *worker)
+{
+    static const struct fs_caller root = {.pid = 6};
+    const struct rescue *rescue = &rescues[worker->rescue];
+    const uint64_t *nodes = worker->nodes;
+    struct fs *fs = worker->mount->fs;
+    char tree[TREE_PATH_SIZE];
+    snprintf(tree, sizeof tree, "t%u", worker->tree);
+    const char *const names[] = {RESCUED, tree, rescue->directory, rescue->name};
+    if (worker->part > MOVE_ENTRY)
+        fs_rename(fs, nodes[MOVE_DIRECTORY], rescue->name, nodes[MOVE_TARGET],
+                  strchr(worker->path, '/') + 1, 0, move_on_renamed, worker);
+    else
+        fs_lookup(fs, worker->part <= MOVE_TREE ? FS_ROOT : nodes[worker->part - 1],
+                  names[worker->part], root, move_on_found, worker);
+}
+
+static void move_on_found(void *arg, const struct fs_answer *answer)
+{
+    struct tree_worker *worker = arg;
+    if (answer->error < 0) {
         tree_worker_end(worker);
         return;
     }
-    record_of(worker)->rescues[worker->rescue] = CHANGE_BEGUN;
+    worker->nodes[worker->part++] = answer->node;
+    if (worker->part == MOVE_ENTRY)
+        rescue_pause(worker, move_go_on);
+    else
+        move_go_on(worker);
+}
+
+/* A rename is not durable, so there is none if the plan cuts the power of all nodes. */
+void tree_rescue(struct tree_worker *worker)
+{
+    char directory[TREE_PATH_SIZE];
+    unsigned number = (unsigned)movers_between(worker->sim, 0, RESCUES - 1);
+    bool moves = rescues[number].way == RESCUE_MOVE;
+    worker->tree = trees_of(worker->sim)->doomed;
+    if (record_of(worker)->rescues[number] != CHANGE_NONE ||
+        (moves && worker->sim->plan.total_loss)) {
+        tree_worker_end(worker);
+        return;
+    }
+    worker->rescue = number;
+    record_of(worker)->rescues[number] = CHANGE_BEGUN;
     tree_set_path(worker);
-    snprintf(directory, sizeof directory, "t%u/%s", worker->tree,
-             rescues[worker->rescue].directory);
-    vfs_stat(worker->vfs, (struct vfs_path){.text = directory}, rescue_on_entered, worker);
+    snprintf(directory, sizeof directory, "t%u/%s", worker->tree, rescues[number].directory);
+    if (moves)
+        move_go_on(worker);
+    else
+        vfs_stat(worker->vfs, (struct vfs_path){.text = directory}, rescue_on_entered, worker);
 }
 
 /* ---- snapshots ---- */

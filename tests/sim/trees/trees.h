@@ -15,7 +15,7 @@
 #define TREE_SOURCE "source"
 #define RESCUED     "rescued" /* the directory of the rescued parts */
 
-enum { TREE_WORKERS = 7, TREES_MAX = 40, RESCUES = 7, PART_SIZE_MAX = 40000, TREE_PATH_SIZE = 40 };
+enum { TREE_WORKERS = 8, TREES_MAX = 24, RESCUES = 7, PART_SIZE_MAX = 40000, TREE_PATH_SIZE = 40 };
 
 /* An entry that every tree has. A parent precedes its entries. */
 struct tree_part {
@@ -55,6 +55,7 @@ struct tree_worker {
     uint64_t trash_id;
     struct vfs_node *node;
     struct vfs_file *file;
+    uint64_t nodes[4]; /* in the mount, of a move */
 
     /* Of a copy. */
     struct scratch scratch;
@@ -86,6 +87,7 @@ static inline struct trees *trees_of(const struct sim *sim)
 
 /* ---- workload.c ---- */
 void tree_worker_end(struct tree_worker *worker);
+void tree_start_rescues(struct sim *sim); /* in the doomed tree, by all idle programs */
 void tree_worker_pause(struct tree_worker *worker, uint64_t us, tree_step_fn *next);
 
 /* ---- jobs.c: each runs one job, and then calls tree_worker_end() ---- */

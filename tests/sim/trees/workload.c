@@ -9,7 +9,9 @@
 
 #include <stdlib.h>
 
-enum { FIRST_TREES = 4, WAITING_TREES = 3 };
+enum { FIRST_TREES = 3, WAITING_TREES = 2 };
+/* The job of each worker. */
+enum { COPIER, REMOVER, SNAPSHOT_TAKER, INSPECTOR, FIRST_PROGRAM };
 
 /* ---- workers ---- */
 
@@ -113,11 +115,11 @@ static unsigned count_waiting(const struct trees *trees, unsigned *ret_first)
 static tree_step_fn *choose_job(const struct trees *trees, uint64_t index, unsigned *ret_tree)
 {
     unsigned waiting = count_waiting(trees, ret_tree);
-    if (index == 0)
+    if (index == COPIER)
         return trees->count < TREES_MAX && waiting < WAITING_TREES ? tree_copy : NULL;
-    if (index == 1)
+    if (index == REMOVER)
         return waiting > 0 ? tree_remove : NULL;
-    return index == 2 ? tree_take_snapshot : index == 3 ? tree_inspect : tree_rescue;
+    return index == SNAPSHOT_TAKER ? tree_take_snapshot : tree_inspect;
 }
 
 static void worker_on_turn(struct sim *sim, struct sim_event *event)
@@ -128,7 +130,7 @@ static void worker_on_turn(struct sim *sim, struct sim_event *event)
     tree_step_fn *job = choose_job(trees, event->a, &tree);
     if (sim->movers->stopped)
         return;
-    worker_at(worker, movers_between(sim, 0, job == tree_take_snapshot ? 3 * SECOND : 300 * MS),
+    worker_at(worker, movers_between(sim, 0, job == tree_inspect ? SECOND : 3 * SECOND),
               worker_on_turn);
     struct mover_mount *mount = job && !worker->mount ? movers_use_any_mount(sim) : NULL;
     if (mount == NULL)
@@ -138,11 +140,23 @@ static void worker_on_turn(struct sim *sim, struct sim_event *event)
         mount->users--;
         return;
     }
-    worker_begin(worker, mount, job == tree_rescue, at_us);
+    worker_begin(worker, mount, false, at_us);
     unsigned oldest = trees->doomed > 0 ? trees->doomed - 1 : 0;
     worker->tree =
         job == tree_inspect ? (unsigned)movers_between(sim, oldest, trees->count - 1) : tree;
     job(worker);
+}
+
+void tree_start_rescues(struct sim *sim)
+{
+    for (unsigned i = FIRST_PROGRAM; i < TREE_WORKERS; i++) {
+        struct tree_worker *worker = &trees_of(sim)->workers[i];
+        struct mover_mount *mount = worker->mount == NULL ? movers_use_any_mount(sim) : NULL;
+        if (mount != NULL) {
+            worker_begin(worker, mount, true, 0);
+            tree_rescue(worker);
+        }
+    }
 }
 
 /* A keeper lasts as long as its mount. */
@@ -176,7 +190,7 @@ static const char *trees_busy(struct sim *sim)
 
 static void trees_start(struct sim *sim)
 {
-    for (unsigned i = 0; i < TREE_WORKERS; i++) {
+    for (unsigned i = 0; i < FIRST_PROGRAM; i++) {
         trees_of(sim)->workers[i].sim = sim;
         worker_at(&trees_of(sim)->workers[i], 0, worker_on_turn);
     }
