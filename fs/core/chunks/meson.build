@@ -20,6 +20,8 @@ fs_names += [
   'core/chunks/page_tree.c',
   'core/chunks/page_walk.c',
   'core/chunks/reclaim.c',
+  'core/chunks/reclaim_backlog.c',
+  'core/chunks/reclaim_requests.c',
   'core/chunks/reclaim_throttle.c',
   'core/chunks/record_load.c',
   'core/chunks/record_pieces.c',

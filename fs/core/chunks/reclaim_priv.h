@@ -1,0 +1,105 @@
+/* reclaim_priv: the state that the files of reclamation share. reclaim.c has the rules. */
+#ifndef TOYSTORE_FS_CHUNKS_RECLAIM_PRIV_H
+#define TOYSTORE_FS_CHUNKS_RECLAIM_PRIV_H
+
+#include "fs/core/chunks/extent_map.h"
+#include "fs/core/chunks/reclaim.h"
+#include "fs/core/chunks/reclaim_throttle.h"
+#include "fs/core/chunks/segments.h"
+
+#include "base/heap.h"
+
+enum {
+    RECLAIM_DELAY_MS = 5000,
+    RECLAIM_JOIN_MS = 1000, /* what versions of a file leave in this time goes together */
+    RECLAIM_STEP_MS = 1000,
+    RECLAIM_OPEN_MAX = 16,   /* reads and deletes in flight */
+    RECLAIM_SYNCS_MAX = 16,  /* SYNCs in flight */
+    RECLAIM_BATCH_MAX = 64,  /* file records in one SYNC, which reads deleted ones in sequence */
+    RECLAIM_KEYS_MAX = 2000, /* of one SYNC, and those of a page: a frame holds no more */
+    RECLAIM_TRIES = 12,      /* of one version's: then it is left, after some ten minutes */
+    RECLAIM_PAUSE_MAX_MS = 60000,
+    RECLAIM_BEHIND_OVERDUE = 1024,   /* overdue remains at which calls are delayed */
+    RECLAIM_BEHIND_PIECES = 1 << 18, /* or pieces of all remains */
+    RECLAIM_OVERDUE_MAX = 16384
+};
+
+/* The index of a file system's remains. It exists while there are any. */
+struct backlog {
+    struct heap waiting; /* remains, by the time at which they are examined next */
+    struct list to_sync; /* due remains that need a SYNC */
+    struct list ready;   /* due remains that need a read or a delete */
+    struct list unnamed; /* remains for which reclaim_unnamed_wait() waits */
+    struct map files;    /* file record key -> struct list of its remains, oldest first */
+    size_t overdue;      /* remains */
+    unsigned syncs;      /* in flight */
+    struct reclaim_throttle throttle;
+};
+
+/* A chunk or page to be deleted. */
+struct piece {
+    struct list link;
+    struct remains *remains;
+    struct toystore_op op;
+    bool page;
+};
+
+/* What a version of a file record leaves behind, or some that followed each other. */
+struct remains {
+    struct list link; /* in fs->chunks->garbage */
+    struct fs *fs;
+    struct backlog *backlog;
+    struct heap_node waiting;
+    struct list queued;       /* in `to_sync` or `ready`; never while it is in the heap */
+    struct list of_file;      /* in `files`, unless it is unnamed */
+    struct list unnamed_link; /* in `unnamed` */
+    struct toystore_op file;
+    uint64_t begun_ns; /* when the first one was replaced */
+    uint64_t since_ns; /* and the last one */
+    uint64_t due_ns;
+    struct extent_map needed; /* the version in its place, which may not be durable yet */
+    struct list garbage;
+    struct toystore_op durable_record; /* the version in its place, to be made durable; none: the
+                                          file is deleted */
+    struct toystore_op record;         /* the newest of those that this mount has put over it */
+    bool own;                          /* which is known not to name any of the garbage */
+    struct segments asked;             /* of `needed`: in the SYNC under way */
+    struct toystore_op asked_record;   /* `record` when a look began */
+    unsigned open;                     /* requests under way */
+    unsigned tries;
+    bool is_overdue; /* it has been due, and no open file needs it */
+    bool asked_all;  /* `asked` is all that is left to sync */
+    bool unnamed;    /* of no version at all: nobody else knows of it */
+    bool anchored;   /* this mount has durably put a version that uses none of the garbage */
+    bool synced;     /* what is in its place */
+    bool durable;    /* and it was still there afterwards: the garbage may go */
+};
+
+/* ---- reclaim_backlog.c ---- */
+
+struct backlog *reclaim_backlog(const struct fs *fs);
+struct remains *remains_new(struct fs *fs, const struct toystore_op *file);
+/* Returns the file's remains, linked by `of_file`, or NULL if it has none. */
+struct list *remains_of_file(const struct fs *fs, const struct toystore_op *file);
+void remains_join_file(struct remains *remains);
+void remains_set_overdue(struct remains *remains, bool is_overdue);
+/* Returns true if no more requests will be started for these remains. */
+bool remains_are_over(const struct remains *remains);
+/* Must follow every change of the remains: reclaim_run() examines them again when they are due. */
+void remains_schedule(struct remains *remains);
+void remains_free_piece(struct piece *piece);
+void remains_add_piece(struct remains *remains, struct leftover_piece name);
+void remains_note_garbage(const struct remains *remains);
+void remains_forget_garbage(struct remains *remains);
+/* Pieces that remain were given up, and are left to requests/leftover_sweep.c. */
+void remains_free(struct remains *remains);
+/* Writes or reads the remains in the state of a handover. They must have no request in flight. */
+void remains_state(struct state_io *io, struct remains *remains);
+
+/* ---- reclaim_requests.c: each starts one request, whose result calls reclaim_run() ---- */
+
+void reclaim_sync_next_batch(struct fs *fs, struct backlog *backlog);
+void reclaim_look_again(struct remains *remains);
+void reclaim_delete_one(struct remains *remains);
+
+#endif

@@ -1,0 +1,284 @@
+/* reclaim_requests: the requests for due remains, in their order: a SYNC of the version that has
+ * replaced them, a read that confirms this version, and a delete for each piece. After a failure
+ * the remains pause, and the step is repeated. */
+#include "fs/core/chunks/file_record.h"
+#include "fs/core/chunks/firm.h"
+#include "fs/core/chunks/reclaim_priv.h"
+#include "fs/core/chunks/record_pieces.h"
+
+#include <stdlib.h>
+
+/* Adds `more`, 1 or -1, to the reads and deletes in flight for these remains and for the mount. */
+static void count_requests(struct remains *remains, int more)
+{
+    remains->open += (unsigned)more;
+    remains->fs->chunks->reclaiming += (unsigned)more;
+}
+
+static void piece_key(struct file_key *ret, const struct piece *piece)
+{
+    if (piece->page)
+        page_key(ret, &piece->remains->file, &piece->op);
+    else
+        chunk_key(ret, &piece->remains->file, &piece->op);
+}
+
+/* ---- one version's remains: what replaced them becomes durable, then they are deleted ---- */
+
+/* Without a quorum there is no hurry, and at the end of a mount nobody to wait for. */
+static void failed(struct remains *remains)
+{
+    struct fs *fs = remains->fs;
+    uint64_t now_ns = fs_clock_ns(fs);
+    if (remains->tries >= RECLAIM_TRIES)
+        return;
+    if (reclaim_is_hurried(fs)) {
+        LIST_EACH(link, &fs->chunks->garbage)
+        {
+            struct remains *other = container_of(link, struct remains, link);
+            other->tries = RECLAIM_TRIES;
+            remains_schedule(other);
+        }
+    } else if (remains->due_ns <= now_ns) { /* of requests that fail together one counts */
+        uint64_t pause_ms = (uint64_t)RECLAIM_STEP_MS << ++remains->tries;
+        remains->due_ns = now_ns + min_u64(pause_ms, RECLAIM_PAUSE_MAX_MS) * 1000000;
+    }
+}
+
+/* The version in their place is lost, so the next look finds out which one is there now. */
+static void forget_version(struct remains *remains)
+{
+    extent_map_free(&remains->needed);
+    remains->durable_record = (struct toystore_op){0};
+    remains->own = remains->anchored = false;
+}
+
+static void pages_on_synced(void *arg, int error)
+{
+    struct remains *remains = arg;
+    remains->backlog->syncs--;
+    remains->open--;
+    if (error == FIRM_VANISHED)
+        forget_version(remains);
+    if (error < 0)
+        failed(remains);
+    else
+        remains->needed.has_unsynced_pages = false;
+    remains_schedule(remains);
+    reclaim_run(remains->fs);
+}
+
+/* Pages are rarely unsynced, but may then be more than one request takes. */
+static void sync_pages(struct remains *remains)
+{
+    struct firm *firm = firm_new(remains->fs);
+    list_remove(&remains->queued);
+    remains->backlog->syncs++;
+    remains->open++;
+    firm_map(firm, &remains->needed);
+    firm_attempt(firm, pages_on_synced, remains);
+}
+
+/* One SYNC, for the remains of different files. */
+struct sync_batch {
+    size_t count, key_count;
+    struct remains *members[RECLAIM_BATCH_MAX];
+};
+
+static void batch_on_synced(void *arg, const struct toystore_result *result)
+{
+    struct sync_batch *batch = arg;
+    struct fs *fs = batch->members[0]->fs;
+    batch->members[0]->backlog->syncs--;
+    for (size_t i = 0; i < batch->count; i++) {
+        struct remains *remains = batch->members[i];
+        remains->open--;
+        /* In a larger batch, the retries single out the version that is lost. */
+        if (result->status == TOYSTORE_INDETERMINATE && batch->count == 1)
+            forget_version(remains);
+        if (result->status != TOYSTORE_OK) {
+            failed(remains);
+        } else {
+            for (size_t j = 0; j < remains->asked.count; j++)
+                remains->asked.items[j]->synced = true;
+            remains->synced = remains->asked_all;
+        }
+        segments_free(&remains->asked);
+        remains_schedule(remains);
+    }
+    free(batch);
+    reclaim_run(fs);
+}
+
+/* One key fails a whole SYNC, so each retry is in a smaller batch: 64, 8, then 1. */
+static size_t batch_size_max(const struct remains *remains)
+{
+    return remains->tries < 2 ? (size_t)RECLAIM_BATCH_MAX >> (3 * remains->tries) : 1;
+}
+
+/* Takes remains from the front of the queue, with as many of their pieces as one request takes. */
+static void batch_fill(struct sync_batch *batch, struct backlog *backlog)
+{
+    struct map records = {0};
+    size_t size_max = RECLAIM_BATCH_MAX;
+    while (!list_empty(&backlog->to_sync) && batch->key_count + 1 < RECLAIM_KEYS_MAX) {
+        struct remains *remains = container_of(backlog->to_sync.next, struct remains, queued);
+        struct file_key key;
+        file_record_key(&key, &remains->file);
+        size_max = min_size(size_max, batch_size_max(remains));
+        if (batch->count >= size_max || map_get(&records, file_key_slice(&key)) ||
+            !extent_map_pages_are_durable(&remains->needed))
+            break;
+        map_put(&records, file_key_slice(&key), remains);
+        list_remove(&remains->queued);
+        size_t limit = RECLAIM_KEYS_MAX - 1 - batch->key_count;
+        extent_map_unsynced(&remains->needed, limit, &remains->asked);
+        remains->asked_all = remains->asked.count < limit;
+        remains->open++;
+        batch->members[batch->count++] = remains;
+        batch->key_count += 1 + remains->asked.count;
+    }
+    map_free(&records);
+}
+
+void reclaim_sync_next_batch(struct fs *fs, struct backlog *backlog)
+{
+    struct remains *first = container_of(backlog->to_sync.next, struct remains, queued);
+    if (!extent_map_pages_are_durable(&first->needed)) {
+        sync_pages(first);
+        return;
+    }
+    struct sync_batch *batch = base_alloc(sizeof *batch);
+    batch_fill(batch, backlog);
+    size_t count = batch->key_count;
+    struct file_key *texts = base_alloc(count * sizeof *texts);
+    struct toystore_bytes *keys = base_alloc(count * sizeof *keys);
+    struct toystore_op *ops = base_alloc(count * sizeof *ops);
+    for (size_t i = 0, at = 0; i < batch->count; i++) {
+        const struct remains *remains = batch->members[i];
+        ops[at] = remains->durable_record; /* deleted: what a quorum shows */
+        file_record_key(&texts[at++], &remains->file);
+        for (size_t j = 0; j < remains->asked.count; j++)
+            segment_key(remains->asked.items[j], &texts[at++]);
+    }
+    for (size_t i = 0; i < count; i++)
+        keys[i] = bytes_of(file_key_slice(&texts[i]));
+    backlog->syncs++;
+    struct toystore_request request = {
+        .type = TOYSTORE_SYNC, .key = keys[0], .keys = keys, .key_count = count, .key_ops = ops};
+    fs_submit(fs, &request, batch_on_synced, batch);
+    free(ops);
+    free(keys);
+    free(texts);
+}
+
+/* So are, for what earlier versions have left, those that this one was built over. */
+static void now_durable(struct remains *remains)
+{
+    const struct list *all = remains_of_file(remains->fs, &remains->file);
+    assert(all != NULL);
+    for (struct list *link = all->next; link != &remains->of_file; link = link->next) {
+        struct remains *earlier = container_of(link, struct remains, of_file);
+        if (!earlier->durable && earlier->own && remains->own &&
+            op_equal(&earlier->record, &remains->record)) {
+            earlier->synced = earlier->durable = true;
+            remains_schedule(earlier);
+        }
+    }
+    remains->durable = true;
+}
+
+static void check_on_searched(void *arg, int result)
+{
+    struct remains *remains = arg;
+    count_requests(remains, -1);
+    if (result == RECORD_USES_PIECE)
+        remains_forget_garbage(remains);
+    else if (result < 0)
+        failed(remains);
+    else
+        now_durable(remains);
+    remains_schedule(remains);
+    reclaim_run(remains->fs);
+}
+
+/* Checks that a version of another mount uses none of the garbage. It could if a power cut has
+ * brought back the replaced version, and that mount has built on it. */
+static void check_version(struct remains *remains, const struct toystore_version *version)
+{
+    struct piece_list garbage = {0};
+    LIST_EACH(link, &remains->garbage)
+    {
+        const struct piece *piece = container_of(link, struct piece, link);
+        piece_list_add(&garbage, piece->op, piece->page);
+    }
+    count_requests(remains, 1);
+    record_uses_pieces(remains->fs, &remains->file, slice_from(version->value), &garbage,
+                       check_on_searched, remains);
+    piece_list_free(&garbage);
+}
+
+static void reclaim_looked(void *arg, const struct toystore_result *result)
+{
+    struct remains *remains = arg;
+    const struct toystore_version *shown = result->status == TOYSTORE_OK ? result->versions : NULL;
+    bool answered = result->status == TOYSTORE_NOT_FOUND || (shown && result->version_count == 1);
+    struct toystore_op op = shown ? shown->op : (struct toystore_op){0};
+    count_requests(remains, -1);
+    bool ours = op_equal(&op, &remains->record) || op_equal(&op, &remains->asked_record);
+    if (!answered || result->sloppy) {
+        failed(remains);
+    } else if (!ours && remains->anchored) { /* the replaced version cannot return */
+        remains->durable = true;
+    } else if (!ours && op_equal(&remains->record, &remains->asked_record)) { /* is it durable? */
+        remains->record = remains->durable_record = op;
+        remains->own = remains->synced = false;
+        failed(remains);
+    } else if (ours && shown && !remains->own) {
+        check_version(remains, shown);
+        return;
+    } else if (ours) {
+        now_durable(remains);
+    } /* else overtaken: by one of ours, or by who was faster */
+    remains_schedule(remains);
+    reclaim_run(remains->fs);
+}
+
+void reclaim_look_again(struct remains *remains)
+{
+    remains->asked_record = remains->record;
+    struct file_key key;
+    file_record_key(&key, &remains->file);
+    count_requests(remains, 1);
+    fs_get(remains->fs, file_key_slice(&key), 1, reclaim_looked, remains);
+}
+
+static void deleted(void *arg, const struct toystore_result *result)
+{
+    struct piece *piece = arg;
+    struct remains *remains = piece->remains;
+    count_requests(remains, -1);
+    if (result->status == TOYSTORE_OK) {
+        remains_free_piece(piece);
+    } else {
+        list_push_back(&remains->garbage, &piece->link);
+        failed(remains);
+    }
+    remains_schedule(remains);
+    reclaim_run(remains->fs);
+}
+
+void reclaim_delete_one(struct remains *remains)
+{
+    struct piece *piece = container_of(remains->garbage.next, struct piece, link);
+    list_remove(&piece->link);
+    struct file_key key;
+    piece_key(&key, piece);
+    struct toystore_request request = {.type = TOYSTORE_STORE,
+                                       .key = bytes_of(file_key_slice(&key)),
+                                       .change = TOYSTORE_DELETE,
+                                       .exclusive = true,
+                                       .kind = TOYSTORE_INTERNAL};
+    count_requests(remains, 1);
+    fs_submit(remains->fs, &request, deleted, piece);
+}
