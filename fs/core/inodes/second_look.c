@@ -1,7 +1,7 @@
 /* second_look: a directory that was removed is listed once more, after the deadline of puts: who
  * made a name in it when it was looked at may have been told OK since.
  *
- * Enters from rmdir (requests/make_remove.c); leaves to store/submit.c, and to inodes/parent.c,
+ * Enters from rmdir (requests/rmdir.c); leaves to store/submit.c, and to inodes/parent.c,
  * which revives it. */
 #include "fs/core/entries/rename_intent.h"
 #include "fs/core/inodes/inode.h"

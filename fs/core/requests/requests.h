@@ -24,7 +24,7 @@ void make_closed_file(struct inode *parent, const char *name, mode_t mode, struc
 void write_piece(struct fs *fs, uint64_t id, const struct extent *piece, struct fs_caller caller,
                  fs_done_fn *done, void *arg);
 
-/* ---- requests/make_remove.c ---- */
+/* ---- requests/unlink.c ---- */
 /* Records that the file has lost the name `key`. Open handles keep its content. */
 void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen);
 

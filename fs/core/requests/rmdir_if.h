@@ -1,4 +1,4 @@
-/* A conditional rmdir, implemented with the others in make_remove.c. */
+/* A conditional rmdir, implemented with the others in rmdir.c. */
 #ifndef TOYSTORE_FS_REQUESTS_RMDIR_IF_H
 #define TOYSTORE_FS_REQUESTS_RMDIR_IF_H
 

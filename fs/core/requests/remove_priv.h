@@ -1,0 +1,34 @@
+/* remove_priv: the removal of a name, which unlink.c implements and rmdir.c shares. */
+#ifndef TOYSTORE_FS_REQUESTS_REMOVE_PRIV_H
+#define TOYSTORE_FS_REQUESTS_REMOVE_PRIV_H
+
+#include "fs/core/requests/requests.h"
+#include "fs/core/requests/rmdir_if.h"
+
+struct burying {
+    struct fs *fs;
+    bool seemed_last;    /* the file had no other name when it was read, but its record lists one */
+    struct slice key;    /* owned */
+    struct seen seen;    /* the entry to delete */
+    struct inode *inode; /* held: a file with several names */
+    struct toystore_op only_version; /* none: any */
+    bool seals;                      /* a file record is sealed first; see links_seal() */
+    unsigned tries;
+    const char *mark; /* rmdir: the directory must have this extended attribute; NULL: none */
+    fs_rmdir_check_fn *check; /* rmdir: see fs_rmdir_if(); may be NULL */
+    uint64_t shown;           /* rmdir: the kernel takes it for the directory */
+    struct blob *prefix;      /* rmdir: of the directory whose times wait */
+    fs_done_fn *done;
+    void *arg;
+};
+
+/* Answers the caller, and frees `burying`. */
+void bury_end(struct burying *burying, int error);
+/* Returns NULL, after it has called `done`, if the name cannot be removed. */
+struct burying *burying_new(struct fs *fs, uint64_t parent_id, const char *name, fs_done_fn *done,
+                            void *arg);
+/* Deletes the version of the name that was read. The tombstone keeps its `extra`, and notes
+ * the removal there. */
+void bury_put_tombstone(struct burying *burying, toystore_done_fn *done);
+
+#endif
