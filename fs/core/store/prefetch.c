@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-enum { PREFETCH_ENTRIES = 128 };
+enum { PREFETCH_ENTRIES = 128, SAME_KEY_WAIT_MS = 50 };
 
 struct prefetch {
     struct list link; /* in fs->store.ahead */
@@ -84,14 +84,16 @@ static void prefetch_on_timeout(void *arg)
 
 /* Starts a timer, unless one is running, that releases the requests waiting for a prefetch after
  * half the time that the prefetch has taken so far, during which other requests were answered. The
- * prefetch may depend on a member that is distant or unresponsive. */
+ * prefetch may depend on a member that is distant or unresponsive. A second get of the same key
+ * would ask the same replicas, so it waits longer than a request that a listing covers. */
 static void prefetch_limit_wait(struct prefetch *prefetch)
 {
     struct store_face *face = &prefetch->fs->face;
     uint64_t elapsed_ms = (fs_now_ns(prefetch->fs) - prefetch->begun_ns) / 1000000;
+    unsigned least_ms = prefetch->is_listing ? 1 : SAME_KEY_WAIT_MS;
     if (prefetch->timer == 0)
-        prefetch->timer =
-            face->after(face->arg, 1 + (unsigned)elapsed_ms / 2, prefetch_on_timeout, prefetch);
+        prefetch->timer = face->after(face->arg, least_ms + (unsigned)elapsed_ms / 2,
+                                      prefetch_on_timeout, prefetch);
 }
 
 bool prefetch_wait(struct fs *fs, const struct toystore_request *request,
