@@ -46,3 +46,5 @@ test('bench_uncached', find_program('bash'), args: [files('uncached'), '20', '1'
      env: {'BUILD': meson.project_build_root()})
 test('bench_trees', find_program('bash'), args: [files('trees'), '200', '1'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})
+test('bench_removal', find_program('bash'), args: [files('removal'), '100', '200'], suite: 'system', timeout: 300,
+     env: {'BUILD': meson.project_build_root()})

@@ -7,12 +7,19 @@
  * many, further removals wait. Otherwise, removing all names of a file would keep changing its
  * record before a cleanup can, and every stat would read all the names in doubt.
  *
+ * The usual case, the unlink of a closed file's only name, starts in BATCH, which makes the
+ * tombstones of many files durable together (chunks/name_sync.h). It then checks the name, and
+ * deletes the record that the unlink has read. That record may be out of date, but the delete is
+ * conditional. After a conflict the cleanup reads it again and waits for no batch, or a writer on
+ * another mount would win every time.
+ *
  * A cleanup that fails leaves its names in the notes of the process (store/leftovers.h). */
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/links.h"
 #include "fs/core/chunks/reclaim.h"
 #include "fs/core/chunks/record_pieces.h"
 #include "fs/core/chunks/segments.h"
+#include "fs/core/store/delegation.h"
 #include "fs/core/store/leftovers.h"
 
 #include <stdlib.h>
@@ -22,13 +29,15 @@ enum {
     UNLINK_WAIT_MS = 15000,
     UNLINK_STEP_MS = 1000,
     UNLINK_JOIN_MS = 1000, /* a cleanup that takes longer may be waiting for a hung disk */
-    UNLINK_GONE_MAX = 16   /* removed names at which the next removal waits for the cleanup */
+    UNLINK_GONE_MAX = 16,  /* removed names at which the next removal waits for the cleanup */
+    UNLINK_BEHIND = 4096   /* unfinished cleanups at which all removals are delayed */
 };
 
 #define STATE(name) UNLINK_##name
 #define TO(name)    (1u << UNLINK_##name)
 #define UNLINK_STATES(S)                                                                           \
-    S(NEW, NULL, TO(READ))                                                                         \
+    S(NEW, NULL, TO(READ) | TO(BATCH))                                                             \
+    S(BATCH, unlink_batch, TO(CHECK) | TO(END))                                                    \
     S(READ, unlink_read, TO(CHECK) | TO(END))                                                      \
     S(CHECK, unlink_check, TO(WAIT) | TO(SYNC) | TO(RECOUNT))                                      \
     S(WAIT, unlink_wait, TO(READ))                                                                 \
@@ -51,25 +60,28 @@ struct unlink {
     size_t gone_count;
     size_t gone_before; /* those removed before the record was read; later ones need another read */
     uint64_t read_ns;   /* when that read began */
-    struct waitq held;  /* removals that wait for this cleanup */
-    bool is_recheck;    /* no name was removed; see links_recheck() */
-    bool quiet;         /* no mount is adding or removing a name; see links_quiet() */
-    bool is_undecided;  /* a name could not be read, or the record could not be deleted */
-    size_t sure;        /* names that were not in doubt when the record was read */
+    struct toystore_op batched; /* the tombstone for BATCH; none once the record is read again */
+    struct waitq held;          /* removals that wait for this cleanup */
+    bool is_recheck;            /* no name was removed; see links_recheck() */
+    bool quiet;                 /* no mount is adding or removing a name; see links_quiet() */
+    bool is_undecided;          /* a name could not be read, or the record could not be deleted */
+    size_t sure;                /* names that were not in doubt when the record was read */
     unsigned tries, waited_ms;
     struct piece_list pieces; /* of the record that is to be deleted */
     links_count_fn *done;     /* NULL once it has been called */
     void *arg;
 };
 
-static void unlink_read(struct unlink *), unlink_check(struct unlink *),
-    unlink_wait(struct unlink *), unlink_sync(struct unlink *), unlink_put(struct unlink *),
-    unlink_recount(struct unlink *), unlink_load(struct unlink *), unlink_delete(struct unlink *),
-    unlink_end(struct unlink *);
+static void unlink_batch(struct unlink *), unlink_read(struct unlink *),
+    unlink_check(struct unlink *), unlink_wait(struct unlink *), unlink_sync(struct unlink *),
+    unlink_put(struct unlink *), unlink_recount(struct unlink *), unlink_load(struct unlink *),
+    unlink_delete(struct unlink *), unlink_end(struct unlink *);
 
 static bool unlink_invariant(const struct unlink *op)
 {
     if (op->gone_before > op->gone_count || op->reader.pending > 0)
+        return false;
+    if (!op_none(&op->batched) && op->version.names.count + op->version.names.forgotten != 1)
         return false;
     switch (op->state) {
     case UNLINK_READ:
@@ -180,6 +192,27 @@ static bool pass_to_buckets(struct unlink *op)
     return before > 0 && op->gone_before == 0 && op->done == NULL;
 }
 
+/* ---- BATCH ---- */
+
+static void unlink_on_batch_synced(void *arg, int error)
+{
+    if (error == 0)
+        unlink_move(arg, UNLINK_CHECK);
+    else
+        unlink_finish(arg, error);
+}
+
+/* The name is read after this SYNC, because a power cut may undo the removal while the batch waits,
+ * and a SYNC cannot always detect that (PROTOCOL 4). A delegation may end meanwhile without having
+ * published the tombstone, so its holder syncs whichever version the replicas have. */
+static void unlink_batch(struct unlink *op)
+{
+    struct file_name name = {.key = op->gone[0]};
+    if (!fs_delegates(op->fs))
+        name.shown = op->batched;
+    name_sync_batched(op->fs, &name, unlink_on_batch_synced, op);
+}
+
 /* ---- READ, CHECK and WAIT: which names still refer to the file? ---- */
 
 bool links_quiet(struct fs *fs, const struct toystore_version *version)
@@ -206,6 +239,7 @@ static void unlink_read(struct unlink *op)
     op->gone_before = op->gone_count;
     op->read_ns = fs_now_ns(op->fs);
     op->is_undecided = false;
+    op->batched = (struct toystore_op){0};
     links_get(op->fs, &op->version.file, 1, unlink_on_record_read, op);
 }
 
@@ -277,37 +311,26 @@ static void unlink_wait(struct unlink *op)
 
 /* ---- SYNC, PUT and RECOUNT: the record drops names ---- */
 
-static void unlink_on_synced(void *arg, const struct toystore_result *result)
+static void unlink_on_synced(void *arg, int error)
 {
     struct unlink *op = arg;
-    if (result->status == TOYSTORE_OK)
+    if (error == 0)
         unlink_move(op, op->version.names.count > 0 ? UNLINK_PUT : UNLINK_LOAD);
     else
-        unlink_finish(op, error_of(result));
+        unlink_finish(op, error);
 }
 
-/* Makes the removals durable first. A name that returned after a power cut would refer to
- * nothing. */
 static void unlink_sync(struct unlink *op)
 {
     const struct file_names *names = &op->version.names;
-    struct toystore_bytes *keys = base_alloc((names->forgotten + 1) * sizeof *keys);
-    struct toystore_op *ops = base_alloc((names->forgotten + 1) * sizeof *ops);
-    for (size_t i = 0; i < names->forgotten; i++) {
-        keys[i] = bytes_of(names->items[names->count + i].key);
-        ops[i] = names->items[names->count + i].shown;
-    }
-    struct toystore_request request = {.type = TOYSTORE_SYNC,
-                                       .key = keys[0],
-                                       .keys = keys,
-                                       .key_count = names->forgotten,
-                                       .key_ops = ops};
-    if (names->forgotten > 0)
-        fs_submit(op->fs, &request, unlink_on_synced, op);
+    const struct file_name *dropped = names->items + names->count;
+    bool is_batched = !op_none(&op->batched);
+    if (names->forgotten == 0 || (is_batched && op_equal(&dropped->shown, &op->batched)))
+        unlink_on_synced(op, 0);
+    else if (is_batched && !fs_delegates(op->fs)) /* the name has been used again */
+        name_sync_batched(op->fs, dropped, unlink_on_synced, op);
     else
-        unlink_on_synced(op, &(struct toystore_result){.status = TOYSTORE_OK});
-    free(keys);
-    free(ops);
+        name_sync_now(op->fs, dropped, names->forgotten, unlink_on_synced, op);
 }
 
 static void unlink_on_put(void *arg, const struct toystore_result *result)
@@ -371,14 +394,17 @@ static void unlink_load(struct unlink *op)
                        unlink_on_loaded, op);
 }
 
-/* If the record may have been deleted, the next attempt cannot find its pieces. */
-static void release_pieces(const struct unlink *op, bool is_deleted)
+/* Passes the pieces on after the record's delete has ended with `result`. If the record may have
+ * been deleted, the next attempt cannot find them. */
+static void release_pieces(const struct unlink *op, const struct toystore_result *result)
 {
     static const struct extent_map nothing;
+    struct replaced_record replaced = {.old = op->version.op, .gone = &op->pieces, .map = &nothing};
+    bool is_deleted = result->status == TOYSTORE_OK && !result->sloppy;
+    if (!fs_delegates(op->fs)) /* a delegation may never publish the tombstone */
+        replaced.tombstone = result->op;
     if (is_deleted)
-        reclaim_replaced(
-            op->fs, &op->version.file,
-            &(struct replaced_record){.old = op->version.op, .gone = &op->pieces, .map = &nothing});
+        reclaim_replaced(op->fs, &op->version.file, &replaced);
     for (size_t i = 0; !is_deleted && i < op->pieces.count; i++)
         leftovers_note_piece(op->fs, &op->version.file, op->pieces.items[i]);
 }
@@ -396,7 +422,7 @@ static void unlink_on_deleted(void *arg, const struct toystore_result *result)
     if (deleted && is_bucket(&op->version.file)) {
         bucket_gone(op);
     } else if (result->status != TOYSTORE_NOT_FOUND) {
-        release_pieces(op, deleted && !result->sloppy);
+        release_pieces(op, result);
     }
     op->is_undecided = !deleted;
     unlink_finish(op, 0);
@@ -409,12 +435,19 @@ static void unlink_delete(struct unlink *op)
 
 /* ---- END ---- */
 
+static bool is_behind(const struct reclaim_throttle *throttle)
+{
+    return throttle->added - throttle->removed >= UNLINK_BEHIND;
+}
+
 static void unlink_free(struct unlink *op)
 {
     struct chunks *chunks = op->fs->chunks;
     if (map_get(&chunks->settling, file_key_slice(&op->key)) == op)
         map_remove(&chunks->settling, file_key_slice(&op->key));
     chunks->burials--;
+    chunks->burial_throttle.removed++;
+    reclaim_throttle_release(&chunks->burial_throttle, !is_behind(&chunks->burial_throttle));
     drop_gone(op, op->gone_count);
     piece_list_free(&op->pieces);
     links_version_free(&op->version);
@@ -451,6 +484,7 @@ static struct unlink *unlink_new(struct fs *fs, const struct toystore_op *file,
     *op = (struct unlink){.fs = fs, .version = {.file = *file}, .done = done, .arg = arg};
     file_record_key(&op->key, file);
     fs->chunks->burials++;
+    fs->chunks->burial_throttle.added++;
     return op;
 }
 
@@ -473,6 +507,17 @@ bool links_hold(struct fs *fs, const struct toystore_op *file, waitq_fn *go, voi
     return true;
 }
 
+bool links_delay(struct fs *fs, void (*resume)(void *arg), void *arg)
+{
+    struct reclaim_throttle *throttle = &fs->chunks->burial_throttle;
+    bool delays = is_behind(throttle) && !reclaim_is_coming_to_rest(fs);
+    if (delays)
+        reclaim_throttle_wait(throttle, resume, arg);
+    else
+        reclaim_throttle_pass(throttle);
+    return delays;
+}
+
 void links_settle(struct fs *fs, const struct toystore_op *file, struct slice key,
                   links_count_fn *done, void *arg)
 {
@@ -488,6 +533,28 @@ void links_settle(struct fs *fs, const struct toystore_op *file, struct slice ke
     if (done == NULL)
         map_put(&fs->chunks->settling, file_key_slice(&op->key), op);
     unlink_move(op, UNLINK_READ);
+}
+
+void links_settle_unlink(struct fs *fs, const struct toystore_op *file, struct slice key,
+                         struct toystore_op tombstone, struct links_version *read)
+{
+    /* The publications of an open file wait for the outcome (NAME_DELETE_PENDING). */
+    if (read->value == NULL || op_none(&tombstone) || fs->shows(fs, file, UINT64_MAX) ||
+        find_joinable(fs, file)) {
+        links_settle(fs, file, key, NULL, NULL);
+        return;
+    }
+    struct unlink *op = unlink_new(fs, file, NULL, NULL);
+    leftovers_note_name(fs, file, key);
+    add_gone(op, key);
+    map_put(&fs->chunks->settling, file_key_slice(&op->key), op);
+    op->version = *read;
+    *read = (struct links_version){0};
+    op->batched = tombstone;
+    op->gone_before = op->gone_count;
+    op->read_ns = fs_now_ns(fs);
+    op->quiet = links_quiet(fs, &(struct toystore_version){.time_us = op->version.time_us});
+    unlink_move(op, UNLINK_BATCH);
 }
 
 void links_recheck(struct fs *fs, const struct toystore_op *file)

@@ -84,6 +84,7 @@ int links_take(struct links_version *version, const struct toystore_result *resu
     blob_unref(&version->value);
     version->op = stored->op;
     version->attributes = stored->attributes;
+    version->time_us = stored->time_us;
     version->value = blob_copy(slice_from(stored->value));
     return open_names(version);
 }
@@ -132,7 +133,8 @@ struct update {
     int more;         /* change in the number of names that are not in doubt */
     int count_arg;    /* argument of links_adjust_bucket_count() or links_set_bucket_count() */
     bool confirm;     /* argument of links_adjust_bucket_count() */
-    struct toystore_op expected; /* the version for links_seal() and links_confirm_late() */
+    struct toystore_op expected;    /* the version for links_seal() and links_confirm_late() */
+    struct links_version *ret_read; /* argument of links_prepare_unlink(); may be NULL */
     unsigned tries;
     links_done_fn *done;
     void *arg;
@@ -311,8 +313,14 @@ static int edit_doubt(struct update *update, struct file_names *names)
 {
     struct file_name *name = file_names_find(names, update->key);
     bool only = names->count == 1 && !names->told;
-    if (name == NULL || only) /* another mount may have added a link since the record was read */
-        return update->from_caller ? READ_IT_FIRST : NOTHING_TO_PUT;
+    if ((name == NULL || only) && update->from_caller)
+        return READ_IT_FIRST; /* another mount may have added a link since the record was read */
+    if (name != NULL && only && update->ret_read != NULL) {
+        *update->ret_read = update->version;
+        update->version = (struct links_version){0};
+    }
+    if (name == NULL || only)
+        return NOTHING_TO_PUT;
     update->more = name->sure ? -1 : 0;
     name->sure = false;
     update->version.attributes.ctime_ns = fs_wall_ns(update->fs);
@@ -336,17 +344,25 @@ static void doubt_on_delayed(void *arg)
         doubt_on_resume(update, 0);
 }
 
-void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,
-                         links_done_fn *done, void *arg)
+void links_prepare_unlink(struct fs *fs, const struct seen *file, struct slice key,
+                          struct links_version *ret_read, links_done_fn *done, void *arg)
 {
     struct update *update = update_new(fs, file, LINKS_IN_DOUBT, key, done, arg);
     update->edit = edit_doubt;
     update->may_be_gone = true;
+    update->ret_read = ret_read;
     leftovers_note_name(fs, &file->file, key);
-    if (!is_bucket(&file->file) && reclaim_delays(fs, doubt_on_delayed, update))
+    if (!is_bucket(&file->file) &&
+        (reclaim_delays(fs, doubt_on_delayed, update) || links_delay(fs, doubt_on_delayed, update)))
         return;
     if (!links_hold(fs, &file->file, doubt_on_resume, update))
         update_begin(update);
+}
+
+void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,
+                         links_done_fn *done, void *arg)
+{
+    links_prepare_unlink(fs, file, key, NULL, done, arg);
 }
 
 static int edit_seal(struct update *update, struct file_names *names)

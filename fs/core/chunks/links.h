@@ -5,7 +5,7 @@
  *   - rename: links_add(), put the reference, links_confirm(), make the name and the record
  *     durable, delete the old name, reply, links_settle() for the old name.
  *   - unlink, and the file that a rename replaces: links_mark_in_doubt(), delete the name, reply,
- *     links_settle().
+ *     links_settle(). An unlink uses links_prepare_unlink() and links_settle_unlink() for these.
  *   - lookup, open: links_confirm() for a reference that its record does not list (links_lists());
  *     links_orphan() for a reference without a record.
  *   - stat: links_count(). */
@@ -68,6 +68,12 @@ void links_confirm_late(struct fs *fs, const struct toystore_op *file,
  * the file has no other name. May call `done` before returning. A deleted file is not an error. */
 void links_mark_in_doubt(struct fs *fs, const struct seen *file, struct slice key,
                          links_done_fn *done, void *arg);
+/* Like links_mark_in_doubt(). If `key` is the file's only name, it also moves the record that it
+ * has read into `*ret_read`, which must be zeroed and stay valid until `done` is called. Release it
+ * with links_version_free(). */
+struct links_version;
+void links_prepare_unlink(struct fs *fs, const struct seen *file, struct slice key,
+                          struct links_version *ret_read, links_done_fn *done, void *arg);
 /* Seals the file record, by putting it with FLAG_CLOSING. From then on, no write is published
  * unless the file's entries have been put again (content/publish_renew.c). So a delete of an entry
  * that was read before this call succeeds only if the file is unchanged. -ECANCELED: the record
@@ -80,6 +86,12 @@ void links_seal(struct fs *fs, const struct seen *file, links_done_fn *done, voi
  * known. */
 void links_settle(struct fs *fs, const struct toystore_op *file, struct slice key,
                   links_count_fn *done, void *arg);
+/* Like links_settle(), with the `read` of links_prepare_unlink(), which it may take over and zero.
+ * `tombstone` is the version that has replaced the name, or none if that is unknown. For the only
+ * name of a file that is not open here, the cleanup starts from these, and shares its SYNC with
+ * those of other files (chunks/name_sync.h). */
+void links_settle_unlink(struct fs *fs, const struct toystore_op *file, struct slice key,
+                         struct toystore_op tombstone, struct links_version *read);
 /* Deletes an unreadable file record (seen_lost()) after one of its names was removed. The other
  * names are unreadable too, and are deleted when they are next read. */
 void links_delete_lost_record(struct fs *fs, const struct toystore_op *file);
@@ -103,6 +115,7 @@ void links_orphan(struct fs *fs, const struct toystore_op *file, struct slice ke
 struct links_version {
     struct toystore_op file, op;
     struct toystore_attributes attributes;
+    uint64_t time_us; /* of its put; set only by links_take() */
     struct blob *value;
     struct arena arena;
     struct file_names names;
@@ -141,6 +154,9 @@ void links_put_done(struct fs *fs, const struct links_version *version,
  * to be called when that cleanup ends, and returns true. Otherwise returns false, and the removal
  * may proceed. */
 bool links_hold(struct fs *fs, const struct toystore_op *file, waitq_fn *go, void *arg);
+/* Throttles unlinks of all files. If too many cleanups are unfinished, returns true and calls
+ * `resume` from the event loop within 1 s. Otherwise returns false, and the removal may proceed. */
+bool links_delay(struct fs *fs, void (*resume)(void *arg), void *arg);
 void links_version_free(struct links_version *version);
 /* Adds `more` to the file record's count of the bucket's names. With `stands`, also lists the
  * bucket again if the record has just dropped it. */

@@ -15,6 +15,7 @@ fs_names += [
   'core/chunks/link_count.c',
   'core/chunks/links.c',
   'core/chunks/map_merge.c',
+  'core/chunks/name_sync.c',
   'core/chunks/page_cache.c',
   'core/chunks/page_edit.c',
   'core/chunks/page_tree.c',

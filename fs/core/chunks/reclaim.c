@@ -28,7 +28,10 @@
 static void reclaim_due(void *arg)
 {
     struct fs *fs = arg;
+    struct backlog *backlog = reclaim_backlog(fs);
     fs->chunks->timer = 0;
+    if (backlog != NULL)
+        backlog->gathered_ns = fs_clock_ns(fs);
     reclaim_run(fs);
 }
 
@@ -66,9 +69,22 @@ static void examine(struct remains *remains)
                    &remains->queued);
 }
 
+/* Returns the time up to which remains count as due. It advances in steps: in a busy file system,
+ * each of them would otherwise be found due alone, and get a SYNC of its own. */
+static uint64_t due_until_ns(struct fs *fs)
+{
+    struct backlog *backlog = reclaim_backlog(fs);
+    if (backlog == NULL || reclaim_is_hurried(fs))
+        return UINT64_MAX;
+    uint64_t now_ns = fs_clock_ns(fs);
+    if (now_ns - backlog->gathered_ns >= RECLAIM_GATHER_MS * 1000000ull)
+        backlog->gathered_ns = now_ns;
+    return backlog->gathered_ns;
+}
+
 static void examine_due(struct fs *fs)
 {
-    uint64_t until_ns = reclaim_is_hurried(fs) ? UINT64_MAX : fs_clock_ns(fs);
+    uint64_t until_ns = due_until_ns(fs);
     for (const struct backlog *backlog; (backlog = reclaim_backlog(fs)) != NULL;) {
         struct heap_node *first = heap_first(&backlog->waiting);
         if (first == NULL || first->at > until_ns)
@@ -157,9 +173,18 @@ void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg)
     reclaim_run(fs);
 }
 
+/* Ends the waits of link cleanups for a batch, and of removals for those cleanups. */
+static void hasten_burials(struct fs *fs)
+{
+    name_sync_flush(fs);
+    reclaim_throttle_release(&fs->chunks->burial_throttle, true);
+}
+
 void reclaim_run(struct fs *fs)
 {
     take_unnamed(fs);
+    if (reclaim_is_coming_to_rest(fs))
+        hasten_burials(fs);
     if (fs->chunks->is_reclaim_held)
         return;
     examine_due(fs);
@@ -191,6 +216,11 @@ bool reclaim_is_hurried(const struct fs *fs)
     return fs->chunks->finished != NULL || leftovers_are_hurried(fs);
 }
 
+bool reclaim_is_coming_to_rest(const struct fs *fs)
+{
+    return reclaim_is_hurried(fs) || fs->chunks->is_reclaim_held;
+}
+
 void reclaim_note_all(struct fs *fs)
 {
     take_unnamed(fs);
@@ -200,8 +230,15 @@ void reclaim_note_all(struct fs *fs)
     }
 }
 
+void reclaim_init(struct fs *fs)
+{
+    reclaim_throttle_init(&fs->chunks->burial_throttle, fs);
+}
+
 void reclaim_free(struct fs *fs)
 {
+    assert(!name_sync_is_waiting(fs));
+    reclaim_throttle_discard(&fs->chunks->burial_throttle);
     fs_cancel_timer(fs, &fs->chunks->timer);
     take_unnamed(fs);
     if (reclaim_backlog(fs) != NULL)
@@ -249,7 +286,8 @@ void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
     }
     remains->since_ns = fs_clock_ns(fs);
     remains->due_ns = remains->since_ns + RECLAIM_DELAY_MS * 1000000ull;
-    remains->record = remains->durable_record = replaced->now;
+    remains->record = replaced->now;
+    remains->durable_record = op_none(&replaced->now) ? replaced->tombstone : replaced->now;
     remains->anchored = replaced->durable;
     for (size_t i = 0; i < replaced->gone->count; i++)
         remains_add_piece(remains, replaced->gone->items[i]);
@@ -280,6 +318,8 @@ void reclaim_hold(struct fs *fs, bool is_held)
     fs->chunks->is_reclaim_held = is_held;
     if (is_held && reclaim_backlog(fs) != NULL)
         reclaim_throttle_release(&reclaim_backlog(fs)->throttle, true);
+    if (is_held)
+        hasten_burials(fs);
     if (resumes)
         reclaim_run(fs);
 }

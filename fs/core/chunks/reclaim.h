@@ -10,7 +10,10 @@ struct replaced_record {
     const struct piece_list *gone; /* chunks and pages that `old` names and `now` does not */
     const struct extent_map *map;  /* what `now` shows */
     bool durable;                  /* `now` was put durably */
+    struct toystore_op tombstone;  /* of a deleted record; none: the SYNC has to read it first */
 };
+
+void reclaim_init(struct fs *fs);
 
 /* It was replaced in an exclusive put that was answered OK. */
 void reclaim_replaced(struct fs *fs, const struct toystore_op *file,
@@ -26,6 +29,8 @@ void reclaim_unnamed_wait(struct fs *fs, waitq_fn *done, void *arg);
 void reclaim_finish(struct fs *fs, void (*done)(void *arg), void *arg);
 /* Returns true if cleanups must not pause, because the file system or its process is ending. */
 bool reclaim_is_hurried(const struct fs *fs);
+/* Returns true if the file system is hurried or held, so that no cleanup may wait for a batch. */
+bool reclaim_is_coming_to_rest(const struct fs *fs);
 /* Returns true if deletion has fallen behind. */
 bool reclaim_is_behind(const struct fs *fs);
 /* Backpressure for a call that makes garbage. Returns false if the call may continue. Otherwise

@@ -13,9 +13,10 @@ enum {
     RECLAIM_DELAY_MS = 5000,
     RECLAIM_JOIN_MS = 1000, /* what versions of a file leave in this time goes together */
     RECLAIM_STEP_MS = 1000,
+    RECLAIM_GATHER_MS = 500, /* remains that fall due within this time share their SYNCs */
     RECLAIM_OPEN_MAX = 16,   /* reads and deletes in flight */
     RECLAIM_SYNCS_MAX = 16,  /* SYNCs in flight */
-    RECLAIM_BATCH_MAX = 64,  /* file records in one SYNC, which reads deleted ones in sequence */
+    RECLAIM_BATCH_MAX = 64,  /* file records in one SYNC */
     RECLAIM_KEYS_MAX = 2000, /* of one SYNC, and those of a page: a frame holds no more */
     RECLAIM_TRIES = 12,      /* of one version's: then it is left, after some ten minutes */
     RECLAIM_PAUSE_MAX_MS = 60000,
@@ -26,13 +27,14 @@ enum {
 
 /* The index of a file system's remains. It exists while there are any. */
 struct backlog {
-    struct heap waiting; /* remains, by the time at which they are examined next */
-    struct list to_sync; /* due remains that need a SYNC */
-    struct list ready;   /* due remains that need a read or a delete */
-    struct list unnamed; /* remains for which reclaim_unnamed_wait() waits */
-    struct map files;    /* file record key -> struct list of its remains, oldest first */
-    size_t overdue;      /* remains */
-    unsigned syncs;      /* in flight */
+    struct heap waiting;  /* remains, by the time at which they are examined next */
+    struct list to_sync;  /* due remains that need a SYNC */
+    struct list ready;    /* due remains that need a read or a delete */
+    struct list unnamed;  /* remains for which reclaim_unnamed_wait() waits */
+    struct map files;     /* file record key -> struct list of its remains, oldest first */
+    size_t overdue;       /* remains */
+    unsigned syncs;       /* in flight */
+    uint64_t gathered_ns; /* remains that were due by then are examined; later ones wait */
     struct reclaim_throttle throttle;
 };
 
@@ -60,7 +62,7 @@ struct remains {
     struct extent_map needed; /* the version in its place, which may not be durable yet */
     struct list garbage;
     struct toystore_op durable_record; /* the version in its place, to be made durable; none: the
-                                          file is deleted */
+                                          one that a quorum shows */
     struct toystore_op record;         /* the newest of those that this mount has put over it */
     bool own;                          /* which is known not to name any of the garbage */
     struct segments asked;             /* of `needed`: in the SYNC under way */

@@ -156,7 +156,7 @@ void reclaim_sync_next_batch(struct fs *fs, struct backlog *backlog)
     struct toystore_op *ops = base_alloc(count * sizeof *ops);
     for (size_t i = 0, at = 0; i < batch->count; i++) {
         const struct remains *remains = batch->members[i];
-        ops[at] = remains->durable_record; /* deleted: what a quorum shows */
+        ops[at] = remains->durable_record;
         file_record_key(&texts[at++], &remains->file);
         for (size_t j = 0; j < remains->asked.count; j++)
             segment_key(remains->asked.items[j], &texts[at++]);

@@ -1,7 +1,9 @@
 /* reclaim_throttle: delays the calls that make garbage while its deletion has fallen behind.
  *
  * A delayed call continues once twice as many pieces have left the backlog as were added since the
- * previous call, so the backlog shrinks while calls go on. No call waits for more than 1 s. */
+ * previous call, so the backlog shrinks while calls go on. No call waits for more than 1 s.
+ *
+ * A second throttle counts the cleanups of removed names in place of pieces (chunks/burial.c). */
 #ifndef TOYSTORE_FS_CHUNKS_RECLAIM_THROTTLE_H
 #define TOYSTORE_FS_CHUNKS_RECLAIM_THROTTLE_H
 

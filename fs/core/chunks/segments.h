@@ -4,7 +4,9 @@
 
 #include "fs/core/chunks/link_buckets.h"
 #include "fs/core/chunks/extent_map.h"
+#include "fs/core/chunks/name_sync.h"
 #include "fs/core/chunks/piece_list.h"
+#include "fs/core/chunks/reclaim_throttle.h"
 #include "fs/core/chunks/transfer_queue.h"
 #include "fs/core/chunks/window.h"
 #include "fs/core/store/fs_priv.h"
@@ -33,9 +35,11 @@ struct chunks {
     struct map settling;          /* link cleanups that others may join, by file record key */
     uint64_t progress_ns[PROGRESS_SLOTS]; /* see chunks_note_progress() */
     struct last_bucket last_bucket;
-    unsigned names_in_record;     /* NAMES_IN_RECORD, except in tests */
-    unsigned burials, reclaiming; /* link cleanups, and reclaim requests, in flight */
-    bool is_reclaim_held;         /* see reclaim_hold() */
+    struct name_sync name_sync;
+    struct reclaim_throttle burial_throttle; /* counts link cleanups; see links_delay() */
+    unsigned names_in_record;                /* NAMES_IN_RECORD, except in tests */
+    unsigned burials, reclaiming;            /* link cleanups, and reclaim requests, in flight */
+    bool is_reclaim_held;                    /* see reclaim_hold() */
     uint64_t timer;
     void (*finished)(void *arg); /* see reclaim_finish() */
     void *arg;

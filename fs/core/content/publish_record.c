@@ -208,9 +208,11 @@ static bool replaced(struct publication *publication, const struct toystore_op *
     struct published *base = &content->base;
     if (!sloppy)
         reclaim_replaced(content->fs, &content->file,
-                         &(struct replaced_record){*old, base->record_op, &publication->garbage,
-                                                   &publication->target.extents,
-                                                   publication->durable});
+                         &(struct replaced_record){.old = *old,
+                                                   .now = base->record_op,
+                                                   .gone = &publication->garbage,
+                                                   .map = &publication->target.extents,
+                                                   .durable = publication->durable});
     bool has_garbage = !sloppy && publication->garbage.count > 0;
     piece_list_free(&publication->garbage);
     publication->replaced_ns = fs_now_ns(content->fs);

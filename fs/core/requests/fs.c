@@ -91,6 +91,7 @@ struct fs *fs_new(const struct fs_config *config)
     list_init(&fs->decided);
     list_init(&fs->dirs);
     fs->chunks = chunks_new(fs->face.memory);
+    reclaim_init(fs);
     fs->contents = base_alloc(sizeof *fs->contents);
     list_init(&fs->contents->all);
     inodes_new(fs);
@@ -121,7 +122,7 @@ struct drain {
 
 bool fs_idle(const struct fs *fs)
 {
-    return fs->store.under_way == 0 && fs->store.pauses == 0;
+    return fs->store.under_way == 0 && fs->store.pauses == 0 && !name_sync_is_waiting(fs);
 }
 
 bool fs_has_file_open(struct fs *fs, const struct toystore_op *file)

@@ -2,6 +2,7 @@
 #ifndef TOYSTORE_FS_REQUESTS_REMOVE_PRIV_H
 #define TOYSTORE_FS_REQUESTS_REMOVE_PRIV_H
 
+#include "fs/core/chunks/links.h"
 #include "fs/core/requests/requests.h"
 #include "fs/core/requests/rmdir_if.h"
 
@@ -13,6 +14,7 @@ struct burying {
     struct inode *inode; /* held: a file with several names */
     struct toystore_op only_version; /* none: any */
     bool seals;                      /* a file record is sealed first; see links_seal() */
+    struct links_version record;     /* unlink: see links_prepare_unlink() */
     unsigned tries;
     const char *mark; /* rmdir: the directory must have this extended attribute; NULL: none */
     fs_rmdir_check_fn *check; /* rmdir: see fs_rmdir_if(); may be NULL */

@@ -20,6 +20,7 @@ void bury_end(struct burying *burying, int error)
         dir_times_put_now(burying->fs, blob_slice(burying->prefix));
     burying->done(burying->arg, &answer);
     blob_unref(&burying->prefix);
+    links_version_free(&burying->record);
     seen_free(&burying->seen);
     slice_free(burying->key);
     free(burying);
@@ -105,6 +106,8 @@ static void unlink_buried(void *arg, const struct toystore_result *result)
     struct fs *fs = burying->fs;
     const struct seen *seen = &burying->seen;
     if (result->status == TOYSTORE_CONFLICT && ++burying->tries < CONFLICTS_MAX) {
+        links_version_free(&burying->record); /* the name may refer to another file now */
+        burying->record = (struct links_version){0};
         bury_look(burying);
         return;
     }
@@ -112,13 +115,15 @@ static void unlink_buried(void *arg, const struct toystore_result *result)
         bury_end(burying, error_of(result));
         return;
     }
+    bool is_certain = result->status == TOYSTORE_OK && !result->sloppy;
+    struct toystore_op tombstone = is_certain ? result->op : (struct toystore_op){0};
     fs_name_removed(fs, burying->key, seen);
     if (burying->seemed_last && seen->links > 1) /* the other one has usually just been removed */
         quotas_count(fs, key_parent_of(burying->key), -1, seen->stored);
     if (seen_lost(seen))
         links_delete_lost_record(fs, &seen->file);
     else if (seen->kind == TOYSTORE_REFERENCE)
-        links_settle(fs, &seen->file, burying->key, NULL, NULL);
+        links_settle_unlink(fs, &seen->file, burying->key, tombstone, &burying->record);
     parent_changed(fs, burying->key, fs_wall_ns(fs));
     bury_end(burying, 0);
 }
@@ -153,7 +158,8 @@ static void bury(struct burying *burying)
         sibling_resolve(burying->fs, burying->key, &burying->seen.op, SIBLING_REMOVE,
                         sibling_removed, burying);
     else if (burying->seen.kind == TOYSTORE_REFERENCE && !seen_lost(&burying->seen))
-        links_mark_in_doubt(burying->fs, &burying->seen, burying->key, unlink_unsure, burying);
+        links_prepare_unlink(burying->fs, &burying->seen, burying->key, &burying->record,
+                             unlink_unsure, burying);
     else
         bury_put_tombstone(burying, unlink_buried);
 }

@@ -11,6 +11,8 @@ files_tests = [
   'outage_told',
   'random_reads',
   'random_writes',
+  'removal_batches',
+  'removal_killed',
   'same_size_and_time',
   'space_comes_back',
   'sparse_quota',

@@ -1,0 +1,35 @@
+/* name_sync: makes the removal of names durable, before their file record drops them or is deleted.
+ * A name that returned after a power cut would otherwise refer to nothing.
+ *
+ * A SYNC costs every replica an fdatasync, however few keys it has, so removals can share one. The
+ * first removal after a pause is synced at once. Later ones wait until NAME_SYNC_INTERVAL_MS have
+ * passed since the previous batch, or until NAME_SYNC_BATCH_MAX of them wait. One key can fail a
+ * whole SYNC, so each name of a failed batch is tried once more, alone. */
+#ifndef TOYSTORE_FS_CHUNKS_NAME_SYNC_H
+#define TOYSTORE_FS_CHUNKS_NAME_SYNC_H
+
+#include "fs/core/store/fs_priv.h"
+
+#include "wire/file_names.h"
+
+enum { NAME_SYNC_INTERVAL_MS = 250, NAME_SYNC_BATCH_MAX = 64 };
+
+/* This module's state for one file system. */
+struct name_sync {
+    struct name_batch *waiting; /* not sent yet; NULL: none */
+    uint64_t timer;             /* runs while a batch waits */
+    uint64_t next_ns;           /* a batch that is not full waits until then */
+};
+
+/* Syncs the version `shown` of each of the `count` names, at once. Calls `done` with 0 or a
+ * negative errno, never before returning. */
+void name_sync_now(struct fs *fs, const struct file_name *names, size_t count, waitq_fn *done,
+                   void *arg);
+/* Like name_sync_now() for one name, in a batch. Its key is borrowed until `done` is called. */
+void name_sync_batched(struct fs *fs, const struct file_name *name, waitq_fn *done, void *arg);
+/* Sends the batch that waits, if there is one. */
+void name_sync_flush(struct fs *fs);
+/* Returns true if a batch waits. The file system must not be freed until it has been answered. */
+bool name_sync_is_waiting(const struct fs *fs);
+
+#endif
