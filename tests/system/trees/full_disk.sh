@@ -7,6 +7,10 @@ mount -t tmpfs -o size=128m tmpfs "$work/d1" || die "no tmpfs"
 start_cluster 1 --partitions 16
 grow small 2 100 20000
 grow large 2 20 1000000
+grow labelled 2 3 40000
+start_mount m --seed "$(host 1)"
+setfattr -n user.label -v "$(printf '%03000d' 0)" "$work/m/labelled" || die "no extended attribute"
+umount "$work/m"
 toystore snapshot keeps-the-disk-full >/dev/null || die "no snapshot"
 python3 "$trees_tests/archive.py" 10 1000 20000 2>/dev/null | toystore restore - filler >"$work/fill.log" 2>&1 &&
     die "the disk does not fill up"
@@ -14,6 +18,9 @@ python3 "$trees_tests/archive.py" 10 1000 20000 2>/dev/null | toystore restore -
 toystore cp -r small copy 2>"$work/cp.log" && fail "a copy fits"
 grep -qi 'space\|full' "$work/cp.log" || fail "the cause is not named"
 toystore ls | grep 'copy\|clone' && fail "the copy has left something"
+# The entry of this directory is too large to be written again in the trash.
+says 0 "deleted one by one" rm -r labelled
+says 1 "" ls labelled
 toystore rm -r small 2>"$work/rm.log" || fail "rm -r exits with $?"
 grep -q 'removed small; \(to undo\|there is no undo, because\)' "$work/rm.log" || fail "rm -r says nothing of an undo"
 says 0 "removed large" rm -r --no-wait large
