@@ -3,7 +3,6 @@
 #include "backup/backup.h"
 
 #include "client/access/parents.h"
-#include "cli/backup.h"
 #include "backup/chain.h"
 #include "backup/index_file.h"
 #include "backup/passes.h"
@@ -25,11 +24,25 @@
 
 /* ---- the archive ---- */
 
+struct backup_request {
+    const char *command;   /* for messages */
+    const char *file;      /* local; "-" is standard output */
+    const char *directory; /* in the store */
+    struct index *index;   /* as for passes_run(); its link is the archive's */
+    bool is_live;
+    /* Appended to the name of an archive from which unreadable files are missing. */
+    const char *incomplete_suffix;
+    /* Runs when a complete archive is synced, before it gets its name. Returns an exit status;
+     * any but EXIT_DONE discards the archive. */
+    int (*before_publish)(void *arg, const struct tar_output *output);
+    void *arg;
+};
+
 /* Finds the directory, and gives `io` an overlay (client/overlay/overlay.h) unless that fails. */
-static int open_top(const struct cli *cli, struct store_io *io, const char *directory,
+static int open_top(struct store_client *client, struct store_io *io, const char *directory,
                     struct reply *top)
 {
-    overlay_open_top(io, directory, cli->client.at ? remote_at_us(cli->client.remote) : 0, top);
+    overlay_open_top(io, directory, client->at ? remote_at_us(client->remote) : 0, top);
     int error = store_io_wait(io, top);
     if (error == 0 && !S_ISDIR(top->attr.st_mode))
         error = -ENOTDIR;
@@ -44,22 +57,22 @@ static int open_top(const struct cli *cli, struct store_io *io, const char *dire
  * nodes cannot hold a snapshot and answer with other data once it has expired, and a listed file
  * that was missing is suspect with any node. A snapshot that is still listed was intact
  * throughout. */
-static bool snapshot_was_kept(struct cli *cli, const struct copier *copier)
+static bool snapshot_was_kept(struct store_client *client, const struct copier *copier)
 {
     struct store_io *io = copier->io;
-    if (!remote_is_past(cli->client.remote) ||
-        (cluster_allows(&cli->client, PROTOCOL_SEALS) && copier->vanished == 0))
+    if (!remote_is_past(client->remote) ||
+        (cluster_allows(client, PROTOCOL_SEALS) && copier->vanished == 0))
         return true;
-    json_t *report = snapshots_fetch(&cli->client);
+    json_t *report = snapshots_fetch(client);
     const json_t *snapshots = json_object_get(report, "moments");
     bool listed = false;
     for (size_t i = 0; i < json_array_size(snapshots); i++)
         listed |=
             (uint64_t)json_integer_value(json_object_get(json_array_get(snapshots, i), "us")) ==
-            remote_at_us(cli->client.remote);
+            remote_at_us(client->remote);
     json_decref(report);
     if (!listed)
-        io->state = *remote_error(cli->client.remote) ? STORE_IO_DISCONNECTED : STORE_IO_EXPIRED;
+        io->state = *remote_error(client->remote) ? STORE_IO_DISCONNECTED : STORE_IO_EXPIRED;
     return listed;
 }
 
@@ -123,17 +136,17 @@ static void read_barriers(struct copier *copier, struct label *label)
 
 /* Reads the quotas and classes, and gives the output its label. Snapshots do not have them, so they
  * are the current ones. If they cannot be read, the archive is incomplete. */
-static void prepare_label(struct cli *cli, const struct backup_request *request,
+static void prepare_label(struct store_client *client, const struct backup_request *request,
                           struct copier *copier, const struct vfs_node *top,
                           struct settings *ret_settings)
 {
     struct label label = {.whole_store = *request->directory == '\0', .has_checksum = true};
     uint8_t inherited[CLASS_SETTINGS] = {CLASS_INHERITED};
-    uint64_t at_us = remote_at_us(cli->client.remote);
-    remote_be_at(cli->client.remote, 0);
-    label.has_settings = settings_read(cli, ret_settings) &&
-                         settings_inherited(cli, ret_settings, request->directory, inherited);
-    remote_be_at(cli->client.remote, at_us);
+    uint64_t at_us = remote_at_us(client->remote);
+    remote_be_at(client->remote, 0);
+    label.has_settings = settings_read(client, ret_settings) &&
+                         settings_inherited(client, ret_settings, request->directory, inherited);
+    remote_be_at(client->remote, at_us);
     copier->failures += !label.has_settings;
     label.top = settings_of_node(ret_settings, top);
     for (size_t i = 0; i < CLASS_SETTINGS; i++)
@@ -153,7 +166,7 @@ static void prepare_label(struct cli *cli, const struct backup_request *request,
     buf_free(&text);
 }
 
-static int write_archive(struct cli *cli, const struct backup_request *request,
+static int write_archive(struct store_client *client, const struct backup_request *request,
                          struct tar_output *output, bool *ret_written)
 {
     struct store_io io;
@@ -165,15 +178,15 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
                             .io = &io,
                             .output = output,
                             .index = request->index,
-                            .cli = cli,
+                            .client = client,
                             .directory = request->directory,
                             .progress.verb = "written"};
-    lost_files_read(&cli->client, &lost);
-    store_io_open(&io, cli->client.remote);
-    int status = open_top(cli, &io, request->directory, &top);
+    lost_files_read(client, &lost);
+    store_io_open(&io, client->remote);
+    int status = open_top(client, &io, request->directory, &top);
     if (status == EXIT_DONE) {
         overlay_announce(&io);
-        prepare_label(cli, request, &copier, top.node, &settings);
+        prepare_label(client, request, &copier, top.node, &settings);
         passes_run(&copier, top.node);
     }
     settings_free(&settings);
@@ -181,7 +194,7 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
         status = copier.refusal;
     else if (output->error < 0)
         status = complain_of_output(output);
-    else if (status == EXIT_DONE && (store_io_failed(&io) || !snapshot_was_kept(cli, &copier)))
+    else if (status == EXIT_DONE && (store_io_failed(&io) || !snapshot_was_kept(client, &copier)))
         status = store_io_explain(&io, request->command);
     else if (status == EXIT_DONE)
         status = publish(&copier, request, ret_written);
@@ -192,12 +205,12 @@ static int write_archive(struct cli *cli, const struct backup_request *request,
     return status;
 }
 
-static int require_directory(struct cli *cli, const char *directory)
+static int require_directory(struct store_client *client, const char *directory)
 {
     struct store_io io;
     struct reply top = {0};
-    store_io_open(&io, cli->client.remote);
-    int status = open_top(cli, &io, directory, &top);
+    store_io_open(&io, client->remote);
+    int status = open_top(client, &io, directory, &top);
     reply_clear(&top);
     store_io_close(&io);
     return status;
@@ -205,33 +218,34 @@ static int require_directory(struct cli *cli, const char *directory)
 
 /* Takes a snapshot and switches the remote to it, unless --live was given. If no snapshot can be
  * taken, the backup reads the current files. Returns an exit status. */
-static int choose_source(struct cli *cli)
+static int choose_source(struct store_client *client, const struct backup_request *request)
 {
     /* Directory times must include the changes that ended before this command began. */
     struct timespec lag = {.tv_nsec = (long)directory_time_lag_ms * 1000000};
     char why[400];
     nanosleep(&lag, NULL);
-    if (cli->live || snapshot_take_and_switch(&cli->client, why, sizeof why))
+    if (request->is_live || snapshot_take_and_switch(client, why, sizeof why))
         return EXIT_DONE;
-    if (cli->client.exit_status == EXIT_DONE && why[0] != '\0')
+    if (client->exit_status == EXIT_DONE && why[0] != '\0')
         fprintf(stderr, "toystore: cannot take a snapshot: %s; backing up the current files\n",
                 quote_text(why));
-    return cli->client.exit_status;
+    return client->exit_status;
 }
 
 /* Writes the archive, from a snapshot if possible, and returns an exit status. Checks the directory
  * and opens the output first, because taking a snapshot can be slow. */
-int backup_write(struct cli *cli, const struct backup_request *request, bool *ret_written)
+static int backup_write(struct store_client *client, const struct backup_request *request,
+                        bool *ret_written)
 {
     struct tar_output output = {.fd = -1};
     *ret_written = false;
-    int status = require_directory(cli, request->directory);
+    int status = require_directory(client, request->directory);
     if (status == EXIT_DONE && tar_output_open(&output, request->file) < 0)
         status = complain_of_output(&output);
-    if (status == EXIT_DONE && !remote_is_past(cli->client.remote))
-        status = choose_source(cli);
+    if (status == EXIT_DONE && !remote_is_past(client->remote))
+        status = choose_source(client, request);
     if (status == EXIT_DONE)
-        status = write_archive(cli, request, &output, ret_written);
+        status = write_archive(client, request, &output, ret_written);
     tar_output_close(&output);
     return status;
 }
@@ -239,7 +253,8 @@ int backup_write(struct cli *cli, const struct backup_request *request, bool *re
 /* ---- the command ---- */
 
 struct command {
-    struct cli *cli;
+    struct store_client *client;
+    const struct backup_options *options;
     struct index_cluster cluster;
     struct index index;
     struct index_file index_file;
@@ -252,7 +267,7 @@ struct command {
 /* A full backup deletes nothing, and saves what a loss has left. */
 static int check_losses(const struct command *command)
 {
-    return command->is_increment ? loss_guard_check(&command->cli->client, "backup") : EXIT_DONE;
+    return command->is_increment ? loss_guard_check(command->client, "backup") : EXIT_DONE;
 }
 
 /* An archive without members changes nothing, so the next one is also correct without it. */
@@ -261,7 +276,7 @@ static int prepare_index(void *arg, const struct tar_output *output)
     struct command *command = arg;
     struct chain_link *link = &command->index.next;
     int status = check_losses(command);
-    if (status != EXIT_DONE || command->cli->index == NULL)
+    if (status != EXIT_DONE || command->options->index == NULL)
         return status;
     command->is_piped = tar_output_is_piped(output);
     if (!output->is_empty)
@@ -282,7 +297,7 @@ static bool advance_index(struct command *command)
         stderr,
         "toystore: the archive went into a pipe, so the next backup repeats its changes, unless "
         "you confirm that it is stored: toystore backup --confirm %s\n",
-        quote_shell_operand(slice_str(command->cli->index)));
+        quote_shell_operand(slice_str(command->options->index)));
     return true;
 }
 
@@ -297,35 +312,32 @@ static uint64_t new_id(void)
 
 static int open_index(struct command *command, const char *directory)
 {
-    struct cli *cli = command->cli;
-    int status = index_cluster_read(cli, &command->cluster);
+    struct store_client *client = command->client;
+    int status = index_cluster_read(client, &command->cluster);
     if (status == EXIT_DONE)
-        status = index_file_open(&command->index_file, cli->index, &command->cluster, directory,
-                                 &command->index);
+        status = index_file_open(&command->index_file, command->options->index, &command->cluster,
+                                 directory, &command->index);
     if (status != EXIT_DONE)
         return status;
     struct chain_link *link = &command->index.next;
     link->chain = link->chain != 0 ? link->chain : new_id();
     link->id = new_id();
     command->is_increment = command->index.stamps.count > 0;
-    if (!index_file_is_named(&command->index_file, cli->argv[1]))
-        return chain_may_replace(link, cli->argv[1]) ? EXIT_DONE : EXIT_NO;
-    report_path(cli->index, "the archive and its index must be different files");
+    if (!index_file_is_named(&command->index_file, command->options->file))
+        return chain_may_replace(link, command->options->file) ? EXIT_DONE : EXIT_NO;
+    report_path(command->options->index, "the archive and its index must be different files");
     return EXIT_NO;
 }
 
-/* backup --check: prints the cluster's id, also if the index is from another cluster. */
-static int check_index(struct cli *cli, const char *name)
+int backup_check_index(struct store_client *client, const char *index,
+                       char ret_cluster[BACKUP_CLUSTER_SIZE])
 {
     struct index_cluster cluster;
-    int status = index_cluster_read(cli, &cluster);
-    if (status != EXIT_DONE)
-        return status;
-    if (cli->json)
-        printf("{\"cluster\": \"%s\"}\n", cluster.id);
-    else
-        puts(cluster.id);
-    return index_file_check(name, &cluster);
+    static_assert((int)BACKUP_CLUSTER_SIZE == (int)INDEX_CLUSTER_SIZE, "both hold a cluster's id");
+    remote_be_strict(client->remote);
+    int status = index_cluster_read(client, &cluster);
+    snprintf(ret_cluster, BACKUP_CLUSTER_SIZE, "%s", status == EXIT_DONE ? cluster.id : "");
+    return status == EXIT_DONE ? index_file_check(index, &cluster) : status;
 }
 
 static void on_time_recorded(void *arg, const struct toystore_result *result)
@@ -353,22 +365,23 @@ static void record_time(struct remote *remote, time_t began)
 
 static int back_up(struct command *command, const char *directory)
 {
-    struct cli *cli = command->cli;
+    struct store_client *client = command->client;
     struct backup_request request = {.command = "backup",
-                                     .file = cli->argv[1],
+                                     .file = command->options->file,
                                      .directory = directory,
-                                     .index = cli->index ? &command->index : NULL,
+                                     .index = command->options->index ? &command->index : NULL,
                                      .incomplete_suffix = ".incomplete",
+                                     .is_live = command->options->is_live,
                                      .before_publish = prepare_index,
                                      .arg = command};
     command->began = time(NULL);
     bool written;
     int status = check_losses(command);
-    if (status == EXIT_DONE && cli->index)
-        status = loss_guard_last_acknowledged(&cli->client, "backup", &command->last_loss);
+    if (status == EXIT_DONE && command->options->index)
+        status = loss_guard_last_acknowledged(client, "backup", &command->last_loss);
     if (status == EXIT_DONE)
-        status = backup_write(cli, &request, &written);
-    if (status == EXIT_DONE && cli->index && !advance_index(command))
+        status = backup_write(client, &request, &written);
+    if (status == EXIT_DONE && command->options->index && !advance_index(command))
         status = EXIT_NO;
     return status;
 }
@@ -384,72 +397,55 @@ static void on_time_read(void *arg, const struct toystore_result *result)
 
 /* Records the success of a piped backup, unless another one has begun later and succeeded. The
  * index has advanced by now, so a failure only prints a warning. */
-static void record_confirmed(struct cli *cli, const struct index *index)
+static void record_confirmed(struct store_client *client, const struct index *index)
 {
     const struct toystore_request get = {.type = TOYSTORE_GET, .key = client_key(KEY_BACKUP)};
     char error[400] = "see toystore status", cluster[INDEX_CLUSTER_SIZE];
     long long last_s = 0;
-    cli->client.remote = client_connect_once(&cli->client, error, sizeof error);
-    bool is_known =
-        cli->client.remote != NULL && client_cluster_id(&cli->client, cluster, sizeof cluster);
+    client->remote = client_connect_once(client, error, sizeof error);
+    bool is_known = client->remote != NULL && client_cluster_id(client, cluster, sizeof cluster);
     if (!is_known || strcmp(cluster, index->cluster) != 0) {
         fprintf(stderr,
                 "toystore: the backup is confirmed, but toystore status does not count it: %s\n",
                 is_known ? "this node is in another cluster; give --node" : quote_text(error));
-    } else if (!remote_call(cli->client.remote, &get, on_time_read, &last_s) ||
+    } else if (!remote_call(client->remote, &get, on_time_read, &last_s) ||
                last_s <= index->began_s || last_s > time(NULL)) {
-        record_time(cli->client.remote, (time_t)index->began_s);
-        job_record_end(&cli->client, JOB_BACKUP, "", EXIT_DONE);
+        record_time(client->remote, (time_t)index->began_s);
+        job_record_end(client, JOB_BACKUP, "", EXIT_DONE);
     }
-    if (cli->client.remote != NULL)
-        remote_close(cli->client.remote);
-    cli->client.remote = NULL;
+    if (client->remote != NULL)
+        remote_close(client->remote);
+    client->remote = NULL;
 }
 
-static int confirm(struct cli *cli)
+int backup_confirm(struct store_client *client, const char *name)
 {
     struct index index;
-    bool is_confirmed = index_file_confirm(cli->argv[1], &index);
+    bool is_confirmed = index_file_confirm(name, &index);
     if (is_confirmed && index.began_s != 0)
-        record_confirmed(cli, &index);
+        record_confirmed(client, &index);
     index_free(&index);
     return is_confirmed ? EXIT_DONE : EXIT_NO;
 }
 
-int backup_command(struct cli *cli)
+int backup_run(struct store_client *client, const struct backup_options *options)
 {
-    struct command command = {.cli = cli};
-    const char *directory = cli->argc > 2 ? cli->argv[2] : "";
-    command.is_recorded = *directory == '\0' && cli->client.at == NULL;
-    if (cli->live && cli->client.at) {
-        fprintf(stderr, "toystore: backup takes either --at or --live, not both\n");
-        return EXIT_USAGE;
-    }
-    if ((cli->confirm || cli->check) && (cli->live || cli->client.at || cli->index ||
-                                         cli->argc > 2 || cli->confirm == cli->check)) {
-        fprintf(stderr, "toystore: backup %s takes only the INDEX\n",
-                cli->confirm ? "--confirm" : "--check");
-        return EXIT_USAGE;
-    }
-    if (cli->confirm)
-        return confirm(cli);
-    if (!client_is_ready(&cli->client))
-        return EXIT_NO_QUORUM;
+    const char *directory = options->directory;
+    struct command command = {.client = client, .options = options};
+    command.is_recorded = *directory == '\0' && client->at == NULL;
     /* A fallback node that has never seen a file would report it as deleted. */
-    remote_be_strict(cli->client.remote);
-    if (cli->check)
-        return check_index(cli, cli->argv[1]);
-    int status = cli->index                              ? open_index(&command, directory)
-                 : chain_may_replace(NULL, cli->argv[1]) ? EXIT_DONE
-                                                         : EXIT_NO;
+    remote_be_strict(client->remote);
+    int status = options->index                           ? open_index(&command, directory)
+                 : chain_may_replace(NULL, options->file) ? EXIT_DONE
+                                                          : EXIT_NO;
     if (status == EXIT_DONE)
         status = back_up(&command, directory);
     index_file_close(&command.index_file);
     index_free(&command.index);
     bool awaits_confirmation = status == EXIT_DONE && command.is_piped;
     if (command.is_recorded && status == EXIT_DONE && !awaits_confirmation)
-        record_time(cli->client.remote, command.began);
+        record_time(client->remote, command.began);
     if (command.is_recorded && !awaits_confirmation)
-        job_record_end(&cli->client, JOB_BACKUP, "", status);
+        job_record_end(client, JOB_BACKUP, "", status);
     return status;
 }

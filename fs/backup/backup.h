@@ -1,27 +1,27 @@
-/* toystore backup: writes a directory tree to a tar archive while the cluster is in use. */
+/* toystore backup: writes a directory tree to a tar archive while the cluster is in use; see
+ * toystore-backup(7). Each function prints the cause of a failure, and returns an exit status. */
 #ifndef TOYSTORE_FS_BACKUP_BACKUP_H
 #define TOYSTORE_FS_BACKUP_BACKUP_H
 
-#include "backup/index.h"
-#include "backup/tar_output.h"
-#include "cli/cli.h"
+#include "client/client.h"
 
-struct backup_request {
-    const char *command;   /* for messages */
+enum { BACKUP_CLUSTER_SIZE = 65 };
+
+struct backup_options {
     const char *file;      /* local; "-" is standard output */
     const char *directory; /* in the store */
-    struct index *index;   /* as for passes_run(); its link is the archive's */
-    /* Appended to the name of an archive from which unreadable files are missing. */
-    const char *incomplete_suffix;
-    /* Runs when a complete archive is synced, before it gets its name. Returns an exit status;
-     * any but EXIT_DONE discards the archive. */
-    int (*before_publish)(void *arg, const struct tar_output *output);
-    void *arg;
+    const char *index;     /* a local file; NULL: the archive belongs to no chain */
+    bool is_live;          /* reads the current files instead of taking a snapshot */
 };
 
-/* Archives the snapshot that the remote shows. If it shows none, takes one if possible, and
- * otherwise archives the current files. Returns an exit status, and sets *ret_written if an archive
- * was published, complete or not. */
-int backup_write(struct cli *cli, const struct backup_request *request, bool *ret_written);
+/* Archives the snapshot that the client's connection shows. If it shows none, takes one if
+ * possible, and otherwise archives the current files. */
+int backup_run(struct store_client *client, const struct backup_options *options);
+/* Checks that the file `index` is missing, or can be continued in this cluster. Sets `ret_cluster`
+ * to the cluster's id whatever the index has, or to "" if the id is unknown. */
+int backup_check_index(struct store_client *client, const char *index,
+                       char ret_cluster[BACKUP_CLUSTER_SIZE]);
+/* Advances the index `name` after a backup into a pipe. The client is not connected yet. */
+int backup_confirm(struct store_client *client, const char *name);
 
 #endif

@@ -410,8 +410,7 @@ static void export_key(struct exporter *exporter, const char *key, bool trusts_f
 static bool may_have_loss(const struct copier *copier)
 {
     uint64_t id;
-    return loss_guard_last_acknowledged(&copier->cli->client, "backup", &id) != EXIT_DONE ||
-           id != 0;
+    return loss_guard_last_acknowledged(copier->client, "backup", &id) != EXIT_DONE || id != 0;
 }
 
 /* Returns 0 or an error. Lost settings keep their stamp. The versions of their bucket are written

@@ -2,7 +2,7 @@
  * 64 bits, in the order of struct chain_record. */
 #include "backup/chain_store.h"
 
-#include "cli/cli.h"
+#include "client/client.h"
 
 #include "rules/key.h"
 

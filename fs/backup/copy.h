@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "backup/tar_output.h"
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/progress.h"
 #include "backup/scan.h"
 #include "backup/settings.h"
@@ -18,7 +18,7 @@ struct copier {
     struct tar_output *output;
     struct index *index; /* receives the stamp of each entry that was copied; may be NULL */
     const struct settings *settings;
-    struct cli *cli; /* these two are for increment_guard.h */
+    struct store_client *client; /* these two are for increment_guard.h */
     const char *directory;
     int refusal; /* its exit status; nothing is written after a refusal */
     const struct lost_files *lost;

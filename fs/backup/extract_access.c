@@ -2,7 +2,7 @@
 #include "backup/extract_access.h"
 
 #include "client/access/parents.h"
-#include "cli/cli.h"
+#include "client/client.h"
 #include "fs/core/store/acl.h"
 
 #include <stdlib.h>

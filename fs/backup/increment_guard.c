@@ -14,8 +14,9 @@ static bool is_removed(const struct stamp *before, const struct scan_entry *now)
            (S_ISDIR(before->mode) && before->inode != 0 && before->inode != now->stamp.inode);
 }
 
-int increment_guard_check(struct cli *cli, const char *directory, const struct scan *scan,
-                          const struct index *index, bool has_buckets, struct new_losses *ret)
+int increment_guard_check(struct store_client *client, const char *directory,
+                          const struct scan *scan, const struct index *index, bool has_buckets,
+                          struct new_losses *ret)
 {
     *ret = (struct new_losses){0};
     if (index->stamps.count == 0 || scan->errors > 0) /* no deletions are listed */
@@ -34,17 +35,16 @@ int increment_guard_check(struct cli *cli, const char *directory, const struct s
         removals_add(&removals, path, !S_ISDIR(before->mode) && before->links != 1);
         free(path);
     }
-    int status = loss_guard_check_removals(&cli->client, "backup", &removals);
+    int status = loss_guard_check_removals(client, "backup", &removals);
     if (status == EXIT_DONE && !removals_are_empty(&removals))
-        status = loss_guard_check_acknowledged(&cli->client, "backup", index->last_loss, &removals,
+        status = loss_guard_check_acknowledged(client, "backup", index->last_loss, &removals,
                                                &ret->may_take_names);
     if (status == EXIT_DONE && has_buckets) /* no path tells which lists a loss has taken */
         status = loss_guard_check_acknowledged(
-            &cli->client, "backup", index->last_loss,
+            client, "backup", index->last_loss,
             &(struct removals){.directory = "", .is_whole_copy = true}, &ret->may_take_versions);
     if (status == EXIT_DONE)
-        status =
-            loss_guard_check_outdated(&cli->client, "backup", index->last_loss, &ret->may_set_back);
+        status = loss_guard_check_outdated(client, "backup", index->last_loss, &ret->may_set_back);
     removals_free(&removals);
     map_free(&present);
     return status;

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_BACKUP_INCREMENT_GUARD_H
 
 #include "backup/scan.h"
-#include "cli/cli.h"
+#include "client/client.h"
 
 /* What the losses that were acknowledged since the last backup may have done. */
 struct new_losses {
@@ -15,7 +15,8 @@ struct new_losses {
 /* Returns an exit status as loss_guard_check_removals() does. Call it before the scan of
  * `directory` changes the index, and before anything is written: a pipe cannot take a deletion list
  * back. `has_buckets`: the chain has settings or versions of S3 buckets. */
-int increment_guard_check(struct cli *cli, const char *directory, const struct scan *scan,
-                          const struct index *index, bool has_buckets, struct new_losses *ret);
+int increment_guard_check(struct store_client *client, const char *directory,
+                          const struct scan *scan, const struct index *index, bool has_buckets,
+                          struct new_losses *ret);
 
 #endif

@@ -9,21 +9,21 @@
 #include "base/quote.h"
 #include "tree/paths.h"
 #include "backup/scan.h"
-#include "cli/cli.h"
+#include "client/client.h"
 #include "client/snapshot_settings.h"
 #include "fs/core/store/fs_types.h"
 
 enum { PROTOCOL_CHAINED_INDEX = 6 }; /* the first whose release reads INDEX_FORMAT_CHAINED */
 
-int index_cluster_read(struct cli *cli, struct index_cluster *ret)
+int index_cluster_read(struct store_client *client, struct index_cluster *ret)
 {
-    bool is_chained = cluster_allows(&cli->client, (enum protocol_allows)PROTOCOL_CHAINED_INDEX);
+    bool is_chained = cluster_allows(client, (enum protocol_allows)PROTOCOL_CHAINED_INDEX);
     *ret = (struct index_cluster){
-        .cli = cli, .format = is_chained ? INDEX_FORMAT_CHAINED : INDEX_FORMAT_UNCHAINED};
-    if (!client_cluster_id(&cli->client, ret->id, sizeof ret->id))
+        .client = client, .format = is_chained ? INDEX_FORMAT_CHAINED : INDEX_FORMAT_UNCHAINED};
+    if (!client_cluster_id(client, ret->id, sizeof ret->id))
         return EXIT_NO_QUORUM;
     if (ret->id[0] == '\0')
-        return client_complain(cli->client.node,
+        return client_complain(client->node,
                                "this node does not name its cluster; see toystore status");
     return EXIT_DONE;
 }
@@ -48,12 +48,12 @@ static bool shares_inode(const struct scan *scan, const struct index *index)
 
 /* Returns EXIT_DONE if `directory` has an inode of the index, EXIT_NO if it has none, and
  * EXIT_NO_QUORUM, after printing the cause, if it cannot be listed. */
-static int find_inode(struct cli *cli, const char *directory, const struct index *index)
+static int find_inode(struct store_client *client, const char *directory, const struct index *index)
 {
     struct store_io io;
     struct reply top = {0};
     struct scan scan = {0};
-    store_io_open(&io, cli->client.remote);
+    store_io_open(&io, client->remote);
     vfs_stat(io.vfs, (struct vfs_path){.text = directory}, reply_store, &top);
     int error = store_io_wait(&io, &top), status = EXIT_NO;
     if (error == 0 && S_ISDIR(top.attr.st_mode))
@@ -83,7 +83,7 @@ int index_cluster_check(const struct index_cluster *cluster, const char *name,
     bool is_named = index->cluster[0] != '\0';
     if (is_named ? strcmp(index->cluster, cluster->id) == 0 : is_of_empty_store(directory, index))
         return EXIT_DONE;
-    int status = is_named ? EXIT_NO : find_inode(cluster->cli, directory, index);
+    int status = is_named ? EXIT_NO : find_inode(cluster->client, directory, index);
     if (status != EXIT_NO)
         return status;
     if (is_named)

@@ -4,19 +4,17 @@
 #define TOYSTORE_FS_BACKUP_INDEX_CLUSTER_H
 
 #include "backup/index.h"
-#include "cli/cli.h"
-
-struct cli;
+#include "client/client.h"
 
 /* The cluster that a backup reads from. */
 struct index_cluster {
-    struct cli *cli; /* borrowed */
+    struct store_client *client; /* borrowed */
     char id[INDEX_CLUSTER_SIZE];
     enum index_format format; /* one that the release of its active protocol version reads */
 };
 
 /* Asks the node for its cluster. Returns an exit status, after printing the cause of a failure. */
-int index_cluster_read(struct cli *cli, struct index_cluster *ret);
+int index_cluster_read(struct store_client *client, struct index_cluster *ret);
 /* Returns EXIT_DONE if `index`, which is the local file `name` and describes `directory`, is known
  * to be from this cluster. Otherwise prints the reason. */
 int index_cluster_check(const struct index_cluster *cluster, const char *name,

@@ -3,7 +3,7 @@
 
 #include "base/quote.h"
 #include "tree/paths.h"
-#include "cli/cli.h"
+#include "client/client.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

@@ -63,7 +63,7 @@ static void drop_paths_of_snapshots(struct copier *copier, const struct index *i
         latest_us = us > latest_us ? us : latest_us;
     }
     remote_be_at(remote, 0);
-    json_t *report = snapshots_fetch(&copier->cli->client);
+    json_t *report = snapshots_fetch(copier->client);
     const json_t *snapshots = json_object_get(report, "moments"); /* the oldest first */
     while (next < json_array_size(snapshots) &&
            json_integer_value(json_object_get(json_array_get(snapshots, next), "us")) < latest_us)

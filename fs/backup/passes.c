@@ -100,7 +100,7 @@ static void first_pass(struct passes *passes, struct index *index)
     struct new_losses losses;
     scan_pass(passes, &scan, needs_attributes ? VFS_LIST_BRIEF : VFS_LIST_NAMES, true);
     report_omissions(copier, &scan);
-    copier->refusal = increment_guard_check(copier->cli, copier->directory, &scan, index,
+    copier->refusal = increment_guard_check(copier->client, copier->directory, &scan, index,
                                             passes->buckets.before.stamps.count > 0, &losses);
     if (copier->refusal != EXIT_DONE) {
         copier->failures++; /* so that no version is listed as removed */

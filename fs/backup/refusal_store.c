@@ -2,7 +2,7 @@
  * restore of another archive or path meets other refusals. */
 #include "backup/refusal_store.h"
 
-#include "cli/cli.h"
+#include "client/client.h"
 #include "rules/key.h"
 
 #include <stdlib.h>

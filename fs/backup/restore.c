@@ -1,7 +1,7 @@
 /* toystore restore: finds the archives and the target directory, and extracts one archive after
  * the other, if they form a chain (chain.h). It stops at the first archive that cannot be restored
  * completely; with --accept-loss, only at one that cannot be read. */
-#include "cli/backup.h"
+#include "backup/restore.h"
 
 #include "base/quote.h"
 #include "backup/bucket_access.h"
@@ -10,19 +10,10 @@
 #include "backup/extract_access.h"
 #include "backup/implied.h"
 #include "backup/selection.h"
-#include "cli/cli.h"
 
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-struct restore_request {
-    const char *source;    /* a local archive, a directory of archives, or "-" */
-    const char *directory; /* in the store; created if it is missing */
-    const char *only;      /* a clean path in the archives (selection.h); NULL: all */
-    bool settings;         /* also restores quotas and classes */
-    bool accepts_loss;     /* a gap, a wrong checksum or a failed member does not end the chain */
-};
 
 struct chain {
     char **files; /* ends with NULL */
@@ -339,7 +330,7 @@ static int restore_only(struct extraction *extraction, const struct restore_requ
 
 /* Returns an exit status. EXIT_INDETERMINATE: the cluster stopped answering after a part had been
  * restored. */
-static int restore_chain(struct cli *cli, const struct restore_request *request,
+static int restore_chain(struct store_client *client, const struct restore_request *request,
                          struct chain *chain)
 {
     struct store_io io;
@@ -348,11 +339,11 @@ static int restore_chain(struct cli *cli, const struct restore_request *request,
                                     .top_path = request->directory,
                                     .existing = VFS_REPLACE,
                                     .settings = request->settings ? &settings : NULL};
-    store_io_open(&io, cli->client.remote);
-    extraction.versions = bucket_restore_new(&extraction, cli->lifecycle);
+    store_io_open(&io, client->remote);
+    extraction.versions = bucket_restore_new(&extraction, request->activates_rules);
     int status = check_ahead(&io, request, chain);
     if (status == EXIT_DONE && request->settings &&
-        !settings_restore_begin(&settings, cli, request->directory))
+        !settings_restore_begin(&settings, client, request->directory))
         status = EXIT_NO_QUORUM;
     if (status == EXIT_DONE)
         status = request->only ? restore_only(&extraction, request, chain)
@@ -377,7 +368,7 @@ static int restore_chain(struct cli *cli, const struct restore_request *request,
     return status == EXIT_DONE && settings.failures > 0 ? EXIT_NO : status;
 }
 
-/* ---- the command ---- */
+/* ---- entry points ---- */
 
 /* restore --check: reads every archive, as a restore into an empty directory would. */
 static int check_chain(struct chain *chain)
@@ -401,33 +392,24 @@ static int check_chain(struct chain *chain)
     return intact ? EXIT_DONE : EXIT_NO;
 }
 
-int restore_command(struct cli *cli)
+int restore_check(const char *source)
 {
-    char *only = cli->only ? path_clean(cli->only) : NULL;
-    struct restore_request request = {.source = cli->argv[1],
-                                      .directory = cli->argc > 2 ? cli->argv[2] : "",
-                                      .only = only,
-                                      .settings = cli->settings,
-                                      .accepts_loss = cli->change.accept_loss};
     struct chain chain;
-    int status = EXIT_USAGE;
-    if (cli->only && (only == NULL || *only == '\0')) {
-        fprintf(stderr,
-                "toystore: --only \"%s\": give a path as `tar -t` lists it, without \"..\"\n",
-                quote_escaped(slice_str(cli->only)));
-    } else if (cli->check && (only || request.settings || request.accepts_loss || cli->lifecycle ||
-                              cli->argc > 2)) {
-        fputs("toystore: restore --check takes only the FILE\n", stderr);
-    } else if (!cli->check && !client_is_ready(&cli->client)) {
-        status = EXIT_NO_QUORUM;
-    } else if (!find_archives(&request, &chain)) {
-        status = EXIT_NO;
-    } else {
-        status = cli->check ? check_chain(&chain) : restore_chain(cli, &request, &chain);
-        paths_free(chain.files);
-    }
+    if (!find_archives(&(struct restore_request){.source = source}, &chain))
+        return EXIT_NO;
+    int status = check_chain(&chain);
+    paths_free(chain.files);
+    return status;
+}
+
+int restore_run(struct store_client *client, const struct restore_request *request)
+{
+    struct chain chain;
+    if (!find_archives(request, &chain))
+        return EXIT_NO;
+    int status = restore_chain(client, request, &chain);
+    paths_free(chain.files);
     if (status == EXIT_INDETERMINATE)
         fprintf(stderr, "toystore: a part is restored; the same command again restores all\n");
-    free(only);
     return status;
 }

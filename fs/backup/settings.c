@@ -2,8 +2,8 @@
 #include "backup/settings.h"
 
 #include "client/directory.h"
-#include "cli/cmd/class.h"
-#include "cli/cmd/quota.h"
+#include "client/classes.h"
+#include "client/quotas.h"
 
 #include "rules/key.h"
 #include "vfs/pax.h"
@@ -32,21 +32,24 @@ static void settings_on_quota(void *arg, const struct quota_item *item)
     own->quota_files = item->files;
 }
 
-static void settings_on_class(void *arg, const struct class_item *item)
+static void add_class(struct settings *settings, const struct class_item *item)
 {
-    struct settings *settings = arg;
     char text[OP_TEXT_SIZE + 1];
     memcpy(entry_at(&settings->by_file, key_of(&item->file, text))->class, item->settings,
            CLASS_SETTINGS);
     memcpy(entry_at(&settings->by_path, item->path)->class, item->settings, CLASS_SETTINGS);
 }
 
-bool settings_read(struct cli *cli, struct settings *ret)
+bool settings_read(struct store_client *client, struct settings *ret)
 {
     *ret = (struct settings){0};
+    struct stored_classes classes = {0};
     bool known =
-        quotas_each(cli, settings_on_quota, ret) && classes_each(cli, settings_on_class, ret);
-    cli->client.exit_status = EXIT_DONE; /* the caller decides */
+        quotas_each(client, settings_on_quota, ret) && stored_classes_read(client, &classes);
+    for (size_t i = 0; i < classes.list.count; i++)
+        add_class(ret, &classes.list.items[i]);
+    stored_classes_free(&classes);
+    client->exit_status = EXIT_DONE; /* the caller decides */
     return known;
 }
 
@@ -69,8 +72,8 @@ struct directory_settings settings_of_node(const struct settings *settings,
     return settings_of_file(settings, op_from_public(vfs_node_identity(directory).file));
 }
 
-bool settings_inherited(struct cli *cli, const struct settings *settings, const char *path,
-                        uint8_t ret_class[CLASS_SETTINGS])
+bool settings_inherited(struct store_client *client, const struct settings *settings,
+                        const char *path, uint8_t ret_class[CLASS_SETTINGS])
 {
     bool known = true;
     memset(ret_class, CLASS_INHERITED, CLASS_SETTINGS);
@@ -79,7 +82,7 @@ bool settings_inherited(struct cli *cli, const struct settings *settings, const 
             continue;
         char *above = base_string(slice_of(path, size));
         struct directory directory;
-        if (directory_find(&cli->client, above, &directory)) {
+        if (directory_find(client, above, &directory)) {
             struct directory_settings own = settings_of_file(settings, directory.file);
             for (size_t i = 0; i < CLASS_SETTINGS; i++)
                 ret_class[i] = own.class[i] != CLASS_INHERITED ? own.class[i] : ret_class[i];

@@ -4,7 +4,7 @@
 
 #include "backup/label.h"
 #include "backup/scan.h"
-#include "cli/cli.h"
+#include "client/client.h"
 
 struct settings {
     struct map by_file; /* FILEID -> struct directory_settings */
@@ -13,15 +13,15 @@ struct settings {
 
 /* Reads the current settings. Returns false after printing the cause. The caller frees *ret
  * whatever the result. */
-bool settings_read(struct cli *cli, struct settings *ret);
+bool settings_read(struct store_client *client, struct settings *ret);
 void settings_free(struct settings *settings);
 struct directory_settings settings_of_file(const struct settings *settings, struct op_id file);
 struct directory_settings settings_of_node(const struct settings *settings,
                                            const struct vfs_node *directory);
 
 /* Finds the class that the directory `path` inherits. Returns false after printing the cause. */
-bool settings_inherited(struct cli *cli, const struct settings *settings, const char *path,
-                        uint8_t ret_class[CLASS_SETTINGS]);
+bool settings_inherited(struct store_client *client, const struct settings *settings,
+                        const char *path, uint8_t ret_class[CLASS_SETTINGS]);
 /* Gives the directories that have settings another stamp, so that an incremental backup notices
  * when they lose them. With `copies`, also marks them as changed: every archive has all settings.
  */

@@ -2,8 +2,8 @@
 #include "backup/settings_restore.h"
 
 #include "client/directory.h"
-#include "cli/cmd/class.h"
-#include "cli/cmd/quota.h"
+#include "client/classes.h"
+#include "client/quotas.h"
 
 #include <stdlib.h>
 
@@ -14,10 +14,11 @@ struct wanted_settings {
 
 static const uint8_t no_class[CLASS_SETTINGS] = {CLASS_INHERITED};
 
-bool settings_restore_begin(struct settings_restore *ret, struct cli *cli, const char *top_path)
+bool settings_restore_begin(struct settings_restore *ret, struct store_client *client,
+                            const char *top_path)
 {
-    *ret = (struct settings_restore){.cli = cli, .top_path = top_path};
-    return settings_read(cli, &ret->before);
+    *ret = (struct settings_restore){.client = client, .top_path = top_path};
+    return settings_read(client, &ret->before);
 }
 
 void settings_restore_free(struct settings_restore *restore)
@@ -34,7 +35,7 @@ static char *store_path(const struct settings_restore *restore, const char *path
 /* Counts a change that has failed. Returns true if it has succeeded. */
 static bool count(struct settings_restore *restore, int status)
 {
-    restore->cli->client.exit_status = EXIT_DONE;
+    restore->client->exit_status = EXIT_DONE;
     restore->failures += status != EXIT_DONE;
     return status == EXIT_DONE;
 }
@@ -45,9 +46,9 @@ static bool read_current(struct settings_restore *restore, const char *path,
     struct directory directory;
     struct settings all = {0};
     int status = EXIT_NO;
-    if (!directory_find(&restore->cli->client, path, &directory))
-        lookup_fail(&restore->cli->client, path, &directory.lookup);
-    else if (settings_read(restore->cli, &all))
+    if (!directory_find(restore->client, path, &directory))
+        lookup_fail(restore->client, path, &directory.lookup);
+    else if (settings_read(restore->client, &all))
         status = EXIT_DONE;
     *ret = settings_of_file(&all, directory.file);
     settings_free(&all);
@@ -66,10 +67,10 @@ static bool change_class(struct settings_restore *restore, const char *path,
         removes |= from[i] != CLASS_INHERITED && to[i] == CLASS_INHERITED;
     for (size_t i = 0; i < CLASS_SETTINGS; i++)
         changes[i] = removes || from[i] != to[i] ? to[i] : CLASS_INHERITED;
-    if (removes && !count(restore, class_change(restore->cli, path, NULL)))
+    if (removes && !count(restore, class_change(restore->client, path, NULL)))
         return false;
     return memcmp(changes, no_class, CLASS_SETTINGS) == 0 ||
-           count(restore, class_change(restore->cli, path, changes));
+           count(restore, class_change(restore->client, path, changes));
 }
 
 void settings_restore_directory(struct settings_restore *restore, const char *path,
@@ -98,10 +99,10 @@ void settings_restore_directory(struct settings_restore *restore, const char *pa
 static void remove_listed(struct settings_restore *restore, const char *path)
 {
     struct settings all;
-    count(restore, settings_read(restore->cli, &all) ? EXIT_DONE : EXIT_NO);
+    count(restore, settings_read(restore->client, &all) ? EXIT_DONE : EXIT_NO);
     const struct directory_settings *listed = map_get(&all.by_path, slice_str(path));
     if (listed && listed->quota_bytes != 0)
-        count(restore, quota_change(restore->cli, path, 0, 0));
+        count(restore, quota_change(restore->client, path, 0, 0));
     if (listed)
         change_class(restore, path, listed->class, no_class);
     settings_free(&all);
@@ -113,8 +114,7 @@ void settings_restore_deleted(struct settings_restore *restore, const char *path
     struct directory directory;
     if (map_get(&restore->wanted, slice_str(full)) ||
         map_get(&restore->before.by_path, slice_str(full))) {
-        if (!directory_find(&restore->cli->client, full, &directory) &&
-            directory_is_gone(&directory)) {
+        if (!directory_find(restore->client, full, &directory) && directory_is_gone(&directory)) {
             free(map_remove(&restore->wanted, slice_str(full)));
             remove_listed(restore, full);
         }
@@ -135,7 +135,7 @@ void settings_restore_finish(struct settings_restore *restore)
             to->class[CLASS_LAYOUT] = now.class[CLASS_LAYOUT];
         change_class(restore, *path, now.class, to->class);
         if (now.quota_bytes != to->quota_bytes || now.quota_files != to->quota_files)
-            count(restore, quota_change(restore->cli, *path, to->quota_bytes, to->quota_files));
+            count(restore, quota_change(restore->client, *path, to->quota_bytes, to->quota_files));
     }
     paths_free(paths);
 }

@@ -8,10 +8,10 @@
 #define TOYSTORE_FS_BACKUP_SETTINGS_RESTORE_H
 
 #include "backup/settings.h"
-#include "cli/cli.h"
+#include "client/client.h"
 
 struct settings_restore {
-    struct cli *cli;
+    struct store_client *client;
     const char *top_path;
     struct settings before; /* when the command began */
     struct map wanted;      /* path in the store -> struct wanted_settings */
@@ -19,7 +19,8 @@ struct settings_restore {
 };
 
 /* Returns false after printing the cause. The caller frees *ret whatever the result. */
-bool settings_restore_begin(struct settings_restore *ret, struct cli *cli, const char *top_path);
+bool settings_restore_begin(struct settings_restore *ret, struct store_client *client,
+                            const char *top_path);
 /* Call when the directory `node` has been restored at `path`, which is relative to the top. */
 void settings_restore_directory(struct settings_restore *restore, const char *path,
                                 const struct vfs_node *node,

@@ -67,6 +67,10 @@ int run_rm_tree(struct cli *cli);
 int run_cp(struct cli *cli);
 /* list.c: */
 int run_ls(struct cli *cli);
+/* backup.c: */
+int run_backup(struct cli *cli);
+/* restore.c: */
+int run_restore(struct cli *cli);
 /* check.c: */
 int run_check(struct cli *cli);
 /* With `retries`, repeats for a few seconds a check that a storage node does not answer. */

@@ -2,7 +2,6 @@
  * before a node is contacted. An option that the command would ignore is such an error. */
 #include "cli/command.h"
 
-#include "cli/backup.h"
 #include "client/dial.h"
 #include "cli/snapshot_time.h"
 #include "mirror/run.h"

@@ -1,20 +1,19 @@
 # The command line; wants fs_lib, the pure part of the file layer, and wire_lib.
 # The parsers of arguments need neither a node nor the file layer.
-cli_parse_sources = files(
+cli_parse_sources = size_source + files(
   'parse/change_numbers.c',
   'parse/key_pair.c',
   'parse/mountinfo.c',
   'parse/path.c',
-  'parse/size.c',
   'parse/typo.c',
   'parse/when.c',
   )
 cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources + cli_parse_sources + files(
+  'cmd/backup.c',
   'cmd/change.c',
   'cmd/check.c',
   'cmd/check_versions.c',
   'cmd/class.c',
-  'cmd/class_snapshots.c',
   'cmd/clock.c',
   'cmd/cluster.c',
   'cmd/config.c',
@@ -43,6 +42,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'cmd/repair_print.c',
   'cmd/repair_site.c',
   'cmd/replace.c',
+  'cmd/restore.c',
   'cmd/resume.c',
   'cmd/rewrite.c',
   'cmd/secret.c',

@@ -1,7 +1,7 @@
 /* rebalance_line: see rebalance_line.h. */
 #include "cli/rebalance_line.h"
 
-#include "cli/parse/size.h"
+#include "client/size.h"
 #include "verdict/fields.h"
 
 #include <stdarg.h>

@@ -71,41 +71,6 @@ bool usage_count(struct remote *remote, struct slice prefix, unsigned lines, toy
     return is_alive && remote_run(remote, &counting.is_over);
 }
 
-/* ---- quotas ---- */
-
-static void usage_on_reply(void *arg, const struct toystore_result *result)
-{
-    struct quota_usage *usage = arg;
-    struct use_aged_reply reply;
-    *usage = (struct quota_usage){.state = USAGE_UNKNOWN};
-    /* If the counter has failed, the result may still have the stored usage. */
-    if (result->status != TOYSTORE_OK && result->version_count == 0) {
-        snprintf(usage->problem, sizeof usage->problem, "%s; see toystore status",
-                 toystore_status_meaning(result->status));
-    } else if (result->version_count > 0 &&
-               use_aged_reply_decode(slice_public(result->versions[0].value), &reply)) {
-        *usage = (struct quota_usage){.state = reply.known ? USAGE_KNOWN : USAGE_FIRST_COUNT,
-                                      .is_counting = reply.counting,
-                                      .bytes = reply.bytes,
-                                      .files = reply.files,
-                                      .age_ms = reply.age_ms};
-        if (reply.problem.size > 0)
-            memcpy(usage->problem, reply.problem.data,
-                   min_size(reply.problem.size, sizeof usage->problem - 1));
-    }
-}
-
-bool usage_ask(struct remote *remote, const struct quota_item *item,
-               struct use_aged_request request, struct quota_usage *ret)
-{
-    char key[PART_KEY_SIZE_MAX];
-    struct buf value = {0};
-    struct toystore_request use = quota_request(item, request, key, &value);
-    bool is_alive = remote_call(remote, &use, usage_on_reply, ret);
-    buf_free(&value);
-    return is_alive;
-}
-
 /* ---- all quotas at once, so that a counter that is down delays the command only once ---- */
 
 struct survey {

@@ -4,11 +4,14 @@ cli_hello_source = files('remote_methods.c')
 barrier_source = files('access/barrier.c')
 receiver_note_decoder_sources = files('overlay/journal.c', 'overlay/source.c')
 local_sync_source = files('local_sync.c')
+size_source = files('size.c') # linked with the parsers of the command line
 client_sources = barrier_source + receiver_note_decoder_sources + local_sync_source + files(
   'access/parents.c',
   'change_log.c',
   'check_call.c',
   'chunk_origins.c',
+  'class_snapshots.c',
+  'classes.c',
   'client.c',
   'cluster_version.c',
   'connect.c',
@@ -35,6 +38,8 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'overlay/overlay_read.c',
   'overlay/receivers.c',
   'progress.c',
+  'quota_usage.c',
+  'quotas.c',
   'remote.c',
   'remote_clock.c',
   'results.c',
@@ -43,6 +48,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'snapshots.c',
   'spill.c',
   'store_io.c',
+  'stripe.c',
   'trees/abandoned_copies.c',
   'trees/copy_tree.c',
   'trees/remove_tree.c',

@@ -1,7 +1,7 @@
 /* See config_history.h. */
 #include "cli/cmd/config_history.h"
 
-#include "cli/parse/size.h"
+#include "client/size.h"
 #include "client/snapshot_settings.h"
 
 #include <stdio.h>

@@ -4,7 +4,7 @@
 #include "client/progress.h"
 #include "cli/cli.h"
 #include "cli/json_names.h"
-#include "cli/parse/size.h"
+#include "client/size.h"
 #include "client/change_log.h"
 #include "client/waiting.h"
 #include "cli/render.h"

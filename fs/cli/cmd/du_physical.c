@@ -4,7 +4,7 @@
  * each chunk. A file with several names, or a body that chunks share, counts once in each line. */
 #include "cli/cli.h"
 #include "client/file_extents.h"
-#include "cli/cmd/class.h"
+#include "client/stripe.h"
 
 #include "client/cluster_version.h"
 #include "client/version_walk.h"
@@ -16,6 +16,7 @@
 #include "wire/messages.h"
 
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -275,8 +276,10 @@ int du_physical(struct cli *cli, const char *directory)
         return client_complain("du",
                                "a node or mount is too old for --physical; upgrade the members "
                                "that toystore status -v lists under protocol_waits_for");
-    if (!copies_get(cli, &meter.copies))
+    struct stripe stripe;
+    if (!stripe_read(&cli->client, &stripe))
         return cli->client.exit_status;
+    meter.copies = stripe.places;
     store_io_open(&meter.io, cli->client.remote);
     vfs_stat(meter.io.vfs, (struct vfs_path){.text = directory, .flags = VFS_FOLLOW}, reply_store,
              &top);

@@ -4,7 +4,7 @@
 #include "client/cluster_version.h"
 #include "cli/columns.h"
 #include "cli/parse/change_numbers.h"
-#include "cli/parse/size.h"
+#include "client/size.h"
 #include "cli/parse/when.h"
 
 #include "base/json.h"

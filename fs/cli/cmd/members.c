@@ -6,7 +6,7 @@
 #include "base/base.h"
 #include "base/quote.h"
 #include "client/remote.h"
-#include "cli/parse/size.h"
+#include "client/size.h"
 #include "cli/render.h"
 
 #include <jansson.h>

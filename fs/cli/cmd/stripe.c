@@ -4,6 +4,7 @@
 #include "client/change_log.h"
 #include "client/cluster_version.h"
 #include "client/health.h"
+#include "client/stripe.h"
 #include "client/waiting.h"
 #include "cli/cmd/class.h"
 #include "cli/watch.h"
@@ -15,71 +16,12 @@
 
 enum { ASK_EVERY_MS = 200, ASKS_PER_LOOK = 10 };
 
-struct stripe {
-    unsigned data; /* 0: none */
-    unsigned copies, write_quorum, members;
-    unsigned places; /* replicas of each key */
-    bool has_zones;
-};
-
-static unsigned number_in(const json_t *object, const char *name)
-{
-    return (unsigned)json_integer_value(json_object_get(object, name));
-}
-
-static bool stripe_read(struct cli *cli, struct stripe *ret)
-{
-    json_t *ring = client_report(&cli->client, "ring", "");
-    if (ring == NULL)
-        return false;
-    const json_t *layouts = json_object_get(ring, "layouts");
-    const json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
-    const json_t *members = json_object_get(newest, "members");
-    *ret = (struct stripe){.data = number_in(newest, "stripe"),
-                           .copies = number_in(newest, "replicas"),
-                           .write_quorum = number_in(newest, "write_quorum"),
-                           .members = (unsigned)json_array_size(members)};
-    size_t data_nodes = 0;
-    bool has_witness = false;
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const char *role = json_string_value(json_object_get(json_array_get(members, i), "role"));
-        data_nodes += role == NULL || strcmp(role, "data") == 0;
-        has_witness = has_witness || (role != NULL && strcmp(role, "witness") == 0);
-    }
-    ret->places = (unsigned)min_size(ret->copies, data_nodes + has_witness);
-    for (size_t i = 1; i < json_array_size(members); i++)
-        if (!json_equal(json_object_get(json_array_get(members, 0), "zone"),
-                        json_object_get(json_array_get(members, i), "zone")))
-            ret->has_zones = true;
-    json_decref(ring);
-    if (ret->copies == 0)
-        cli->client.exit_status =
-            client_complain(cli->client.node, "this node is not in a cluster yet");
-    return ret->copies != 0;
-}
-
-bool stripe_get(struct cli *cli, unsigned *ret)
-{
-    struct stripe stripe = {0};
-    bool known = stripe_read(cli, &stripe);
-    *ret = stripe.data;
-    return known;
-}
-
-bool copies_get(struct cli *cli, unsigned *ret)
-{
-    struct stripe stripe = {0};
-    bool known = stripe_read(cli, &stripe);
-    *ret = stripe.places;
-    return known;
-}
-
 json_t *config_stripe_read(struct cli *cli)
 {
-    unsigned data = 0;
-    if (!stripe_get(cli, &data))
+    struct stripe stripe;
+    if (!stripe_read(&cli->client, &stripe))
         return NULL;
-    return data != 0 ? json_integer(data) : json_string("none");
+    return stripe.data != 0 ? json_integer(stripe.data) : json_string("none");
 }
 
 static void print_tolerance(const char *when, unsigned nodes, const char *more)
@@ -149,7 +91,7 @@ static int request_stripe(struct cli *cli, const char *word, struct watch *watch
         int status = change_log_end(cli->client.remote, &logged, stripe_ask(cli, word));
         if (status != EXIT_DONE)
             return status;
-        if (!stripe_read(cli, &stripe))
+        if (!stripe_read(&cli->client, &stripe))
             return EXIT_INDETERMINATE;
         if (stripe.data != 0 && stripe.data == strtoul(word, NULL, 10)) {
             print_stripe(cli, &stripe);

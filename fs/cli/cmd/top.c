@@ -7,7 +7,7 @@
 #include "cli/cmd/top_rates.h"
 #include "cli/columns.h"
 #include "cli/json_names.h"
-#include "cli/parse/size.h"
+#include "client/size.h"
 #include "verdict/fields.h"
 
 #include <stdio.h>

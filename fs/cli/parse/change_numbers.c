@@ -2,7 +2,7 @@
  * may contain any text, and may have been shortened. */
 #include "cli/parse/change_numbers.h"
 
-#include "cli/parse/size.h"
+#include "client/size.h"
 #include "cli/parse/when.h"
 
 #include <stdlib.h>

@@ -13,7 +13,7 @@
 #include "mirror/send/send_kept.h"
 #include "mirror/send/state_file.h"
 #include "mirror/send/top_access.h"
-#include "cli/parse/size.h"
+#include "client/size.h"
 #include "fs/core/store/keys.h"
 
 #include <stdlib.h>

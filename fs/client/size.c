@@ -1,5 +1,5 @@
 /* The size parser. It uses integers only, so every 64-bit size is read exactly. */
-#include "cli/parse/size.h"
+#include "client/size.h"
 
 #include "base/base.h"
 

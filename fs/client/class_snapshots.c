@@ -1,7 +1,7 @@
 /* See class_snapshots.h. A directory that is created or renamed during a scan can be missed, so the
  * tree is scanned until a scan finds nothing to change. The command keeps no state: after a
  * failure, another run changes the rest. */
-#include "cli/cmd/class_snapshots.h"
+#include "client/class_snapshots.h"
 
 #include "client/walk.h"
 #include "vfs/vfs_snapshots.h"
@@ -95,16 +95,16 @@ static int find(struct tree_change *change, const char *path, struct reply *ret)
     return client_exit_of_errno(error);
 }
 
-int class_snapshots_apply(struct cli *cli, const char *directory, const struct class_list *list,
-                          uint8_t setting)
+int class_snapshots_apply(struct store_client *client, const char *directory,
+                          const struct class_list *list, uint8_t setting)
 {
     struct tree_change change = {.directory = directory, .on = setting != CLASS_OFF};
     struct reply top = {0}, parent = {0};
     for (size_t i = 0; i < list->count; i++)
         if (list->items[i].settings[CLASS_SNAPSHOTS] != CLASS_INHERITED)
             map_put(&change.exceptions, list->items[i].prefix, &change);
-    remote_be_strict(cli->client.remote);
-    store_io_open(&change.io, cli->client.remote);
+    remote_be_strict(client->remote);
+    store_io_open(&change.io, client->remote);
     int status = find(&change, directory, &top);
     if (status == EXIT_DONE && setting == CLASS_INHERITED) {
         char *above = path_join(directory, "..");

@@ -1,14 +1,14 @@
 /* toystore class DIR --snapshots: stores the setting in each directory of a tree, where those who
  * create files find it (vfs/vfs_snapshots.h). */
-#ifndef TOYSTORE_CLI_CMD_CLASS_SNAPSHOTS_H
-#define TOYSTORE_CLI_CMD_CLASS_SNAPSHOTS_H
+#ifndef TOYSTORE_FS_CLIENT_CLASS_SNAPSHOTS_H
+#define TOYSTORE_FS_CLIENT_CLASS_SNAPSHOTS_H
 
 #include "fs/core/classes/class_list.h"
-#include "cli/cli.h"
+#include "client/client.h"
 
 /* Applies `setting` to the directory and to those below it, except where another class of `list`
  * has a setting of its own. CLASS_INHERITED takes the parent's. Returns an exit status. */
-int class_snapshots_apply(struct cli *cli, const char *directory, const struct class_list *list,
-                          uint8_t setting);
+int class_snapshots_apply(struct store_client *client, const char *directory,
+                          const struct class_list *list, uint8_t setting);
 
 #endif

@@ -2,8 +2,8 @@
  *
  * Units follow GNU coreutils: K, Ki and KiB mean 1024, KB means 1000, and likewise for M, G, T, P
  * and E. Case does not matter. A fraction needs a unit, and the result is rounded down. */
-#ifndef TOYSTORE_CLI_PARSE_SIZE_H
-#define TOYSTORE_CLI_PARSE_SIZE_H
+#ifndef TOYSTORE_FS_CLIENT_SIZE_H
+#define TOYSTORE_FS_CLIENT_SIZE_H
 
 #include <stdint.h>
 

@@ -1,0 +1,18 @@
+/* The stripe of erasure coding and the number of copies, as the cluster's newest layout has them.
+ */
+#ifndef TOYSTORE_FS_CLIENT_STRIPE_H
+#define TOYSTORE_FS_CLIENT_STRIPE_H
+
+#include "client/client.h"
+
+struct stripe {
+    unsigned data; /* shards; 0: no stripe is set */
+    unsigned copies, write_quorum, members;
+    unsigned places; /* replicas of each key */
+    bool has_zones;
+};
+
+/* Returns false after printing the cause and setting client->exit_status. */
+bool stripe_read(struct store_client *client, struct stripe *ret);
+
+#endif
