@@ -36,6 +36,7 @@ fs_names += [
   'vfs/vfs_extents.c',
   'vfs/vfs_expendable.c',
   'vfs/vfs_fingerprint.c',
+  'vfs/vfs_handle.c',
   'vfs/vfs_inspect.c',
   'vfs/vfs_install.c',
   'vfs/vfs_install_put.c',

@@ -9,6 +9,8 @@
 #include "../store_double.h"
 
 #include "vfs/vfs.h"
+#include "vfs/vfs_handle.h"
+#include "vfs/vfs_sync.h"
 
 #include <stdio.h>
 
@@ -390,6 +392,41 @@ static void a_file_whose_name_was_not_read_starts_private(void **state)
     assert_int_equal(last.result.attr.st_mode, S_IFREG | 0644);
 }
 
+static void keep_handle(void *arg, const struct vfs_result *result)
+{
+    vfs_handle_of(result->node, arg);
+    keep(NULL, result);
+}
+
+static int look_by_handle(const struct buf *handle)
+{
+    vfs_end(); /* with all that it has cached */
+    vfs_begin();
+    vfs_stat_handle(vfs, buf_slice(handle), keep, NULL);
+    return ended();
+}
+
+static void a_handle_follows_its_directory(void **state)
+{
+    struct buf handle = {0};
+    (void)state;
+    assert_int_equal(make("d", S_IFDIR | 0700, NULL, VFS_EXCLUSIVE), 0);
+    vfs_stat(vfs, path("d", 0), keep_handle, &handle);
+    assert_int_equal(ended(), 0);
+    ino_t inode = last.result.attr.st_ino;
+    assert_int_equal(look_by_handle(&handle), 0);
+    assert_int_equal(last.result.attr.st_ino, inode);
+    vfs_rename(vfs, path("d", 0), path("moved", 0), keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(make("d", S_IFDIR | 0755, NULL, VFS_EXCLUSIVE), 0);
+    assert_int_equal(look_by_handle(&handle), 0);
+    assert_int_equal(last.result.attr.st_ino, inode);
+    vfs_remove(vfs, path("moved", 0), VFS_REMOVE, NULL, keep, NULL);
+    assert_int_equal(ended(), 0);
+    assert_int_equal(look_by_handle(&handle), -ENOENT);
+    buf_free(&handle);
+}
+
 /* Returns false once `number` is beyond the last request. */
 static bool fail_one_request(size_t number, bool applied, enum vfs_existing existing,
                              struct slice old, struct slice new)
@@ -433,6 +470,7 @@ int main(void)
         TEST(shared_reads_give_chunks_and_holes_in_order),
         TEST(closing_without_a_commit_changes_nothing),
         TEST(a_listing_has_pages),
+        TEST(a_handle_follows_its_directory),
         TEST(a_failed_read_is_not_an_absent_file),
         TEST(a_file_whose_name_was_not_read_starts_private),
         cmocka_unit_test(any_failure_leaves_the_old_or_the_new_file),

@@ -1,0 +1,65 @@
+/* Handles of directories; see vfs_handle.h. A handle is the FILEID and the last known key of the
+ * directory's entry. That of the root is empty. */
+#include "vfs/vfs_handle.h"
+
+#include "fs/core/identity/find_by_id.h"
+#include "vfs/vfs_priv.h"
+
+struct handle_call {
+    struct vfs_call call;
+    struct toystore_op file;
+};
+
+void vfs_handle_of(const struct vfs_node *directory, struct buf *out)
+{
+    const struct inode *inode = vfs_inode(directory);
+    struct slice key = inode_key(inode);
+    if (directory->id == FS_ROOT)
+        return;
+    buf_append(out, &inode->seen.file, sizeof inode->seen.file);
+    buf_append(out, key.data, key.size);
+}
+
+static void handle_on_entry(void *arg, const struct fs_answer *answer)
+{
+    struct vfs_call *call = arg;
+    if (answer->error == 0) {
+        vfs_node_set(&call->node, vfs_node_new(&call->vfs->root, answer->node));
+        vfs_describe(call, call->node);
+    }
+    vfs_finish(call, answer->error);
+}
+
+static void handle_on_found(void *arg, int error, struct slice key, const struct seen *seen)
+{
+    struct vfs_call *call = arg;
+    if (error < 0 || seen->kind != TOYSTORE_DIRECTORY) {
+        vfs_finish(call, error < 0 ? error : -ENOENT);
+        return;
+    }
+    struct inode *inode = inode_for(call->vfs->fs, 0, key, seen);
+    answer_entry(inode, handle_on_entry, call);
+    inode_release(inode);
+}
+
+static void handle_start(struct vfs_call *call)
+{
+    const struct handle_call *search = container_of(call, struct handle_call, call);
+    find_by_id(call->vfs->fs, &search->file, call->key, 0, handle_on_found, call);
+}
+
+void vfs_stat_handle(struct vfs *vfs, struct slice handle, vfs_done_fn *done, void *arg)
+{
+    if (handle.size == 0) {
+        vfs_stat(vfs, (struct vfs_path){0}, done, arg);
+        return;
+    }
+    struct handle_call *search = base_alloc(sizeof *search);
+    assert(handle.size >= sizeof search->file);
+    struct slice key =
+        slice_of(handle.data + sizeof search->file, handle.size - sizeof search->file);
+    vfs_call_init(&search->call, NULL, vfs, (struct vfs_path){0}, done, arg);
+    memcpy(&search->file, handle.data, sizeof search->file);
+    search->call.key = slice_of(vfs_text(&search->call, key), key.size);
+    vfs_call_start(&search->call, handle_start);
+}

@@ -1,0 +1,15 @@
+/* Handles of directories. Like a node, a handle leads to its directory after a rename. Unlike a
+ * node, it is only bytes, so a program can keep millions on disk. The rules of vfs.h apply. */
+#ifndef TOYSTORE_FS_VFS_VFS_HANDLE_H
+#define TOYSTORE_FS_VFS_VFS_HANDLE_H
+
+#include "base/buf.h"
+#include "vfs/vfs.h"
+
+/* Appends the handle of a directory to `out`. */
+void vfs_handle_of(const struct vfs_node *directory, struct buf *out);
+/* Like vfs_stat() of the directory, with one read unless it was renamed. -ENOENT: it was removed.
+ * The node does not know the directories above it, so create no entry below it. */
+void vfs_stat_handle(struct vfs *vfs, struct slice handle, vfs_done_fn *done, void *arg);
+
+#endif
