@@ -9,6 +9,7 @@
 #include "client/job_record.h"
 #include "client/loss_guard.h"
 #include "client/snapshots.h"
+#include "client/spill.h"
 #include "client/snapshot_settings.h"
 #include "client/overlay/overlay.h"
 
@@ -190,7 +191,9 @@ static int write_archive(struct store_client *client, const struct backup_reques
         passes_run(&copier, top.node);
     }
     settings_free(&settings);
-    if (copier.refusal != EXIT_DONE)
+    if (spill_has_failed())
+        status = EXIT_NO;
+    else if (copier.refusal != EXIT_DONE)
         status = copier.refusal;
     else if (output->error < 0)
         status = complain_of_output(output);
@@ -198,7 +201,7 @@ static int write_archive(struct store_client *client, const struct backup_reques
         status = store_io_explain(&io, request->command);
     else if (status == EXIT_DONE)
         status = publish(&copier, request, ret_written);
-    map_free(&copier.lacking);
+    path_map_free(&copier.lacking);
     lost_files_free(&lost);
     reply_clear(&top);
     store_io_close(&io);
@@ -318,11 +321,11 @@ static int open_index(struct command *command, const char *directory)
         status = index_file_open(&command->index_file, command->options->index, &command->cluster,
                                  directory, &command->index);
     if (status != EXIT_DONE)
-        return status;
+        return spill_has_failed() ? EXIT_NO : status;
     struct chain_link *link = &command->index.next;
     link->chain = link->chain != 0 ? link->chain : new_id();
     link->id = new_id();
-    command->is_increment = command->index.stamps.count > 0;
+    command->is_increment = command->index.files.count + command->index.versions.count > 0;
     if (!index_file_is_named(&command->index_file, command->options->file))
         return chain_may_replace(link, command->options->file) ? EXIT_DONE : EXIT_NO;
     report_path(command->options->index, "the archive and its index must be different files");

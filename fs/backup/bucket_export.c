@@ -6,16 +6,13 @@
 #include "backup/format.h"
 #include "buckets/bucket.h"
 #include "client/loss_guard.h"
+#include "client/spill.h"
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_snapshots.h"
 #include "wire/pack.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-/* A stamp's key is this prefix, the bucket's path and "//"; for a version also its key, "//" and
- * its ID. An older release takes them for deleted paths, and with this prefix they name no file. */
-#define STAMP_PREFIX "/" BACKUP_RESERVED "/"
 
 enum { REMOVED_LIST_SIZE = 1 << 20 };
 
@@ -24,26 +21,9 @@ struct exporter {
     struct bucket_export *export;
     struct copier *copier;
     struct bucket bucket;
+    struct row_cursor files; /* at or before the file of the current key */
     bool has_settings_member;
 };
-
-static bool can_continue(const struct copier *copier)
-{
-    return !store_io_failed(copier->io) && copier->output->error == 0;
-}
-
-/* ---- stamps ---- */
-
-/* Returns the key of a stamp, which the caller frees. `key` is NULL for the settings. */
-static char *stamp_name(const char *path, const char *key, const struct version_id *id)
-{
-    char *name = NULL, text[VERSION_ID_TEXT_SIZE] = "";
-    if (key)
-        version_id_format(id, text);
-    if (asprintf(&name, STAMP_PREFIX "%s//%s%s%s", path, key ? key : "", key ? "//" : "", text) < 0)
-        abort();
-    return name;
-}
 
 /* `inode` tells whether the chain has the data, and `size` whether it has the rest. `mtime_ns` is
  * the time of a version null, whose ID is used again. */
@@ -58,29 +38,10 @@ static struct stamp stamp_of_version(const struct saved_key *saved, size_t at)
                           .mode = S_IFREG};
 }
 
-/* Moves a stamp to the new index, and returns the old one, which is all zeros if there was none. */
-static struct stamp renew_stamp(struct bucket_export *export, char *name, struct stamp stamp)
-{
-    const struct stamp *known = index_get(&export->before, name);
-    struct stamp old = known ? *known : (struct stamp){0};
-    index_remove(&export->before, name);
-    index_put(&export->after, name, stamp);
-    free(name);
-    return old;
-}
-
-void bucket_export_begin(struct bucket_export *ret, struct copier *copier, struct index *index)
+void bucket_export_begin(struct bucket_export *ret, struct copier *copier, struct row_table *stamps)
 {
     *ret = (struct bucket_export){.copier = copier};
-    MAP_EACH(entry, &index->stamps)
-    {
-        if (entry->key_size > 0 && entry->key[0] == '/')
-            map_put(&ret->before.stamps, map_key(entry), entry->value);
-    }
-    MAP_EACH(entry, &ret->before.stamps)
-    {
-        map_remove(&index->stamps, map_key(entry));
-    }
+    bucket_stamps_begin(&ret->stamps, stamps);
 }
 
 /* ---- removed versions ---- */
@@ -89,10 +50,10 @@ static void write_member(struct bucket_export *export, enum bucket_member_kind k
                          uint64_t number, struct buf *contents)
 {
     char name[BUCKET_MEMBER_NAME_SIZE];
-    if (contents->size > 0 && export->members++ == 0)
+    if (contents->size > 0 && !spill_has_failed() && export->members++ == 0)
         copy_notice(export->copier);
     bucket_member_name(kind, number, NULL, name);
-    copy_list(export->copier, name, contents);
+    copy_contents_as(export->copier, name, contents);
 }
 
 static void write_settings(struct bucket_export *export, const char *path, struct slice settings)
@@ -115,90 +76,71 @@ static void note_lost_version(struct copier *copier, struct slice bucket, struct
     free(name);
 }
 
-/* Lists the versions that still have an old stamp as removed, except in the buckets `spared`. */
-static void write_removed(struct bucket_export *export, const struct map *spared)
+/* A list of removed versions that is being filled. */
+struct removed_list {
+    char *bucket;
+    struct buf contents;
+};
+
+static void flush_removed(struct bucket_export *export, struct removed_list *list)
 {
-    char **names = paths_sorted(&export->before.stamps);
-    struct slice listed = slice_str(""); /* the bucket of `list` */
-    struct buf list = {0};
-    for (char **name = names; *name; name++) {
-        const char *path = *name + min_size(strlen(STAMP_PREFIX), strlen(*name));
-        const char *key = strstr(path, "//"), *id_text = key ? strstr(key + 2, "//") : NULL;
-        struct slice bucket = slice_of(path, key ? (size_t)(key - path) : 0);
-        struct version_id id;
-        if (map_get(spared, bucket))
-            continue;
-        index_remove(&export->before, *name);
-        if (!slice_equal(bucket, listed) || list.size > REMOVED_LIST_SIZE)
-            write_member(export, BUCKET_MEMBER_REMOVED, export->lists++, &list);
-        listed = bucket;
-        if (id_text == NULL || !version_id_parse(id_text + 2, &id))
-            continue;
-        if (export->may_be_lost ||
-            map_get(&export->lost_lists, slice_of(*name, (size_t)(id_text + 2 - *name))) != NULL) {
-            note_lost_version(export->copier, bucket,
-                              slice_of(key + 2, (size_t)(id_text - key - 2)), &id,
-                              "is missing and may be lost, so it is not recorded as deleted");
-            continue;
-        }
-        if (list.size == 0)
-            pack_bytes(&list, bucket);
-        pack_bytes(&list, slice_of(key + 2, (size_t)(id_text - key - 2)));
-        pack_bytes(&list, slice_of(id.bytes, sizeof id.bytes));
-    }
-    write_member(export, BUCKET_MEMBER_REMOVED, export->lists++, &list);
-    paths_free(names);
+    write_member(export, BUCKET_MEMBER_REMOVED, export->lists++, &list->contents);
 }
 
-static bool entry_is_bucket(const struct scan_entry *entry)
+static void add_removed(struct bucket_export *export, struct removed_list *list,
+                        const struct bucket_stamp_name *name, bool may_be_lost)
 {
-    return entry->directory && entry->mark != SCAN_VANISHED &&
-           bucket_is_marked(entry->directory->node);
-}
-
-void bucket_export_removed(struct bucket_export *export, const struct scan *scan)
-{
-    struct map present = {0};
-    if (scan->errors > 0 || export->before.stamps.count == 0)
+    if (may_be_lost) {
+        note_lost_version(export->copier, name->bucket, name->key, &name->id,
+                          "is missing and may be lost, so it is not recorded as deleted");
         return;
-    for (size_t i = 0; i < scan->count; i++) {
-        struct scan_entry *entry = &scan->entries[i];
-        char *name = entry->directory ? stamp_name(entry->path, NULL, NULL) : NULL;
-        if (entry_is_bucket(entry))
-            map_put(&present, slice_str(entry->path), entry);
-        else if (name && index_get(&export->before, name)) /* a plain directory has replaced it */
-            write_settings(export, entry->path, slice_str(""));
-        free(name);
     }
-    write_removed(export, &present);
-    map_free(&present);
+    if (list->contents.size > REMOVED_LIST_SIZE)
+        flush_removed(export, list);
+    if (list->contents.size == 0)
+        pack_bytes(&list->contents, name->bucket);
+    pack_bytes(&list->contents, name->key);
+    pack_bytes(&list->contents, slice_of(name->id.bytes, sizeof name->id.bytes));
 }
 
-/* ---- the scans ---- */
-
-static void forget_buckets(struct bucket_export *export)
+static bool is_present_bucket(const struct row *row)
 {
-    MAP_EACH(entry, &export->buckets)
-    {
-        vfs_node_unref(entry->value);
-    }
-    map_free(&export->buckets);
-    export->buckets = (struct map){0};
+    return row != NULL && row->is_bucket && row_is_present(row);
 }
 
-void bucket_export_note(struct bucket_export *export, const struct scan *scan)
+/* Lists the versions that still have an old stamp as removed, except in the buckets that the table
+ * `spared` has. */
+static void write_removed(struct bucket_export *export, struct row_table *spared)
 {
-    bool *in_bucket = base_alloc(scan->count + 1);
-    forget_buckets(export);
-    for (size_t i = 0; i < scan->count; i++) {
-        const struct scan_entry *entry = &scan->entries[i];
-        in_bucket[i] = in_bucket[entry->parent] || entry_is_bucket(entry);
-        if (entry_is_bucket(entry))
-            map_put(&export->buckets, slice_str(entry->path), vfs_node_ref(entry->directory->node));
-        if (in_bucket[i] && entry->mark == SCAN_CHANGED && S_ISREG(entry->stamp.mode))
-            index_put(&export->copied, entry->path, entry->stamp);
+    struct row_cursor files = {.rows = spared};
+    struct removed_list list = {0};
+    for (struct row_cursor at = {.rows = export->stamps.old}; row_cursor_next(&at);) {
+        struct bucket_stamp_name name;
+        if (!at.row->is_known || !bucket_stamp_parse(at.path, &name))
+            continue;
+        if (list.bucket == NULL || !slice_equal(name.bucket, slice_str(list.bucket))) {
+            flush_removed(export, &list);
+            free(list.bucket);
+            list.bucket = base_string(name.bucket);
+        }
+        const struct row *directory = row_cursor_seek(&files, list.bucket);
+        if (is_present_bucket(directory))
+            continue;
+        at.row->is_known = false;
+        if (name.key.size > 0)
+            add_removed(export, &list, &name, export->may_be_lost || at.row->is_candidate);
+        else if (directory != NULL && directory->is_directory) /* a plain one has replaced it */
+            write_settings(export, list.bucket, slice_str(""));
     }
-    free(in_bucket);
+    flush_removed(export, &list);
+    free(list.bucket);
+    row_cursor_end(&files);
+}
+
+void bucket_export_removed(struct bucket_export *export, const struct tree_scan *scan)
+{
+    if (scan->errors == 0)
+        write_removed(export, scan->rows);
 }
 
 /* ---- one bucket ---- */
@@ -225,9 +167,10 @@ static bool has_shown_file(struct exporter *exporter, const struct saved_key *sa
 {
     struct bucket *bucket = &exporter->bucket;
     char *path = path_join(bucket->path, saved->key);
-    const struct stamp *copied = index_get(&exporter->export->copied, path);
+    const struct row *file = row_cursor_seek(&exporter->files, path);
     free(path);
-    if (!saved->is_shown || copied == NULL || copied->links != 1 ||
+    if (!saved->is_shown || file == NULL || !file->is_known || !file->is_copied ||
+        !S_ISREG(file->known.mode) || file->known.links != 1 ||
         saved->versions[0].data == SAVED_UNREADABLE)
         return false;
     vfs_stat(vfs_of(bucket->node), (struct vfs_path){.at = bucket->node, .text = saved->key},
@@ -236,7 +179,7 @@ static bool has_shown_file(struct exporter *exporter, const struct saved_key *sa
         return false;
     struct stamp now =
         stamp_of(&bucket->call.attr, vfs_node_identity(bucket->call.node).content_version);
-    return stamp_equal(&now, copied);
+    return stamp_equal(&now, &file->known);
 }
 
 static void write_data(struct exporter *exporter, const char *key, uint64_t number,
@@ -294,7 +237,7 @@ static void leave_out(struct exporter *exporter, struct saved_key *saved, size_t
     const struct version_id *id = &saved->versions[at].version.id;
     saved->versions[at].data = SAVED_UNREADABLE;
     old.mode = S_IFREG;
-    renew_stamp(exporter->export, stamp_name(path, saved->key, id), old);
+    bucket_stamps_renew(&exporter->export->stamps, id, old);
     note_lost_version(exporter->copier, slice_str(path), slice_str(saved->key), id, NULL);
 }
 
@@ -308,16 +251,13 @@ static void drop_set_back_null(struct exporter *exporter, struct saved_key *save
     if (at == saved->count)
         return;
     const struct object_version *version = &saved->versions[at].version;
-    char *name = stamp_name(exporter->bucket.path, saved->key, &version->id);
-    const struct stamp *known = index_get(&export->before, name);
+    const struct stamp *known = bucket_stamps_get(&export->stamps, &version->id);
     if (known == NULL || known->mtime_ns <= version->created_ns ||
-        !(export->may_be_lost || known->is_set_back)) {
-        free(name);
+        !(export->may_be_lost || known->is_set_back))
         return;
-    }
     struct stamp kept = *known;
     kept.is_set_back = true;
-    renew_stamp(export, name, kept);
+    bucket_stamps_renew(&export->stamps, &version->id, kept);
     note_lost_version(exporter->copier, slice_str(exporter->bucket.path), slice_str(saved->key),
                       &version->id, "was set back by a loss, so the chain keeps its later version");
     saved->is_shown = saved->is_shown && at > 0;
@@ -334,8 +274,7 @@ static bool plan_key(struct exporter *exporter, struct saved_key *saved, bool ha
         struct saved_version *version = &saved->versions[i];
         struct stamp stamp = stamp_of_version(saved, i);
         struct stamp old =
-            renew_stamp(exporter->export,
-                        stamp_name(exporter->bucket.path, saved->key, &version->version.id), stamp);
+            bucket_stamps_renew(&exporter->export->stamps, &version->version.id, stamp);
         has_changed |= !stamp_equal(&old, &stamp);
         bool is_at_hand =
             version->data != SAVED_UNREADABLE && ((i == 0 && has_file) || old.inode == stamp.inode);
@@ -371,10 +310,7 @@ static void note_lost_record(struct exporter *exporter, const char *key)
 
 static void leave_out_list(struct exporter *exporter, const char *key)
 {
-    char *name = stamp_name(exporter->bucket.path, key, &(struct version_id){0});
-    map_put(&exporter->export->lost_lists, slice_of(name, strlen(name) - strlen("null")),
-            exporter->export);
-    free(name);
+    bucket_stamps_doubt_key(&exporter->export->stamps);
     note_lost_record(exporter, key);
 }
 
@@ -383,6 +319,7 @@ static void export_key(struct exporter *exporter, const char *key, bool trusts_f
     struct bucket *bucket = &exporter->bucket;
     struct saved_key saved;
     struct toystore_op file_version;
+    bucket_stamps_seek(&exporter->export->stamps, bucket->path, key);
     if (bucket_read_key(bucket, key, &saved, &file_version) < 0) {
         if (loss_is_acknowledged(exporter))
             leave_out_list(exporter, key);
@@ -397,10 +334,12 @@ static void export_key(struct exporter *exporter, const char *key, bool trusts_f
         uint64_t number = hash64_seeded(slice_str(key), hash64(slice_str(bucket->path)));
         struct buf contents = {0};
         need_settings_member(exporter);
-        pack_bytes(&contents, slice_str(bucket->path));
-        saved_key_encode(&saved, &contents);
+        bucket_member_encode(&(struct bucket_member){.kind = BUCKET_MEMBER_KEY,
+                                                     .path = bucket->path,
+                                                     .saved = saved},
+                             &contents);
         write_member(exporter->export, BUCKET_MEMBER_KEY, number, &contents);
-        for (size_t i = saved.count; i-- > 0 && can_continue(exporter->copier);)
+        for (size_t i = saved.count; i-- > 0 && copier_can_continue(exporter->copier);)
             if (saved.versions[i].data == SAVED_FOLLOWS)
                 write_data(exporter, key, number, &saved.versions[i]);
     }
@@ -419,8 +358,9 @@ static int export_settings(struct exporter *exporter)
 {
     struct bucket *bucket = &exporter->bucket;
     struct bucket_settings settings;
-    char *name = stamp_name(bucket->path, NULL, NULL);
-    const struct stamp *known = index_get(&exporter->export->before, name);
+    struct bucket_stamps *stamps = &exporter->export->stamps;
+    bucket_stamps_seek(stamps, bucket->path, NULL);
+    const struct stamp *known = bucket_stamps_get(stamps, NULL);
     int error = bucket_read_settings(bucket, &settings);
     struct stamp stamp = {.size = hash64(buf_slice(&bucket->settings)), .mode = S_IFREG};
     bool is_lost = error < 0 ? loss_is_acknowledged(exporter)
@@ -433,54 +373,65 @@ static int export_settings(struct exporter *exporter)
                                &bucket->settings);
         stamp = known != NULL ? *known : stamp;
     } else if (error < 0) {
-        free(name);
         return error;
     }
-    struct stamp old = renew_stamp(exporter->export, name, stamp);
+    struct stamp old = bucket_stamps_renew(stamps, NULL, stamp);
     if (!stamp_equal(&old, &stamp))
         need_settings_member(exporter);
     return 0;
 }
 
-static void export_bucket(struct bucket_export *export, const char *path, bool trusts_files)
+/* Exports the keys in the order of their stamps. If their listing fails, exports those so far. */
+static void export_keys(struct exporter *exporter, bool trusts_files)
 {
-    struct copier *copier = export->copier;
-    struct exporter exporter = {
-        export,
-        copier,
-        {.io = copier->io, .node = map_get(&export->buckets, slice_str(path)), .path = path},
-        false};
-    struct bucket *bucket = &exporter.bucket;
+    struct bucket *bucket = &exporter->bucket;
+    struct path_sorter keys;
     char *key = NULL;
-    int error = export_settings(&exporter);
-    while (error == 0 && can_continue(copier) && (error = bucket_next_key(bucket, &key)) == 0 &&
-           key) {
-        export_key(&exporter, key, trusts_files);
+    int error = 0;
+    path_sorter_init(&keys, spill_space(), PATHS_PARENTS_FIRST);
+    while (copier_can_continue(exporter->copier) && (error = bucket_next_key(bucket, &key)) == 0 &&
+           key != NULL) {
+        path_sorter_add(&keys, key);
         free(key);
     }
     if (error < 0)
-        fail(&exporter, NULL, NULL, bucket->call.why);
-    bucket_close(bucket);
+        fail(exporter, NULL, NULL, bucket->call.why);
+    while (copier_can_continue(exporter->copier) && path_sorter_next(&keys))
+        export_key(exporter, keys.path, trusts_files);
+    path_sorter_clear(&keys);
 }
 
-void bucket_export_finish(struct bucket_export *export, struct index *index)
+/* `at` is at the bucket's row. Among current files, a bucket may have been removed since the scan.
+ */
+static void export_bucket(struct bucket_export *export, const struct tree_scan *scan,
+                          const struct row_cursor *at, bool trusts_files)
 {
     struct copier *copier = export->copier;
-    char **paths = paths_sorted(&export->buckets);
-    bool trusts_files = copier->failures == 0; /* otherwise a file in `copied` may be missing */
-    for (char **path = paths; *path && can_continue(copier); path++)
-        export_bucket(export, *path, trusts_files);
-    if (copier->failures == 0 && can_continue(copier))
-        write_removed(export, &(struct map){0});
-    MAP_EACH(entry, &export->after.stamps)
-    {
-        if (index)
-            map_put(&index->stamps, map_key(entry), base_copy(entry->value, sizeof(struct stamp)));
-    }
-    paths_free(paths);
-    forget_buckets(export);
-    index_free(&export->before);
-    index_free(&export->after);
-    index_free(&export->copied);
-    map_free(&export->lost_lists);
+    struct reply found = {0};
+    int error = tree_scan_open(scan, at->row, &found);
+    struct exporter exporter = {.export = export,
+                                .copier = copier,
+                                .bucket = {.io = copier->io, .node = found.node, .path = at->path},
+                                .files = row_cursor_fork(at)};
+    if (error == 0 && export_settings(&exporter) == 0)
+        export_keys(&exporter, trusts_files);
+    else if (error != -ENOENT || remote_is_past(copier->io->remote))
+        fail(&exporter, NULL, NULL, error < 0 ? found.why : exporter.bucket.call.why);
+    bucket_close(&exporter.bucket);
+    row_cursor_end(&exporter.files);
+    reply_clear(&found);
+}
+
+void bucket_export_finish(struct bucket_export *export, const struct tree_scan *scan)
+{
+    struct copier *copier = export->copier;
+    struct row_cursor at = {.rows = scan->rows};
+    bool trusts_files = copier->failures == 0; /* otherwise a copied file may have been replaced */
+    while (scan->bucket_count > 0 && copier_can_continue(copier) && row_cursor_next(&at))
+        if (is_present_bucket(at.row))
+            export_bucket(export, scan, &at, trusts_files);
+    row_cursor_end(&at);
+    if (copier->failures == 0 && copier_can_continue(copier))
+        write_removed(export, &(struct row_table){0});
+    bucket_stamps_finish(&export->stamps);
 }

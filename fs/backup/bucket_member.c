@@ -1,8 +1,9 @@
-/* Names and decodes the members that describe buckets; see bucket_member.h. */
+/* Names, encodes and decodes the members that describe buckets; see bucket_member.h. */
 #include "backup/bucket_member.h"
 
 #include "backup/format.h"
 #include "client/codec.h"
+#include "wire/pack.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -71,6 +72,25 @@ bool bucket_member_decode(const char *name, struct slice contents, struct bucket
     else
         decode_removed(&cursor, ret);
     return valid && !cursor.bad && cursor.at == cursor.end;
+}
+
+void bucket_member_encode(const struct bucket_member *member, struct buf *out)
+{
+    assert(member->kind == BUCKET_MEMBER_KEY || member->kind == BUCKET_MEMBER_REMOVED);
+    pack_bytes(out, slice_str(member->path));
+    if (member->kind == BUCKET_MEMBER_KEY)
+        saved_key_encode(&member->saved, out);
+    for (size_t i = 0; i < member->removed_count; i++) {
+        pack_bytes(out, slice_str(member->removed[i].key));
+        pack_bytes(out, slice_of(member->removed[i].id.bytes, VERSION_ID_SIZE));
+    }
+}
+
+void bucket_member_decode_own(enum bucket_member_kind kind, struct slice contents,
+                              struct bucket_member *ret)
+{
+    bool is_valid = bucket_member_decode(prefixes[kind], contents, ret);
+    assert(is_valid);
 }
 
 void bucket_member_free(struct bucket_member *member)

@@ -51,6 +51,11 @@ enum bucket_member_kind bucket_member_kind_of(const char *name);
 /* Returns false if the member is malformed or of an unknown kind. `contents` is not used for data.
  * The caller frees *ret whatever the result. */
 bool bucket_member_decode(const char *name, struct slice contents, struct bucket_member *ret);
+/* Appends the contents of a key, or of a list of removed versions. */
+void bucket_member_encode(const struct bucket_member *member, struct buf *out);
+/* Decodes contents that this process has encoded from a decoded member, so they are valid. */
+void bucket_member_decode_own(enum bucket_member_kind kind, struct slice contents,
+                              struct bucket_member *ret);
 void bucket_member_free(struct bucket_member *member);
 
 #endif

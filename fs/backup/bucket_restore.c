@@ -5,6 +5,7 @@
  */
 #include "backup/bucket_restore.h"
 
+#include "backup/bucket_backlog.h"
 #include "backup/refusal_store.h"
 #include "buckets/import.h"
 #include "vfs/vfs_sync.h"
@@ -19,19 +20,14 @@ struct known {
     bool has_rules; /* in the last archive */
 };
 
-struct members {
-    struct bucket_member *items;
-    size_t count;
-};
-
 struct bucket_restore {
     struct extraction *extraction;
     bool activates_rules;
     struct store_io io; /* durable and strict, unlike that of the files */
     struct import_outcome outcome;
-    struct map known;   /* path in the archive -> struct known */
-    bool is_supported;  /* by all members of the cluster, when the command began */
-    struct map skipped; /* if not: the set of the buckets' paths in the archive */
+    struct path_map known;   /* path in the archive -> struct known */
+    bool is_supported;       /* by all members of the cluster, when the command began */
+    struct path_map skipped; /* if not: the set of the buckets' paths in the archive */
 
     char *path; /* of the open bucket, in the archive; NULL: none */
     char *store_path;
@@ -41,7 +37,7 @@ struct bucket_restore {
     struct key_import key;
     size_t unseen; /* the data of the versions from here on has passed */
 
-    struct members removals, ties; /* wait for the end of the archive */
+    struct bucket_backlog removals, ties; /* wait for the end of the archive */
 };
 
 struct bucket_restore *bucket_restore_new(struct extraction *extraction, bool activates_rules)
@@ -64,23 +60,6 @@ static void settle(struct bucket_restore *restore)
     restore->outcome.failures = 0;
     files->state = restore->io.state =
         files->state > restore->io.state ? files->state : restore->io.state;
-}
-
-static void members_add(struct members *members, struct bucket_member *member)
-{
-    if ((members->count & (members->count - 1)) == 0)
-        members->items =
-            base_realloc(members->items, (2 * members->count + 1) * sizeof *members->items);
-    members->items[members->count++] = *member;
-    *member = (struct bucket_member){0};
-}
-
-static void members_free(struct members *members)
-{
-    for (size_t i = 0; i < members->count; i++)
-        bucket_member_free(&members->items[i]);
-    free(members->items);
-    *members = (struct members){0};
 }
 
 bool bucket_member_read(struct tar_reader *reader, const struct member *member,
@@ -157,20 +136,17 @@ bool bucket_restore_has_bucket(struct bucket_restore *restore, const char *path)
 static void restore_settings(struct bucket_restore *restore, const struct bucket_member *member)
 {
     struct bucket *bucket = &restore->import.bucket;
-    struct known *known = map_get(&restore->known, slice_str(member->path));
     struct bucket_settings own = {0};
     if (open_bucket(restore, member->path) < 0 || bucket_read_settings(bucket, &own) < 0) {
         import_fail(&restore->import, NULL, NULL, bucket->call.why);
         return;
     }
-    if (known == NULL) {
-        bool has_own = own.versioning != BUCKET_UNVERSIONED || own.lifecycle.size > 0;
-        known = base_alloc(sizeof *known);
-        known->authority = has_own ? IMPORT_ADDS : IMPORT_FOLLOWS;
-        map_put(&restore->known, slice_str(member->path), known);
-    }
-    known->has_rules = member->settings.lifecycle.size > 0;
-    import_settings(&restore->import, &member->settings, known->authority,
+    bool has_own = own.versioning != BUCKET_UNVERSIONED || own.lifecycle.size > 0;
+    struct known known = {.authority = has_own ? IMPORT_ADDS : IMPORT_FOLLOWS};
+    path_map_read(&restore->known, slice_str(member->path), &known, sizeof known);
+    known.has_rules = member->settings.lifecycle.size > 0;
+    path_map_put(&restore->known, slice_str(member->path), BYTES_OF(known));
+    import_settings(&restore->import, &member->settings, known.authority,
                     restore->activates_rules || own.lifecycle_paused);
 }
 
@@ -211,7 +187,7 @@ static void close_key(struct bucket_restore *restore)
     bool waits = has_file && !key_import_tie(&restore->key);
     key_import_end(&restore->key);
     if (waits) /* the archive may remove the newer versions */
-        members_add(&restore->ties, &restore->current);
+        bucket_backlog_add(&restore->ties, &restore->current);
     bucket_member_free(&restore->current);
 }
 
@@ -221,9 +197,9 @@ static void open_key(struct bucket_restore *restore, struct bucket_member *membe
         import_fail(&restore->import, member->saved.key, NULL, restore->import.bucket.call.why);
         return;
     }
-    if (map_get(&restore->known, slice_str(member->path)) == NULL) /* with --only */
-        map_put(&restore->known, slice_str(member->path),
-                base_copy(&(struct known){.authority = IMPORT_ADDS}, sizeof(struct known)));
+    struct known known = {.authority = IMPORT_ADDS};
+    if (!path_map_has(&restore->known, member->path)) /* with --only */
+        path_map_put(&restore->known, slice_str(member->path), BYTES_OF(known));
     restore->current = *member;
     *member = (struct bucket_member){0};
     restore->unseen = restore->current.saved.count;
@@ -267,8 +243,8 @@ void bucket_restore_decoded(struct bucket_restore *restore, struct tar_reader *r
                             struct bucket_member *member)
 {
     if (!restore->is_supported) {
-        if (member->path)
-            map_put(&restore->skipped, slice_str(member->path), restore);
+        if (member->path && !path_map_has(&restore->skipped, member->path))
+            path_map_add(&restore->skipped, member->path);
         bucket_member_free(member);
         return;
     }
@@ -284,7 +260,7 @@ void bucket_restore_decoded(struct bucket_restore *restore, struct tar_reader *r
     else if (member->kind == BUCKET_MEMBER_VOID)
         discard_data(restore);
     else
-        members_add(&restore->removals, member);
+        bucket_backlog_add(&restore->removals, member);
     bucket_member_free(member);
     settle(restore);
 }
@@ -311,15 +287,16 @@ static bool remove_within(struct bucket_restore *restore, const char *top)
 {
     struct import *import = &restore->import;
     bool are_gone = true;
-    for (size_t i = 0; i < restore->removals.count && !store_io_failed(&restore->io); i++) {
-        struct bucket_member *list = &restore->removals.items[i];
-        if (!path_is_within(list->path, top) || !bucket_restore_has_bucket(restore, list->path))
+    struct backlog_cursor at = {0};
+    while (!store_io_failed(&restore->io) && bucket_backlog_next(&restore->removals, top, &at)) {
+        const struct bucket_member *list = &at.member;
+        if (!bucket_restore_has_bucket(restore, list->path))
             continue;
-        for (; list->removed_count > 0 && !store_io_failed(&restore->io); list->removed_count--) {
-            const struct removed_version *removed = &list->removed[list->removed_count - 1];
-            are_gone &= import_remove(import, removed->key, &removed->id);
-        }
+        for (size_t i = list->removed_count; i-- > 0 && !store_io_failed(&restore->io);)
+            are_gone &= import_remove(import, list->removed[i].key, &list->removed[i].id);
+        bucket_backlog_drop(&restore->removals, &at);
     }
+    bucket_member_free(&at.member);
     return are_gone;
 }
 
@@ -371,6 +348,7 @@ static void tie_late(struct bucket_restore *restore, const struct bucket_member 
 
 void bucket_restore_end_archive(struct bucket_restore *restore, bool complete)
 {
+    bool has_removals = restore->removals.bytes.size > 0;
     settle(restore);
     if (!complete)
         discard_data(restore);
@@ -378,25 +356,26 @@ void bucket_restore_end_archive(struct bucket_restore *restore, bool complete)
     settle(restore);
     if (complete && restore->extraction->failures == 0) {
         remove_within(restore, "");
-        for (size_t i = 0; i < restore->ties.count && restore->removals.count > 0; i++)
-            tie_late(restore, &restore->ties.items[i]);
-    } else if (restore->removals.count > 0) {
+        for (struct backlog_cursor at = {0};
+             has_removals && bucket_backlog_next(&restore->ties, "", &at);)
+            tie_late(restore, &at.member);
+    } else if (has_removals) {
         fputs("toystore: the versions that the archive lists as deleted were kept, because not all "
               "of "
               "it was restored\n",
               stderr);
     }
-    members_free(&restore->removals);
-    members_free(&restore->ties);
+    bucket_backlog_free(&restore->removals);
+    bucket_backlog_free(&restore->ties);
     close_bucket(restore);
     settle(restore);
 }
 
 /* ---- the end of the command ---- */
 
-static void finish_rules(struct bucket_restore *restore, const char *path, bool has_succeeded)
+static void finish_rules(struct bucket_restore *restore, const char *path,
+                         const struct known *known, bool has_succeeded)
 {
-    const struct known *known = map_get(&restore->known, slice_str(path));
     struct bucket *bucket = &restore->import.bucket;
     struct bucket_settings settings;
     if (!bucket_restore_has_bucket(restore, path))
@@ -416,38 +395,44 @@ static void finish_rules(struct bucket_restore *restore, const char *path, bool 
                             "objects, restore with --lifecycle, or enable them through S3");
 }
 
-static void report_skipped(const struct bucket_restore *restore)
+/* Returns true if there is such a bucket. */
+static bool report_skipped(struct bucket_restore *restore)
 {
-    const char *top = restore->extraction->top_path;
-    char **paths = paths_sorted(&restore->skipped);
-    for (char **path = paths; *path; path++) {
-        char *store_path = **path ? path_join(top, *path) : base_string(slice_str(top));
+    struct path_sorter skipped;
+    bool has_any = false;
+    path_map_sort(&restore->skipped, PATHS_PARENTS_FIRST, &skipped);
+    for (; path_sorter_next(&skipped); has_any = true) {
+        char *store_path = path_join(restore->extraction->top_path, skipped.path);
         report_path(store_path,
                     "the settings and versions of this S3 bucket were not restored, because a "
                     "member runs an older version of toystore; upgrade it, and restore again");
         free(store_path);
     }
-    paths_free(paths);
+    path_sorter_clear(&skipped);
+    return has_any;
 }
 
 bool bucket_restore_finish(struct bucket_restore *restore, bool has_succeeded)
 {
     unsigned failures = restore->extraction->failures;
-    char **paths = paths_sorted(&restore->known);
+    struct path_sorter buckets;
+    path_map_sort(&restore->known, PATHS_PARENTS_FIRST, &buckets);
     settle(restore);
-    for (char **path = paths; *path && !store_io_failed(&restore->io); path++)
-        finish_rules(restore, *path, has_succeeded);
+    while (!store_io_failed(&restore->io) && path_sorter_next(&buckets)) {
+        struct known known;
+        sorter_value_take(buckets.value, &known, sizeof known);
+        finish_rules(restore, buckets.path, &known, has_succeeded);
+    }
     bool is_accepted =
         refusal_store_report(&restore->io, restore->extraction->top, &restore->outcome.refusals);
-    paths_free(paths);
-    report_skipped(restore);
+    path_sorter_clear(&buckets);
+    bool has_skipped = report_skipped(restore);
     close_bucket(restore);
     store_io_close(&restore->io);
     settle(restore);
-    bool is_done =
-        is_accepted && restore->skipped.count == 0 && restore->extraction->failures == failures;
-    map_free(&restore->skipped);
-    map_free_with_values(&restore->known);
+    bool is_done = is_accepted && !has_skipped && restore->extraction->failures == failures;
+    path_map_free(&restore->skipped);
+    path_map_free(&restore->known);
     refusals_free(&restore->outcome.refusals);
     free(restore);
     return is_done;

@@ -7,6 +7,7 @@
 
 #include "backup/bucket_restore.h"
 #include "backup/selection.h"
+#include "client/spill.h"
 
 #include <stdlib.h>
 
@@ -15,15 +16,18 @@ struct selected_version {
     struct version_lock lock;
 };
 
-static struct slice version_name(const char *bucket, const char *key, const struct version_id *id,
-                                 struct buf *room)
+/* Returns the key of buckets->versions, which is in `room`. */
+static const char *version_name(const char *bucket, const char *key, const struct version_id *id,
+                                struct buf *room)
 {
-    char *path = path_join(bucket, key);
+    char *path = path_join(bucket, key), text[VERSION_ID_TEXT_SIZE];
+    version_id_format(id, text);
     room->size = 0;
-    buf_append(room, path, strlen(path) + 1);
-    buf_append(room, id->bytes, sizeof id->bytes);
+    buf_append(room, path, strlen(path));
+    buf_append(room, "//", 2);
+    buf_append(room, text, strlen(text) + 1);
     free(path);
-    return buf_slice(room);
+    return (const char *)buf_slice(room).data;
 }
 
 static bool selects(const struct selection *selection, const struct bucket_member *member)
@@ -50,36 +54,34 @@ void bucket_selection_note(struct selection *selection, size_t file, struct tar_
     for (size_t i = 0; is_selected && i < read.saved.count; i++) {
         const struct object_version *version = &read.saved.versions[i].version;
         struct selected_version last = {version->created_ns, version->lock};
-        struct slice name = version_name(read.path, read.saved.key, &version->id, &room);
-        free(map_remove(&buckets->versions, name));
-        map_put(&buckets->versions, name, base_copy(&last, sizeof last));
+        const char *name = version_name(read.path, read.saved.key, &version->id, &room);
+        path_map_put(&buckets->versions, slice_str(name), BYTES_OF(last));
     }
     /* As with files, an archive that deletes a whole selected bucket leaves its last state. */
     bool is_spared = is_valid && read.removed_count > 0 && selection->deleted_by == file &&
                      path_is_within(read.path, selection->path);
     for (size_t i = 0; is_valid && !is_spared && i < read.removed_count; i++)
-        free(map_remove(&buckets->versions,
-                        version_name(read.path, read.removed[i].key, &read.removed[i].id, &room)));
-    buckets->has_versions = buckets->versions.count > 0;
+        path_map_remove(&buckets->versions,
+                        version_name(read.path, read.removed[i].key, &read.removed[i].id, &room));
     bucket_member_free(&read);
     buf_free(&room);
 }
 
 void bucket_selection_free(struct bucket_selection *buckets)
 {
-    map_free_with_values(&buckets->versions);
+    path_map_free(&buckets->versions);
     map_free(&buckets->archives);
 }
 
 /* ---- replaying ---- */
 
 struct replay {
-    const struct selection *selection;
+    struct selection *selection;
     struct extraction *extraction;
     size_t file;
-    struct map numbers; /* selected path -> uint64_t, of its last member in this archive */
-    struct map late;    /* path -> struct bucket_member, a key that needs that member's data */
-    struct map skipped; /* a set of the buckets whose versions have no place */
+    struct path_map numbers; /* selected path -> uint64_t, of its last member in this archive */
+    struct path_map late;    /* path -> the contents of a key that needs that member's data */
+    struct map skipped;      /* a set of the buckets whose versions have no place */
 };
 
 /* Reduces a key to the versions that stay, with their last locks. */
@@ -90,38 +92,35 @@ static void keep_last_state(const struct replay *replay, struct bucket_member *m
     size_t count = 0;
     for (size_t i = 0; i < saved->count; i++) {
         struct object_version *version = &saved->versions[i].version;
-        const struct selected_version *last =
-            map_get(&replay->selection->buckets.versions,
-                    version_name(member->path, saved->key, &version->id, &room));
-        bool stays = last && last->created_ns == version->created_ns;
+        const char *name = version_name(member->path, saved->key, &version->id, &room);
+        struct selected_version last;
+        bool stays = path_map_read(&replay->selection->buckets.versions, slice_str(name), &last,
+                                   sizeof last) &&
+                     last.created_ns == version->created_ns;
         saved->is_shown &= stays || i > 0;
         if (!stays)
             continue;
-        version->lock = last->lock;
+        version->lock = last.lock;
         saved->versions[count++] = saved->versions[i];
     }
     saved->count = count;
     buf_free(&room);
 }
 
-/* Returns a copy of a key with only its newest version, whose data is to follow. */
-static struct bucket_member *newest_of(const struct bucket_member *member)
+/* Keeps the key with only its newest version, whose data is to follow, for replay_late(). */
+static void postpone_newest(struct replay *replay, const char *path,
+                            const struct bucket_member *member)
 {
-    struct bucket_member *copy = base_alloc(sizeof *copy);
     struct saved_version newest = member->saved.versions[0];
-    struct buf bytes = {0};
+    struct bucket_member key = {
+        .kind = BUCKET_MEMBER_KEY,
+        .path = member->path,
+        .saved = {.key = member->saved.key, .versions = &newest, .count = 1}};
+    struct buf contents = {0};
     newest.data = SAVED_FOLLOWS;
-    saved_key_encode(&(struct saved_key){.key = member->saved.key, .versions = &newest, .count = 1},
-                     &bytes);
-    struct cursor cursor = cursor_of(buf_slice(&bytes));
-    bool valid = saved_key_decode(&cursor, &copy->saved);
-    assert(valid);
-    copy->kind = BUCKET_MEMBER_KEY;
-    copy->path =
-        (const char *)arena_copy(&copy->arena, slice_of(member->path, strlen(member->path) + 1))
-            .data;
-    buf_free(&bytes);
-    return copy;
+    bucket_member_encode(&key, &contents);
+    path_map_put(&replay->late, slice_str(path), buf_slice(&contents));
+    buf_free(&contents);
 }
 
 /* A path inside a bucket does not make its target a bucket, which could never be undone. */
@@ -147,8 +146,8 @@ static void prepare_key(struct replay *replay, struct bucket_member *member)
     keep_last_state(replay, member);
     if (saved->count > 0 && saved->versions[0].data == SAVED_IN_FILE &&
         !selection_takes(replay->selection, path, replay->file)) {
-        if (map_get(&replay->late, slice_str(path)) == NULL)
-            map_put(&replay->late, slice_str(path), newest_of(member));
+        if (!path_map_has(&replay->late, path))
+            postpone_newest(replay, path, member);
         saved->versions[0].data = SAVED_ELSEWHERE;
     }
     free(path);
@@ -170,7 +169,8 @@ static void replay_member(struct replay *replay, struct tar_reader *reader,
                (selects(replay->selection, &read) && has_place(replay, read.path))) {
         if (read.kind == BUCKET_MEMBER_KEY)
             prepare_key(replay, &read);
-        bucket_restore_decoded(restore, reader, &read);
+        if (!spill_has_failed())
+            bucket_restore_decoded(restore, reader, &read);
     }
     bucket_member_free(&read);
 }
@@ -178,29 +178,27 @@ static void replay_member(struct replay *replay, struct tar_reader *reader,
 static void replay_first(struct replay *replay, struct tar_reader *reader,
                          const struct member *member)
 {
-    if (member->kind == MEMBER_BUCKET) {
+    if (member->kind == MEMBER_BUCKET)
         replay_member(replay, reader, member);
-    } else if (path_is_within(member->path, replay->selection->path)) {
-        free(map_remove(&replay->numbers, slice_str(member->path)));
-        map_put(&replay->numbers, slice_str(member->path),
-                base_copy(&member->number, sizeof member->number));
-    }
+    else if (path_is_within(member->path, replay->selection->path))
+        path_map_put(&replay->numbers, slice_str(member->path), BYTES_OF(member->number));
 }
 
 static void replay_late(struct replay *replay, struct tar_reader *reader,
                         const struct member *member)
 {
-    const uint64_t *last = map_get(&replay->numbers, slice_str(member->path));
-    if (member->kind != MEMBER_FILE || last == NULL || *last != member->number)
+    struct slice path = slice_str(member->path), contents;
+    struct bucket_member key;
+    uint64_t last;
+    if (member->kind != MEMBER_FILE || !path_map_get(&replay->late, path, &contents) ||
+        !path_map_read(&replay->numbers, path, &last, sizeof last) || last != member->number)
         return;
-    struct bucket_member *key = map_remove(&replay->late, slice_str(member->path));
-    if (key == NULL)
-        return;
+    bucket_member_decode_own(BUCKET_MEMBER_KEY, contents, &key);
+    path_map_remove(&replay->late, member->path);
     struct bucket_member data = {.kind = BUCKET_MEMBER_DATA,
-                                 .id = key->saved.versions[0].version.id};
-    bucket_restore_decoded(replay->extraction->versions, reader, key);
+                                 .id = key.saved.versions[0].version.id};
+    bucket_restore_decoded(replay->extraction->versions, reader, &key);
     bucket_restore_decoded(replay->extraction->versions, reader, &data);
-    free(key);
 }
 
 static bool read_archive(struct replay *replay, enum verification verification,
@@ -211,28 +209,29 @@ static bool read_archive(struct replay *replay, enum verification verification,
     struct member *member;
     if (reader == NULL)
         return false;
-    while (!store_io_failed(replay->extraction->io) && (member = tar_reader_next(reader)) != NULL) {
+    while (extraction_can_continue(replay->extraction) &&
+           (member = tar_reader_next(reader)) != NULL) {
         each(replay, reader, member);
         member_free(member);
     }
-    bool intact = tar_reader_close(reader);
+    bool intact = tar_reader_close(reader) && !spill_has_failed();
     bucket_restore_end_archive(replay->extraction->versions, intact);
     return intact;
 }
 
 static void fail_late(struct replay *replay)
 {
-    char **paths = paths_sorted(&replay->late);
-    for (char **path = paths; *path; path++) {
-        bucket_member_free(map_get(&replay->late, slice_str(*path)));
-        report_path(*path, "a version was not restored: the archive lacks its data");
+    struct path_sorter late;
+    path_map_sort(&replay->late, PATHS_PARENTS_FIRST, &late);
+    while (path_sorter_next(&late)) {
+        report_path(late.path, "a version was not restored: the archive lacks its data");
         replay->extraction->failures++;
     }
-    paths_free(paths);
-    map_free_with_values(&replay->late);
+    path_sorter_clear(&late);
+    path_map_free(&replay->late);
 }
 
-bool bucket_selection_extract(const struct selection *selection, struct extraction *extraction,
+bool bucket_selection_extract(struct selection *selection, struct extraction *extraction,
                               enum verification verification)
 {
     struct replay replay = {.selection = selection, .extraction = extraction};
@@ -241,9 +240,10 @@ bool bucket_selection_extract(const struct selection *selection, struct extracti
         if (!map_get(&selection->buckets.archives, slice_of(&replay.file, sizeof replay.file)))
             continue;
         intact = read_archive(&replay, verification, replay_first) &&
-                 (replay.late.count == 0 || read_archive(&replay, VERIFY_NOTHING, replay_late));
+                 (path_map_count(&replay.late) == 0 ||
+                  read_archive(&replay, VERIFY_NOTHING, replay_late));
         fail_late(&replay);
-        map_free_with_values(&replay.numbers);
+        path_map_free(&replay.numbers);
     }
     map_free(&replay.skipped);
     return intact;

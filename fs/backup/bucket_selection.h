@@ -9,16 +9,15 @@
 struct selection;
 
 struct bucket_selection {
-    struct map versions; /* path, NUL and ID -> struct selected_version */
-    struct map archives; /* a set of the numbers of those that have selected members */
-    bool has_versions;
+    struct path_map versions; /* path, "//" and ID -> struct selected_version */
+    struct map archives;      /* a set of the numbers of those that have selected members */
 };
 
 /* Reads a MEMBER_BUCKET of the archive `file` while the selection is being made. */
 void bucket_selection_note(struct selection *selection, size_t file, struct tar_reader *reader,
                            const struct member *member);
 /* Call after the selected files have been restored. Returns false if an archive is broken. */
-bool bucket_selection_extract(const struct selection *selection, struct extraction *extraction,
+bool bucket_selection_extract(struct selection *selection, struct extraction *extraction,
                               enum verification verification);
 void bucket_selection_free(struct bucket_selection *buckets);
 

@@ -1,129 +1,133 @@
-/* Compares a scan with the index; see changes.h. The maps here are sets unless noted. */
+/* Compares a scan with the index; see changes.h. */
 #include "backup/changes.h"
 
-#include <stdlib.h>
+#include "backup/row_join.h"
 
-static struct slice inode_key(const struct stamp *stamp)
+static void delete_row(struct row_cursor *at, struct path_sorter *list)
 {
-    return slice_of(&stamp->inode, sizeof stamp->inode);
+    at->row->is_known = false;
+    path_sorter_add(list, at->path);
 }
 
-/* Returns a map from path to struct scan_entry, without the entries that have vanished. */
-static struct map entries_by_path(const struct scan *scan)
+/* Returns the current row if the scan has its path, or else that of the nearest ancestor that the
+ * scan has. A scan without errors has the top directory. */
+static struct row *closest_present(const struct row_cursor *at)
 {
-    struct map paths = {0};
-    for (size_t i = 0; i < scan->count; i++)
-        if (scan->entries[i].mark != SCAN_VANISHED)
-            map_put(&paths, slice_str(scan->entries[i].path), &scan->entries[i]);
-    return paths;
+    size_t steps = 0;
+    while (steps + 1 < at->depth && !row_is_present(row_cursor_above(at, steps)))
+        steps++;
+    return row_cursor_above(at, steps);
 }
 
-/* Removes the paths in `deleted` from the index, and appends them to the deletion list `list`, the
- * entries of a directory before the directory. */
-static void emit(const struct map *deleted, struct index *index, struct buf *list)
+void changes_select_deleted(struct tree_scan *scan, enum changes_scope scope,
+                            struct path_sorter *list)
 {
-    char **paths = paths_sorted(deleted);
-    for (size_t i = deleted->count; i-- > 0;) {
-        buf_append(list, paths[i], strlen(paths[i]) + 1);
-        index_remove(index, paths[i]);
-    }
-    paths_free(paths);
-}
-
-/* Returns the scan's entry for `path`, or else for its nearest ancestor. The top directory always
- * matches. */
-static struct scan_entry *closest_entry(const struct map *paths, struct slice path)
-{
-    struct scan_entry *entry;
-    while ((entry = map_get(paths, path)) == NULL) {
-        const uint8_t *slash = memrchr(path.data, '/', path.size);
-        path.size = slash ? (size_t)(slash - path.data) : 0;
-    }
-    return entry;
-}
-
-void changes_select_deleted(struct scan *scan, struct index *index, enum changes_scope scope,
-                            struct buf *list)
-{
-    if (scan->errors > 0 || index->stamps.count == 0)
+    if (scan->errors > 0 || scan->replaced_count == 0)
         return;
-    struct map paths = entries_by_path(scan), deleted = {0};
-    MAP_EACH(known, &index->stamps)
-    {
-        struct scan_entry *closest = closest_entry(&paths, map_key(known));
-        bool exists = strlen(closest->path) == known->key_size;
-        if (exists && (known->key_size == 0 || stamp_same_kind(known->value, &closest->stamp)))
+    for (struct row_cursor at = {.rows = scan->rows}; row_cursor_next(&at);) {
+        struct row *row = at.row, *closest = closest_present(&at);
+        bool exists = closest == row;
+        if (!row->is_known ||
+            (exists && (*at.path == '\0' || stamp_same_kind(&row->known, &row->seen))))
             continue;
-        bool may_stay = scope == CHANGES_IN_THE_WAY || ((struct stamp *)known->value)->is_kept;
-        if (closest->mark == SCAN_LOST || (may_stay && !exists && closest->directory))
+        bool may_stay = scope == CHANGES_IN_THE_WAY || row->known.is_kept;
+        if (closest->mark == ROW_LOST || (may_stay && !exists && closest->is_directory))
             continue;
-        map_put(&deleted, map_key(known), known);
-        closest->mark = SCAN_CHANGED;
+        delete_row(&at, list);
+        closest->mark = ROW_CHANGED;
     }
-    emit(&deleted, index, list);
-    map_free(&deleted);
-    map_free(&paths);
 }
 
-static bool differs(const struct scan *scan, const struct scan_entry *entry,
-                    const struct stamp *known)
+/* ---- copies ---- */
+
+static bool differs(const struct tree_scan *scan, const struct row *row)
 {
-    if (known == NULL)
+    if (!row->is_known)
         return true;
-    if (scan->detail != VFS_LIST_NAMES || entry->directory)
-        return !stamp_equal(known, &entry->stamp);
-    return known->inode != entry->stamp.inode;
+    if (scan->detail != VFS_LIST_NAMES || row->is_directory)
+        return !stamp_equal(&row->known, &row->seen);
+    return row->known.inode != row->seen.inode;
 }
 
-void changes_mark(struct scan *scan, const struct index *index)
+static void mark_with_directories(void *arg, struct row_cursor *at)
 {
-    struct map changed_files = {0};
-    for (size_t i = 0; i < scan->count; i++) {
-        struct scan_entry *entry = &scan->entries[i];
-        if (entry->mark == SCAN_VANISHED || entry->mark == SCAN_LOST ||
-            !differs(scan, entry, index_get(index, entry->path)))
-            continue;
-        entry->mark = SCAN_CHANGED;
-        if (entry->directory == NULL && index->stamps.count > 0)
-            map_put(&changed_files, inode_key(&entry->stamp), entry);
-    }
-    /* Backwards, so that a mark reaches every directory above it. */
-    for (size_t i = scan->count; i-- > 0;) {
-        struct scan_entry *entry = &scan->entries[i];
-        if (entry->mark == SCAN_UNCHANGED && map_get(&changed_files, inode_key(&entry->stamp)))
-            entry->mark = SCAN_CHANGED;
-        if (entry->mark == SCAN_CHANGED)
-            scan->entries[entry->parent].mark = SCAN_CHANGED;
-    }
-    map_free(&changed_files);
+    (void)arg;
+    for (size_t steps = 0; steps < at->depth; steps++)
+        row_cursor_above(at, steps)->mark = ROW_CHANGED;
 }
 
-void changes_select_renamed(const struct scan *scan, struct index *index, struct buf *list)
+/* With VFS_LIST_NAMES the link count is 0, so any file may have other names. */
+static const struct stamp *changed_linked_file(const struct row *row)
 {
-    if (scan->errors > 0)
+    return row->mark == ROW_CHANGED && !row->is_directory && row->seen.links != 1 ? &row->seen
+                                                                                  : NULL;
+}
+
+static const struct stamp *unchanged_entry(const struct row *row)
+{
+    return row->mark == ROW_UNCHANGED ? &row->seen : NULL;
+}
+
+void changes_mark(struct tree_scan *scan)
+{
+    bool has_links = false;
+    for (struct row_cursor at = {.rows = scan->rows}; row_cursor_next(&at);) {
+        if (at.row->mark == ROW_CHANGED || (at.row->mark == ROW_UNCHANGED && differs(scan, at.row)))
+            mark_with_directories(NULL, &at);
+        has_links = has_links || changed_linked_file(at.row) != NULL;
+    }
+    if (has_links && scan->known_count > 0)
+        row_table_join(scan->rows, &(struct row_join){.offers = changed_linked_file,
+                                                      .seeks = unchanged_entry,
+                                                      .on_match = mark_with_directories});
+}
+
+/* ---- renames ---- */
+
+static const struct stamp *known_and_present(const struct row *row)
+{
+    return row->is_known && row_is_present(row) ? &row->known : NULL;
+}
+
+static const struct stamp *missing_and_not_kept(const struct row *row)
+{
+    return row_is_missing(row) && !row->known.is_kept ? &row->known : NULL;
+}
+
+static void note_old_name(void *arg, struct row_cursor *at)
+{
+    at->row->is_candidate = true;
+    *(bool *)arg = true;
+}
+
+static bool lacks_any_path(const struct tree_scan *scan)
+{
+    struct row_cursor at = {.rows = scan->rows};
+    bool lacks_any = false;
+    while (!lacks_any && row_cursor_next(&at))
+        lacks_any = row_is_missing(at.row);
+    row_cursor_end(&at);
+    return lacks_any;
+}
+
+void changes_select_renamed(struct tree_scan *scan, struct path_sorter *list)
+{
+    bool has_old_names = false;
+    if (scan->errors == 0 && lacks_any_path(scan))
+        row_table_join(scan->rows, &(struct row_join){.offers = known_and_present,
+                                                      .seeks = missing_and_not_kept,
+                                                      .on_match = note_old_name,
+                                                      .arg = &has_old_names});
+    if (!has_old_names)
         return;
-    struct map paths = entries_by_path(scan), missing = {0}, present = {0};
-    MAP_EACH(known, &index->stamps)
-    {
-        if (map_get(&paths, map_key(known)))
-            map_put(&present, inode_key(known->value), known);
-        else
-            map_put(&missing, map_key(known), known);
+    /* A directory stays if a path in it does. */
+    for (struct row_cursor at = {.rows = scan->rows}; row_cursor_next(&at);)
+        if (row_is_missing(at.row) && !at.row->is_candidate)
+            for (size_t steps = 1; steps < at.depth; steps++)
+                row_cursor_above(&at, steps)->is_candidate = false;
+    for (struct row_cursor at = {.rows = scan->rows}; row_cursor_next(&at);) {
+        if (at.row->is_candidate)
+            delete_row(&at, list);
+        at.row->is_candidate = false;
     }
-    char **sorted = paths_sorted(&missing);
-    struct map occupied = {0}; /* directories in which a path stays */
-    for (size_t i = missing.count; i-- > 0;) {
-        struct slice path = slice_str(sorted[i]);
-        const struct stamp *stamp = index_get(index, sorted[i]);
-        if (map_get(&present, inode_key(stamp)) && !stamp->is_kept && !map_get(&occupied, path))
-            continue;
-        map_put(&occupied, path_parent(sorted[i]), sorted[i]);
-        map_remove(&missing, path);
-    }
-    emit(&missing, index, list);
-    paths_free(sorted);
-    map_free(&occupied);
-    map_free(&present);
-    map_free(&missing);
-    map_free(&paths);
 }

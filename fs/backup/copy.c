@@ -2,9 +2,11 @@
 #include "backup/copy.h"
 
 #include "backup/acl_text.h"
+#include "backup/copy_queue.h"
 #include "backup/format.h"
 #include "backup/origin.h"
 #include "client/overlay/overlay.h"
+#include "client/spill.h"
 
 #include "vfs/pax.h"
 #include "vfs/vfs_fingerprint.h"
@@ -13,27 +15,26 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { READ_SIZE = 1 << 20, ATTEMPTS_MAX = 3, PREFETCH = 32 };
+enum { READ_SIZE = 1 << 20, ATTEMPTS_MAX = 3 };
 enum { ERROR_LOST = -ENOTRECOVERABLE }; /* a chunk is, and that is acknowledged */
-
-/* The file that the hard links in this pass refer to. */
-struct first_link {
-    const char *path; /* borrowed from the scan */
-    struct stamp stamp;
-};
 
 struct pass {
     struct copier *copier;
     struct store_io *io;
-    struct scan *scan;
-    struct map links; /* inode number and part -> struct first_link */
+    struct tree_scan *scan;
+    /* Inode number and part -> the stamp and the path of the member that hard links refer to. */
+    struct scratch_map links;
     uint8_t *buffer;
-    /* The next files are looked up ahead, or each small file would cost a round trip. */
-    struct reply prefetched[PREFETCH];
-    size_t started, taken, next_to_start;
+    char *vanished;    /* the last directory that has; or NULL */
     struct reply call; /* the last call, which has the cause of an error */
     bool was_open;     /* the file of the current attempt */
 };
+
+bool copier_can_continue(const struct copier *copier)
+{
+    return !store_io_failed(copier->io) && copier->output->error == 0 &&
+           copier->refusal == EXIT_DONE && !spill_has_failed();
+}
 
 static int wait_for_call(struct pass *pass)
 {
@@ -72,36 +73,50 @@ void copy_notice(struct copier *copier)
     buf_free(&comment);
 }
 
-void copy_list(struct copier *copier, const char *name, struct buf *list)
+static void write_private_header(struct tar_output *output, const char *name, uint64_t size)
 {
-    struct pax_entry member = {.path = name,
-                               .attr = {.st_mode = S_IFREG | 0600, .st_size = (off_t)list->size}};
-    if (list->size > 0) {
-        write_header(copier->output, &member);
-        tar_output_write(copier->output, buf_slice(list));
-        write_zeros(copier->output, -list->size % PAX_BLOCK);
+    write_header(output,
+                 &(struct pax_entry){.path = name,
+                                     .attr = {.st_mode = S_IFREG | 0600, .st_size = (off_t)size}});
+}
+
+void copy_contents_as(struct copier *copier, const char *name, struct buf *contents)
+{
+    if (contents->size > 0 && !spill_has_failed()) {
+        write_private_header(copier->output, name, contents->size);
+        tar_output_write(copier->output, buf_slice(contents));
+        write_zeros(copier->output, -contents->size % PAX_BLOCK);
     }
-    buf_free(list);
-    *list = (struct buf){0};
+    buf_free(contents);
+    *contents = (struct buf){0};
+}
+
+/* If the scratch space fails meanwhile, the archive ends inside the list, so no restore uses it. */
+void copy_paths(struct copier *copier, const char *name, struct path_sorter *list)
+{
+    if (list->list_size > 0 && !spill_has_failed()) {
+        write_private_header(copier->output, name, list->list_size);
+        while (path_sorter_next(list))
+            tar_output_write(copier->output, slice_of(list->path, strlen(list->path) + 1));
+        write_zeros(copier->output, spill_has_failed() ? 0 : -list->list_size % PAX_BLOCK);
+    }
+    path_sorter_clear(list);
 }
 
 void copy_note_lost(struct copier *copier, const char *path, const char *why)
 {
-    if (map_get(&copier->lacking, slice_str(path)) != NULL)
+    if (path_map_has(&copier->lacking, path) || spill_has_failed())
         return;
-    map_put(&copier->lacking, slice_str(path), copier);
+    path_map_add(&copier->lacking, path);
     report_path(path,
                 why != NULL ? why : "left out, because it is lost (the loss is acknowledged)");
 }
 
 void copy_lost_list(struct copier *copier)
 {
-    struct buf list = {0};
-    char **paths = paths_sorted(&copier->lacking);
-    for (char **path = paths; *path != NULL; path++)
-        buf_append(&list, *path, strlen(*path) + 1);
-    paths_free(paths);
-    copy_list(copier, BACKUP_LOST, &list);
+    struct path_sorter list;
+    path_map_sort(&copier->lacking, PATHS_PARENTS_FIRST, &list);
+    copy_paths(copier, BACKUP_LOST, &list);
 }
 
 /* ---- the contents of a regular file ---- */
@@ -261,40 +276,43 @@ static int copy_member(struct pass *pass, const char *path, struct vfs_node *nod
     return error;
 }
 
-/* Makes one attempt to archive a file that is not a directory. Writes only a hard link member if
- * this pass has already copied the file under another name. Returns 0 or a negative errno. */
-static int copy_file_once(struct pass *pass, struct scan_entry *entry, const struct reply *found)
+static void write_hard_link(struct pass *pass, struct copy_entry *entry, struct slice first)
 {
-    uint64_t numbers[] = {found->attr.st_ino, overlay_part_of(pass->io, found->node)};
-    struct slice inode = slice_of(numbers, sizeof numbers);
-    bool has_links = found->attr.st_nlink > 1;
-    const struct first_link *first = has_links ? map_get(&pass->links, inode) : NULL;
-    if (first) {
-        char *name = member_name(entry->path), *target = member_name(first->path);
-        write_header(pass->copier->output,
-                     &(struct pax_entry){
-                         .path = name, .target = target, .linked = true, .attr = found->attr});
-        free(target);
-        free(name);
-        entry->stamp = first->stamp;
-        return 0;
-    }
-    struct first_link link = {
-        .path = entry->path,
-        .stamp = stamp_of(&found->attr, vfs_node_identity(found->node).content_version)};
-    int error = copy_member(pass, entry->path, found->node, &found->attr);
-    if (error == 0)
-        entry->stamp = link.stamp;
-    if (error == 0 && has_links)
-        map_put(&pass->links, inode, base_copy(&link, sizeof link));
-    return error;
+    char *first_path =
+        base_string(sorter_value_take(first, &entry->row.seen, sizeof(struct stamp)));
+    char *name = member_name(entry->path), *target = member_name(first_path);
+    write_header(pass->copier->output,
+                 &(struct pax_entry){
+                     .path = name, .target = target, .linked = true, .attr = entry->found.attr});
+    free(target);
+    free(name);
+    free(first_path);
 }
 
-static void look_up(struct pass *pass, const struct scan_entry *entry, struct reply *reply)
+/* Makes one attempt to archive a file that is not a directory. Writes only a hard link member if
+ * this pass has already copied the file under another name. Returns 0 or a negative errno. */
+static int copy_file_once(struct pass *pass, struct copy_entry *entry)
 {
-    struct vfs_path path = {.at = pass->scan->entries[entry->parent].directory->node,
-                            .text = scan_entry_name(entry)};
-    vfs_stat(vfs_of(path.at), path, reply_store, reply);
+    const struct reply *found = &entry->found;
+    uint64_t inode[] = {found->attr.st_ino, overlay_part_of(pass->io, found->node)};
+    bool has_links = found->attr.st_nlink > 1;
+    struct slice first;
+    if (has_links && scratch_map_get(&pass->links, BYTES_OF(inode), &first)) {
+        write_hard_link(pass, entry, first);
+        return 0;
+    }
+    struct stamp stamp = stamp_of(&found->attr, vfs_node_identity(found->node).content_version);
+    int error = copy_member(pass, entry->path, found->node, &found->attr);
+    if (error == 0)
+        entry->row.seen = stamp;
+    if (error == 0 && has_links) {
+        struct buf link = {0};
+        buf_append(&link, &stamp, sizeof stamp);
+        buf_append(&link, entry->path, strlen(entry->path));
+        scratch_map_put(&pass->links, BYTES_OF(inode), buf_slice(&link));
+        buf_free(&link);
+    }
+    return error;
 }
 
 static void copy_failed(struct pass *pass, const char *path, const char *why)
@@ -305,21 +323,20 @@ static void copy_failed(struct pass *pass, const char *path, const char *why)
 }
 
 /* Once the file was open, its record and pages were readable. */
-static bool is_lost(struct pass *pass, const struct scan_entry *entry, int error,
+static bool is_lost(struct pass *pass, const struct copy_entry *entry, int error,
                     const struct reply *cause)
 {
     return error == ERROR_LOST ||
-           (!pass->was_open &&
-            lost_files_have_name(pass->copier->lost, pass->io,
-                                 pass->scan->entries[entry->parent].directory->node,
-                                 scan_entry_name(entry), cause));
+           (!pass->was_open && lost_files_have_name(pass->copier->lost, pass->io, entry->parent,
+                                                    path_last_name(entry->path), cause));
 }
 
 /* Copies a file that is not a directory into the archive, with up to ATTEMPTS_MAX attempts if it
- * changes meanwhile. `found` is the entry's lookup, which the caller has started. Returns true if
- * the file was copied; otherwise marks it as vanished or lost, or reports the failure. */
-static bool copy_file(struct pass *pass, struct scan_entry *entry, struct reply *found)
+ * changes meanwhile. Returns true if the file was copied; otherwise marks it as vanished or lost,
+ * or reports the failure. */
+static bool copy_file(struct pass *pass, struct copy_entry *entry)
 {
+    struct reply *found = &entry->found;
     struct tar_output *output = pass->copier->output;
     uint64_t start = tar_output_position(output);
     for (unsigned attempt = 1;; attempt++) {
@@ -328,7 +345,7 @@ static bool copy_file(struct pass *pass, struct scan_entry *entry, struct reply 
         int error = store_io_wait(pass->io, found);
         if (error == -ENOENT ||
             (error == 0 && (S_ISDIR(found->attr.st_mode) || S_ISSOCK(found->attr.st_mode)))) {
-            entry->mark = SCAN_VANISHED;
+            entry->row.mark = ROW_VANISHED;
             if (partial_copy_stays)
                 copy_failed(pass, entry->path,
                             "removed while it was being read; the archive has "
@@ -336,7 +353,7 @@ static bool copy_file(struct pass *pass, struct scan_entry *entry, struct reply 
             return false;
         }
         const struct reply *cause = error < 0 ? found : &pass->call;
-        if (error == 0 && (error = copy_file_once(pass, entry, found)) == 0) {
+        if (error == 0 && (error = copy_file_once(pass, entry)) == 0) {
             if (partial_copy_stays)
                 report_path(entry->path, "changed while it was being read, and was read again; "
                                          "its last copy in the archive is the complete one");
@@ -345,7 +362,7 @@ static bool copy_file(struct pass *pass, struct scan_entry *entry, struct reply 
         if (tar_output_can_truncate(output))
             tar_output_truncate(output, start);
         if (tar_output_position(output) == start && is_lost(pass, entry, error, cause)) {
-            entry->mark = SCAN_LOST;
+            entry->row.mark = ROW_LOST;
             copy_note_lost(pass->copier, entry->path, NULL);
             return false;
         }
@@ -359,85 +376,67 @@ static bool copy_file(struct pass *pass, struct scan_entry *entry, struct reply 
                                         : strerror(-error));
             return false;
         }
-        reply_clear(found);
-        look_up(pass, entry, found);
+        copy_entry_look_up(entry);
     }
 }
 
 /* Writes the archive member of the directory itself, without its entries. Returns true if the
  * member was written or is not needed; otherwise marks it as vanished or reports the failure. */
-static bool copy_directory(struct pass *pass, struct scan_entry *entry)
+static bool copy_directory(struct pass *pass, struct copy_entry *entry)
 {
-    if (entry == pass->scan->entries && !pass->scan->top_is_stored)
-        return true;
-    int error = copy_member(pass, entry->path, entry->directory->node, &entry->directory->attr);
-    if (error == -ENOENT || (error == -ESTALE && !remote_is_past(pass->io->remote)))
-        entry->mark = SCAN_VANISHED;
-    else if (error < 0)
-        copy_failed(pass, entry->path, pass->call.why);
+    const struct reply *found = &entry->found;
+    int error = found->error;
+    if (error == 0 && (*entry->path != '\0' || pass->scan->top_is_stored))
+        error = copy_member(pass, entry->path, found->node, &found->attr);
+    if (error == -ENOENT ||
+        (found->error == 0 && error == -ESTALE && !remote_is_past(pass->io->remote))) {
+        entry->row.mark = ROW_VANISHED;
+        free(pass->vanished);
+        pass->vanished = base_string(slice_str(entry->path));
+    } else if (error < 0) {
+        copy_failed(pass, entry->path, found->error < 0 ? found->why : pass->call.why);
+    }
     return error == 0;
 }
 
 /* ---- all of them ---- */
 
-static bool is_file_to_copy(const struct scan_entry *entry)
-{
-    return entry->mark == SCAN_CHANGED && entry->directory == NULL;
-}
-
-static struct reply *take_prefetched(struct pass *pass)
-{
-    const struct scan *scan = pass->scan;
-    for (; pass->next_to_start < scan->count && pass->started < pass->taken + PREFETCH;
-         pass->next_to_start++)
-        if (is_file_to_copy(&scan->entries[pass->next_to_start]))
-            look_up(pass, &scan->entries[pass->next_to_start],
-                    &pass->prefetched[pass->started++ % PREFETCH]);
-    return &pass->prefetched[pass->taken++ % PREFETCH];
-}
-
-static void copy_entry(struct pass *pass, struct scan_entry *entry)
+static void copy_one(struct pass *pass, struct copy_entry *entry)
 {
     struct copier *copier = pass->copier;
-    struct reply *found = entry->directory ? NULL : take_prefetched(pass);
-    bool copied = false;
-    if (pass->scan->entries[entry->parent].mark == SCAN_VANISHED) {
-        entry->mark = SCAN_VANISHED;
-        if (found)
-            store_io_wait(pass->io, found);
-    } else {
-        copied = found ? copy_file(pass, entry, found) : copy_directory(pass, entry);
+    struct row *row = &entry->row;
+    if (pass->vanished != NULL && path_is_within(entry->path, pass->vanished)) {
+        row->mark = ROW_VANISHED;
+    } else if (row->is_directory ? copy_directory(pass, entry) : copy_file(pass, entry)) {
+        row->known = row->seen;
+        row->is_known = row->is_copied = true;
+        store_io_note_progress(pass->io);
+        copier->progress.files++;
+        progress_update(&copier->progress);
     }
-    if (found)
-        reply_clear(found);
-    if (!copied)
-        return;
-    if (copier->index)
-        index_put(copier->index, entry->path, entry->stamp);
-    store_io_note_progress(pass->io);
-    copier->progress.files++;
-    progress_update(&copier->progress);
+    copier->vanished += row->mark == ROW_VANISHED;
+    row_table_store(pass->scan->rows, entry->position, row);
 }
 
-void copy_changed(struct copier *copier, struct scan *scan)
+void copy_changed(struct copier *copier, struct tree_scan *scan)
 {
-    struct pass pass = {
-        .copier = copier, .io = copier->io, .scan = scan, .buffer = base_alloc(READ_SIZE)};
-    for (size_t i = 0; i < scan->count; i++)
-        if (is_file_to_copy(&scan->entries[i]))
-            copier->progress.total_bytes += scan->entries[i].stamp.size;
-    for (size_t i = 0; i < scan->count; i++) {
-        if (store_io_failed(pass.io) || copier->output->error < 0)
-            break;
-        if (scan->entries[i].mark == SCAN_CHANGED)
-            copy_entry(&pass, &scan->entries[i]);
-        copier->vanished += scan->entries[i].mark == SCAN_VANISHED;
-    }
-    for (; pass.taken < pass.started; pass.taken++) {
-        store_io_wait(pass.io, &pass.prefetched[pass.taken % PREFETCH]);
-        reply_clear(&pass.prefetched[pass.taken % PREFETCH]);
-    }
+    struct pass pass = {.copier = copier,
+                        .io = copier->io,
+                        .scan = scan,
+                        .links.scratch = spill_space(),
+                        .buffer = base_alloc(READ_SIZE)};
+    struct copy_queue queue = {.scan = scan, .cursor.rows = scan->rows};
+    struct copy_entry *entry;
+    if (progress_is_shown())
+        for (struct row_cursor at = {.rows = scan->rows}; row_cursor_next(&at);)
+            copier->progress.total_bytes += at.row->mark == ROW_CHANGED ? at.row->seen.size : 0;
+    while (copier_can_continue(copier) && (entry = copy_queue_next(&queue)) != NULL)
+        if (copier_can_continue(copier))
+            copy_one(&pass, entry);
+    copier->vanished += queue.vanished;
+    copy_queue_end(&queue);
     reply_clear(&pass.call);
-    map_free_with_values(&pass.links);
+    scratch_map_free(&pass.links);
+    free(pass.vanished);
     free(pass.buffer);
 }

@@ -10,27 +10,32 @@
 #include "backup/tar_output.h"
 #include "client/client.h"
 #include "client/progress.h"
-#include "backup/scan.h"
+#include "backup/index.h"
+#include "backup/path_map.h"
+#include "backup/tree_scan.h"
 #include "backup/settings.h"
 
 struct copier {
     struct store_io *io;
     struct tar_output *output;
-    struct index *index; /* receives the stamp of each entry that was copied; may be NULL */
+    struct index *index; /* NULL: the archive belongs to no chain */
     const struct settings *settings;
     struct store_client *client; /* these two are for increment_guard.h */
     const char *directory;
     int refusal; /* its exit status; nothing is written after a refusal */
     const struct lost_files *lost;
-    struct map lacking; /* a set: the entries of BACKUP_LOST (format.h) */
+    struct path_map lacking; /* a set: the entries of BACKUP_LOST (format.h) */
     struct progress progress;
     unsigned failures; /* entries that could not be copied; each was printed */
     uint64_t vanished; /* entries that were listed, but gone when they were to be read */
 };
 
-/* Copies the entries marked SCAN_CHANGED into the archive, and marks those that no longer exist
- * SCAN_VANISHED, and lost ones SCAN_LOST. Stops early if the store or the output fails. */
-void copy_changed(struct copier *copier, struct scan *scan);
+/* Returns false once the store, the output or the scratch space has failed, or after a refusal. */
+bool copier_can_continue(const struct copier *copier);
+/* Copies the entries marked ROW_CHANGED into the archive, and marks those that no longer exist
+ * ROW_VANISHED, and lost ones ROW_LOST. Makes the stamps of the copies known.
+ * Stops early unless copier_can_continue(). */
+void copy_changed(struct copier *copier, struct tree_scan *scan);
 /* Notes that the archive lacks `path` because of an acknowledged loss, and prints that once. `why`
  * is NULL for a file that cannot be read. */
 void copy_note_lost(struct copier *copier, const char *path, const char *why);
@@ -38,9 +43,11 @@ void copy_note_lost(struct copier *copier, const char *path, const char *why);
 void copy_lost_list(struct copier *copier);
 /* Writes the member BACKUP_NOTICE (format.h). */
 void copy_notice(struct copier *copier);
-/* Writes a list, such as one of deletions (format.h), into the archive as the member `name`, unless
- * it is empty, and frees the list. */
-void copy_list(struct copier *copier, const char *name, struct buf *list);
+/* Writes a list of distinct paths, such as one of deletions (format.h), as the private member
+ * `name`, unless it is empty, and clears the list. */
+void copy_paths(struct copier *copier, const char *name, struct path_sorter *list);
+/* Likewise for any contents, which it frees. */
+void copy_contents_as(struct copier *copier, const char *name, struct buf *contents);
 /* Writes an open file of `size` bytes as the private member `name`. After a failure, `cause` has
  * the reason, and the member is taken back if the output allows that, and otherwise padded. */
 int copy_open_file(struct copier *copier, const char *name, struct vfs_file *file, uint64_t size,

@@ -5,16 +5,17 @@
 #ifndef TOYSTORE_FS_BACKUP_DELETIONS_H
 #define TOYSTORE_FS_BACKUP_DELETIONS_H
 
+#include "backup/path_map.h"
 #include "client/store_io.h"
 
 /* Removes each path in the set `paths`, relative to `top`, from the store. Returns the number of
  * failures, which it has printed. */
-unsigned deletions_apply(struct store_io *io, const struct map *paths, struct vfs_node *top);
+unsigned deletions_apply(struct store_io *io, struct path_map *paths, struct vfs_node *top);
 
 /* Empties the directory at `location`, whose path is `path`, if every entry below it is in the set
  * `paths`. Does nothing otherwise, or if there is no directory. After an error `call` has the
  * cause. */
-int deletions_empty_directory(struct store_io *io, const struct map *paths,
-                              struct vfs_path location, const char *path, struct reply *call);
+int deletions_empty_directory(struct store_io *io, struct path_map *paths, struct vfs_path location,
+                              const char *path, struct reply *call);
 
 #endif

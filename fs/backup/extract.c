@@ -12,35 +12,35 @@
 #include "backup/extract_access.h"
 #include "backup/extract_job.h"
 
+#include "client/spill.h"
 #include "fs/core/store/acl.h"
+#include "vfs/vfs_handle.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+/* What a directory gets at the end of the archive. Its ACL and its handle follow. */
 struct directory_times {
-    struct vfs_node *node;
-    struct vfs_attributes times;
-    bool stays_narrow; /* it also lacks the mode in times.attr, and `acl` */
-    struct blob *acl;
+    struct timespec atime, mtime;
+    unsigned set; /* VFS_SET_ bits */
+    mode_t mode;
+    uint32_t acl_size;
+    bool stays_narrow; /* it also lacks `mode` and the ACL */
+    bool has_acl;
 };
 
-/* ---- outcomes ---- */
-
-static void forget_times(struct extraction *extraction, const char *path)
+bool extraction_can_continue(const struct extraction *extraction)
 {
-    struct directory_times *late = map_remove(&extraction->directories, slice_str(path));
-    if (late) {
-        vfs_node_unref(late->node);
-        blob_unref(&late->acl);
-    }
-    free(late);
+    return !store_io_failed(extraction->io) && !spill_has_failed();
 }
+
+/* ---- outcomes ---- */
 
 static void record_failure(struct extraction *extraction, const char *path, mode_t kind,
                            const char *why)
 {
-    free(map_remove(&extraction->failed, slice_str(path)));
-    map_put(&extraction->failed, slice_str(path), base_copy(&kind, sizeof kind));
+    path_map_put(&extraction->failed, slice_str(path), BYTES_OF(kind));
     extraction->failures++;
     if (!store_io_failed(extraction->io))
         report_path(path, why);
@@ -58,10 +58,10 @@ static void record_success(struct extraction *extraction, const char *path,
         extraction->failures++;
     }
     store_io_note_progress(extraction->io);
-    free(map_remove(&extraction->failed, slice_str(path)));
-    map_remove(&extraction->deletions, slice_str(path));
-    map_remove(&extraction->outward, slice_str(path));
-    forget_times(extraction, path);
+    path_map_remove(&extraction->failed, path);
+    path_map_remove(&extraction->deletions, path);
+    path_map_remove(&extraction->outward, path);
+    path_map_remove(&extraction->directories, path);
 }
 
 static bool leads_outward(const char *target)
@@ -70,6 +70,30 @@ static bool leads_outward(const char *target)
     bool outward = clean == NULL || *target == '/';
     free(clean);
     return outward;
+}
+
+static void record_directory(const struct job *job)
+{
+    struct extraction *extraction = job->extraction;
+    const struct member *member = job->member;
+    const struct vfs_xattr *acl = job->stays_narrow ? member_xattr(member, ACL_ACCESS) : NULL;
+    struct buf record = {0};
+    struct directory_times late = {.atime = member->attr.st_atim,
+                                   .mtime = member->attr.st_mtim,
+                                   .set = member_times(member),
+                                   .mode = member->attr.st_mode,
+                                   .acl_size = acl ? (uint32_t)acl->value.size : 0,
+                                   .stays_narrow = job->stays_narrow,
+                                   .has_acl = acl != NULL};
+    buf_append(&record, &late, sizeof late);
+    if (acl)
+        buf_append(&record, acl->value.data, acl->value.size);
+    vfs_handle_of(job->call.node, &record);
+    path_map_put(&extraction->directories, slice_str(member->path), buf_slice(&record));
+    buf_free(&record);
+    if (extraction->settings && member->has_settings && *member->path)
+        settings_restore_directory(extraction->settings, member->path, job->call.node,
+                                   &member->settings);
 }
 
 static void record_job(struct job *job, int error)
@@ -82,19 +106,10 @@ static void record_job(struct job *job, int error)
         return;
     }
     record_success(extraction, member->path, &job->call);
-    if (member_is_directory(member)) {
-        const struct vfs_xattr *acl = job->stays_narrow ? member_xattr(member, ACL_ACCESS) : NULL;
-        struct directory_times late = {.node = vfs_node_ref(job->call.node),
-                                       .times = {.set = member_times(member), .attr = member->attr},
-                                       .stays_narrow = job->stays_narrow,
-                                       .acl = acl ? blob_copy(acl->value) : NULL};
-        if (extraction->settings && member->has_settings && *member->path)
-            settings_restore_directory(extraction->settings, member->path, late.node,
-                                       &member->settings);
-        map_put(&extraction->directories, slice_str(member->path), base_copy(&late, sizeof late));
-    } else if (member->kind == MEMBER_FILE && member->target && leads_outward(member->target)) {
-        map_put(&extraction->outward, slice_str(member->path), extraction);
-    }
+    if (member_is_directory(member))
+        record_directory(job);
+    else if (member->kind == MEMBER_FILE && member->target && leads_outward(member->target))
+        path_map_add(&extraction->outward, member->path);
 }
 
 /* ---- commits in progress ---- */
@@ -157,7 +172,7 @@ static void extract_regular_file(struct extraction *extraction, struct tar_reade
 static void note_deletion(void *arg, const char *path)
 {
     struct extraction *extraction = arg;
-    map_put(&extraction->deletions, slice_str(path), extraction);
+    path_map_add(&extraction->deletions, path);
 }
 
 static void extract_other_file(struct extraction *extraction, const struct member *member)
@@ -220,44 +235,89 @@ void extract_enclosing_directory(struct extraction *extraction, const struct mem
 
 /* ---- the end of an archive ---- */
 
+/* Returns 0 or a negative errno, with the cause in `call`. */
+static int set_directory(struct store_io *io, struct slice handle,
+                         const struct vfs_attributes *attributes, struct reply *call)
+{
+    vfs_stat_handle(io->vfs, handle, reply_store, call);
+    if (store_io_wait(io, call) < 0)
+        return call->error;
+    struct vfs_node *node = vfs_node_ref(call->node);
+    reply_clear(call);
+    vfs_set(io->vfs, (struct vfs_path){.at = node}, attributes, reply_store, call);
+    int error = store_io_wait(io, call);
+    vfs_node_unref(node);
+    return error;
+}
+
+static void finish_directory(struct extraction *extraction, const char *path, struct slice record,
+                             bool all_done)
+{
+    struct directory_times late;
+    struct reply call = {0};
+    struct slice rest = sorter_value_take(record, &late, sizeof late);
+    struct vfs_xattr acl = {ACL_ACCESS, slice_of(rest.data, late.acl_size)};
+    struct slice handle = slice_of(rest.data + late.acl_size, rest.size - late.acl_size);
+    struct vfs_attributes attributes = {
+        .set = late.set,
+        .attr = {.st_mode = late.mode, .st_atim = late.atime, .st_mtim = late.mtime}};
+    if (late.stays_narrow && all_done) {
+        attributes.set |= VFS_SET_MODE | VFS_SET_XATTRS_BELOW;
+        attributes.xattr_prefix = ACL_ACCESS;
+        attributes.xattrs = &acl;
+        attributes.xattr_count = late.has_acl;
+    } else if (late.stays_narrow) {
+        report_path(path, "gets its wider permissions only when all of the archive is restored");
+    }
+    if (store_io_failed(extraction->io))
+        return;
+    int error = set_directory(extraction->io, handle, &attributes, &call);
+    bool deleted = error == -ENOENT || error == -ESTALE;
+    if (error < 0 && !deleted) {
+        fprintf(stderr, "toystore: %s: cannot set its attributes: %s\n", quote_name(path),
+                quote_text(call.why));
+        extraction->failures++;
+    }
+    reply_clear(&call);
+}
+
 static void finish_directories(struct extraction *extraction, bool all_done)
 {
-    struct store_io *io = extraction->io;
-    char **paths = paths_sorted(&extraction->directories);
-    for (char **path = paths; *path; path++) {
-        struct directory_times *late = map_get(&extraction->directories, slice_str(*path));
-        struct reply reply = {0};
-        struct vfs_xattr acl = {ACL_ACCESS, blob_slice(late->acl)};
-        if (late->stays_narrow && all_done) {
-            late->times.set |= VFS_SET_MODE | VFS_SET_XATTRS_BELOW;
-            late->times.xattr_prefix = ACL_ACCESS;
-            late->times.xattrs = &acl;
-            late->times.xattr_count = late->acl != NULL;
-        } else if (late->stays_narrow) {
-            report_path(*path,
-                        "gets its wider permissions only when all of the archive is restored");
-        }
-        if (!store_io_failed(io)) {
-            vfs_set(io->vfs, (struct vfs_path){.at = late->node}, &late->times, reply_store,
-                    &reply);
-            int error = store_io_wait(io, &reply);
-            bool deleted = error == -ENOENT || error == -ESTALE;
-            if (error < 0 && !deleted) {
-                fprintf(stderr, "toystore: %s: cannot set its attributes: %s\n", quote_name(*path),
-                        quote_text(reply.why));
-                extraction->failures++;
-            }
-        }
-        reply_clear(&reply);
-        forget_times(extraction, *path);
+    struct path_sorter directories;
+    path_map_sort(&extraction->directories, PATHS_PARENTS_FIRST, &directories);
+    path_map_free(&extraction->directories);
+    while (path_sorter_next(&directories))
+        finish_directory(extraction, directories.path, directories.value, all_done);
+    path_sorter_clear(&directories);
+}
+
+static void finish_deletions(struct extraction *extraction, bool complete)
+{
+    struct path_map *deletions = &extraction->deletions;
+    bool applies = complete && extraction->failures == 0;
+    if (applies)
+        extraction->failures += deletions_apply(extraction->io, deletions, extraction->top);
+    uint64_t count = complete && extraction->failures == 0 ? 0 : path_map_count(deletions);
+    extraction->has_leftovers |= count > 0;
+    if (!applies && count > 0)
+        fprintf(stderr,
+                "toystore: %" PRIu64 " paths that the archive lists as deleted were kept, because "
+                "not all of it was restored\n",
+                count);
+    if (extraction->settings && !store_io_failed(extraction->io)) {
+        struct path_sorter paths;
+        path_map_sort(deletions, PATHS_PARENTS_LAST, &paths);
+        while (path_sorter_next(&paths))
+            settings_restore_deleted(extraction->settings, paths.path);
+        path_sorter_clear(&paths);
     }
-    paths_free(paths);
+    path_map_free(deletions);
 }
 
 bool extraction_has_failed(struct extraction *extraction, const char *path)
 {
     finish_commits(extraction);
-    return map_get(&extraction->failed, slice_str(path)) != NULL;
+    return path_map_has(&extraction->failed, path) || spill_has_failed();
 }
 
 void extraction_finish(struct extraction *extraction, bool complete)
@@ -265,31 +325,12 @@ void extraction_finish(struct extraction *extraction, bool complete)
     finish_commits(extraction);
     job_forget_parent(extraction);
     if (extraction->versions)
-        bucket_restore_end_archive(extraction->versions, complete);
-    if (complete && extraction->failures == 0)
-        extraction->failures +=
-            deletions_apply(extraction->io, &extraction->deletions, extraction->top);
-    else if (extraction->deletions.count > 0)
-        fprintf(stderr,
-                "toystore: %zu paths that the archive lists as deleted were kept, because not all "
-                "of it was restored\n",
-                extraction->deletions.count);
-    if (extraction->settings && !store_io_failed(extraction->io)) {
-        MAP_EACH(entry, &extraction->deletions)
-        {
-            char *path = base_string(map_key(entry));
-            settings_restore_deleted(extraction->settings, path);
-            free(path);
-        }
-    }
-    bool all_done = complete && extraction->failures == 0;
-    extraction->has_leftovers |= !all_done && extraction->deletions.count > 0;
-    bucket_access_finish(extraction, all_done && !extraction->has_leftovers);
-    finish_directories(extraction, all_done && !extraction->has_leftovers);
-    map_free_with_values(&extraction->failed);
-    map_free_with_values(&extraction->implied);
-    map_free(&extraction->directories);
-    map_free(&extraction->deletions);
-    map_free(&extraction->outward);
-    extraction->directories = extraction->deletions = extraction->outward = (struct map){0};
+        bucket_restore_end_archive(extraction->versions, complete && !spill_has_failed());
+    finish_deletions(extraction, complete);
+    bool all_done = complete && extraction->failures == 0 && !extraction->has_leftovers;
+    bucket_access_finish(extraction, all_done);
+    finish_directories(extraction, all_done);
+    path_map_free(&extraction->failed);
+    path_map_free(&extraction->implied);
+    path_map_free(&extraction->outward);
 }

@@ -9,6 +9,7 @@
 #define TOYSTORE_FS_BACKUP_EXTRACT_H
 
 #include "client/access/barrier.h"
+#include "backup/path_map.h"
 #include "backup/settings_restore.h"
 #include "backup/tar_reader.h"
 #include "client/store_io.h"
@@ -32,15 +33,15 @@ struct extraction {
     struct bucket_restore *versions;   /* NULL only if no member comes from an archive */
     unsigned failures;                 /* each was printed */
 
-    /* Private. The maps are by path. */
-    struct map deletions;   /* set */
-    struct map directories; /* -> struct directory_times */
-    struct map failed;      /* -> mode_t, the kind of a member that was not restored */
-    struct map implied;     /* see implied.c */
-    struct map buckets;     /* see bucket_access.c; lasts for the whole command */
-    struct map outward;     /* set: symbolic links from the archive with ".." in their target */
-    bool has_leftovers;     /* an archive of the chain has kept files that it deletes */
-    char *parent_path;      /* the directory of the previous member */
+    /* Private. */
+    struct path_map deletions;   /* set */
+    struct path_map directories; /* -> struct directory_times */
+    struct path_map failed;      /* -> mode_t, the kind of a member that was not restored */
+    struct path_map implied;     /* see implied.c */
+    struct path_map buckets;     /* see bucket_access.c; lasts for the whole command */
+    struct path_map outward; /* set: symbolic links from the archive with ".." in their target */
+    bool has_leftovers;      /* an archive of the chain has kept files that it deletes */
+    char *parent_path;       /* the directory of the previous member */
     struct vfs_node *parent;
     struct barriers barriers_above, barriers_within; /* see extract_access.h and struct label */
     bool has_narrowed;                               /* and has printed that */
@@ -48,6 +49,8 @@ struct extraction {
     uint64_t commits_started, commits_ended;
 };
 
+/* Returns false once the store or the scratch space has failed. */
+bool extraction_can_continue(const struct extraction *extraction);
 /* `reader` supplies the data, and may be NULL for a member that has none, or has a `file`. The
  * member may still be in progress on return. */
 void extract_member(struct extraction *extraction, struct tar_reader *reader,

@@ -85,13 +85,14 @@ int extract_access_begin(struct extraction *extraction, const struct label *labe
 }
 
 /* Returns the barriers that nothing above the member at `path` replaces, or NULL. */
-static const struct barriers *barriers_of(const struct extraction *extraction, const char *path)
+static const struct barriers *barriers_of(struct extraction *extraction, const char *path)
 {
     const struct barriers *barriers =
         extraction->keeps_top ? &extraction->barriers_within : &extraction->barriers_above;
-    bool is_outermost = extraction->keeps_top
-                            ? *path != '\0' && !map_get(&extraction->directories, path_parent(path))
-                            : *path == '\0';
+    bool is_outermost =
+        extraction->keeps_top
+            ? *path != '\0' && !path_map_get(&extraction->directories, path_parent(path), NULL)
+            : *path == '\0';
     return is_outermost && barriers->count > 0 ? barriers : NULL;
 }
 

@@ -7,6 +7,7 @@
 #include "backup/deletions.h"
 #include "backup/implied.h"
 
+#include "client/spill.h"
 #include "fs/core/store/acl.h"
 #include "vfs/vfs_fingerprint.h"
 
@@ -45,22 +46,19 @@ void job_forget_parent(struct extraction *extraction)
  * a symbolic link from the archive that is absolute or contains ".."; otherwise NULL. The failed
  * directory would be created with default permissions, and GNU tar does not follow such links
  * either. */
-static const char *obstacle_above(const struct extraction *extraction, const char *path)
+static const char *obstacle_above(struct extraction *extraction, const char *path)
 {
-    if (extraction->failed.count + extraction->outward.count == 0)
-        return NULL;
-    const mode_t *top = map_get(&extraction->failed, slice_str(""));
-    if (*path && top && S_ISDIR(*top))
-        return "not restored, because its directory was not";
-    for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
-        struct slice above = slice_of(path, (size_t)(slash - path));
-        const mode_t *failed = map_get(&extraction->failed, above);
-        if (failed && S_ISDIR(*failed))
+    for (size_t size = 0; path[size] != '\0'; size++) {
+        struct slice above = slice_of(path, size);
+        mode_t failed;
+        if (size > 0 && path[size] != '/')
+            continue;
+        if (path_map_read(&extraction->failed, above, &failed, sizeof failed) && S_ISDIR(failed))
             return "not restored, because its directory was not";
-        if (map_get(&extraction->outward, above))
+        if (path_map_get(&extraction->outward, above, NULL))
             return "not restored: it is below a symbolic link that is absolute or contains \"..\"";
     }
-    return NULL;
+    return spill_has_failed() ? "not restored, because the temporary file has failed" : NULL;
 }
 
 static int stat_parent(struct job *job)
@@ -171,7 +169,7 @@ void job_free(struct job *job)
 static int make_way(struct job *job)
 {
     struct extraction *extraction = job->extraction;
-    if (map_get(&extraction->deletions, slice_str(job->member->path)) == NULL)
+    if (!path_map_has(&extraction->deletions, job->member->path))
         return 0;
     bucket_restore_make_way(extraction->versions, job->member->path);
     return deletions_empty_directory(job->io, &extraction->deletions, job->path, job->member->path,
@@ -238,7 +236,7 @@ int job_make_hard_link(struct job *job)
     const char *target = job->member->target;
     struct vfs_path from = {extraction->top, target, VFS_FOLLOW_PARENTS};
     /* An older file of that name is not what the archive means. */
-    if (map_get(&extraction->failed, slice_str(target)) || obstacle_above(extraction, target))
+    if (path_map_has(&extraction->failed, target) || obstacle_above(extraction, target))
         return refuse(job, "not restored, because it is a hard link to a file that was not");
     int error = make_way(job);
     if (error < 0)

@@ -2,6 +2,7 @@
 #include "backup/implied.h"
 
 #include "base/quote.h"
+#include "client/spill.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,10 +21,11 @@ static struct vfs_path path_of(const struct extraction *extraction, const char *
     return (struct vfs_path){extraction->top, path, VFS_FOLLOW};
 }
 
-static enum implied_state state_of(const struct extraction *extraction, const char *path)
+static enum implied_state state_of(struct extraction *extraction, const char *path)
 {
-    const enum implied_state *state = map_get(&extraction->implied, slice_str(path));
-    return state ? *state : NOT_IMPLIED;
+    enum implied_state state = NOT_IMPLIED;
+    path_map_read(&extraction->implied, slice_str(path), &state, sizeof state);
+    return state;
 }
 
 static int inspect(struct extraction *extraction, const char *path, struct reply *call,
@@ -59,10 +61,8 @@ static int find_or_make(struct extraction *extraction, const char *path, struct 
     }
     if (error == -EEXIST) /* another restore has just created it */
         error = inspect(extraction, path, call, &state);
-    if (error == 0 && (state != NOT_IMPLIED || state_of(extraction, path) == NOT_IMPLIED)) {
-        free(map_remove(&extraction->implied, slice_str(path)));
-        map_put(&extraction->implied, slice_str(path), base_copy(&state, sizeof state));
-    }
+    if (error == 0 && (state != NOT_IMPLIED || !path_map_has(&extraction->implied, path)))
+        path_map_put(&extraction->implied, slice_str(path), BYTES_OF(state));
     return error;
 }
 
@@ -71,7 +71,7 @@ int implied_open_top(struct extraction *extraction, struct reply *call)
     return find_or_make(extraction, "", call);
 }
 
-bool implied_is_top(const struct extraction *extraction)
+bool implied_is_top(struct extraction *extraction)
 {
     return state_of(extraction, "") != NOT_IMPLIED;
 }
@@ -83,8 +83,8 @@ int implied_make(struct extraction *extraction, const char *path, bool known_mis
     for (size_t size = 1; error == 0 && size <= strlen(path); size++) {
         struct slice above = slice_of(path, size);
         if ((path[size] != '/' && path[size] != '\0') ||
-            (!known_missing &&
-             (map_get(&extraction->directories, above) || map_get(&extraction->implied, above))))
+            (!known_missing && (path_map_get(&extraction->directories, above, NULL) ||
+                                path_map_get(&extraction->implied, above, NULL))))
             continue;
         char *text = base_string(above);
         error = find_or_make(extraction, text, call);
@@ -94,11 +94,11 @@ int implied_make(struct extraction *extraction, const char *path, bool known_mis
 }
 
 /* Reads the mark again, because a member may have reached the directory by another path. */
-static int publish(struct extraction *extraction, const char *path, struct reply *call)
+static int publish(struct extraction *extraction, const char *path, enum implied_state state,
+                   struct reply *call)
 {
     struct store_io *io = extraction->io;
     struct vfs_attributes unmarked = {.set = VFS_SET_XATTRS_BELOW, .xattr_prefix = IMPLIED_MARK};
-    enum implied_state state = state_of(extraction, path);
     int error = state == IMPLIED_MARKED ? inspect(extraction, path, call, &state) : 0;
     if (error < 0 || state == NOT_IMPLIED)
         return error;
@@ -113,26 +113,29 @@ static int publish(struct extraction *extraction, const char *path, struct reply
 
 void implied_finish(struct extraction *extraction, bool all_headers_read)
 {
-    char **paths = paths_sorted(&extraction->implied);
+    struct path_sorter implied;
     struct reply call = {0};
-    for (char **path = paths; *path && !store_io_failed(extraction->io); path++) {
-        if (state_of(extraction, *path) == NOT_IMPLIED ||
-            map_get(&extraction->directories, slice_str(*path)) ||
-            map_get(&extraction->failed, slice_str(*path)))
+    path_map_sort(&extraction->implied, PATHS_PARENTS_FIRST, &implied);
+    while (!store_io_failed(extraction->io) && path_sorter_next(&implied)) {
+        const char *path = implied.path;
+        enum implied_state state;
+        sorter_value_take(implied.value, &state, sizeof state);
+        if (state == NOT_IMPLIED || path_map_has(&extraction->directories, path) ||
+            path_map_has(&extraction->failed, path) || spill_has_failed())
             continue;
         if (!all_headers_read) {
-            report_path(*path, "stays private until an intact archive is restored, because this "
-                               "one does not have its permissions");
+            report_path(path, "stays private until an intact archive is restored, because this "
+                              "one does not have its permissions");
             continue;
         }
-        int error = publish(extraction, *path, &call);
+        int error = publish(extraction, path, state, &call);
         if (error < 0 && error != -ENOENT && error != -ENOTDIR) {
-            fprintf(stderr, "toystore: %s: cannot set its permissions: %s\n", quote_name(*path),
+            fprintf(stderr, "toystore: %s: cannot set its permissions: %s\n", quote_name(path),
                     quote_text(call.why));
             extraction->failures++;
         }
     }
     reply_clear(&call);
-    paths_free(paths);
-    map_free_with_values(&extraction->implied);
+    path_sorter_clear(&implied);
+    path_map_free(&extraction->implied);
 }

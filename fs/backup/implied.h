@@ -15,7 +15,7 @@
  * has the directory or the cause. */
 int implied_open_top(struct extraction *extraction, struct reply *call);
 /* Returns true if the target directory is an implied one. */
-bool implied_is_top(const struct extraction *extraction);
+bool implied_is_top(struct extraction *extraction);
 /* Creates the missing directories of `path`, itself included. `known_missing` says that at least
  * one is missing. Returns a negative errno, with the cause in `call`, if one cannot be created. */
 int implied_make(struct extraction *extraction, const char *path, bool known_missing,

@@ -1,7 +1,8 @@
 /* The index of incremental backups; see index.h.
  *
  * The encoding is a sequence of NUL-terminated strings: MAGIC, the directory, the link of the next
- * archive, and then a path and a stamp for each file. With MAGIC_UNCHAINED there is no link.
+ * archive, and then a path and a stamp for each file, in any order. With MAGIC_UNCHAINED there is
+ * no link.
  *
  * Every release ignores text behind the numbers of a stamp. What an older format has no place for
  * therefore follows the stamp of the top directory: CLUSTER_TAG and the cluster's id, and with
@@ -9,7 +10,8 @@
  * does LOSS_TAG and BEGAN_TAG there, and KEPT_TAG and SET_BACK_TAG behind any stamp. */
 #include "backup/index.h"
 
-#include "vfs/owned.h"
+#include "backup/path_sorter.h"
+#include "tree/paths.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -23,83 +25,75 @@
 #define KEPT_TAG        " kept"
 #define SET_BACK_TAG    " setback"
 
-static int64_t ns_of(struct timespec time)
+struct index index_new(struct scratch *scratch)
 {
-    return (int64_t)((uint64_t)time.tv_sec * 1000000000 + (uint64_t)time.tv_nsec);
-}
-
-struct stamp stamp_of(const struct stat *attr, uint32_t content_version)
-{
-    return (struct stamp){.inode = attr->st_ino,
-                          .size = S_ISDIR(attr->st_mode) ? 0 : (uint64_t)attr->st_size,
-                          .links = S_ISDIR(attr->st_mode) ? 0 : attr->st_nlink,
-                          .ctime_ns = ns_of(attr->st_ctim),
-                          .mtime_ns = ns_of(attr->st_mtim),
-                          .mode = attr->st_mode,
-                          .content_version = content_version};
-}
-
-bool stamp_equal(const struct stamp *a, const struct stamp *b)
-{
-    return a->inode == b->inode && a->size == b->size && a->links == b->links &&
-           a->ctime_ns == b->ctime_ns && a->mtime_ns == b->mtime_ns && a->mode == b->mode &&
-           a->content_version == b->content_version && a->is_kept == b->is_kept;
-}
-
-bool stamp_same_kind(const struct stamp *before, const struct stamp *now)
-{
-    return before->mode != 0 && S_ISDIR(before->mode) == S_ISDIR(now->mode);
-}
-
-const struct stamp *index_get(const struct index *index, const char *path)
-{
-    return map_get(&index->stamps, slice_str(path));
-}
-
-void index_put(struct index *index, const char *path, struct stamp stamp)
-{
-    struct stamp *known = map_get(&index->stamps, slice_str(path));
-    if (known)
-        *known = stamp;
-    else
-        map_put(&index->stamps, slice_str(path), base_copy(&stamp, sizeof stamp));
-}
-
-void index_remove(struct index *index, const char *path)
-{
-    free(map_remove(&index->stamps, slice_str(path)));
+    return (struct index){.files.scratch = scratch,
+                          .versions.scratch = scratch,
+                          .next = {.number = 1, .follows = {FOLLOWS_NOTHING}, .follows_count = 1}};
 }
 
 void index_free(struct index *index)
 {
-    map_free_with_values(&index->stamps);
+    row_table_free(&index->files);
+    row_table_free(&index->versions);
 }
 
-void index_merge(struct index *index, const struct index *other)
+/* ---- merging ---- */
+
+/* Either may be NULL. */
+static struct stamp merge_stamps(const struct stamp *mine, const struct stamp *theirs)
+{
+    if (mine == NULL || theirs == NULL)
+        return theirs != NULL ? (struct stamp){.mode = theirs->mode, .is_kept = theirs->is_kept}
+                              : (struct stamp){.mode = mine != NULL ? mine->mode : 0};
+    if (theirs->is_set_back)
+        return *theirs;
+    if (stamp_equal(mine, theirs))
+        return *mine;
+    return (struct stamp){.mode = stamp_same_kind(mine, theirs) ? mine->mode : 0,
+                          .is_kept = theirs->is_kept};
+}
+
+static void next_known(struct row_cursor *at)
+{
+    while (row_cursor_next(at) && !at->row->is_known)
+        continue;
+}
+
+static void merge_rows(struct row_table *rows, struct row_table *other)
+{
+    struct row_table old = *rows;
+    struct row_cursor mine = {.rows = &old}, theirs = {.rows = other};
+    *rows = (struct row_table){.scratch = old.scratch};
+    next_known(&mine);
+    next_known(&theirs);
+    while (mine.row != NULL || theirs.row != NULL) {
+        int order = mine.row == NULL     ? 1
+                    : theirs.row == NULL ? -1
+                                         : path_compare(mine.path, theirs.path);
+        struct row row = {.known = merge_stamps(order <= 0 ? &mine.row->known : NULL,
+                                                order >= 0 ? &theirs.row->known : NULL),
+                          .is_known = true};
+        row_table_append(rows, order <= 0 ? mine.path : theirs.path, &row);
+        if (order <= 0) {
+            row_cursor_discard_passed(&mine);
+            next_known(&mine);
+        }
+        if (order >= 0)
+            next_known(&theirs);
+    }
+    row_table_free(&old);
+}
+
+void index_merge(struct index *index, struct index *other)
 {
     if (index->next.chain == 0)
         index->next.chain = other->next.chain;
     index->next.number = max_u64(index->next.number, other->next.number);
     for (size_t i = 0; i < other->next.follows_count; i++)
         chain_link_allow(&index->next, other->next.follows[i]);
-    MAP_EACH(entry, &index->stamps)
-    {
-        struct stamp *mine = entry->value;
-        const struct stamp *theirs = map_get(&other->stamps, map_key(entry));
-        if (theirs != NULL && theirs->is_set_back)
-            *mine = *theirs;
-        else if (theirs == NULL || !stamp_equal(mine, theirs))
-            *mine =
-                (struct stamp){.mode = !theirs || stamp_same_kind(mine, theirs) ? mine->mode : 0,
-                               .is_kept = theirs != NULL && theirs->is_kept};
-    }
-    MAP_EACH(entry, &other->stamps)
-    {
-        const struct stamp *theirs = entry->value;
-        struct stamp unknown = {.mode = theirs->mode, .is_kept = theirs->is_kept};
-        if (map_get(&index->stamps, map_key(entry)) == NULL)
-            map_put(&index->stamps, map_key(entry), base_copy(&unknown, sizeof unknown));
-    }
+    merge_rows(&index->files, &other->files);
+    merge_rows(&index->versions, &other->versions);
 }
 
 /* ---- encoding ---- */
@@ -150,11 +144,37 @@ static bool parse_tags(const char *text, struct index *index)
     return link == NULL || chain_link_decode(slice_str(link + strlen(LINK_TAG)), &index->next);
 }
 
-enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *ret)
+static bool decode_stamps(FILE *in, struct scratch *scratch, struct index *index)
+{
+    struct field path = {0}, line = {0};
+    struct path_sorter stamps;
+    bool is_valid = true;
+    path_sorter_init(&stamps, scratch, PATHS_PARENTS_FIRST);
+    for (int got; is_valid && (got = read_field(in, &path)) != 0;) {
+        struct stamp stamp = {0};
+        is_valid = got > 0 && read_field(in, &line) > 0 && parse_stamp(line.text, &stamp) &&
+                   (path.text[0] != '\0' || parse_tags(line.text, index));
+        if (is_valid && scratch != NULL)
+            path_sorter_put(&stamps, slice_str(path.text), BYTES_OF(stamp));
+    }
+    while (is_valid && scratch != NULL && path_sorter_next(&stamps)) {
+        struct row row = {.is_known = true};
+        sorter_value_take(stamps.value, &row.known, sizeof row.known);
+        row_table_append(stamps.path[0] == '/' ? &index->versions : &index->files, stamps.path,
+                         &row);
+    }
+    path_sorter_clear(&stamps);
+    free(path.text);
+    free(line.text);
+    return is_valid;
+}
+
+enum index_verdict index_decode(FILE *in, struct scratch *scratch, char **ret_directory,
+                                struct index *ret)
 {
     struct field path = {0}, line = {0};
     enum index_verdict verdict = INDEX_NOT_AN_INDEX;
-    *ret = (struct index){0};
+    *ret = (struct index){.files.scratch = scratch, .versions.scratch = scratch};
     *ret_directory = NULL;
     bool has_magic = read_field(in, &line) > 0;
     bool chained = has_magic && strcmp(line.text, MAGIC) == 0;
@@ -168,21 +188,46 @@ enum index_verdict index_decode(FILE *in, char **ret_directory, struct index *re
                       ? INDEX_VALID
                       : INDEX_CORRUPT;
     }
-    for (int got; verdict == INDEX_VALID && (got = read_field(in, &path)) != 0;) {
-        struct stamp stamp;
-        if (got > 0 && read_field(in, &line) > 0 && parse_stamp(line.text, &stamp) &&
-            (path.text[0] != '\0' || parse_tags(line.text, ret)))
-            index_put(ret, path.text, stamp);
-        else
-            verdict = INDEX_CORRUPT;
-    }
+    if (verdict == INDEX_VALID && !decode_stamps(in, scratch, ret))
+        verdict = INDEX_CORRUPT;
     free(path.text);
     free(line.text);
     return verdict;
 }
 
-void index_encode(FILE *out, enum index_format format, const char *directory,
-                  const struct index *index)
+/* `link` is NULL if it is not among the tags. */
+static void encode_tags(FILE *out, const struct index *index, const char *link)
+{
+    if (index->last_loss != 0)
+        fprintf(out, LOSS_TAG "%" PRIx64, index->last_loss);
+    if (index->began_s != 0)
+        fprintf(out, BEGAN_TAG "%" PRId64, index->began_s);
+    if (index->cluster[0] != '\0')
+        fprintf(out, CLUSTER_TAG "%s", index->cluster);
+    if (link != NULL)
+        fprintf(out, LINK_TAG "%s", link);
+}
+
+static void encode_stamps(FILE *out, const struct index *index, struct row_table *rows,
+                          const char *link)
+{
+    for (struct row_cursor at = {.rows = rows}; row_cursor_next(&at);) {
+        const struct stamp *stamp = &at.row->known;
+        if (!at.row->is_known)
+            continue;
+        fprintf(out,
+                "%s%c%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRId64 " %" PRId64 " %" PRIo32
+                " %" PRIu32 "%s%s",
+                at.path, 0, stamp->inode, stamp->size, stamp->links, stamp->ctime_ns,
+                stamp->mtime_ns, stamp->mode, stamp->content_version,
+                stamp->is_kept ? KEPT_TAG : "", stamp->is_set_back ? SET_BACK_TAG : "");
+        if (*at.path == '\0')
+            encode_tags(out, index, link);
+        fputc(0, out);
+    }
+}
+
+void index_encode(FILE *out, enum index_format format, const char *directory, struct index *index)
 {
     bool chained = format == INDEX_FORMAT_CHAINED;
     struct buf encoded = {0};
@@ -192,28 +237,7 @@ void index_encode(FILE *out, enum index_format format, const char *directory,
     fprintf(out, "%s%c%s%c", chained ? MAGIC : MAGIC_UNCHAINED, 0, directory, 0);
     if (chained)
         fprintf(out, "%s%c", link, 0);
-    MAP_EACH(entry, &index->stamps)
-    {
-        const struct stamp *stamp = entry->value;
-        fwrite(entry->key, 1, entry->key_size, out);
-        fprintf(out,
-                "%c%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRId64 " %" PRId64 " %" PRIo32
-                " %" PRIu32,
-                0, stamp->inode, stamp->size, stamp->links, stamp->ctime_ns, stamp->mtime_ns,
-                stamp->mode, stamp->content_version);
-        if (stamp->is_kept)
-            fputs(KEPT_TAG, out);
-        if (stamp->is_set_back)
-            fputs(SET_BACK_TAG, out);
-        if (entry->key_size == 0 && index->last_loss != 0)
-            fprintf(out, LOSS_TAG "%" PRIx64, index->last_loss);
-        if (entry->key_size == 0 && index->began_s != 0)
-            fprintf(out, BEGAN_TAG "%" PRId64, index->began_s);
-        if (entry->key_size == 0 && index->cluster[0] != '\0')
-            fprintf(out, CLUSTER_TAG "%s", index->cluster);
-        if (entry->key_size == 0 && !chained)
-            fprintf(out, LINK_TAG "%s", link);
-        fputc(0, out);
-    }
+    encode_stamps(out, index, &index->files, chained ? NULL : link);
+    encode_stamps(out, index, &index->versions, NULL);
     buf_free(&encoded);
 }

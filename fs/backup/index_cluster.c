@@ -8,7 +8,9 @@
 
 #include "base/quote.h"
 #include "tree/paths.h"
-#include "backup/scan.h"
+#include "backup/row_join.h"
+#include "backup/tree_scan.h"
+#include "client/spill.h"
 #include "client/client.h"
 #include "client/snapshot_settings.h"
 #include "fs/core/store/fs_types.h"
@@ -28,57 +30,67 @@ int index_cluster_read(struct store_client *client, struct index_cluster *ret)
     return EXIT_DONE;
 }
 
-static bool shares_inode(const struct scan *scan, const struct index *index)
+/* 0 is unknown, and every cluster has the root. */
+static const struct stamp *known_inode(const struct row *row)
 {
-    struct map inodes = {0};
-    bool found = false;
-    MAP_EACH(entry, &index->stamps)
-    {
-        struct stamp *stamp = entry->value;
-        if (stamp->inode > FS_ROOT) /* 0 is unknown, and every cluster has the root */
-            map_put(&inodes, slice_of(&stamp->inode, sizeof stamp->inode), stamp);
-    }
-    for (size_t i = 0; i < scan->count && !found; i++) {
-        const uint64_t *inode = &scan->entries[i].stamp.inode;
-        found = map_get(&inodes, slice_of(inode, sizeof *inode)) != NULL;
-    }
-    map_free(&inodes);
-    return found;
+    return row->is_known && row->known.inode > FS_ROOT ? &row->known : NULL;
+}
+
+static const struct stamp *listed_inode(const struct row *row)
+{
+    return row->mark != ROW_UNLISTED ? &row->seen : NULL;
+}
+
+static void note_match(void *arg, struct row_cursor *at)
+{
+    (void)at;
+    *(bool *)arg = true;
 }
 
 /* Returns EXIT_DONE if `directory` has an inode of the index, EXIT_NO if it has none, and
  * EXIT_NO_QUORUM, after printing the cause, if it cannot be listed. */
-static int find_inode(struct store_client *client, const char *directory, const struct index *index)
+static int find_inode(struct store_client *client, const char *directory, struct index *index)
 {
     struct store_io io;
     struct reply top = {0};
-    struct scan scan = {0};
+    struct tree_scan scan = {0};
+    bool shares_inode = false;
     store_io_open(&io, client->remote);
     vfs_stat(io.vfs, (struct vfs_path){.text = directory}, reply_store, &top);
     int error = store_io_wait(&io, &top), status = EXIT_NO;
     if (error == 0 && S_ISDIR(top.attr.st_mode))
-        scan_tree(&scan, &io, top.node, "", VFS_LIST_NAMES, false);
-    if (shares_inode(&scan, index))
+        tree_scan_run(&scan, &io, top.node, &index->files,
+                      (struct tree_scan_options){.detail = VFS_LIST_NAMES});
+    row_table_join(&index->files, &(struct row_join){.offers = known_inode,
+                                                     .seeks = listed_inode,
+                                                     .on_match = note_match,
+                                                     .arg = &shares_inode});
+    if (spill_has_failed())
+        status = EXIT_NO_QUORUM; /* EXIT_NO would say that it is from another cluster */
+    else if (shares_inode)
         status = EXIT_DONE;
     else if (store_io_failed(&io) || scan.errors > 0 ||
              (error < 0 && error != -ENOENT && error != -ENOTDIR))
         status = client_complain(*directory ? directory : "/",
                                  "cannot list it, so it is unknown whether the index is from this "
                                  "cluster; see toystore status");
-    scan_free(&scan);
+    tree_scan_free(&scan);
     reply_clear(&top);
     store_io_close(&io);
     return status;
 }
 
 /* The chain of an empty store has nothing that another cluster could delete or replace. */
-static bool is_of_empty_store(const char *directory, const struct index *index)
+static bool is_of_empty_store(const char *directory, struct index *index)
 {
-    return *directory == '\0' && index->stamps.count == (index_get(index, "") != NULL);
+    struct row_cursor at = {.rows = &index->files};
+    bool has_top = row_cursor_seek(&at, "") != NULL;
+    row_cursor_end(&at);
+    return *directory == '\0' && index->files.count + index->versions.count == has_top;
 }
 
 int index_cluster_check(const struct index_cluster *cluster, const char *name,
-                        const char *directory, const struct index *index)
+                        const char *directory, struct index *index)
 {
     bool is_named = index->cluster[0] != '\0';
     if (is_named ? strcmp(index->cluster, cluster->id) == 0 : is_of_empty_store(directory, index))

@@ -18,6 +18,6 @@ int index_cluster_read(struct store_client *client, struct index_cluster *ret);
 /* Returns EXIT_DONE if `index`, which is the local file `name` and describes `directory`, is known
  * to be from this cluster. Otherwise prints the reason. */
 int index_cluster_check(const struct index_cluster *cluster, const char *name,
-                        const char *directory, const struct index *index);
+                        const char *directory, struct index *index);
 
 #endif

@@ -2,6 +2,7 @@
 #include "backup/index_file.h"
 
 #include "base/quote.h"
+#include "client/spill.h"
 #include "tree/paths.h"
 #include "client/client.h"
 
@@ -90,10 +91,12 @@ static bool lock_draft(struct index_file *file)
 }
 
 /* `name` is in the directory of the index. */
-static bool publish_draft(struct index_file *file, const struct index *index, const char *name)
+static bool publish_draft(struct index_file *file, struct index *index, const char *name)
 {
     int directory = file->path.directory;
     index_encode(file->draft, file->cluster->format, file->directory, index);
+    if (spill_has_failed())
+        return false;
     if (fflush(file->draft) != 0 || ferror(file->draft) || fsync(fileno(file->draft)) != 0 ||
         renameat(directory, file->draft_name, directory, name) != 0)
         return fail(file, "write", errno);
@@ -145,7 +148,8 @@ static int read_index(const struct index_file *file, const char *suffix, struct 
         abort();
     char *directory;
     int status = EXIT_NO;
-    enum index_verdict verdict = index_decode(in, &directory, ret);
+    enum index_verdict verdict =
+        index_decode(in, file->cluster ? spill_space() : NULL, &directory, ret);
     /* Released versions stored the directory as it was typed, as in "docs/". */
     char *clean = directory ? path_clean(directory) : NULL;
     if (ferror(in))
@@ -157,6 +161,8 @@ static int read_index(const struct index_file *file, const char *suffix, struct 
                 quote_name(clean));
     else if (verdict != INDEX_VALID)
         report_path(name, "the index is corrupt; remove it to start over with a full backup");
+    else if (spill_has_failed())
+        status = EXIT_NO_QUORUM; /* as for any index that cannot be checked */
     else
         status = file->cluster ? index_cluster_check(file->cluster, name, clean, ret) : EXIT_DONE;
     free(clean);
@@ -193,7 +199,7 @@ int index_file_open(struct index_file *file, const char *name, const struct inde
     struct index pending = {0};
     bool exists = false, is_unconfirmed = false;
     *file = (struct index_file){.name = name, .directory = directory, .cluster = cluster};
-    *ret = (struct index){.next = {.number = 1, .follows = {FOLLOWS_NOTHING}, .follows_count = 1}};
+    *ret = index_new(spill_space());
     int status = begin(file) ? read_index(file, "", ret, &exists) : EXIT_NO;
     if (status == EXIT_DONE)
         status = read_index(file, PENDING, &pending, &is_unconfirmed);
@@ -234,7 +240,7 @@ bool index_file_is_named(const struct index_file *file, const char *name)
     return same;
 }
 
-bool index_file_prepare(struct index_file *file, const struct index *index)
+bool index_file_prepare(struct index_file *file, struct index *index)
 {
     return publish_draft(file, index, file->pending_name);
 }

@@ -35,10 +35,10 @@ int index_file_open(struct index_file *file, const char *name, const struct inde
 int index_file_check(const char *name, const struct index_cluster *cluster);
 /* True if `name` is another spelling of the index's own name, whether or not it exists. */
 bool index_file_is_named(const struct index_file *file, const char *name);
-bool index_file_prepare(struct index_file *file, const struct index *index);
+bool index_file_prepare(struct index_file *file, struct index *index);
 bool index_file_commit(struct index_file *file);
 /* Takes the last step for the index `name`, whose last archive the user knows to be safe.
- * *ret is the confirmed index, which the caller frees whatever the result. */
+ * *ret is the confirmed index without its stamps, which the caller frees whatever the result. */
 bool index_file_confirm(const char *name, struct index *ret);
 /* Unlocks and removes INDEX.new if it is still open, and frees the struct's contents. Accepts a
  * zeroed struct. */

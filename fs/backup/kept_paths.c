@@ -1,14 +1,10 @@
-/* See kept_paths.h. The maps of missing paths lead to their stamps in the index. */
+/* See kept_paths.h. A row is a candidate while it is in doubt. */
 #include "backup/kept_paths.h"
 
+#include "backup/row_join.h"
 #include "client/snapshots.h"
 
 #include <stdlib.h>
-
-static struct slice inode_key(const struct stamp *stamp)
-{
-    return slice_of(&stamp->inode, sizeof stamp->inode);
-}
 
 static bool is_older(const struct stamp *now, const struct stamp *known)
 {
@@ -17,51 +13,47 @@ static bool is_older(const struct stamp *now, const struct stamp *known)
 }
 
 /* A loss sets a file back in the snapshots too. */
-static bool snapshot_has(struct store_io *past, const char *directory, struct slice path,
+static bool snapshot_has(struct store_io *past, const char *directory, const char *path,
                          const struct stamp *stamp)
 {
     struct reply reply = {0};
-    char *below = base_string(path), *whole = path_join(directory, below);
+    char *whole = path_join(directory, path);
     vfs_stat(past->vfs, (struct vfs_path){.text = whole}, reply_store, &reply);
     bool has = store_io_wait(past, &reply) == 0 && reply.attr.st_ino == stamp->inode;
     struct stamp found = stamp_of(&reply.attr, 0);
     has = has && !is_older(&found, stamp);
     reply_clear(&reply);
     free(whole);
-    free(below);
     return has;
 }
 
-static void drop_paths_of_snapshot(struct copier *copier, uint64_t time_us, struct map *doubtful)
+static void clear_by_snapshot(struct copier *copier, struct row_table *rows, uint64_t time_us)
 {
     struct store_io past;
-    struct map rest = {0};
     store_io_open_at(&past, copier->io->remote, time_us);
-    MAP_EACH(entry, doubtful)
-    {
-        if (store_io_failed(&past) ||
-            !snapshot_has(&past, copier->directory, map_key(entry), entry->value))
-            map_put(&rest, map_key(entry), entry->value);
-    }
+    for (struct row_cursor at = {.rows = rows}; row_cursor_next(&at);)
+        if (at.row->is_candidate && !store_io_failed(&past))
+            at.row->is_candidate = !snapshot_has(&past, copier->directory, at.path, &at.row->known);
     store_io_close(&past);
-    map_free(doubtful);
-    *doubtful = rest;
 }
 
-/* Every path of the index existed at its latest ctime, so the snapshots around that time are the
- * most likely to have them. A wrong clock only makes the chain keep more. */
-static void drop_paths_of_snapshots(struct copier *copier, const struct index *index,
-                                    struct map *doubtful)
+/* Clears the candidates whose known version a snapshot has. Every path of the index existed at its
+ * latest ctime, so the snapshots around that time are the most likely to have them. A wrong clock
+ * only makes the chain keep more. */
+static void clear_by_snapshots(struct copier *copier, struct row_table *rows)
 {
     struct remote *remote = copier->io->remote;
     uint64_t at_us = remote_at_us(remote);
     int64_t latest_us = 0;
+    bool has_candidates = false;
     size_t next = 0;
-    MAP_EACH(entry, &index->stamps)
-    {
-        int64_t us = ((const struct stamp *)entry->value)->ctime_ns / 1000;
-        latest_us = us > latest_us ? us : latest_us;
+    for (struct row_cursor at = {.rows = rows}; row_cursor_next(&at);) {
+        if (at.row->is_known && at.row->known.ctime_ns / 1000 > latest_us)
+            latest_us = at.row->known.ctime_ns / 1000;
+        has_candidates = has_candidates || at.row->is_candidate;
     }
+    if (!has_candidates)
+        return;
     remote_be_at(remote, 0);
     json_t *report = snapshots_fetch(copier->client);
     const json_t *snapshots = json_object_get(report, "moments"); /* the oldest first */
@@ -70,83 +62,110 @@ static void drop_paths_of_snapshots(struct copier *copier, const struct index *i
         next++;
     for (size_t i = next - (next > 0); i < min_size(next + 2, json_array_size(snapshots)); i++) {
         const json_t *time = json_object_get(json_array_get(snapshots, i), "us");
-        drop_paths_of_snapshot(copier, (uint64_t)json_integer_value(time), doubtful);
+        clear_by_snapshot(copier, rows, (uint64_t)json_integer_value(time));
     }
     json_decref(report);
     remote_be_at(remote, at_us);
 }
 
+/* ---- missing paths ---- */
+
+static void keep_with_directories(void *arg, struct row_cursor *at)
+{
+    struct row *row;
+    (void)arg;
+    for (size_t steps = 0; (row = row_cursor_above(at, steps)) != NULL && row_is_missing(row);
+         steps++)
+        row->known.is_kept = true;
+}
+
+static void keep_unexplained(struct copier *copier, struct row_table *rows)
+{
+    for (struct row_cursor at = {.rows = rows}; row_cursor_next(&at);)
+        at.row->is_candidate = row_is_missing(at.row) && !at.row->known.is_kept;
+    clear_by_snapshots(copier, rows);
+    for (struct row_cursor at = {.rows = rows}; row_cursor_next(&at);) {
+        if (at.row->is_candidate)
+            keep_with_directories(NULL, &at);
+        at.row->is_candidate = false;
+    }
+}
+
+static const struct stamp *missing_path(const struct row *row)
+{
+    return row_is_missing(row) ? &row->known : NULL;
+}
+
+static const struct stamp *missing_and_set_back(const struct row *row)
+{
+    return row->known.is_set_back ? missing_path(row) : NULL;
+}
+
+static const struct stamp *listed_file(const struct row *row)
+{
+    return row->mark != ROW_UNLISTED && S_ISREG(row->seen.mode) ? &row->seen : NULL;
+}
+
+static const struct stamp *listed_candidate(const struct row *row)
+{
+    return row->is_candidate ? &row->seen : NULL;
+}
+
+static void add_candidate(void *arg, struct row_cursor *at)
+{
+    (void)arg;
+    at->row->is_candidate = true;
+}
+
+struct loss_test {
+    const struct lost_files *lost;
+    const struct tree_scan *scan;
+};
+
+static void add_candidate_if_lost(void *arg, struct row_cursor *at)
+{
+    const struct loss_test *test = arg;
+    struct reply parent = {0};
+    if (!at->row->is_candidate && !store_io_failed(test->scan->io))
+        at->row->is_candidate =
+            tree_scan_open(test->scan, row_cursor_above(at, 1), &parent) < 0 ||
+            lost_files_have(test->lost, test->scan->io, parent.node, path_last_name(at->path));
+    reply_clear(&parent);
+}
+
 /* If a file was renamed after it was set back, or before its data was lost, the chain has its good
  * copy only under the former name. */
-static void add_former_names(struct copier *copier, const struct scan *scan,
-                             const struct map *missing, struct map *kept)
+static void keep_former_names(const struct copier *copier, const struct tree_scan *scan)
 {
-    struct map former = {0}, lost = {0};
-    MAP_EACH(entry, missing)
-    {
-        map_put(&former, inode_key(entry->value), entry->value);
-    }
-    for (size_t i = 1; i < scan->count && !store_io_failed(copier->io); i++) {
-        struct scan_entry *entry = &scan->entries[i];
-        const struct stamp *known = map_get(&former, inode_key(&entry->stamp));
-        if (S_ISREG(entry->stamp.mode) && known != NULL &&
-            (known->is_set_back ||
-             lost_files_have(copier->lost, copier->io, scan->entries[entry->parent].directory->node,
-                             scan_entry_name(entry))))
-            map_put(&lost, inode_key(&entry->stamp), entry);
-    }
-    MAP_EACH(entry, missing)
-    {
-        if (map_get(&lost, inode_key(entry->value)) != NULL)
-            map_put(kept, map_key(entry), entry->value);
-    }
-    map_free(&former);
-    map_free(&lost);
+    struct loss_test test = {copier->lost, scan};
+    if (scan->set_back_count == 0 && lost_files_are_none(copier->lost))
+        return;
+    row_table_join(scan->rows, &(struct row_join){.offers = missing_and_set_back,
+                                                  .seeks = listed_file,
+                                                  .on_match = add_candidate});
+    if (!lost_files_are_none(copier->lost))
+        row_table_join(scan->rows, &(struct row_join){.offers = missing_path,
+                                                      .seeks = listed_file,
+                                                      .on_match = add_candidate_if_lost,
+                                                      .arg = &test});
+    row_table_join(scan->rows, &(struct row_join){.offers = listed_candidate,
+                                                  .seeks = missing_path,
+                                                  .on_match = keep_with_directories});
 }
 
-static void keep_with_directories(const struct map *missing, struct slice path)
+void kept_paths_mark(struct copier *copier, struct tree_scan *scan, bool has_new_loss)
 {
-    for (struct stamp *stamp; (stamp = map_get(missing, path)) != NULL && !stamp->is_kept;) {
-        const uint8_t *slash = memrchr(path.data, '/', path.size);
-        stamp->is_kept = true;
-        path.size = slash != NULL ? (size_t)(slash - path.data) : 0;
-    }
-}
-
-void kept_paths_mark(struct copier *copier, const struct scan *scan, struct index *index,
-                     bool has_new_loss)
-{
-    struct map present = {0}, missing = {0}, kept = {0};
-    for (size_t i = 0; i < scan->count; i++)
-        if (scan->entries[i].mark != SCAN_VANISHED)
-            map_put(&present, slice_str(scan->entries[i].path), &scan->entries[i]);
-    MAP_EACH(entry, &index->stamps)
-    {
-        if (map_get(&present, map_key(entry)) != NULL)
-            continue;
-        map_put(&missing, map_key(entry), entry->value);
-        if (has_new_loss && !((const struct stamp *)entry->value)->is_kept)
-            map_put(&kept, map_key(entry), entry->value);
-    }
-    map_free(&present);
-    if (kept.count > 0)
-        drop_paths_of_snapshots(copier, index, &kept);
-    if (missing.count > 0)
-        add_former_names(copier, scan, &missing, &kept);
-    MAP_EACH(entry, &kept)
-    {
-        keep_with_directories(&missing, map_key(entry));
-    }
-    MAP_EACH(entry, &missing)
-    {
-        char *path = base_string(map_key(entry));
-        if (((const struct stamp *)entry->value)->is_kept)
-            copy_note_lost(copier, path,
+    if (scan->errors > 0 || scan->replaced_count == 0)
+        return;
+    if (has_new_loss)
+        keep_unexplained(copier, scan->rows);
+    keep_former_names(copier, scan);
+    for (struct row_cursor at = {.rows = scan->rows}; row_cursor_next(&at);) {
+        at.row->is_candidate = false;
+        if (row_is_missing(at.row) && at.row->known.is_kept)
+            copy_note_lost(copier, at.path,
                            "is missing and may be lost, so it is not recorded as deleted");
-        free(path);
     }
-    map_free(&missing);
-    map_free(&kept);
 }
 
 /* ---- files that were set back ---- */
@@ -156,51 +175,56 @@ static bool has_same_content(const struct stamp *a, const struct stamp *b)
     return a->inode == b->inode && a->size == b->size && a->mtime_ns == b->mtime_ns;
 }
 
-/* A directory that is renamed brings its files to other paths with their old times. */
-static void find_older_files(const struct scan *scan, const struct index *index, struct map *ret)
+static const struct stamp *known_path(const struct row *row)
 {
-    struct map inodes = {0};
-    MAP_EACH(entry, &index->stamps)
-    {
-        map_put(&inodes, inode_key(entry->value), entry->value);
-    }
-    for (size_t i = 1; i < scan->count; i++) {
-        const struct scan_entry *entry = &scan->entries[i];
-        struct stamp *known = map_get(&index->stamps, slice_str(entry->path));
-        if (entry->mark != SCAN_UNCHANGED || known == NULL || S_ISDIR(known->mode) ||
-            !is_older(&entry->stamp, known))
-            continue;
-        const struct stamp *moved = map_get(&inodes, inode_key(&entry->stamp));
-        if (moved == NULL || moved->inode == known->inode ||
-            !has_same_content(moved, &entry->stamp))
-            map_put(ret, slice_str(entry->path), known);
-    }
-    map_free(&inodes);
+    return row->is_known ? &row->known : NULL;
 }
 
-void kept_paths_mark_set_back(struct copier *copier, struct scan *scan, struct index *index,
-                              bool has_new_loss)
+static const struct stamp *candidate_of_other_inode(const struct row *row)
 {
-    struct map older = {0};
+    return row->seen.inode != row->known.inode ? listed_candidate(row) : NULL;
+}
+
+static void clear_candidate(void *arg, struct row_cursor *at)
+{
+    (void)arg;
+    at->row->is_candidate = false;
+}
+
+static void find_older_files(struct copier *copier, struct row_table *rows)
+{
+    for (struct row_cursor at = {.rows = rows}; row_cursor_next(&at);) {
+        struct row *row = at.row;
+        row->is_candidate = row->mark == ROW_UNCHANGED && row->is_known &&
+                            !S_ISDIR(row->known.mode) && is_older(&row->seen, &row->known);
+    }
+    /* A directory that is renamed brings its files to other paths with their old times. */
+    row_table_join(rows, &(struct row_join){.offers = known_path,
+                                            .seeks = candidate_of_other_inode,
+                                            .compares_content = true,
+                                            .on_match = clear_candidate});
+    clear_by_snapshots(copier, rows);
+}
+
+void kept_paths_mark_set_back(struct copier *copier, struct tree_scan *scan, bool has_new_loss)
+{
     if (has_new_loss)
-        find_older_files(scan, index, &older);
-    if (older.count > 0)
-        drop_paths_of_snapshots(copier, index, &older);
-    for (size_t i = 1; i < scan->count; i++) {
-        struct scan_entry *entry = &scan->entries[i];
-        const struct stamp *known = index_get(index, entry->path);
-        struct stamp stamp = entry->stamp;
-        stamp.is_set_back = entry->mark == SCAN_UNCHANGED && known != NULL &&
-                            (map_get(&older, slice_str(entry->path)) != NULL ||
-                             (known->is_set_back && has_same_content(known, &stamp) &&
-                              known->content_version == stamp.content_version));
-        if (!stamp.is_set_back)
+        find_older_files(copier, scan->rows);
+    else if (scan->set_back_count == 0)
+        return;
+    for (struct row_cursor at = {.rows = scan->rows}; row_cursor_next(&at);) {
+        struct row *row = at.row;
+        bool stays_set_back = row->mark == ROW_UNCHANGED && row->is_known &&
+                              row->known.is_set_back && has_same_content(&row->known, &row->seen) &&
+                              row->known.content_version == row->seen.content_version;
+        if (!row->is_candidate && !stays_set_back)
             continue;
-        index_put(index, entry->path, stamp);
-        entry->mark = SCAN_LOST;
-        copy_note_lost(copier, entry->path,
+        row->is_candidate = false;
+        row->known = row->seen;
+        row->known.is_set_back = true;
+        row->mark = ROW_LOST;
+        copy_note_lost(copier, at.path,
                        "was set back by a loss, so the chain keeps its later version; restore "
                        "that, or touch the file to back it up as it is");
     }
-    map_free(&older);
 }

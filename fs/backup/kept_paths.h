@@ -13,13 +13,11 @@
 
 /* Marks the paths of the index that the scan lacks and that may be lost, with their directories.
  * `has_new_loss`: a loss that was acknowledged since the index's backup may have taken names. Names
- * all kept paths with copy_note_lost(). */
-void kept_paths_mark(struct copier *copier, const struct scan *scan, struct index *index,
-                     bool has_new_loss);
-/* Marks the entries that were set back as SCAN_LOST, names them with copy_note_lost(), and gives
+ * all kept paths with copy_note_lost(). Does nothing if the scan had an error. */
+void kept_paths_mark(struct copier *copier, struct tree_scan *scan, bool has_new_loss);
+/* Marks the entries that were set back as ROW_LOST, names them with copy_note_lost(), and gives
  * the index their present stamps. `has_new_loss`: a loss that was acknowledged since the index's
  * backup may have set files back. */
-void kept_paths_mark_set_back(struct copier *copier, struct scan *scan, struct index *index,
-                              bool has_new_loss);
+void kept_paths_mark_set_back(struct copier *copier, struct tree_scan *scan, bool has_new_loss);
 
 #endif

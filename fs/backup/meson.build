@@ -5,11 +5,23 @@ backup_decoder_sources = files(
   'index.c',
   'label.c',
   'origin.c',
+  'path_sorter.c',
   'pax_records.c',
+  'row_table.c',
+  'stamp.c',
   'tar_trailer.c',
 )
 backup_output_sources = files('checksum.c', 'tar_output.c') # with a unit test
-backup_sources = backup_decoder_sources + bucket_member_source + backup_output_sources + files(
+# These have unit tests too, which supply spill_space().
+backup_table_sources = files(
+  'bucket_backlog.c',
+  'bucket_stamps.c',
+  'changes.c',
+  'link_origins.c',
+  'path_map.c',
+  'row_join.c',
+)
+backup_sources = backup_decoder_sources + bucket_member_source + backup_output_sources + backup_table_sources + files(
   'acl_text.c',
   'backup.c',
   'bucket_access.c',
@@ -18,8 +30,8 @@ backup_sources = backup_decoder_sources + bucket_member_source + backup_output_s
   'bucket_selection.c',
   'chain.c',
   'chain_store.c',
-  'changes.c',
   'copy.c',
+  'copy_queue.c',
   'deletions.c',
   'extract.c',
   'extract_access.c',
@@ -29,14 +41,13 @@ backup_sources = backup_decoder_sources + bucket_member_source + backup_output_s
   'index_cluster.c',
   'index_file.c',
   'kept_paths.c',
-  'omissions.c',
   'passes.c',
   'refusal_store.c',
   'restore.c',
-  'scan.c',
   'selection.c',
   'settings.c',
   'settings_restore.c',
   'tar_reader.c',
   'tar_source.c',
+  'tree_scan.c',
 )

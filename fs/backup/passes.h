@@ -9,8 +9,7 @@
 #include "backup/copy.h"
 
 /* Writes what differs from copier->index, and updates the index; a NULL index stands for an empty
- * one. The result is complete if neither the store nor the output has failed and copier->failures
- * is 0. */
+ * one. The result is complete if copier_can_continue() and copier->failures is 0. */
 void passes_run(struct copier *copier, struct vfs_node *top);
 
 #endif

@@ -10,6 +10,7 @@
 #include "backup/extract_access.h"
 #include "backup/implied.h"
 #include "backup/selection.h"
+#include "client/spill.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -252,20 +253,20 @@ static int restore_archive(struct extraction *extraction, const struct restore_r
     int status = tar_reader_is_broken(reader)
                      ? EXIT_NO
                      : begin_archive(extraction, request, chain, &label, file);
-    while (member && status == EXIT_DONE && !store_io_failed(extraction->io)) {
+    while (member && status == EXIT_DONE && extraction_can_continue(extraction)) {
         extract_member(extraction, reader, member);
         member_free(member);
-        member = store_io_failed(extraction->io) ? NULL : tar_reader_next(reader);
+        member = extraction_can_continue(extraction) ? tar_reader_next(reader) : NULL;
     }
     member_free(member);
     implied_finish(extraction, tar_reader_saw_all(reader));
-    bool complete = tar_reader_close(reader) && !store_io_failed(extraction->io);
+    bool complete = tar_reader_close(reader) && extraction_can_continue(extraction);
     extraction_finish(extraction, complete);
     if (request->accepts_loss) {
         chain->accepted_failures += extraction->failures;
         extraction->failures = 0;
     }
-    if (status != EXIT_DONE || !complete || extraction->failures > 0)
+    if (status != EXIT_DONE || !complete || extraction->failures > 0 || spill_has_failed())
         return status != EXIT_DONE ? status : EXIT_NO;
     chain_advance(&chain->position, &label, file);
     if (label.link.chain != 0 &&
@@ -352,7 +353,8 @@ static int restore_chain(struct store_client *client, const struct restore_reque
         settings_restore_finish(&settings);
     settings_restore_free(&settings);
     bucket_access_report(&extraction);
-    if (!bucket_restore_finish(extraction.versions, status == EXIT_DONE) && status == EXIT_DONE)
+    if (!bucket_restore_finish(extraction.versions, status == EXIT_DONE && !spill_has_failed()) &&
+        status == EXIT_DONE)
         status = EXIT_NO;
     bool began = extraction.top != NULL;
     vfs_node_unref(extraction.top);
@@ -365,7 +367,7 @@ static int restore_chain(struct store_client *client, const struct restore_reque
         fprintf(stderr, "toystore: %u files were not restored\n", extraction.failures);
     if (settings.failures > 0)
         fputs("toystore: not all quotas and classes were restored\n", stderr);
-    return status == EXIT_DONE && settings.failures > 0 ? EXIT_NO : status;
+    return status == EXIT_DONE && (settings.failures > 0 || spill_has_failed()) ? EXIT_NO : status;
 }
 
 /* ---- entry points ---- */

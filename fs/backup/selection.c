@@ -2,41 +2,48 @@
 #include "backup/selection.h"
 
 #include "base/quote.h"
+#include "client/spill.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The member that has a file's data. Hard links share it, even if its own name is not selected. */
-struct origin {
-    uint64_t file, number;
-};
-
+/* The member that holds the last state of a path. A directory has no data, so its member follows
+ * the choice (member_pack()), and its archive is not read again. */
 struct choice {
-    struct origin origin;
-    struct member *directory; /* a directory has no data, so its member is kept instead */
-    bool unresolved;          /* a hard link whose target no archive has */
+    uint64_t file, number;
+    enum { CHOICE_FILE, CHOICE_HARD_LINK, CHOICE_DIRECTORY } kind;
 };
 
-static void drop_choice(struct selection *selection, const char *path)
+static void member_pack(const struct member *member, struct buf *out)
 {
-    struct choice *choice = map_remove(&selection->chosen, slice_str(path));
-    if (choice)
-        member_free(choice->directory);
-    free(choice);
+    buf_append(out, member, sizeof *member);
+    for (size_t i = 0; i < member->xattr_count; i++) {
+        const struct vfs_xattr *xattr = &member->xattrs[i];
+        buf_append(out, &xattr->value.size, sizeof xattr->value.size);
+        buf_append(out, xattr->name, strlen(xattr->name) + 1);
+        buf_append(out, xattr->value.data, xattr->value.size);
+    }
 }
 
-static void drop_all_choices(struct selection *selection)
+/* The caller frees the path and the array of extended attributes, which borrow from `bytes`. */
+static void member_unpack(struct slice bytes, const char *path, struct member *ret)
 {
-    MAP_EACH(entry, &selection->chosen)
-    {
-        member_free(((struct choice *)entry->value)->directory);
+    const uint8_t *at = sorter_value_take(bytes, ret, sizeof *ret).data;
+    ret->path = base_string(slice_str(path));
+    ret->xattrs = base_alloc((ret->xattr_count + 1) * sizeof *ret->xattrs);
+    for (size_t i = 0; i < ret->xattr_count; i++) {
+        struct vfs_xattr *xattr = &ret->xattrs[i];
+        memcpy(&xattr->value.size, at, sizeof xattr->value.size);
+        xattr->name = (const char *)at + sizeof xattr->value.size;
+        xattr->value.data = (const uint8_t *)xattr->name + strlen(xattr->name) + 1;
+        at = xattr->value.data + xattr->value.size;
     }
-    map_free_with_values(&selection->chosen);
 }
 
 void selection_free(struct selection *selection)
 {
-    drop_all_choices(selection);
+    path_map_free(&selection->chosen);
+    link_origins_free(&selection->links);
     MAP_EACH(entry, &selection->enclosing)
     {
         member_free(entry->value);
@@ -45,83 +52,98 @@ void selection_free(struct selection *selection)
     bucket_selection_free(&selection->buckets);
 }
 
-bool selection_takes(const struct selection *selection, const char *path, size_t file)
+bool selection_takes(struct selection *selection, const char *path, size_t file)
 {
-    const struct choice *choice = map_get(&selection->chosen, slice_str(path));
-    return choice && choice->origin.file == file;
+    struct choice choice;
+    return path_map_read(&selection->chosen, slice_str(path), &choice, sizeof choice) &&
+           choice.file == file;
 }
 
 /* ---- choosing ---- */
 
-struct reading {
-    struct selection *selection;
-    size_t file;
-    struct map origins; /* path -> struct origin, for every file in this archive */
-    struct map deleted; /* set: the selected paths in the current deletion list */
+/* The selected paths in a deletion list. */
+struct deleted {
+    const char *top;
+    bool has_top;
+    struct path_sorter paths;
 };
 
 static void note_deletion(void *arg, const char *path)
 {
-    struct reading *reading = arg;
-    if (path_is_within(path, reading->selection->path))
-        map_put(&reading->deleted, slice_str(path), reading);
+    struct deleted *deleted = arg;
+    deleted->has_top = deleted->has_top || strcmp(path, deleted->top) == 0;
+    if (path_is_within(path, deleted->top))
+        path_sorter_add(&deleted->paths, path);
 }
 
 /* Reads a deletion list, and drops its paths from the selection. A list that deletes the selected
  * path itself is only noted, not applied: the user wants that path's last state. */
-static void read_deletions(struct reading *reading, struct tar_reader *reader)
+static void read_deletions(struct selection *selection, size_t file, struct tar_reader *reader)
 {
-    struct selection *selection = reading->selection;
-    tar_reader_deletions(reader, note_deletion, reading);
-    bool deletes_all = map_get(&reading->deleted, slice_str(selection->path)) != NULL;
-    if (deletes_all)
-        selection->deleted_by = reading->file;
-    char **paths = paths_sorted(&reading->deleted);
-    for (char **path = paths; *path && !deletes_all; path++)
-        drop_choice(selection, *path);
-    paths_free(paths);
-    map_free(&reading->deleted);
-    reading->deleted = (struct map){0};
+    struct deleted deleted = {.top = selection->path};
+    path_sorter_init(&deleted.paths, spill_space(), PATHS_PARENTS_LAST);
+    tar_reader_deletions(reader, note_deletion, &deleted);
+    if (deleted.has_top)
+        selection->deleted_by = file;
+    while (!deleted.has_top && path_sorter_next(&deleted.paths))
+        path_map_remove(&selection->chosen, deleted.paths.path);
+    path_sorter_clear(&deleted.paths);
 }
 
-static struct choice choice_of(struct reading *reading, const struct member *member)
+static void choose(struct selection *selection, size_t file, const struct member *member)
 {
-    struct choice choice = {.origin = {reading->file, member->number}};
-    if (member->kind == MEMBER_HARD_LINK) {
-        const struct origin *target = map_get(&reading->origins, slice_str(member->target));
-        choice.unresolved = target == NULL;
-        choice.origin = target ? *target : choice.origin;
-    }
-    if (!member_is_directory(member) && !choice.unresolved) {
-        free(map_remove(&reading->origins, slice_str(member->path)));
-        map_put(&reading->origins, slice_str(member->path),
-                base_copy(&choice.origin, sizeof choice.origin));
-    }
-    return choice;
+    struct buf record = {0};
+    struct choice choice = {.file = file,
+                            .number = member->number,
+                            .kind = member->kind == MEMBER_HARD_LINK ? CHOICE_HARD_LINK
+                                    : member_is_directory(member)    ? CHOICE_DIRECTORY
+                                                                     : CHOICE_FILE};
+    if (selection->deleted_by != selection->file_count) /* it has been created again */
+        path_map_free(&selection->chosen);
+    selection->deleted_by = selection->file_count;
+    buf_append(&record, &choice, sizeof choice);
+    if (choice.kind == CHOICE_DIRECTORY)
+        member_pack(member, &record);
+    path_map_put(&selection->chosen, slice_str(member->path), buf_slice(&record));
+    buf_free(&record);
 }
 
 /* Adds the member to the selection if it is at or below the selected path, replacing any earlier
  * member of that name, or keeps it if it is a directory above that path. Takes over the member. */
-static void read_member(struct reading *reading, struct member *member)
+static void read_member(struct selection *selection, size_t file, struct member *member)
 {
-    struct selection *selection = reading->selection;
-    struct choice choice = choice_of(reading, member);
-    struct slice path = slice_str(member->path);
+    link_origins_note(&selection->links, member);
     if (path_is_within(member->path, selection->path)) {
-        if (selection->deleted_by != selection->file_count) /* it has been created again */
-            drop_all_choices(selection);
-        selection->deleted_by = selection->file_count;
-        drop_choice(selection, member->path);
-        choice.directory = member_is_directory(member) ? member : NULL;
-        map_put(&selection->chosen, path, base_copy(&choice, sizeof choice));
-        if (choice.directory)
-            return;
+        choose(selection, file, member);
     } else if (member_is_directory(member) && path_is_within(selection->path, member->path)) {
-        member_free(map_remove(&selection->enclosing, path));
-        map_put(&selection->enclosing, path, member);
+        member_free(map_remove(&selection->enclosing, slice_str(member->path)));
+        map_put(&selection->enclosing, slice_str(member->path), member);
         return;
     }
     member_free(member);
+}
+
+static bool read_archive(struct selection *selection, size_t file, enum verification verification)
+{
+    struct tar_reader *reader = tar_reader_open(selection->files[file], NULL, verification);
+    if (reader == NULL)
+        return false;
+    for (struct member *member;
+         !spill_has_failed() && (member = tar_reader_next(reader)) != NULL;) {
+        if (member->kind == MEMBER_FILE || member->kind == MEMBER_HARD_LINK) {
+            read_member(selection, file, member);
+            continue;
+        }
+        if (member->kind == MEMBER_BUCKET)
+            bucket_selection_note(selection, file, reader, member);
+        else if (member->kind == MEMBER_LOST_LIST)
+            tar_reader_report_lost(reader, selection->path);
+        else
+            read_deletions(selection, file, reader);
+        member_free(member);
+    }
+    link_origins_end_archive(&selection->links, file);
+    return tar_reader_close(reader);
 }
 
 bool selection_read(struct selection *selection, char *const *files, size_t file_count,
@@ -129,29 +151,14 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
 {
     *selection = (struct selection){
         .path = path, .files = files, .file_count = file_count, .deleted_by = file_count};
-    for (size_t i = 0; i < file_count; i++) {
-        struct reading reading = {.selection = selection, .file = i};
-        struct tar_reader *reader = tar_reader_open(files[i], NULL, verification);
-        if (reader == NULL)
+    link_origins_init(&selection->links);
+    for (size_t i = 0; i < file_count; i++)
+        if (!read_archive(selection, i, verification))
             return false;
-        for (struct member *member; (member = tar_reader_next(reader)) != NULL;) {
-            if (member->kind == MEMBER_FILE || member->kind == MEMBER_HARD_LINK) {
-                read_member(&reading, member);
-                continue;
-            }
-            if (member->kind == MEMBER_BUCKET)
-                bucket_selection_note(selection, i, reader, member);
-            else if (member->kind == MEMBER_LOST_LIST)
-                tar_reader_report_lost(reader, path);
-            else
-                read_deletions(&reading, reader);
-            member_free(member);
-        }
-        map_free_with_values(&reading.origins);
-        if (!tar_reader_close(reader))
-            return false;
-    }
-    bool is_found = selection->chosen.count > 0 || selection->buckets.has_versions;
+    bool is_found =
+        path_map_count(&selection->chosen) > 0 || path_map_count(&selection->buckets.versions) > 0;
+    if (spill_has_failed())
+        return false;
     if (!is_found)
         report_path(path, "is in none of the archives; `tar -tf ARCHIVE` lists their paths");
     else if (selection->deleted_by != file_count)
@@ -162,62 +169,110 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
 
 /* ---- extracting ---- */
 
+/* A selected path, and the member that has its data. Hard links share that member, even if its own
+ * name is not selected. */
 struct wanted {
-    struct origin origin;
-    char *path;
+    uint64_t file, number;
+    struct slice path;
 };
 
-static int compare_wanted(const void *left, const void *right)
+static void wanted_add(struct sorter *all, const struct choice *choice, const char *path)
 {
-    const struct wanted *a = left, *b = right;
-    if (a->origin.file != b->origin.file)
-        return a->origin.file < b->origin.file ? -1 : 1;
-    if (a->origin.number != b->origin.number)
-        return a->origin.number < b->origin.number ? -1 : 1;
-    return strcmp(a->path, b->path);
+    uint8_t key[2 * sizeof(uint64_t)];
+    sorter_key_of_u64(key, choice->file);
+    sorter_key_of_u64(key + sizeof(uint64_t), choice->number);
+    SORTER_ADD(all, BYTES_OF(key), slice_str(path));
 }
 
-/* Extracts the wanted files, from *next on, that are in the same archive as *next, and advances
- * *next past them. Returns false if that archive is broken or has changed. */
-static bool extract_from(const struct selection *selection, struct extraction *extraction,
-                         const struct wanted **next, const struct wanted *end,
-                         enum verification verification)
+static bool wanted_peek(struct sorter *all, struct wanted *ret)
 {
-    uint64_t file = (*next)->origin.file;
+    struct sorter_record record;
+    if (!sorter_peek(all, &record))
+        return false;
+    *ret = (struct wanted){sorter_key_to_u64(record.key.data),
+                           sorter_key_to_u64(record.key.data + sizeof(uint64_t)), record.value};
+    return true;
+}
+
+/* Extracts the member under the first of its wanted paths, and links the others to that one. */
+static void extract_wanted(struct extraction *extraction, struct tar_reader *reader,
+                           const struct member *member, uint64_t file, struct sorter *all)
+{
+    char *first = NULL;
+    for (struct wanted next;
+         wanted_peek(all, &next) && next.file == file && next.number == member->number;
+         sorter_pop(all)) {
+        struct member renamed =
+            first == NULL ? *member : (struct member){.kind = MEMBER_HARD_LINK, .target = first};
+        renamed.path = base_string(next.path);
+        extract_member(extraction, reader, &renamed);
+        if (first == NULL)
+            first = renamed.path;
+        else
+            free(renamed.path);
+    }
+    free(first);
+}
+
+/* Extracts the wanted files of the archive `file`, which are the next ones. Returns false if that
+ * archive is broken or has changed. */
+static bool extract_from(const struct selection *selection, struct extraction *extraction,
+                         uint64_t file, struct sorter *all, enum verification verification)
+{
     struct progress progress = {0};
     struct tar_reader *reader = tar_reader_open(selection->files[file], &progress, verification);
     struct member *member;
+    struct wanted next;
     if (reader == NULL)
         return false;
-    while (*next < end && (*next)->origin.file == file && !store_io_failed(extraction->io) &&
+    while (wanted_peek(all, &next) && next.file == file && !store_io_failed(extraction->io) &&
            (member = tar_reader_next(reader)) != NULL) {
-        struct member renamed = *member;
-        for (; *next < end && (*next)->origin.file == file &&
-               (*next)->origin.number == member->number;
-             ++*next) {
-            renamed.path = (*next)->path;
-            extract_member(extraction, reader, &renamed);
-            if (renamed.kind != MEMBER_HARD_LINK)
-                renamed = (struct member){.kind = MEMBER_HARD_LINK, .target = renamed.path};
-        }
+        extract_wanted(extraction, reader, member, file, all);
         member_free(member);
     }
-    bool found_all = *next == end || (*next)->origin.file != file;
+    bool found_all = !wanted_peek(all, &next) || next.file != file;
     if (!found_all && !store_io_failed(extraction->io))
         report_path(selection->files[file], "changed while it was being read");
-    if (!store_io_failed(extraction->io))
+    if (extraction_can_continue(extraction))
         tar_reader_verify_rest(reader);
     return tar_reader_close(reader) && found_all;
 }
 
+/* Restores the selected directories, and adds the other paths to `all`. */
+static void extract_directories(struct selection *selection, struct extraction *extraction,
+                                struct sorter *all)
+{
+    struct path_sorter chosen;
+    path_map_sort(&selection->chosen, PATHS_PARENTS_FIRST, &chosen);
+    while (!store_io_failed(extraction->io) && path_sorter_next(&chosen)) {
+        struct choice choice;
+        struct member directory;
+        struct slice rest = sorter_value_take(chosen.value, &choice, sizeof choice);
+        if (choice.kind == CHOICE_DIRECTORY) {
+            member_unpack(rest, chosen.path, &directory);
+            extract_member(extraction, NULL, &directory);
+            free(directory.xattrs);
+            free(directory.path);
+        } else if (choice.kind == CHOICE_FILE ||
+                   link_origins_find(&selection->links, choice.file, &choice.number)) {
+            wanted_add(all, &choice, chosen.path);
+        } else if (!spill_has_failed()) {
+            report_path(chosen.path,
+                        "not restored: the target of this hard link is not in its archive");
+            extraction->failures++;
+        }
+    }
+    path_sorter_clear(&chosen);
+}
+
 /* Restores the selected members. Directories come first, so that no file is ever below one with
  * default permissions. */
-bool selection_extract(const struct selection *selection, struct extraction *extraction,
+bool selection_extract(struct selection *selection, struct extraction *extraction,
                        enum verification verification)
 {
-    char **above = paths_sorted(&selection->enclosing), **paths = paths_sorted(&selection->chosen);
-    struct wanted *wanted = base_alloc((selection->chosen.count + 1) * sizeof *wanted);
-    size_t count = 0;
+    char **above = paths_sorted(&selection->enclosing);
+    struct sorter all;
+    bool intact = true;
     for (char **path = above; *path; path++) {
         const struct member *member = map_get(&selection->enclosing, slice_str(*path));
         if (**path == '\0')
@@ -225,23 +280,13 @@ bool selection_extract(const struct selection *selection, struct extraction *ext
         else
             extract_enclosing_directory(extraction, member);
     }
-    for (char **path = paths; *path && !store_io_failed(extraction->io); path++) {
-        const struct choice *choice = map_get(&selection->chosen, slice_str(*path));
-        if (choice->directory) {
-            extract_member(extraction, NULL, choice->directory);
-        } else if (choice->unresolved) {
-            report_path(*path, "not restored: the target of this hard link is not in its archive");
-            extraction->failures++;
-        } else {
-            wanted[count++] = (struct wanted){choice->origin, *path};
-        }
-    }
-    qsort(wanted, count, sizeof *wanted, compare_wanted);
-    bool intact = true;
-    for (const struct wanted *next = wanted; intact && next < wanted + count;)
-        intact = extract_from(selection, extraction, &next, wanted + count, verification);
-    free(wanted);
-    paths_free(paths);
     paths_free(above);
-    return intact && bucket_selection_extract(selection, extraction, verification);
+    sorter_init(&all, spill_space());
+    extract_directories(selection, extraction, &all);
+    sorter_seal(&all);
+    for (struct wanted next; intact && wanted_peek(&all, &next);)
+        intact = extract_from(selection, extraction, next.file, &all, verification);
+    sorter_clear(&all);
+    return intact && !spill_has_failed() &&
+           bucket_selection_extract(selection, extraction, verification);
 }

@@ -7,14 +7,16 @@
 #define TOYSTORE_FS_BACKUP_SELECTION_H
 
 #include "backup/bucket_selection.h"
+#include "backup/link_origins.h"
 
 struct selection {
     const char *path; /* clean and not ""; borrowed, like `files` */
     char *const *files;
     size_t file_count;
-    struct map chosen;    /* path -> struct choice, for `path` and all below it */
-    struct map enclosing; /* path -> struct member, for the directories above it */
-    size_t deleted_by;    /* the archive that deleted `path`; file_count if it still exists */
+    struct path_map chosen; /* path -> struct choice, for `path` and all below it */
+    struct map enclosing;   /* path -> struct member, for the directories above it */
+    size_t deleted_by;      /* the archive that deleted `path`; file_count if it still exists */
+    struct link_origins links;
     struct bucket_selection buckets;
 };
 
@@ -25,10 +27,10 @@ bool selection_read(struct selection *selection, char *const *files, size_t file
                     const char *path, enum verification verification);
 /* Restores the selected members into the store, and any missing directories above them. Returns
  * false if an archive is broken. Other failures are counted in `extraction`. */
-bool selection_extract(const struct selection *selection, struct extraction *extraction,
+bool selection_extract(struct selection *selection, struct extraction *extraction,
                        enum verification verification);
 /* Returns true if `path` has been selected from the archive with this number. */
-bool selection_takes(const struct selection *selection, const char *path, size_t file);
+bool selection_takes(struct selection *selection, const char *path, size_t file);
 void selection_free(struct selection *selection);
 
 #endif

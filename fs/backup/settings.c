@@ -96,20 +96,6 @@ bool settings_inherited(struct store_client *client, const struct settings *sett
     return known;
 }
 
-void settings_stamp(const struct settings *settings, struct scan *scan, bool copies)
-{
-    for (size_t i = 1; settings->by_file.count > 0 && i < scan->count; i++) {
-        struct scan_entry *entry = &scan->entries[i];
-        if (entry->directory == NULL || entry->mark == SCAN_VANISHED)
-            continue;
-        struct directory_settings own = settings_of_node(settings, entry->directory->node);
-        if (directory_settings_are_empty(&own))
-            continue;
-        entry->stamp.links = 1; /* otherwise 0 for a directory */
-        entry->mark = copies ? SCAN_CHANGED : entry->mark;
-    }
-}
-
 void settings_record(const struct settings *settings, const struct vfs_node *directory,
                      struct buf *records)
 {

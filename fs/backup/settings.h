@@ -3,8 +3,7 @@
 #define TOYSTORE_FS_BACKUP_SETTINGS_H
 
 #include "backup/label.h"
-#include "backup/scan.h"
-#include "client/client.h"
+#include "client/store_io.h"
 
 struct settings {
     struct map by_file; /* FILEID -> struct directory_settings */
@@ -22,10 +21,6 @@ struct directory_settings settings_of_node(const struct settings *settings,
 /* Finds the class that the directory `path` inherits. Returns false after printing the cause. */
 bool settings_inherited(struct store_client *client, const struct settings *settings,
                         const char *path, uint8_t ret_class[CLASS_SETTINGS]);
-/* Gives the directories that have settings another stamp, so that an incremental backup notices
- * when they lose them. With `copies`, also marks them as changed: every archive has all settings.
- */
-void settings_stamp(const struct settings *settings, struct scan *scan, bool copies);
 /* Appends the pax record with a directory's settings, if it has any. */
 void settings_record(const struct settings *settings, const struct vfs_node *directory,
                      struct buf *records);

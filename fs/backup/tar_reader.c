@@ -25,6 +25,7 @@
 
 enum {
     LIBARCHIVE_XATTR_NAME_MAX = 128,
+    LISTED_NAME_MAX = 1 << 20, /* as for the extended header of a member */
     /* The end marker, the checksum or label, their padding, and the beginning of another backup. */
     TRAILER_SIZE = TAR_OUTPUT_SIZE_MIN + TAR_END_MARKER_SIZE + PAX_BLOCK
 };
@@ -474,26 +475,40 @@ bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct sli
     return status == ARCHIVE_OK;
 }
 
+/* Passes on the name in `name`, and empties that buffer. */
+static void end_listed_name(struct tar_reader *reader, struct buf *name,
+                            void (*each)(void *arg, const char *path), void *arg)
+{
+    buf_append(name, "", 1);
+    const char *text = (const char *)buf_slice(name).data;
+    char *path = path_clean(text);
+    if (name->size > LISTED_NAME_MAX)
+        report(reader, reader->file, "lists a path of more than 1 MiB, which is ignored");
+    else if (path == NULL)
+        report(reader, text, "not deleted: a name with \"..\" could lead out of the target");
+    else if (*path)
+        each(arg, path);
+    free(path);
+    name->size = 0;
+}
+
 void tar_reader_deletions(struct tar_reader *reader, void (*each)(void *arg, const char *path),
                           void *arg)
 {
-    struct buf list = {0};
+    struct buf name = {0};
     struct slice data;
     uint64_t offset;
-    while (tar_reader_data(reader, &offset, &data))
-        buf_append(&list, data.data, data.size);
-    buf_append(&list, "", 1);
-    for (size_t at = 0; at < list.size && !tar_reader_is_broken(reader);) {
-        const char *name = (const char *)buf_slice(&list).data + at;
-        char *path = path_clean(name);
-        if (path == NULL)
-            report(reader, name, "not deleted: a name with \"..\" could lead out of the target");
-        else if (*path)
-            each(arg, path);
-        free(path);
-        at += strlen(name) + 1;
+    while (tar_reader_data(reader, &offset, &data)) {
+        for (size_t at = 0, size; at < data.size; at += size + 1) {
+            size = strnlen((const char *)data.data + at, data.size - at);
+            buf_append(&name, data.data + at, min_size(size, LISTED_NAME_MAX - name.size));
+            if (at + size < data.size)
+                end_listed_name(reader, &name, each, arg);
+        }
     }
-    buf_free(&list);
+    if (!tar_reader_is_broken(reader))
+        end_listed_name(reader, &name, each, arg);
+    buf_free(&name);
 }
 
 struct lost_report {

@@ -4,6 +4,7 @@
 
 #include "client/loss_pending.h"
 #include "client/loss_record.h"
+#include "client/spill.h"
 #include "client/store_io.h"
 
 #include <stdio.h>
@@ -80,6 +81,8 @@ static int check_record(struct guard_check *check, const char *copy,
 {
     enum toystore_status status = find_loss(check, removals);
     const char *error = remote_error(check->client->remote);
+    if (spill_has_failed())
+        return EXIT_NO;
     if (status != TOYSTORE_OK)
         return refuse_unchecked(
             copy, "cannot read the record of losses",

@@ -1,36 +1,84 @@
 /* loss_match: see loss_match.h. */
 #include "client/loss_match.h"
 
+#include "client/spill.h"
 #include "tree/paths.h"
 #include "rules/key.h"
 
 #include <stdlib.h>
 
+/* What the paths of one loss have in common with the removals. */
+struct overlap {
+    struct map paths; /* a set: the removed ones that are at or above a path of the loss */
+    struct map names; /* a set: the last components that both have */
+};
+
 static struct slice last_component(const char *path)
 {
-    const char *slash = strrchr(path, '/');
-    return slice_str(slash != NULL ? slash + 1 : path);
+    return slice_str(path_last_name(path));
 }
 
 void removals_add(struct removals *removals, const char *path, bool may_be_linked)
 {
-    char *whole = *path != '\0' ? path_join(removals->directory, path)
-                                : base_string(slice_str(removals->directory));
-    map_put(&removals->paths, slice_str(whole), removals);
-    map_put(&removals->names, last_component(whole), removals);
+    char *whole = path_join(removals->directory, path);
+    uint32_t size = (uint32_t)strlen(whole) + 1;
+    scratch_append(spill_space(), &removals->paths, &size, sizeof size);
+    scratch_append(spill_space(), &removals->paths, whole, size);
+    removals->count++;
     removals->has_hard_link |= may_be_linked;
     free(whole);
 }
 
 bool removals_are_empty(const struct removals *removals)
 {
-    return removals->paths.count == 0 && !removals->has_buckets && !removals->is_whole_copy;
+    return removals->count == 0 && !removals->has_buckets && !removals->is_whole_copy;
 }
 
 void removals_free(struct removals *removals)
 {
-    map_free(&removals->paths);
-    map_free(&removals->names);
+    scratch_array_free(spill_space(), &removals->paths);
+}
+
+static void overlap_free(struct overlap *overlap)
+{
+    map_free(&overlap->paths);
+    map_free(&overlap->names);
+}
+
+/* Returns true if the first `size` bytes of `path` are that path or a directory above it. */
+static bool ends_component(const char *path, size_t size)
+{
+    return size == 0 || path[size] == '\0' || path[size] == '/';
+}
+
+/* A loss lists a bounded number of paths, so these are in memory while the removals pass by. */
+static void find_overlap(const struct loss *loss, const struct removals *removals,
+                         struct overlap *ret)
+{
+    struct scratch *space = spill_space();
+    struct overlap lost = {0};
+    struct buf removed = {0};
+    for (const char *path = NULL; (path = loss_next_path(loss, path)) != NULL;) {
+        map_put(&lost.names, last_component(path), ret);
+        for (size_t size = 0, length = strlen(path); size <= length; size++)
+            if (ends_component(path, size))
+                map_put(&lost.paths, slice_of(path, size), ret);
+    }
+    for (uint64_t at = 0; at < removals->paths.size; at += sizeof(uint32_t) + removed.size) {
+        uint32_t size;
+        scratch_read(space, &removals->paths, at, &size, sizeof size);
+        const char *path = (const char *)scratch_read_buf(space, &removals->paths, at + sizeof size,
+                                                          size, &removed)
+                               .data;
+        if (space->error < 0)
+            break;
+        if (map_get(&lost.paths, slice_str(path)) != NULL)
+            map_put(&ret->paths, slice_str(path), ret);
+        if (map_get(&lost.names, last_component(path)) != NULL)
+            map_put(&ret->names, last_component(path), ret);
+    }
+    buf_free(&removed);
+    overlap_free(&lost);
 }
 
 /* A loss in snapshots has left the current files intact. */
@@ -61,12 +109,11 @@ static bool takes_no_name(const char *path)
            slice_equal(last_component(path), slice_str("?versions"));
 }
 
-static bool is_at_or_below_removal(const struct removals *removals, const char *path)
+static bool is_at_or_below_removal(const struct overlap *overlap, const char *path)
 {
     size_t length = strlen(path);
     for (size_t size = 0; size <= length; size++)
-        if ((size == 0 || size == length || path[size] == '/') &&
-            map_get(&removals->paths, slice_of(path, size)) != NULL)
+        if (ends_component(path, size) && map_get(&overlap->paths, slice_of(path, size)) != NULL)
             return true;
     return false;
 }
@@ -74,11 +121,11 @@ static bool is_at_or_below_removal(const struct removals *removals, const char *
 /* A lost file record takes all hard links of the file, but only one of them is listed. And the
  * directory of a path may have been moved into the copied one since the loss. */
 static bool outside_path_may_explain(const char *path, const struct removals *removals,
-                                     path_probe_fn *probe, void *arg)
+                                     const struct overlap *overlap, path_probe_fn *probe, void *arg)
 {
     if (removals->has_hard_link && probe(arg, path) == PATH_IS_MISSING_OR_UNREADABLE)
         return true;
-    if (map_get(&removals->names, last_component(path)) == NULL)
+    if (map_get(&overlap->names, last_component(path)) == NULL)
         return false;
     char *parent = base_string(path_parent(path));
     bool has_moved = probe(arg, parent) != PATH_IS_DIRECTORY;
@@ -87,14 +134,14 @@ static bool outside_path_may_explain(const char *path, const struct removals *re
 }
 
 static bool path_may_explain(const char *path, const struct removals *removals,
-                             path_probe_fn *probe, void *arg)
+                             const struct overlap *overlap, path_probe_fn *probe, void *arg)
 {
-    if (removals->is_whole_copy || is_unresolved(path) || is_at_or_below_removal(removals, path))
+    if (removals->is_whole_copy || is_unresolved(path) || is_at_or_below_removal(overlap, path))
         return true;
-    if (removals->paths.count == 0 || takes_no_name(path))
+    if (removals->count == 0 || takes_no_name(path))
         return false;
     if (!path_is_within(path, removals->directory) && !path_is_within(removals->directory, path))
-        return outside_path_may_explain(path, removals, probe, arg);
+        return outside_path_may_explain(path, removals, overlap, probe, arg);
     /* The copy may have a missing file under any earlier name. A directory may be a new one that a
      * later write has created in place of the lost one. */
     return probe(arg, path) != PATH_IS_FILE;
@@ -103,12 +150,15 @@ static bool path_may_explain(const char *path, const struct removals *removals,
 bool loss_may_explain(const struct loss *loss, const struct removals *removals,
                       path_probe_fn *probe, void *arg, const char **ret_path)
 {
+    struct overlap overlap = {0};
     uint64_t listed = 0;
     *ret_path = NULL;
     if (removals_are_empty(removals) || !concerns_current_files(loss))
         return false;
+    find_overlap(loss, removals, &overlap);
     for (; (*ret_path = loss_next_path(loss, *ret_path)) != NULL; listed++)
-        if (path_may_explain(*ret_path, removals, probe, arg))
-            return true;
-    return loss_is_unnamed(loss) || listed < loss->count;
+        if (spill_space()->error < 0 || path_may_explain(*ret_path, removals, &overlap, probe, arg))
+            break;
+    overlap_free(&overlap);
+    return *ret_path != NULL || loss_is_unnamed(loss) || listed < loss->count;
 }

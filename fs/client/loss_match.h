@@ -1,5 +1,5 @@
 /* loss_match: decides whether a name that a copy is about to remove may have been lost, and not
- * deleted. Pure.
+ * deleted. The names are in the scratch space of the process (spill.h).
  *
  * A loss lists each path as it was when the loss was found. The copy may have the same file under
  * an earlier name, and its directory may have been renamed since. A listed path therefore clears a
@@ -7,7 +7,7 @@
 #ifndef TOYSTORE_FS_CLIENT_LOSS_MATCH_H
 #define TOYSTORE_FS_CLIENT_LOSS_MATCH_H
 
-#include "base/map.h"
+#include "base/scratch.h"
 #include "rules/loss_list.h"
 
 /* What a mirror or an incremental backup would remove. Starts zeroed, except for `directory`. */
@@ -17,7 +17,8 @@ struct removals {
     bool is_whole_copy;    /* an old copy is to be deleted, with whatever only it has */
 
     /* Private. */
-    struct map paths, names; /* sets: paths in the store, and their last components */
+    struct scratch_array paths; /* in the store; each follows its size */
+    uint64_t count;
     bool has_hard_link;
 };
 
@@ -34,7 +35,8 @@ typedef enum path_state path_probe_fn(void *arg, const char *path);
 /* Returns true if the loss may have changed any file: it names none, or its cause is outdated. */
 bool loss_is_unnamed(const struct loss *loss);
 /* Returns true if the loss may be the cause of one of the removals. *ret_path is then the listed
- * path that may be, or NULL if the loss does not list all of its paths. */
+ * path that may be, or NULL if the loss does not list all of its paths. After an error of the
+ * scratch space, any listed path may be. */
 bool loss_may_explain(const struct loss *loss, const struct removals *removals,
                       path_probe_fn *probe, void *arg, const char **ret_path);
 

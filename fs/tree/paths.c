@@ -39,6 +39,12 @@ struct slice path_parent(const char *path)
     return slice_of(path, slash ? (size_t)(slash - path) : 0);
 }
 
+const char *path_last_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash ? slash + 1 : path;
+}
+
 bool path_is_within(const char *path, const char *top)
 {
     size_t size = strlen(top);

@@ -13,6 +13,8 @@ char *path_clean(const char *name);
 char *path_join(const char *directory, const char *name);
 /* Returns the parent directory of `path`, as a slice of it: "a" for "a/b", and "" for "a". */
 struct slice path_parent(const char *path);
+/* Returns the last component of `path`, as a part of it. */
+const char *path_last_name(const char *path);
 /* True if `path` is `top` or below it. Every path is within "". */
 bool path_is_within(const char *path, const char *top);
 /* Compares clean paths in the order of a walk by name: like strcmp(), except that a slash precedes

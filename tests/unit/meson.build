@@ -108,6 +108,7 @@ test('verdict', executable('test_verdict', 'test_verdict.c', include_directories
                            link_with: verdict_lib, dependencies: [cmocka, jansson]), suite: 'unit')
 test('estimate', executable('test_estimate', 'test_estimate.c', include_directories: include,
                             link_with: verdict_lib, dependencies: cmocka), suite: 'unit')
+subdir('backup')
 subdir('cli')
 subdir('copies')
 subdir('disks')

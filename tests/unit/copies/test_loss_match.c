@@ -1,11 +1,23 @@
 /* Which removals of a mirror or an incremental backup a loss may explain. */
 #include "client/loss_match.h"
+#include "client/spill.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 
 #include <cmocka.h>
+
+/* In place of that of spill.c. The removals fit its cache, so its file is never used. */
+struct scratch *spill_space(void)
+{
+    static struct scratch_file file;
+    static struct scratch space;
+    if (space.file == NULL)
+        scratch_init(&space, SCRATCH_BUFFER_SIZE);
+    space.file = &file;
+    return &space;
+}
 
 /* The store has these now. Directories end with a slash. */
 static const char *const present[] = {"/", "docs/", "docs/e/", "docs/e/kept", "other/", "other/f"};
@@ -92,10 +104,27 @@ static void an_outdated_loss_concerns_all_files_even_with_paths(void **state)
     removals_free(&removals);
 }
 
+static void unreadable_removals_count_as_explained(void **state)
+{
+    struct loss loss = {.count = 1, .cause = "unreadable"};
+    struct removals removals = {.directory = "docs"};
+    const char *path;
+    (void)state;
+    buf_append(&loss.paths, "other/f", sizeof "other/f");
+    removals_add(&removals, "f", false);
+    assert_false(loss_may_explain(&loss, &removals, probe, NULL, &path));
+    spill_space()->error = -EIO;
+    assert_true(loss_may_explain(&loss, &removals, probe, NULL, &path));
+    spill_space()->error = 0;
+    buf_free(&loss.paths);
+    removals_free(&removals);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_loss_explains_only_removals_that_it_may_have_caused),
+        cmocka_unit_test(unreadable_removals_count_as_explained),
         cmocka_unit_test(an_outdated_loss_concerns_all_files_even_with_paths)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

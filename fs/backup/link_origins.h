@@ -1,0 +1,27 @@
+/* Finds, for each hard link in an archive, the member that has the data: the last one before the
+ * link that has the target's name, or the origin of that one if it is a link too.
+ *
+ * Any file can be a target, so all names are sorted in the scratch space of the process. */
+#ifndef TOYSTORE_FS_BACKUP_LINK_ORIGINS_H
+#define TOYSTORE_FS_BACKUP_LINK_ORIGINS_H
+
+#include "backup/tar_reader.h"
+#include "base/scratch_map.h"
+#include "base/sorter.h"
+
+struct link_origins {
+    struct sorter names;        /* of the archive that is being read */
+    bool has_links;             /* likewise */
+    struct scratch_map origins; /* the numbers of an archive and a link -> that of the origin */
+};
+
+void link_origins_init(struct link_origins *links);
+void link_origins_free(struct link_origins *links);
+/* Call for each file and hard link of an archive, and then end the archive with its number. */
+void link_origins_note(struct link_origins *links, const struct member *member);
+void link_origins_end_archive(struct link_origins *links, uint64_t file);
+/* Replaces *number, that of a hard link, by the number of its origin. Returns false if the archive
+ * has none. */
+bool link_origins_find(struct link_origins *links, uint64_t file, uint64_t *number);
+
+#endif

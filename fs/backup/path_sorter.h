@@ -1,0 +1,39 @@
+/* Sorts clean paths, each with a value, in a fixed amount of memory (base/sorter.h). */
+#ifndef TOYSTORE_FS_BACKUP_PATH_SORTER_H
+#define TOYSTORE_FS_BACKUP_PATH_SORTER_H
+
+#include "base/sorter.h"
+
+enum path_order {
+    PATHS_PARENTS_FIRST, /* by path_compare() */
+    PATHS_PARENTS_LAST   /* by strcmp(), descending */
+};
+
+struct path_sorter {
+    /* The result of path_sorter_next(), until its next call. */
+    const char *path;
+    struct slice value;
+    uint64_t list_size; /* of all added paths, with a NUL after each */
+
+    /* Private. */
+    struct sorter sorter;
+    enum path_order order;
+    struct buf key, record;
+};
+
+void path_sorter_init(struct path_sorter *paths, struct scratch *scratch, enum path_order order);
+/* Leaves the sorter empty and usable. */
+void path_sorter_clear(struct path_sorter *paths);
+
+/* Of several calls for one path, the last counts. None may follow path_sorter_next(). */
+void path_sorter_put(struct path_sorter *paths, struct slice path, struct slice value);
+void path_sorter_remove(struct path_sorter *paths, struct slice path);
+static inline void path_sorter_add(struct path_sorter *paths, const char *path)
+{
+    path_sorter_put(paths, slice_str(path), slice_str(""));
+}
+
+/* Moves to the next path. Returns false at the end, and after an error of the scratch space. */
+bool path_sorter_next(struct path_sorter *paths);
+
+#endif

@@ -1,0 +1,29 @@
+/* What the index of incremental backups knows of a file.
+ *
+ * A file is unchanged if its whole stamp is equal; times are never compared for order, so wrong
+ * clocks do no harm. A stamp must be taken before the file is read: a stamp that is too old only
+ * makes the next backup copy the file again. */
+#ifndef TOYSTORE_FS_BACKUP_STAMP_H
+#define TOYSTORE_FS_BACKUP_STAMP_H
+
+#include "base/base.h"
+
+#include <sys/stat.h>
+
+/* A stamp of zeros matches no file and no kind of file. */
+struct stamp {
+    uint64_t inode, size, links;
+    int64_t ctime_ns, mtime_ns;
+    uint32_t mode;
+    uint32_t content_version; /* differs after a write, even if the writer's clock stood still */
+    bool is_kept;             /* the store lacks the path, but may have lost it; see kept_paths.h */
+    bool is_set_back;         /* the chain has a later version than this one; see kept_paths.h */
+};
+
+struct stamp stamp_of(const struct stat *attr, uint32_t content_version);
+bool stamp_equal(const struct stamp *a, const struct stamp *b);
+/* Returns true if both stamps are of directories, or neither is, so that restoring `now` does not
+ * require deleting `before` first. Returns false if the kind of `before` is unknown. */
+bool stamp_same_kind(const struct stamp *before, const struct stamp *now);
+
+#endif
