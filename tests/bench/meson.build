@@ -48,3 +48,5 @@ test('bench_trees', find_program('bash'), args: [files('trees'), '200', '1'], su
      env: {'BUILD': meson.project_build_root()})
 test('bench_removal', find_program('bash'), args: [files('removal'), '100', '200'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})
+test('bench_backup', find_program('bash'), args: [files('backup'), '--files', '1000', '--chain'], suite: 'system',
+     timeout: 300, env: {'BUILD': meson.project_build_root()})
