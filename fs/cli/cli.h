@@ -98,6 +98,11 @@ const char *top_usage_problem(const struct cli *cli); /* or NULL */
 /* losses.c: */
 int run_losses(struct cli *cli);
 const char *losses_usage_problem(const struct cli *cli); /* or NULL */
+/* mirror.c: */
+int run_mirror(struct cli *cli);
+int run_receive(struct cli *cli);
+const char *mirror_usage_problem(const struct cli *cli);  /* or NULL */
+const char *receive_usage_problem(const struct cli *cli); /* or NULL */
 /* quota.c: */
 int run_quota(struct cli *cli);
 /* class.c: */

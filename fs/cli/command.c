@@ -4,7 +4,6 @@
 
 #include "client/dial.h"
 #include "cli/snapshot_time.h"
-#include "mirror/run.h"
 #include "release.h"
 
 #include <getopt.h>

@@ -34,6 +34,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'cmd/losses.c',
   'cmd/lost_found.c',
   'cmd/members.c',
+  'cmd/mirror.c',
   'cmd/intervals.c',
   'cmd/quota.c',
   'cmd/repair.c',

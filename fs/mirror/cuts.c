@@ -15,9 +15,9 @@ static bool is_of_directory(const struct run *run, const char *text, struct mirr
 
 void cuts_fetch(const struct run *run, struct cuts *ret)
 {
-    struct stored_settings *stored = settings_fetch(&run->cli->client);
+    struct stored_settings *stored = settings_fetch(run->client);
     if (stored == NULL)
-        run_exit(run->cli->client.exit_status);
+        run_exit(run->client->exit_status);
     ret->count = 0;
     for (size_t i = 0; i < stored->settings.name_count; i++) {
         const struct snapshot_name *name = &stored->settings.names[i];
@@ -60,9 +60,9 @@ static uint32_t cut_of_part(const struct run *run, const char *text, uint32_t *r
 
 void cut_fetch_parts(const struct run *run, const struct cut *cut, struct received_cuts *ret)
 {
-    struct stored_settings *stored = settings_fetch(&run->cli->client);
+    struct stored_settings *stored = settings_fetch(run->client);
     if (stored == NULL)
-        run_exit(run->cli->client.exit_status);
+        run_exit(run->client->exit_status);
     ret->count = 0;
     for (size_t i = 0; i < stored->settings.name_count; i++) {
         const struct snapshot_name *name = &stored->settings.names[i];
@@ -164,7 +164,7 @@ static bool edit_names(struct store_client *client, struct stored_settings *stor
 static void change_settings(const struct run *run, settings_change_fn *change, void *arg)
 {
     receiver_lock_require(run->lock);
-    int status = settings_change(&run->cli->client, change, arg);
+    int status = settings_change(run->client, change, arg);
     if (status != EXIT_DONE)
         run_exit(status == EXIT_INDETERMINATE ? EXIT_NO_QUORUM : status);
 }
@@ -206,7 +206,7 @@ struct cut cut_take(const struct run *run, uint32_t id, enum cut_state state,
     if (has_parts) /* first, so that no cut lacks its parts */
         change_settings(run, name_parts, &(struct new_parts){&cut.name, parts});
     char time[SNAPSHOT_TEXT_SIZE];
-    int status = snapshot_take_named(&run->cli->client, text, &cut.time_us, time);
+    int status = snapshot_take_named(run->client, text, &cut.time_us, time);
     if (status == EXIT_NO && has_parts)
         cuts_release(run, state);
     if (status != EXIT_DONE)

@@ -144,7 +144,7 @@ static void serve(struct link *link)
         waiting_for("the other side of the mirror to answer");
     else
         waiting_end();
-    if (!remote_poll(link->run->cli->client.remote, ends,
+    if (!remote_poll(link->run->client->remote, ends,
                      delay_ms > 0 ? delay_ms : WAITING_TICK_MS / 2))
         run_stop_disconnected(link->run);
     if (ends[1].revents)
@@ -260,7 +260,7 @@ static int hang_up(struct link *link, unsigned patience_ms)
 
 void link_stop(struct link *link)
 {
-    const char *what = link->run->cli->argv[0];
+    const char *what = link->run->client->command;
     progress_end(&run_progress);
     int status = hang_up(link, link->state == LINK_SILENT ? 0 : CHILD_END_MS);
     const char *advice = link->greeted ? "the next run continues"
@@ -291,7 +291,7 @@ void link_stop(struct link *link)
 
 void link_stop_malformed(const struct link *link)
 {
-    run_stop(EXIT_NO, link->run->cli->argv[0], "%s has sent an invalid message", link->peer);
+    run_stop(EXIT_NO, link->run->client->command, "%s has sent an invalid message", link->peer);
 }
 
 static _Noreturn void stop_for_greeting(struct link *link, const char *expected)
@@ -301,7 +301,7 @@ static _Noreturn void stop_for_greeting(struct link *link, const char *expected)
     for (size_t i = 0; i < min_size(got.size, QUOTED_MAX) && (i == 0 || got.data[i] != '\n'); i++)
         quoted[i] = (char)(got.data[i] < 0x80 && isprint(got.data[i]) ? got.data[i] : '?');
     hang_up(link, 0);
-    run_stop(EXIT_NO, link->run->cli->argv[0], "%s has printed \"%s\" instead of \"%.*s\"; %s",
+    run_stop(EXIT_NO, link->run->client->command, "%s has printed \"%s\" instead of \"%.*s\"; %s",
              link->peer, quoted, (int)strlen(expected) - 1, expected,
              link->child ? "it must run toystore receive and print nothing else, such as a banner"
                          : "toystore receive must be started by toystore mirror");
@@ -314,7 +314,7 @@ static void greet(struct link *link, const char *own, const char *expected)
     size_t size = strlen(expected);
     fcntl(link->from, F_SETFL, fcntl(link->from, F_GETFL) | O_NONBLOCK);
     fcntl(link->to, F_SETFL, fcntl(link->to, F_GETFL) | O_NONBLOCK);
-    link->face = remote_face(link->run->cli->client.remote);
+    link->face = remote_face(link->run->client->remote);
     link->heard_ms = run_now_ms();
     link->silence_ms = isatty(STDERR_FILENO) ? SILENCE_MS : GREETING_MS;
     buf_append(&link->output, own, strlen(own));

@@ -1,16 +1,7 @@
 /* The option --overwrite; see overwrite_option.h. */
 #include "mirror/overwrite_option.h"
 
-#include "client/overlay/source.h"
-
 #include <inttypes.h>
-
-const char *overwrite_usage_problem(const struct cli *cli)
-{
-    if (cli->mirror.overwrite != NULL && overwrite_code_parse(cli->mirror.overwrite) == 0)
-        return "--overwrite takes the code of 8 digits that the refused run has printed";
-    return NULL;
-}
 
 void overwrite_refuse(const struct run *run, const char *cause, uint32_t code, const char *command)
 {

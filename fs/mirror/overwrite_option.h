@@ -8,7 +8,5 @@
 /* Stops the run, and says that `command` needs --overwrite `code`, because of `cause`. */
 _Noreturn void overwrite_refuse(const struct run *run, const char *cause, uint32_t code,
                                 const char *command);
-/* Returns the message for a malformed value of --overwrite, or NULL. */
-const char *overwrite_usage_problem(const struct cli *cli);
 
 #endif

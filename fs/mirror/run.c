@@ -17,33 +17,36 @@
 struct progress run_progress;
 
 static struct {
-    const struct cli *cli;
+    const struct store_client *client;
+    const struct send_options *options;
     const uint32_t *mirror;
 } recorded;
 
-void run_record_end_of(const struct cli *cli, const uint32_t *mirror)
+void run_record_end_of(const struct store_client *client, const struct send_options *options,
+                       const uint32_t *mirror)
 {
-    recorded.cli = cli;
+    recorded.client = client;
+    recorded.options = options;
     recorded.mirror = mirror;
 }
 
 /* A job is known by its machine and its state file, because a first run that fails keeps no id. */
 void run_record_end(int status)
 {
-    const struct cli *cli = recorded.cli;
+    const struct send_options *options = recorded.options;
     char host[65] = "", job[60], title[MIRROR_TITLE_SIZE];
-    if (cli == NULL)
+    if (options == NULL)
         return;
-    recorded.cli = NULL;
-    struct mirror_name name = mirror_name_of(cli->argv[1]);
+    recorded.options = NULL;
+    struct mirror_name name = mirror_name_of(options->directory);
     name.mirror = *recorded.mirror;
     mirror_name_title(&name, title);
-    char *path = text_path(cli->mirror.state);
+    char *path = text_path(options->state_file);
     gethostname(host, sizeof host - 1);
     snprintf(job, sizeof job, "mirror-%016llx-%016llx", (unsigned long long)hash64(slice_str(host)),
              (unsigned long long)hash64(slice_str(path)));
     free(path);
-    job_record_end(&cli->client, job, title, status);
+    job_record_end(recorded.client, job, title, status);
 }
 
 void run_exit(int status)
@@ -68,33 +71,32 @@ void run_stop(int status, const char *object, const char *format, ...)
 
 void run_stop_disconnected(const struct run *run)
 {
-    run_stop(EXIT_NO_QUORUM, run->cli->client.node, "%s", remote_error(run->cli->client.remote));
+    run_stop(EXIT_NO_QUORUM, run->client->node, "%s", remote_error(run->client->remote));
 }
 
-void run_begin(struct run *run, struct cli *cli)
+void run_begin(struct run *run, struct store_client *client, const char *directory)
 {
     *run =
-        (struct run){.cli = cli, .directory = cli->argv[1], .name = mirror_name_of(cli->argv[1])};
+        (struct run){.client = client, .directory = directory, .name = mirror_name_of(directory)};
     signal(SIGPIPE, SIG_IGN);
     /* A fallback node that has never seen a file would report it as deleted. */
-    remote_be_strict(cli->client.remote);
-    json_t *report = client_report(&cli->client, "status", "");
+    remote_be_strict(client->remote);
+    json_t *report = client_report(client, "status", "");
     if (report == NULL)
-        run_exit(cli->client.exit_status);
+        run_exit(client->exit_status);
     const char *cluster = json_string_value(json_object_get(report, "cluster"));
     if (!json_is_true(json_object_get(report, "ready")) || cluster == NULL)
-        run_stop(EXIT_NO_QUORUM, cli->argv[0], "this node is not in a cluster yet");
+        run_stop(EXIT_NO_QUORUM, client->command, "this node is not in a cluster yet");
     snprintf(run->cluster, sizeof run->cluster, "%s", cluster);
     json_decref(report);
-    struct stored_settings *stored = cluster_must_allow(&cli->client, PROTOCOL_SEALS, cli->argv[0])
-                                         ? settings_fetch(&cli->client)
-                                         : NULL;
+    struct stored_settings *stored =
+        cluster_must_allow(client, PROTOCOL_SEALS, client->command) ? settings_fetch(client) : NULL;
     if (stored == NULL)
-        run_exit(cli->client.exit_status);
+        run_exit(client->exit_status);
     bool has_history = stored->settings.minute_us != 0;
     free(stored);
     if (!has_history)
-        run_stop(EXIT_NO, cli->argv[0],
+        run_stop(EXIT_NO, client->command,
                  "a mirror needs snapshots, but history is off; run toystore config history on");
 }
 
@@ -116,7 +118,7 @@ uint64_t run_now_ms(void)
 
 void run_until(const struct run *run, const bool *done)
 {
-    if (!remote_run(run->cli->client.remote, done))
+    if (!remote_run(run->client->remote, done))
         run_stop_disconnected(run);
 }
 
@@ -127,7 +129,7 @@ static void sleep_on_timer(void *arg)
 
 void run_sleep(const struct run *run, unsigned ms)
 {
-    struct store_face face = remote_face(run->cli->client.remote);
+    struct store_face face = remote_face(run->client->remote);
     bool over = false;
     face.after(face.arg, ms, sleep_on_timer, &over);
     run_until(run, &over);

@@ -7,25 +7,28 @@
 #define TOYSTORE_FS_MIRROR_RUN_H
 
 #include "client/progress.h"
-#include "cli/cli.h"
+#include "mirror/mirror.h"
 #include "vfs/mirror_name.h"
 
 #include <stdio.h>
 
 struct run {
-    struct cli *cli;
+    struct store_client *client;
     const char *directory;   /* a normalized key */
     struct mirror_name name; /* of this side's snapshots; `mirror` is 0 until it is known */
     char cluster[65];
-    struct receiver_lock *lock; /* the receiver's; NULL on the sender */
+    /* The receiver's; NULL on the sender: */
+    const struct receive_options *options;
+    struct receiver_lock *lock;
 };
 
-/* Fills in `run` for the directory in cli->argv[1], and checks that the cluster can mirror. */
-void run_begin(struct run *run, struct cli *cli);
+/* Fills in `run` for a directory, and checks that the cluster can mirror. */
+void run_begin(struct run *run, struct store_client *client, const char *directory);
 
 /* From now on, the end of the process is recorded as that of a run of the sender whose mirror has
- * the id *mirror by then. With NULL, nothing is recorded. */
-void run_record_end_of(const struct cli *cli, const uint32_t *mirror);
+ * the id *mirror by then. With NULLs, nothing is recorded. */
+void run_record_end_of(const struct store_client *client, const struct send_options *options,
+                       const uint32_t *mirror);
 /* Records the end now, for a caller that does not end with run_exit(). */
 void run_record_end(int status);
 
@@ -44,12 +47,5 @@ uint64_t run_now_ms(void);    /* monotonic */
 /* Serves the connection to the node, and all timers, until *done. */
 void run_until(const struct run *run, const bool *done);
 void run_sleep(const struct run *run, unsigned ms);
-
-/* Run `toystore mirror` and `toystore receive`. Each returns the exit status. */
-int run_mirror(struct cli *cli);
-int run_receive(struct cli *cli);
-/* Returns the message for a wrong combination of their options, or NULL. */
-const char *mirror_usage_problem(const struct cli *cli);
-const char *receive_usage_problem(const struct cli *cli);
 
 #endif

@@ -10,14 +10,14 @@ void scanned_tree_open_snapshot(struct scanned_tree *scanned, const struct run *
                                 uint64_t time_us, enum scanned_tree_damage damage)
 {
     *scanned = (struct scanned_tree){.run = run, .damage = damage, .path = run->directory};
-    store_io_open_at(&scanned->io, run->cli->client.remote, time_us);
+    store_io_open_at(&scanned->io, run->client->remote, time_us);
     tree_init(&scanned->tree);
 }
 
 void scanned_tree_open_live(struct scanned_tree *scanned, const struct run *run,
                             enum vfs_quotas quotas)
 {
-    struct remote *remote = run->cli->client.remote;
+    struct remote *remote = run->client->remote;
     struct vfs_config config = {
         .face = remote_face(remote), .quotas = quotas, .durable = true, .strict = 1};
     *scanned = (struct scanned_tree){

@@ -5,6 +5,7 @@
  * this process ends. A failed read stops the process (mirror/run.h) before any line is printed. */
 #include "client/loss_guard.h"
 #include "client/snapshot_settings.h"
+#include "cli/cli.h"
 #include "cli/snapshot_time.h"
 #include "cli/cmd/diff_list.h"
 
@@ -41,9 +42,9 @@ static void side_on_failure(struct scanned_tree *scanned)
 static bool side_read(struct diff_side *side, const struct run *run, uint64_t time_us,
                       unsigned path_flags)
 {
-    struct stored_settings *stored = settings_fetch(&run->cli->client);
+    struct stored_settings *stored = settings_fetch(run->client);
     if (stored == NULL)
-        run_exit(run->cli->client.exit_status);
+        run_exit(run->client->exit_status);
     const struct snapshot *snapshot = history_find_time(&stored->settings, time_us);
     side->is_complete = snapshot != NULL && snapshot->complete;
     free(stored);
@@ -135,7 +136,7 @@ static void explain_missing(struct cli *cli, const struct diff_side *old,
 
 int run_diff(struct cli *cli)
 {
-    struct run run = {.cli = cli, .directory = cli->argc > 2 ? cli->argv[2] : ""};
+    struct run run = {.client = &cli->client, .directory = cli->argc > 2 ? cli->argv[2] : ""};
     struct diff_side old = {.title = cli->argv[1]};
     struct diff_side new = {.title = cli->to != NULL ? cli->to : "the present"};
     remote_be_strict(cli->client.remote); /* a fallback node would report files as absent */

@@ -31,11 +31,11 @@ static void require_demotion(const struct receiver *receiver, const struct hello
 {
     const struct run *run = &receiver->run;
     bool is_in_use = receiver->cut.name.epoch >= hello_epoch(hello, receiver->cut.name.mirror);
-    if (is_in_use && !run->cli->change.force)
+    if (is_in_use && !run->options->force)
         run_stop(EXIT_NO, run->directory,
                  "the mirror has failed over to this directory, which accepts nothing from its "
                  "former source; stop that job, and see FAILOVER in toystore-mirror(7)");
-    if (!run->cli->mirror.demote)
+    if (!run->options->demote)
         run_stop(EXIT_NO, run->directory,
                  "the directory was the source of this mirror until the failover; to make it the "
                  "receiver, run toystore receive with --demote");

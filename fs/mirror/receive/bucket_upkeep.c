@@ -20,7 +20,7 @@ static void clock_on_read(void *arg, int error, const char *why, const struct tr
 /* Returns the trusted time, or 0 if no bucket has ever had locks or rules. */
 static int64_t read_clock(const struct run *run)
 {
-    struct store_face face = remote_face(run->cli->client.remote);
+    struct store_face face = remote_face(run->client->remote);
     struct clock_reading reading = {0};
     trusted_clock_read(&face, clock_on_read, &reading);
     run_until(run, &reading.reply.done);
@@ -48,7 +48,7 @@ void buckets_promote(const struct run *run)
         struct bucket_settings settings;
         bucket_read_settings(&import.bucket, &settings);
         bucket_require(&import.bucket, NULL);
-        if (settings.lifecycle_paused && run->cli->lifecycle)
+        if (settings.lifecycle_paused && run->options->lifecycle)
             import_activate_rules(&import);
         else if (settings.lifecycle_paused)
             bucket_report(

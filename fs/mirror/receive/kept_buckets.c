@@ -85,8 +85,8 @@ static void announce(struct scanned_tree *found, uint32_t entry)
     bucket_report(&bucket, NULL, NULL,
                   "this S3 bucket is to be deleted, but has locked versions on the receiver; it "
                   "stays with them until their locks end");
-    change_log_begin(found->run->cli->client.remote, &logged);
-    change_log_end(found->run->cli->client.remote, &logged, EXIT_DONE);
+    change_log_begin(found->run->client->remote, &logged);
+    change_log_end(found->run->client->remote, &logged, EXIT_DONE);
     bucket_of_entry_close(&bucket);
 }
 

@@ -56,8 +56,7 @@ static bool collect_paths(const struct loss *loss, const char *top, struct buf *
 void suspects_fetch(const struct run *run, struct suspects *ret)
 {
     struct loss_list *record = base_alloc(sizeof *record);
-    enum toystore_status status =
-        loss_record_read(run->cli->client.remote, RECORD_DEADLINE_MS, record);
+    enum toystore_status status = loss_record_read(run->client->remote, RECORD_DEADLINE_MS, record);
     if (status == TOYSTORE_STOPPING)
         run_stop_disconnected(run);
     if (status != TOYSTORE_OK)
@@ -98,7 +97,7 @@ void suspects_add_everything(const struct run *run)
 
 static void report_loss(const struct run *run, const char *path)
 {
-    report_path(path, run->cli->mirror.promote
+    report_path(path, run->options->promote
                           ? "lost on the receiver, and missing from the promoted directory; "
                             "restore it from a backup, or from the former source before you "
                             "demote that"
@@ -234,7 +233,7 @@ void lost_remove_names(struct scanned_tree *base)
         struct reply found = {0}, removal = {0};
         char *path = path_join(run->directory, *name);
         vfs_inspect(live.io.vfs, (struct vfs_path){.text = path}, reply_store, &found);
-        if (scanned_tree_try(&live, &found) < 0 || !run->cli->mirror.promote)
+        if (scanned_tree_try(&live, &found) < 0 || !run->options->promote)
             report_loss(run, path);
         if (found.error < 0 && found.status == TOYSTORE_IO) {
             receiver_lock_require(run->lock);
@@ -269,7 +268,7 @@ void lost_guard_former_source(const struct scanned_tree *base, const struct susp
              *run->directory ? run->directory : "/");
     struct loss_list *list = base_alloc(sizeof *list);
     loss_list_add(list, &like, slice_of(NULL, 0));
-    enum toystore_status status = loss_record_add(run->cli->client.remote, 0, list);
+    enum toystore_status status = loss_record_add(run->client->remote, 0, list);
     loss_list_clear(list);
     free(list);
     if (status != TOYSTORE_OK)

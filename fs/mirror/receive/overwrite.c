@@ -121,8 +121,7 @@ struct source_record overwrite_check(const struct receiver *receiver, const stru
     bool is_repeated = is_of_mirror &&
                        source_digest(&known->source) == source_digest(&hello->source) &&
                        (cut == 0 || known->overwritten_cut == cut);
-    bool is_confirmed =
-        hello->overwrite == code || overwrite_code_parse(run->cli->mirror.overwrite) == code;
+    bool is_confirmed = hello->overwrite == code || run->options->overwrite == code;
     bool is_taken = cut != 0 && !hello_may_continue(hello, mirror);
     if (!is_repeated && !is_confirmed && (is_taken || has_files(receiver)))
         overwrite_refuse(run, cause, code, "toystore receive");

@@ -3,7 +3,6 @@
 #include "client/change_log.h"
 #include "client/snapshot_settings.h"
 #include "mirror/link.h"
-#include "mirror/overwrite_option.h"
 #include "mirror/receive/admit.h"
 #include "mirror/receive/lost.h"
 #include "mirror/receive/notes.h"
@@ -13,23 +12,6 @@
 #include "fs/core/store/keys.h"
 
 #include <stdlib.h>
-#include <unistd.h>
-
-const char *receive_usage_problem(const struct cli *cli)
-{
-    if (cli->mirror.promote && cli->mirror.demote)
-        return "--promote and --demote exclude each other";
-    if (cli->change.force && !cli->mirror.demote)
-        return "--force needs --demote";
-    if (cli->lifecycle && !cli->mirror.promote)
-        return "--lifecycle needs --promote; on a receiver, the rules would delete what the source "
-               "keeps";
-    if (!cli->mirror.promote && (isatty(STDIN_FILENO) || isatty(STDOUT_FILENO)))
-        return "toystore mirror must start this command, and not on a terminal (ssh -T)";
-    if (cli->mirror.promote && cli->mirror.overwrite)
-        return "--promote and --overwrite exclude each other";
-    return overwrite_usage_problem(cli);
-}
 
 /* ---- one cut ---- */
 
@@ -188,7 +170,7 @@ static void serve_sender(struct receiver *receiver)
     kept_buckets_load(&receiver->kept, run);
     admit_sender(receiver, &hello);
     bool takes_buckets =
-        hello.knows_buckets && cluster_allows(&run->cli->client, PROTOCOL_BUCKET_SETTINGS);
+        hello.knows_buckets && cluster_allows(run->client, PROTOCOL_BUCKET_SETTINGS);
     suspects_fetch(run, &suspects);
     if (suspects.scope != SUSPECT_NOTHING)
         lost_remove_names(receiver_base(receiver));
@@ -266,9 +248,9 @@ static void promote(struct receiver *receiver)
     run->name.epoch += run->name.epoch < MIRROR_EPOCH_MAX;
     struct logged_change logged = change_describe("mirror", "promoted %s with the cut of %s",
                                                   *run->directory ? run->directory : "/", time);
-    change_log_begin(run->cli->client.remote, &logged);
+    change_log_begin(run->client->remote, &logged);
     cut_confirm(run, &receiver->cut, CUT_SENT);
-    change_log_end(run->cli->client.remote, &logged, EXIT_DONE);
+    change_log_end(run->client->remote, &logged, EXIT_DONE);
     printf("%s is now the source, with the cut that was confirmed at %s UTC\n",
            *run->directory ? quote_name(run->directory) : "/", time);
     output_flush(); /* the search can take long, and the failover does not wait for it */
@@ -279,18 +261,18 @@ static void promote(struct receiver *receiver)
     buf_free(&suspects.paths);
 }
 
-int run_receive(struct cli *cli)
+void mirror_receive(struct store_client *client, const struct receive_options *options)
 {
     struct receiver receiver = {0};
-    run_begin(&receiver.run, cli);
-    if (cli->mirror.promote)
+    run_begin(&receiver.run, client, options->directory);
+    receiver.run.options = options;
+    if (options->promote)
         promote(&receiver);
     else
         serve_sender(&receiver);
-    if (cli->mirror.promote)
+    if (options->promote)
         buckets_promote(&receiver.run);
     scanned_tree_close(&receiver.base);
     map_free(&receiver.kept.files);
     receiver_lock_release(receiver.run.lock);
-    return EXIT_DONE;
 }

@@ -191,7 +191,7 @@ static void remove_surplus(struct bucket_receiver *receiver, struct key_import *
             saved_key_index(&in_base, &confirmed);
         }
         if (!map_get(&confirmed, slice_of(id->bytes, sizeof id->bytes)) &&
-            !receiver->run->cli->mirror.discard_changes) {
+            !receiver->run->options->discard_changes) {
             bucket_report(&receiver->import.bucket, key->own.key, id, "created on the receiver");
             run_stop(EXIT_NO, receiver->run->directory,
                      "the receiver has local changes; save what you need of them, and run toystore "
@@ -383,8 +383,8 @@ static size_t report_refusals(const struct run *run, const struct refusals *refu
         struct logged_change logged =
             change_describe("mirror", "refused %zu change%s to locked versions in %s", count,
                             count == 1 ? "" : "s", *run->directory ? run->directory : "/");
-        change_log_begin(run->cli->client.remote, &logged);
-        change_log_end(run->cli->client.remote, &logged, EXIT_DONE);
+        change_log_begin(run->client->remote, &logged);
+        change_log_end(run->client->remote, &logged, EXIT_DONE);
     }
     refusals_record_repeated(refusals, &record);
     if (count > 0 || refusals->current.count != refusals->reported.count)

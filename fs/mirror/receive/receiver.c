@@ -78,7 +78,7 @@ static _Noreturn void stop_for_changes(const struct receiver *receiver,
     comparison_print(comparison);
     run_stop(
         EXIT_NO, receiver->run.directory, "%s",
-        receiver->run.cli->mirror.discard_changes
+        receiver->run.options->discard_changes
             ? "the receiver's files were changed during the run; stop the writer, and try again"
             : "the receiver has local changes; save what you need of them, and run toystore "
               "receive with --discard-changes");
@@ -90,7 +90,7 @@ static bool has_changes_to_discard(const struct receiver *receiver,
 {
     if (comparison->change_count == 0)
         return false;
-    if (!receiver->run.cli->mirror.discard_changes)
+    if (!receiver->run.options->discard_changes)
         stop_for_changes(receiver, comparison);
     comparison_print(comparison);
     report_path(receiver->run.directory, "discarding these local changes");
@@ -303,9 +303,9 @@ static void demote(struct receiver *receiver)
     struct run *run = &receiver->run;
     struct logged_change logged = change_describe("mirror", "demoted %s from source to receiver",
                                                   *run->directory ? run->directory : "/");
-    change_log_begin(run->cli->client.remote, &logged);
+    change_log_begin(run->client->remote, &logged);
     cut_confirm(run, &receiver->cut, CUT_RECEIVED);
-    change_log_end(run->cli->client.remote, &logged, EXIT_DONE);
+    change_log_end(run->client->remote, &logged, EXIT_DONE);
 }
 
 void receiver_require_cut(struct receiver *receiver, bool exactly)
@@ -321,7 +321,7 @@ void receiver_require_cut(struct receiver *receiver, bool exactly)
         run_stop(EXIT_NO, receiver->run.directory,
                  "another directory has replaced the mirror, and it is not empty; move it away");
     if (live.scanned.tree.entries[TREE_TOP].node == NULL && receiver->cut.name.cut != 0 &&
-        !receiver->run.cli->mirror.discard_changes)
+        !receiver->run.options->discard_changes)
         run_stop(
             EXIT_NO, receiver->run.directory,
             "the directory was deleted or renamed on the receiver; to restore it, run toystore "

@@ -217,7 +217,7 @@ struct receiver_lock *receiver_lock_acquire(const struct run *run, enum receiver
     struct receiver_lock *lock = base_alloc(sizeof *lock);
     uint64_t since_ms = 0;
     unsigned renewals = 0;
-    *lock = (struct receiver_lock){.run = run, .face = remote_face(run->cli->client.remote)};
+    *lock = (struct receiver_lock){.run = run, .face = remote_face(run->client->remote)};
     snprintf(lock->key, sizeof lock->key, NAMES_RESERVED "/mirror/%s-%08" PRIx32, run->name.label,
              run->name.path);
     identify(lock);

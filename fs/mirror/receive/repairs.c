@@ -31,8 +31,7 @@ static uint32_t take_substitute(struct repairer *repairer, const char *below)
     const struct run *run = repairer->base->run;
     const struct tree *live = &repairer->comparison->found->tree;
     uint32_t found = tree_lookup(live, below);
-    if (!run->cli->mirror.promote || found == TREE_NONE ||
-        !S_ISREG(live->entries[found].attr.mode) ||
+    if (!run->options->promote || found == TREE_NONE || !S_ISREG(live->entries[found].attr.mode) ||
         plan_exists(comparison_object(repairer->comparison, (struct found_id){found})))
         return TREE_NONE;
     found = live->entries[found].primary;

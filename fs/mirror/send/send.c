@@ -13,16 +13,13 @@
 #include "mirror/send/send_kept.h"
 #include "mirror/send/state_file.h"
 #include "mirror/send/top_access.h"
-#include "client/size.h"
 #include "fs/core/store/keys.h"
 
 #include <stdlib.h>
-#include <unistd.h>
-
-enum { RATE_MIN = 1024 };
 
 struct sender {
     struct run run;
+    const struct send_options *options;
     struct state_file file;
     struct link *link;
     struct source source;    /* when the run began */
@@ -33,31 +30,6 @@ struct sender {
     bool has_lost_files;                        /* in the cut that is being sent */
     const char *shortfall;                      /* what a confirmed cut lacks, or NULL */
 };
-
-/* Sets *ret to the limit in bytes per second, or to 0. Returns the message for a wrong value. */
-static const char *read_rate(const struct cli *cli, uint64_t *ret)
-{
-    *ret = 0;
-    if (cli->mirror.bwlimit && (size_parse(cli->mirror.bwlimit, ret) || (*ret && *ret < RATE_MIN)))
-        return "--bwlimit takes bytes per second, such as 500K or 10M: at least 1K, or 0 for no "
-               "limit";
-    return NULL;
-}
-
-const char *mirror_usage_problem(const struct cli *cli)
-{
-    uint64_t rate;
-    if (cli->mirror.state == NULL || *cli->mirror.state == '\0')
-        return "--state FILE is required";
-    /* getopt_long() leaves "--" before the operands. Without it, the command's options are ours. */
-    if (strcmp(cli->argv[-1], "--") != 0)
-        return "put -- before COMMAND";
-    for (int i = 2; i < cli->argc; i++)
-        if (strstr(cli->argv[i], "--promote") != NULL)
-            return "--promote is for toystore receive without a sender; did you mean --demote?";
-    const char *problem = overwrite_usage_problem(cli);
-    return problem ? problem : read_rate(cli, &rate);
-}
 
 /* ---- the source directory ---- */
 
@@ -122,7 +94,7 @@ static void make_hello(const struct sender *sender, const struct cuts *cuts, str
                           .source = sender->source,
                           .knows_buckets = true,
                           .narrows_top = true,
-                          .overwrite = overwrite_code_parse(sender->run.cli->mirror.overwrite)};
+                          .overwrite = sender->options->overwrite};
     snprintf(ret->directory, sizeof ret->directory, "%s", sender->run.directory);
     for (size_t i = 0; i < cuts->count; i++) {
         const struct mirror_name *name = &cuts->items[i].name;
@@ -160,7 +132,7 @@ static void require_waiver(const struct sender *sender, uint32_t their_cut, bool
 {
     const struct run *run = &sender->run;
     uint32_t code = overwrite_code(&sender->source, their_cut);
-    if (!waived && overwrite_code_parse(run->cli->mirror.overwrite) != code)
+    if (!waived && sender->options->overwrite != code)
         overwrite_refuse(run, "the source has no cut in common with the mirror", code,
                          "toystore mirror, before the --");
     report_path(run->directory,
@@ -175,14 +147,12 @@ static struct cut connect_to_receiver(struct sender *sender)
     struct cuts cuts;
     struct hello hello;
     struct buf bytes = {0};
-    uint64_t rate;
-    read_rate(run->cli, &rate);
     cuts_fetch(run, &cuts);
     forget_foreign_first_run(sender, &cuts);
     run->name.mirror = sender->file.state.mirror;
     make_hello(sender, &cuts, &hello);
     require_same_directory(sender, &cuts);
-    sender->link = link_open_as_sender(run, run->cli->argv + 2, rate);
+    sender->link = link_open_as_sender(run, sender->options->command, sender->options->rate);
     link_send(sender->link, hello_encode(&hello, &bytes));
     buf_free(&bytes);
     struct message accept = link_receive(sender->link);
@@ -336,7 +306,7 @@ static void send_cut(struct sender *sender, struct cut cut)
 {
     struct scanned_tree new;
     struct lost_files lost;
-    lost_files_read(&sender->run.cli->client, &lost);
+    lost_files_read(sender->run.client, &lost);
     open_cut(&new, &sender->run, &cut, DAMAGE_RELEASES);
     new.lost = &lost;
     sender->has_lost_files = false;
@@ -347,7 +317,7 @@ static void send_cut(struct sender *sender, struct cut cut)
             "the directory was removed or replaced during the run; the mirror is left as it is");
     }
     scanned_tree_scan(&new, NULL);
-    int status = loss_guard_check(&sender->run.cli->client, "mirror");
+    int status = loss_guard_check(sender->run.client, "mirror");
     if (status == EXIT_NO) /* or the next run would send this cut, which may lack files */
         cuts_release(&sender->run, CUT_SENDING);
     if (status != EXIT_DONE)
@@ -380,15 +350,15 @@ static struct cut take_cut(const struct run *run)
     return cut;
 }
 
-int run_mirror(struct cli *cli)
+void mirror_send(struct store_client *client, const struct send_options *options)
 {
-    struct sender sender = {0};
+    struct sender sender = {.options = options};
     /* Directory times must include the changes that ended before this command began. */
     uint64_t settled_ms = run_now_ms() + directory_time_lag_ms;
-    run_record_end_of(cli, &sender.file.state.mirror);
-    state_file_open(&sender.file, cli->mirror.state, cli->argv[1]);
-    run_begin(&sender.run, cli);
-    int status = loss_guard_check(&cli->client, "mirror");
+    run_record_end_of(client, options, &sender.file.state.mirror);
+    state_file_open(&sender.file, options->state_file, options->directory);
+    run_begin(&sender.run, client, options->directory);
+    int status = loss_guard_check(client, "mirror");
     if (status != EXIT_DONE)
         run_exit(status);
     identify_source(&sender);
@@ -403,5 +373,4 @@ int run_mirror(struct cli *cli)
         run_stop(EXIT_NO, sender.run.directory, "all files are mirrored, but %s", sender.shortfall);
     run_record_end(EXIT_DONE);
     state_file_close(&sender.file);
-    return EXIT_DONE;
 }

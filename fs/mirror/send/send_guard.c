@@ -46,7 +46,7 @@ void send_guard_require(const struct tree *theirs, const struct tree *old,
     for (uint32_t i = 0; i < old->count; i++)
         removals.has_buckets |= tree_is_bucket(old, i);
     find_removals(theirs, old, &new->tree, &removals);
-    int status = loss_guard_check_removals(&new->run->cli->client, "mirror", &removals);
+    int status = loss_guard_check_removals(new->run->client, "mirror", &removals);
     removals_free(&removals);
     if (status == EXIT_DONE)
         return;

@@ -288,17 +288,17 @@ static void report_uncopied(struct keeper *keeper)
 }
 
 /* Finds out why the source's snapshot may differ from the receiver's cut. */
-static void read_history(struct keeper *keeper, struct cli *cli)
+static void read_history(struct keeper *keeper, struct store_client *client)
 {
     uint64_t last_loss;
-    int status = loss_guard_last_acknowledged(&cli->client, "mirror", &last_loss);
+    int status = loss_guard_last_acknowledged(client, "mirror", &last_loss);
     if (status == EXIT_DONE)
-        status = loss_guard_check_outdated(&cli->client, "mirror", 0, &keeper->is_outdated);
+        status = loss_guard_check_outdated(client, "mirror", 0, &keeper->is_outdated);
     if (status != EXIT_DONE)
         run_exit(status);
     if (last_loss == 0)
         return;
-    struct stored_settings *stored = settings_fetch(&cli->client);
+    struct stored_settings *stored = settings_fetch(client);
     if (stored == NULL)
         run_exit(EXIT_NO_QUORUM);
     keeper->may_lack_names = true;
@@ -311,7 +311,7 @@ uint32_t *send_kept_apply(const struct tree *theirs, struct scanned_tree *old, b
 {
     struct keeper keeper = {.theirs = theirs, .old = old, .new = new};
     if (has_base && theirs != &old->tree)
-        read_history(&keeper, new->run->cli);
+        read_history(&keeper, new->run->client);
     if (!keeper.may_lack_names && lost_files_are_none(new->lost))
         return NULL;
     keeper.earlier = diff_pair(&old->tree, &new->tree);

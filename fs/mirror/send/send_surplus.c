@@ -12,11 +12,11 @@ bool source_has_loss(const struct run *run)
     const struct removals everything = {.directory = "", .is_whole_copy = true};
     unsigned long long number = 0;
     bool is_acknowledged = false;
-    if (loss_guard_find(&run->cli->client, &everything, &number) != TOYSTORE_OK)
+    if (loss_guard_find(run->client, &everything, &number) != TOYSTORE_OK)
         run_stop(EXIT_NO_QUORUM, run->directory,
                  "cannot read the record of losses; see toystore status, and try again");
-    int status = loss_guard_check_acknowledged(&run->cli->client, "mirror", 0, &everything,
-                                               &is_acknowledged);
+    int status =
+        loss_guard_check_acknowledged(run->client, "mirror", 0, &everything, &is_acknowledged);
     if (status != EXIT_DONE)
         run_exit(status);
     return number != 0 || is_acknowledged;

@@ -55,7 +55,7 @@ void state_file_open(struct state_file *file, const char *name, const char *dire
     check_file(file);
     int error = flock(file->fd, LOCK_EX | LOCK_NB) != 0 ? errno : 0;
     if (error == EWOULDBLOCK) {
-        run_record_end_of(NULL, NULL); /* the mirror is not failing */
+        run_record_end_of(NULL, NULL, NULL); /* the mirror is not failing */
         run_stop(EXIT_NO, name,
                  "another run of toystore mirror is using this state file; wait until it ends");
     }
