@@ -2,7 +2,9 @@
 #include "buckets/refusals.h"
 
 #include "base/hash.h"
+#include "base/sorter.h"
 #include "client/client.h"
+#include "client/spill.h"
 
 #include <endian.h>
 #include <stdlib.h>
@@ -25,43 +27,84 @@ static uint64_t hash_of(const struct refusal *refusal)
     return htole64(hash64_seeded(slice_of(refusal->id.bytes, VERSION_ID_SIZE), hash));
 }
 
+static bool set_has(struct refusal_set *set, uint64_t hash)
+{
+    struct slice state;
+    return set->count > 0 && scratch_map_get(&set->states, BYTES_OF(hash), &state) && state.data[0];
+}
+
+static void set_change(struct refusal_set *set, uint64_t hash, bool is_member)
+{
+    if (set_has(set, hash) == is_member)
+        return;
+    set->states.scratch = spill_space();
+    scratch_map_put(&set->states, BYTES_OF(hash), BYTES_OF(is_member));
+    set->count = is_member ? set->count + 1 : set->count - 1;
+}
+
 void refusals_withdraw(struct refusals *refusals, struct refusal refusal)
 {
-    uint64_t hash = hash_of(&refusal);
-    free(map_remove(&refusals->current, slice_of(&hash, sizeof hash)));
+    set_change(&refusals->current, hash_of(&refusal), false);
 }
 
 void refusals_add(struct refusals *refusals, struct refusal refusal)
 {
-    uint64_t hash = hash_of(&refusal);
-    free(map_remove(&refusals->current, slice_of(&hash, sizeof hash)));
-    map_put(&refusals->current, slice_of(&hash, sizeof hash),
-            bucket_message(refusal.bucket, refusal.key, refusal.key ? &refusal.id : NULL,
-                           texts[refusal.kind]));
+    uint64_t hash = hash_of(&refusal), known_count = refusals->current.states.count;
+    set_change(&refusals->current, hash, true);
+    if (refusals->current.states.count == known_count)
+        return;
+    char *message = bucket_message(refusal.bucket, refusal.key, refusal.key ? &refusal.id : NULL,
+                                   texts[refusal.kind]);
+    refusals->log.scratch = spill_space();
+    scratch_buf_append(&refusals->log, BYTES_OF(hash));
+    scratch_buf_add_text(&refusals->log, slice_str(message));
+    free(message);
 }
 
 void refusals_recall(struct refusals *refusals, struct slice record)
 {
-    for (size_t at = 0; at + sizeof(uint64_t) <= record.size; at += sizeof(uint64_t))
-        map_put(&refusals->reported, slice_of(record.data + at, sizeof(uint64_t)), refusals);
+    for (uint64_t hash; record.size >= sizeof hash;) {
+        record = sorter_value_take(record, &hash, sizeof hash);
+        set_change(&refusals->reported, hash, true);
+    }
 }
 
-bool refusals_have_reported(const struct refusals *refusals, struct refusal refusal)
+bool refusals_have_reported(struct refusals *refusals, struct refusal refusal)
 {
-    uint64_t hash = hash_of(&refusal);
-    return map_get(&refusals->reported, slice_of(&hash, sizeof hash)) != NULL;
+    return set_has(&refusals->reported, hash_of(&refusal));
 }
 
-size_t refusals_report(const struct refusals *refusals, struct buf *record)
+struct log_reader {
+    uint64_t at, hash;
+    const char *message;
+    struct buf room;
+};
+
+/* Reads the next current refusal. After the last one, frees the reader and returns false. */
+static bool next_current(struct refusals *refusals, struct log_reader *reader)
+{
+    while (reader->at < scratch_buf_size(&refusals->log) && refusals->log.scratch->error == 0) {
+        scratch_read(refusals->log.scratch, &refusals->log.array, reader->at, &reader->hash,
+                     sizeof reader->hash);
+        reader->at += sizeof reader->hash;
+        reader->message = scratch_buf_next_text(&refusals->log, &reader->at, &reader->room);
+        if (set_has(&refusals->current, reader->hash))
+            return true;
+    }
+    buf_free(&reader->room);
+    return false;
+}
+
+size_t refusals_report(struct refusals *refusals, struct buf *record)
 {
     size_t count = 0;
-    MAP_EACH(entry, &refusals->current)
-    {
-        if (map_get(&refusals->reported, map_key(entry)) != NULL)
+    for (struct log_reader reader = {0}; next_current(refusals, &reader);) {
+        if (set_has(&refusals->reported, reader.hash))
             continue;
         if (count++ < NAMED_MAX)
-            client_say("%s", (const char *)entry->value);
-        buf_append(record, entry->key, entry->key_size);
+            client_say("%s", reader.message);
+        if (record != NULL)
+            buf_append(record, &reader.hash, sizeof reader.hash);
     }
     if (count > 0)
         client_say("object locks have refused %zu change%s, which later runs will not report again",
@@ -69,17 +112,16 @@ size_t refusals_report(const struct refusals *refusals, struct buf *record)
     return count;
 }
 
-void refusals_record_repeated(const struct refusals *refusals, struct buf *record)
+void refusals_record_current(struct refusals *refusals, struct scratch_buf *record)
 {
-    MAP_EACH(entry, &refusals->current)
-    {
-        if (map_get(&refusals->reported, map_key(entry)) != NULL)
-            buf_append(record, entry->key, entry->key_size);
-    }
+    for (struct log_reader reader = {0}; next_current(refusals, &reader);)
+        scratch_buf_append(record, BYTES_OF(reader.hash));
 }
 
 void refusals_free(struct refusals *refusals)
 {
-    map_free_with_values(&refusals->current);
-    map_free(&refusals->reported);
+    scratch_map_free(&refusals->current.states);
+    scratch_map_free(&refusals->reported.states);
+    scratch_buf_free(&refusals->log);
+    *refusals = (struct refusals){0};
 }

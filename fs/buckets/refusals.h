@@ -6,8 +6,9 @@
 #ifndef TOYSTORE_FS_BUCKETS_REFUSALS_H
 #define TOYSTORE_FS_BUCKETS_REFUSALS_H
 
-#include "base/map.h"
+#include "base/scratch_map.h"
 #include "buckets/bucket.h"
+#include "tree/scratch_buf.h"
 
 /* The hashes depend on these numbers. */
 enum refusal_kind {
@@ -25,10 +26,15 @@ struct refusal {
     struct version_id id;
 };
 
-/* Starts zeroed. */
+struct refusal_set {
+    size_t count;
+    struct scratch_map states; /* hash -> a bool: it is a member now */
+};
+
+/* Starts zeroed, and uses spill_space(). The caller checks that space before it trusts a report. */
 struct refusals {
-    struct map current;  /* hash -> its message */
-    struct map reported; /* a set of hashes */
+    struct refusal_set current, reported;
+    struct scratch_buf log; /* the hash and the message of each that has ever been current */
 };
 
 void refusals_add(struct refusals *refusals, struct refusal refusal);
@@ -37,12 +43,12 @@ void refusals_withdraw(struct refusals *refusals, struct refusal refusal);
 
 /* Adds those of a record to the reported refusals. */
 void refusals_recall(struct refusals *refusals, struct slice record);
-bool refusals_have_reported(const struct refusals *refusals, struct refusal refusal);
+bool refusals_have_reported(struct refusals *refusals, struct refusal refusal);
 /* Prints the first 20 current refusals that have not been reported, and appends the record of all
- * of them to `record`. Returns their number. */
-size_t refusals_report(const struct refusals *refusals, struct buf *record);
-/* Appends the record of the current refusals that have been reported before. */
-void refusals_record_repeated(const struct refusals *refusals, struct buf *record);
+ * of them to `record`, unless that is NULL. Returns their number. */
+size_t refusals_report(struct refusals *refusals, struct buf *record);
+/* Appends the record of all current refusals. */
+void refusals_record_current(struct refusals *refusals, struct scratch_buf *record);
 void refusals_free(struct refusals *refusals);
 
 #endif

@@ -2,6 +2,7 @@
 # The only source that names protocol versions. Tests compile it again for an older command line.
 cli_hello_source = files('remote_methods.c')
 barrier_source = files('access/barrier.c')
+node_cache_source = files('scan/node_cache.c')
 receiver_note_decoder_sources = files('overlay/journal.c', 'overlay/source.c')
 local_sync_source = files('local_sync.c')
 size_source = files('size.c') # linked with the parsers of the command line
@@ -43,6 +44,12 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'remote.c',
   'remote_clock.c',
   'results.c',
+  'run_end.c',
+  'scan/findings.c',
+  'scan/inspector.c',
+  'scan/ranges.c',
+  'scan/scanned_tree.c',
+  'scan/scanned_tree_scan.c',
   'setting.c',
   'snapshot_settings.c',
   'snapshots.c',
@@ -57,4 +64,4 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'version_walk.c',
   'waiting.c',
   'walk.c',
-)
+) + node_cache_source

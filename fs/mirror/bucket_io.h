@@ -2,13 +2,9 @@
 #ifndef TOYSTORE_FS_MIRROR_BUCKET_IO_H
 #define TOYSTORE_FS_MIRROR_BUCKET_IO_H
 
+#include "base/sorter.h"
 #include "buckets/bucket.h"
-#include "mirror/scanned_tree.h"
-
-static inline bool tree_is_bucket(const struct tree *tree, uint32_t entry)
-{
-    return tree->entries[entry].node != NULL && bucket_is_marked(tree->entries[entry].node);
-}
+#include "mirror/trees.h"
 
 /* Opens a directory of a scanned tree as a bucket. */
 struct bucket bucket_of_entry(struct scanned_tree *scanned, uint32_t entry);
@@ -24,7 +20,24 @@ bool bucket_loss_is_acknowledged(const struct bucket *bucket);
  * which bucket_loss_is_acknowledged(). */
 void bucket_each_key(struct bucket *bucket, void (*visit)(void *arg, const struct saved_key *saved),
                      void *arg);
-/* Adds the digest of a key to the map `digests` (format/buckets.h). */
-void bucket_note_digest(void *digests, const struct saved_key *saved);
+
+/* The keys of one bucket, each with its digest (format/buckets.h). */
+struct key_digests {
+    struct sorter unsealed;
+    struct scratch_buf keys; /* a list of strings, in ascending order */
+    struct scratch_rows digests;
+};
+
+void key_digests_init(struct key_digests *digests);
+/* Adds a key, or replaces it. */
+void key_digests_add(struct key_digests *digests, const struct saved_key *saved);
+/* Ends the adding, and fills `keys` and `digests`. */
+void key_digests_seal(struct key_digests *digests);
+/* Returns the digests of the slots, as HOLDINGS has them. The caller frees them. */
+uint64_t *key_digests_sum(const struct key_digests *digests, size_t slot_count);
+void key_digests_free(struct key_digests *digests);
+
+/* Returns true if the slot of `key` has its bit set in `slots`, as SLOTS has them. */
+bool bucket_slot_is_set(const uint8_t *slots, size_t slot_count, const char *key);
 
 #endif

@@ -1,6 +1,7 @@
 /* The connection to the other side; see link.h. */
 #include "mirror/link.h"
 
+#include "client/spill.h"
 #include "client/waiting.h"
 #include "mirror/send/child.h"
 #include "rules/key.h"
@@ -41,7 +42,8 @@ struct link {
     struct buf input, output;
     size_t taken, sent; /* of these two */
     struct stream_decoder decoder;
-    uint64_t position; /* of the next frame to send */
+    struct scratch_buf long_bytes; /* see link_take_bytes() */
+    uint64_t position;             /* of the next frame to send */
 
     uint64_t rate;
     double sendable_ms; /* when the bytes sent so far are within the rate */
@@ -146,7 +148,7 @@ static void serve(struct link *link)
         waiting_end();
     if (!remote_poll(link->run->client->remote, ends,
                      delay_ms > 0 ? delay_ms : WAITING_TICK_MS / 2))
-        run_stop_disconnected(link->run);
+        run_stop_disconnected(link->run->client);
     if (ends[1].revents)
         write_some(link);
     if (ends[0].revents) {
@@ -196,6 +198,20 @@ static void flush_down_to(struct link *link, size_t most)
         serve(link);
 }
 
+static void send_frame(struct link *link, const struct message *frame, bool more)
+{
+    stream_encode(&link->output, &link->position, frame, more);
+    if (queued(link) >= STREAM_FRAME_BYTES_MAX / 8 || frame->type < MESSAGE_DATA ||
+        frame->type > MESSAGE_FILE_END)
+        write_some(link);
+    flush_down_to(link, link->rate ? min_u64(link->rate, QUEUED_MAX) : QUEUED_MAX);
+    if (link->state == LINK_OPEN && !link->broken_pipe)
+        return;
+    if (link->child)
+        link_stop(link);
+    link->output.size = link->sent = 0; /* the receiver stops when it next waits for a message */
+}
+
 void link_send(struct link *link, struct message message)
 {
     struct slice rest = message.bytes;
@@ -203,22 +219,38 @@ void link_send(struct link *link, struct message message)
         message.bytes = slice_of(rest.data, min_size(rest.size, STREAM_FRAME_BYTES_MAX));
         rest.size -= message.bytes.size;
         rest.data = rest.size > 0 ? rest.data + message.bytes.size : NULL;
-        stream_encode(&link->output, &link->position, &message, rest.size > 0);
-        if (queued(link) >= STREAM_FRAME_BYTES_MAX / 8 || message.type < MESSAGE_DATA ||
-            message.type > MESSAGE_FILE_END)
-            write_some(link);
-        flush_down_to(link, link->rate ? min_u64(link->rate, QUEUED_MAX) : QUEUED_MAX);
-        if (link->child && (link->state != LINK_OPEN || link->broken_pipe))
-            link_stop(link);
+        send_frame(link, &message, rest.size > 0);
     } while (rest.size > 0);
+}
+
+void link_send_long(struct link *link, enum message_type type, struct scratch_buf *bytes)
+{
+    struct buf room = {0};
+    uint64_t at = 0;
+    assert(message_is_long(type));
+    do {
+        struct message frame = {
+            .type = type, .bytes = scratch_buf_read(bytes, at, STREAM_FRAME_BYTES_MAX, &room)};
+        at += frame.bytes.size;
+        send_frame(link, &frame, at < scratch_buf_size(bytes));
+    } while (at < scratch_buf_size(bytes));
+    buf_free(&room);
+    scratch_buf_free(bytes);
 }
 
 bool link_try_receive(struct link *link, struct message *ret)
 {
+    scratch_buf_free(&link->long_bytes);
     while (caught_signal == 0) {
         struct slice input = unread(link);
         enum stream_verdict verdict = stream_decode(&link->decoder, &input, ret);
         link->taken = link->input.size - input.size;
+        if (verdict == STREAM_PART || (verdict == STREAM_MESSAGE && message_is_long(ret->type))) {
+            scratch_buf_append(&link->long_bytes, ret->bytes);
+            ret->bytes = slice_str("");
+        }
+        if (verdict == STREAM_PART)
+            continue;
         if (verdict == STREAM_MESSAGE)
             return true;
         if (verdict == STREAM_DAMAGED)
@@ -244,6 +276,13 @@ struct message link_expect(struct link *link, enum message_type type)
     if (message.type != type)
         link_stop_malformed(link);
     return message;
+}
+
+struct scratch_buf link_take_bytes(struct link *link)
+{
+    struct scratch_buf bytes = link->long_bytes;
+    link->long_bytes = (struct scratch_buf){.scratch = bytes.scratch};
+    return bytes;
 }
 
 /* ---- failures ---- */
@@ -315,6 +354,7 @@ static void greet(struct link *link, const char *own, const char *expected)
     fcntl(link->from, F_SETFL, fcntl(link->from, F_GETFL) | O_NONBLOCK);
     fcntl(link->to, F_SETFL, fcntl(link->to, F_GETFL) | O_NONBLOCK);
     link->face = remote_face(link->run->client->remote);
+    link->long_bytes.scratch = spill_space();
     link->heard_ms = run_now_ms();
     link->silence_ms = isatty(STDERR_FILENO) ? SILENCE_MS : GREETING_MS;
     buf_append(&link->output, own, strlen(own));
@@ -362,5 +402,6 @@ void link_close(struct link *link)
     buf_free(&link->input);
     buf_free(&link->output);
     buf_free(&link->decoder.bytes);
+    scratch_buf_free(&link->long_bytes);
     free(link);
 }

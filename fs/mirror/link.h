@@ -7,6 +7,7 @@
 
 #include "mirror/format/stream.h"
 #include "mirror/run.h"
+#include "tree/scratch_buf.h"
 
 struct link;
 
@@ -19,6 +20,8 @@ void link_close(struct link *link);
 
 /* Queues a message, and waits while much is queued. */
 void link_send(struct link *link, struct message message);
+/* Likewise for a long message (stream.h), whose bytes it frees. */
+void link_send_long(struct link *link, enum message_type type, struct scratch_buf *bytes);
 /* Sends what is queued, and waits for the next message, which is valid until the next call. Returns
  * false if the link is broken; the caller then calls link_stop(). */
 bool link_try_receive(struct link *link, struct message *ret);
@@ -26,6 +29,9 @@ bool link_try_receive(struct link *link, struct message *ret);
 struct message link_receive(struct link *link);
 /* Like link_receive(), for a message of one type. */
 struct message link_expect(struct link *link, enum message_type type);
+/* Returns the bytes of the long message that was received last, which itself has none. The caller
+ * frees them. */
+struct scratch_buf link_take_bytes(struct link *link);
 
 /* While this is on, SIGHUP, SIGINT and SIGTERM break the link instead of ending the process, so
  * that the receiver can keep or free the data that it has stored. A second signal ends the process.

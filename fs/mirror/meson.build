@@ -2,11 +2,11 @@
 mirror_buckets_source = files('format/buckets.c')
 mirror_decoder_sources = files(
   'format/needs.c',
+  'format/plan.c',
   'format/plan_decode.c',
   'format/plan_encode.c',
   'format/state.c',
   'format/stream.c',
-  'format/tree.c',
 )
 mirror_sources = mirror_decoder_sources + mirror_buckets_source + files(
   'bucket_io.c',
@@ -14,10 +14,8 @@ mirror_sources = mirror_decoder_sources + mirror_buckets_source + files(
   'describe.c',
   'link.c',
   'overwrite_option.c',
-  'ranges.c',
   'run.c',
-  'scanned_tree.c',
-  'scanned_tree_scan.c',
+  'trees.c',
   'window.c',
   'receive/admit.c',
   'receive/apply.c',

@@ -2,19 +2,15 @@
 #include "mirror/run.h"
 
 #include "base/hash.h"
-#include "base/output.h"
 #include "base/text.h"
 #include "client/job_record.h"
 #include "client/snapshot_settings.h"
 
 #include <signal.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
-
-struct progress run_progress;
 
 static struct {
     const struct store_client *client;
@@ -28,6 +24,7 @@ void run_record_end_of(const struct store_client *client, const struct send_opti
     recorded.client = client;
     recorded.options = options;
     recorded.mirror = mirror;
+    run_at_exit(run_record_end);
 }
 
 /* A job is known by its machine and its state file, because a first run that fails keeps no id. */
@@ -49,36 +46,12 @@ void run_record_end(int status)
     job_record_end(recorded.client, job, title, status);
 }
 
-void run_exit(int status)
-{
-    run_record_end(status);
-    _exit(output_end("toystore", status)); /* requests in progress still own memory */
-}
-
-void run_stop(int status, const char *object, const char *format, ...)
-{
-    char *message;
-    va_list args;
-    va_start(args, format);
-    if (vasprintf(&message, format, args) < 0)
-        abort();
-    va_end(args);
-    progress_end(&run_progress);
-    client_complain(*object ? object : "/", message);
-    free(message);
-    run_exit(status);
-}
-
-void run_stop_disconnected(const struct run *run)
-{
-    run_stop(EXIT_NO_QUORUM, run->client->node, "%s", remote_error(run->client->remote));
-}
-
 void run_begin(struct run *run, struct store_client *client, const char *directory)
 {
     *run =
         (struct run){.client = client, .directory = directory, .name = mirror_name_of(directory)};
     signal(SIGPIPE, SIG_IGN);
+    run_watch_spill(client);
     /* A fallback node that has never seen a file would report it as deleted. */
     remote_be_strict(client->remote);
     json_t *report = client_report(client, "status", "");
@@ -119,7 +92,7 @@ uint64_t run_now_ms(void)
 void run_until(const struct run *run, const bool *done)
 {
     if (!remote_run(run->client->remote, done))
-        run_stop_disconnected(run);
+        run_stop_disconnected(run->client);
 }
 
 static void sleep_on_timer(void *arg)

@@ -1,12 +1,13 @@
 /* What all parts of a run of `toystore mirror` or `toystore receive` share.
  *
  * Either side may be killed at any point, and the next run continues. An error therefore takes the
- * same path as a kill: run_stop() prints the cause and ends the process. The functions of this
- * directory that do I/O return only if they have succeeded, unless they say otherwise. */
+ * same path as a kill: run_stop() (client/run_end.h) prints the cause and ends the process. The
+ * functions of this directory that do I/O return only if they have succeeded, unless they say
+ * otherwise. */
 #ifndef TOYSTORE_FS_MIRROR_RUN_H
 #define TOYSTORE_FS_MIRROR_RUN_H
 
-#include "client/progress.h"
+#include "client/run_end.h"
 #include "mirror/mirror.h"
 #include "vfs/mirror_name.h"
 
@@ -31,16 +32,6 @@ void run_record_end_of(const struct store_client *client, const struct send_opti
                        const uint32_t *mirror);
 /* Records the end now, for a caller that does not end with run_exit(). */
 void run_record_end(int status);
-
-/* Prints "toystore: OBJECT: MESSAGE" and ends the process with `status`. */
-_Noreturn void run_stop(int status, const char *object, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-/* Ends the process after a failure that has been printed. */
-_Noreturn void run_exit(int status);
-_Noreturn void run_stop_disconnected(const struct run *run);
-
-/* The progress bar of this process. run_stop() ends its line. */
-extern struct progress run_progress;
 
 uint32_t run_random_id(void); /* never 0 */
 uint64_t run_now_ms(void);    /* monotonic */

@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_MIRROR_WINDOW_H
 #define TOYSTORE_FS_MIRROR_WINDOW_H
 
-#include "mirror/scanned_tree.h"
+#include "mirror/trees.h"
 
 enum { WINDOW_SIZE = 32 };
 
@@ -18,25 +18,12 @@ struct window {
     size_t started, finished;
 };
 
-/* Returns the reply for one more call, which the caller starts at once. If the call fails, the run
- * stops with a message that names `entry` of `tree`. */
+/* Returns the reply for one more call, which the caller starts at once: it resolves its paths
+ * first, because that may block. If the call fails, the run stops with a message that names `entry`
+ * of `tree`. */
 struct reply *window_add(struct window *window, const struct tree *tree, uint32_t entry);
 void window_drain(struct window *window);
 /* Waits for the calls in progress, and ignores their results. The replies stay valid. */
 void window_abandon(struct window *window);
-
-/* Inspects and opens the entries of a list in order. Starts zeroed, except for the first two. */
-struct inspector {
-    struct scanned_tree *scanned;
-    const struct entry_list *entries;
-    struct reply replies[WINDOW_SIZE];
-    size_t started, taken;
-};
-
-/* Returns the result of vfs_inspect_open() for the next entry. The reply and its file are valid
- * until the next call. It can have an error only in a scanned tree with DAMAGE_HIDES. */
-struct reply *inspector_next(struct inspector *inspector);
-/* Frees the last reply. All entries must have been taken. */
-void inspector_end(struct inspector *inspector);
 
 #endif

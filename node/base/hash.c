@@ -31,6 +31,16 @@ uint64_t hash64_of_two(struct slice first, struct slice second, uint64_t seed)
     return XXH3_64bits_digest(&state);
 }
 
+uint64_t hash64_of_pieces(struct slice (*next)(void *arg), void *arg, uint64_t seed)
+{
+    XXH3_state_t state;
+    XXH3_INITSTATE(&state);
+    XXH3_64bits_reset_withSeed(&state, seed);
+    for (struct slice piece; (piece = next(arg)).size > 0;)
+        XXH3_64bits_update(&state, piece.data, piece.size);
+    return XXH3_64bits_digest(&state);
+}
+
 struct hash128 hash128(struct slice bytes)
 {
     XXH128_hash_t h = XXH3_128bits(bytes.data, bytes.size);

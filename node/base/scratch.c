@@ -113,6 +113,8 @@ static struct page *page_get(struct scratch *scratch, const struct scratch_array
         if (scratch->error == 0 && index * payload_size(scratch) < array->size)
             page_load(scratch, page);
         map_put(&scratch->pages, slice_of(&number, sizeof number), page);
+        if (scratch->after_miss != NULL)
+            scratch->after_miss();
     }
     list_remove(&page->link);
     list_push_back(&scratch->by_age, &page->link);

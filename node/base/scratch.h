@@ -30,6 +30,9 @@ struct scratch {
     struct list by_age;      /* the same pages, the least recently used first */
     struct buf free_extents; /* uint32_t */
     uint32_t extent_count;
+    /* Optional. Runs after each access that has missed the cache, and so sees `error` before any
+     * reader gets zeros. It may end the process, and must not use the space. */
+    void (*after_miss)(void);
 };
 
 /* A zeroed array is empty. */

@@ -16,6 +16,8 @@ executable('toystored_tiny_packs', '../../node/io/disks/packs_write.c', c_args: 
 shared_module('count_rows', 'count_rows.c', dependencies: rocksdb.partial_dependency(compile_args: true))
 test('bench_scale', find_program('bash'), args: [files('scale'), '--quick'], suite: 'system', timeout: 600,
      env: {'BUILD': meson.project_build_root()})
+test('bench_mirror', find_program('bash'), args: [files('mirror'), '1000'], suite: 'system', timeout: 600,
+     env: {'BUILD': meson.project_build_root()})
 test('bench_past', find_program('bash'), args: [files('past'), '1'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})
 # Every row of the table, in small: that all works, not how fast.

@@ -59,7 +59,8 @@ subdir('trees')
 
 # The number of inputs that take about a second in the normal build.
 usual_runs = 1000000
-fewer_runs = {'core': 2000, 'summary': 3000, 'progress': 5000, 'verdict': 20000, 'options': 50000}
+fewer_runs = {'core': 2000, 'summary': 3000, 'progress': 5000, 'verdict': 20000, 'options': 50000,
+              'mirror_plan': 100000, 'mirror_state': 200000}
 foreach name : ['admin_list', 'backup_label', 'cursor', 'file_pages', 'frames', 'handover', 'leftovers', 'loss_list', 's3_cors', 's3_form',
                 's3_form_policy', 's3_lifecycle', 's3_payload', 's3_policy', 's3_request', 's3_tags', 's3_versions',
                 's3_xml', 'secret', 'trash_list']

@@ -2,14 +2,21 @@
  *
  * The present is read from an unnamed snapshot, because a walk over changing files would take a
  * renamed one for removed. The connection holds both snapshots, so the node releases them however
- * this process ends. A failed read stops the process (mirror/run.h) before any line is printed. */
+ * this process ends. A failed read stops the process (client/run_end.h) before any line is printed.
+ */
 #include "client/loss_guard.h"
 #include "client/snapshot_settings.h"
 #include "cli/cli.h"
 #include "cli/snapshot_time.h"
 #include "cli/cmd/diff_list.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+
+static const char *directory_of(const struct cli *cli)
+{
+    return cli->argc > 2 ? cli->argv[2] : "";
+}
 
 /* Selects and holds the snapshot that `word` names, or a new one if it is NULL. Returns its time,
  * or 0 after printing the cause and setting cli->client.exit_status. */
@@ -30,26 +37,29 @@ static uint64_t hold_snapshot(struct cli *cli, const char *word)
     return time_us;
 }
 
-static void side_on_failure(struct scanned_tree *scanned)
+static void side_on_failure(struct scanned_tree *scanned, const char *path,
+                            const struct reply *reply)
 {
-    const struct diff_side *side =
-        (const struct diff_side *)((char *)scanned - offsetof(struct diff_side, files));
+    const struct diff_side *side = container_of(scanned, struct diff_side, files);
+    (void)path;
+    (void)reply;
     client_complain(side->title,
                     "cannot be compared, because a part is unreadable; see toystore check");
 }
 
 /* Returns false if a symbolic link in the path cannot be followed. */
-static bool side_read(struct diff_side *side, const struct run *run, uint64_t time_us,
+static bool side_read(struct diff_side *side, struct cli *cli, uint64_t time_us,
                       unsigned path_flags)
 {
-    struct stored_settings *stored = settings_fetch(run->client);
+    struct stored_settings *stored = settings_fetch(&cli->client);
     if (stored == NULL)
-        run_exit(run->client->exit_status);
+        run_exit(cli->client.exit_status);
     const struct snapshot *snapshot = history_find_time(&stored->settings, time_us);
     side->is_complete = snapshot != NULL && snapshot->complete;
     free(stored);
-    scanned_tree_open_snapshot(&side->files, run, time_us, DAMAGE_STOPS_COMPARISON);
-    int error = scanned_tree_find_any(&side->files, run->directory, path_flags);
+    scanned_tree_open_snapshot(&side->files, &cli->client, directory_of(cli), time_us,
+                               DAMAGE_STOPS_COMPARISON);
+    int error = scanned_tree_find(&side->files, directory_of(cli), path_flags);
     side->exists = error == 0;
     side->files.on_failure = side_on_failure; /* not earlier: the path itself may be invalid */
     if (side->exists)
@@ -59,7 +69,7 @@ static bool side_read(struct diff_side *side, const struct run *run, uint64_t ti
 
 static bool side_is_link(const struct diff_side *side)
 {
-    return side->exists && S_ISLNK(side->files.tree.entries[TREE_TOP].attr.mode);
+    return side->exists && S_ISLNK(tree_get(&side->files.tree, TREE_TOP).attr.mode);
 }
 
 /* Names each topmost directory from which the snapshot may omit files, and returns how many. */
@@ -69,7 +79,7 @@ static unsigned side_report_omissions(const struct diff_side *side)
     unsigned count = 0;
     for (uint32_t i = 0; i < tree->count; i++) {
         if (!diff_side_may_omit(side, i) ||
-            (i != TREE_TOP && diff_side_may_omit(side, tree->entries[i].parent)))
+            (i != TREE_TOP && diff_side_may_omit(side, tree_get(tree, i).parent)))
             continue;
         char *path = tree_path(tree, i, side->files.path);
         client_say("%s/: not all files were compared: this directory has had snapshots off, "
@@ -81,27 +91,38 @@ static unsigned side_report_omissions(const struct diff_side *side)
     return count;
 }
 
-/* A lost name looks like a deletion (loss_guard.h). Returns an exit status. */
-static int account_for_losses(struct cli *cli, struct diff_list *list)
+/* Returns the last loss that may explain one of the removals, or 0, and empties `removals`. */
+static unsigned long long find_loss(struct cli *cli, struct removals *removals)
 {
     unsigned long long number;
-    struct removals removals = {.directory = cli->argc > 2 ? cli->argv[2] : ""};
-    for (size_t i = 0; i < list->count; i++) {
-        const char *below = list->lines[i].path + strlen(removals.directory);
-        if (list->lines[i].kind == DIFF_REMOVED)
-            removals_add(&removals, below + (*below == '/'), false);
-    }
-    enum toystore_status status = loss_guard_find(&cli->client, &removals, &number);
-    removals_free(&removals);
+    enum toystore_status status = loss_guard_find(&cli->client, removals, &number);
     if (status != TOYSTORE_OK)
         run_stop(EXIT_NO_QUORUM, cli->argv[0],
                  "cannot read the record of losses: %s; see toystore status",
                  toystore_status_meaning(status));
+    removals_free(removals);
+    *removals = (struct removals){.directory = directory_of(cli)};
+    return number;
+}
+
+/* A lost name looks like a deletion (loss_guard.h). Returns an exit status. */
+static int account_for_losses(struct cli *cli, struct diff_list *list)
+{
+    unsigned long long number = 0;
+    struct removals removals = {.directory = directory_of(cli)};
+    struct buf room = {0};
+    uint64_t at = 0, count = 0;
+    for (const char *path; (path = scratch_buf_next_text(&list->removed, &at, &room)) != NULL;) {
+        const char *below = path + strlen(removals.directory);
+        removals_add(&removals, below + (*below == '/'), false);
+        if (++count % REMOVALS_PER_CHECK == 0)
+            number = max_u64(number, find_loss(cli, &removals));
+    }
+    number = max_u64(number, find_loss(cli, &removals));
+    buf_free(&room);
     if (number == 0)
         return EXIT_DONE;
-    for (size_t i = 0; i < list->count; i++)
-        if (list->lines[i].kind == DIFF_REMOVED)
-            list->lines[i].kind = DIFF_MISSING;
+    list->may_be_lost = true;
     fprintf(stderr,
             "toystore: loss %llu of this cluster names no files or may explain a removal, so "
             "either side may lack files that nobody removed; see toystore losses\n",
@@ -136,7 +157,6 @@ static void explain_missing(struct cli *cli, const struct diff_side *old,
 
 int run_diff(struct cli *cli)
 {
-    struct run run = {.client = &cli->client, .directory = cli->argc > 2 ? cli->argv[2] : ""};
     struct diff_side old = {.title = cli->argv[1]};
     struct diff_side new = {.title = cli->to != NULL ? cli->to : "the present"};
     remote_be_strict(cli->client.remote); /* a fallback node would report files as absent */
@@ -148,16 +168,18 @@ int run_diff(struct cli *cli)
     if (new_us == 0)
         return cli->client.exit_status;
 
-    struct diff_list list = {0};
-    bool is_followed = side_read(&old, &run, old_us, VFS_FOLLOW_PARENTS);
-    is_followed = side_read(&new, &run, new_us, VFS_FOLLOW_PARENTS) && is_followed;
+    struct diff_list list;
+    run_watch_spill(&cli->client);
+    diff_list_init(&list);
+    bool is_followed = side_read(&old, cli, old_us, VFS_FOLLOW_PARENTS);
+    is_followed = side_read(&new, cli, new_us, VFS_FOLLOW_PARENTS) && is_followed;
     bool is_link = side_is_link(&old) && side_is_link(&new);
     if (is_link) { /* compares the link itself, and then what it leads to */
         diff_list_add(&old, &new, &list);
         scanned_tree_close(&old.files);
         scanned_tree_close(&new.files);
-        is_followed = side_read(&old, &run, old_us, VFS_FOLLOW);
-        is_followed = side_read(&new, &run, new_us, VFS_FOLLOW) && is_followed;
+        is_followed = side_read(&old, cli, old_us, VFS_FOLLOW);
+        is_followed = side_read(&new, cli, new_us, VFS_FOLLOW) && is_followed;
         old.exists = old.exists && is_followed;
         new.exists = new.exists &&is_followed;
     }
@@ -165,11 +187,11 @@ int run_diff(struct cli *cli)
     if (!is_followed)
         client_say(
             "%s: %sa symbolic link in this path is absolute, loops or leads out of the store",
-            quote_name(run.directory), is_link ? "only the link is compared: " : "");
+            quote_name(directory_of(cli)), is_link ? "only the link is compared: " : "");
     if (is_link || (is_followed && (old.exists || new.exists)))
         status = compare_sides(cli, &old, &new, &list);
     else if (is_followed)
-        explain_missing(cli, &old, &new, run.directory);
+        explain_missing(cli, &old, &new, directory_of(cli));
     status = is_followed ? status : EXIT_NO;
     diff_list_free(&list);
     scanned_tree_close(&old.files);

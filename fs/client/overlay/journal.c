@@ -3,7 +3,21 @@
 
 #include "client/codec.h"
 
-enum { FORMAT = 1, STAGED_SIZE_MIN = 32 };
+enum { FORMAT = 1, ITEM_SIZE_MAX = 128 /* the head, or one staged object */ };
+
+struct scratch_rows journal_new_staged(struct scratch *scratch)
+{
+    static const struct staged blank;
+    return SCRATCH_ROWS_OF(scratch, blank);
+}
+
+struct staged journal_staged_at(const struct journal *journal, uint64_t index)
+{
+    struct staged staged;
+    assert(index < journal->staged.count);
+    scratch_rows_get(&journal->staged, index, &staged);
+    return staged;
+}
 
 static void put_op(struct buf *out, const struct toystore_op *op)
 {
@@ -23,20 +37,26 @@ static struct toystore_op take_op(struct cursor *cursor)
     return op;
 }
 
-void journal_encode(const struct journal *journal, struct buf *out)
+void journal_encode(const struct journal *journal, const struct scratch_buf *plan,
+                    struct scratch_buf *out)
 {
-    wire_put_U64(out, FORMAT);
-    wire_put_U64(out, journal->mirror);
-    wire_put_U64(out, journal->base_cut);
-    wire_put_U64(out, journal->cut);
-    wire_put_U64(out, journal->staged_count);
-    for (size_t i = 0; i < journal->staged_count; i++) {
-        wire_put_U64(out, journal->staged[i].entry);
-        put_op(out, &journal->staged[i].file);
-        put_op(out, &journal->staged[i].version);
-        wire_put_U64(out, journal->staged[i].fingerprint);
+    struct buf record = {0};
+    wire_put_U64(&record, FORMAT);
+    wire_put_U64(&record, journal->mirror);
+    wire_put_U64(&record, journal->base_cut);
+    wire_put_U64(&record, journal->cut);
+    wire_put_U64(&record, journal->staged.count);
+    scratch_buf_drain(out, &record);
+    for (uint64_t i = 0; i < journal->staged.count; i++) {
+        struct staged staged = journal_staged_at(journal, i);
+        wire_put_U64(&record, staged.entry);
+        put_op(&record, &staged.file);
+        put_op(&record, &staged.version);
+        wire_put_U64(&record, staged.fingerprint);
+        scratch_buf_drain(out, &record);
     }
-    buf_append(out, journal->plan.data, journal->plan.size);
+    scratch_buf_copy(out, plan, 0);
+    buf_free(&record);
 }
 
 static bool take_head(struct cursor *cursor, struct journal *ret)
@@ -55,20 +75,24 @@ bool journal_decode_head(struct slice bytes, struct journal *ret)
     return take_head(&cursor, ret);
 }
 
-bool journal_decode(struct slice bytes, struct journal *ret)
+bool journal_decode(const struct scratch_buf *bytes, struct journal *ret, uint64_t *ret_plan_at)
 {
-    struct cursor cursor = cursor_of(bytes);
-    if (!take_head(&cursor, ret))
-        return false;
-    ret->cut = take_u32(&cursor);
-    ret->staged_count = take_number(&cursor, bytes.size / STAGED_SIZE_MIN);
-    ret->staged = base_alloc((ret->staged_count + 1) * sizeof *ret->staged);
-    for (size_t i = 0; i < ret->staged_count; i++) {
-        ret->staged[i].entry = take_u32(&cursor);
-        ret->staged[i].file = take_op(&cursor);
-        ret->staged[i].version = take_op(&cursor);
-        ret->staged[i].fingerprint = take_number(&cursor, UINT64_MAX);
+    struct scratch_reader reader = {.from = bytes};
+    struct cursor *cursor = &reader.cursor;
+    scratch_reader_fill(&reader, ITEM_SIZE_MAX);
+    cursor->bad = !take_head(cursor, ret);
+    ret->cut = take_u32(cursor);
+    ret->staged = journal_new_staged(bytes->scratch);
+    for (uint32_t count = take_u32(cursor); count > 0 && !cursor->bad; count--) {
+        struct staged staged = {0};
+        scratch_reader_fill(&reader, ITEM_SIZE_MAX);
+        staged.entry = take_u32(cursor);
+        staged.file = take_op(cursor);
+        staged.version = take_op(cursor);
+        staged.fingerprint = take_number(cursor, UINT64_MAX);
+        scratch_rows_add(&ret->staged, &staged);
     }
-    ret->plan = slice_of(cursor.at, (size_t)(cursor.end - cursor.at));
-    return !cursor.bad && ret->cut != 0;
+    *ret_plan_at = scratch_reader_offset(&reader, cursor->at);
+    buf_free(&reader.window);
+    return !cursor->bad && ret->cut != 0;
 }

@@ -3,7 +3,8 @@
 #ifndef TOYSTORE_FS_CLIENT_OVERLAY_JOURNAL_H
 #define TOYSTORE_FS_CLIENT_OVERLAY_JOURNAL_H
 
-#include "base/buf.h"
+#include "tree/scratch_rows.h"
+#include "tree/scratch_buf.h"
 
 #include <toystore/toystore.h>
 
@@ -16,15 +17,19 @@ struct staged {
 
 struct journal {
     uint32_t mirror, base_cut;
-    uint32_t cut;      /* 0: only marks a return to base_cut, and journal_decode() rejects it */
-    struct slice plan; /* encoded; borrowed */
-    struct staged *staged;
-    size_t staged_count;
+    uint32_t cut; /* 0: only marks a return to base_cut, and journal_decode() rejects it */
+    struct scratch_rows staged; /* struct staged; zeroed, or from journal_new_staged() */
 };
 
-void journal_encode(const struct journal *journal, struct buf *out);
-/* Returns false if the bytes are malformed. The caller frees ret->staged whatever the result. */
-bool journal_decode(struct slice bytes, struct journal *ret);
+struct scratch_rows journal_new_staged(struct scratch *scratch);
+struct staged journal_staged_at(const struct journal *journal, uint64_t index);
+
+/* Appends the journal, which ends with the encoded `plan`. */
+void journal_encode(const struct journal *journal, const struct scratch_buf *plan,
+                    struct scratch_buf *out);
+/* Sets *ret_plan_at to the offset of the plan. Returns false if the bytes are malformed. The caller
+ * frees ret->staged whatever the result. */
+bool journal_decode(const struct scratch_buf *bytes, struct journal *ret, uint64_t *ret_plan_at);
 /* Decodes only `mirror` and `base_cut`, from the beginning of a journal or a mark. */
 bool journal_decode_head(struct slice bytes, struct journal *ret);
 

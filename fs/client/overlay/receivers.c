@@ -4,6 +4,7 @@
 #include "client/overlay/journal.h"
 #include "client/overlay/source.h"
 #include "client/overlay/names.h"
+#include "client/walk.h"
 #include "rules/key.h"
 #include "fs/core/store/keys.h"
 #include "vfs/vfs_install.h"
@@ -18,13 +19,18 @@ static void note_outage(struct receivers *receivers, enum toystore_status status
             .done = true, .error = -EIO, .status = status, .why = base_string(slice_str(why))};
 }
 
+static void note_failure(struct receivers *receivers, const struct reply *reply)
+{
+    if (reply->error == -EPIPE || (reply->error < 0 && reply_is_outage(reply)))
+        note_outage(receivers, reply->status ? reply->status : TOYSTORE_UNAVAILABLE, reply->why);
+}
+
 int receivers_wait(struct receivers *receivers, struct store_io *io, struct reply *reply)
 {
     int error = store_io_wait(io, reply);
     if (io->state == STORE_IO_DISCONNECTED)
         receivers->io->state = STORE_IO_DISCONNECTED;
-    if (error == -EPIPE || (error < 0 && reply_is_outage(reply)))
-        note_outage(receivers, reply->status ? reply->status : TOYSTORE_UNAVAILABLE, reply->why);
+    note_failure(receivers, reply);
     return error;
 }
 
@@ -176,11 +182,6 @@ struct search {
     struct store_io *io;
     const struct toystore_op *file; /* NULL: search for the path whose hash is `receiver` */
     uint32_t receiver;
-    struct {
-        char *path;
-        struct vfs_node *node;
-    } * queue;
-    size_t count, capacity;
     char *found;
 };
 
@@ -189,60 +190,61 @@ static bool is_over(const struct search *search)
     return search->found != NULL || search->receivers->outage.error != 0;
 }
 
-/* Tests the directory at `place`, and queues it if `descends`. Takes over `path`. */
-static void visit(struct search *search, struct vfs_path place, char *path, bool descends)
+/* Tests the directory `node`. Takes over `path`. */
+static void test_directory(struct search *search, const struct vfs_node *node, char *path)
 {
-    struct reply reply = {0};
-    bool exists = !is_over(search) && receivers_stat(search->receivers, search->io, place, &reply);
-    struct vfs_identity identity =
-        exists ? vfs_node_identity(reply.node) : (struct vfs_identity){0};
-    if (exists && (search->file ? op_equal(search->file, &identity.file)
-                                : mirror_name_of(path).path == search->receiver)) {
+    struct vfs_identity identity = vfs_node_identity(node);
+    if (search->file ? op_equal(search->file, &identity.file)
+                     : mirror_name_of(path).path == search->receiver)
         search->found = path;
-    } else if (exists && descends) {
-        if (search->count == search->capacity) {
-            search->capacity = max_size(64, 2 * search->capacity);
-            search->queue = base_realloc(search->queue, search->capacity * sizeof *search->queue);
-        }
-        search->queue[search->count].path = path;
-        search->queue[search->count++].node = vfs_node_ref(reply.node);
-    } else {
+    else
         free(path);
-    }
-    reply_clear(&reply);
 }
 
-static void visit_entries(struct search *search, const char *path, struct vfs_node *directory)
+static bool is_directory(void *arg, const char *path, const struct vfs_entry *entry)
 {
-    uint64_t after = 0;
-    for (bool more = true; more && !is_over(search); more = after != 0) {
-        struct reply page = {0};
-        vfs_list(search->io->vfs, (struct vfs_path){.at = directory}, after, VFS_LIST_NAMES,
-                 reply_store, &page);
-        receivers_wait(search->receivers, search->io, &page);
-        for (size_t i = 0; i < page.count; i++)
-            if (S_ISDIR(page.entries[i].attr.st_mode))
-                visit(search, (struct vfs_path){.at = directory, .text = page.entries[i].name},
-                      path_join(path, page.entries[i].name), true);
-        after = page.next;
-        reply_clear(&page);
-    }
+    (void)arg;
+    (void)path;
+    return S_ISDIR(entry->attr.st_mode);
 }
 
-/* Searches the directories above `top`, and then the tree at `top` breadth first. */
+static void search_below(struct search *search, const char *top)
+{
+    /* Without the overlay, which this search helps to build. */
+    struct store_io io = {.remote = search->io->remote, .vfs = search->io->vfs};
+    struct walk walk;
+    const struct walk_step *step;
+    walk_begin(&walk, &io, (struct vfs_path){.text = top},
+               (struct walk_options){.detail = VFS_LIST_NAMES, .wants = is_directory});
+    while (!is_over(search) && (step = walk_next(&walk)) != NULL) {
+        store_io_note_progress(&io); /* the first outage ends the search, and nothing else does */
+        if (step->failure != NULL)
+            note_failure(search->receivers, step->failure);
+        else if (step->event == WALK_ENTER)
+            test_directory(search, step->entry->node, path_join(top, step->path));
+    }
+    walk_end(&walk);
+    if (io.state != STORE_IO_DISCONNECTED)
+        return;
+    search->io->state = search->receivers->io->state = STORE_IO_DISCONNECTED;
+    note_outage(search->receivers, TOYSTORE_UNAVAILABLE, remote_error(io.remote));
+}
+
+/* Searches the directories above `top`, and then the tree at `top`. */
 static char *search_around(struct search *search, const char *top)
 {
-    for (const char *slash = strchr(top, '/'); slash; slash = strchr(slash + 1, '/')) {
+    for (const char *slash = strchr(top, '/'); slash && !is_over(search);
+         slash = strchr(slash + 1, '/')) {
+        struct reply reply = {0};
         char *above = base_string(slice_of(top, (size_t)(slash - top)));
-        visit(search, (struct vfs_path){.text = above}, above, false);
+        if (receivers_stat(search->receivers, search->io, (struct vfs_path){.text = above}, &reply))
+            test_directory(search, reply.node, above);
+        else
+            free(above);
+        reply_clear(&reply);
     }
-    visit(search, (struct vfs_path){.text = top}, base_string(slice_str(top)), true);
-    for (size_t i = 0; i < search->count; i++) {
-        visit_entries(search, search->queue[i].path, search->queue[i].node);
-        vfs_node_unref(search->queue[i].node);
-        free(search->queue[i].path);
-    }
-    free(search->queue);
+    if (!is_over(search))
+        search_below(search, top);
     return search->found;
 }
 

@@ -5,7 +5,6 @@
 #include "client/codec.h"
 #include "wire/pack.h"
 
-#include <endian.h>
 #include <stdlib.h>
 
 enum { KEYS_PER_SLOT = 8 };
@@ -67,23 +66,10 @@ size_t bucket_slot_of(struct slice key, size_t slot_count)
     return (size_t)(hash64(key) % slot_count);
 }
 
-void bucket_slots_encode(const struct map *digests, size_t slot_count, struct buf *out)
+size_t bucket_slots_in(uint64_t size)
 {
-    uint64_t *sums = base_alloc(slot_count * sizeof *sums);
-    MAP_EACH(entry, digests)
-    {
-        sums[bucket_slot_of(map_key(entry), slot_count)] += *(const uint64_t *)entry->value;
-    }
-    for (size_t i = 0; i < slot_count; i++)
-        sums[i] = htole64(sums[i]);
-    buf_append(out, sums, slot_count * sizeof *sums);
-    free(sums);
-}
-
-size_t bucket_slots_in(struct slice bytes)
-{
-    size_t count = bytes.size / sizeof(uint64_t);
-    return bytes.size % sizeof(uint64_t) == 0 && count <= BUCKET_SLOTS_MAX ? count : 0;
+    uint64_t count = size / sizeof(uint64_t);
+    return size % sizeof(uint64_t) == 0 && count <= BUCKET_SLOTS_MAX ? (size_t)count : 0;
 }
 
 bool key_batch_decode(struct slice bytes, struct key_batch *ret)

@@ -6,7 +6,6 @@
 #ifndef TOYSTORE_FS_MIRROR_FORMAT_BUCKETS_H
 #define TOYSTORE_FS_MIRROR_FORMAT_BUCKETS_H
 
-#include "base/map.h"
 #include "buckets/saved_key.h"
 
 enum { BUCKET_SLOTS_MAX = 1 << 22, BUCKET_BATCH_KEYS_MAX = 256 };
@@ -36,11 +35,9 @@ void bucket_list_free(struct bucket_list *list);
 
 size_t bucket_slot_count(size_t key_count);
 size_t bucket_slot_of(struct slice key, size_t slot_count);
-/* Appends the digests of the slots, as little-endian numbers of 8 bytes. `digests` maps each key to
- * a uint64_t. */
-void bucket_slots_encode(const struct map *digests, size_t slot_count, struct buf *out);
-/* Returns the number of slots in such digests, or 0 if they are malformed. */
-size_t bucket_slots_in(struct slice bytes);
+/* The digests of the slots are sent as little-endian numbers of 8 bytes. Returns the number of
+ * slots in so many bytes, or 0 if that is malformed. */
+size_t bucket_slots_in(uint64_t size);
 
 /* ---- KEYS and WANTED ---- */
 

@@ -6,7 +6,8 @@
  *   old_id     the sender's own snapshot of the receiver's last cut
  *
  * The trees have mostly equal numbers, so an id of the wrong tree would pass most tests. With these
- * types it does not compile. `at` is the number (tree.h), for functions that handle one tree. */
+ * types it does not compile. `at` is the number (tree/tree.h), for functions that handle one tree.
+ */
 #ifndef TOYSTORE_FS_MIRROR_FORMAT_ENTRY_IDS_H
 #define TOYSTORE_FS_MIRROR_FORMAT_ENTRY_IDS_H
 
@@ -47,26 +48,29 @@
         assert(id.at < of.tree->count);                                                            \
         return id.at;                                                                              \
     }                                                                                              \
-    static inline const struct tree_entry *kind##_entry(struct kind##_tree of,                     \
-                                                        struct kind##_id id)                       \
+    static inline struct tree_entry kind##_entry(struct kind##_tree of, struct kind##_id id)       \
     {                                                                                              \
-        return &of.tree->entries[kind##_row(of, id)];                                              \
+        return tree_get(of.tree, id.at);                                                           \
+    }                                                                                              \
+    static inline struct tree_name kind##_name(struct kind##_tree of, struct kind##_id id)         \
+    {                                                                                              \
+        return tree_name_of(of.tree, id.at);                                                       \
     }                                                                                              \
     static inline struct kind##_id kind##_parent(struct kind##_tree of, struct kind##_id id)       \
     {                                                                                              \
-        return (struct kind##_id){kind##_entry(of, id)->parent};                                   \
+        return (struct kind##_id){kind##_entry(of, id).parent};                                    \
     }                                                                                              \
     static inline struct kind##_id kind##_primary(struct kind##_tree of, struct kind##_id id)      \
     {                                                                                              \
-        return (struct kind##_id){kind##_entry(of, id)->primary};                                  \
+        return (struct kind##_id){kind##_entry(of, id).primary};                                   \
     }                                                                                              \
     static inline bool kind##_is_primary(struct kind##_tree of, struct kind##_id id)               \
     {                                                                                              \
-        return kind##_entry(of, id)->primary == id.at;                                             \
+        return kind##_entry(of, id).primary == id.at;                                              \
     }                                                                                              \
     static inline bool kind##_is_directory(struct kind##_tree of, struct kind##_id id)             \
     {                                                                                              \
-        return S_ISDIR(kind##_entry(of, id)->attr.mode);                                           \
+        return S_ISDIR(kind##_entry(of, id).attr.mode);                                            \
     }                                                                                              \
     static inline struct kind##_id kind##_child(struct kind##_tree of, struct kind##_id directory, \
                                                 const char *name)                                  \
@@ -91,22 +95,22 @@ static inline struct plan_tree plan_tree_of(const struct plan *plan)
     return (struct plan_tree){&plan->tree};
 }
 
-static inline const struct plan_item *plan_item_of(const struct plan *plan, struct plan_id object)
+static inline struct plan_item plan_item_of(const struct plan *plan, struct plan_id object)
 {
     assert(plan_is_primary(plan_tree_of(plan), object));
-    return &plan->items[object.at];
+    return plan_items_get(&plan->items, object.at);
 }
 
 /* Returns the object of the base that has the same contents, or base_none(). */
 static inline struct base_id plan_origin(const struct plan *plan, struct plan_id object)
 {
-    return (struct base_id){plan_item_of(plan, object)->origin};
+    return (struct base_id){plan_item_of(plan, object).origin};
 }
 
 /* The inverse of plan_origin(). Accepts base_none(). */
 static inline struct plan_id plan_successor(const struct plan *plan, struct base_id origin)
 {
-    struct plan_id object = {base_exists(origin) ? plan->successors[origin.at] : TREE_NONE};
+    struct plan_id object = {entry_map_get(&plan->successors, origin.at)};
     assert(!plan_exists(object) || base_same(plan_origin(plan, object), origin));
     return object;
 }

@@ -2,19 +2,21 @@
 #ifndef TOYSTORE_FS_MIRROR_FORMAT_NEEDS_H
 #define TOYSTORE_FS_MIRROR_FORMAT_NEEDS_H
 
-#include "base/buf.h"
-#include "mirror/format/tree.h"
+#include "tree/scratch_buf.h"
+#include "tree/tree.h"
 
 struct needs {
     struct entry_list entries; /* ascending */
-    uint64_t *offsets;
+    struct scratch_rows offsets;
 };
 
+struct needs needs_new(struct scratch *scratch);
 void needs_add(struct needs *needs, uint32_t entry, uint64_t offset);
+uint64_t needs_offset_at(const struct needs *needs, size_t index);
 void needs_free(struct needs *needs);
-void needs_encode(const struct needs *needs, struct buf *out);
+void needs_encode(const struct needs *needs, struct scratch_buf *out);
 /* Returns false unless the bytes name regular files of `tree`, and offsets within them. The caller
  * frees *ret whatever the result. */
-bool needs_decode(struct slice bytes, const struct tree *tree, struct needs *ret);
+bool needs_decode(const struct scratch_buf *bytes, const struct tree *tree, struct needs *ret);
 
 #endif

@@ -13,55 +13,84 @@
  *   LINK    entry                     the name is a hard link to an earlier entry of the new tree
  *
  * The encoding has no paths and no file ids: only single names, and the numbers of entries in the
- * two trees (tree.h). Whatever decodes is therefore a tree, and refers to nothing outside of the
- * mirrored directory. */
+ * two trees (tree/tree.h). Whatever decodes is therefore a tree, and refers to nothing outside of
+ * the mirrored directory. */
 #ifndef TOYSTORE_FS_MIRROR_FORMAT_PLAN_H
 #define TOYSTORE_FS_MIRROR_FORMAT_PLAN_H
 
-#include "base/buf.h"
-#include "mirror/format/tree.h"
+#include "base/arena.h"
+#include "tree/scratch_buf.h"
+#include "tree/tree.h"
+
+/* A range of the `texts` of some items. */
+struct plan_text {
+    uint64_t at;
+    uint32_t size;
+};
 
 /* What a plan says about an object. Only the items of primaries are used. */
 struct plan_item {
-    uint32_t origin;     /* a primary of the base; TREE_NONE: the object is created */
-    uint32_t basis;      /* a regular file of the base whose ranges a created file may keep */
-    bool described;      /* its attributes are to be set; always true if it is created */
-    struct slice xattrs; /* if described; see plan_xattrs_encode() */
-    struct slice target; /* of a created symbolic link */
+    uint32_t origin;         /* a primary of the base; TREE_NONE: the object is created */
+    uint32_t basis;          /* a regular file of the base whose ranges a created file may keep */
+    bool described;          /* its attributes are to be set; always true if it is created */
+    bool has_xattrs;         /* for the maker of a plan: `xattrs` have been read */
+    struct plan_text xattrs; /* if described; see plan_xattrs_encode() */
+    struct plan_text target; /* of a created symbolic link */
 };
 
+/* An item for each entry of a tree. At first they have no origin and no basis. */
+struct plan_items {
+    struct scratch_rows rows;
+    struct scratch_buf texts;
+};
+
+struct plan_items plan_items_new(struct scratch *scratch);
+void plan_items_free(struct plan_items *items);
+struct plan_item plan_items_get(const struct plan_items *items, uint32_t entry);
+void plan_items_set(struct plan_items *items, uint32_t entry, struct plan_item item);
+/* Sets an item to a copy of one of `from`, with its texts. */
+void plan_items_copy(struct plan_items *items, uint32_t entry, const struct plan_items *from,
+                     uint32_t from_entry);
+struct plan_text plan_items_add_text(struct plan_items *items, struct slice text);
+/* Sets the extended attributes of an item. */
+void plan_items_set_xattrs(struct plan_items *items, uint32_t entry, const struct vfs_xattr *xattrs,
+                           size_t count);
+/* Reads a text, with a NUL after it, into `room`. */
+struct slice plan_items_text(const struct plan_items *items, struct plan_text text,
+                             struct buf *room);
+/* Appends the encoding of extended attributes, which are sorted by name. */
+void plan_xattrs_encode(const struct vfs_xattr *xattrs, size_t count, struct buf *out);
+
+/* A zeroed plan can be freed. */
 struct plan {
     struct tree tree;
-    struct plan_item *items; /* one for each entry of `tree` */
-    uint32_t *successors;    /* for each primary of the base: its primary in `tree`, or TREE_NONE */
-    struct blob *encoded;    /* the items borrow from it */
+    struct plan_items items;     /* their `texts` are the whole encoded plan */
+    struct entry_map successors; /* for each primary of the base: its primary in `tree` */
 };
 
 /* Appends the plan that leads from `base` to `tree`. No two items may have the same origin. */
-void plan_encode(const struct tree *base, const struct tree *tree, const struct plan_item *items,
-                 struct buf *out);
-/* Decodes a plan for `base`. Returns false if it is malformed or is for another base. The caller
- * frees *ret whatever the result. */
-bool plan_decode(const struct tree *base, struct slice bytes, struct plan *ret);
+void plan_encode(const struct tree *base, const struct tree *tree, const struct plan_items *items,
+                 struct scratch_buf *out);
+/* Appends the plan that leaves `base` as it is. */
+void plan_encode_unchanged(const struct tree *base, struct scratch_buf *out);
+/* Decodes a plan for `base`, and takes its bytes over. Returns false if it is malformed or is for
+ * another base. The caller frees *ret whatever the result. */
+bool plan_decode(const struct tree *base, struct scratch_buf bytes, struct plan *ret);
 void plan_free(struct plan *plan);
 
-/* Returns items that give each object of `tree` itself as its origin. The caller frees them. */
-struct plan_item *plan_items_unchanged(const struct tree *tree);
-
-/* Both describe a tree without contents, targets and extended attributes, as a plan for the empty
- * tree. The caller frees *ret whatever the result. */
-void plan_encode_listing(const struct tree *tree, struct buf *out);
-bool plan_decode_listing(struct slice bytes, struct plan *ret);
+/* Like plan_encode() and plan_decode(), for a tree without contents, targets and extended
+ * attributes, as a plan for the empty tree. */
+void plan_encode_listing(const struct tree *tree, struct scratch_buf *out);
+bool plan_decode_listing(struct scratch_buf bytes, struct plan *ret);
 
 static inline bool plan_creates(const struct plan *plan, uint32_t entry)
 {
-    return plan->tree.entries[entry].primary == entry && plan->items[entry].origin == TREE_NONE;
+    return plan_items_get(&plan->items, entry).origin == TREE_NONE &&
+           tree_get(&plan->tree, entry).primary == entry;
 }
 
-/* Encodes extended attributes, which are sorted by name, into memory of the arena. */
-struct slice plan_xattrs_encode(struct arena *arena, const struct vfs_xattr *xattrs, size_t count);
 /* Returns all attributes of a described object, for vfs_set() and the like. They borrow from the
- * plan and the arena. */
+ * arena. */
 struct vfs_attributes plan_attributes(const struct plan *plan, uint32_t entry, struct arena *arena);
 
 #endif

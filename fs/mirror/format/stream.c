@@ -14,7 +14,6 @@ enum {
     HEAD_SIZE = AT_CHECKSUM + CHECKSUM_SIZE,
     HELLO_SIZE_MAX = 16 * 1024
 };
-#define TREE_BYTES_MAX   (UINT64_C(1) << 33) /* the plan of about 100 million new files */
 #define BUCKET_BYTES_MAX (UINT64_C(1) << 31)
 
 static void store_le(uint8_t *to, uint64_t number, size_t size)
@@ -47,8 +46,8 @@ void stream_encode(struct buf *out, uint64_t *position, const struct message *fr
 
 static uint64_t bytes_max_of(enum message_type type)
 {
-    if (type == MESSAGE_PLAN || type == MESSAGE_LISTING || type == MESSAGE_NEEDS)
-        return TREE_BYTES_MAX;
+    if (message_is_long(type))
+        return STREAM_FRAME_BYTES_MAX; /* of each part */
     if (type >= MESSAGE_BUCKETS && type <= MESSAGE_DELETED)
         return BUCKET_BYTES_MAX;
     return type == MESSAGE_DATA    ? STREAM_FRAME_BYTES_MAX
@@ -73,7 +72,7 @@ static bool head_is_valid(const struct stream_decoder *decoder, const uint8_t *h
 enum stream_verdict stream_decode(struct stream_decoder *decoder, struct slice *input,
                                   struct message *ret)
 {
-    if (decoder->type == MESSAGE_PING)
+    if (decoder->type == MESSAGE_PING || message_is_long(decoder->type))
         decoder->bytes.size = 0;
     while (input->size >= HEAD_SIZE) {
         const uint8_t *head = input->data;
@@ -90,11 +89,11 @@ enum stream_verdict stream_decode(struct stream_decoder *decoder, struct slice *
             continue;
         buf_append(&decoder->bytes, bytes.data, bytes.size);
         decoder->type = head[AT_MORE] ? head[0] : MESSAGE_PING;
-        if (head[AT_MORE])
+        if (head[AT_MORE] && !message_is_long(head[0]))
             continue;
         *ret = (struct message){head[0], load_le(head + AT_A, 8), load_le(head + AT_B, 8),
                                 decoder->bytes.size ? buf_slice(&decoder->bytes) : slice_str("")};
-        return STREAM_MESSAGE;
+        return head[AT_MORE] ? STREAM_PART : STREAM_MESSAGE;
     }
     return STREAM_INCOMPLETE;
 }

@@ -103,9 +103,17 @@ struct stream_decoder {
     enum message_type type; /* of an incomplete message; otherwise MESSAGE_PING */
 };
 
-enum stream_verdict { STREAM_MESSAGE, STREAM_INCOMPLETE, STREAM_DAMAGED };
+/* A *long* message grows with the tree, has no limit, and is never in memory as a whole. */
+static inline bool message_is_long(enum message_type type)
+{
+    return type == MESSAGE_PLAN || type == MESSAGE_LISTING || type == MESSAGE_NEEDS ||
+           type == MESSAGE_HOLDINGS;
+}
+
+enum stream_verdict { STREAM_MESSAGE, STREAM_PART, STREAM_INCOMPLETE, STREAM_DAMAGED };
 /* Takes whole frames from the start of *input until a message other than PING is complete. Its
- * bytes are valid until the next call. */
+ * bytes are valid until the next call. A long message comes one frame at a time: each but the last
+ * is a STREAM_PART. */
 enum stream_verdict stream_decode(struct stream_decoder *decoder, struct slice *input,
                                   struct message *ret);
 

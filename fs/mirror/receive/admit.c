@@ -96,8 +96,8 @@ static uint32_t find_first_run(const struct receiver *receiver, const struct hel
                                uint32_t recorded)
 {
     struct scanned_tree scanned;
-    scanned_tree_open_live(&scanned, &receiver->run, VFS_QUOTAS_COUNT);
-    bool exists = scanned_tree_find(&scanned, receiver->run.directory);
+    trees_open_live(&scanned, &receiver->run, VFS_QUOTAS_COUNT);
+    bool exists = trees_find_directory(&scanned, receiver->run.directory);
     uint32_t begun = exists ? begun_mirror(receiver, &scanned, hello, recorded) : 0;
     if (exists && begun == 0)
         require_empty(&scanned);
@@ -139,7 +139,7 @@ static void protect_unnarrowed_top(const struct run *run)
 {
     struct scanned_tree live;
     struct reply call = {0};
-    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
+    trees_open_live(&live, run, VFS_QUOTAS_COUNT);
     if (parents_make_private(
             &live.io, run->directory,
             "a sender before 0.3.0 ignores the permissions of its source's parents", &call) < 0)

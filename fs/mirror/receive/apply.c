@@ -1,4 +1,4 @@
-/* Applies a plan; see apply.h. Every call names a directory of the comparisoned tree by its node,
+/* Applies a plan; see apply.h. Every call names a directory of the compared tree by its node,
  * and one name in it, so no symbolic link is ever followed. */
 #include "mirror/receive/apply.h"
 
@@ -34,39 +34,80 @@ struct applier {
     struct plan_tree wanted;
     struct vfs *vfs;
     struct window window;
-    struct move *moves;
-    struct supply *supplies;
+    struct scratch_rows moves, supplies;
 };
 
-static struct move *move_of(const struct applier *applier, struct found_id entry)
+static struct move move_of(const struct applier *applier, struct found_id entry)
 {
-    return &applier->moves[found_row(applier->found, entry)];
+    struct move move;
+    scratch_rows_get(&applier->moves, found_row(applier->found, entry), &move);
+    return move;
 }
 
-static struct supply *supply_of(const struct applier *applier, struct plan_id entry)
+static void set_move(struct applier *applier, struct found_id entry, struct move move)
 {
-    return &applier->supplies[plan_row(applier->wanted, entry)];
+    scratch_rows_set(&applier->moves, found_row(applier->found, entry), &move);
+}
+
+static void touch(struct applier *applier, struct found_id directory)
+{
+    struct move move = move_of(applier, directory);
+    move.touched = true;
+    set_move(applier, directory, move);
+}
+
+static struct supply supply_of(const struct applier *applier, struct plan_id entry)
+{
+    struct supply supply;
+    scratch_rows_get(&applier->supplies, plan_row(applier->wanted, entry), &supply);
+    return supply;
+}
+
+static void set_supply(struct applier *applier, struct plan_id entry, struct supply supply)
+{
+    scratch_rows_set(&applier->supplies, plan_row(applier->wanted, entry), &supply);
+}
+
+static void fill(struct applier *applier, struct plan_id entry)
+{
+    struct supply supply = supply_of(applier, entry);
+    assert(!supply.filled);
+    supply.filled = true;
+    set_supply(applier, entry, supply);
+}
+
+static void set_spare(struct applier *applier, struct plan_id object, struct found_id spare)
+{
+    struct supply supply = supply_of(applier, object);
+    supply.spare = spare;
+    set_supply(applier, object, supply);
 }
 
 /* `name` may be NULL for the directory itself. */
 static struct vfs_path path_in(const struct applier *applier, struct found_id directory,
                                const char *name)
 {
-    /* Without a node, the path would begin at the root of the store. */
-    assert(found_entry(applier->found, directory)->node != NULL);
     return scanned_tree_child(applier->comparison->found, directory.at, name);
 }
 
+/* Returns the name that a file had in the comparison, or that a directory has now. */
 static struct vfs_path name_of(const struct applier *applier, struct found_id entry)
 {
     assert(!found_same(entry, found_top()));
-    return path_in(applier, found_parent(applier->found, entry),
-                   found_entry(applier->found, entry)->name);
+    return scanned_tree_path(applier->comparison->found, entry.at);
 }
 
 static struct vfs_path in_staging(const struct applier *applier, const struct short_name *slot)
 {
     return path_in(applier, applier->comparison->staging, slot->text);
+}
+
+/* Call it when a rename has ended, so that later paths lead through the new name. */
+static void note_move(struct applier *applier, struct found_id entry, struct found_id parent,
+                      const char *name)
+{
+    if (found_is_directory(applier->found, entry))
+        scanned_tree_note_move(applier->comparison->found, entry.at, parent.at, name);
 }
 
 /* Both return the reply for one more call, whose failure names the entry. */
@@ -91,7 +132,7 @@ static void settle_if(struct applier *applier, bool alone)
 static bool moves_alone(const struct applier *applier, struct plan_id entry)
 {
     return plan_is_directory(applier->wanted, entry) ||
-           supply_of(applier, plan_primary(applier->wanted, entry))->linked;
+           supply_of(applier, plan_primary(applier->wanted, entry)).linked;
 }
 
 /* ---- gather ---- */
@@ -99,28 +140,30 @@ static bool moves_alone(const struct applier *applier, struct plan_id entry)
 /* Returns true if an entry neither stays where it is nor moves. */
 static bool is_spare(const struct applier *applier, struct found_id entry)
 {
-    return !plan_exists(comparison_of_found(applier->comparison, entry)->place) &&
-           !plan_exists(move_of(applier, entry)->slot);
+    return !plan_exists(comparison_of_found(applier->comparison, entry).place) &&
+           !plan_exists(move_of(applier, entry).slot);
 }
 
 static void assign_slot(struct applier *applier, struct found_id entry, struct plan_id slot)
 {
-    assert(!plan_exists(move_of(applier, entry)->slot) && !supply_of(applier, slot)->filled);
+    struct move move = move_of(applier, entry);
+    assert(!plan_exists(move.slot));
     assert(plan_same(comparison_object(applier->comparison, entry),
                      plan_primary(applier->wanted, slot)));
-    move_of(applier, entry)->slot = slot;
-    supply_of(applier, slot)->filled = true;
+    move.slot = slot;
+    set_move(applier, entry, move);
+    fill(applier, slot);
 }
 
 /* Chooses an entry for each slot: the one that is there, or one that has a name that it must lose.
- * Fills the other slots with new hard links, while all entries still have their comparisoned names.
+ * Fills the other slots with new hard links, while all entries still have their compared names.
  */
 static void assign_slots(struct applier *applier)
 {
     const struct comparison *comparison = applier->comparison;
     struct plan_tree wanted = applier->wanted;
     for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
-        if (supply_of(applier, id)->filled)
+        if (supply_of(applier, id).filled)
             continue;
         struct found_id there =
             found_child(applier->found, comparison->staging, staging_slot(id.at).text);
@@ -129,29 +172,32 @@ static void assign_slots(struct applier *applier)
             assign_slot(applier, there, id);
     }
     for (struct found_id id = {1}; id.at < found_count(applier->found); id.at++) {
-        if (!plan_exists(comparison_object(comparison, id)) || !is_spare(applier, id))
+        struct plan_id object = comparison_object(comparison, id);
+        if (!plan_exists(object) || !is_spare(applier, id))
             continue;
-        struct supply *object = supply_of(applier, comparison_object(comparison, id));
-        move_of(applier, id)->next_spare = object->spare;
-        object->spare = id;
+        struct move move = move_of(applier, id);
+        move.next_spare = supply_of(applier, object).spare;
+        set_move(applier, id, move);
+        set_spare(applier, object, id);
     }
     for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
-        struct supply *object = supply_of(applier, plan_primary(wanted, id));
-        if (supply_of(applier, id)->filled)
+        if (supply_of(applier, id).filled)
             continue;
-        if (found_exists(object->spare)) {
-            assign_slot(applier, object->spare, id);
-            object->spare = move_of(applier, object->spare)->next_spare;
+        struct plan_id object = plan_primary(wanted, id);
+        struct found_id spare = supply_of(applier, object).spare;
+        if (found_exists(spare)) {
+            assign_slot(applier, spare, id);
+            set_spare(applier, object, move_of(applier, spare).next_spare);
             continue;
         }
+        /* The instance of a directory is in its place, in its slot, or spare. */
+        assert(!plan_is_directory(wanted, id));
         struct short_name slot = staging_slot(id.at);
-        assert(
-            !plan_is_directory(wanted, id)); /* its instance is in place, in its slot, or spare */
-        vfs_link(applier->vfs, name_of(applier, comparison_instance(comparison, id)),
-                 in_staging(applier, &slot), VFS_EXCLUSIVE, reply_store,
-                 call_for_wanted(applier, id));
+        struct vfs_path from = name_of(applier, comparison_instance(comparison, id));
+        struct vfs_path to = in_staging(applier, &slot);
+        vfs_link(applier->vfs, from, to, VFS_EXCLUSIVE, reply_store, call_for_wanted(applier, id));
         window_drain(&applier->window);
-        supply_of(applier, id)->filled = true;
+        fill(applier, id);
     }
 }
 
@@ -159,19 +205,20 @@ static void gather(struct applier *applier)
 {
     assign_slots(applier);
     for (struct found_id id = {found_count(applier->found)}; id.at-- > 1;) {
-        struct plan_id target = move_of(applier, id)->slot;
-        struct found_id parent = found_parent(applier->found, id);
+        struct plan_id target = move_of(applier, id).slot;
         if (!plan_exists(target))
             continue;
+        struct found_id parent = found_parent(applier->found, id);
         struct short_name slot = staging_slot(target.at);
         if (found_same(parent, applier->comparison->staging) &&
-            strcmp(found_entry(applier->found, id)->name, slot.text) == 0)
+            strcmp(found_name(applier->found, id).text, slot.text) == 0)
             continue;
-        move_of(applier, parent)->touched = true;
+        touch(applier, parent);
         settle_if(applier, moves_alone(applier, target));
-        vfs_rename(applier->vfs, name_of(applier, id), in_staging(applier, &slot), reply_store,
-                   call_for_found(applier, id));
+        struct vfs_path from = name_of(applier, id), to = in_staging(applier, &slot);
+        vfs_rename(applier->vfs, from, to, reply_store, call_for_found(applier, id));
         settle_if(applier, moves_alone(applier, target));
+        note_move(applier, id, applier->comparison->staging, slot.text);
     }
     window_drain(&applier->window);
 }
@@ -182,31 +229,32 @@ static void gather(struct applier *applier)
  */
 static bool is_replaced(const struct applier *applier, struct found_id id)
 {
-    const struct tree_entry *entry = found_entry(applier->found, id);
     struct plan_id directory =
         comparison_object(applier->comparison, found_parent(applier->found, id));
-    struct plan_id comes = plan_child(applier->wanted, directory, entry->name);
+    struct plan_id comes =
+        plan_child(applier->wanted, directory, found_name(applier->found, id).text);
     if (!plan_exists(comes) || found_is_directory(applier->found, id) ||
         plan_is_directory(applier->wanted, comes))
         return false;
-    const struct tree_entry *other =
-        found_entry(applier->found, comparison_instance(applier->comparison, comes));
-    return !op_equal(&other->identity.file, &entry->identity.file);
+    struct vfs_identity own = found_entry(applier->found, id).identity;
+    struct vfs_identity other =
+        found_entry(applier->found, comparison_instance(applier->comparison, comes)).identity;
+    return !op_equal(&other.file, &own.file);
 }
 
 static void remove_surplus(struct applier *applier, bool directories)
 {
     struct found_tree found = applier->found;
     for (struct found_id id = {found_count(found)}; id.at-- > 1;) {
-        if (found_is_directory(found, id) != directories ||
-            found_same(id, applier->comparison->staging) || !is_spare(applier, id) ||
-            is_replaced(applier, id) || comparison_keeps(applier->comparison, id))
+        if (!is_spare(applier, id) || found_is_directory(found, id) != directories ||
+            found_same(id, applier->comparison->staging) || is_replaced(applier, id) ||
+            comparison_keeps(applier->comparison, id))
             continue;
         bool alone = directories || !found_is_primary(found, id);
-        move_of(applier, found_parent(found, id))->touched = true;
+        touch(applier, found_parent(found, id));
         settle_if(applier, alone);
-        vfs_remove_bucket(applier->vfs, name_of(applier, id), VFS_REMOVE, reply_store,
-                          call_for_found(applier, id));
+        struct vfs_path path = name_of(applier, id);
+        vfs_remove_bucket(applier->vfs, path, VFS_REMOVE, reply_store, call_for_found(applier, id));
         settle_if(applier, alone);
     }
     window_drain(&applier->window);
@@ -217,16 +265,16 @@ static void move_aside(struct applier *applier, struct found_id id)
 {
     const struct comparison *comparison = applier->comparison;
     const char *top = comparison->found->path;
-    char *name = bucket_name_aside(&comparison->found->io, found_entry(applier->found, id)->name);
+    char *name = bucket_name_aside(&comparison->found->io, found_name(applier->found, id).text);
     char *from = tree_path(applier->found.tree, id.at, top), *to = path_join(top, name);
+    struct vfs_path before = name_of(applier, id), after = path_in(applier, found_top(), name);
     struct vfs_path staged = path_in(applier, comparison->staging, name);
-    move_of(applier, found_parent(applier->found, id))->touched = true;
-    vfs_rename(applier->vfs, name_of(applier, id), staged, reply_store,
-               call_for_found(applier, id));
+    touch(applier, found_parent(applier->found, id));
+    vfs_rename(applier->vfs, before, staged, reply_store, call_for_found(applier, id));
     window_drain(&applier->window);
-    vfs_rename(applier->vfs, staged, path_in(applier, found_top(), name), reply_store,
-               call_for_found(applier, id));
+    vfs_rename(applier->vfs, staged, after, reply_store, call_for_found(applier, id));
     window_drain(&applier->window);
+    note_move(applier, id, found_top(), name);
     bucket_announce_aside(from, to);
     free(name);
     free(from);
@@ -241,8 +289,8 @@ static void make_way(struct applier *applier)
         if (!comparison_keeps(comparison, id))
             continue;
         struct plan_id parent = comparison_object(comparison, found_parent(applier->found, id));
-        const char *name = found_entry(applier->found, id)->name;
-        if (!plan_exists(parent) || plan_exists(plan_child(applier->wanted, parent, name)))
+        struct tree_name name = found_name(applier->found, id);
+        if (!plan_exists(parent) || plan_exists(plan_child(applier->wanted, parent, name.text)))
             move_aside(applier, id);
     }
 }
@@ -252,13 +300,13 @@ static void make_way(struct applier *applier)
 /* Lets a directory take a transient file. `backup --at` then knows that it may omit files. */
 static void admit_transient(struct applier *applier, struct plan_id id, struct found_id directory)
 {
-    const struct tree_entry *instance =
+    struct tree_entry instance =
         found_entry(applier->found, comparison_instance(applier->comparison, id));
-    if (!file_is_transient(instance->identity.file.sequence) ||
-        vfs_may_have_transient_files(found_entry(applier->found, directory)->node))
+    struct vfs_path path = path_in(applier, directory, NULL);
+    if (!file_is_transient(instance.identity.file.sequence) ||
+        vfs_may_have_transient_files(path.at))
         return;
-    vfs_set_snapshots(applier->vfs, path_in(applier, directory, NULL), true, reply_store,
-                      call_for_wanted(applier, id));
+    vfs_set_snapshots(applier->vfs, path, true, reply_store, call_for_wanted(applier, id));
     window_drain(&applier->window);
 }
 
@@ -266,20 +314,22 @@ static void attach(struct applier *applier, bool directories)
 {
     struct plan_tree wanted = applier->wanted;
     for (struct plan_id id = {1}; id.at < plan_count(wanted); id.at++) {
-        assert(supply_of(applier, id)->filled);
-        if (comparison_of_plan(applier->comparison, id)->present ||
+        assert(supply_of(applier, id).filled);
+        if (comparison_of_plan(applier->comparison, id).present ||
             plan_is_directory(wanted, id) != directories)
             continue;
         struct found_id directory =
             comparison_instance(applier->comparison, plan_parent(wanted, id));
         struct short_name slot = staging_slot(id.at);
-        move_of(applier, directory)->touched = true;
+        touch(applier, directory);
         admit_transient(applier, id, directory);
         settle_if(applier, moves_alone(applier, id));
-        vfs_rename(applier->vfs, in_staging(applier, &slot),
-                   path_in(applier, directory, plan_entry(wanted, id)->name), reply_store,
-                   call_for_wanted(applier, id));
+        struct tree_name name = plan_name(wanted, id);
+        struct vfs_path from = in_staging(applier, &slot),
+                        to = path_in(applier, directory, name.text);
+        vfs_rename(applier->vfs, from, to, reply_store, call_for_wanted(applier, id));
         settle_if(applier, moves_alone(applier, id));
+        note_move(applier, comparison_instance(applier->comparison, id), directory, name.text);
     }
     window_drain(&applier->window);
 }
@@ -287,38 +337,40 @@ static void attach(struct applier *applier, bool directories)
 /* ---- attributes ---- */
 
 /* Returns the path of an object of the plan. `attached` says whether the slots have been emptied.
- */
+ * The result may borrow from `name` and `slot`. */
 static struct vfs_path object_path(const struct applier *applier, struct plan_id object,
-                                   bool attached, struct short_name *slot)
+                                   bool attached, struct tree_name *name, struct short_name *slot)
 {
     const struct comparison *comparison = applier->comparison;
     struct plan_tree wanted = applier->wanted;
     if (plan_is_directory(wanted, object))
-        return path_in(applier, comparison_instance(comparison, object), NULL);
-    if (attached || comparison_of_plan(comparison, object)->present)
+        return scanned_tree_path(comparison->found, comparison_instance(comparison, object).at);
+    *name = plan_name(wanted, object);
+    if (attached || comparison_of_plan(comparison, object).present)
         return path_in(applier, comparison_instance(comparison, plan_parent(wanted, object)),
-                       plan_entry(wanted, object)->name);
+                       name->text);
     *slot = staging_slot(object.at);
     return in_staging(applier, slot);
 }
 
 static bool is_updated(const struct applier *applier, struct plan_id object)
 {
-    return plan_item_of(applier->plan, object)->described &&
+    return plan_item_of(applier->plan, object).described &&
            base_exists(plan_origin(applier->plan, object));
 }
 
 static void set_attributes(struct applier *applier, struct plan_id object, bool attached)
 {
+    struct tree_name name;
     struct short_name slot;
     struct arena arena = {0};
     struct vfs_attributes attributes = {
         .set = VFS_SET_ATIME | VFS_SET_MTIME,
-        .attr = tree_attributes_to_stat(&plan_entry(applier->wanted, object)->attr)};
+        .attr = tree_attributes_to_stat(plan_entry(applier->wanted, object).attr)};
     if (!attached)
         attributes = plan_attributes(applier->plan, object.at, &arena);
-    vfs_set(applier->vfs, object_path(applier, object, attached, &slot), &attributes, reply_store,
-            call_for_wanted(applier, object));
+    struct vfs_path path = object_path(applier, object, attached, &name, &slot);
+    vfs_set(applier->vfs, path, &attributes, reply_store, call_for_wanted(applier, object));
     arena_free(&arena);
 }
 
@@ -350,21 +402,22 @@ static void finish(struct applier *applier)
 {
     const struct comparison *comparison = applier->comparison;
     struct plan_tree wanted = applier->wanted;
-    vfs_remove(applier->vfs, name_of(applier, comparison->staging), VFS_RMDIR, NULL, reply_store,
+    struct vfs_path staging = name_of(applier, comparison->staging);
+    vfs_remove(applier->vfs, staging, VFS_RMDIR, NULL, reply_store,
                call_for_found(applier, comparison->staging));
     window_drain(&applier->window);
-    move_of(applier, found_top())->touched = true;
-    bool has_base = comparison->goal->base->tree.entries[TREE_TOP].node != NULL;
+    touch(applier, found_top());
+    bool has_base = comparison->goal->base->top != NULL;
     for (struct plan_id id = {has_base || is_updated(applier, plan_top()) ? 0 : 1};
          id.at < plan_count(wanted); id.at++) {
         if (!plan_is_primary(wanted, id) ||
             (is_updated(applier, id) && !plan_is_directory(wanted, id)))
             continue;
         struct found_id instance = comparison_instance(comparison, id);
-        const struct tree_attributes *old = &found_entry(applier->found, instance)->attr;
-        const struct tree_attributes *new = &plan_entry(wanted, id)->attr;
-        if (is_updated(applier, id) || move_of(applier, instance)->touched ||
-            old->mtime_ns != new->mtime_ns || old->atime_ns != new->atime_ns)
+        struct tree_attributes old = found_entry(applier->found, instance).attr;
+        struct tree_attributes new = plan_entry(wanted, id).attr;
+        if (is_updated(applier, id) || move_of(applier, instance).touched ||
+            old.mtime_ns != new.mtime_ns || old.atime_ns != new.atime_ns)
             set_attributes(applier, id, true);
     }
     window_drain(&applier->window);
@@ -372,6 +425,8 @@ static void finish(struct applier *applier)
 
 void apply_plan(const struct comparison *comparison)
 {
+    static const struct move no_move = {.slot = {TREE_NONE}, .next_spare = {TREE_NONE}};
+    static const struct supply no_supply = {.spare = {TREE_NONE}};
     struct found_tree found = {&comparison->found->tree};
     struct plan_tree wanted = plan_tree_of(&comparison->goal->plan);
     struct applier applier = {.comparison = comparison,
@@ -380,17 +435,19 @@ void apply_plan(const struct comparison *comparison)
                               .wanted = wanted,
                               .vfs = comparison->found->io.vfs,
                               .window.scanned = comparison->found,
-                              .moves = base_alloc(found_count(found) * sizeof(struct move)),
-                              .supplies = base_alloc(plan_count(wanted) * sizeof(struct supply))};
+                              .moves = SCRATCH_ROWS_OF(spill_space(), no_move),
+                              .supplies = SCRATCH_ROWS_OF(spill_space(), no_supply)};
     assert(comparison->mode == COMPARISON_UNDER_WAY);
     bool has_staging =
         found_exists(comparison->staging) && found_is_directory(found, comparison->staging);
-    for (struct found_id id = found_top(); id.at < found_count(found); id.at++)
-        *move_of(&applier, id) = (struct move){.slot = plan_none(), .next_spare = found_none()};
     for (struct plan_id id = plan_top(); id.at < plan_count(wanted); id.at++) {
-        *supply_of(&applier, id) = (struct supply){
-            .spare = found_none(), .filled = comparison_of_plan(comparison, id)->present};
-        supply_of(&applier, plan_primary(wanted, id))->linked = !plan_is_primary(wanted, id);
+        if (comparison_of_plan(comparison, id).present)
+            fill(&applier, id);
+        if (!plan_is_primary(wanted, id)) {
+            struct supply object = supply_of(&applier, plan_primary(wanted, id));
+            object.linked = true;
+            set_supply(&applier, plan_primary(wanted, id), object);
+        }
         if (!found_exists(comparison_instance(comparison, id)) || !has_staging)
             run_stop(EXIT_NO, tree_path(wanted.tree, id.at, comparison->found->path),
                      "was changed on the receiver during the run; stop the writer, and try again");
@@ -403,6 +460,6 @@ void apply_plan(const struct comparison *comparison)
     attach(&applier, true);
     attach(&applier, false);
     finish(&applier);
-    free(applier.moves);
-    free(applier.supplies);
+    scratch_rows_free(&applier.moves);
+    scratch_rows_free(&applier.supplies);
 }

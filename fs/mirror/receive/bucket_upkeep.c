@@ -37,13 +37,12 @@ void buckets_promote(const struct run *run)
     struct scanned_tree live;
     if (read_clock(run) == 0)
         return;
-    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
+    trees_open_live(&live, run, VFS_QUOTAS_COUNT);
     live.damage = DAMAGE_HIDES;
-    if (scanned_tree_find(&live, run->directory))
+    if (trees_find_directory(&live, run->directory))
         scanned_tree_scan(&live, NULL);
-    for (uint32_t entry = 0; entry < live.tree.count; entry++) {
-        if (!tree_is_bucket(&live.tree, entry))
-            continue;
+    for (size_t i = 0; i < entry_list_count(&live.tree.buckets); i++) {
+        uint32_t entry = entry_list_at(&live.tree.buckets, i);
         struct import import = {.bucket = bucket_of_entry(&live, entry), .outcome = &outcome};
         struct bucket_settings settings;
         bucket_read_settings(&import.bucket, &settings);

@@ -22,7 +22,7 @@ enum comparison_mode {
 
 /* What the directory should become. */
 struct goal {
-    struct scanned_tree *base; /* its top has no node if the receiver has no cut yet */
+    struct scanned_tree *base; /* it has no top if the receiver has no cut yet */
     struct plan plan;
     struct journal journal;
     const struct kept_buckets *kept; /* these may be there too */
@@ -46,8 +46,7 @@ struct comparison {
     struct scanned_tree *found;
     enum comparison_mode mode;
     struct found_id staging; /* the staging directory, or none */
-    struct comparison_of_found *of_found;
-    struct comparison_of_plan *of_plan;
+    struct scratch_rows of_found, of_plan;
 
     bool times_differ;
     size_t change_count;
@@ -61,30 +60,23 @@ void comparison_run(const struct goal *goal, struct scanned_tree *found, enum co
 void comparison_print(const struct comparison *comparison);
 void comparison_free(struct comparison *comparison);
 
-static inline struct comparison_of_found *comparison_of_found(const struct comparison *comparison,
-                                                              struct found_id entry)
-{
-    return &comparison->of_found[found_row((struct found_tree){&comparison->found->tree}, entry)];
-}
-
-static inline struct comparison_of_plan *comparison_of_plan(const struct comparison *comparison,
-                                                            struct plan_id entry)
-{
-    return &comparison->of_plan[plan_row(plan_tree_of(&comparison->goal->plan), entry)];
-}
+struct comparison_of_found comparison_of_found(const struct comparison *comparison,
+                                               struct found_id entry);
+struct comparison_of_plan comparison_of_plan(const struct comparison *comparison,
+                                             struct plan_id entry);
 
 /* Returns the plan's primary whose contents an entry of the directory has, or plan_none(). */
 static inline struct plan_id comparison_object(const struct comparison *comparison,
                                                struct found_id entry)
 {
-    return comparison_of_found(comparison, entry)->object;
+    return comparison_of_found(comparison, entry).object;
 }
 
 /* Returns true if an entry of the directory is a bucket that stays, although the plan lacks it. */
 static inline bool comparison_keeps(const struct comparison *comparison, struct found_id entry)
 {
     return !plan_exists(comparison_object(comparison, entry)) &&
-           kept_buckets_have(comparison->goal->kept, &comparison->found->tree.entries[entry.at]);
+           kept_buckets_have(comparison->goal->kept, &comparison->found->tree, entry.at);
 }
 
 /* Returns an entry of the directory with the contents of the plan's `entry`, or found_none(). */
@@ -93,7 +85,7 @@ static inline struct found_id comparison_instance(const struct comparison *compa
 {
     return comparison_of_plan(comparison,
                               plan_primary(plan_tree_of(&comparison->goal->plan), entry))
-        ->instance;
+        .instance;
 }
 
 #endif

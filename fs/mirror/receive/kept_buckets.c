@@ -7,7 +7,7 @@
 #include "mirror/receive/comparison.h"
 #include "mirror/receive/notes.h"
 #include "mirror/receive/receiver_lock.h"
-#include "fs/core/store/keys.h"
+#include "tree/file_join.h"
 
 /* The note is the keys of the map, one after the other. */
 static size_t key_size(void)
@@ -24,10 +24,13 @@ void kept_buckets_load(struct kept_buckets *kept, const struct run *run)
     blob_unref(&note);
 }
 
-bool kept_buckets_have(const struct kept_buckets *kept, const struct tree_entry *entry)
+bool kept_buckets_have(const struct kept_buckets *kept, const struct tree *tree, uint32_t entry)
 {
     struct op_key room;
-    return map_get(&kept->files, op_key_of(&room, &entry->identity.file)) != NULL;
+    if (kept->files.count == 0)
+        return false;
+    struct vfs_identity identity = tree_get(tree, entry).identity;
+    return map_get(&kept->files, op_key_of(&room, &identity.file)) != NULL;
 }
 
 static void save(const struct kept_buckets *kept, const struct run *run)
@@ -69,7 +72,7 @@ static bool clear_bucket(struct scanned_tree *found, uint32_t entry)
 {
     struct import_outcome outcome = {0};
     struct clearing clearing = {
-        .run = found->run,
+        .run = run_of(found),
         .import = {.bucket = bucket_of_entry(found, entry), .outcome = &outcome}};
     bucket_each_key(&clearing.import.bucket, clear_key, &clearing);
     bucket_of_entry_close(&clearing.import.bucket);
@@ -85,8 +88,8 @@ static void announce(struct scanned_tree *found, uint32_t entry)
     bucket_report(&bucket, NULL, NULL,
                   "this S3 bucket is to be deleted, but has locked versions on the receiver; it "
                   "stays with them until their locks end");
-    change_log_begin(found->run->client->remote, &logged);
-    change_log_end(found->run->client->remote, &logged, EXIT_DONE);
+    change_log_begin(run_of(found)->client->remote, &logged);
+    change_log_end(run_of(found)->client->remote, &logged, EXIT_DONE);
     bucket_of_entry_close(&bucket);
 }
 
@@ -95,16 +98,17 @@ void kept_buckets_update(struct kept_buckets *kept, const struct comparison *com
     struct scanned_tree *found = comparison->found;
     struct map files = {0};
     size_t new_count = 0;
-    for (struct found_id id = {1}; id.at < found->tree.count; id.at++) {
-        const struct tree_entry *entry = &found->tree.entries[id.at];
+    for (size_t i = 0; i < entry_list_count(&found->tree.buckets); i++) {
+        struct found_id id = {entry_list_at(&found->tree.buckets, i)};
+        struct vfs_identity identity = tree_get(&found->tree, id.at).identity;
         struct op_key room;
-        if (!tree_is_bucket(&found->tree, id.at))
+        if (found_same(id, found_top()))
             continue;
         /* The plan of a return to the last cut has the kept buckets too. */
-        bool was_kept = kept_buckets_have(kept, entry);
+        bool was_kept = kept_buckets_have(kept, &found->tree, id.at);
         if (plan_exists(comparison_object(comparison, id)) ? !was_kept : clear_bucket(found, id.at))
             continue;
-        map_put(&files, op_key_of(&room, &entry->identity.file), kept);
+        map_put(&files, op_key_of(&room, &identity.file), kept);
         if (!was_kept)
             announce(found, id.at);
         new_count += !was_kept;
@@ -114,5 +118,5 @@ void kept_buckets_update(struct kept_buckets *kept, const struct comparison *com
     kept->files = files;
     kept->new_count += new_count;
     if (has_changed)
-        save(kept, found->run);
+        save(kept, run_of(found));
 }

@@ -11,7 +11,7 @@
 #define TOYSTORE_FS_MIRROR_RECEIVE_KEPT_BUCKETS_H
 
 #include "base/map.h"
-#include "mirror/scanned_tree.h"
+#include "mirror/trees.h"
 
 struct comparison;
 
@@ -23,7 +23,7 @@ struct kept_buckets {
 
 /* Reads NOTE_KEPT. Call it once, with the receiver's lock. */
 void kept_buckets_load(struct kept_buckets *kept, const struct run *run);
-bool kept_buckets_have(const struct kept_buckets *kept, const struct tree_entry *entry);
+bool kept_buckets_have(const struct kept_buckets *kept, const struct tree *tree, uint32_t entry);
 /* Deletes the unlocked versions of the buckets that the compared plan removes, and keeps those
  * buckets that still have versions. Prints and logs each one that was not kept before. */
 void kept_buckets_update(struct kept_buckets *kept, const struct comparison *comparison);

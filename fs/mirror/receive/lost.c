@@ -7,7 +7,7 @@
 #include "mirror/receive/notes.h"
 #include "mirror/receive/receiver_lock.h"
 #include "mirror/receive/staging.h"
-#include "mirror/window.h"
+#include "client/scan/inspector.h"
 #include "fs/core/store/keys.h"
 
 #include <stdlib.h>
@@ -58,7 +58,7 @@ void suspects_fetch(const struct run *run, struct suspects *ret)
     struct loss_list *record = base_alloc(sizeof *record);
     enum toystore_status status = loss_record_read(run->client->remote, RECORD_DEADLINE_MS, record);
     if (status == TOYSTORE_STOPPING)
-        run_stop_disconnected(run);
+        run_stop_disconnected(run->client);
     if (status != TOYSTORE_OK)
         run_stop(EXIT_NO_QUORUM, run->directory,
                  "cannot read the receiver's record of losses: %s; see toystore status there",
@@ -107,7 +107,7 @@ static void report_loss(const struct run *run, const char *path)
 void lost_report(const struct scanned_tree *base, uint32_t entry)
 {
     char *path = tree_path(&base->tree, entry, base->path);
-    report_loss(base->run, path);
+    report_loss(run_of(base), path);
     free(path);
 }
 
@@ -141,23 +141,27 @@ void lost_select(struct scanned_tree *scanned, const struct entry_list *files,
 {
     struct inspector inspector = {.scanned = scanned, .entries = files};
     assert(scanned->damage == DAMAGE_HIDES);
-    for (size_t i = 0; i < files->count; i++)
-        if (!is_readable(scanned, inspector_next(&inspector)))
-            entry_list_add(ret, files->items[i]);
+    while (inspector_has_more(&inspector)) {
+        struct opened file = inspector_next(&inspector);
+        if (!is_readable(scanned, file.reply))
+            entry_list_add(ret, file.entry);
+    }
     inspector_end(&inspector);
 }
 
 /* Appends the unreadable ones of the regular files that are `marked`, or of all if that is NULL. */
-static void select_marked(struct scanned_tree *scanned, const bool *marked, struct entry_list *ret)
+static void select_marked(struct scanned_tree *scanned, const struct entry_map *marked,
+                          struct entry_list *ret)
 {
-    struct entry_list files = {0};
+    struct entry_list files = entry_list_new(spill_space());
     for (uint32_t i = 0; i < scanned->tree.count; i++) {
-        const struct tree_entry *entry = &scanned->tree.entries[i];
-        if (entry->primary == i && S_ISREG(entry->attr.mode) && (marked == NULL || marked[i]))
+        struct tree_entry entry = tree_get(&scanned->tree, i);
+        if (entry.primary == i && S_ISREG(entry.attr.mode) &&
+            (marked == NULL || entry_map_has(marked, i)))
             entry_list_add(&files, i);
     }
     lost_select(scanned, &files, ret);
-    free(files.items);
+    entry_list_free(&files);
 }
 
 /* Reads the files at these paths. Returns false unless each is a lost file of the cut: otherwise
@@ -165,73 +169,77 @@ static void select_marked(struct scanned_tree *scanned, const bool *marked, stru
 static bool find_at_paths(struct scanned_tree *base, const struct buf *paths,
                           struct entry_list *ret)
 {
-    bool *marked = base_alloc(base->tree.count * sizeof(bool)), has_all = true;
+    struct entry_map marked = entry_map_new(spill_space());
+    bool has_all = true;
     size_t count = 0;
     for (size_t at = 0; has_all && at < paths->size;) {
         const char *path = (const char *)buf_slice(paths).data + at;
         uint32_t entry = tree_lookup(&base->tree, path);
         at += strlen(path) + 1;
-        if (map_get(&base->corrupt, slice_str(path)) != NULL)
+        if (scratch_map_get(&base->corrupt, slice_str(path), NULL))
             continue;
         has_all = entry != TREE_NONE;
-        if (has_all && !marked[base->tree.entries[entry].primary]) {
-            marked[base->tree.entries[entry].primary] = true;
+        if (has_all && !entry_map_has(&marked, tree_get(&base->tree, entry).primary)) {
+            entry_map_set(&marked, tree_get(&base->tree, entry).primary, entry);
             count++;
         }
     }
     if (has_all)
-        select_marked(base, marked, ret);
-    free(marked);
-    return has_all && ret->count == count;
+        select_marked(base, &marked, ret);
+    entry_map_free(&marked);
+    return has_all && entry_list_count(ret) == count;
 }
 
 /* Returns true if the staging directory has an unreadable file. */
 static bool staging_has_lost_file(const struct run *run)
 {
     struct scanned_tree scanned;
-    struct entry_list lost = {0};
+    struct entry_list lost = entry_list_new(spill_space());
     char *path = staging_path(run);
-    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    trees_open_live(&scanned, run, VFS_QUOTAS_COUNT);
     scanned.damage = DAMAGE_HIDES;
-    if (scanned_tree_find(&scanned, path)) {
+    if (trees_find_directory(&scanned, path)) {
         scanned_tree_scan(&scanned, NULL);
         select_marked(&scanned, NULL, &lost);
     }
     scanned_tree_close(&scanned);
     free(path);
-    free(lost.items);
-    return lost.count > 0;
+    bool has_lost = entry_list_count(&lost) > 0;
+    entry_list_free(&lost);
+    return has_lost;
 }
 
 void lost_find(struct scanned_tree *base, const struct suspects *suspects, struct entry_list *ret)
 {
-    *ret = (struct entry_list){0};
+    *ret = entry_list_new(spill_space());
     if (suspects->scope == SUSPECT_NOTHING)
         return;
     if (suspects->scope == SUSPECT_EVERYTHING || !find_at_paths(base, &suspects->paths, ret)) {
-        ret->count = 0;
+        entry_list_free(ret);
         if (base->tree.count > 1)
             report_path(base->path, "the receiver's cluster has lost data; reading all files of "
                                     "the last cut to find the lost ones");
         select_marked(base, NULL, ret);
-        if (staging_has_lost_file(base->run))
-            staging_remove(base->run);
+        if (staging_has_lost_file(run_of(base)))
+            staging_remove(run_of(base));
     }
-    for (size_t i = 0; i < ret->count; i++)
-        lost_report(base, ret->items[i]);
+    for (size_t i = 0; i < entry_list_count(ret); i++)
+        lost_report(base, entry_list_at(ret, i));
 }
 
 /* ---- files whose entries or records are lost ---- */
 
 void lost_remove_names(struct scanned_tree *base)
 {
-    const struct run *run = base->run;
+    const struct run *run = run_of(base);
     struct scanned_tree live;
-    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
-    char **names = paths_sorted(&base->corrupt);
-    for (char **name = names; *name != NULL; name++) {
+    trees_open_live(&live, run, VFS_QUOTAS_COUNT);
+    struct buf room = {0};
+    uint64_t at = 0;
+    for (const char *name;
+         (name = scratch_buf_next_text(&base->corrupt_paths, &at, &room)) != NULL;) {
         struct reply found = {0}, removal = {0};
-        char *path = path_join(run->directory, *name);
+        char *path = path_join(run->directory, name);
         vfs_inspect(live.io.vfs, (struct vfs_path){.text = path}, reply_store, &found);
         if (scanned_tree_try(&live, &found) < 0 || !run->options->promote)
             report_loss(run, path);
@@ -248,7 +256,7 @@ void lost_remove_names(struct scanned_tree *base)
         reply_clear(&removal);
         free(path);
     }
-    paths_free(names);
+    buf_free(&room);
     scanned_tree_close(&live);
 }
 
@@ -256,7 +264,7 @@ void lost_remove_names(struct scanned_tree *base)
 
 void lost_guard_former_source(const struct scanned_tree *base, const struct suspects *suspects)
 {
-    const struct run *run = base->run;
+    const struct run *run = run_of(base);
     if (suspects->scope == SUSPECT_NOTHING && base->corrupt.count == 0)
         return;
     struct loss like = {.id = (uint64_t)run_random_id() << 32 | run_random_id(),

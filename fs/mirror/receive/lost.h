@@ -8,7 +8,7 @@
 #define TOYSTORE_FS_MIRROR_RECEIVE_LOST_H
 
 #include "base/buf.h"
-#include "mirror/scanned_tree.h"
+#include "mirror/trees.h"
 
 enum suspicion { SUSPECT_NOTHING, SUSPECT_PATHS, SUSPECT_EVERYTHING };
 
@@ -31,7 +31,7 @@ void suspects_add_everything(const struct run *run);
 void lost_select(struct scanned_tree *scanned, const struct entry_list *files,
                  struct entry_list *ret);
 /* Lists and reports the primaries of the lost files of the cut `base`. Removes the staging
- * directory if that has a lost file. The caller frees ret->items. */
+ * directory if that has a lost file. The caller frees *ret. */
 void lost_find(struct scanned_tree *base, const struct suspects *suspects, struct entry_list *ret);
 /* Reports the files of base->corrupt, and removes those that are still unreadable. The cut does not
  * list them, so they would count as local changes. */

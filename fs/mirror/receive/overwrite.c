@@ -34,22 +34,30 @@ void overwrite_store_record(const struct run *run, struct source_record record,
 
 /* ---- what a run could destroy ---- */
 
+static bool is_not_ignored(void *arg, const char *path, const struct vfs_entry *entry)
+{
+    const char *const *ignored = arg;
+    (void)path;
+    return *ignored == NULL || strncmp(entry->name, *ignored, strlen(*ignored)) != 0;
+}
+
 /* Returns true if `path` has an entry whose name does not begin with `ignored`. Closes `scanned`.
  */
 static bool has_entries(struct scanned_tree *scanned, const char *path, const char *ignored)
 {
     bool found = false;
-    uint64_t after = 0;
-    for (bool more = scanned_tree_find(scanned, path); more && !found; more = after != 0) {
-        struct reply page = {0};
-        vfs_list(scanned->io.vfs, scanned_tree_path(scanned, TREE_TOP), after, VFS_LIST_NAMES,
-                 reply_store, &page);
-        scanned_tree_wait(scanned, &page, &scanned->tree, TREE_TOP);
-        for (size_t i = 0; i < page.count; i++)
-            found = found || ignored == NULL ||
-                    strncmp(page.entries[i].name, ignored, strlen(ignored)) != 0;
-        after = page.next;
-        reply_clear(&page);
+    if (trees_find_directory(scanned, path)) {
+        struct walk walk;
+        const struct walk_step *step;
+        walk_begin(&walk, &scanned->io, scanned_tree_path(scanned, TREE_TOP),
+                   (struct walk_options){
+                       .detail = VFS_LIST_NAMES, .wants = is_not_ignored, .arg = (void *)&ignored});
+        while (!found && (step = walk_next(&walk)) != NULL) {
+            found = step->depth > 0;
+            if (!found && step->failure != NULL)
+                scanned_tree_stop(scanned, path, step->failure);
+        }
+        scanned_tree_end_walk(scanned, &walk);
     }
     scanned_tree_close(scanned);
     return found;
@@ -60,16 +68,16 @@ static bool has_files(const struct receiver *receiver)
 {
     const struct run *run = &receiver->run;
     struct scanned_tree scanned;
-    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    trees_open_live(&scanned, run, VFS_QUOTAS_COUNT);
     if (has_entries(&scanned, run->directory, staging_name(run->name.mirror).text))
         return true;
     char *staging = staging_path(run);
-    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    trees_open_live(&scanned, run, VFS_QUOTAS_COUNT);
     bool has_staged = has_entries(&scanned, staging, STAGING_MARK_PREFIX);
     free(staging);
     if (has_staged || receiver->cut.name.cut == 0)
         return has_staged;
-    scanned_tree_open_snapshot(&scanned, run, receiver->cut.time_us, DAMAGE_STOPS);
+    trees_open_snapshot(&scanned, run, receiver->cut.time_us, DAMAGE_STOPS);
     return has_entries(&scanned, run->directory, NULL);
 }
 

@@ -9,9 +9,9 @@
 static bool is_public_in_base(struct scanned_tree *base, uint32_t entry, const char *name)
 {
     struct reply reply = {0};
-    if (entry == TREE_NONE || base->tree.entries[entry].node == NULL)
+    if (entry == TREE_NONE || base->top == NULL || !tree_is_directory(&base->tree, entry))
         return false;
-    vfs_xattrs(scanned_tree_vfs(base, entry), scanned_tree_path(base, entry), reply_store, &reply);
+    vfs_xattrs(base->io.vfs, scanned_tree_path(base, entry), reply_store, &reply);
     scanned_tree_wait(base, &reply, &base->tree, entry);
     bool is_public = bucket_is_public(name, reply.xattrs, reply.count);
     reply_clear(&reply);
@@ -21,16 +21,16 @@ static bool is_public_in_base(struct scanned_tree *base, uint32_t entry, const c
 /* `before` is the entry of the base that has the name now. */
 static void check_bucket(const struct goal *goal, uint32_t entry, uint32_t before, const char *name)
 {
-    const struct plan_item *item = &goal->plan.items[entry];
+    struct plan_item item = plan_items_get(&goal->plan.items, entry);
     if (name == NULL || !tree_is_directory(&goal->plan.tree, entry) ||
-        (!item->described && item->origin == before))
+        (!item.described && item.origin == before))
         return;
     struct arena arena = {0};
     struct vfs_attributes new = {0};
-    if (item->described)
+    if (item.described)
         new = plan_attributes(&goal->plan, entry, &arena);
-    bool is_public = item->described ? bucket_is_public(name, new.xattrs, new.xattr_count)
-                                     : is_public_in_base(goal->base, item->origin, name);
+    bool is_public = item.described ? bucket_is_public(name, new.xattrs, new.xattr_count)
+                                    : is_public_in_base(goal->base, item.origin, name);
     if (is_public && !is_public_in_base(goal->base, before, name))
         bucket_announce_public(name);
     arena_free(&arena);
@@ -42,7 +42,7 @@ static void check_enclosing_bucket(const struct run *run)
     struct scanned_tree live;
     struct reply reply = {0};
     char *name = base_string(slice_of(run->directory, strcspn(run->directory, "/")));
-    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
+    trees_open_live(&live, run, VFS_QUOTAS_COUNT);
     vfs_xattrs(live.io.vfs, (struct vfs_path){.text = name}, reply_store, &reply);
     scanned_tree_wait(&live, &reply, &live.tree, TREE_TOP);
     if (bucket_name_at(name, "") != NULL && bucket_is_public(name, reply.xattrs, reply.count))
@@ -54,14 +54,15 @@ static void check_enclosing_bucket(const struct run *run)
 
 void public_buckets_announce(const struct goal *goal)
 {
-    const char *directory = goal->base->run->directory;
+    const char *directory = run_of(goal->base)->directory;
     const struct tree *tree = &goal->plan.tree;
-    const struct tree_entry *top = &tree->entries[TREE_TOP];
-    if (strchr(directory, '/') != NULL && goal->base->tree.entries[TREE_TOP].node == NULL)
-        check_enclosing_bucket(goal->base->run);
+    if (strchr(directory, '/') != NULL && goal->base->top == NULL)
+        check_enclosing_bucket(run_of(goal->base));
     check_bucket(goal, TREE_TOP, TREE_TOP, bucket_name_at(directory, ""));
-    for (uint32_t i = top->first_child;
-         *directory == '\0' && i < top->first_child + top->child_count; i++)
-        check_bucket(goal, i, tree_child(&goal->base->tree, TREE_TOP, tree->entries[i].name),
-                     bucket_name_at("", tree->entries[i].name));
+    for (struct tree_range top = tree_children(tree, TREE_TOP);
+         *directory == '\0' && top.at < top.end; top.at++) {
+        struct tree_name name = tree_name_of(tree, top.at);
+        check_bucket(goal, top.at, tree_child(&goal->base->tree, TREE_TOP, name.text),
+                     bucket_name_at("", name.text));
+    }
 }

@@ -36,13 +36,12 @@ static bool receive_file(struct link *link, struct stage_file *file)
 static void receive_files(struct link *link, const struct goal *goal)
 {
     struct stage stage;
-    struct buf bytes = {0};
+    struct scratch_buf bytes = {.scratch = spill_space()};
     stage_open(&stage, goal->base, &goal->plan, goal->journal.cut);
     needs_encode(&stage.needs, &bytes);
-    link_send(link, (struct message){.type = MESSAGE_NEEDS, .bytes = buf_slice(&bytes)});
-    buf_free(&bytes);
+    link_send_long(link, MESSAGE_NEEDS, &bytes);
     link_catch_signals(true);
-    for (size_t i = 0; i < stage.needs.entries.count; i++) {
+    for (size_t i = 0; i < entry_list_count(&stage.needs.entries); i++) {
         struct stage_file file;
         stage_file_begin(&file, &stage, i);
         if (!receive_file(link, &file)) {
@@ -65,43 +64,58 @@ static void refuse_name(const struct run *run, const struct plan *plan, const ch
                  quote_name(name));
 }
 
-/* Describes the last cut to the sender, and returns the message that follows. Lost files are shown
- * with another modification time: a sender of any version then takes them for other files, and
- * sends its own without a basis. The entries keep their numbers, so the plan fits the real cut. */
+/* Makes a copy of the last cut that shows the `lost` files with another modification time. A sender
+ * of any version then takes them for other files, and sends its own without a basis. The entries
+ * keep their numbers, so the plan fits the real cut. */
+static void disguise_lost(const struct tree *base, const struct entry_list *lost, struct tree *ret)
+{
+    size_t next = 0;
+    tree_init(ret, spill_space());
+    for (uint32_t i = 1; i < base->count; i++) {
+        struct tree_entry entry = tree_get(base, i);
+        if (next < entry_list_count(lost) && entry_list_at(lost, next) == i) {
+            entry.attr.mtime_ns ^= INT64_MAX;
+            next++;
+        }
+        if (entry.primary != i)
+            entry.attr = tree_get(ret, entry.primary).attr;
+        tree_add(ret, entry.parent, slice_str(tree_name_of(base, i).text), &entry);
+        tree_set_primary(ret, i, entry.primary);
+    }
+    assert(next == entry_list_count(lost));
+}
+
+/* Describes the last cut to the sender, and returns the message that follows. */
 static struct message describe_base(struct link *link, const struct tree *base,
                                     const struct entry_list *lost)
 {
-    struct tree shown = *base; /* borrows the names */
-    if (lost->count > 0)
-        shown.entries = base_copy(base->entries, base->count * sizeof *base->entries);
-    for (size_t i = 0; i < lost->count; i++)
-        shown.entries[lost->items[i]].attr.mtime_ns ^= INT64_MAX;
-    for (uint32_t i = 0; lost->count > 0 && i < shown.count; i++)
-        shown.entries[i].attr = shown.entries[shown.entries[i].primary].attr;
-    link_send(link, (struct message){.type = MESSAGE_BASE, .a = tree_shape_digest(&shown)});
+    struct tree disguised = {0};
+    if (entry_list_count(lost) > 0) {
+        disguise_lost(base, lost, &disguised);
+        base = &disguised;
+    }
+    link_send(link, (struct message){.type = MESSAGE_BASE, .a = tree_shape_digest(base)});
     struct message message = link_receive(link);
     if (message.type == MESSAGE_LIST) {
-        struct buf bytes = {0};
-        plan_encode_listing(&shown, &bytes);
-        link_send(link, (struct message){.type = MESSAGE_LISTING, .bytes = buf_slice(&bytes)});
-        buf_free(&bytes);
+        struct scratch_buf bytes = {.scratch = spill_space()};
+        plan_encode_listing(base, &bytes);
+        link_send_long(link, MESSAGE_LISTING, &bytes);
         message = link_receive(link);
     }
-    if (lost->count > 0)
-        free(shown.entries);
+    tree_free(&disguised);
     return message;
 }
 
 static void receive_plan(struct link *link, struct goal *goal, const struct entry_list *lost)
 {
-    const struct run *run = goal->base->run;
+    const struct run *run = run_of(goal->base);
     const struct tree *base = &goal->base->tree;
     struct message message = describe_base(link, base, lost);
-    if (message.type != MESSAGE_PLAN || !plan_decode(base, message.bytes, &goal->plan) ||
-        !goal->plan.items[TREE_TOP].described)
+    if (message.type != MESSAGE_PLAN || !plan_decode(base, link_take_bytes(link), &goal->plan) ||
+        !plan_items_get(&goal->plan.items, TREE_TOP).described)
         link_stop_malformed(link);
-    for (size_t i = 0; i < lost->count; i++)
-        if (goal->plan.successors[lost->items[i]] != TREE_NONE)
+    for (size_t i = 0; i < entry_list_count(lost); i++)
+        if (entry_map_has(&goal->plan.successors, entry_list_at(lost, i)))
             link_stop_malformed(link);
     refuse_name(run, &goal->plan, staging_name(run->name.mirror).text);
     if (*run->directory == '\0')
@@ -121,7 +135,8 @@ static void receive_cut(struct receiver *receiver, struct link *link, struct mes
         lost_find(goal.base, suspects, &lost);
         if (suspects->scope != SUSPECT_NOTHING)
             receive_buckets_suspect_loss(&receiver->buckets, &receiver->run);
-        if (lost.count == 0) /* so that an interrupted run does not read the files again */
+        if (entry_list_count(&lost) ==
+            0) /* so that an interrupted run does not read the files again */
             suspects_settle(&receiver->run, suspects);
         receive_plan(link, &goal, &lost);
         receive_buckets_expect(&receiver->buckets, &goal);
@@ -129,7 +144,7 @@ static void receive_cut(struct receiver *receiver, struct link *link, struct mes
         public_buckets_announce(&goal);
         receiver_advance(receiver, &goal);
         suspects_settle(&receiver->run, suspects);
-        free(lost.items);
+        entry_list_free(&lost);
         goal_free(&goal);
     }
 }
@@ -257,7 +272,7 @@ static void promote(struct receiver *receiver)
     if (suspects.scope == SUSPECT_NOTHING)
         return;
     lost_find(receiver_base(receiver), &suspects, &lost);
-    free(lost.items);
+    entry_list_free(&lost);
     buf_free(&suspects.paths);
 }
 

@@ -10,12 +10,15 @@
 
 #include <stdlib.h>
 
+enum { BATCH_VERSIONS = 10000 }; /* of deleted keys, in memory at once */
+
 struct bucket_receiver {
     const struct run *run;
     struct link *link;
     struct import import;
     struct bucket base; /* the same bucket in the last cut; its node is NULL if there is none */
-    struct map digests; /* of the own keys that the sender has not described */
+    struct key_digests digests;   /* of the own keys */
+    struct scratch_map described; /* a set: the keys that the sender has described */
     bool asks_before_deleting;
     bool suspects_loss, has_found_loss;
     struct key_batch batch;
@@ -67,7 +70,7 @@ static void check_list(const struct cut_buckets *buckets, const struct goal *goa
         uint32_t entry = entry_in_plan(goal, &buckets->list.items[i]);
         if (entry >= tree->count || !tree_is_directory(tree, entry))
             link_stop_malformed(buckets->link);
-        if (entry == TREE_TOP && *goal->base->run->directory == '\0')
+        if (entry == TREE_TOP && *run_of(goal->base)->directory == '\0')
             run_stop(EXIT_NO, "/",
                      "the root of a store cannot take the settings and versions of an S3 bucket; "
                      "receive it in a directory");
@@ -78,7 +81,7 @@ void receive_buckets_expect(const struct cut_buckets *buckets, const struct goal
 {
     check_list(buckets, goal);
     if (buckets->list.count > 0)
-        note_progress(goal->base->run, buckets->cut, BUCKETS_AWAITED);
+        note_progress(run_of(goal->base), buckets->cut, BUCKETS_AWAITED);
 }
 
 void receive_buckets_suspect_loss(const struct cut_buckets *buckets, const struct run *run)
@@ -252,7 +255,8 @@ static void receive_batch(struct bucket_receiver *receiver, struct slice bytes)
     if (!key_batch_decode(bytes, batch))
         link_stop_malformed(receiver->link);
     for (size_t i = 0; i < batch->count; i++) {
-        free(map_remove(&receiver->digests, slice_str(batch->keys[i].key)));
+        if (receiver->digests.digests.count > 0)
+            scratch_map_put(&receiver->described, slice_str(batch->keys[i].key), slice_str(""));
         begin_key(receiver, &receiver->keys[i], &batch->keys[i]);
     }
     ask_about_surplus(receiver);
@@ -282,18 +286,22 @@ static void remove_undescribed(struct bucket_receiver *receiver, struct slice sl
     if (slots.size != slot_count / 8 + 1)
         link_stop_malformed(receiver->link);
     uint8_t *differs = base_copy(slots.data, slots.size);
-    MAP_EACH(entry, &receiver->digests)
-    {
-        size_t slot = bucket_slot_of(map_key(entry), slot_count);
-        if ((differs[slot / 8] >> slot % 8 & 1) == 0)
+    struct buf room = {0};
+    uint64_t at = 0;
+    size_t held_versions = 0;
+    for (const char *key;
+         (key = scratch_buf_next_text(&receiver->digests.keys, &at, &room)) != NULL;) {
+        if (!bucket_slot_is_set(differs, slot_count, key) ||
+            scratch_map_get(&receiver->described, slice_str(key), NULL))
             continue;
         struct key_batch *batch = &receiver->batch;
         struct saved_key *none = &batch->keys[batch->count];
         *none = (struct saved_key){0};
-        none->key =
-            memcpy(arena_alloc(&none->arena, entry->key_size + 1), entry->key, entry->key_size);
-        begin_key(receiver, &receiver->keys[batch->count++], none);
-        if (batch->count == BUCKET_BATCH_KEYS_MAX) {
+        none->key = (const char *)arena_copy(&none->arena, slice_of(key, strlen(key) + 1)).data;
+        begin_key(receiver, &receiver->keys[batch->count], none);
+        held_versions += receiver->keys[batch->count++].own.count;
+        if (batch->count == BUCKET_BATCH_KEYS_MAX || held_versions >= BATCH_VERSIONS) {
+            held_versions = 0;
             ask_about_surplus(receiver);
             finish_batch(receiver);
         }
@@ -301,6 +309,7 @@ static void remove_undescribed(struct bucket_receiver *receiver, struct slice sl
     ask_about_surplus(receiver);
     finish_batch(receiver);
     free(differs);
+    buf_free(&room);
 }
 
 /* ---- buckets ---- */
@@ -308,7 +317,7 @@ static void remove_undescribed(struct bucket_receiver *receiver, struct slice sl
 static void survey_key(void *arg, const struct saved_key *saved)
 {
     struct bucket_receiver *receiver = arg;
-    bucket_note_digest(&receiver->digests, saved);
+    key_digests_add(&receiver->digests, saved);
     for (size_t i = 0; i < saved->count; i++)
         if (saved->versions[i].data == SAVED_UNREADABLE)
             receiver->has_found_loss = true;
@@ -316,19 +325,22 @@ static void survey_key(void *arg, const struct saved_key *saved)
 
 static void receive_versions(struct bucket_receiver *receiver, uint32_t entry)
 {
-    struct buf slots = {0};
     struct message message;
+    key_digests_init(&receiver->digests);
     bucket_each_key(&receiver->import.bucket, survey_key, receiver);
-    size_t slot_count = bucket_slot_count(receiver->digests.count);
-    bucket_slots_encode(&receiver->digests, slot_count, &slots);
-    link_send(receiver->link, (struct message){MESSAGE_HOLDINGS, entry, 0, buf_slice(&slots)});
+    key_digests_seal(&receiver->digests);
+    size_t slot_count = bucket_slot_count((size_t)receiver->digests.digests.count);
+    uint64_t *slots = key_digests_sum(&receiver->digests, slot_count);
+    link_send(receiver->link, (struct message){MESSAGE_HOLDINGS, entry, 0,
+                                               slice_of(slots, slot_count * sizeof *slots)});
+    free(slots);
     while ((message = link_receive(receiver->link)).type == MESSAGE_KEYS)
         receive_batch(receiver, message.bytes);
     if (message.type != MESSAGE_SLOTS)
         link_stop_malformed(receiver->link);
     remove_undescribed(receiver, message.bytes, slot_count);
-    map_free_with_values(&receiver->digests);
-    buf_free(&slots);
+    key_digests_free(&receiver->digests);
+    scratch_map_free(&receiver->described);
 }
 
 static void receive_settings(struct bucket_receiver *receiver, const struct bucket_settings *wanted)
@@ -352,7 +364,7 @@ static void receive_bucket(struct bucket_receiver *receiver, struct scanned_tree
 {
     uint32_t entry = entry_in_plan(goal, listed);
     char *path = tree_path(&goal->plan.tree, entry, receiver->run->directory);
-    uint32_t origin = goal->plan.items[entry].origin;
+    uint32_t origin = plan_items_get(&goal->plan.items, entry).origin;
     struct reply found = {0};
     vfs_stat(live->io.vfs, (struct vfs_path){.text = path}, reply_store, &found);
     scanned_tree_wait(live, &found, &goal->plan.tree, entry);
@@ -361,24 +373,37 @@ static void receive_bucket(struct bucket_receiver *receiver, struct scanned_tree
     receiver->import.bucket = (struct bucket){
         .io = &live->io, .node = found.node, .path = path, .reads_data = receiver->suspects_loss};
     receiver->base = (struct bucket){.io = &goal->base->io, .path = path};
-    if (origin != TREE_NONE && tree_is_bucket(&goal->base->tree, origin))
-        receiver->base.node = goal->base->tree.entries[origin].node;
+    if (origin != TREE_NONE && tree_get(&goal->base->tree, origin).is_bucket)
+        receiver->base.node = vfs_node_ref(scanned_tree_node(goal->base, origin));
     receive_settings(receiver, &listed->settings);
     if (listed->settings.versioning != BUCKET_UNVERSIONED)
         receive_versions(receiver, listed->entry);
     check(receiver);
     bucket_close(&receiver->import.bucket);
     bucket_close(&receiver->base);
+    vfs_node_unref(receiver->base.node);
     reply_clear(&found);
     free(path);
 }
 
+static void recall_refusals(const struct run *run, struct refusals *refusals)
+{
+    enum { PIECE_SIZE = 64 * 1024 };
+    struct scratch_buf record;
+    struct buf room = {0};
+    note_read_long(run, NOTE_REFUSALS, &record);
+    for (uint64_t at = 0; at < scratch_buf_size(&record); at += PIECE_SIZE)
+        refusals_recall(refusals, scratch_buf_read(&record, at, PIECE_SIZE, &room));
+    buf_free(&room);
+    scratch_buf_free(&record);
+}
+
 /* The source repeats a refused change in every run until the lock ends. Prints and logs the new
  * refusals, and returns their number. */
-static size_t report_refusals(const struct run *run, const struct refusals *refusals)
+static size_t report_refusals(const struct run *run, struct refusals *refusals)
 {
-    struct buf record = {0};
-    size_t count = refusals_report(refusals, &record);
+    struct scratch_buf record = {.scratch = spill_space()};
+    size_t count = refusals_report(refusals, NULL);
     if (count > 0) {
         struct logged_change logged =
             change_describe("mirror", "refused %zu change%s to locked versions in %s", count,
@@ -386,10 +411,10 @@ static size_t report_refusals(const struct run *run, const struct refusals *refu
         change_log_begin(run->client->remote, &logged);
         change_log_end(run->client->remote, &logged, EXIT_DONE);
     }
-    refusals_record_repeated(refusals, &record);
-    if (count > 0 || refusals->current.count != refusals->reported.count)
-        note_write(run, NOTE_REFUSALS, buf_slice(&record));
-    buf_free(&record);
+    if (count > 0 || refusals->current.count != refusals->reported.count) {
+        refusals_record_current(refusals, &record);
+        note_write_long(run, NOTE_REFUSALS, &record);
+    }
     return count;
 }
 
@@ -400,19 +425,18 @@ void receive_buckets(struct cut_buckets *buckets, const struct goal *goal)
     struct bucket_receiver *receiver = base_alloc(sizeof *receiver);
     struct import_outcome outcome = {0};
     struct scanned_tree live;
-    receiver->run = goal->base->run;
+    receiver->run = run_of(goal->base);
     receiver->link = buckets->link;
+    receiver->described.scratch = spill_space();
     receiver->asks_before_deleting = buckets->asks_before_deleting;
     receiver->import.outcome = &outcome;
     struct blob *verify = note_read(receiver->run, NOTE_VERIFY);
     receiver->suspects_loss = verify != NULL;
     blob_unref(&verify);
-    struct blob *reported = note_read(receiver->run, NOTE_REFUSALS);
-    refusals_recall(&outcome.refusals, blob_slice(reported));
-    blob_unref(&reported);
+    recall_refusals(receiver->run, &outcome.refusals);
     check_list(buckets, goal);
     note_progress(receiver->run, buckets->cut, BUCKETS_BEGUN);
-    scanned_tree_open_live(&live, receiver->run, VFS_QUOTAS_ENFORCE);
+    trees_open_live(&live, receiver->run, VFS_QUOTAS_ENFORCE);
     for (size_t i = 0; i < buckets->list.count; i++)
         receive_bucket(receiver, &live, goal, &buckets->list.items[i]);
     scanned_tree_close(&live);

@@ -3,7 +3,7 @@
 
 #include "client/change_log.h"
 #include "client/codec.h"
-#include "mirror/ranges.h"
+#include "client/scan/inspector.h"
 #include "mirror/receive/apply.h"
 #include "mirror/receive/notes.h"
 #include "mirror/receive/repairs.h"
@@ -23,11 +23,11 @@ struct inspection {
 
 struct scanned_tree *receiver_base(struct receiver *receiver)
 {
-    if (receiver->base.run != NULL)
+    if (receiver->base.client != NULL)
         return &receiver->base;
-    scanned_tree_open_snapshot(&receiver->base, &receiver->run, receiver->cut.time_us,
-                               DAMAGE_HIDES);
-    if (receiver->cut.name.cut != 0 && scanned_tree_find(&receiver->base, receiver->run.directory))
+    trees_open_snapshot(&receiver->base, &receiver->run, receiver->cut.time_us, DAMAGE_HIDES);
+    if (receiver->cut.name.cut != 0 &&
+        trees_find_directory(&receiver->base, receiver->run.directory))
         scanned_tree_scan(&receiver->base, NULL);
     return &receiver->base;
 }
@@ -35,7 +35,7 @@ struct scanned_tree *receiver_base(struct receiver *receiver)
 void goal_free(struct goal *goal)
 {
     plan_free(&goal->plan);
-    free(goal->journal.staged);
+    scratch_rows_free(&goal->journal.staged);
 }
 
 /* Makes a goal of the last confirmed cut. `comparison` says what must be restored; NULL: nothing.
@@ -43,27 +43,24 @@ void goal_free(struct goal *goal)
 static void goal_of_cut(struct receiver *receiver, const struct comparison *comparison,
                         struct goal *ret)
 {
-    struct buf bytes = {0};
+    struct scratch_buf bytes = {.scratch = spill_space()};
     *ret = (struct goal){.base = receiver_base(receiver),
                          .journal.cut = receiver->cut.name.cut,
                          .kept = &receiver->kept};
     const struct tree *tree = &ret->base->tree;
-    struct plan_item *unchanged = comparison ? NULL : plan_items_unchanged(tree);
     if (comparison)
         repairs_encode(comparison, &bytes);
     else
-        plan_encode(tree, tree, unchanged, &bytes);
-    if (!plan_decode(tree, buf_slice(&bytes), &ret->plan))
+        plan_encode_unchanged(tree, &bytes);
+    if (!plan_decode(tree, bytes, &ret->plan))
         run_stop(EXIT_NO, cut_text(&receiver->cut), "this snapshot's tree is inconsistent");
-    buf_free(&bytes);
-    free(unchanged);
 }
 
 /* Scans the live directory. Returns true if `skipped` is there; a missing directory is empty. */
 static bool scan_live(struct receiver *receiver, const char *skipped, struct scanned_tree *ret)
 {
-    scanned_tree_open_live(ret, &receiver->run, VFS_QUOTAS_COUNT);
-    return scanned_tree_find(ret, receiver->run.directory) && scanned_tree_scan(ret, skipped);
+    trees_open_live(ret, &receiver->run, VFS_QUOTAS_COUNT);
+    return trees_find_directory(ret, receiver->run.directory) && scanned_tree_scan(ret, skipped);
 }
 
 static void inspection_end(struct inspection *inspection)
@@ -124,8 +121,8 @@ static void confirm(struct receiver *receiver, struct cut cut, const struct tree
 static struct cut take_and_scan(struct receiver *receiver, uint32_t id, struct scanned_tree *ret)
 {
     struct cut cut = cut_take(&receiver->run, id, CUT_RECEIVING, NULL);
-    scanned_tree_open_snapshot(ret, &receiver->run, cut.time_us, DAMAGE_STOPS);
-    if (scanned_tree_find(ret, receiver->run.directory))
+    trees_open_snapshot(ret, &receiver->run, cut.time_us, DAMAGE_STOPS);
+    if (trees_find_directory(ret, receiver->run.directory))
         scanned_tree_scan(ret, NULL);
     return cut;
 }
@@ -208,37 +205,37 @@ static void inspect_staged(struct receiver *receiver, struct goal *goal, struct 
 {
     const struct tree *tree = &ret->scanned.tree;
     struct journal *journal = &goal->journal;
-    struct entry_list files = {0};
+    struct entry_list files = entry_list_new(spill_space());
     struct inspector inspector = {.scanned = &ret->scanned, .entries = &files};
     scan_live(receiver, NULL, &ret->scanned);
     uint32_t staging = tree_child(tree, TREE_TOP, staging_name(receiver->run.name.mirror).text);
-    uint32_t *found = staging_locate(&goal->plan, tree, staging);
+    struct entry_map found = staging_locate(&goal->plan, tree, staging);
     for (uint32_t i = 1; i < goal->plan.tree.count; i++)
-        if (found[i] != TREE_NONE)
-            entry_list_add(&files, found[i]);
-    journal->staged = base_alloc((files.count + 1) * sizeof *journal->staged);
+        if (entry_map_has(&found, i))
+            entry_list_add(&files, entry_map_get(&found, i));
+    journal->staged = journal_new_staged(spill_space());
     for (uint32_t i = 1; i < goal->plan.tree.count; i++) {
-        if (found[i] == TREE_NONE)
+        if (!entry_map_has(&found, i))
             continue;
-        const struct vfs_identity *identity = &tree->entries[found[i]].identity;
-        struct opened file = {&ret->scanned, found[i], inspector_next(&inspector)};
-        journal->staged[journal->staged_count++] =
-            (struct staged){i, identity->file, identity->version, ranges_fingerprint(file)};
+        struct opened file = inspector_next(&inspector);
+        struct vfs_identity identity = tree_get(tree, file.entry).identity;
+        scratch_rows_add(&journal->staged, &(struct staged){i, identity.file, identity.version,
+                                                            ranges_fingerprint(file)});
     }
     inspector_end(&inspector);
-    free(files.items);
-    free(found);
+    entry_list_free(&files);
+    entry_map_free(&found);
     comparison_run(goal, &ret->scanned, COMPARISON_UNDER_WAY, &ret->comparison);
 }
 
-static void write_journal(const struct receiver *receiver, struct journal *journal)
+static void write_journal(const struct receiver *receiver, struct journal *journal,
+                          const struct scratch_buf *plan)
 {
-    struct buf bytes = {0};
+    struct scratch_buf bytes = {.scratch = spill_space()};
     journal->mirror = receiver->run.name.mirror;
     journal->base_cut = receiver->cut.name.cut;
-    journal_encode(journal, &bytes);
-    note_write(&receiver->run, NOTE_JOURNAL, buf_slice(&bytes));
-    buf_free(&bytes);
+    journal_encode(journal, plan, &bytes);
+    note_write_long(&receiver->run, NOTE_JOURNAL, &bytes);
 }
 
 void receiver_advance(struct receiver *receiver, struct goal *goal)
@@ -247,8 +244,7 @@ void receiver_advance(struct receiver *receiver, struct goal *goal)
     inspect_staged(receiver, goal, &live);
     if (live.comparison.change_count > 0)
         stop_for_changes(receiver, &live.comparison);
-    goal->journal.plan = blob_slice(goal->plan.encoded);
-    write_journal(receiver, &goal->journal);
+    write_journal(receiver, &goal->journal, &goal->plan.items.texts);
     apply_and_confirm(receiver, goal, &live);
 }
 
@@ -274,19 +270,20 @@ static void roll_back(struct receiver *receiver)
     struct goal goal;
     struct stage stage;
     struct inspection live;
-    write_journal(receiver, &(struct journal){.plan = slice_str("")});
+    write_journal(receiver, &(struct journal){0}, &(struct scratch_buf){.scratch = spill_space()});
     staging_remove(&receiver->run);
     staging_create(&receiver->run);
     plan_repairs(receiver, &goal);
     stage_open(&stage, goal.base, &goal.plan, 0);
-    for (size_t i = 0; i < stage.needs.entries.count; i++) {
+    for (size_t i = 0; i < entry_list_count(&stage.needs.entries); i++) {
         struct stage_file file;
-        if (goal.plan.items[stage.needs.entries.items[i]].basis == TREE_NONE) {
-            stage_existing_file(&stage, stage.needs.entries.items[i]);
+        uint32_t entry = entry_list_at(&stage.needs.entries, i);
+        if (plan_items_get(&goal.plan.items, entry).basis == TREE_NONE) {
+            stage_existing_file(&stage, entry);
             continue;
         }
         stage_file_begin(&file, &stage, i);
-        stage_file_keep(&file, 0, goal.plan.tree.entries[file.entry].attr.size);
+        stage_file_keep(&file, 0, file.size);
         vfs_set_origin(stage.writing, vfs_origin(file.basis));
         stage_file_end(&file);
     }
@@ -315,18 +312,19 @@ void receiver_require_cut(struct receiver *receiver, bool exactly)
     goal_of_cut(receiver, NULL, &goal);
     bool has_staging =
         scan_live(receiver, staging_name(receiver->run.name.mirror).text, &live.scanned);
+    struct vfs_identity now = tree_get(&live.scanned.tree, TREE_TOP).identity;
+    struct vfs_identity then = tree_get(&goal.base->tree, TREE_TOP).identity;
     if (receiver->cut.name.cut != 0 && !has_staging && live.scanned.tree.count > 1 &&
-        !op_equal(&live.scanned.tree.entries[TREE_TOP].identity.file,
-                  &goal.base->tree.entries[TREE_TOP].identity.file))
+        !op_equal(&now.file, &then.file))
         run_stop(EXIT_NO, receiver->run.directory,
                  "another directory has replaced the mirror, and it is not empty; move it away");
-    if (live.scanned.tree.entries[TREE_TOP].node == NULL && receiver->cut.name.cut != 0 &&
+    if (live.scanned.top == NULL && receiver->cut.name.cut != 0 &&
         !receiver->run.options->discard_changes)
         run_stop(
             EXIT_NO, receiver->run.directory,
             "the directory was deleted or renamed on the receiver; to restore it, run toystore "
             "receive with --discard-changes");
-    bool is_missing = live.scanned.tree.entries[TREE_TOP].node == NULL, changed = is_missing;
+    bool is_missing = live.scanned.top == NULL, changed = is_missing;
     if (!is_missing) {
         comparison_run(&goal, &live.scanned, COMPARISON_COMPLETE, &live.comparison);
         changed = has_changes_to_discard(receiver, &live.comparison);
@@ -344,37 +342,42 @@ void receiver_require_cut(struct receiver *receiver, bool exactly)
 
 /* ---- after an interrupted application ---- */
 
-/* Reads the journal. Returns its bytes, or NULL if there is none that begins at the last cut. */
-static struct blob *read_journal(const struct receiver *receiver, struct journal *ret)
+/* Reads the journal, and appends its plan to `plan` unless that is NULL. Returns false if there is
+ * none that begins at the last cut. The caller frees ret->staged whatever the result. */
+static bool read_journal(const struct receiver *receiver, struct journal *ret,
+                         struct scratch_buf *plan)
 {
-    struct blob *bytes = note_read(&receiver->run, NOTE_JOURNAL);
+    struct scratch_buf bytes;
+    uint64_t plan_at;
     *ret = (struct journal){0};
-    if (bytes &&
-        !(journal_decode(blob_slice(bytes), ret) && ret->base_cut == receiver->cut.name.cut))
-        blob_unref(&bytes);
-    return bytes;
+    bool valid = note_read_long(&receiver->run, NOTE_JOURNAL, &bytes) &&
+                 journal_decode(&bytes, ret, &plan_at) && ret->base_cut == receiver->cut.name.cut;
+    if (valid && plan != NULL)
+        scratch_buf_copy(plan, &bytes, plan_at);
+    scratch_buf_free(&bytes);
+    return valid;
 }
 
 uint32_t receiver_interrupted_cut(const struct receiver *receiver, uint32_t *ret_mirror)
 {
     struct journal journal;
-    struct blob *bytes = read_journal(receiver, &journal);
-    uint32_t cut = bytes ? journal.cut : 0;
-    *ret_mirror = bytes ? journal.mirror : 0;
-    blob_unref(&bytes);
-    free(journal.staged);
-    return cut;
+    bool valid = read_journal(receiver, &journal, NULL);
+    scratch_rows_free(&journal.staged);
+    *ret_mirror = valid ? journal.mirror : 0;
+    return valid ? journal.cut : 0;
 }
 
 void receiver_recover(struct receiver *receiver, bool wanted)
 {
     struct goal goal = {.base = receiver_base(receiver), .kept = &receiver->kept};
     struct inspection live;
-    struct blob *bytes = read_journal(receiver, &goal.journal);
-    bool valid = bytes && plan_decode(&goal.base->tree, goal.journal.plan, &goal.plan);
-    for (size_t i = 0; valid && i < goal.journal.staged_count; i++)
-        valid = goal.journal.staged[i].entry < goal.plan.tree.count &&
-                plan_creates(&goal.plan, goal.journal.staged[i].entry);
+    struct scratch_buf plan = {.scratch = spill_space()};
+    bool valid = read_journal(receiver, &goal.journal, &plan) &&
+                 plan_decode(&goal.base->tree, plan, &goal.plan);
+    for (uint64_t i = 0; valid && i < goal.journal.staged.count; i++) {
+        uint32_t entry = journal_staged_at(&goal.journal, i).entry;
+        valid = entry < goal.plan.tree.count && plan_creates(&goal.plan, entry);
+    }
     if (!valid) { /* the snapshot has lost a file since, so the plan does not fit it any more */
         receiver_require_cut(receiver, true);
         note_remove(&receiver->run, NOTE_JOURNAL);
@@ -388,5 +391,4 @@ void receiver_recover(struct receiver *receiver, bool wanted)
         }
     }
     goal_free(&goal);
-    blob_unref(&bytes);
 }

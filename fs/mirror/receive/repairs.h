@@ -11,6 +11,6 @@
 /* Appends the encoded plan. `comparison` compares the live directory with the unchanged cut. A
  * regular file that the plan creates is a copy of its basis, or without one, the live file of its
  * name. */
-void repairs_encode(const struct comparison *comparison, struct buf *out);
+void repairs_encode(const struct comparison *comparison, struct scratch_buf *out);
 
 #endif

@@ -1,7 +1,6 @@
 /* Stages a plan's directories, symbolic links and special files; see stage.h. */
 #include "mirror/receive/stage.h"
 
-#include "base/hash.h"
 #include "vfs/vfs_snapshots.h"
 
 #include <inttypes.h>
@@ -10,10 +9,10 @@
 /* Opens and scans the staging directory. Returns true if it is marked for this plan, or empty. */
 static bool open_staging(struct stage *stage, const char *mark)
 {
-    const struct run *run = stage->base->run;
+    const struct run *run = stage->run;
     staging_create(run);
-    scanned_tree_open_live(&stage->scanned, run, VFS_QUOTAS_ENFORCE);
-    if (!scanned_tree_find(&stage->scanned, stage->path))
+    trees_open_live(&stage->scanned, run, VFS_QUOTAS_ENFORCE);
+    if (!trees_find_directory(&stage->scanned, stage->path))
         run_stop(EXIT_NO, stage->path, "was removed during the run; run the mirror again");
     scanned_tree_scan(&stage->scanned, NULL);
     return stage->scanned.tree.count == 1 ||
@@ -24,12 +23,12 @@ static bool open_staging(struct stage *stage, const char *mark)
  * quota, so that a full receiver still accepts deletions. */
 static void claim_directory(struct stage *stage, uint32_t cut)
 {
-    const struct run *run = stage->base->run;
+    const struct run *run = stage->run;
     struct short_name mark;
     struct scanned_tree unlimited;
     struct window window = {.scanned = &unlimited};
     snprintf(mark.text, sizeof mark.text, STAGING_MARK_PREFIX "%016" PRIx64,
-             hash64_seeded(blob_slice(stage->plan->encoded), cut));
+             scratch_buf_hash(&stage->plan->items.texts, cut));
     while (!open_staging(stage, mark.text)) {
         scanned_tree_close(&stage->scanned);
         staging_remove(run);
@@ -37,7 +36,7 @@ static void claim_directory(struct stage *stage, uint32_t cut)
     if (stage->scanned.tree.count > 1)
         return;
     char *path = path_join(stage->path, mark.text);
-    scanned_tree_open_live(&unlimited, run, VFS_QUOTAS_COUNT);
+    trees_open_live(&unlimited, run, VFS_QUOTAS_COUNT);
     vfs_put(unlimited.io.vfs, (struct vfs_path){.text = path}, VFS_EXCLUSIVE, NULL, slice_str(""),
             reply_store, window_add(&window, &unlimited.tree, TREE_TOP));
     window_drain(&window);
@@ -45,28 +44,57 @@ static void claim_directory(struct stage *stage, uint32_t cut)
     free(path);
 }
 
-struct vfs_path stage_place(const struct stage *stage, uint32_t entry, struct short_name *slot)
+/* Returns the new directory in which a new object is staged, or TREE_TOP if that has a slot. */
+static uint32_t staged_parent_of(void *arg, uint32_t entry)
 {
-    const struct tree_entry *wanted = &stage->plan->tree.entries[entry];
-    if (plan_creates(stage->plan, wanted->parent))
-        return (struct vfs_path){.at = stage->directories[wanted->parent], .text = wanted->name};
-    *slot = staging_slot(entry);
-    return scanned_tree_child(&stage->scanned, TREE_TOP, slot->text);
+    const struct stage *stage = arg;
+    uint32_t parent = tree_get(&stage->plan->tree, entry).parent;
+    return plan_creates(stage->plan, parent) ? parent : TREE_TOP;
+}
+
+static struct tree_name staged_name_of(struct stage *stage, uint32_t entry)
+{
+    struct tree_name name = tree_name_of(&stage->plan->tree, entry);
+    if (staged_parent_of(stage, entry) == TREE_TOP)
+        snprintf(name.text, sizeof name.text, "%s", staging_slot(entry).text);
+    return name;
+}
+
+static struct vfs_node *look_up_staged(void *arg, struct vfs_node *parent, uint32_t entry)
+{
+    struct stage *stage = arg;
+    struct tree_name name = staged_name_of(stage, entry);
+    struct reply reply = {0};
+    vfs_stat(stage->scanned.io.vfs, (struct vfs_path){.at = parent, .text = name.text}, reply_store,
+             &reply);
+    scanned_tree_wait(&stage->scanned, &reply, &stage->plan->tree, entry);
+    struct vfs_node *node = vfs_node_ref(reply.node); /* below any other kind, calls fail */
+    reply_clear(&reply);
+    return node;
+}
+
+struct vfs_path stage_place(struct stage *stage, uint32_t entry, struct tree_name *name)
+{
+    const struct node_source source = {stage->scanned.top, staged_parent_of, look_up_staged, stage};
+    *name = staged_name_of(stage, entry);
+    return (struct vfs_path){
+        .at = node_cache_get(&stage->directories, source, staged_parent_of(stage, entry)),
+        .text = name->text};
 }
 
 struct vfs_node *stage_home(struct stage *stage, uint32_t entry)
 {
     struct reply reply = {0};
-    if (stage->home == stage->homes[entry])
+    uint32_t home = entry_map_get(&stage->homes, entry);
+    if (stage->home == home)
         return stage->home_node;
-    stage->home = stage->homes[entry];
-    char *path = tree_path(&stage->base->tree, stage->plan->items[stage->home].origin,
-                           stage->scanned.run->directory);
+    stage->home = home;
+    char *path = tree_path(&stage->base->tree, plan_items_get(&stage->plan->items, home).origin,
+                           stage->run->directory);
     vfs_stat(stage->scanned.io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
     bool found = scanned_tree_try(&stage->scanned, &reply) == 0 && S_ISDIR(reply.attr.st_mode);
     vfs_node_unref(stage->home_node);
-    stage->home_node =
-        vfs_node_ref(found ? reply.node : stage->scanned.tree.entries[TREE_TOP].node);
+    stage->home_node = vfs_node_ref(found ? reply.node : stage->scanned.top);
     reply_clear(&reply);
     free(path);
     return stage->home_node;
@@ -78,23 +106,26 @@ static void stage_object(struct stage *stage, uint32_t entry, uint32_t staged)
 {
     const struct plan *plan = stage->plan;
     struct vfs *vfs = stage->scanned.io.vfs;
-    struct short_name slot;
+    struct tree_name name;
+    struct buf room = {0};
     struct arena arena = {0};
     struct vfs_attributes attributes = plan_attributes(plan, entry, &arena);
-    struct vfs_path place = stage_place(stage, entry, &slot);
-    struct slice text = plan->items[entry].target;
-    char *target = base_string(text);
+    struct vfs_path place = stage_place(stage, entry, &name);
+    const char *target = (const char *)plan_items_text(
+                             &plan->items, plan_items_get(&plan->items, entry).target, &room)
+                             .data;
     struct reply *reply = window_add(&stage->window, &plan->tree, entry);
     if (staged == TREE_NONE)
         vfs_make(vfs, place, &attributes, target, VFS_EXCLUSIVE, reply_store, reply);
     else
         vfs_set(vfs, place, &attributes, reply_store, reply);
-    free(target);
+    buf_free(&room);
     arena_free(&arena);
     if (!tree_is_directory(&plan->tree, entry))
         return;
     scanned_tree_wait(&stage->scanned, reply, &plan->tree, entry);
-    struct vfs_node *node = stage->directories[entry] = vfs_node_ref(reply->node);
+    struct vfs_node *node = vfs_node_ref(reply->node);
+    node_cache_put(&stage->directories, entry, node);
     if (vfs_snapshots_are_off(stage_home(stage, entry)) && !vfs_snapshots_are_off(node)) {
         vfs_set_snapshots(vfs, (struct vfs_path){.at = node}, false, reply_store,
                           window_add(&stage->window, &plan->tree, entry));
@@ -104,65 +135,68 @@ static void stage_object(struct stage *stage, uint32_t entry, uint32_t staged)
 
 void stage_existing_file(struct stage *stage, uint32_t entry)
 {
-    struct short_name slot;
-    char *path = tree_path(&stage->plan->tree, entry, stage->scanned.run->directory);
-    vfs_link(stage->scanned.io.vfs, (struct vfs_path){.text = path},
-             stage_place(stage, entry, &slot), VFS_EXCLUSIVE, reply_store,
-             window_add(&stage->window, &stage->plan->tree, entry));
+    struct tree_name name;
+    struct vfs_path place = stage_place(stage, entry, &name);
+    char *path = tree_path(&stage->plan->tree, entry, stage->run->directory);
+    vfs_link(stage->scanned.io.vfs, (struct vfs_path){.text = path}, place, VFS_EXCLUSIVE,
+             reply_store, window_add(&stage->window, &stage->plan->tree, entry));
     free(path);
 }
 
 /* Deletes the chunks that were stored but not published. Each failed run would otherwise leave
  * some, and a full receiver would never have space again. */
-static void stage_on_failure(struct scanned_tree *scanned)
+static void stage_on_failure(struct scanned_tree *scanned, const char *path,
+                             const struct reply *reply)
 {
     struct stage *stage = container_of(scanned, struct stage, scanned);
     window_abandon(&stage->window);
-    if (scanned->io.state == STORE_IO_DISCONNECTED)
-        return;
-    vfs_close(stage->writing);
-    store_io_close(&scanned->io);
+    if (scanned->io.state != STORE_IO_DISCONNECTED) {
+        vfs_close(stage->writing);
+        store_io_close(&scanned->io);
+    }
+    trees_on_failure(scanned, path, reply);
 }
 
 void stage_open(struct stage *stage, struct scanned_tree *base, const struct plan *plan,
                 uint32_t cut)
 {
     const struct tree *tree = &plan->tree;
-    *stage = (struct stage){.base = base,
+    *stage = (struct stage){.run = run_of(base),
+                            .base = base,
                             .plan = plan,
-                            .path = staging_path(base->run),
+                            .path = staging_path(run_of(base)),
                             .window.scanned = &stage->scanned,
-                            .directories = base_alloc(tree->count * sizeof(void *)),
-                            .homes = tree_new_table(tree),
+                            .homes = entry_map_new(spill_space()),
+                            .needs = needs_new(spill_space()),
                             .home = TREE_NONE};
     claim_directory(stage, cut);
     stage->scanned.on_failure = stage_on_failure;
     const struct tree *present = &stage->scanned.tree;
-    uint32_t *staged = staging_locate(plan, present, TREE_TOP);
+    struct entry_map staged = staging_locate(plan, present, TREE_TOP);
     for (uint32_t i = 1; i < tree->count; i++) {
-        uint32_t parent = tree->entries[i].parent;
-        stage->homes[i] = plan_creates(plan, parent) ? stage->homes[parent] : parent;
         if (!plan_creates(plan, i))
             continue;
-        if (!S_ISREG(tree->entries[i].attr.mode)) {
-            stage_object(stage, i, staged[i]);
-        } else if (staged[i] == TREE_NONE) {
+        struct tree_entry entry = tree_get(tree, i);
+        entry_map_set(&stage->homes, i,
+                      plan_creates(plan, entry.parent) ? entry_map_get(&stage->homes, entry.parent)
+                                                       : entry.parent);
+        if (!S_ISREG(entry.attr.mode)) {
+            stage_object(stage, i, entry_map_get(&staged, i));
+        } else if (!entry_map_has(&staged, i)) {
             uint32_t part = tree_child(present, TREE_TOP, staging_part(i).text);
-            needs_add(&stage->needs, i, part == TREE_NONE ? 0 : present->entries[part].attr.size);
+            needs_add(&stage->needs, i, part == TREE_NONE ? 0 : tree_get(present, part).attr.size);
         }
     }
-    free(staged);
+    entry_map_free(&staged);
 }
 
 void stage_close(struct stage *stage)
 {
     window_drain(&stage->window);
-    for (uint32_t i = stage->plan->tree.count; i-- > 0;)
-        vfs_node_unref(stage->directories[i]);
+    node_cache_clear(&stage->directories);
     vfs_node_unref(stage->home_node);
     scanned_tree_close(&stage->scanned);
     needs_free(&stage->needs);
-    free(stage->directories);
-    free(stage->homes);
+    entry_map_free(&stage->homes);
     free(stage->path);
 }

@@ -9,13 +9,14 @@
 #include "vfs/vfs_fingerprint.h"
 
 struct stage {
+    const struct run *run;
     struct scanned_tree *base;
     const struct plan *plan;
     char *path;
     struct scanned_tree scanned; /* of the staging directory */
     struct window window;
-    struct vfs_node **directories; /* for each new directory of the plan */
-    uint32_t *homes;               /* for each entry: the nearest ancestor that is not new */
+    struct node_cache directories; /* the new ones, by their entries in the plan */
+    struct entry_map homes;        /* for each new entry: the nearest ancestor that is not new */
     uint32_t home;                 /* the one that was looked up last */
     struct vfs_node *home_node;
     struct needs needs;
@@ -32,8 +33,8 @@ void stage_close(struct stage *stage);
 /* Stages a file of stage->needs as a hard link to the live file that has its name. */
 void stage_existing_file(struct stage *stage, uint32_t entry);
 
-/* Returns where a new object is staged. The result may borrow from `slot`. */
-struct vfs_path stage_place(const struct stage *stage, uint32_t entry, struct short_name *slot);
+/* Returns where a new object is staged, and may block for that. The result borrows from `name`. */
+struct vfs_path stage_place(struct stage *stage, uint32_t entry, struct tree_name *name);
 /* Returns the existing directory whose storage class and snapshot setting a new object gets. */
 struct vfs_node *stage_home(struct stage *stage, uint32_t entry);
 
@@ -42,6 +43,7 @@ struct vfs_node *stage_home(struct stage *stage, uint32_t entry);
 struct stage_file {
     struct stage *stage;
     uint32_t entry;
+    uint64_t size;
     struct vfs_file *basis;
     uint64_t offset; /* everything before it has been written */
     uint64_t unsaved_bytes, saved_ms;

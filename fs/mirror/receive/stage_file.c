@@ -19,14 +19,9 @@ enum {
     KEEP_STEP = 64 << 20 /* between two checks whether to save */
 };
 
-static uint64_t size_of(const struct stage_file *file)
-{
-    return file->stage->plan->tree.entries[file->entry].attr.size;
-}
-
 static bool is_large(const struct stage_file *file)
 {
-    return size_of(file) > SMALL_SIZE_MAX;
+    return file->size > SMALL_SIZE_MAX;
 }
 
 /* Waits for a call, and returns the file that it has opened, if any. */
@@ -51,14 +46,16 @@ void stage_file_begin(struct stage_file *file, struct stage *stage, size_t index
 {
     struct reply reply = {0};
     *file = (struct stage_file){.stage = stage,
-                                .entry = stage->needs.entries.items[index],
-                                .offset = stage->needs.offsets[index],
+                                .entry = entry_list_at(&stage->needs.entries, index),
+                                .offset = needs_offset_at(&stage->needs, index),
                                 .saved_ms = run_now_ms()};
+    file->size = tree_get(&stage->plan->tree, file->entry).attr.size;
     struct short_name name = staging_part(file->entry);
     struct vfs_path part = scanned_tree_child(&stage->scanned, TREE_TOP, name.text);
-    receiver_lock_require(stage->scanned.run->lock);
+    receiver_lock_require(stage->run->lock);
     if (!is_large(file)) {
-        stage->writing = create_at(file, stage_place(stage, file->entry, &name));
+        struct tree_name place;
+        stage->writing = create_at(file, stage_place(stage, file->entry, &place));
         return;
     }
     if (tree_child(&stage->scanned.tree, TREE_TOP, name.text) == TREE_NONE) {
@@ -73,7 +70,7 @@ void stage_file_begin(struct stage_file *file, struct stage *stage, size_t index
 static void save(struct stage_file *file)
 {
     struct reply reply = {0};
-    receiver_lock_require(file->stage->scanned.run->lock);
+    receiver_lock_require(file->stage->run->lock);
     vfs_checkpoint(file->stage->writing, reply_store, &reply);
     wait_for(file, &reply);
     file->unsaved_bytes = 0;
@@ -96,7 +93,7 @@ static bool fits(const struct stage_file *file, uint64_t offset, uint64_t size, 
 bool stage_file_write(struct stage_file *file, uint64_t offset, struct slice bytes)
 {
     struct reply reply = {0};
-    if (!fits(file, offset, bytes.size, size_of(file)))
+    if (!fits(file, offset, bytes.size, file->size))
         return false;
     vfs_write(file->stage->writing, offset, bytes, reply_store, &reply);
     wait_for(file, &reply);
@@ -105,20 +102,28 @@ bool stage_file_write(struct stage_file *file, uint64_t offset, struct slice byt
     return true;
 }
 
+static bool is_lost(struct scanned_tree *base, uint32_t entry)
+{
+    struct entry_list file = entry_list_new(spill_space()), lost = entry_list_new(spill_space());
+    entry_list_add(&file, entry);
+    lost_select(base, &file, &lost);
+    bool has_lost = entry_list_count(&lost) > 0;
+    entry_list_free(&file);
+    entry_list_free(&lost);
+    return has_lost;
+}
+
 /* Waits for a call that reads the basis. If that is lost, every run would fail in the same way. A
  * copy reports a lost chunk like an outage, so only reading the basis gives the cause. */
 static void wait_for_basis(struct stage_file *file, struct scanned_tree *scanned,
                            struct reply *reply)
 {
     struct stage *stage = file->stage;
-    uint32_t entry = stage->plan->items[file->entry].basis;
-    struct entry_list basis = {.items = &entry, .count = 1}, lost = {0};
-    if (store_io_wait(&scanned->io, reply) < 0 && scanned->io.state != STORE_IO_DISCONNECTED)
-        lost_select(stage->base, &basis, &lost);
-    free(lost.items);
-    if (lost.count > 0) {
-        suspects_add_everything(scanned->run);
-        run_stop(EXIT_NO, tree_path(&stage->base->tree, entry, scanned->run->directory),
+    uint32_t entry = plan_items_get(&stage->plan->items, file->entry).basis;
+    if (store_io_wait(&scanned->io, reply) < 0 && scanned->io.state != STORE_IO_DISCONNECTED &&
+        is_lost(stage->base, entry)) {
+        suspects_add_everything(stage->run);
+        run_stop(EXIT_NO, tree_path(&stage->base->tree, entry, stage->run->directory),
                  "lost on the receiver: no node can read this file in the last cut; repeat the "
                  "command, which then does not use that copy");
     }
@@ -128,11 +133,11 @@ static void wait_for_basis(struct stage_file *file, struct scanned_tree *scanned
 bool stage_file_keep(struct stage_file *file, uint64_t offset, uint64_t size)
 {
     struct scanned_tree *base = file->stage->base;
-    uint32_t basis = file->stage->plan->items[file->entry].basis;
+    uint32_t basis = plan_items_get(&file->stage->plan->items, file->entry).basis;
     struct reply reply = {0};
     struct vfs_extent data;
     if (basis == TREE_NONE ||
-        !fits(file, offset, size, min_u64(size_of(file), base->tree.entries[basis].attr.size)))
+        !fits(file, offset, size, min_u64(file->size, tree_get(&base->tree, basis).attr.size)))
         return false;
     if (file->basis == NULL) {
         vfs_open(base->io.vfs, scanned_tree_path(base, basis), reply_store, &reply);
@@ -172,11 +177,12 @@ void stage_file_end(struct stage_file *file)
     arena_free(&arena);
     if (!is_large(file))
         return;
-    struct short_name part = staging_part(file->entry), slot;
+    struct short_name part = staging_part(file->entry);
+    struct tree_name name;
     scanned_tree_wait(&stage->scanned, reply, &stage->plan->tree, file->entry);
+    struct vfs_path place = stage_place(stage, file->entry, &name);
     vfs_rename(stage->scanned.io.vfs, scanned_tree_child(&stage->scanned, TREE_TOP, part.text),
-               stage_place(stage, file->entry, &slot), reply_store,
-               window_add(&stage->window, &stage->plan->tree, file->entry));
+               place, reply_store, window_add(&stage->window, &stage->plan->tree, file->entry));
 }
 
 void stage_file_suspend(struct stage_file *file)

@@ -34,8 +34,8 @@ static void create_top(const struct run *run, const struct vfs_attributes *priva
     struct scanned_tree scanned;
     struct window window = {.scanned = &scanned};
     struct vfs_path path = {.text = run->directory, .flags = VFS_MAKE_PARENTS};
-    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
-    if (!scanned_tree_find(&scanned, run->directory)) {
+    trees_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    if (!trees_find_directory(&scanned, run->directory)) {
         vfs_make(scanned.io.vfs, path, private, NULL, VFS_EXCLUSIVE, reply_store,
                  window_add(&window, &scanned.tree, TREE_TOP));
         window_drain(&window);
@@ -51,8 +51,8 @@ void staging_create(const struct run *run)
     struct vfs_attributes private = {.set =
                                          VFS_SET_MODE | VFS_SET_UID | VFS_SET_GID | VFS_SET_XATTRS,
                                      .attr.st_mode = S_IFDIR | 0700};
-    scanned_tree_open_live(&scanned, run, VFS_QUOTAS_COUNT);
-    if (!scanned_tree_find(&scanned, path)) {
+    trees_open_live(&scanned, run, VFS_QUOTAS_COUNT);
+    if (!trees_find_directory(&scanned, path)) {
         create_top(run, &private);
         vfs_make(scanned.io.vfs, (struct vfs_path){.text = path}, &private, NULL, VFS_EXCLUSIVE,
                  reply_store, window_add(&window, &scanned.tree, TREE_TOP));
@@ -71,27 +71,28 @@ static bool rescue_buckets(struct scanned_tree *scanned)
 {
     struct window window = {.scanned = scanned};
     const struct tree *tree = &scanned->tree;
-    bool *has_bucket = base_alloc(tree->count * sizeof *has_bucket);
+    struct entry_map moved =
+        entry_map_new(spill_space()); /* entries of the top -> a bucket below */
     struct reply top = {0};
-    vfs_stat(scanned->io.vfs, (struct vfs_path){.text = scanned->run->directory}, reply_store,
-             &top);
+    vfs_stat(scanned->io.vfs, (struct vfs_path){.text = scanned->directory}, reply_store, &top);
     scanned_tree_wait(scanned, &top, tree, TREE_TOP);
-    for (uint32_t i = tree->count; i-- > 1;) {
-        const struct tree_entry *entry = &tree->entries[i];
-        if (!has_bucket[i] && !tree_is_bucket(tree, i))
+    bool has_moved = false;
+    for (size_t i = 0; i < entry_list_count(&tree->buckets); i++) {
+        uint32_t bucket = entry_list_at(&tree->buckets, i), entry = bucket;
+        while (tree_get(tree, entry).parent != TREE_TOP)
+            entry = tree_get(tree, entry).parent;
+        if (entry == TREE_TOP || entry_map_has(&moved, entry))
             continue;
-        has_bucket[entry->parent] = true;
-        if (entry->parent != TREE_TOP)
-            continue;
-        char *name = bucket_name_aside(&scanned->io, entry->name);
-        vfs_rename(scanned->io.vfs, scanned_tree_child(scanned, TREE_TOP, entry->name),
-                   (struct vfs_path){.at = top.node, .text = name}, reply_store,
-                   window_add(&window, tree, i));
+        char *name = bucket_name_aside(&scanned->io, tree_name_of(tree, entry).text);
+        struct vfs_path from = scanned_tree_path(scanned, entry);
+        vfs_rename(scanned->io.vfs, from, (struct vfs_path){.at = top.node, .text = name},
+                   reply_store, window_add(&window, tree, entry));
         window_drain(&window);
         free(name);
+        entry_map_set(&moved, entry, bucket);
+        has_moved = true;
     }
-    bool has_moved = has_bucket[TREE_TOP];
-    free(has_bucket);
+    entry_map_free(&moved);
     reply_clear(&top);
     return has_moved;
 }
@@ -99,8 +100,8 @@ static bool rescue_buckets(struct scanned_tree *scanned)
 /* Returns false if there is no staging directory. The caller closes *ret in either case. */
 static bool scan_staging(const struct run *run, const char *path, struct scanned_tree *ret)
 {
-    scanned_tree_open_live(ret, run, VFS_QUOTAS_COUNT);
-    if (!scanned_tree_find(ret, path))
+    trees_open_live(ret, run, VFS_QUOTAS_COUNT);
+    if (!trees_find_directory(ret, path))
         return false;
     scanned_tree_scan(ret, NULL);
     return true;
@@ -119,14 +120,13 @@ void staging_remove(const struct run *run)
     }
     if (exists) {
         for (uint32_t i = tree->count; i-- > 0;) {
-            const struct tree_entry *entry = &tree->entries[i];
-            bool alone = tree_is_directory(tree, i) || entry->primary != i;
+            bool alone = tree_is_directory(tree, i) || tree_get(tree, i).primary != i;
+            struct vfs_path name =
+                i == TREE_TOP ? (struct vfs_path){.text = path} : scanned_tree_path(&scanned, i);
             if (alone)
                 window_drain(&window);
-            vfs_remove(scanned.io.vfs,
-                       i == TREE_TOP ? (struct vfs_path){.text = path}
-                                     : scanned_tree_child(&scanned, entry->parent, entry->name),
-                       VFS_REMOVE, NULL, reply_store, window_add(&window, tree, i));
+            vfs_remove(scanned.io.vfs, name, VFS_REMOVE, NULL, reply_store,
+                       window_add(&window, tree, i));
             if (alone)
                 window_drain(&window);
         }
@@ -135,16 +135,17 @@ void staging_remove(const struct run *run)
     free(path);
 }
 
-uint32_t *staging_locate(const struct plan *plan, const struct tree *tree, uint32_t staging)
+struct entry_map staging_locate(const struct plan *plan, const struct tree *tree, uint32_t staging)
 {
-    uint32_t *found = tree_new_table(&plan->tree);
+    struct entry_map found = entry_map_new(spill_space());
     for (uint32_t i = 1; i < plan->tree.count; i++) {
-        const struct tree_entry *entry = &plan->tree.entries[i];
         if (!plan_creates(plan, i))
             continue;
-        found[i] = plan_creates(plan, entry->parent)
-                       ? tree_child(tree, found[entry->parent], entry->name)
-                       : tree_child(tree, staging, staging_slot(i).text);
+        uint32_t parent = tree_get(&plan->tree, i).parent;
+        entry_map_set(&found, i,
+                      plan_creates(plan, parent) ? tree_child(tree, entry_map_get(&found, parent),
+                                                              tree_name_of(&plan->tree, i).text)
+                                                 : tree_child(tree, staging, staging_slot(i).text));
     }
     return found;
 }

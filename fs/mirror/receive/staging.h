@@ -10,7 +10,7 @@
 
 #include "client/overlay/names.h"
 #include "mirror/format/plan.h"
-#include "mirror/scanned_tree.h"
+#include "mirror/trees.h"
 
 #define STAGING_MARK_PREFIX "plan-"
 
@@ -28,7 +28,7 @@ void staging_remove(const struct run *run);
 
 /* Returns the entry of `tree` for each object that the plan creates, or TREE_NONE where it has not
  * been staged yet. `staging` is the staging directory in `tree`. A new object is staged under its
- * final name if its directory is new too, and otherwise in its slot. The caller frees the array. */
-uint32_t *staging_locate(const struct plan *plan, const struct tree *tree, uint32_t staging);
+ * final name if its directory is new too, and otherwise in its slot. The caller frees the map. */
+struct entry_map staging_locate(const struct plan *plan, const struct tree *tree, uint32_t staging);
 
 #endif

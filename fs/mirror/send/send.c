@@ -25,7 +25,7 @@ struct sender {
     struct source source;    /* when the run began */
     struct cut base;         /* the receiver's cut; name.cut is 0 if the source does not have it */
     struct scanned_tree old; /* of `base`; opened when it is needed */
-    struct slice top_xattrs; /* of the cut that is being sent; see top_access_narrow() */
+    struct top_access top;   /* of the cut that is being sent */
     bool receiver_knows_buckets, receiver_asks; /* see struct sent_buckets */
     bool has_lost_files;                        /* in the cut that is being sent */
     const char *shortfall;                      /* what a confirmed cut lacks, or NULL */
@@ -36,9 +36,10 @@ struct sender {
 /* Makes the mirrored directory the top of `scanned`. Returns its id, or 0 if it is missing. */
 static uint64_t find_directory(struct scanned_tree *scanned)
 {
-    return scanned_tree_find(scanned, scanned->run->directory)
-               ? source_directory_id(&scanned->tree.entries[TREE_TOP].identity.file)
-               : 0;
+    if (!trees_find_directory(scanned, scanned->directory))
+        return 0;
+    struct vfs_identity identity = tree_get(&scanned->tree, TREE_TOP).identity;
+    return source_directory_id(&identity.file);
 }
 
 /* Opens a scanned tree of one of the source's cuts, which may be none. A cut that is only compared
@@ -47,18 +48,18 @@ static void open_cut(struct scanned_tree *scanned, const struct run *run, const 
                      enum scanned_tree_damage damage)
 {
     struct received_cuts parts = {0};
-    scanned_tree_open_snapshot(scanned, run, cut->time_us, damage);
+    trees_open_snapshot(scanned, run, cut->time_us, damage);
     if (cut->name.cut != 0)
         cut_fetch_parts(run, cut, &parts);
     if (parts.count > 0 || damage == DAMAGE_RELEASES)
-        scanned_tree_overlay(scanned, &parts);
+        trees_overlay(scanned, &parts);
 }
 
 static void identify_source(struct sender *sender)
 {
     struct scanned_tree live;
-    scanned_tree_open_live(&live, &sender->run, VFS_QUOTAS_COUNT);
-    scanned_tree_overlay(&live, NULL);
+    trees_open_live(&live, &sender->run, VFS_QUOTAS_COUNT);
+    trees_overlay(&live, NULL);
     snprintf(sender->source.cluster, sizeof sender->source.cluster, "%s", sender->run.cluster);
     sender->source.directory = find_directory(&live);
     scanned_tree_close(&live);
@@ -192,10 +193,10 @@ static struct cut connect_to_receiver(struct sender *sender)
 
 static void open_base(struct sender *sender)
 {
-    if (sender->old.run != NULL)
+    if (sender->old.client != NULL)
         return;
     open_cut(&sender->old, &sender->run, &sender->base, DAMAGE_HIDES);
-    if (sender->base.name.cut != 0 && scanned_tree_find(&sender->old, sender->run.directory))
+    if (sender->base.name.cut != 0 && trees_find_directory(&sender->old, sender->run.directory))
         scanned_tree_scan(&sender->old, NULL);
 }
 
@@ -207,9 +208,13 @@ static bool is_unchanged(struct sender *sender, uint64_t digest)
     if (state->cut == sender->base.name.cut)
         return state->digest == digest;
     open_base(sender);
+    if (tree_version_digest(&sender->old.tree) != digest)
+        return false;
     /* Without the state file, it is unknown whether the sender of the base has narrowed its top. */
-    return tree_version_digest(&sender->old.tree) == digest &&
-           top_access_narrow(&sender->old).data == NULL;
+    struct top_access top;
+    top_access_narrow(&sender->old, &top);
+    buf_free(&top.xattrs);
+    return !top.is_narrowed;
 }
 
 /* Returns true if the receiver's top is known to be narrowed already. `digest` is that of the new
@@ -231,28 +236,32 @@ static void send_changes(struct sender *sender, const struct sent_buckets *bucke
     struct scanned_tree *new = buckets->cut;
     struct plan listing = {0};
     struct diff diff;
-    struct buf bytes = {0};
+    struct entry_map kept = entry_map_new(spill_space());
+    struct scratch_buf bytes = {.scratch = spill_space()};
     open_base(sender);
     const struct tree *theirs = &sender->old.tree;
     if (their_digest != tree_shape_digest(theirs)) {
         link_send(sender->link, (struct message){.type = MESSAGE_LIST});
-        if (!plan_decode_listing(link_expect(sender->link, MESSAGE_LISTING).bytes, &listing))
+        link_expect(sender->link, MESSAGE_LISTING);
+        if (!plan_decode_listing(link_take_bytes(sender->link), &listing))
             link_stop_malformed(sender->link);
         theirs = &listing.tree;
     }
     send_guard_require(theirs, &sender->old.tree, new);
-    uint32_t *kept = send_kept_apply(theirs, &sender->old, sender->base.name.cut != 0, new);
-    sender->has_lost_files = kept != NULL;
+    sender->has_lost_files =
+        send_kept_apply(theirs, &sender->old, sender->base.name.cut != 0, new, &kept);
     if (sender->receiver_knows_buckets)
         sent_buckets_require_numbers(buckets);
-    diff_compute(&sender->old, new, theirs, kept, &diff);
-    free(kept);
-    if (sender->top_xattrs.data != NULL)
-        diff.items[TREE_TOP].xattrs = sender->top_xattrs;
-    plan_encode(theirs, &new->tree, diff.items, &bytes);
+    diff_compute(&sender->old, new, theirs, &kept, &diff);
+    entry_map_free(&kept);
+    if (sender->top.is_narrowed) {
+        struct plan_item top = plan_items_get(&diff.items, TREE_TOP);
+        top.xattrs = plan_items_add_text(&diff.items, buf_slice(&sender->top.xattrs));
+        plan_items_set(&diff.items, TREE_TOP, top);
+    }
+    plan_encode(theirs, &new->tree, &diff.items, &bytes);
     plan_free(&listing);
-    link_send(sender->link, (struct message){.type = MESSAGE_PLAN, .bytes = buf_slice(&bytes)});
-    buf_free(&bytes);
+    link_send_long(sender->link, MESSAGE_PLAN, &bytes);
     send_files(sender->link, &sender->old, new, &diff);
     diff_free(&diff);
 }
@@ -322,13 +331,14 @@ static void send_cut(struct sender *sender, struct cut cut)
         cuts_release(&sender->run, CUT_SENDING);
     if (status != EXIT_DONE)
         run_exit(status);
-    sender->top_xattrs = top_access_narrow(&new);
-    uint64_t digest = top_access_digest(&new.tree, sender->top_xattrs);
-    if (sender->top_xattrs.data != NULL && !base_was_narrowed(sender, digest))
+    top_access_narrow(&new, &sender->top);
+    uint64_t digest = top_access_digest(&new.tree, &sender->top);
+    if (sender->top.is_narrowed && !base_was_narrowed(sender, digest))
         parents_announce_narrowed(sender->run.directory);
     transfer_cut(sender, &new, cut.name.cut, digest);
     scanned_tree_close(&new);
     lost_files_free(&lost);
+    buf_free(&sender->top.xattrs);
     scanned_tree_close(&sender->old);
     cut_confirm(&sender->run, &cut, CUT_SENT);
     sender->base = cut;
@@ -342,8 +352,8 @@ static struct cut take_cut(const struct run *run)
 {
     struct scanned_tree live;
     struct received_cuts parts;
-    scanned_tree_open_live(&live, run, VFS_QUOTAS_COUNT);
-    scanned_tree_overlay(&live, NULL);
+    trees_open_live(&live, run, VFS_QUOTAS_COUNT);
+    trees_overlay(&live, NULL);
     overlay_list_cuts(&live.io, &parts);
     struct cut cut = cut_take(run, run_random_id(), CUT_SENDING, &parts);
     scanned_tree_close(&live);

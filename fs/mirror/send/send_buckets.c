@@ -17,7 +17,7 @@ struct bucket_sender {
     const struct lost_files *lost;
     struct bucket bucket;
     struct surplus_judge judge;
-    struct map digests;
+    struct key_digests digests;
     struct key_batch batch;
     struct buf encoded; /* of the batch */
     unsigned failures;
@@ -41,11 +41,10 @@ static bool read_settings(struct bucket *bucket, const struct run *run)
 void sent_buckets_list(struct sent_buckets *buckets)
 {
     struct scanned_tree *cut = buckets->cut;
-    for (uint32_t entry = 0; entry < cut->tree.count; entry++) {
-        if (!tree_is_bucket(&cut->tree, entry))
-            continue;
+    for (size_t i = 0; i < entry_list_count(&cut->tree.buckets); i++) {
+        uint32_t entry = entry_list_at(&cut->tree.buckets, i);
         struct bucket bucket = bucket_of_entry(cut, entry);
-        if (read_settings(&bucket, cut->run)) {
+        if (read_settings(&bucket, run_of(cut))) {
             char *path = tree_path(&cut->tree, entry, "");
             bucket_list_append(&buckets->list, entry, buf_slice(&bucket.settings));
             buf_append(&buckets->paths, path, strlen(path) + 1);
@@ -72,7 +71,7 @@ void sent_buckets_require_numbers(const struct sent_buckets *buckets)
         uint32_t entry = tree_lookup(&buckets->cut->tree, listed->value);
         if (!buckets->receiver_asks &&
             !slice_equal(map_key(listed), slice_of(&entry, sizeof entry)))
-            run_stop(EXIT_NO, buckets->cut->run->directory,
+            run_stop(EXIT_NO, run_of(buckets->cut)->directory,
                      "the receiver runs an older version, which cannot keep lost files beside S3 "
                      "buckets; upgrade it");
     }
@@ -177,13 +176,11 @@ static void send_batch(struct bucket_sender *sender)
     sender->encoded.size = 0;
 }
 
-static void add_key(struct bucket_sender *sender, struct slice name)
+static void add_key(struct bucket_sender *sender, const char *key)
 {
     struct saved_key *saved = &sender->batch.keys[sender->batch.count++];
-    char *key = base_string(name);
     if (bucket_read_key(&sender->bucket, key, saved, NULL) < 0)
         bucket_require(&sender->bucket, key);
-    free(key);
     saved_key_encode(saved, &sender->encoded);
     if (sender->batch.count == BUCKET_BATCH_KEYS_MAX || sender->encoded.size >= BATCH_BYTES)
         send_batch(sender);
@@ -192,7 +189,7 @@ static void add_key(struct bucket_sender *sender, struct slice name)
 static void survey_key(void *arg, const struct saved_key *saved)
 {
     struct bucket_sender *sender = arg;
-    bucket_note_digest(&sender->digests, saved);
+    key_digests_add(&sender->digests, saved);
     for (size_t i = 0; i < saved->count; i++) {
         if (saved->versions[i].data != SAVED_UNREADABLE)
             continue;
@@ -202,75 +199,86 @@ static void survey_key(void *arg, const struct saved_key *saved)
     }
 }
 
-/* Returns a bit for each slot in which `digests` differ from the receiver's. The caller frees it.
- */
-static uint8_t *compare_slots(const struct map *digests, struct slice theirs)
+/* Seals `digests`, and returns a bit for each slot in which they differ from the receiver's. The
+ * caller frees it. */
+static uint8_t *compare_slots(struct key_digests *digests, const struct scratch_buf *theirs)
 {
-    size_t slot_count = bucket_slots_in(theirs);
+    size_t slot_count = bucket_slots_in(scratch_buf_size(theirs));
     uint8_t *differs = base_alloc(slot_count / 8 + 1);
-    struct buf ours = {0};
-    bucket_slots_encode(digests, slot_count, &ours);
+    struct buf room = {0};
+    key_digests_seal(digests);
+    uint64_t *ours = key_digests_sum(digests, slot_count);
     for (size_t i = 0; i < slot_count; i++)
-        if (memcmp(buf_slice(&ours).data + 8 * i, theirs.data + 8 * i, 8) != 0)
+        if (!slice_equal(BYTES_OF(ours[i]),
+                         scratch_buf_read(theirs, i * sizeof *ours, sizeof *ours, &room)))
             differs[i / 8] |= (uint8_t)(1U << i % 8);
-    buf_free(&ours);
+    free(ours);
+    buf_free(&room);
     return differs;
 }
 
 /* An older receiver deletes every version that the source lacks. This clears the slots in which it
  * differs from the base, and so may have lost ones. Returns true if any of them was set. */
-static bool withhold_slots(struct bucket_sender *sender, struct slice theirs, uint8_t *differs)
+static bool withhold_slots(struct bucket_sender *sender, const struct scratch_buf *theirs,
+                           uint8_t *differs)
 {
-    struct map digests = {0};
+    struct key_digests digests;
     bool has_withheld = false;
+    key_digests_init(&digests);
     surplus_survey_base(&sender->judge, &digests);
     uint8_t *doubtful = compare_slots(&digests, theirs);
-    for (size_t i = 0; i <= bucket_slots_in(theirs) / 8; i++) {
+    for (size_t i = 0; i <= bucket_slots_in(scratch_buf_size(theirs)) / 8; i++) {
         has_withheld |= (differs[i] & doubtful[i]) != 0;
         differs[i] &= (uint8_t)~doubtful[i];
     }
     free(doubtful);
-    map_free_with_values(&digests);
+    key_digests_free(&digests);
     return has_withheld;
+}
+
+static void describe_keys(struct bucket_sender *sender, const uint8_t *differs, size_t slot_count)
+{
+    struct buf room = {0};
+    uint64_t at = 0;
+    for (const char *key; (key = scratch_buf_next_text(&sender->digests.keys, &at, &room)) != NULL;)
+        if (bucket_slot_is_set(differs, slot_count, key))
+            add_key(sender, key);
+    if (sender->batch.count > 0)
+        send_batch(sender);
+    buf_free(&room);
 }
 
 struct message sent_buckets_serve(struct sent_buckets *buckets, struct scanned_tree *base,
                                   struct message holdings)
 {
     struct scanned_tree *cut = buckets->cut;
-    size_t slot_count = bucket_slots_in(holdings.bytes);
+    struct scratch_buf theirs = link_take_bytes(buckets->link);
+    size_t slot_count = bucket_slots_in(scratch_buf_size(&theirs));
     uint32_t listed = (uint32_t)holdings.a;
     const char *path = map_get(&buckets->by_entry, slice_of(&listed, sizeof listed));
     if (slot_count == 0 || holdings.a != listed || path == NULL)
         link_stop_malformed(buckets->link);
     struct bucket_sender *sender = base_alloc(sizeof *sender);
-    struct blob *theirs = blob_copy(holdings.bytes);
     sender->link = buckets->link;
     sender->lost = cut->lost;
     sender->bucket = bucket_of_entry(cut, tree_lookup(&cut->tree, path));
     surplus_judge_open(&sender->judge, &sender->bucket, cut, base);
+    key_digests_init(&sender->digests);
     bucket_each_key(&sender->bucket, survey_key, sender);
-    uint8_t *differs = compare_slots(&sender->digests, blob_slice(theirs));
+    uint8_t *differs = compare_slots(&sender->digests, &theirs);
     if (sender->judge.may_be_lost && !buckets->receiver_asks)
-        buckets->has_withheld |= withhold_slots(sender, blob_slice(theirs), differs);
-    MAP_EACH(entry, &sender->digests)
-    {
-        size_t slot = bucket_slot_of(map_key(entry), slot_count);
-        if (differs[slot / 8] >> slot % 8 & 1)
-            add_key(sender, map_key(entry));
-    }
-    if (sender->batch.count > 0)
-        send_batch(sender);
+        buckets->has_withheld |= withhold_slots(sender, &theirs, differs);
+    describe_keys(sender, differs, slot_count);
     link_send(sender->link, (struct message){.type = MESSAGE_SLOTS,
                                              .bytes = slice_of(differs, slot_count / 8 + 1)});
     struct message next = receive_after_surplus(sender);
     buckets->unreadable += sender->failures;
     surplus_judge_close(&sender->judge);
     bucket_of_entry_close(&sender->bucket);
-    map_free_with_values(&sender->digests);
+    key_digests_free(&sender->digests);
     buf_free(&sender->encoded);
     free(differs);
-    blob_unref(&theirs);
+    scratch_buf_free(&theirs);
     free(sender);
     return next;
 }

@@ -3,7 +3,7 @@
 #define TOYSTORE_FS_MIRROR_SEND_SEND_BUCKETS_H
 
 #include "mirror/link.h"
-#include "mirror/scanned_tree.h"
+#include "mirror/trees.h"
 
 /* The buckets of the cut that is being sent. The caller sets the first three members. */
 struct sent_buckets {

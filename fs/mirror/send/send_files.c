@@ -2,11 +2,8 @@
 #include "mirror/send/send_files.h"
 
 #include "mirror/format/needs.h"
-#include "mirror/ranges.h"
-#include "mirror/window.h"
+#include "client/scan/inspector.h"
 #include "vfs/vfs_fingerprint.h"
-
-#include <stdlib.h>
 
 struct transfer {
     struct link *link;
@@ -56,35 +53,38 @@ static void send_file(struct link *link, struct opened new, struct opened old, u
                                      .a = new.entry,
                                      .b = vfs_origin(new.reply->file)});
     run_progress.files++;
-    show_progress(&transfer, new.scanned->tree.entries[new.entry].attr.size);
+    show_progress(&transfer, tree_get(&new.scanned->tree, new.entry).attr.size);
 }
 
 void send_files(struct link *link, struct scanned_tree *old, struct scanned_tree *new,
                 const struct diff *diff)
 {
     struct needs needs;
-    struct entry_list bases = {0};
-    if (!needs_decode(link_expect(link, MESSAGE_NEEDS).bytes, &new->tree, &needs))
+    struct entry_list bases = entry_list_new(spill_space());
+    link_expect(link, MESSAGE_NEEDS);
+    struct scratch_buf bytes = link_take_bytes(link);
+    if (!needs_decode(&bytes, &new->tree, &needs))
         link_stop_malformed(link);
+    scratch_buf_free(&bytes);
     run_progress = (struct progress){.verb = "sent"};
-    for (size_t i = 0; i < needs.entries.count; i++) {
-        uint32_t entry = needs.entries.items[i];
-        run_progress.total_bytes += new->tree.entries[entry].attr.size - needs.offsets[i];
-        if (diff->bases[entry] != TREE_NONE)
-            entry_list_add(&bases, diff->bases[entry]);
+    for (size_t i = 0; i < entry_list_count(&needs.entries); i++) {
+        uint32_t entry = entry_list_at(&needs.entries, i);
+        run_progress.total_bytes +=
+            tree_get(&new->tree, entry).attr.size - needs_offset_at(&needs, i);
+        if (entry_map_has(&diff->bases, entry))
+            entry_list_add(&bases, entry_map_get(&diff->bases, entry));
     }
     struct inspector new_files = {.scanned = new, .entries = &needs.entries};
     struct inspector old_files = {.scanned = old, .entries = &bases};
-    for (size_t i = 0; i < needs.entries.count; i++) {
-        uint32_t entry = needs.entries.items[i], basis = diff->bases[entry];
-        send_file(
-            link, (struct opened){new, entry, inspector_next(&new_files)},
-            (struct opened){old, basis, basis == TREE_NONE ? NULL : inspector_next(&old_files)},
-            needs.offsets[i]);
+    for (size_t i = 0; inspector_has_more(&new_files); i++) {
+        struct opened file = inspector_next(&new_files), basis = {old, TREE_NONE, NULL};
+        if (entry_map_has(&diff->bases, file.entry))
+            basis = inspector_next(&old_files);
+        send_file(link, file, basis, needs_offset_at(&needs, i));
     }
     inspector_end(&new_files);
     inspector_end(&old_files);
     progress_end(&run_progress);
-    free(bases.items);
+    entry_list_free(&bases);
     needs_free(&needs);
 }

@@ -2,54 +2,59 @@
 #include "mirror/send/send_guard.h"
 
 #include "client/loss_guard.h"
-#include "mirror/bucket_io.h"
-#include "mirror/cuts.h"
 #include "fs/core/store/keys.h"
+#include "mirror/cuts.h"
+#include "tree/pairing.h"
 
 #include <stdlib.h>
 
-uint32_t *pair_by_path(const struct tree *from, const struct tree *to)
+/* Checks and frees the removals. */
+static void require_no_loss(const struct run *run, struct removals *removals)
 {
-    uint32_t *found = tree_new_table(from);
-    found[TREE_TOP] = TREE_TOP;
-    for (uint32_t i = 1; i < from->count; i++)
-        found[i] = tree_child(to, found[from->entries[i].parent], from->entries[i].name);
-    return found;
+    int status = loss_guard_check_removals(run->client, "mirror", removals);
+    removals_free(removals);
+    if (status == EXIT_DONE)
+        return;
+    cuts_release(run, CUT_SENDING); /* or it would be sent after the acknowledgement */
+    run_exit(status);
 }
 
-static void find_removals(const struct tree *theirs, const struct tree *old, const struct tree *new,
-                          struct removals *removals)
+/* Returns true if `name` of the receiver's tree stays. `before` and `after` are the entries with
+ * its path in the source's trees, or TREE_NONE. */
+static bool stays(struct tree_entry name, const struct tree *old, uint32_t before,
+                  const struct tree *new, uint32_t after)
 {
-    uint32_t *in_old = pair_by_path(theirs, old);
-    uint32_t *in_new = pair_by_path(theirs, new);
-    for (uint32_t i = 1; i < theirs->count; i++) {
-        const struct tree_entry *before = in_old[i] != TREE_NONE ? &old->entries[in_old[i]] : NULL;
-        bool is_directory = tree_is_directory(theirs, i);
-        bool stays = in_new[i] != TREE_NONE && tree_is_directory(new, in_new[i]) == is_directory;
-        if (stays && is_directory && before != NULL)
-            stays = op_equal(&before->identity.file, &new->entries[in_new[i]].identity.file);
-        if (stays)
-            continue;
-        char *path = tree_path(theirs, i, "");
-        removals_add(removals, path,
-                     !is_directory && (before == NULL || before->identity.has_record));
-        free(path);
-    }
-    free(in_old);
-    free(in_new);
+    if (after == TREE_NONE || tree_is_directory(new, after) != S_ISDIR(name.attr.mode))
+        return false;
+    if (!S_ISDIR(name.attr.mode) || before == TREE_NONE)
+        return true;
+    struct vfs_identity then = tree_get(old, before).identity, now = tree_get(new, after).identity;
+    return op_equal(&then.file, &now.file);
 }
 
 void send_guard_require(const struct tree *theirs, const struct tree *old,
                         const struct scanned_tree *new)
 {
-    struct removals removals = {.directory = new->run->directory};
-    for (uint32_t i = 0; i < old->count; i++)
-        removals.has_buckets |= tree_is_bucket(old, i);
-    find_removals(theirs, old, &new->tree, &removals);
-    int status = loss_guard_check_removals(new->run->client, "mirror", &removals);
-    removals_free(&removals);
-    if (status == EXIT_DONE)
-        return;
-    cuts_release(new->run, CUT_SENDING); /* or it would be sent after the acknowledgement */
-    run_exit(status);
+    const struct removals none = {.directory = new->directory,
+                                  .has_buckets = entry_list_count(&old->buckets) > 0};
+    struct removals removals = none;
+    struct entry_map in_old = pair_by_path(theirs, old), in_new = pair_by_path(theirs, &new->tree);
+    for (uint32_t i = 1, count = 0; i < theirs->count; i++) {
+        struct tree_entry name = tree_get(theirs, i);
+        uint32_t before = entry_map_get(&in_old, i);
+        if (stays(name, old, before, &new->tree, entry_map_get(&in_new, i)))
+            continue;
+        char *path = tree_path(theirs, i, "");
+        removals_add(&removals, path,
+                     !S_ISDIR(name.attr.mode) &&
+                         (before == TREE_NONE || tree_get(old, before).identity.has_record));
+        free(path);
+        if (++count % REMOVALS_PER_CHECK == 0) {
+            require_no_loss(run_of(new), &removals);
+            removals = none;
+        }
+    }
+    require_no_loss(run_of(new), &removals);
+    entry_map_free(&in_old);
+    entry_map_free(&in_new);
 }

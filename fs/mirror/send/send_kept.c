@@ -4,22 +4,15 @@
 #include "client/loss_guard.h"
 #include "client/lost_files.h"
 #include "client/snapshot_settings.h"
-#include "mirror/send/diff.h"
-#include "mirror/send/send_guard.h"
 #include "fs/core/store/keys.h"
+#include "tree/pairing.h"
 
 #include <stdlib.h>
 
 /* An entry of the tree that is being built. Exactly one of `new` and `kept` exists. */
 struct child {
-    const char *name;
     uint32_t new, kept;
     uint32_t old, copy; /* what `new` continues in the old tree, and in the receiver's */
-};
-
-struct children {
-    struct child *items;
-    size_t count, capacity;
 };
 
 struct keeper {
@@ -28,57 +21,66 @@ struct keeper {
     bool may_lack_names; /* and may have set files back */
     bool is_outdated;    /* a loss may have set any file back */
     bool has_forgotten_files;
-    uint32_t *earlier;   /* see diff_pair() */
-    uint32_t *copies;    /* for each entry of the old tree: that of `theirs` with its path */
-    uint32_t *originals; /* the inverse of `copies` */
+    struct entry_map earlier;   /* see pair_with_earlier() */
+    struct entry_map copies;    /* for each entry of the old tree: that of `theirs` with its path */
+    struct entry_map originals; /* the inverse of `copies` */
+    struct scratch_map copied;  /* a set: the paths in new->corrupt that the receiver has */
     struct tree tree;
-    struct children built; /* one for each entry of `tree` */
+    struct scratch_rows built; /* a struct child for each entry of `tree` */
     size_t lost_count;
 };
 
-static void children_add(struct children *children, struct child child)
+/* A directory of the tree that is being built. */
+struct parent {
+    uint32_t number;
+    struct child child;
+};
+
+static struct child built_at(const struct keeper *keeper, uint32_t entry)
 {
-    if (children->count == children->capacity) {
-        children->capacity = max_size(16, 2 * children->capacity);
-        children->items = base_realloc(children->items, children->capacity * sizeof child);
-    }
-    children->items[children->count++] = child;
+    struct child child;
+    scratch_rows_get(&keeper->built, entry, &child);
+    return child;
 }
 
-static struct child kept_child(const char *name, uint32_t kept)
+static void add_kept(struct keeper *keeper, const struct parent *parent, const char *name,
+                     uint32_t kept)
 {
-    return (struct child){name, TREE_NONE, kept, TREE_NONE, TREE_NONE};
+    const struct tree_entry entry = {.attr = tree_get(keeper->theirs, kept).attr};
+    tree_add(&keeper->tree, parent->number, slice_str(name), &entry);
+    scratch_rows_add(&keeper->built, &(struct child){TREE_NONE, kept, TREE_NONE, TREE_NONE});
 }
 
 /* Adds the receiver's `copy`, if there is one, in place of the lost entry `name`. */
-static void keep(struct keeper *keeper, struct children *children, uint32_t directory,
-                 const char *name, uint32_t copy)
+static void keep(struct keeper *keeper, const struct parent *parent, const char *name,
+                 uint32_t copy)
 {
-    char *parent = tree_path(&keeper->new->tree, directory, keeper->new->path);
-    char *path = path_join(parent, name);
+    char *directory = tree_path(&keeper->new->tree, parent->child.new, keeper->new->path);
+    char *path = path_join(directory, name);
     report_path(path, copy != TREE_NONE ? "lost on the source; the mirror keeps its last copy"
                                         : "lost on the source, and the mirror has no copy");
     free(path);
-    free(parent);
+    free(directory);
     keeper->lost_count++;
     if (copy != TREE_NONE)
-        children_add(children, kept_child(name, copy));
+        add_kept(keeper, parent, name, copy);
 }
 
 /* ---- the entries that the source has ---- */
 
 static struct child child_of(const struct keeper *keeper, const struct child *parent,
-                             uint32_t entry)
+                             uint32_t entry, const char *name)
 {
-    const struct tree_entry *new = &keeper->new->tree.entries[entry];
-    struct child child = {new->name, entry, TREE_NONE, keeper->earlier[new->primary], TREE_NONE};
+    struct tree_entry new = tree_get(&keeper->new->tree, entry);
+    struct child child = {entry, TREE_NONE, entry_map_get(&keeper->earlier, new.primary),
+                          TREE_NONE};
     if (child.old == TREE_NONE)
-        child.old = tree_child(&keeper->old->tree, parent->old, new->name);
-    if (child.old != TREE_NONE)
-        child.copy = keeper->copies[child.old];
+        child.old = tree_child(&keeper->old->tree, parent->old, name);
+    child.copy = entry_map_get(&keeper->copies, child.old);
     if (child.copy == TREE_NONE)
-        child.copy = tree_child(keeper->theirs, parent->copy, new->name);
-    if (child.copy != TREE_NONE && !tree_same_kind(new, &keeper->theirs->entries[child.copy]))
+        child.copy = tree_child(keeper->theirs, parent->copy, name);
+    if (child.copy != TREE_NONE &&
+        !tree_same_kind(new.attr, tree_get(keeper->theirs, child.copy).attr))
         child.copy = TREE_NONE;
     return child;
 }
@@ -104,25 +106,37 @@ static bool is_set_back(const struct keeper *keeper, const struct tree_attribute
 }
 
 /* A file that the receiver has as it is needs no reading. */
-static bool is_lost_file(const struct keeper *keeper, const struct child *child)
+static bool is_lost_file(const struct keeper *keeper, const struct child *child, const char *name)
 {
-    const struct tree_entry *new = &keeper->new->tree.entries[child->new];
-    if (S_ISDIR(new->attr.mode))
+    struct tree_entry file = tree_get(&keeper->new->tree, child->new);
+    if (S_ISDIR(file.attr.mode))
         return false;
-    if (child->old != TREE_NONE && child->copy != TREE_NONE &&
-        has_content_of(new, &keeper->old->tree.entries[child->old])) {
-        const struct tree_attributes *copy = &keeper->theirs->entries[child->copy].attr;
-        if (copy->mtime_ns == new->attr.mtime_ns && copy->size == new->attr.size) {
-            if (op_equal(&new->identity.version,
-                         &keeper->old->tree.entries[child->old].identity.version))
-                return false;
-        } else if (is_set_back(keeper, &new->attr, copy)) {
+    if (child->old != TREE_NONE && child->copy != TREE_NONE) {
+        struct tree_entry old = tree_get(&keeper->old->tree, child->old);
+        struct tree_attributes copy = tree_get(keeper->theirs, child->copy).attr;
+        bool is_like_copy = copy.mtime_ns == file.attr.mtime_ns && copy.size == file.attr.size;
+        if (is_like_copy && op_equal(&file.identity.version, &old.identity.version))
+            return false;
+        if (!is_like_copy && has_content_of(&file, &old) && is_set_back(keeper, &file.attr, &copy))
             return true;
-        }
     }
-    return S_ISREG(new->attr.mode) && new->identity.has_record &&lost_files_have(
-                                          keeper->new->lost, &keeper->new->io,
-                                          keeper->new->tree.entries[new->parent].node, new->name);
+    return S_ISREG(file.attr.mode) && file.identity.has_record &&
+           !lost_files_are_none(keeper->new->lost) &&
+           lost_files_have(keeper->new->lost, &keeper->new->io,
+                           scanned_tree_node(keeper->new, file.parent), name);
+}
+
+static void add_present(struct keeper *keeper, const struct parent *parent, uint32_t entry)
+{
+    struct tree_name name = tree_name_of(&keeper->new->tree, entry);
+    struct child child = child_of(keeper, &parent->child, entry, name.text);
+    if (is_lost_file(keeper, &child, name.text)) {
+        keep(keeper, parent, name.text, child.copy);
+        return;
+    }
+    struct tree_entry like = tree_get(&keeper->new->tree, entry);
+    tree_add(&keeper->tree, parent->number, slice_str(name.text), &like);
+    scratch_rows_add(&keeper->built, &child);
 }
 
 /* ---- the entries that it lacks ---- */
@@ -139,11 +153,11 @@ static bool is_forgotten(const struct keeper *keeper, uint32_t directory, const 
     bool has_tombstone = false;
     if (!keeper->has_forgotten_files)
         return false;
-    vfs_entry_key(keeper->new->tree.entries[directory].node, name, &key);
+    vfs_entry_key(scanned_tree_node(keeper->new, directory), name, &key);
     const struct toystore_request get = {
         .type = TOYSTORE_GET, .key = bytes_of(buf_slice(&key)), .strict = 1};
     if (!remote_call(keeper->new->io.remote, &get, note_tombstone, &has_tombstone))
-        run_stop_disconnected(keeper->new->run);
+        run_stop_disconnected(keeper->new->client);
     buf_free(&key);
     return has_tombstone;
 }
@@ -156,135 +170,106 @@ static bool old_tree_lacks(const struct keeper *keeper, uint32_t directory, cons
         return true;
     if (tree_child(&keeper->old->tree, directory, name) != TREE_NONE)
         return false;
-    vfs_stat(scanned_tree_vfs(keeper->old, directory),
-             scanned_tree_child(keeper->old, directory, name), reply_store, &reply);
+    struct vfs_path path = {.at = scanned_tree_node(keeper->old, directory), .text = name};
+    vfs_stat(scanned_tree_vfs(keeper->old, path), path, reply_store, &reply);
     bool lacks = scanned_tree_try(keeper->old, &reply) == -ENOENT;
     reply_clear(&reply);
     return lacks;
 }
 
-static bool scan_has_hidden(const struct keeper *keeper, uint32_t directory, const char *name)
+static bool scan_has_hidden(struct keeper *keeper, uint32_t directory, const char *name)
 {
     if (keeper->new->corrupt.count == 0)
         return false;
     char *parent = tree_path(&keeper->new->tree, directory, ""), *path = path_join(parent, name);
-    bool is_hidden = map_remove(&keeper->new->corrupt, slice_str(path)) != NULL;
+    bool is_hidden = scratch_map_get(&keeper->new->corrupt, slice_str(path), NULL);
+    if (is_hidden)
+        scratch_map_put(&keeper->copied, slice_str(path), slice_str(""));
     free(path);
     free(parent);
     return is_hidden;
 }
 
-static void add_lost_names(struct keeper *keeper, const struct child *parent,
-                           struct children *children)
+/* Keeps the receiver's entry `copy`, which the source lacks, if that is because of a loss. */
+static void add_missing(struct keeper *keeper, const struct parent *parent, uint32_t copy)
 {
-    const struct tree_entry *copy = &keeper->theirs->entries[parent->copy];
-    uint32_t original = keeper->originals[parent->copy];
-    for (uint32_t i = copy->first_child; i < copy->first_child + copy->child_count; i++) {
-        const char *name = keeper->theirs->entries[i].name;
-        if (tree_child(&keeper->new->tree, parent->new, name) == TREE_NONE &&
-            (scan_has_hidden(keeper, parent->new, name) ||
-             (keeper->may_lack_names && old_tree_lacks(keeper, original, name) &&
-              !is_forgotten(keeper, parent->new, name))))
-            keep(keeper, children, parent->new, name, i);
-    }
+    struct tree_name name = tree_name_of(keeper->theirs, copy);
+    uint32_t directory = parent->child.new;
+    if (scan_has_hidden(keeper, directory, name.text) ||
+        (keeper->may_lack_names &&
+         old_tree_lacks(keeper, entry_map_get(&keeper->originals, parent->child.copy), name.text) &&
+         !is_forgotten(keeper, directory, name.text)))
+        keep(keeper, parent, name.text, copy);
 }
 
 /* ---- the tree ---- */
 
-static int compare_children(const void *a, const void *b)
-{
-    return strcmp(((const struct child *)a)->name, ((const struct child *)b)->name);
-}
-
-static void list_children(struct keeper *keeper, const struct child *parent, struct children *ret)
-{
-    bool is_kept = parent->kept != TREE_NONE;
-    const struct tree *from = is_kept ? keeper->theirs : &keeper->new->tree;
-    const struct tree_entry *entry = &from->entries[is_kept ? parent->kept : parent->new];
-    for (uint32_t i = entry->first_child; i < entry->first_child + entry->child_count; i++) {
-        struct child child =
-            is_kept ? kept_child(from->entries[i].name, i) : child_of(keeper, parent, i);
-        if (!is_kept && is_lost_file(keeper, &child))
-            keep(keeper, ret, parent->new, child.name, child.copy);
-        else
-            children_add(ret, child);
-    }
-    if (parent->copy != TREE_NONE)
-        add_lost_names(keeper, parent, ret);
-    if (ret->count > 1)
-        qsort(ret->items, ret->count, sizeof *ret->items, compare_children);
-}
-
-static void copy_identity(struct tree_entry *to, const struct tree_entry *from)
-{
-    to->attr = from->attr;
-    to->identity = from->identity;
-    to->node = from->node;
-    to->part = from->part;
-}
-
+/* Merges the entries of a directory with those of the receiver's copy of it. */
 static void build_directory(struct keeper *keeper, uint32_t directory)
 {
-    const struct child parent = keeper->built.items[directory];
-    struct children children = {0};
-    list_children(keeper, &parent, &children);
-    for (size_t i = 0; i < children.count; i++) {
-        const struct child *child = &children.items[i];
-        uint32_t at =
-            tree_add(&keeper->tree, directory, slice_str(child->name), (struct tree_attributes){0});
-        if (child->kept != TREE_NONE)
-            keeper->tree.entries[at].attr = keeper->theirs->entries[child->kept].attr;
+    const struct parent parent = {directory, built_at(keeper, directory)};
+    struct tree_range kept = tree_children(keeper->theirs, parent.child.kept);
+    struct tree_range present = tree_children(&keeper->new->tree, parent.child.new);
+    struct tree_range copied = tree_children(keeper->theirs, parent.child.copy);
+    for (; kept.at < kept.end; kept.at++)
+        add_kept(keeper, &parent, tree_name_of(keeper->theirs, kept.at).text, kept.at);
+    while (present.at < present.end || copied.at < copied.end) {
+        int order = tree_compare_next(&keeper->new->tree, present, keeper->theirs, copied);
+        if (order <= 0)
+            add_present(keeper, &parent, present.at++);
         else
-            copy_identity(&keeper->tree.entries[at], &keeper->new->tree.entries[child->new]);
-        children_add(&keeper->built, *child);
+            add_missing(keeper, &parent, copied.at);
+        copied.at += order >= 0;
     }
-    free(children.items);
 }
 
 /* Returns true for a new directory that has the name of a lost one. It continues the receiver's
  * copy of that one, which may be a bucket with versions. */
-static bool replaces_lost_directory(const struct keeper *keeper, uint32_t entry)
+static bool replaces_lost_directory(const struct keeper *keeper, uint32_t entry, struct child child)
 {
-    const struct child *child = &keeper->built.items[entry];
-    return keeper->may_lack_names && child->copy != TREE_NONE && child->old == TREE_NONE &&
-           tree_is_directory(&keeper->tree, entry) && keeper->originals[child->copy] == TREE_NONE;
+    return keeper->may_lack_names && child.copy != TREE_NONE && child.old == TREE_NONE &&
+           tree_is_directory(&keeper->tree, entry) &&
+           !entry_map_has(&keeper->originals, child.copy);
 }
 
-/* Returns the result of send_kept_apply(). Kept names of one object of the receiver stay hard
- * links. */
-static uint32_t *join_kept(struct keeper *keeper)
+/* Fills `kept` and returns the result, for send_kept_apply(). Kept names of one object of the
+ * receiver stay hard links. */
+static bool join_kept(struct keeper *keeper, struct entry_map *kept)
 {
-    uint32_t *kept = tree_new_table(&keeper->tree), *first = tree_new_table(keeper->theirs);
+    struct entry_map first = entry_map_new(spill_space());
     bool has_loss = keeper->lost_count > 0;
     for (uint32_t i = 0; i < keeper->tree.count; i++) {
-        if (replaces_lost_directory(keeper, i)) {
-            kept[i] = keeper->built.items[i].copy;
+        struct child child = built_at(keeper, i);
+        if (replaces_lost_directory(keeper, i, child)) {
+            entry_map_set(kept, i, child.copy);
             has_loss = true;
         }
-        if (keeper->built.items[i].kept == TREE_NONE)
+        if (child.kept == TREE_NONE)
             continue;
-        kept[i] = keeper->theirs->entries[keeper->built.items[i].kept].primary;
-        if (first[kept[i]] == TREE_NONE)
-            first[kept[i]] = i;
-        keeper->tree.entries[i].primary = first[kept[i]];
+        uint32_t object = tree_get(keeper->theirs, child.kept).primary;
+        entry_map_set(kept, i, object);
+        if (!entry_map_has(&first, object))
+            entry_map_set(&first, object, i);
+        tree_set_primary(&keeper->tree, i, entry_map_get(&first, object));
     }
-    free(first);
-    if (has_loss)
-        return kept;
-    free(kept);
-    return NULL;
+    entry_map_free(&first);
+    return has_loss;
 }
 
 static void report_uncopied(struct keeper *keeper)
 {
-    MAP_EACH(entry, &keeper->new->corrupt)
-    {
-        char *below = base_string(map_key(entry)), *path = path_join(keeper->new->path, below);
+    struct buf room = {0};
+    uint64_t at = 0;
+    for (const char *below;
+         (below = scratch_buf_next_text(&keeper->new->corrupt_paths, &at, &room)) != NULL;) {
+        if (scratch_map_get(&keeper->copied, slice_str(below), NULL))
+            continue;
+        char *path = path_join(keeper->new->path, below);
         report_path(path, "lost on the source, and the mirror has no copy");
         keeper->lost_count++;
         free(path);
-        free(below);
     }
+    buf_free(&room);
 }
 
 /* Finds out why the source's snapshot may differ from the receiver's cut. */
@@ -306,31 +291,37 @@ static void read_history(struct keeper *keeper, struct store_client *client)
     free(stored);
 }
 
-uint32_t *send_kept_apply(const struct tree *theirs, struct scanned_tree *old, bool has_base,
-                          struct scanned_tree *new)
+bool send_kept_apply(const struct tree *theirs, struct scanned_tree *old, bool has_base,
+                     struct scanned_tree *new, struct entry_map *kept)
 {
-    struct keeper keeper = {.theirs = theirs, .old = old, .new = new};
+    static const struct child top = {TREE_TOP, TREE_NONE, TREE_TOP, TREE_TOP};
+    struct keeper keeper = {.theirs = theirs,
+                            .old = old,
+                            .new = new,
+                            .copied.scratch = spill_space(),
+                            .built = SCRATCH_ROWS_OF(spill_space(), top)};
     if (has_base && theirs != &old->tree)
-        read_history(&keeper, new->run->client);
+        read_history(&keeper, new->client);
     if (!keeper.may_lack_names && lost_files_are_none(new->lost))
-        return NULL;
-    keeper.earlier = diff_pair(&old->tree, &new->tree);
+        return false;
+    keeper.earlier = pair_with_earlier(&new->tree, &old->tree, NULL);
     keeper.copies = pair_by_path(&old->tree, theirs);
     keeper.originals = pair_by_path(theirs, &old->tree);
-    tree_init(&keeper.tree);
-    copy_identity(&keeper.tree.entries[TREE_TOP], &new->tree.entries[TREE_TOP]);
-    children_add(&keeper.built, (struct child){"", TREE_TOP, TREE_NONE, TREE_TOP, TREE_TOP});
+    struct tree_entry like = tree_get(&new->tree, TREE_TOP);
+    tree_init(&keeper.tree, spill_space());
+    tree_set_top(&keeper.tree, &like);
+    scratch_rows_add(&keeper.built, &top);
     for (uint32_t i = 0; i < keeper.tree.count; i++)
         if (tree_is_directory(&keeper.tree, i))
             build_directory(&keeper, i);
     report_uncopied(&keeper);
     tree_join_links(&keeper.tree);
-    uint32_t *kept = join_kept(&keeper);
-    tree_free(&new->tree); /* all directories, and so all nodes, are in the new tree */
-    new->tree = keeper.tree;
-    free(keeper.built.items);
-    free(keeper.earlier);
-    free(keeper.copies);
-    free(keeper.originals);
-    return kept;
+    bool has_loss = join_kept(&keeper, kept);
+    scanned_tree_renumber(new, &keeper.tree);
+    scratch_rows_free(&keeper.built);
+    scratch_map_free(&keeper.copied);
+    entry_map_free(&keeper.earlier);
+    entry_map_free(&keeper.copies);
+    entry_map_free(&keeper.originals);
+    return has_loss;
 }

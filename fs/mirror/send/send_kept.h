@@ -11,13 +11,12 @@
 #ifndef TOYSTORE_FS_MIRROR_SEND_SEND_KEPT_H
 #define TOYSTORE_FS_MIRROR_SEND_SEND_KEPT_H
 
-#include "mirror/scanned_tree.h"
+#include "mirror/trees.h"
 
 /* Replaces new->tree, and names each lost entry. `theirs` is the receiver's tree, and `old` is the
- * source's snapshot of that, which counts only if `has_base`. Returns, for each entry of the new
- * tree, the entry of `theirs` that it keeps, or TREE_NONE; or NULL if nothing is lost. The caller
- * frees the array. */
-uint32_t *send_kept_apply(const struct tree *theirs, struct scanned_tree *old, bool has_base,
-                          struct scanned_tree *new);
+ * source's snapshot of that, which counts only if `has_base`. Fills the empty map `kept` with the
+ * entry of `theirs` that an entry of the new tree keeps. Returns true if anything is lost. */
+bool send_kept_apply(const struct tree *theirs, struct scanned_tree *old, bool has_base,
+                     struct scanned_tree *new, struct entry_map *kept);
 
 #endif

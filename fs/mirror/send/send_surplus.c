@@ -23,36 +23,37 @@ bool source_has_loss(const struct run *run)
 }
 
 /* Returns the same bucket in the base, or else the one that it has replaced, or NULL. */
-static struct vfs_node *find_in_base(const struct scanned_tree *base, const struct bucket *now)
+static struct vfs_node *find_in_base(struct scanned_tree *base, const struct bucket *now)
 {
     struct toystore_op id = bucket_id(now->node);
-    struct vfs_node *replaced = NULL;
-    for (uint32_t i = 0; i < base->tree.count; i++) {
-        if (!tree_is_bucket(&base->tree, i))
-            continue;
-        if (op_equal(&base->tree.entries[i].identity.file, &id))
-            return base->tree.entries[i].node;
-        char *path = tree_path(&base->tree, i, base->path);
+    uint32_t found = TREE_NONE;
+    for (size_t i = 0; i < entry_list_count(&base->tree.buckets); i++) {
+        uint32_t entry = entry_list_at(&base->tree.buckets, i);
+        struct vfs_identity identity = tree_get(&base->tree, entry).identity;
+        if (op_equal(&identity.file, &id))
+            return scanned_tree_node(base, entry);
+        char *path = tree_path(&base->tree, entry, base->path);
         if (strcmp(path, now->path) == 0)
-            replaced = base->tree.entries[i].node;
+            found = entry;
         free(path);
     }
-    return replaced;
+    return found != TREE_NONE ? scanned_tree_node(base, found) : NULL;
 }
 
 void surplus_judge_open(struct surplus_judge *ret, struct bucket *now, struct scanned_tree *cut,
                         struct scanned_tree *base)
 {
     *ret = (struct surplus_judge){.now = now};
-    ret->may_be_lost = base != NULL && source_has_loss(cut->run);
+    ret->may_be_lost = base != NULL && source_has_loss(run_of(cut));
     if (ret->may_be_lost)
-        ret->base =
-            (struct bucket){.io = &base->io, .node = find_in_base(base, now), .path = now->path};
+        ret->base = (struct bucket){
+            .io = &base->io, .node = vfs_node_ref(find_in_base(base, now)), .path = now->path};
 }
 
 void surplus_judge_close(struct surplus_judge *judge)
 {
     bucket_close(&judge->base);
+    vfs_node_unref(judge->base.node);
 }
 
 /* Returns false if the key's list is lost. Stops the run after any other failure. */
@@ -100,13 +101,13 @@ void surplus_answer(struct surplus_judge *judge, struct link *link, struct slice
     free(batch);
 }
 
-void surplus_survey_base(struct surplus_judge *judge, struct map *digests)
+void surplus_survey_base(struct surplus_judge *judge, struct key_digests *digests)
 {
     char *key;
     while (judge->base.node != NULL && bucket_next_key(&judge->base, &key) == 0 && key != NULL) {
         struct saved_key saved;
         if (read_key(&judge->base, key, &saved) && saved.count > 0)
-            bucket_note_digest(digests, &saved);
+            key_digests_add(digests, &saved);
         saved_key_free(&saved);
         free(key);
     }

@@ -21,8 +21,8 @@ void surplus_judge_open(struct surplus_judge *ret, struct bucket *now, struct sc
 void surplus_judge_close(struct surplus_judge *judge);
 /* Answers the bytes of a SURPLUS with DELETED, and names each version that the receiver keeps. */
 void surplus_answer(struct surplus_judge *judge, struct link *link, struct slice bytes);
-/* Adds the digests of the readable keys of the base to the map `digests` (format/buckets.h). */
-void surplus_survey_base(struct surplus_judge *judge, struct map *digests);
+/* Adds the readable keys of the base to `digests`. */
+void surplus_survey_base(struct surplus_judge *judge, struct key_digests *digests);
 
 /* Returns true if the cluster has a loss of current files, whether or not it is acknowledged. */
 bool source_has_loss(const struct run *run);

@@ -3,13 +3,18 @@
 #ifndef TOYSTORE_FS_MIRROR_SEND_TOP_ACCESS_H
 #define TOYSTORE_FS_MIRROR_SEND_TOP_ACCESS_H
 
-#include "mirror/scanned_tree.h"
+#include "mirror/trees.h"
 
-/* Changes the attributes of the tree's top. Returns its extended attributes for a plan, which last
- * as long as the tree; their `data` is NULL if the top needs no change. */
-struct slice top_access_narrow(struct scanned_tree *cut);
+/* Starts zeroed. */
+struct top_access {
+    bool is_narrowed;
+    struct buf xattrs; /* then those of the top, as in a plan. The caller frees them */
+};
+
+/* Changes the attributes of the tree's top, if it needs that. */
+void top_access_narrow(struct scanned_tree *cut, struct top_access *ret);
 /* Returns the tree's version digest. It also covers a narrowed top, whose attributes change without
  * its version. */
-uint64_t top_access_digest(const struct tree *tree, struct slice narrowed_xattrs);
+uint64_t top_access_digest(const struct tree *tree, const struct top_access *access);
 
 #endif

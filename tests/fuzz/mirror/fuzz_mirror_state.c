@@ -4,6 +4,7 @@
 
 #include "client/overlay/journal.h"
 #include "client/overlay/source.h"
+#include "fuzz_space.h"
 #include "mirror/format/state.h"
 #include "vfs/mirror_name.h"
 
@@ -23,18 +24,26 @@ static void check_state(struct slice bytes)
 static void check_journal(struct slice bytes)
 {
     struct journal journal, again = {0};
-    struct buf encoded = {0};
-    if (journal_decode(bytes, &journal)) {
+    struct scratch_buf input = fuzz_space_copy(bytes), plan = {.scratch = fuzz_space()},
+                       encoded = plan;
+    struct buf room = {0};
+    uint64_t plan_at, again_at;
+    if (journal_decode(&input, &journal, &plan_at)) {
         bool has_head = journal_decode_head(bytes, &again);
         assert(has_head && again.mirror == journal.mirror && again.base_cut == journal.base_cut);
-        journal_encode(&journal, &encoded);
-        bool valid = journal_decode(buf_slice(&encoded), &again);
-        assert(valid && again.cut == journal.cut && again.staged_count == journal.staged_count &&
-               slice_equal(again.plan, journal.plan));
+        scratch_buf_copy(&plan, &input, plan_at);
+        journal_encode(&journal, &plan, &encoded);
+        bool valid = journal_decode(&encoded, &again, &again_at);
+        assert(valid && again.cut == journal.cut && again.staged.count == journal.staged.count &&
+               slice_equal(scratch_buf_read(&encoded, again_at, SIZE_MAX, &room),
+                           slice_of(bytes.data + plan_at, bytes.size - plan_at)));
     }
-    free(journal.staged);
-    free(again.staged);
-    buf_free(&encoded);
+    scratch_rows_free(&journal.staged);
+    scratch_rows_free(&again.staged);
+    scratch_buf_free(&input);
+    scratch_buf_free(&plan);
+    scratch_buf_free(&encoded);
+    buf_free(&room);
 }
 
 static void check_source(struct slice bytes)
@@ -77,10 +86,21 @@ void fuzz_one(struct slice bytes)
     check_name(bytes);
 }
 
+static void make_journal(struct prng *prng, struct buf *out)
+{
+    struct journal journal = {7, 1, 2, journal_new_staged(fuzz_space())};
+    struct scratch_buf plan = fuzz_space_copy(slice_str("plan")), bytes = {.scratch = fuzz_space()};
+    scratch_rows_add(&journal.staged,
+                     &(struct staged){.entry = 3, .file.sequence = prng_next(prng)});
+    journal_encode(&journal, &plan, &bytes);
+    fuzz_space_take(&bytes, out);
+    scratch_buf_free(&plan);
+    scratch_rows_free(&journal.staged);
+}
+
 void fuzz_example(struct prng *prng, struct buf *out)
 {
     static struct state state = {.mirror = 7, .directory = "two\nlines\ncut 1"};
-    struct staged staged = {.entry = 3, .file.sequence = prng_next(prng)};
     struct mirror_name name = mirror_name_of("photos/\"quoted\" and very long");
     char text[SNAPSHOT_NAME_SIZE_MAX + 1];
     uint64_t kind = prng_below(prng, 4);
@@ -93,7 +113,7 @@ void fuzz_example(struct prng *prng, struct buf *out)
     if (kind == 0)
         state_encode(&state, out);
     else if (kind == 1)
-        journal_encode(&(struct journal){7, 1, 2, slice_str("plan"), &staged, 1}, out);
+        make_journal(prng, out);
     else if (kind == 2)
         source_record_encode(&(struct source_record){7, {"cluster", 5}, 1, "photos"}, out);
     else

@@ -27,7 +27,9 @@ static uint64_t decode(struct slice bytes, size_t step)
     for (size_t taken = 0, end = 0; end < bytes.size && verdict != STREAM_DAMAGED;) {
         end = min_size(end + step, bytes.size);
         struct slice input = slice_of(bytes.data + taken, end - taken);
-        while ((verdict = stream_decode(&decoder, &input, &message)) == STREAM_MESSAGE) {
+        while ((verdict = stream_decode(&decoder, &input, &message)) == STREAM_MESSAGE ||
+               verdict == STREAM_PART) {
+            assert(verdict == STREAM_MESSAGE || message_is_long(message.type));
             assert(message.type > MESSAGE_PING && message.type < MESSAGE_TYPES);
             hash = hash64_seeded(message.bytes, hash + message.type + message.a + message.b);
         }

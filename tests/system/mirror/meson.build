@@ -7,3 +7,4 @@ foreach name : ['acknowledged', 'chains', 'changes', 'costs', 'losses', 'members
 endforeach
 test('mirror_acknowledged_small', bash, args: [files('acknowledged.sh'), 'small'], suite: 'system',
      timeout: 300, env: system_env)
+test('mirror_memory', bash, args: [files('memory.sh')], suite: 'system', timeout: 600, priority: 1, env: system_env)

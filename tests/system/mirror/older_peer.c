@@ -29,11 +29,13 @@ int main(void)
     size = 0;
     for (ssize_t got; (got = read(STDIN_FILENO, input + size, sizeof input - size)) > 0;) {
         struct slice rest = slice_of(input, size + (size_t)got);
-        while (stream_decode(&decoder, &rest, &message) == STREAM_MESSAGE) {
+        enum stream_verdict verdict;
+        while ((verdict = stream_decode(&decoder, &rest, &message)) == STREAM_MESSAGE ||
+               verdict == STREAM_PART) {
             struct buf frame = {0};
             if (message.type == MESSAGE_HELLO)
                 message.a = message.b = 0;
-            stream_encode(&frame, &position, &message, false);
+            stream_encode(&frame, &position, &message, verdict == STREAM_PART);
             write_all(buf_slice(&frame));
             buf_free(&frame);
         }

@@ -8,3 +8,13 @@ foreach name, sources : {
                         link_with: [fs_lib, rules_lib, wire_lib, base_lib], dependencies: [cmocka, jansson]),
        suite: 'unit')
 endforeach
+
+# The tables and formats of a mirror.
+foreach name, objects : {
+  'mirror_formats': toystore_cli.extract_objects(mirror_decoder_sources, receiver_note_decoder_sources),
+  'node_cache': toystore_cli.extract_objects(node_cache_source),
+  'tree_table': []}
+  test(name, executable('test_' + name, 'test_' + name + '.c', objects: objects,
+                        include_directories: [include, include_directories('..', '../../../fs')],
+                        link_with: [fs_lib, wire_lib, base_lib], dependencies: cmocka), suite: 'unit')
+endforeach

@@ -1,5 +1,5 @@
 /* Compares the contents of files; see ranges.h. */
-#include "mirror/ranges.h"
+#include "client/scan/ranges.h"
 
 #include "base/hash.h"
 #include "client/file_extents.h"
@@ -20,7 +20,7 @@ struct span {
     enum relation relation;
 };
 
-struct walk {
+struct range_walk {
     struct opened new, old;
     uint8_t *new_bytes, *old_bytes;
     range_fn *visit;
@@ -51,7 +51,7 @@ static bool must_be_readable(struct opened old)
 }
 
 /* Finds the next data of the new file that lies in one extent of either file. */
-static bool next_piece(const struct walk *walk, uint64_t offset, struct span *ret)
+static bool next_piece(const struct range_walk *walk, uint64_t offset, struct span *ret)
 {
     struct vfs_extent new, old;
     if (extent_at(walk->new, offset, true, &new) <= 0)
@@ -72,7 +72,7 @@ static bool next_piece(const struct walk *walk, uint64_t offset, struct span *re
 }
 
 /* Like next_piece(), but joins adjacent pieces of one relation. */
-static bool next_span(const struct walk *walk, uint64_t offset, struct span *ret)
+static bool next_span(const struct range_walk *walk, uint64_t offset, struct span *ret)
 {
     struct span next;
     if (!next_piece(walk, offset, ret))
@@ -107,7 +107,7 @@ static bool block_is_equal(const uint8_t *a, const uint8_t *b, uint64_t at, uint
     return memcmp(a + at, b + at, min_u64(BLOCK_SIZE, size - at)) == 0;
 }
 
-static bool visit_span(struct walk *walk, struct span span)
+static bool visit_span(struct range_walk *walk, struct span span)
 {
     if (span.relation == RELATION_SHARED)
         return walk->visit(walk->arg, span.offset, span.size, NULL);
@@ -131,7 +131,7 @@ static bool visit_span(struct walk *walk, struct span span)
 
 bool ranges_walk(struct opened new, struct opened old, uint64_t offset, range_fn *visit, void *arg)
 {
-    struct walk walk = {.new = new, .old = old, .visit = visit, .arg = arg};
+    struct range_walk walk = {.new = new, .old = old, .visit = visit, .arg = arg};
     struct span span;
     bool goes_on = true;
     for (; goes_on && next_span(&walk, offset, &span); offset = span.offset + span.size)

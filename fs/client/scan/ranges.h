@@ -1,10 +1,10 @@
 /* Compares the contents of two regular files of one store. Ranges that lie in the same chunk are
  * equal without being read. Other ranges are read and compared, because compaction and
  * `class --rewrite` move unchanged data into new chunks. */
-#ifndef TOYSTORE_FS_MIRROR_RANGES_H
-#define TOYSTORE_FS_MIRROR_RANGES_H
+#ifndef TOYSTORE_FS_CLIENT_SCAN_RANGES_H
+#define TOYSTORE_FS_CLIENT_SCAN_RANGES_H
 
-#include "mirror/scanned_tree.h"
+#include "client/scan/scanned_tree.h"
 
 /* A file from vfs_inspect_open(). */
 struct opened {

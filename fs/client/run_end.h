@@ -1,0 +1,25 @@
+/* Ends the process of a command that is safe to kill at any point, and for which an error therefore
+ * takes the same path as a kill. */
+#ifndef TOYSTORE_FS_CLIENT_RUN_END_H
+#define TOYSTORE_FS_CLIENT_RUN_END_H
+
+#include "client/client.h"
+#include "client/progress.h"
+
+/* Prints "toystore: OBJECT: MESSAGE" and ends the process with `status`. */
+_Noreturn void run_stop(int status, const char *object, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Ends the process after a failure that has been printed. */
+_Noreturn void run_exit(int status);
+_Noreturn void run_stop_disconnected(const struct store_client *client);
+/* Makes these functions call `before_exit` with the exit status. */
+void run_at_exit(void (*before_exit)(int status));
+
+/* From now on, a failure of spill_space() ends the process before anything is read from it. Long
+ * work in that space also serves the connection and its timers, as a blocking call does. */
+void run_watch_spill(const struct store_client *client);
+
+/* The progress bar of this process. run_stop() ends its line. */
+extern struct progress run_progress;
+
+#endif

@@ -1,0 +1,126 @@
+/* A *scanned tree* is a directory in one snapshot, or as it is now (*live*): blocking access to its
+ * files, and the table (tree/tree.h) that scanned_tree_scan() fills in spill_space().
+ *
+ * The functions of this directory return only if they have succeeded, unless they say otherwise;
+ * see client/run_end.h. The caller calls run_watch_spill() first. */
+#ifndef TOYSTORE_FS_CLIENT_SCAN_SCANNED_TREE_H
+#define TOYSTORE_FS_CLIENT_SCAN_SCANNED_TREE_H
+
+#include "base/scratch_map.h"
+#include "client/lost_files.h"
+#include "client/overlay/overlay.h"
+#include "client/run_end.h"
+#include "client/scan/node_cache.h"
+#include "client/spill.h"
+#include "client/walk.h"
+#include "tree/scratch_buf.h"
+#include "vfs/vfs_snapshots.h"
+
+/* What happens to a file that cannot be read although the cluster answers. */
+enum scanned_tree_damage {
+    DAMAGE_STOPS,
+    DAMAGE_STOPS_COMPARISON, /* stops even where the file could count as different (ranges.h) */
+    DAMAGE_RELEASES, /* stops, and the owner releases the snapshot, or later runs would fail too */
+    DAMAGE_HIDES     /* the scan leaves the file out; for a base, in which --forget leaves holes */
+};
+
+struct scanned_tree {
+    struct store_client *client; /* NULL unless it is open */
+    struct store_io io;
+    enum scanned_tree_damage damage;
+    const char *directory; /* that the command works on; borrowed */
+    const char *path;      /* of the top, which may be another directory; borrowed */
+    struct vfs_node *top;  /* NULL until it has been found */
+    struct tree tree;      /* only the top until scanned_tree_scan() */
+    /* The paths below the top of the corrupt files that the scan has hidden: as a set, and as a
+     * list of strings in which directories precede their entries. */
+    struct scratch_map corrupt;
+    struct scratch_buf corrupt_paths;
+
+    /* For the caller to set. Each may be NULL. */
+    const struct lost_files *lost;         /* the scan hides these files like corrupt ones */
+    void (*on_siblings)(const char *path); /* runs for each scanned entry that has some */
+    /* Runs before a failed call stops the run while the cluster still answers. It may stop the run
+     * with a message of its own. */
+    void (*on_failure)(struct scanned_tree *scanned, const char *path, const struct reply *reply);
+    const void *owner;
+
+    /* Private. */
+    struct node_cache nodes;
+    struct scratch_map moves; /* entry -> its new parent and name */
+    struct tree_name names[NODE_CACHE_RESULTS];
+    size_t name_count;
+};
+
+/* Both open `scanned`, which must not be moved afterwards. Changes to a live tree are durable. */
+void scanned_tree_open_snapshot(struct scanned_tree *scanned, struct store_client *client,
+                                const char *directory, uint64_t time_us,
+                                enum scanned_tree_damage damage);
+void scanned_tree_open_live(struct scanned_tree *scanned, struct store_client *client,
+                            const char *directory, enum vfs_quotas quotas);
+/* Waits for background work, and frees `scanned`, which may be zeroed or closed. */
+void scanned_tree_close(struct scanned_tree *scanned);
+
+/* Waits for a call that finds the top, and takes its node. The caller clears the reply. */
+void scanned_tree_take_top(struct scanned_tree *scanned, struct reply *reply);
+/* Makes `path`, which may be of any kind, the top, and follows symbolic links as the `flags` of a
+ * vfs_path say. Returns 0, -ENOENT, -ENOTDIR, or for a link that cannot be followed -EXDEV or
+ * -ELOOP. */
+int scanned_tree_find(struct scanned_tree *scanned, const char *path, unsigned flags);
+/* Reads the tree below the top. `skipped` (or NULL) is a name in the top that is left out. Returns
+ * true if that name exists. */
+bool scanned_tree_scan(struct scanned_tree *scanned, const char *skipped);
+/* Replaces the table by one that has the same directories under other numbers, and takes it over.
+ */
+void scanned_tree_renumber(struct scanned_tree *scanned, const struct tree *tree);
+/* Returns the row for a file of the store. `directory` is its node, or NULL for any other kind. */
+struct tree_entry scanned_entry_of(const struct stat *attr, struct vfs_identity identity,
+                                   const struct vfs_node *directory);
+
+/* ---- paths for the vfs ----
+ *
+ * These may block to look directories up again (node_cache.h). They follow no symbolic link, and
+ * stop the run if another file has replaced a directory. The last NODE_CACHE_RESULTS results are
+ * valid. */
+
+/* Returns the node of a directory, or of the top. */
+struct vfs_node *scanned_tree_node(struct scanned_tree *scanned, uint32_t entry);
+struct vfs_path scanned_tree_path(struct scanned_tree *scanned, uint32_t entry);
+/* Returns the path of the name `name` in a directory. The result borrows the name. */
+struct vfs_path scanned_tree_child(struct scanned_tree *scanned, uint32_t directory,
+                                   const char *name);
+/* Records that the caller has renamed a directory to `name` in `parent`, so that the functions
+ * above still find it. The table keeps the old name. */
+void scanned_tree_note_move(struct scanned_tree *scanned, uint32_t entry, uint32_t parent,
+                            const char *name);
+
+/* Returns the vfs for one of these paths. */
+static inline struct vfs *scanned_tree_vfs(const struct scanned_tree *scanned, struct vfs_path path)
+{
+    return path.at != NULL ? vfs_of(path.at) : scanned->io.vfs;
+}
+
+/* ---- calls ---- */
+
+/* Waits for a call, and returns its error. Stops the run if the cluster does not answer. */
+int scanned_tree_try(struct scanned_tree *scanned, struct reply *reply);
+/* Waits for a call, and stops the run if it has failed. The message names `entry` of `tree`, which
+ * is the scanned one, or else a tree of scanned->directory. */
+void scanned_tree_wait(struct scanned_tree *scanned, struct reply *reply, const struct tree *tree,
+                       uint32_t entry);
+/* Like scanned_tree_wait(), and then clears the reply. */
+void scanned_tree_finish(struct scanned_tree *scanned, struct reply *reply, const struct tree *tree,
+                         uint32_t entry);
+/* For a call on `path` that has failed: the first stops the run if the cluster does not answer, and
+ * the second in any case. */
+void scanned_tree_stop_at_outage(const struct scanned_tree *scanned, const char *path,
+                                 const struct reply *reply);
+_Noreturn void scanned_tree_stop(struct scanned_tree *scanned, const char *path,
+                                 const struct reply *reply);
+/* Ends a walk on scanned->io, and stops the run if a failure has cut it short. */
+void scanned_tree_end_walk(struct scanned_tree *scanned, struct walk *walk);
+/* Reads the target of the symbolic link `entry`, which has been inspected. The caller frees it. */
+char *scanned_tree_read_link(struct scanned_tree *scanned, uint32_t entry,
+                             const struct reply *inspected);
+
+#endif

@@ -1,0 +1,34 @@
+/* Looks up many FILEIDs at once, by sorting both sides instead of probing a table. Pure. */
+#ifndef TOYSTORE_FS_TREE_FILE_JOIN_H
+#define TOYSTORE_FS_TREE_FILE_JOIN_H
+
+#include "base/sorter.h"
+
+#include <toystore/toystore.h>
+
+/* An op id as the key of a map or a sorter. */
+struct op_key {
+    uint8_t bytes[sizeof((struct toystore_op){0}).session + sizeof(uint64_t)];
+};
+struct slice op_key_of(struct op_key *room, const struct toystore_op *op);
+
+struct file_join {
+    struct sorter offered, wanted, matches;
+};
+
+struct file_match {
+    uint32_t entry, value;
+};
+
+void file_join_init(struct file_join *join, struct scratch *scratch);
+/* Gives a file a value. Of several values for one file, the first counts. */
+void file_join_offer(struct file_join *join, const struct toystore_op *file, uint32_t value);
+/* Asks for the value of a file on behalf of `entry`. */
+void file_join_want(struct file_join *join, const struct toystore_op *file, uint32_t entry);
+/* Ends the offers and requests. */
+void file_join_seal(struct file_join *join);
+/* Returns the next entry whose file has a value, in ascending order. After the last one, frees the
+ * join and returns false. */
+bool file_join_next(struct file_join *join, struct file_match *ret);
+
+#endif

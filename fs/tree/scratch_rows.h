@@ -1,0 +1,64 @@
+/* Tables of fixed-size rows in a scratch space (base/scratch.h), for facts about each entry of a
+ * tree. Access in about ascending or descending order is cheap. */
+#ifndef TOYSTORE_FS_TREE_SCRATCH_ROWS_H
+#define TOYSTORE_FS_TREE_SCRATCH_ROWS_H
+
+#include "base/scratch.h"
+
+/* A row that has never been set equals `blank`. A zeroed table is empty, and can be freed. */
+struct scratch_rows {
+    struct scratch *scratch;
+    const void *blank;
+    size_t row_size;
+    uint64_t count; /* up to the last row that has been set */
+    struct scratch_array array;
+};
+
+/* Returns an empty table for rows of the type of `blank_row`, which is a static object. */
+#define SCRATCH_ROWS_OF(space, blank_row)                                                          \
+    ((struct scratch_rows){                                                                        \
+        .scratch = (space), .blank = &(blank_row), .row_size = sizeof(blank_row)})
+
+void scratch_rows_get(const struct scratch_rows *rows, uint64_t index, void *ret);
+void scratch_rows_set(struct scratch_rows *rows, uint64_t index, const void *row);
+void scratch_rows_add(struct scratch_rows *rows, const void *row);
+/* Leaves the table empty and usable. */
+void scratch_rows_free(struct scratch_rows *rows);
+
+/* ---- tables of entry numbers (tree.h) ---- */
+
+#define TREE_NONE UINT32_MAX
+
+/* Maps each entry to an entry of the same or another tree; at first to TREE_NONE. */
+struct entry_map {
+    struct scratch_rows rows;
+};
+
+struct entry_map entry_map_new(struct scratch *scratch);
+/* Returns TREE_NONE for TREE_NONE. */
+uint32_t entry_map_get(const struct entry_map *map, uint32_t entry);
+void entry_map_set(struct entry_map *map, uint32_t entry, uint32_t value);
+void entry_map_free(struct entry_map *map);
+
+static inline bool entry_map_has(const struct entry_map *map, uint32_t entry)
+{
+    return entry_map_get(map, entry) != TREE_NONE;
+}
+
+/* A growing list of entries. */
+struct entry_list {
+    struct scratch_rows rows;
+};
+
+struct entry_list entry_list_new(struct scratch *scratch);
+void entry_list_add(struct entry_list *list, uint32_t entry);
+uint32_t entry_list_at(const struct entry_list *list, size_t index);
+/* Leaves the list empty and usable. */
+void entry_list_free(struct entry_list *list);
+
+static inline size_t entry_list_count(const struct entry_list *list)
+{
+    return (size_t)list->rows.count;
+}
+
+#endif
