@@ -14,10 +14,6 @@
 #include "client/client.h"
 #include "client/loss_match.h"
 
-/* A loss that may explain some removals may explain one of them alone. A caller with many can
- * therefore check them in batches of this size. */
-enum { REMOVALS_PER_CHECK = 10000 };
-
 /* Checks only that the current record of losses has no loss without paths. */
 int loss_guard_check(struct store_client *client, const char *copy);
 /* Checks all losses. Call it after listing the files, and before passing on the first change. It

@@ -91,7 +91,7 @@ static unsigned side_report_omissions(const struct diff_side *side)
     return count;
 }
 
-/* Returns the last loss that may explain one of the removals, or 0, and empties `removals`. */
+/* Returns the last loss that may explain one of the removals, or 0, and frees `removals`. */
 static unsigned long long find_loss(struct cli *cli, struct removals *removals)
 {
     unsigned long long number;
@@ -101,24 +101,20 @@ static unsigned long long find_loss(struct cli *cli, struct removals *removals)
                  "cannot read the record of losses: %s; see toystore status",
                  toystore_status_meaning(status));
     removals_free(removals);
-    *removals = (struct removals){.directory = directory_of(cli)};
     return number;
 }
 
 /* A lost name looks like a deletion (loss_guard.h). Returns an exit status. */
 static int account_for_losses(struct cli *cli, struct diff_list *list)
 {
-    unsigned long long number = 0;
     struct removals removals = {.directory = directory_of(cli)};
     struct buf room = {0};
-    uint64_t at = 0, count = 0;
+    uint64_t at = 0;
     for (const char *path; (path = scratch_buf_next_text(&list->removed, &at, &room)) != NULL;) {
         const char *below = path + strlen(removals.directory);
         removals_add(&removals, below + (*below == '/'), false);
-        if (++count % REMOVALS_PER_CHECK == 0)
-            number = max_u64(number, find_loss(cli, &removals));
     }
-    number = max_u64(number, find_loss(cli, &removals));
+    unsigned long long number = find_loss(cli, &removals);
     buf_free(&room);
     if (number == 0)
         return EXIT_DONE;

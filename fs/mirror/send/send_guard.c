@@ -35,11 +35,10 @@ static bool stays(struct tree_entry name, const struct tree *old, uint32_t befor
 void send_guard_require(const struct tree *theirs, const struct tree *old,
                         const struct scanned_tree *new)
 {
-    const struct removals none = {.directory = new->directory,
-                                  .has_buckets = entry_list_count(&old->buckets) > 0};
-    struct removals removals = none;
+    struct removals removals = {.directory = new->directory,
+                                .has_buckets = entry_list_count(&old->buckets) > 0};
     struct entry_map in_old = pair_by_path(theirs, old), in_new = pair_by_path(theirs, &new->tree);
-    for (uint32_t i = 1, count = 0; i < theirs->count; i++) {
+    for (uint32_t i = 1; i < theirs->count; i++) {
         struct tree_entry name = tree_get(theirs, i);
         uint32_t before = entry_map_get(&in_old, i);
         if (stays(name, old, before, &new->tree, entry_map_get(&in_new, i)))
@@ -49,10 +48,6 @@ void send_guard_require(const struct tree *theirs, const struct tree *old,
                      !S_ISDIR(name.attr.mode) &&
                          (before == TREE_NONE || tree_get(old, before).identity.has_record));
         free(path);
-        if (++count % REMOVALS_PER_CHECK == 0) {
-            require_no_loss(run_of(new), &removals);
-            removals = none;
-        }
     }
     require_no_loss(run_of(new), &removals);
     entry_map_free(&in_old);

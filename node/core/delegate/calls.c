@@ -222,7 +222,7 @@ void delegations_free(struct delegations *all)
     POOL_EACH(publication, &all->backlog.publications)
     held_version_clear(&publication->version);
     POOL_EACH(tree, &all->trees)
-    tree_free(all, tree);
+    delegated_tree_free(all, tree);
     pool_free(&all->calls);
     pool_free(&all->backlog.publications);
     pool_free(&all->trees);

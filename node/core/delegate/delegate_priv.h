@@ -254,7 +254,7 @@ void trees_end(struct core *core);
 /* Frees the trees that have ended, and removes their flags. Returns true if there were any. */
 bool trees_reap(struct core *core);
 /* Frees a tree at once. */
-void tree_free(struct delegations *all, struct tree *tree);
+void delegated_tree_free(struct delegations *all, struct tree *tree);
 
 /* ---- escape.c ---- */
 

@@ -49,7 +49,7 @@ bool delegate_end(struct core *core, struct slice key)
     return tree != NULL;
 }
 
-void tree_free(struct delegations *all, struct tree *tree)
+void delegated_tree_free(struct delegations *all, struct tree *tree)
 {
     map_remove(&all->tops, blob_slice(tree->top_dir->key));
     table_free(all, tree);
@@ -86,7 +86,7 @@ bool trees_reap(struct core *core)
             continue;
         if (tree->top.shown.kind == TOYSTORE_DIRECTORY)
             release(core, tree);
-        tree_free(core->delegations, tree);
+        delegated_tree_free(core->delegations, tree);
         any = true;
     }
     return any;

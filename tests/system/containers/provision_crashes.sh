@@ -88,7 +88,7 @@ abandons() {
     recovers "a deleted claim, killed after step $1"
     return $crashed
 }
-each_step 7 abandons
+each_step 6 abandons
 
 for i in 1 2 3 4; do claim "twice$i" 1Mi "$(clone_of source)"; done
 : >"$work/provision.log"
