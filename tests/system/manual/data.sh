@@ -17,6 +17,8 @@ placeholders=([1d]=2s)
 follow operations.md "See what changed since yesterday"
 placeholders=()
 follow operations.md "Restore a deleted file or directory"
+follow operations.md "Remove or copy a tree"
+on 10.0.0.1 test ! -e /mnt/toy/trial || fail "the tree is not removed"
 follow operations.md "Restore an earlier version"
 on 10.0.0.1 mv /mnt/toy/report.old.txt /mnt/toy/report.txt
 files_are_intact 10.0.0.2
