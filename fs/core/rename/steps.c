@@ -62,7 +62,10 @@ static void outcome_on_source_read(void *arg, int error, const struct seen *seen
 {
     struct rename_steps *moving = arg;
     bool found = error == 0 && op_equal(&seen->file, &moving->moved.attributes.file);
-    step_end(moving, found ? -EAGAIN : error < 0 && error != -ENOENT ? error : moving->error);
+    if (found) /* another attempt would find the disk just as full */
+        step_end(moving, moving->error == -ENOSPC ? -ENOSPC : -EAGAIN);
+    else
+        step_end(moving, error < 0 && error != -ENOENT ? error : moving->error);
 }
 
 static void outcome_on_target_read(void *arg, int error, const struct seen *seen)

@@ -6,12 +6,16 @@ gate=$(realpath "$(dirname "$0")/gate.py")
 start_cluster 3
 start_mount m --seed "$(host 1)" --host 127.0.0.21
 cd "$work" || die "no scratch directory"
-mkdir -p set m/t/d{1..100}
-for directory in m/t/d*; do echo precious >"$directory/f"; done
+mkdir set
+directory=m/t
+for i in {1..100}; do
+    directory+=/d$i
+    mkdir -p $directory && echo precious >$directory/f
+done
 ts 1 backup set/1.tar t --index set/index || die "backup: status $?"
 cp set/index index.before
 
-# The quorum is lost once the walk, which takes a round trip for each directory, has begun.
+# The quorum is lost once the walk, which takes a round trip for each level, has begun.
 python3 "$gate" "$(host 9)" "$(host 1)" 40 open >gate.log 2>&1 &
 pid_of[gate]=$!
 wait_for 30 grep -q ready gate.log || die "the gate does not start"
@@ -28,12 +32,11 @@ status=$?
 [ "$status" = 3 ] || fail "undelete without a quorum: status $status: $(cat undelete.said)"
 
 # The quorum returns after the walk has had an error, and the walk goes on.
-wait_for 100 test -s said || fail "the backup reports nothing"
+wait_for 100 grep -q "too few" said || fail "the backup does not name the cause: $(cat said)"
 start_node 2
 start_node 3
 wait_for 30 settled 1 3 || die "the nodes do not come back"
 wait "$backup" && fail "the backup succeeds after an error"
-grep -q "too few" said || fail "the backup does not name the cause: $(cat said)"
 cmp -s set/index index.before || fail "the index has advanced"
 [ ! -e set/2.tar ] || fail "an incomplete archive has the name of a complete one"
 if [ -e set/2.tar.incomplete ] && tar -tf set/2.tar.incomplete | grep -q toystore; then
@@ -41,4 +44,4 @@ if [ -e set/2.tar.incomplete ] && tar -tf set/2.tar.incomplete | grep -q toystor
 fi
 wait_for 30 ts 1 backup --live set/3.tar t --index set/index || fail "no backup after the outage"
 ts 1 restore set copy || fail "restore: status $?"
-[ "$(cat m/copy/d*/f | wc -l)" = 100 ] || fail "files are missing from the restored tree"
+[ "$(find m/copy -name f -exec cat {} + | wc -l)" = 100 ] || fail "files are missing from the restored tree"

@@ -42,7 +42,7 @@ says 2 'Did you mean "undelete"?' help undel
 says 2 'Did you mean "ls"?' LS
 says 2 'Did you mean "leave"?' decommission
 says 2 'Did you mean "--force"?' remove n1 --froce
-says 2 'Did you mean "--node" or "--no-follow" or "--no-wait"?' --no status
+says 2 'Did you mean "--no-follow" or "--no-snapshot" or "--no-wait"?' --no- status
 [[ $(toystore xylophone 2>&1) != *"Did you mean"* ]] || fail "a word like no command gets a suggestion"
 says 2 "usage: toystore put [--no-follow] KEY [VALUE]" put
 says 2 "du: too many arguments" du one two

@@ -36,7 +36,7 @@ serials = itertools.count()
 CASES = {
     "put": [(0, FILE, "x"), (1, ODD, "x"), (2, "./" + ODD, "x")],
     "get": [(0, FILE), (1, NOTHING), (1, "--at", ODD, FILE), (1, "--at", QUOTES, NOTHING)],
-    "rm": [(1, NOTHING), (1, ODD), (1, f"{MOUNT}/{NOTHING}")],
+    "rm": [(1, NOTHING), (1, ODD), (1, f"{MOUNT}/{NOTHING}"), (1, "-r", NOTHING)],
     "ls": [(0,), (0, ODD), (1, NOTHING), (2, "--" + ODD)],
     "du": [(0,), (0, ODD), (0, "--physical"), (1, NOTHING)],
     "quota": [(0, ODD, "50G"), (0, CONTROLS, "1G"), (0,), (0, ODD), (2, ODD, ODD)],
@@ -65,6 +65,7 @@ CASES = {
     "snapshot": [(0, QUOTES + "#"), (2, CONTROLS), (2, BYTES), (2, "a\x9b"), (1, "--release", ODD)],
     "diff": [(0, QUOTES), (1, QUOTES, NOTHING), (1, ODD)],
     "undelete": [([0], GONE), (1, FILE), (1, NOTHING)],
+    "cp": [([0], "-r", ODD, "twin" + ODD), (1, FILE, FILE), (1, NOTHING, "x"), (1, ODD, "x"), (1, FILE, NOTHING + "/x")],
     "backup": [(0, "-", "plain"), (0, ODD + ".tar", ODD), (1, "a.tar", NOTHING), (1, FILE)],
     "restore": [(0, ODD + ".tar", "copy" + ODD), (1, NOTHING), (1, ODD + ".tar", "--only", NOTHING)],
     "mirror": [([0], "--state", ODD + ".state", "--", ODD, *TOYSTORE, "receive", "far" + ODD),
