@@ -10,7 +10,7 @@ mkdir set
 directory=m/t
 for i in {1..100}; do
     directory+=/d$i
-    mkdir -p $directory && echo precious >$directory/f
+    mkdir -p "$directory" && echo precious >"$directory/f"
 done
 ts 1 backup set/1.tar t --index set/index || die "backup: status $?"
 cp set/index index.before

@@ -17,8 +17,6 @@ placeholders=([1d]=2s)
 follow operations.md "See what changed since yesterday"
 placeholders=()
 follow operations.md "Restore a deleted file or directory"
-follow operations.md "Remove or copy a tree"
-on 10.0.0.1 test ! -e /mnt/toy/trial || fail "the tree is not removed"
 follow operations.md "Restore an earlier version"
 on 10.0.0.1 mv /mnt/toy/report.old.txt /mnt/toy/report.txt
 files_are_intact 10.0.0.2
@@ -35,6 +33,9 @@ placeholders=([2026-W52]=$(on 10.0.0.1 ls /var/backups/toystore))
 
 space_is_free() { [ "$(stored_kib)" -lt $((before - 2048)) ]; }
 wait_for 120 space_is_free || fail "the deleted file still uses its space"
+
+follow operations.md "Remove or copy a tree"
+on 10.0.0.1 test ! -e /mnt/toy/trial || fail "the tree is not removed"
 
 on 10.0.0.1 rm -r /mnt/toy/photos/2026
 follow operations.md "Restore a path from a backup"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# The memory of cp -r, undelete and rm -r does not grow with the tree.
+# The memory of cp -r, undelete and rm -r at two sizes. At both, the bounded caches of recent names are still filling,
+# with up to 350 bytes per name, so this only finds a table of the whole tree. tests/bench/trees goes beyond the caches.
 # shellcheck source=tests/system/trees/lib.sh
 . "$(dirname "$0")/lib.sh"
 start_cluster 1 --partitions 16
@@ -14,7 +15,7 @@ print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)' toystore --node "
 # The sanitizer's quarantine would grow with the work.
 export ASAN_OPTIONS=${ASAN_OPTIONS:-}:quarantine_size_mb=1
 declare -A peak
-for size in 1 4; do
+for size in 2 6; do
     grow "wide$size" 1 $((size * 6000))
     grow "wide$size/many" $((size * 1000)) 1
     peak[cp$size]=$(peak_kib cp -r "wide$size" "copy$size") || die "cp -r"
@@ -22,6 +23,6 @@ for size in 1 4; do
     peak[undelete$size]=$(peak_kib undelete "copy$size") || die "undelete"
 done
 for command in cp rm undelete; do
-    echo "$command: ${peak[${command}1]} KiB, then ${peak[${command}4]} KiB"
-    ((peak[${command}4] - peak[${command}1] < 6144)) || fail "the memory of $command grows"
+    echo "$command: ${peak[${command}2]} KiB, then ${peak[${command}6]} KiB"
+    ((peak[${command}6] - peak[${command}2] < 4 * 8000 * 500 / 1024)) || fail "the memory of $command grows"
 done
