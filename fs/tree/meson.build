@@ -9,6 +9,8 @@ fs_names += [
   'tree/pairing.c',
   'tree/paths.c',
   'tree/reap.c',
+  'tree/reap_calls.c',
+  'tree/reap_round.c',
   'tree/scratch_buf.c',
   'tree/scratch_rows.c',
   'tree/trash_claim.c',

@@ -1,0 +1,88 @@
+/* The items of a reaper's round, and their calls in flight; see reap_priv.h. */
+#include "tree/reap_priv.h"
+
+#include "fs/core/store/fs_priv.h"
+
+#include <stdlib.h>
+
+enum { CALL_TARGET_MS = 300 };
+
+struct item *reap_item_new(struct reap *reap, struct item *parent, const char *name)
+{
+    struct item *item = base_alloc(sizeof *item + strlen(name) + 1);
+    *item = (struct item){.reap = reap, .parent = parent};
+    memcpy(item->name, name, strlen(name) + 1);
+    return item;
+}
+
+void reap_item_free(struct item *item)
+{
+    if (item != NULL)
+        vfs_node_unref(item->node);
+    free(item);
+}
+
+void reap_items_add(struct items *items, struct item *item)
+{
+    if (items->count == items->capacity) {
+        items->capacity = max_size(16, 2 * items->capacity);
+        items->at = base_realloc(items->at, items->capacity * sizeof(struct item *));
+    }
+    items->at[items->count++] = item;
+}
+
+void reap_items_clear(struct items *items)
+{
+    while (items->count > 0)
+        reap_item_free(items->at[--items->count]);
+}
+
+/* Items of different depths do not overlap, because a directory depends on its parent or on its
+ * entries. Nothing is done below a directory that is not known to be in the trash. */
+static void start_calls(struct reap *reap)
+{
+    while (reap->next_item < reap->items->count && reap->calls < reap->window &&
+           reap_goes_on(reap)) {
+        struct item *item = reap->items->at[reap->next_item];
+        if (reap->calls > 0 && item->depth != reap->depth)
+            return;
+        reap->depth = item->depth;
+        reap->next_item++;
+        if (item->parent->state != ITEM_READY)
+            item->state = ITEM_SETTLED;
+        item->called_ns = reap->face->now_ns(reap->face->arg);
+        reap->calls += reap->start(item);
+    }
+    if (reap->calls == 0)
+        reap_move_on(reap, reap->next_state);
+}
+
+void reap_call_for_each(struct reap *reap, const struct items *items, item_fn *start,
+                        unsigned next_state)
+{
+    reap->items = items;
+    reap->next_item = 0;
+    reap->start = start;
+    reap->next_state = next_state;
+    start_calls(reap);
+}
+
+/* Nodes commit a long queue in large batches, which cost less per name. But the queue of a slow
+ * disk must neither delay other clients for long, nor outlast the deadline of a request. */
+static void adapt_window(struct reap *reap, uint64_t call_ns)
+{
+    bool is_slow = call_ns > CALL_TARGET_MS * 1000000ull;
+    if (is_slow && reap->window > REAP_CALLS_MIN)
+        reap->window--;
+    else if (!is_slow && reap->window < REAP_CALLS_MAX && reap->calls >= reap->window)
+        reap->window++;
+}
+
+void reap_call_end(struct item *item)
+{
+    struct reap *reap = item->reap;
+    if (!reap->options.is_paced)
+        adapt_window(reap, reap->face->now_ns(reap->face->arg) - item->called_ns);
+    reap->calls--;
+    start_calls(reap);
+}

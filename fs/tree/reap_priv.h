@@ -1,0 +1,133 @@
+/* The state of a reaper. reap.c walks the tree, reap_round.c deletes the names of one round, and
+ * reap_calls.c keeps their calls in flight. */
+#ifndef TOYSTORE_FS_TREE_REAP_PRIV_H
+#define TOYSTORE_FS_TREE_REAP_PRIV_H
+
+#include "base/state_table.h"
+#include "tree/reap.h"
+#include "tree/walker.h"
+#include "wire/cursor.h"
+
+/* Calls in flight. */
+enum { REAP_PACED_CALLS = 16, REAP_CALLS_MIN = 64, REAP_CALLS_MAX = 512 };
+
+#define STATE(name) REAP_##name
+#define TO(name)    (1u << REAP_##name)
+#define REAP_STATES(S)                                                                             \
+    S(NEW, NULL, TO(RECOVER))                                                                      \
+    /* Finishes the cleanups in the journal, and then finds the tree. */                           \
+    S(RECOVER, reap_recover, TO(REPLAY) | TO(CLOSE))                                               \
+    S(REPLAY, reap_replay, TO(FIND) | TO(CLOSE))                                                   \
+    S(FIND, reap_find, TO(FILL) | TO(CLOSE))                                                       \
+    /* Takes the next names from the walker. */                                                    \
+    S(FILL, reap_fill, TO(FLAG) | TO(CLOSE))                                                       \
+    /* Flags the directories, parents first. */                                                    \
+    S(FLAG, reap_flag, TO(NOTE) | TO(CLOSE))                                                       \
+    /* Reads the files that have records, as many as the journal takes, and stores it. */          \
+    S(NOTE, reap_note, TO(JOURNAL) | TO(CLOSE))                                                    \
+    S(JOURNAL, reap_journal, TO(UNLINK) | TO(CLOSE))                                               \
+    /* Deletes the names, and waits for the deletion of their records and chunks. */               \
+    S(UNLINK, reap_unlink, TO(SETTLE))                                                             \
+    S(SETTLE, reap_settle, TO(NOTE) | TO(SETTINGS) | TO(CLOSE))                                    \
+    /* Removes the quotas and classes of the finished directories, and then those. */              \
+    S(SETTINGS, reap_settings, TO(RMDIR) | TO(CLOSE))                                              \
+    S(RMDIR, reap_rmdir, TO(REST) | TO(CLOSE))                                                     \
+    S(REST, reap_rest, TO(FILL) | TO(CLOSE))                                                       \
+    /* Ends the pass. */                                                                           \
+    S(CLOSE, reap_close, TO(RECOVER) | TO(END))                                                    \
+    S(END, reap_end, 0)
+enum { REAP_STATES(OPERATION_ENUM) };
+
+/* A name of the tree. A directory's item lasts from the round that enters it to the one that leaves
+ * it. */
+struct item {
+    struct reap *reap;
+    struct item *parent;
+    enum {
+        ITEM_LISTED, /* a directory that is not flagged yet, or a file that needs a note */
+        ITEM_READY,  /* it may be deleted */
+        ITEM_SETTLED /* it is gone, has been moved away, or waits for the next pass */
+    } state;
+    unsigned depth;             /* of a directory; 0 for a file */
+    struct vfs_node *node;      /* of a directory */
+    struct toystore_op version; /* of a file for vfs_discard(), or none */
+    uint64_t called_ns;         /* when its last call began */
+    char name[];
+};
+
+struct items {
+    struct item **at;
+    size_t count, capacity;
+};
+
+/* Starts the call for an item, and returns true, unless the item needs none. */
+typedef bool item_fn(struct item *item);
+
+struct reap {
+    struct reap_options options;
+    const struct store_face *face;
+    uint8_t state;
+    struct item *above; /* the parent of the top */
+    char *top_name;
+    struct walker *walker;
+    struct items entered, files, left; /* of this round */
+    struct toystore_op *left_ids;
+    struct buf notes;
+    struct cursor replayed; /* in `notes` */
+    uint64_t cleanup_mark;
+
+    /* The calls of the current state. */
+    const struct items *items;
+    size_t next_item;
+    item_fn *start;
+    unsigned calls, depth, next_state;
+    unsigned window; /* the most calls in flight */
+
+    enum { PASS_WALKS, PASS_WALKED, PASS_BROKEN, PASS_STOPPED, PASS_TOP_IS_GONE } pass;
+    uint64_t round_began_ns, removed, unreported;
+    unsigned idle_passes;
+    int error;
+    char why[400];
+};
+
+static inline bool reap_is_in_place(const struct reap *reap)
+{
+    return reap->options.in_place.at != NULL;
+}
+
+/* ---- reap.c ---- */
+
+/* Reports the progress, and returns true unless the pass must end early. */
+bool reap_goes_on(struct reap *reap);
+/* Enters `state`, or CLOSE if the pass must end early. */
+void reap_move_on(struct reap *reap, unsigned state);
+/* Records the error that the reaper reports if it cannot finish. */
+void reap_record_failure(struct reap *reap, const char *name, int error, const char *why,
+                         bool ends_pass);
+/* Records the error of a call, unless it has lost a race. A name that has changed, or a directory
+ * that has got an entry, is left to the next pass. An outage ends this pass. */
+void reap_record_result(struct reap *reap, const char *name, const struct vfs_result *result);
+
+/* ---- reap_calls.c ---- */
+
+struct item *reap_item_new(struct reap *reap, struct item *parent, const char *name);
+void reap_item_free(struct item *item); /* NULL is allowed */
+void reap_items_add(struct items *items, struct item *item);
+void reap_items_clear(struct items *items); /* frees the items */
+/* Runs `start` for the items in their order, and enters `next_state` once all calls have ended. */
+void reap_call_for_each(struct reap *reap, const struct items *items, item_fn *start,
+                        unsigned next_state);
+/* Must end the callback of each call that `start` has begun. It may free the item. */
+void reap_call_end(struct item *item);
+
+/* ---- reap_round.c: each enters the state of its name ---- */
+
+void reap_flag(struct reap *reap);
+void reap_note(struct reap *reap);
+void reap_journal(struct reap *reap);
+void reap_unlink(struct reap *reap);
+void reap_settle(struct reap *reap);
+void reap_settings(struct reap *reap);
+void reap_rmdir(struct reap *reap);
+
+#endif
