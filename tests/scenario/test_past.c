@@ -161,6 +161,42 @@ static void a_directory_has_the_names_of_then(void **state)
         assert_memory_not_equal(result->entries[i].name.data, "new", 3);
 }
 
+/* Reading the later names takes several times as long as one request may. */
+static void later_names_do_not_make_a_listing_time_out(void **state)
+{
+    enum { LATER = 1500, WAY_US = 20000, DEADLINE_MS = 400 };
+    unsigned names = 0, continuations = 0;
+    char key[20];
+    (void)state;
+    cluster_put(0, "d/first", "1");
+    cluster_put(0, "d/second", "2");
+    struct toystore_request list = {.type = TOYSTORE_LIST_AT,
+                                    .key = bytes_text("d"),
+                                    .op.sequence = pass_minute(),
+                                    .deadline_ms = DEADLINE_MS};
+    for (unsigned i = 0; i < LATER; i++) {
+        snprintf(key, sizeof key, "d/later%u", i);
+        cluster_put(0, key, "3");
+    }
+    cluster_delay(WAY_US);
+    for (bool has_more = true; has_more;) {
+        const struct toystore_result *result = cluster_call(1, &list);
+        assert_int_equal(result->status, TOYSTORE_OK);
+        for (size_t i = 0; i < result->entry_count; i++) {
+            const struct toystore_entry *entry = &result->entries[i];
+            assert_true(entry->cookie > list.after);
+            assert_int_equal(entry->kind == TOYSTORE_TOMBSTONE, entry->name.size == 0);
+            list.after = entry->cookie;
+            names += entry->kind != TOYSTORE_TOMBSTONE;
+            continuations += entry->kind == TOYSTORE_TOMBSTONE;
+        }
+        has_more = result->more;
+        assert_true(!has_more || result->entry_count > 0);
+    }
+    assert_int_equal(names, 2);
+    assert_true(continuations > 0);
+}
+
 static enum toystore_status part(uint64_t number, enum toystore_request_type type, bool deletes)
 {
     const struct op_id file = {.sequence = 7}, part = {.sequence = number};
@@ -327,6 +363,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_large_value_is_kept_in_a_copy, begin, end),
         cmocka_unit_test_teardown(what_is_older_than_the_past_is_kept, end),
         cmocka_unit_test_setup_teardown(a_directory_has_the_names_of_then, begin, end),
+        cmocka_unit_test_setup_teardown(later_names_do_not_make_a_listing_time_out, begin, end),
         cmocka_unit_test_setup_teardown(a_deleted_chunk_stays_as_long_as_a_moment_needs_it, begin,
                                         end),
         cmocka_unit_test_setup_teardown(what_is_forgotten_no_moment_shows, begin, end),

@@ -17,6 +17,7 @@ struct ask_snapshot {
     struct toystore_request request; /* a copy, in the arena */
     struct arena arena;
     uint64_t deadline_us;
+    uint64_t cut_us; /* from then on, a page ends with the lookups that have begun */
 
     struct toystore_version version; /* is being fetched, or is an intent record */
     struct rename_end intent;        /* the decoded intent record, in the arena */
@@ -73,6 +74,7 @@ static struct ask_snapshot *request_new(struct core *core, const struct toystore
     request_copy(&past->arena, request, &past->request);
     unsigned ms = request->deadline_ms ? request->deadline_ms : (unsigned)GET_DEADLINE_MS;
     past->deadline_us = core->now_us + 1000ull * ms;
+    past->cut_us = core->now_us + 1000ull * ms / 2;
     return past;
 }
 
@@ -194,16 +196,24 @@ static void key_on_get(struct core *core, uint64_t handle, const struct toystore
 
 static void list_page(struct core *core, struct ask_snapshot *past);
 
+/* A directory may have any number of names that the snapshot lacks. If they take up the time of a
+ * request, its page is one nameless tombstone, from whose cookie the caller continues. */
 static void page_finish(struct core *core, struct ask_snapshot *past)
 {
     size_t kept = 0;
-    for (size_t i = 0; i < past->count; i++)
+    past->more = past->more || past->at < past->count;
+    for (size_t i = 0; i < past->at; i++)
         if (past->entries[i].kind != TOYSTORE_TOMBSTONE)
             past->entries[kept++] = past->entries[i];
     if (past->status == TOYSTORE_OK && kept == 0 && past->more) {
-        past->request.after = past->entries[past->count - 1].cookie;
-        list_page(core, past);
-        return;
+        past->request.after = past->entries[past->at - 1].cookie;
+        if (core->now_us < past->cut_us) {
+            list_page(core, past);
+            return;
+        }
+        past->entries[kept++] = (struct toystore_entry){.name = slice_to_public(slice_str("")),
+                                                        .kind = TOYSTORE_TOMBSTONE,
+                                                        .cookie = past->request.after};
     }
     request_finish(core, past,
                    &(struct toystore_result){.status = past->status,
@@ -285,7 +295,8 @@ static bool entry_lookup(struct core *core, struct ask_snapshot *past, size_t in
 static void start_lookups(struct core *core, struct ask_snapshot *past)
 {
     while (past->at < past->count && past->pending < PARALLEL_LOOKUPS_MAX &&
-           past->status == TOYSTORE_OK)
+           past->status == TOYSTORE_OK &&
+           (core->now_us < past->cut_us || past->at < PARALLEL_LOOKUPS_MAX))
         if (!entry_lookup(core, past, past->at++))
             past->status = TOYSTORE_BUSY;
     if (past->pending == 0)
