@@ -42,14 +42,16 @@ struct side {
     struct store_io io;
     struct walk walk;
     const struct walk_step *step; /* NULL at the end */
+    uint64_t unreadable;          /* entries and listings that the steps have left out */
 };
 
-/* An entry that cannot be read counts as absent. */
 static void side_advance(struct side *side)
 {
-    do
+    do {
         side->step = walk_next(&side->walk);
-    while (side->step != NULL && side->step->event != WALK_FILE && side->step->event != WALK_ENTER);
+        side->unreadable += side->step != NULL && side->step->failure != NULL;
+    } while (side->step != NULL && side->step->event != WALK_FILE &&
+             side->step->event != WALK_ENTER);
 }
 
 static void side_open(struct side *side, struct remote *remote, const json_t *snapshot,
@@ -70,12 +72,12 @@ static int side_close(struct side *side, const char *path, int status)
     return status;
 }
 
-/* Sets *ret to whether `older` has all names that `newer` has below `path`, and more. Returns an
- * exit status. */
+/* Sets *ret to whether `older` has all names that `newer` has below `path`, and more. A name that
+ * `newer` cannot read is not taken for a deleted one. Returns an exit status. */
 static int has_more_names(struct remote *remote, const json_t *older, const json_t *newer,
                           const char *path, bool *ret)
 {
-    struct side whole, part;
+    struct side whole = {0}, part = {0};
     bool has_more = false;
     side_open(&whole, remote, older, path);
     side_open(&part, remote, newer, path);
@@ -88,7 +90,8 @@ static int has_more_names(struct remote *remote, const json_t *older, const json
         if (order == 0)
             side_advance(&part);
     }
-    *ret = part.step == NULL && (has_more || whole.step != NULL) && !store_io_failed(&whole.io);
+    *ret = part.step == NULL && part.unreadable == 0 && (has_more || whole.step != NULL) &&
+           !store_io_failed(&whole.io);
     int status = side_close(&part, path, side_close(&whole, path, EXIT_DONE));
     return status == EXIT_DONE && spill_has_failed() ? EXIT_NO : status;
 }
