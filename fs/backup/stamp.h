@@ -15,7 +15,7 @@ struct stamp {
     uint64_t inode, size, links;
     int64_t ctime_ns, mtime_ns;
     uint32_t mode;
-    uint32_t content_version; /* differs after a write, even if the writer's clock stood still */
+    uint32_t content_version; /* changes with each write, even if mtime and ctime do not */
     bool is_kept;             /* the store lacks the path, but may have lost it; see kept_paths.h */
     bool is_set_back;         /* the chain has a later version than this one; see kept_paths.h */
 };

@@ -1,6 +1,6 @@
 /* journal: the durable cleanup notes (vfs/cleanup_note.h) of one tree that is being removed or
- * copied. It is a single record, named after the tree's id in the trash list. Whoever removes that
- * tree next replays it. */
+ * copied. It is a single record, named after the tree's id in the trash list. The next reaper of
+ * that tree replays it. */
 #ifndef TOYSTORE_FS_TREE_JOURNAL_H
 #define TOYSTORE_FS_TREE_JOURNAL_H
 

@@ -177,7 +177,8 @@ static void a_second_name_keeps_its_file(void **state)
     stop(state);
 }
 
-/* The holder of a delegation skips versions that were replaced before they were published. */
+/* A mount with a delegation never publishes the version of a file that it deletes first. A SYNC of
+ * that version would only time out, and must not delay the cleanup of other files. */
 static void a_delegation_does_not_stall_a_batch(void **state)
 {
     mounted_delegate(true);

@@ -4,7 +4,7 @@
 
 #include "fs/core/chunks/piece_list.h"
 
-/* A version of a file record and what is in its place. */
+/* A version of a file record, and the version that has replaced it. */
 struct replaced_record {
     struct toystore_op old, now;   /* now: none: the record was deleted */
     const struct piece_list *gone; /* chunks and pages that `old` names and `now` does not */

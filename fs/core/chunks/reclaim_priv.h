@@ -18,7 +18,7 @@ enum {
     RECLAIM_SYNCS_MAX = 16,  /* SYNCs in flight */
     RECLAIM_BATCH_MAX = 64,  /* file records in one SYNC */
     RECLAIM_KEYS_MAX = 2000, /* of one SYNC, and those of a page: a frame holds no more */
-    RECLAIM_TRIES = 12,      /* of one version's: then it is left, after some ten minutes */
+    RECLAIM_TRIES = 12,      /* for one version's garbage, which takes about ten minutes */
     RECLAIM_PAUSE_MAX_MS = 60000,
     RECLAIM_BEHIND_OVERDUE = 1024,   /* overdue remains at which calls are delayed */
     RECLAIM_BEHIND_PIECES = 1 << 18, /* or pieces of all remains */
@@ -46,7 +46,7 @@ struct piece {
     bool page;
 };
 
-/* What a version of a file record leaves behind, or some that followed each other. */
+/* The garbage of one replaced version of a file record, or of several consecutive ones. */
 struct remains {
     struct list link; /* in fs->chunks->garbage */
     struct fs *fs;
@@ -56,25 +56,25 @@ struct remains {
     struct list of_file;      /* in `files`, unless it is unnamed */
     struct list unnamed_link; /* in `unnamed` */
     struct toystore_op file;
-    uint64_t begun_ns; /* when the first one was replaced */
-    uint64_t since_ns; /* and the last one */
+    uint64_t begun_ns; /* when the first version was replaced */
+    uint64_t since_ns; /* when the last version was replaced */
     uint64_t due_ns;
-    struct extent_map needed; /* the version in its place, which may not be durable yet */
+    struct extent_map needed; /* of the replacing version, which may not be durable yet */
     struct list garbage;
-    struct toystore_op durable_record; /* the version in its place, to be made durable; none: the
-                                          one that a quorum shows */
-    struct toystore_op record;         /* the newest of those that this mount has put over it */
-    bool own;                          /* which is known not to name any of the garbage */
-    struct segments asked;             /* of `needed`: in the SYNC under way */
-    struct toystore_op asked_record;   /* `record` when a look began */
-    unsigned open;                     /* requests under way */
+    struct toystore_op durable_record; /* the replacing version, to be made durable; none: the
+                                          version that a quorum shows */
+    struct toystore_op record;         /* the newest replacing version that this mount has put */
+    bool own;                          /* `record` is known to name none of the garbage */
+    struct segments asked;             /* the part of `needed` that the current SYNC covers */
+    struct toystore_op asked_record;   /* `record` when the current read began */
+    unsigned open;                     /* requests in flight */
     unsigned tries;
     bool is_overdue; /* it has been due, and no open file needs it */
     bool asked_all;  /* `asked` is all that is left to sync */
-    bool unnamed;    /* of no version at all: nobody else knows of it */
+    bool unnamed;    /* no stored version has ever named the garbage */
     bool anchored;   /* this mount has durably put a version that uses none of the garbage */
-    bool synced;     /* what is in its place */
-    bool durable;    /* and it was still there afterwards: the garbage may go */
+    bool synced;     /* a SYNC of the replacing version has succeeded */
+    bool durable;    /* that version outlasted its SYNC, so the garbage may be deleted */
 };
 
 /* ---- reclaim_backlog.c ---- */

@@ -4,5 +4,4 @@
 . "$(dirname "$0")/sites.sh"
 start_site 1 near --partitions 16
 start_site 2 far --partitions 16
-skip_final_check "nothing is killed"
 run_python memory.py || die "the memory grows with the tree, or the mirror is wrong"
