@@ -40,6 +40,7 @@ while read -r file; do
 done < <(git diff --name-only --diff-filter=A -M -l 0 "$python_release")
 
 tidy=(--quiet --extra-arg=-Wno-unknown-warning-option) # gcc has warnings that clang does not know
+files_per_call=1 # of a second file, the analyzer of clang-tidy 14 says that its va_list is not initialized
 if [ "$mode" = --quick ]; then
     database=$(mktemp -d) || exit 1
     trap 'rm -rf "$database"' EXIT
@@ -50,7 +51,10 @@ first = {}
 for command in json.load(sys.stdin):
     first.setdefault(command["file"], command)
 json.dump(list(first.values()), sys.stdout)' <"$build/compile_commands.json" >"$database/compile_commands.json" || exit 1
-    tidy+=(-p "$database" '--checks=-clang-analyzer-*')
+    # The compiler's warning replaces a check that takes a third of the time.
+    tidy+=(-p "$database" '--checks=-clang-analyzer-*,-bugprone-reserved-identifier,clang-diagnostic-reserved-*')
+    tidy+=(--extra-arg={-Wreserved-identifier,-Wno-error=reserved-identifier})
+    files_per_call=16
 elif [ -n "${TOYSTORE_LONG:-}" ]; then
     tidy+=(-p "$build")
 else
@@ -62,6 +66,5 @@ status=0
 printf '%s\0' "${scripts[@]}" | xargs -0 -P "$(nproc)" -n 16 shellcheck || status=1
 flake8 "${python[@]}" || status=1
 clang-format --dry-run -Werror "${new[@]}" || status=1
-# One file at a time: of a second one, clang-tidy 14 says that its va_list is not initialized.
-printf '%s\0' "${sources[@]}" | xargs -0 -P "$(nproc)" -n 1 clang-tidy "${tidy[@]}" 2>/dev/null || status=1
+printf '%s\0' "${sources[@]}" | xargs -0 -P "$(nproc)" -n $files_per_call clang-tidy "${tidy[@]}" 2>/dev/null || status=1
 exit $status

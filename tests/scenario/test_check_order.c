@@ -7,7 +7,7 @@
 
 static bool misplaces_key;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker prescribes these names */
+/* NOLINTBEGIN(*-reserved-identifier): the linker prescribes these names */
 void __real_scan_item_encode(struct buf *out, const struct scan_item *item);
 void __wrap_scan_item_encode(struct buf *out, const struct scan_item *item);
 
@@ -26,7 +26,7 @@ void __wrap_scan_item_encode(struct buf *out, const struct scan_item *item)
     __real_scan_item_encode(out, &sent);
     buf_free(&key);
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(*-reserved-identifier) */
 
 static const struct check_result *run_check(unsigned node)
 {

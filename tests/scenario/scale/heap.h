@@ -10,7 +10,7 @@
 static size_t heap_peak;
 static bool samples_heap;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker and the sanitizers prescribe these names */
+/* NOLINTBEGIN(*-reserved-identifier): the linker and the sanitizers prescribe these names */
 __attribute__((weak)) size_t __sanitizer_get_current_allocated_bytes(void);
 void *__real_base_realloc(void *old, size_t size);
 void *__wrap_base_realloc(void *old, size_t size);
@@ -31,6 +31,6 @@ void *__wrap_base_realloc(void *old, size_t size)
         heap_peak = max_size(heap_peak, heap_size());
     return block;
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(*-reserved-identifier) */
 
 #endif

@@ -107,7 +107,7 @@ static void add_chunks_to_fetch(struct core *core, uint64_t handle,
     on_surveyed(core, handle, &changed);
 }
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's --wrap defines these names. */
+/* NOLINTBEGIN(*-reserved-identifier): the linker's --wrap defines these names. */
 __typeof__(survey_start) __real_survey_start, __wrap_survey_start;
 
 bool __wrap_survey_start(struct core *core, enum survey_depth depth, node_id leaver,
@@ -116,7 +116,7 @@ bool __wrap_survey_start(struct core *core, enum survey_depth depth, node_id lea
     on_surveyed = done;
     return __real_survey_start(core, depth, leaver, add_chunks_to_fetch, handle);
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(*-reserved-identifier) */
 
 static void a_check_waits_while_a_node_fetches_chunks(void **state)
 {

@@ -11,7 +11,7 @@ enum { BATCH = RETAINED_ROUND_NOTES + 100, MINUTE_US = 10000000, PATIENCE_S = 12
 static unsigned measured, deleted, open_deletes;
 static bool are_deleted;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's --wrap defines these names. */
+/* NOLINTBEGIN(*-reserved-identifier): the linker's --wrap defines these names. */
 void __real_body_measure(struct core *core, struct slice key, unsigned flags, struct resume resume);
 void __wrap_body_measure(struct core *core, struct slice key, unsigned flags, struct resume resume);
 void __wrap_body_measure(struct core *core, struct slice key, unsigned flags, struct resume resume)
@@ -19,7 +19,7 @@ void __wrap_body_measure(struct core *core, struct slice key, unsigned flags, st
     measured++;
     __real_body_measure(core, key, flags, resume);
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(*-reserved-identifier) */
 
 static void turn_on(struct history_settings *settings)
 {

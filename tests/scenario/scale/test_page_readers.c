@@ -30,7 +30,7 @@ static struct op_id chunks[PARTS_MAX]; /* chunk i has the number i */
 static struct file_page pages[PARTS_MAX];
 static size_t chunk_count, page_count;
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker prescribes these names */
+/* NOLINTBEGIN(*-reserved-identifier): the linker prescribes these names */
 __typeof__(coord_fetch) __real_coord_fetch, __wrap_coord_fetch;
 
 void __wrap_coord_fetch(struct core *core, const struct toystore_request *request,
@@ -39,7 +39,7 @@ void __wrap_coord_fetch(struct core *core, const struct toystore_request *reques
     page_fetches += key_has_prefix(slice_public(request->key), KEY_PAGES);
     __real_coord_fetch(core, request, done, handle);
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(*-reserved-identifier) */
 
 static bool has_no_cleanups(void *arg)
 {

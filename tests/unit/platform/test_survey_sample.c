@@ -31,7 +31,7 @@ static void add_request(struct request request)
     requests[request_count++] = request;
 }
 
-/* NOLINTBEGIN(bugprone-reserved-identifier): the linker's --wrap defines these names. */
+/* NOLINTBEGIN(*-reserved-identifier): the linker's --wrap defines these names. */
 __typeof__(disk_scan) __wrap_disk_scan;
 __typeof__(body_measure) __wrap_body_measure;
 
@@ -49,7 +49,7 @@ void __wrap_body_measure(struct core *core, struct slice key, unsigned flags, st
     memcpy(&note, key.data + strlen(KEY_CHUNKS), sizeof note);
     add_request((struct request){resume, MEASURE, note % body_count});
 }
-/* NOLINTEND(bugprone-reserved-identifier) */
+/* NOLINTEND(*-reserved-identifier) */
 
 static void answer_scan(struct core *core, struct resume resume)
 {
