@@ -35,6 +35,7 @@ enum path_role {
     PATH_DIRECTORY, /* works below it: a symbolic link in a mount is followed */
     PATH_ENTRY,     /* works on the name, whatever its kind */
     PATH_COMPARED,  /* like PATH_ENTRY, but with a trailing slash like PATH_DIRECTORY */
+    PATH_COPIED,    /* like PATH_COMPARED, but "f/" is refused for a file, and so is "" */
     PATH_REMOVED    /* like PATH_ENTRY, but "f/" or a local link to f must not delete the file f */
 };
 

@@ -7,6 +7,7 @@
 #include "cli/parse/path.h"
 #include "rules/key.h"
 #include "secret/secrets.h"
+#include "tree/paths.h"
 
 #include <jansson.h>
 #include <stdarg.h>
@@ -81,6 +82,17 @@ static void select_cluster(struct cli *cli, struct path_argument *path)
         cli->secret_file = secret_file;
 }
 
+static bool take_mounted_key(struct cli *cli, struct path_argument *path)
+{
+    const struct mount_entry *mount = path->local.mount;
+    const char *rest = mount_entry_rest(mount, path->local.resolved);
+    char *text = base_alloc(strlen(mount->root) + strlen(rest) + 1);
+    stpcpy(stpcpy(text, mount->root), rest);
+    bool valid = take_key(cli, path, text);
+    free(text);
+    return valid;
+}
+
 static bool take_mounted(struct cli *cli, enum path_role role, struct path_argument *path)
 {
     const struct mount_entry *mount = path->local.mount;
@@ -103,12 +115,7 @@ static bool take_mounted(struct cli *cli, enum path_role role, struct path_argum
     /* The root of the store cannot be renamed, and neither can a directory of a snapshot. */
     if (mount->root[1] != '\0' && !key_is_reserved(slice_str(mount->root + 1)))
         path->mounted_key = base_string(slice_str(mount->root + 1));
-    const char *rest = mount_entry_rest(mount, path->local.resolved);
-    char *text = base_alloc(strlen(mount->root) + strlen(rest) + 1);
-    stpcpy(stpcpy(text, mount->root), rest);
-    bool valid = take_key(cli, path, text);
-    free(text);
-    return valid;
+    return take_mounted_key(cli, path);
 }
 
 /* Takes an absolute path outside all mounts as a key. It may have been meant as a local file, so if
@@ -146,6 +153,45 @@ static bool take_local(struct cli *cli, enum path_role role, struct path_argumen
                       "this path is not in a toystore mount; name a file in the store by its key, "
                       "such as docs/a");
     return take_rooted_key(cli, path);
+}
+
+/* ---- guards of rm -r ---- */
+
+/* As in rm(1): "link/." would be the link's target, and "dir/.." a tree that nobody has named. */
+static bool check_last_component(struct cli *cli, const struct path_argument *path)
+{
+    size_t end = strlen(path->typed);
+    while (end > 0 && path->typed[end - 1] == '/')
+        end--;
+    const char *slash = memrchr(path->typed, '/', end), *last = slash ? slash + 1 : path->typed;
+    size_t size = (size_t)(path->typed + end - last);
+    return size == 0 || size > 2 || strspn(last, ".") < size ||
+           refuse(cli, path, EXIT_USAGE, "this path ends in . or ..; name the directory itself");
+}
+
+/* A key is relative to the root of the store, but in a mount it looks like a relative path. */
+static bool check_key_is_unambiguous(struct cli *cli, const struct path_argument *path)
+{
+    struct path_argument here = {.typed = path->typed};
+    struct stat attr;
+    char *relative = path_join(".", path->key);
+    int error = local_path_resolve(relative, false, &here.local);
+    const struct mount_entry *mount = here.local.mount;
+    bool is_valid = true;
+    if (error < 0 && here.local.entered) {
+        is_valid = refuse_unreadable(cli, &here, here.local.resolved, error);
+    } else if (error == 0 && mount != NULL && lstat(here.local.resolved, &attr) == 0) {
+        is_valid =
+            take_mounted_key(cli, &here) &&
+            (strcmp(here.key, path->key) == 0 ||
+             refuse(cli, path, EXIT_USAGE,
+                    "this key starts at the root of the store, but the working directory has "
+                    "the name too; write %s for that one, or put a slash before the key",
+                    quote_shell(relative)));
+    }
+    path_argument_free(&here);
+    free(relative);
+    return is_valid;
 }
 
 /* ---- the key ---- */
@@ -189,16 +235,23 @@ bool path_argument_resolve(struct cli *cli, const struct command *command,
         return true;
 
     bool ends_in_slash = ret->typed[0] != '\0' && ret->typed[strlen(ret->typed) - 1] == '/';
-    if (role == PATH_COMPARED && ends_in_slash)
+    bool removes_tree = role == PATH_REMOVED && cli->recursive;
+    bool is_bare = path_form_of(ret->typed) == PATH_BARE;
+    ret->must_be_directory = (role == PATH_REMOVED || role == PATH_COPIED) && ends_in_slash;
+    if (role == PATH_COPIED && ret->typed[0] == '\0')
+        return refuse(cli, ret, EXIT_USAGE, "the source is empty; the key of the whole store is /");
+    if (removes_tree && !check_last_component(cli, ret))
+        return false;
+    if ((role == PATH_COMPARED || role == PATH_COPIED) && ends_in_slash)
         role = PATH_DIRECTORY;
     if (role == PATH_FILE && ends_in_slash)
         return refuse(cli, ret, EXIT_USAGE, "%s needs a file, but this path ends in a slash",
                       command->name);
-    bool valid = path_form_of(ret->typed) == PATH_BARE ? take_key(cli, ret, ret->typed)
-                                                       : take_local(cli, role, ret);
+    bool valid = is_bare ? take_key(cli, ret, ret->typed) : take_local(cli, role, ret);
     if (!valid || !take_snapshot(cli, command, ret))
         return false;
-    ret->must_be_directory = role == PATH_REMOVED && ends_in_slash;
+    if (removes_tree && is_bare && ret->key[0] != '\0' && !check_key_is_unambiguous(cli, ret))
+        return false;
     if (option != NULL)
         *option = ret->key;
     else
@@ -216,6 +269,9 @@ bool path_argument_resolve_target(struct cli *cli, const struct command *command
         return true;
     if (!path_argument_resolve(cli, &creating, ret))
         return false;
+    if (!cli->recursive && ret->key[0] != '\0' && ret->typed[strlen(ret->typed) - 1] == '/')
+        return refuse(cli, ret, EXIT_USAGE,
+                      "the target is the name of the new file, but this path ends in a slash");
     if (first->local.mount == NULL || ret->local.mount == NULL ||
         strcmp(first->identity.cluster, ret->identity.cluster) == 0)
         return true;
@@ -322,7 +378,7 @@ static bool check_first(struct cli *cli, const struct path_argument *path)
 static bool check_directory(struct cli *cli, const struct path_argument *path)
 {
     struct stat attr;
-    int found = exists(cli, path->key, 0, &attr);
+    int found = exists(cli, path->key, remote_at_us(cli->client.remote), &attr);
     if (found <= 0 || S_ISDIR(attr.st_mode))
         return found >= 0; /* the command reports a missing key */
     return refuse(cli, path, EXIT_USAGE, "not a directory, but the path ends in a slash");

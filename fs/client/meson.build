@@ -33,6 +33,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'loss_pending.c',
   'loss_record.c',
   'lost_files.c',
+  'mirror_sources.c',
   'omissions.c',
   'overlay/names.c',
   'overlay/overlay_open.c',

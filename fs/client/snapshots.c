@@ -237,7 +237,9 @@ void snapshot_take_for_undo(struct store_client *client, const char *path,
     free(stored);
     ret_text[0] = '\0';
     if (lacks_room) {
-        snprintf(why, why_size, "too many snapshots are named or held; see toystore history");
+        snprintf(why, why_size,
+                 "too many snapshots are named or held; toystore log lists those of earlier "
+                 "removals, and toystore snapshot --release TIME ends one");
         return;
     }
     if (!snapshot_take_and_switch(client, why, why_size)) {

@@ -494,6 +494,21 @@ enum history_refusal history_release(struct history_settings *settings, const ch
     return HISTORY_DONE;
 }
 
+enum history_refusal history_release_held(struct history_settings *settings, const char *time_text)
+{
+    for (size_t i = 0; i < settings->snapshot_count; i++) {
+        const struct snapshot *snapshot = &settings->snapshots[i];
+        char text[SNAPSHOT_TEXT_SIZE];
+        history_time_text(settings->minute_us, snapshot->time_us, text);
+        if (strcmp(text, time_text) == 0 && history_is_held(settings, snapshot->at_us) &&
+            !history_is_named(settings, snapshot->at_us)) {
+            history_unhold(settings, NULL, snapshot->at_us);
+            return HISTORY_DONE;
+        }
+    }
+    return HISTORY_NO_SUCH_SNAPSHOT;
+}
+
 enum history_refusal history_hold(struct history_settings *settings, const struct session *holder,
                                   uint64_t at_us)
 {

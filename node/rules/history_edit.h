@@ -91,6 +91,8 @@ void history_remove(struct history_settings *settings, uint64_t at_us);
 /* Removes a snapshot name. With its last name, a snapshot loses its holds too, and is removed
  * unless it is automatic. */
 enum history_refusal history_release(struct history_settings *settings, const char *name);
+/* Ends all holds of the unnamed snapshot whose history_time_text() is `time_text`. */
+enum history_refusal history_release_held(struct history_settings *settings, const char *time_text);
 /* Like history_release(), but the snapshot keeps its holds, and stays until they end. */
 enum history_refusal history_unname(struct history_settings *settings, const char *name);
 /* Gives the sealed snapshot with the label `time_us` one more name. */

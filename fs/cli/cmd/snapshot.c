@@ -9,7 +9,8 @@
 
 static bool release_name(struct store_client *client, struct stored_settings *stored, void *name)
 {
-    if (history_release(&stored->settings, name) == HISTORY_DONE)
+    if (history_release(&stored->settings, name) == HISTORY_DONE ||
+        history_release_held(&stored->settings, name) == HISTORY_DONE)
         return true;
     client_complain(name, "no snapshot has this name; toystore history lists them");
     client->exit_status = EXIT_NO;

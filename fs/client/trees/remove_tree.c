@@ -2,13 +2,16 @@
 #include "client/trees/remove_tree.h"
 
 #include "client/interrupt.h"
+#include "client/mirror_sources.h"
 #include "client/overlay/receivers.h"
 #include "client/progress.h"
 #include "client/snapshot_settings.h"
 #include "client/snapshots.h"
 #include "client/waiting.h"
+#include "core/state/body_types.h"
 #include "tree/reap.h"
 #include "tree/trash_job.h"
+#include "verdict/fields.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_trash.h"
 
@@ -69,9 +72,21 @@ static bool is_at_or_below(const char *path, uint32_t hash)
     return is_found;
 }
 
-/* A source may lose any directory but its own. A receiver must equal its source. */
+/* A failure becomes the outage of `receivers`. */
+static bool contains_source(struct receivers *receivers, const char *path, uint32_t hash)
+{
+    struct reply source = {0};
+    int error = mirror_source_read(receivers->io, hash, &source);
+    bool contains = error == 0 && source.text != NULL && path_is_within(source.text, path);
+    if (error < 0 && receivers->outage.error == 0)
+        reply_store(&receivers->outage, &(struct vfs_result){.error = error, .why = source.why});
+    reply_clear(&source);
+    return contains;
+}
+
+/* A source may lose any directory below its own. A receiver must equal its source. */
 static bool concerns_mirror(const char *path, const struct history_settings *settings,
-                            const struct receivers *receivers)
+                            struct receivers *receivers)
 {
     for (size_t i = 0; i < settings->name_count; i++) {
         struct mirror_name name;
@@ -80,7 +95,8 @@ static bool concerns_mirror(const char *path, const struct history_settings *set
         const char *receiver = map_get(&receivers->paths, slice_of(&name.path, sizeof name.path));
         bool receives = name.state == CUT_RECEIVING || name.state == CUT_RECEIVED;
         if (name.path == mirror_name_of(path).path ||
-            (receives && is_at_or_below(path, name.path)) ||
+            (receives ? is_at_or_below(path, name.path)
+                      : contains_source(receivers, path, name.path)) ||
             (receiver != NULL && path_is_within(receiver, path)))
             return true;
     }
@@ -140,7 +156,7 @@ static int wait_until_freed(struct remover *remover, const char *rest)
         return EXIT_DONE;
     client_say("%s: not all of it is freed: %s; %s", quote_name(remover->removal->path),
                remover->freeing.why, rest);
-    return error == -EBUSY || error == -EINTR ? EXIT_NO : EXIT_NO_QUORUM;
+    return EXIT_NO; /* even after an outage, whose status would say that nothing was changed */
 }
 
 static int free_in_trash(struct remover *remover)
@@ -155,7 +171,7 @@ static int free_in_trash(struct remover *remover)
         .on_progress = free_on_progress,
         .done = free_on_done,
         .arg = remover});
-    return wait_until_freed(remover, "the cluster goes on with it, see toystore status");
+    return wait_until_freed(remover, "the storage nodes free the rest");
 }
 
 static int free_in_place(struct remover *remover)
@@ -173,10 +189,43 @@ static int free_in_place(struct remover *remover)
 
 /* ---- the removal ---- */
 
+/* Returns the name of a node that expires snapshots for lack of space, or NULL if none says so. The
+ * caller frees it. */
+static char *find_short_node(struct remote *remote)
+{
+    enum toystore_status result = TOYSTORE_UNAVAILABLE;
+    char *text = NULL, *name = NULL;
+    bool is_alive = remote_report(remote, "cluster", slice_str("1000"), &result, &text);
+    json_t *cluster =
+        is_alive && result == TOYSTORE_OK && text ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL;
+    const json_t *members = json_object_get(cluster, "members");
+    for (size_t i = 0; i < json_array_size(members) && name == NULL; i++) {
+        const json_t *member = json_array_get(members, i);
+        json_t *status =
+            json_loads(field_text(json_object_get(cluster, "reports"), field_text(member, "id")),
+                       JSON_ALLOW_NUL, NULL);
+        if (field_is_true(member, "storing") && !field_is(member, "role", "witness") &&
+            json_number_value(json_object_get(status, "full_percent")) >=
+                100 - 100.0 / SPACE_SHORT_SHARE)
+            name = base_string(slice_str(field_text(member, "name")));
+        json_decref(status);
+    }
+    json_decref(cluster);
+    free(text);
+    return name;
+}
+
 static void explain_undo(const struct remover *remover, const char *why)
 {
     const struct tree_removal *removal = remover->removal;
-    if (removal->undo[0] != '\0')
+    char *short_node = removal->undo[0] != '\0' ? find_short_node(remover->client->remote) : NULL;
+    if (short_node != NULL)
+        client_say("removed %s; there is no undo once its space is needed, because a disk of %s is "
+                   "almost full; "
+                   "until then: toystore undelete --at %s %s",
+                   quote_name(removal->path), quote_name(short_node), removal->undo,
+                   quote_shell_operand(slice_str(remover->path)));
+    else if (removal->undo[0] != '\0')
         client_say("removed %s; to undo this within a day: toystore undelete --at %s %s",
                    quote_name(removal->path), removal->undo,
                    quote_shell_operand(slice_str(remover->path)));
@@ -186,6 +235,7 @@ static void explain_undo(const struct remover *remover, const char *why)
     else
         client_say("removed %s; there is no undo, because of --no-snapshot",
                    quote_name(removal->path));
+    free(short_node);
 }
 
 /* Returns an exit status, and sets *ret_is_in_trash if the tree is still to be freed. */

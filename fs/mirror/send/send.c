@@ -5,6 +5,7 @@
  * receiver's word settles whatever a kill has left open. */
 #include "client/access/parents.h"
 #include "client/loss_guard.h"
+#include "client/mirror_sources.h"
 #include "mirror/cuts.h"
 #include "mirror/overwrite_option.h"
 #include "mirror/send/send_buckets.h"
@@ -373,6 +374,7 @@ void mirror_send(struct store_client *client, const struct send_options *options
         run_exit(status);
     identify_source(&sender);
     struct cut pending = connect_to_receiver(&sender);
+    mirror_source_record(client, sender.run.directory);
     if (pending.name.cut != 0) /* it lacks what was written since, so another cut follows */
         send_cut(&sender, pending);
     run_sleep(&sender.run, (unsigned)(settled_ms - min_u64(settled_ms, run_now_ms())));

@@ -30,6 +30,13 @@ says 1 "cp -r" cp tree other
 says 1 "missing" cp -r missing other
 says 1 "does not exist" cp -r tree missing/other
 says 1 "" cp -r --at monday now other
+says 2 "the source is empty" cp -r "" other
+says 2 "ends in a slash" cp single other/
+says 2 "ends in a slash" cp -r single/ other
+ln -s tree/shared "$m/pointer"
+says 2 "ends in a slash" cp -r pointer/ other
+says 0 "" cp -r "$m/pointer/" followed
+[[ ! -L $m/followed && -f $m/followed/medium ]] || fail "a link with a trailing slash is not followed"
 start_node 9 --seed "$(host 9)" --partitions 16
 wait_for 60 settled 9 1 || die "node 9 does not come up"
 start_mount far --seed "$(host 9)"

@@ -14,6 +14,12 @@ says 1 "No such file" rm -r missing
 says 2 "-r" rm --no-wait tree
 says 1 "rm -r" rm tree
 toystore rm -r .toystore 2>/dev/null && fail "the cluster's own directory is removed"
+for path in "$m/tree/." "$m/tree/shared/.." "$m/tree/shared/../"; do says 2 "ends in . or .." rm -r "$path"; done
+mkdir "$m/tree/shared/tree"
+(cd "$m/tree/shared" && says 2 "write ./tree for that one" rm -r tree && says 0 "removed tree/shared/tree" rm -r ./tree)
+mkdir "$m/other" "$m/another"
+(cd "$m" && says 0 "removed other" rm -r --no-snapshot other)
+(cd "$m/tree" && says 0 "removed another" rm -r --no-snapshot another)
 [ -e "$m/tree/small" ] || die "a refused command has removed something"
 
 # ---- a final symbolic link is not followed ----
@@ -45,6 +51,19 @@ says 0 "to undo this" rm -r tree
 says 0 "" undelete tree
 prints last get tree/last
 
+# ---- the number of undos is limited, and one can be released ----
+for ((i = 0; i < 40; i++)); do
+    mkdir "$m/many$i"
+    said=$(toystore rm -r "many$i" 2>&1) || die "rm -r exits with $?: $said"
+    [[ $said =~ --at\ ([^ ]+) ]] || break
+    newest=${BASH_REMATCH[1]}
+done
+[[ $said == *"there is no undo"*"--release TIME"* ]] || fail "the limit is not explained: $said"
+says 0 "" snapshot --release "$newest"
+says 1 "no snapshot has this name" snapshot --release "$newest"
+mkdir "$m/again"
+says 0 "to undo this" rm -r again
+
 # ---- without a snapshot ----
 says 0 '"snapshot": null' --json rm -r --no-snapshot tree/shared
 says 0 "there is no undo" rm -r --no-snapshot tree/read-only
@@ -63,10 +82,10 @@ ends_clean "after --no-wait"
 # ---- mirrors ----
 start_node 9 --seed "$(host 9)" --partitions 16
 wait_for 60 settled 9 1 || die "node 9 does not come up"
-mkdir -p "$m/site/a" "$m/site/b"
-toystore mirror site --state "$work/state" -- toystore --node "$(host 9)" receive copies/site >"$work/mirror.log" 2>&1 ||
+mkdir -p "$m/sites/site/a" "$m/sites/site/b" "$m/sites/sit"
+toystore mirror sites/site --state "$work/state" -- toystore --node "$(host 9)" receive copies/site >"$work/mirror.log" 2>&1 ||
     die "no mirror"
-says 1 "mirror" rm -r site
+for path in sites sites/site; do says 1 "mirror" rm -r $path; done
 for path in copies copies/site copies/site/a; do says 1 "mirror" --node "$(host 9)" rm -r $path; done
-says 0 "removed" rm -r site/a
+for path in sites/site/a sites/sit; do says 0 "removed" rm -r $path; done
 check_emptied_store
