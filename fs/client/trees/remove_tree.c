@@ -103,13 +103,23 @@ static bool concerns_mirror(const char *path, const struct history_settings *set
     return false;
 }
 
+static bool has_mirrors(const struct history_settings *settings)
+{
+    struct mirror_name name;
+    for (size_t i = 0; i < settings->name_count; i++)
+        if (mirror_name_parse(settings->names[i].text, &name))
+            return true;
+    return false;
+}
+
 static int check_mirrors(struct remover *remover)
 {
-    struct receivers receivers;
+    struct receivers receivers = {0};
     struct stored_settings *stored = settings_fetch(remover->client);
     if (stored == NULL)
         return remover->client->exit_status;
-    receivers_read(&remover->io, &receivers);
+    if (has_mirrors(&stored->settings))
+        receivers_read(&remover->io, &receivers);
     int status = EXIT_DONE;
     if (concerns_mirror(remover->path, &stored->settings, &receivers)) {
         report_path(remover->removal->path,
