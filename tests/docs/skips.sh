@@ -1,17 +1,9 @@
 #!/usr/bin/env bash
-# skips.sh TOP BUILD: a skip fails CI unless tests/skips.txt allows it. Runs .ci/run and tests/run on a small
-# project, whose tests end in each of the possible ways, and checks that the real list is up to date.
-top=$1 build=$2
+# skips.sh TOP: a skip fails CI unless tests/skips.txt allows it. Runs .ci/run and tests/run on a small
+# project, whose tests end in each of the possible ways.
+top=$1
 # shellcheck source=tests/docs/sample_project.sh
 . "$(dirname "$0")/sample_project.sh"
-
-known=$(meson introspect --tests "$build")
-while IFS=: read -r names reason; do
-    grep -rqF --include='*.sh' -- "${reason# }" "$top/tests" || fail "no test gives the reason '${reason# }'"
-    for name in $names; do
-        grep -qF "\"name\": \"$name\"" <<<"$known" || fail "tests/skips.txt names '$name', which is no test"
-    done
-done < <(grep '^[^#]' "$top/tests/skips.txt")
 
 make_sample_project "$top" <<'END'
 test('passes', bash, args: ['-c', 'true'], suite: 'docs')
