@@ -8,12 +8,17 @@ args=("$@")
 rounds=${args[0]:-3}
 script=$(dirname "$0")/disk_image_ext4.py
 
+# The kernel is tried with a local image, so that a fault of the mount cannot pass for a reason to skip.
+mkdir "$work/guest"
+mkfs.ext4 -q "$work/local-image" 8M >/dev/null || die "mkfs.ext4 fails"
+mount -o loop "$work/local-image" "$work/guest" || skip "cannot mount an ext4 on a loop device"
+umount "$work/guest"
+
 start_cluster 3
 start_mount writer --seed "$(host 1)"
-mkdir "$work/guest"
 truncate -s 1G "$work/writer/image" || die "no image"
 mkfs.ext4 -q -b 4096 "$work/writer/image" || die "mkfs.ext4 fails"
-mount -o loop,discard "$work/writer/image" "$work/guest" || skip "cannot mount an ext4 on a loop device"
+mount -o loop,discard "$work/writer/image" "$work/guest" || die "the image cannot be mounted"
 
 python3 "$script" write "$work/guest" >"$work/synced" 2>"$work/guest.log" &
 pid_of[guest]=$!
