@@ -32,6 +32,16 @@ machine() {
 }
 resident_kb() { awk '/^VmRSS/ {print $2}' "/proc/${pid_of[$1]}/status"; }
 
+# Runs a command, with its output in $work/command.log, and prints its milliseconds and its peak memory in KiB.
+time_and_peak() { # COMMAND...
+    python3 -c '
+import resource, subprocess, sys, time
+began = time.monotonic()
+subprocess.run(sys.argv[1:], check=True, stdout=sys.stderr)
+print(round((time.monotonic() - began) * 1000), resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)' \
+        "$@" 2>"$work/command.log"
+}
+
 # Ends all nodes and mounts at once, and removes what they stored.
 end_cluster() {
     local p

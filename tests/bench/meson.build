@@ -48,6 +48,8 @@ test('bench_uncached', find_program('bash'), args: [files('uncached'), '20', '1'
      env: {'BUILD': meson.project_build_root()})
 test('bench_trees', find_program('bash'), args: [files('trees'), '200', '1'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})
+test('bench_reaping', find_program('bash'), args: [files('reaping'), '1000'], suite: 'system', timeout: 300,
+     env: {'BUILD': meson.project_build_root()})
 test('bench_removal', find_program('bash'), args: [files('removal'), '100', '200'], suite: 'system', timeout: 300,
      env: {'BUILD': meson.project_build_root()})
 test('bench_backup', find_program('bash'), args: [files('backup'), '--files', '1000', '--chain'], suite: 'system',

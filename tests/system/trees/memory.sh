@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The memory of cp -r, undelete and rm -r at two sizes. At both, the bounded caches of recent names are still filling,
-# with up to 350 bytes per name, so this only finds a table of the whole tree. tests/bench/trees goes beyond the caches.
+# with up to 350 bytes per name, so this only finds a table of the whole tree. tests/bench/reaping goes beyond the caches.
 # shellcheck source=tests/system/trees/lib.sh
 . "$(dirname "$0")/lib.sh"
 start_cluster 1 --partitions 16
