@@ -3,6 +3,7 @@
 # the first release, and flake8 on the Python files that were added after 0.2.0. A file that was only moved counts as
 # old. Without the git history the test is skipped.
 # With --quick, clang-tidy leaves out the static analyzer, and checks a file once even if several targets compile it.
+# ShellCheck then does not follow `source`.
 top=$1 build=$2 mode=${3:-} release=3154f3d python_release=1b805b21
 cd "$top" || exit 1
 git cat-file -e "$release^{commit}" 2>/dev/null || { echo "SKIP: this checkout has no history" && exit 77; }
@@ -40,6 +41,7 @@ while read -r file; do
 done < <(git diff --name-only --diff-filter=A -M -l 0 "$python_release")
 
 tidy=(--quiet --extra-arg=-Wno-unknown-warning-option) # gcc has warnings that clang does not know
+shell_options=()
 files_per_call=1 # of a second file, the analyzer of clang-tidy 14 says that its va_list is not initialized
 if [ "$mode" = --quick ]; then
     database=$(mktemp -d) || exit 1
@@ -55,6 +57,9 @@ json.dump(list(first.values()), sys.stdout)' <"$build/compile_commands.json" >"$
     tidy+=(-p "$database" '--checks=-clang-analyzer-*,-bugprone-reserved-identifier,clang-diagnostic-reserved-*')
     tidy+=(--extra-arg={-Wreserved-identifier,-Wno-error=reserved-identifier})
     files_per_call=16
+    # Reading the tests' library again for each script takes over ten times as long. Without it, the script's
+    # variables seem to be unassigned (SC2153, SC2154) or unused (SC2034), and its arrays indexed (SC2004).
+    shell_options=(--norc "--exclude=$(sed -n 's/^disable=//p' .shellcheckrc | tr '\n' ,)SC1090,SC1091,SC2004,SC2034,SC2153,SC2154")
 elif [ -n "${TOYSTORE_LONG:-}" ]; then
     tidy+=(-p "$build")
 else
@@ -63,7 +68,7 @@ else
 fi
 
 status=0
-printf '%s\0' "${scripts[@]}" | xargs -0 -P "$(nproc)" -n 16 shellcheck || status=1
+printf '%s\0' "${scripts[@]}" | xargs -0 -P "$(nproc)" -n 1 shellcheck "${shell_options[@]}" || status=1
 flake8 "${python[@]}" || status=1
 clang-format --dry-run -Werror "${new[@]}" || status=1
 printf '%s\0' "${sources[@]}" | xargs -0 -P "$(nproc)" -n $files_per_call clang-tidy "${tidy[@]}" 2>/dev/null || status=1

@@ -57,10 +57,10 @@ claim waits 1Mi
 unmount_store
 mkdir -p "$root/$doomed" "$work/toy/.toystore"
 echo "{\"rpc_address\": \"$(host 1):3001\"}" >"$work/toy/.toystore/status" # as in a copy of the mount
-before=$(find "$work/toy" && api GET $volumes | jq .items)
+before=$(find "$work/toy" && api GET "$volumes" | jq .items)
 timeout 60 "${provisioner[@]}" "$work/toy" 2>"$work/out"
 [ $? = 1 ] && grep -q 'not the root of a toystore mount' "$work/out" || fail "without the mount: $(cat "$work/out")"
-[ "$before" = "$(find "$work/toy" && api GET $volumes | jq .items)" ] || fail "something has changed without the mount"
+[ "$before" = "$(find "$work/toy" && api GET "$volumes" | jq .items)" ] || fail "something has changed without the mount"
 rm -r "$root" "$work/toy/.toystore"
 
 # ---- a wrong secret deletes nothing; a clone needs snapshots ----
@@ -106,7 +106,7 @@ wait_for 30 is_tidy || fail "after the slow clones"
 # foreign NAME PATH PROVISIONER: a volume with the policy Delete, whose claim is gone.
 foreign() {
     mkdir -p "$2"
-    api POST $volumes "$(of_volume "$(volume_of source)" . | jq --arg name "$1" --arg path "$2" --arg by "$3" '
+    api POST "$volumes" "$(of_volume "$(volume_of source)" . | jq --arg name "$1" --arg path "$2" --arg by "$3" '
         .metadata = {name: $name, annotations: {"pv.kubernetes.io/provisioned-by": $by}}
         | .spec.local.path = $path | .spec.claimRef = {namespace: "default", name: "gone", uid: "1"}')" >/dev/null
     wait_for 60 prints Released of_volume "$1" .status.phase || die "$1 is not released"
@@ -132,7 +132,7 @@ END
 chmod +x "$work/bin/curl"
 before=$(find "$work/toy" | sort)
 PATH=$work/bin:$PATH provision
-prints 0 jq '[.items[] | select(.metadata.deletionTimestamp)] | length' <(api GET $volumes) || fail "a volume is deleted"
+prints 0 jq '[.items[] | select(.metadata.deletionTimestamp)] | length' <(api GET "$volumes") || fail "a volume is deleted"
 prints Retain of_volume "$changed" .spec.persistentVolumeReclaimPolicy || fail "the policy has not changed in time"
 has_event "$twin" 'second-name uses the same directory' >/dev/null || fail "no event for a shared directory"
 api DELETE "$volumes/$retained" >/dev/null
