@@ -181,7 +181,7 @@ static int free_in_trash(struct remover *remover)
         .on_progress = free_on_progress,
         .done = free_on_done,
         .arg = remover});
-    return wait_until_freed(remover, "the storage nodes free the rest");
+    return wait_until_freed(remover, "the cluster goes on with it");
 }
 
 static int free_in_place(struct remover *remover)
