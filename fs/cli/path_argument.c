@@ -157,7 +157,8 @@ static bool take_local(struct cli *cli, enum path_role role, struct path_argumen
 
 /* ---- guards of rm -r ---- */
 
-/* As in rm(1): "link/." would be the link's target, and "dir/.." a tree that nobody has named. */
+/* As in rm(1): "link/." would be the link's target, and "dir/.." a tree that the user has not
+ * named. */
 static bool check_last_component(struct cli *cli, const struct path_argument *path)
 {
     size_t end = strlen(path->typed);

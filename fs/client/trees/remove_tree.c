@@ -231,8 +231,7 @@ static void explain_undo(const struct remover *remover, const char *why)
     char *short_node = removal->undo[0] != '\0' ? find_short_node(remover->client->remote) : NULL;
     if (short_node != NULL)
         client_say("removed %s; there is no undo once its space is needed, because a disk of %s is "
-                   "almost full; "
-                   "until then: toystore undelete --at %s %s",
+                   "almost full; until then: toystore undelete --at %s %s",
                    quote_name(removal->path), quote_name(short_node), removal->undo,
                    quote_shell_operand(slice_str(remover->path)));
     else if (removal->undo[0] != '\0')
