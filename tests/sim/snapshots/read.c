@@ -181,13 +181,16 @@ static void on_page(struct sim *sim, struct actor *actor, const struct toystore_
         return;
     for (size_t i = 0; i < result->entry_count; i++) {
         const struct toystore_entry *entry = &result->entries[i];
+        actor->cookie = entry->cookie;
+        /* The page of a slow listing may only say where to continue; see TOYSTORE_LIST_AT. */
+        if (entry->kind == TOYSTORE_TOMBSTONE && entry->name.size == 0 && result->more)
+            continue;
         unsigned key = (unsigned)(*(const char *)entry->name.data - '0');
         if (key >= SNAPSHOT_KEYS || actor->listed[key] != 0)
             sim_fail(sim, "a snapshot lists an unknown key, or one key twice");
         /* A listing shows a gap as an entry without attributes. Only protocol 5 may leave one. */
         bool is_gap = entry->attributes.mtime_ns == 0 && oracle_predates_audits(sim, key);
         actor->listed[key] = is_gap ? LISTED_AS_GAP : write_in(sim, &entry->attributes, key);
-        actor->cookie = entry->cookie;
     }
     if (result->more) {
         actor_continue(sim, actor, 1, list_page);
