@@ -15,6 +15,8 @@ struct lane {
     struct list queued[JOB_PRIORITIES], running;
     pthread_cond_t has_job;
     unsigned thread_count, threads_max;
+    unsigned idle_threads; /* that wait for `has_job` */
+    bool is_waking;        /* one of them has been signalled, and has not run yet */
     bool is_bulk;
     size_t unfinished;   /* queued or running */
     size_t jobs;         /* also counts those in workers->ended; the loop's own */
@@ -56,6 +58,19 @@ static struct job *lane_take(struct lane *lane)
     return NULL;
 }
 
+/* Wakes a thread if jobs are queued, and unlocks the mutex. Threads wake one at a time, each the
+ * next. On busy cores, one thread thus runs many short jobs, which saves their context switches. */
+static void lane_wake_and_unlock(struct lane *lane)
+{
+    bool wakes = false;
+    for (size_t i = 0; i < JOB_PRIORITIES; i++)
+        wakes |= !list_empty(&lane->queued[i]) && lane->idle_threads > 0 && !lane->is_waking;
+    lane->is_waking |= wakes;
+    pthread_mutex_unlock(&lane->workers->mutex);
+    if (wakes)
+        pthread_cond_signal(&lane->has_job);
+}
+
 /* Lets event loops go first when the cores are busy. On Linux, the nice value belongs to the
  * thread. SCHED_BATCH would make each job wait for the end of another program's time slice. */
 static void become_bulk_thread(void)
@@ -76,12 +91,15 @@ static void *lane_thread(void *arg)
     while (workers->state != WORKERS_STOPPED) {
         struct job *job = lane_take(lane);
         if (job == NULL) {
+            lane->idle_threads++;
             pthread_cond_wait(&lane->has_job, &workers->mutex);
+            lane->idle_threads--;
+            lane->is_waking = false;
             continue;
         }
         job->started_ms = workers_now_ms();
         list_push_back(&lane->running, &job->link);
-        pthread_mutex_unlock(&workers->mutex);
+        lane_wake_and_unlock(lane);
         job->run(job);
         pthread_mutex_lock(&workers->mutex);
         list_remove(&job->link);
@@ -237,8 +255,7 @@ void lane_submit(struct lane *lane, struct job *job, enum job_priority priority)
         lane_add_thread(lane);
     if (!job->cancelled && lane->thread_count > 0) {
         list_push_back(&lane->queued[priority], &job->link);
-        pthread_mutex_unlock(&workers->mutex);
-        pthread_cond_signal(&lane->has_job);
+        lane_wake_and_unlock(lane);
         return;
     }
     if (!job->cancelled) /* the process may start no more threads */

@@ -155,6 +155,28 @@ int fetch_range(struct rocksdb_store *self, const struct store_page *page)
     return submit(fetch);
 }
 
+/* The reads before a commit do not count: a load has just brought their rows into the caches. */
+static bool begins_record_read(const struct fetch_table *table, size_t family)
+{
+    return family == TOYSTORE_RECORDS && table->set != NULL && table->set->fetches == NULL &&
+           !table->set->keeps_hits;
+}
+
+bool fetch_skips_caches(struct fetch_table *table, size_t family)
+{
+    enum { COLD_READS_MIN = 16, PROBE_INTERVAL = 16 };
+    bool skips = begins_record_read(table, family) && table->cold_reads >= COLD_READS_MIN &&
+                 table->cold_reads % PROBE_INTERVAL != 0;
+    table->cold_reads += skips;
+    return skips;
+}
+
+void fetch_note_look_up(struct fetch_table *table, size_t family, bool has_missed)
+{
+    if (begins_record_read(table, family))
+        table->cold_reads = has_missed ? table->cold_reads + 1 : 0;
+}
+
 void fetch_keep_hit(struct rocksdb_store *self, size_t family, struct slice key, int status,
                     struct slice value)
 {

@@ -71,6 +71,7 @@ struct fetch_table {
     struct map rows;       /* name -> the first fetch of that row or file */
     struct fetch *ranges;
     struct buf name;
+    unsigned cold_reads; /* in a row: the reads that began with a record that was not cached */
 };
 
 /* ---- for callers ---- */
@@ -96,6 +97,11 @@ struct fetch *fetch_find_range(struct rocksdb_store *self, const struct store_pa
 /* Add a fetch to the running set, and return -EWOULDBLOCK. */
 int fetch_row(struct rocksdb_store *self, size_t family, struct slice key);
 int fetch_range(struct rocksdb_store *self, const struct store_page *page);
+/* A look-up that misses the caches costs half as much as the fetch that follows it. While reads of
+ * records keep missing, most of them therefore go straight to a thread: this returns true for those.
+ * The caller reports the outcome of every other look-up. */
+bool fetch_skips_caches(struct fetch_table *table, size_t family);
+void fetch_note_look_up(struct fetch_table *table, size_t family, bool has_missed);
 /* Keeps a row that was cached, if the running set wants that. `status` is 0 or -ENOENT. */
 void fetch_keep_hit(struct rocksdb_store *self, size_t family, struct slice key, int status,
                     struct slice value);

@@ -93,10 +93,13 @@ int rocksdb_look_up(struct rocksdb_store *self, size_t family, struct slice key,
     *ret_value = fetched != NULL ? blob_slice(fetched->value) : slice_of(NULL, 0);
     if (fetched != NULL)
         return fetched->status;
+    if (fetch_skips_caches(&self->fetches, family))
+        return fetch_row(self, family, key);
     int status = rocks_read_begin(&self->rocks);
     if (status < 0)
         return status;
     status = get_pinned(&self->rocks, family, key, self->fetches.set == NULL, ret_pin, ret_value);
+    fetch_note_look_up(&self->fetches, family, status == -EWOULDBLOCK);
     if (status == 0 || status == -ENOENT)
         fetch_keep_hit(self, family, key, status, *ret_value);
     if (status < 0)

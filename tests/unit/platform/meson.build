@@ -36,6 +36,9 @@ test('container_memory', executable('test_container_memory', 'test_container_mem
 test('busy_driver', executable('test_busy_driver', 'test_busy_driver.c', include_directories: include,
                                link_with: io_lib, dependencies: [cmocka, uv, rocksdb]),
      suite: 'unit', timeout: 120)
+test('workers', executable('test_workers', 'test_workers.c', include_directories: include,
+                           link_with: io_lib, dependencies: [cmocka, uv, rocksdb]),
+     suite: 'unit', timeout: 60)
 test('read_order', executable('test_read_order', 'test_read_order.c', include_directories: include,
                               link_with: io_lib, dependencies: [cmocka, uv, rocksdb]),
      suite: 'unit', timeout: 60)

@@ -197,6 +197,34 @@ static void a_fetched_row_needs_no_cache(void **state)
     assert_true(try_load(10));
 }
 
+/* Returns the number of reads that needed a thread. */
+static unsigned count_fetches(unsigned number, unsigned reads)
+{
+    unsigned fetches = 0;
+    for (unsigned i = 0; i < reads; i++) {
+        record_cache_clear(&rocksdb_of(store)->cache);
+        for (; !try_load(number); fetches++) {
+            run_fetches();
+            finish_fetches();
+        }
+        fetch_set_release(&set);
+    }
+    return fetches;
+}
+
+static void only_a_run_of_misses_skips_the_caches(void **state)
+{
+    enum { READS = 100 };
+    (void)state;
+    forget_cached();
+    write_key(11, 100); /* in the memtable */
+    assert_int_equal(count_fetches(10, 5), 5);
+    assert_int_equal(count_fetches(11, READS), 0);
+    assert_int_equal(count_fetches(10, READS), READS);
+    assert_in_range(count_fetches(11, READS), 1, 16);
+    assert_int_equal(count_fetches(11, READS), 0);
+}
+
 static void a_write_replaces_a_fetched_row(void **state)
 {
     (void)state;
@@ -444,6 +472,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_fetched_row_needs_no_cache),
+        TEST(only_a_run_of_misses_skips_the_caches),
         TEST(a_write_replaces_a_fetched_row),
         TEST(a_value_file_may_go_before_its_fetch_runs),
         TEST(writes_do_not_make_a_scan_start_over),
