@@ -193,8 +193,8 @@ enum toystore_request_type {
                      * it any more? OK; NOT_FOUND: not yet */
     TOYSTORE_GET_AT, /* a GET of a snapshot. `op.sequence` is its time, in microseconds since the
                       * epoch. EXPIRED: no such snapshot is kept. IO: that version was lost */
-    TOYSTORE_LIST_AT, /* the same of a LIST. If a long run of names is not in the snapshot, a page may
-                         be one nameless TOMBSTONE, from whose cookie the listing continues */
+    TOYSTORE_LIST_AT, /* the same of a LIST. If names that the snapshot lacks use up the deadline,
+                         the page is one nameless TOMBSTONE, whose cookie continues the listing */
     TOYSTORE_FOLLOW,  /* for a minute this node is told what others change in the directories `keys`
                        * (the keys below which their entries stand): toystore_on_change */
     TOYSTORE_SUM,     /* returns the usage of a directory, `key` as in LIST, and that of up to `limit`

@@ -161,24 +161,10 @@ static void a_directory_has_the_names_of_then(void **state)
         assert_memory_not_equal(result->entries[i].name.data, "new", 3);
 }
 
-/* Reading the later names takes several times as long as one request may. */
-static void later_names_do_not_make_a_listing_time_out(void **state)
+/* Lists all pages of a directory that has two names, and returns the number of tombstones. */
+static unsigned count_continuations(struct toystore_request list)
 {
-    enum { LATER = 1500, WAY_US = 20000, DEADLINE_MS = 400 };
     unsigned names = 0, continuations = 0;
-    char key[20];
-    (void)state;
-    cluster_put(0, "d/first", "1");
-    cluster_put(0, "d/second", "2");
-    struct toystore_request list = {.type = TOYSTORE_LIST_AT,
-                                    .key = bytes_text("d"),
-                                    .op.sequence = pass_minute(),
-                                    .deadline_ms = DEADLINE_MS};
-    for (unsigned i = 0; i < LATER; i++) {
-        snprintf(key, sizeof key, "d/later%u", i);
-        cluster_put(0, key, "3");
-    }
-    cluster_delay(WAY_US);
     for (bool has_more = true; has_more;) {
         const struct toystore_result *result = cluster_call(1, &list);
         assert_int_equal(result->status, TOYSTORE_OK);
@@ -194,7 +180,41 @@ static void later_names_do_not_make_a_listing_time_out(void **state)
         assert_true(!has_more || result->entry_count > 0);
     }
     assert_int_equal(names, 2);
-    assert_true(continuations > 0);
+    return continuations;
+}
+
+/* Callers that do not know the tombstone must get it only in place of a failure. */
+static void later_names_do_not_make_a_listing_time_out(void **state)
+{
+    enum { LATER = 1500, WAY_US = 20000, SHORT_DEADLINE_MS = 400 };
+    char key[20];
+    (void)state;
+    cluster_put(0, "d/first", "1");
+    cluster_put(0, "d/second", "2");
+    struct toystore_request list = {
+        .type = TOYSTORE_LIST_AT, .key = bytes_text("d"), .op.sequence = pass_minute()};
+    for (unsigned i = 0; i < LATER; i++) {
+        snprintf(key, sizeof key, "d/later%u", i);
+        cluster_put(0, key, "3");
+    }
+    cluster_delay(WAY_US);
+    list.deadline_ms = SHORT_DEADLINE_MS;
+    assert_true(count_continuations(list) > 0);
+
+    for (struct toystore_request page = list;;) {
+        page.deadline_ms = 0;
+        uint64_t began_us = cluster_now_us();
+        cluster_call(1, &page);
+        page.deadline_ms = (unsigned)((cluster_now_us() - began_us) / 1000 * 5 / 4);
+        const struct toystore_result *result = cluster_call(1, &page);
+        assert_int_equal(result->status, TOYSTORE_OK);
+        for (size_t i = 0; i < result->entry_count; i++) {
+            assert_int_not_equal(result->entries[i].kind, TOYSTORE_TOMBSTONE);
+            page.after = result->entries[i].cookie;
+        }
+        if (!result->more)
+            break;
+    }
 }
 
 static enum toystore_status part(uint64_t number, enum toystore_request_type type, bool deletes)

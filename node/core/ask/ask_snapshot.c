@@ -17,7 +17,8 @@ struct ask_snapshot {
     struct toystore_request request; /* a copy, in the arena */
     struct arena arena;
     uint64_t deadline_us;
-    uint64_t cut_us; /* from then on, a page ends with the lookups that have begun */
+    uint64_t cut_us;      /* from then on, a page that has a name starts no more lookups */
+    uint64_t first_after; /* the cookie that the caller has given */
 
     struct toystore_version version; /* is being fetched, or is an intent record */
     struct rename_end intent;        /* the decoded intent record, in the arena */
@@ -25,7 +26,9 @@ struct ask_snapshot {
 
     struct toystore_entry *entries; /* of the current page; kind TOMBSTONE: not in the snapshot */
     size_t count, at, pending;
+    size_t first_failed;         /* index of a lookup, or `count` */
     enum toystore_status status; /* of the page */
+    bool has_name;
     bool more;
     bool complete; /* the snapshot shows transient files */
 };
@@ -75,6 +78,7 @@ static struct ask_snapshot *request_new(struct core *core, const struct toystore
     unsigned ms = request->deadline_ms ? request->deadline_ms : (unsigned)GET_DEADLINE_MS;
     past->deadline_us = core->now_us + 1000ull * ms;
     past->cut_us = core->now_us + 1000ull * ms / 2;
+    past->first_after = request->after;
     return past;
 }
 
@@ -196,24 +200,31 @@ static void key_on_get(struct core *core, uint64_t handle, const struct toystore
 
 static void list_page(struct core *core, struct ask_snapshot *past);
 
-/* A directory may have any number of names that the snapshot lacks. If they take up the time of a
- * request, its page is one nameless tombstone, from whose cookie the caller continues. */
+/* A directory may have any number of names that the snapshot lacks. If they use up the time of a
+ * request, it does not fail: its page is one nameless tombstone, from whose cookie the caller
+ * continues. */
 static void page_finish(struct core *core, struct ask_snapshot *past)
 {
-    size_t kept = 0;
-    past->more = past->more || past->at < past->count;
-    for (size_t i = 0; i < past->at; i++)
+    size_t kept = 0, read = min_size(past->at, past->first_failed);
+    if (read > 0)
+        past->request.after = past->entries[read - 1].cookie;
+    for (size_t i = 0; i < read; i++)
         if (past->entries[i].kind != TOYSTORE_TOMBSTONE)
             past->entries[kept++] = past->entries[i];
-    if (past->status == TOYSTORE_OK && kept == 0 && past->more) {
-        past->request.after = past->entries[past->at - 1].cookie;
-        if (core->now_us < past->cut_us) {
-            list_page(core, past);
-            return;
-        }
-        past->entries[kept++] = (struct toystore_entry){.name = slice_to_public(slice_str("")),
-                                                        .kind = TOYSTORE_TOMBSTONE,
-                                                        .cookie = past->request.after};
+    past->more = past->more || read < past->count;
+    bool needs_name = past->status == TOYSTORE_OK && kept == 0 && past->more;
+    if (needs_name && core->now_us < past->deadline_us) {
+        list_page(core, past);
+        return;
+    }
+    bool has_timed_out = past->status == TOYSTORE_UNAVAILABLE && core->now_us >= past->cut_us;
+    if (needs_name || (has_timed_out && past->request.after != past->first_after)) {
+        past->status = TOYSTORE_OK;
+        past->more = true;
+        if (kept == 0)
+            past->entries[kept++] = (struct toystore_entry){.name = slice_to_public(slice_str("")),
+                                                            .kind = TOYSTORE_TOMBSTONE,
+                                                            .cookie = past->request.after};
     }
     request_finish(core, past,
                    &(struct toystore_result){.status = past->status,
@@ -247,6 +258,7 @@ static void entry_on_get(struct core *core, uint64_t handle, const struct toysto
         ask_snapshot(core, &lookup->get, past->complete, entry_on_get, handle);
         return;
     }
+    size_t index = lookup->index;
     pool_delete(&core->asks->past_looks, handle);
     enum toystore_kind present = entry->kind;
     entry->kind = TOYSTORE_TOMBSTONE;
@@ -259,7 +271,9 @@ static void entry_on_get(struct core *core, uint64_t handle, const struct toysto
         entry->attributes = result->versions[0].attributes;
     } else if (result->status != TOYSTORE_OK && result->status != TOYSTORE_NOT_FOUND) {
         past->status = result->status;
+        past->first_failed = min_size(past->first_failed, index);
     }
+    past->has_name = past->has_name || entry->kind != TOYSTORE_TOMBSTONE;
     past->pending--;
     start_lookups(core, past);
 }
@@ -295,9 +309,10 @@ static bool entry_lookup(struct core *core, struct ask_snapshot *past, size_t in
 static void start_lookups(struct core *core, struct ask_snapshot *past)
 {
     while (past->at < past->count && past->pending < PARALLEL_LOOKUPS_MAX &&
-           past->status == TOYSTORE_OK &&
-           (core->now_us < past->cut_us || past->at < PARALLEL_LOOKUPS_MAX))
-        if (!entry_lookup(core, past, past->at++))
+           past->status == TOYSTORE_OK && (core->now_us < past->cut_us || !past->has_name))
+        if (entry_lookup(core, past, past->at))
+            past->at++;
+        else
             past->status = TOYSTORE_BUSY;
     if (past->pending == 0)
         page_finish(core, past);
@@ -308,9 +323,9 @@ static void page_on_listed(struct core *core, uint64_t handle, const struct toys
     struct ask_snapshot *past = pool_get(&core->asks->pasts, handle);
     past->status = result->status;
     past->more = result->more;
-    past->count = result->entry_count;
+    past->count = past->first_failed = result->entry_count;
     past->at = 0;
-    past->entries = arena_alloc(&past->arena, past->count * sizeof *past->entries + 1);
+    past->entries = arena_alloc(&past->arena, (past->count + 1) * sizeof *past->entries);
     for (size_t i = 0; i < past->count; i++) {
         past->entries[i] = result->entries[i];
         past->entries[i].name =
