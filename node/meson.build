@@ -60,6 +60,8 @@ rules_names = [
   'rules/recovery.c',
   'rules/frames.c',
   'rules/history_edit.c',
+  'rules/history_list.c',
+  'rules/history_pins.c',
   'rules/history_settings.c',
   'rules/judge.c',
   'rules/key.c',

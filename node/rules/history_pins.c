@@ -1,0 +1,211 @@
+/* The names and holds that keep snapshots beyond the schedule; see history_edit.h. */
+#include "rules/history_list.h"
+
+#include "base/hash.h"
+#include "base/quote.h"
+
+#include <stdio.h>
+
+enum {
+    HOLD_MINUTES = 10,
+    UNDO_MINUTES = 24 * 60 + 1,
+    UNDO_LEAVES_FREE = 16, /* snapshots, for backups, mirrors and names */
+    HOLD_S = 30            /* at least, where minutes are short */
+};
+
+static bool can_pin_one_more(const struct history_settings *settings)
+{
+    return schedule_capacity(&settings->schedule) + history_list_pinned(settings) < SNAPSHOTS_MAX;
+}
+
+uint32_t history_hold_minutes(const struct history_settings *settings)
+{
+    return (uint32_t)max_u64(HOLD_MINUTES, HOLD_S * SECOND_US / max_u64(settings->minute_us, 1));
+}
+
+bool history_name_is_valid(struct slice name)
+{
+    for (size_t i = 0; i < name.size; i++)
+        if (name.data[i] == '/')
+            return false;
+    return name.size > 0 && name.size <= SNAPSHOT_NAME_SIZE_MAX && name.data[0] != '.' &&
+           (name.data[0] < '0' || name.data[0] > '9') && quote_is_safe(name);
+}
+
+struct snapshot history_next_minute(const struct history_settings *settings, uint64_t after_us)
+{
+    uint64_t last_us = max_u64(max_u64(after_us, settings->closed_us), minus(settings->from_us, 1));
+    uint64_t at_us = (last_us / settings->minute_us + 1) * settings->minute_us;
+    return (struct snapshot){
+        .at_us = at_us, .time_us = minus(at_us, settings->offset_us), .state = SNAPSHOT_AWAITED};
+}
+
+enum history_refusal history_check_add(const struct history_settings *settings,
+                                       const struct snapshot_owner *owner)
+{
+    bool named = owner->name[0] != '\0';
+    if (settings->minute_us == 0)
+        return HISTORY_IS_OFF;
+    if (named && history_find_name(settings, owner->name) != NULL)
+        return HISTORY_NAME_TAKEN;
+    if (named && settings->name_count == SNAPSHOT_NAMES_MAX)
+        return HISTORY_TOO_MANY_NAMES;
+    if (!named && settings->hold_count == SNAPSHOT_HOLDS_MAX)
+        return HISTORY_TOO_MANY_HOLDS;
+    return can_pin_one_more(settings) ? HISTORY_DONE : HISTORY_TOO_MANY_VERSIONS;
+}
+
+static void add_hold(struct history_settings *settings, const struct session *holder,
+                     uint64_t at_us)
+{
+    history_list_remove_holds(settings, holder, at_us);
+    settings->holds[settings->hold_count++] =
+        (struct snapshot_hold){*holder, at_us, history_hold_minutes(settings)};
+}
+
+static void add_name(struct history_settings *settings, const char *text, uint64_t at_us)
+{
+    struct snapshot_name *name = &settings->names[settings->name_count++];
+    snprintf(name->text, sizeof name->text, "%s", text);
+    name->at_us = at_us;
+}
+
+enum history_refusal history_add(struct history_settings *settings,
+                                 const struct snapshot_owner *owner, struct snapshot snapshot)
+{
+    enum history_refusal refusal = history_check_add(settings, owner);
+    const struct snapshot *same = history_find_at(settings, snapshot.at_us);
+    if (refusal != HISTORY_DONE)
+        return refusal;
+    if (snapshot.at_us <= settings->closed_us ||
+        (same != NULL && (same->state != SNAPSHOT_AWAITED || snapshot.state != SNAPSHOT_AWAITED)))
+        return HISTORY_CLOSED;
+    if (same == NULL && !history_list_make_room(settings))
+        return HISTORY_TOO_MANY_VERSIONS;
+    snapshot.complete = true; /* it is after closed_us, so no node has freed anything of it */
+    if (same == NULL)
+        history_list_insert(settings, snapshot);
+    if (owner->name[0] == '\0') {
+        add_hold(settings, &owner->holder, snapshot.at_us);
+        return HISTORY_DONE;
+    }
+    add_name(settings, owner->name, snapshot.at_us);
+    return HISTORY_DONE;
+}
+
+enum history_refusal history_seal(struct history_settings *settings, uint64_t at_us)
+{
+    struct snapshot *snapshot = history_list_find(settings, at_us);
+    if (snapshot == NULL)
+        return HISTORY_NO_SUCH_SNAPSHOT;
+    snapshot->state = SNAPSHOT_SEALED;
+    return HISTORY_DONE;
+}
+
+enum history_refusal history_add_name(struct history_settings *settings, const char *name,
+                                      uint64_t time_us)
+{
+    const struct snapshot *snapshot = history_find_time(settings, time_us);
+    if (snapshot == NULL)
+        return HISTORY_NO_SUCH_SNAPSHOT;
+    enum history_refusal refusal =
+        history_check_add(settings, &(struct snapshot_owner){.name = name});
+    if (refusal == HISTORY_DONE)
+        add_name(settings, name, snapshot->at_us);
+    return refusal;
+}
+
+enum history_refusal history_unname(struct history_settings *settings, const char *name)
+{
+    const struct snapshot_name *found = history_find_name(settings, name);
+    if (found == NULL)
+        return HISTORY_NO_SUCH_SNAPSHOT;
+    settings->names[found - settings->names] = settings->names[settings->name_count - 1];
+    settings->name_count--;
+    history_list_prune(settings);
+    return HISTORY_DONE;
+}
+
+enum history_refusal history_release(struct history_settings *settings, const char *name)
+{
+    const struct snapshot_name *found = history_find_name(settings, name);
+    if (found == NULL)
+        return HISTORY_NO_SUCH_SNAPSHOT;
+    uint64_t at_us = found->at_us;
+    history_unname(settings, name);
+    if (!history_is_named(settings, at_us))
+        history_list_remove_holds(settings, NULL, at_us);
+    history_list_prune(settings);
+    return HISTORY_DONE;
+}
+
+enum history_refusal history_release_held(struct history_settings *settings, const char *time_text)
+{
+    for (size_t i = 0; i < settings->snapshot_count; i++) {
+        const struct snapshot *snapshot = &settings->snapshots[i];
+        char text[SNAPSHOT_TEXT_SIZE];
+        history_time_text(settings->minute_us, snapshot->time_us, text);
+        if (strcmp(text, time_text) == 0 && history_is_held(settings, snapshot->at_us) &&
+            !history_is_named(settings, snapshot->at_us)) {
+            history_unhold(settings, NULL, snapshot->at_us);
+            return HISTORY_DONE;
+        }
+    }
+    return HISTORY_NO_SUCH_SNAPSHOT;
+}
+
+enum history_refusal history_hold(struct history_settings *settings, const struct session *holder,
+                                  uint64_t at_us)
+{
+    if (history_find_at(settings, at_us) == NULL)
+        return HISTORY_NO_SUCH_SNAPSHOT;
+    if (!history_is_named(settings, at_us) && !history_is_held(settings, at_us) &&
+        !can_pin_one_more(settings))
+        return HISTORY_TOO_MANY_VERSIONS;
+    history_list_remove_holds(settings, holder, at_us);
+    if (settings->hold_count == SNAPSHOT_HOLDS_MAX)
+        return HISTORY_TOO_MANY_HOLDS;
+    add_hold(settings, holder, at_us);
+    return HISTORY_DONE;
+}
+
+void history_unhold(struct history_settings *settings, const struct session *holder, uint64_t at_us)
+{
+    history_list_remove_holds(settings, holder, at_us);
+    history_list_prune(settings);
+}
+
+static struct session undo_holder(struct slice path)
+{
+    struct session holder;
+    struct hash128 hash = hash128(path);
+    memcpy(holder.bytes, hash.bytes, sizeof holder.bytes);
+    return holder;
+}
+
+bool history_has_room_for_undo(const struct history_settings *settings)
+{
+    return schedule_capacity(&settings->schedule) + history_list_pinned(settings) +
+               UNDO_LEAVES_FREE <
+           SNAPSHOTS_MAX;
+}
+
+enum history_refusal history_hold_for_undo(struct history_settings *settings, uint64_t at_us,
+                                           struct slice path)
+{
+    struct session holder = undo_holder(path);
+    enum history_refusal refusal = history_hold(settings, &holder, at_us);
+    if (refusal == HISTORY_DONE)
+        settings->holds[settings->hold_count - 1].minutes_left = UNDO_MINUTES;
+    return refusal;
+}
+
+bool history_is_undo_of(const struct history_settings *settings, uint64_t at_us, struct slice path)
+{
+    struct session holder = undo_holder(path);
+    for (size_t i = 0; i < settings->hold_count; i++)
+        if (settings->holds[i].at_us == at_us &&
+            session_compare(&settings->holds[i].holder, &holder) == 0)
+            return true;
+    return false;
+}
