@@ -36,7 +36,11 @@ static int record_edit(void *arg, struct slice value, struct buf *out)
 
 static void record_on_stored(void *arg, int error, const char *why, struct slice value)
 {
-    (void)error, (void)why, (void)value;
+    (void)value;
+    if (error < 0)
+        client_say("the mirror's path is not recorded: %s; until its next run, toystore rm -r does "
+                   "not refuse the directories above it",
+                   why);
     ((struct recording *)arg)->is_done = true;
 }
 
