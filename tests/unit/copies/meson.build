@@ -2,6 +2,7 @@
 foreach name, sources : {
   'barrier': files('../../../fs/client/access/barrier.c'),
   'lost_parts': [],
+  'reap_window': [],
   'loss_match': files('../../../fs/client/loss_match.c')}
   test(name, executable('test_' + name, 'test_' + name + '.c', sources,
                         include_directories: [include, include_directories('../../../fs')],
