@@ -8,7 +8,8 @@ mirror_decoder_sources = files(
   'format/state.c',
   'format/stream.c',
 )
-mirror_sources = mirror_decoder_sources + mirror_buckets_source + files(
+mirror_window_source = files('window.c')
+mirror_sources = mirror_decoder_sources + mirror_buckets_source + mirror_window_source + files(
   'bucket_io.c',
   'cuts.c',
   'describe.c',
@@ -16,7 +17,6 @@ mirror_sources = mirror_decoder_sources + mirror_buckets_source + files(
   'overwrite_option.c',
   'run.c',
   'trees.c',
-  'window.c',
   'receive/admit.c',
   'receive/apply.c',
   'receive/comparison.c',

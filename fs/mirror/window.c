@@ -18,7 +18,19 @@ struct reply *window_add(struct window *window, const struct tree *tree, uint32_
     size_t at = window->started++ % WINDOW_SIZE;
     window->calls[at].tree = tree;
     window->calls[at].entry = entry;
+    window->calls[at].object = TREE_NONE;
     return &window->calls[at].reply;
+}
+
+struct reply *window_add_name_change(struct window *window, const struct tree *tree, uint32_t entry)
+{
+    uint32_t object = tree_get(tree, entry).primary;
+    for (size_t call = window->finished; call < window->started; call++)
+        while (window->finished <= call && window->calls[call % WINDOW_SIZE].object == object)
+            finish_oldest(window);
+    struct reply *reply = window_add(window, tree, entry);
+    window->calls[(window->started - 1) % WINDOW_SIZE].object = object;
+    return reply;
 }
 
 void window_drain(struct window *window)

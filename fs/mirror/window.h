@@ -13,7 +13,7 @@ struct window {
     struct {
         struct reply reply;
         const struct tree *tree;
-        uint32_t entry;
+        uint32_t entry, object; /* `object` is TREE_NONE unless the call changes its names */
     } calls[WINDOW_SIZE];
     size_t started, finished;
 };
@@ -22,6 +22,10 @@ struct window {
  * first, because that may block. If the call fails, the run stops with a message that names `entry`
  * of `tree`. */
 struct reply *window_add(struct window *window, const struct tree *tree, uint32_t entry);
+/* Like window_add(), for a call that changes a name of the object of `entry`. It first waits for
+ * such calls on the same object of `tree`, with which it would conflict. */
+struct reply *window_add_name_change(struct window *window, const struct tree *tree,
+                                     uint32_t entry);
 void window_drain(struct window *window);
 /* Waits for the calls in progress, and ignores their results. The replies stay valid. */
 void window_abandon(struct window *window);

@@ -23,7 +23,6 @@ struct move {
 struct supply {
     struct found_id
         spare;   /* of a primary: the first of its entries that have neither place nor slot */
-    bool linked; /* of a primary: it has several names */
     bool filled; /* it is in its place, or its slot has or will have the object */
 };
 
@@ -121,18 +120,23 @@ static struct reply *call_for_wanted(struct applier *applier, struct plan_id ent
     return window_add(&applier->window, applier->wanted.tree, entry.at);
 }
 
-/* Waits for the calls so far if the next or the last one must run alone. Changes to the names of
- * one file would conflict with each other, and changes of directories depend on their order. */
+/* The same for a link, rename or removal. Calls for different files overlap. */
+static struct reply *name_call_for_found(struct applier *applier, struct found_id entry)
+{
+    return window_add_name_change(&applier->window, applier->found.tree, entry.at);
+}
+
+static struct reply *name_call_for_wanted(struct applier *applier, struct plan_id entry)
+{
+    return window_add_name_change(&applier->window, applier->wanted.tree, entry.at);
+}
+
+/* Waits for the calls so far if the next or the last one must run alone. Changes of directories
+ * depend on their order. */
 static void settle_if(struct applier *applier, bool alone)
 {
     if (alone)
         window_drain(&applier->window);
-}
-
-static bool moves_alone(const struct applier *applier, struct plan_id entry)
-{
-    return plan_is_directory(applier->wanted, entry) ||
-           supply_of(applier, plan_primary(applier->wanted, entry)).linked;
 }
 
 /* ---- gather ---- */
@@ -195,10 +199,11 @@ static void assign_slots(struct applier *applier)
         struct short_name slot = staging_slot(id.at);
         struct vfs_path from = name_of(applier, comparison_instance(comparison, id));
         struct vfs_path to = in_staging(applier, &slot);
-        vfs_link(applier->vfs, from, to, VFS_EXCLUSIVE, reply_store, call_for_wanted(applier, id));
-        window_drain(&applier->window);
+        vfs_link(applier->vfs, from, to, VFS_EXCLUSIVE, reply_store,
+                 name_call_for_wanted(applier, id));
         fill(applier, id);
     }
+    window_drain(&applier->window);
 }
 
 static void gather(struct applier *applier)
@@ -213,11 +218,12 @@ static void gather(struct applier *applier)
         if (found_same(parent, applier->comparison->staging) &&
             strcmp(found_name(applier->found, id).text, slot.text) == 0)
             continue;
+        bool alone = found_is_directory(applier->found, id);
         touch(applier, parent);
-        settle_if(applier, moves_alone(applier, target));
+        settle_if(applier, alone);
         struct vfs_path from = name_of(applier, id), to = in_staging(applier, &slot);
-        vfs_rename(applier->vfs, from, to, reply_store, call_for_found(applier, id));
-        settle_if(applier, moves_alone(applier, target));
+        vfs_rename(applier->vfs, from, to, reply_store, name_call_for_found(applier, id));
+        settle_if(applier, alone);
         note_move(applier, id, applier->comparison->staging, slot.text);
     }
     window_drain(&applier->window);
@@ -250,12 +256,12 @@ static void remove_surplus(struct applier *applier, bool directories)
             found_same(id, applier->comparison->staging) || is_replaced(applier, id) ||
             comparison_keeps(applier->comparison, id))
             continue;
-        bool alone = directories || !found_is_primary(found, id);
         touch(applier, found_parent(found, id));
-        settle_if(applier, alone);
+        settle_if(applier, directories);
         struct vfs_path path = name_of(applier, id);
-        vfs_remove_bucket(applier->vfs, path, VFS_REMOVE, reply_store, call_for_found(applier, id));
-        settle_if(applier, alone);
+        vfs_remove_bucket(applier->vfs, path, VFS_REMOVE, reply_store,
+                          name_call_for_found(applier, id));
+        settle_if(applier, directories);
     }
     window_drain(&applier->window);
 }
@@ -310,6 +316,16 @@ static void admit_transient(struct applier *applier, struct plan_id id, struct f
     window_drain(&applier->window);
 }
 
+/* Returns true if a rename to `name` takes a name from a file that stays, and whose other names may
+ * be changing. */
+static bool replaces_link(const struct applier *applier, struct found_id directory,
+                          const char *name)
+{
+    struct found_id old = found_child(applier->found, directory, name);
+    return found_exists(old) && is_spare(applier, old) &&
+           plan_exists(comparison_object(applier->comparison, old));
+}
+
 static void attach(struct applier *applier, bool directories)
 {
     struct plan_tree wanted = applier->wanted;
@@ -323,12 +339,13 @@ static void attach(struct applier *applier, bool directories)
         struct short_name slot = staging_slot(id.at);
         touch(applier, directory);
         admit_transient(applier, id, directory);
-        settle_if(applier, moves_alone(applier, id));
         struct tree_name name = plan_name(wanted, id);
+        bool alone = directories || replaces_link(applier, directory, name.text);
+        settle_if(applier, alone);
         struct vfs_path from = in_staging(applier, &slot),
                         to = path_in(applier, directory, name.text);
-        vfs_rename(applier->vfs, from, to, reply_store, call_for_wanted(applier, id));
-        settle_if(applier, moves_alone(applier, id));
+        vfs_rename(applier->vfs, from, to, reply_store, name_call_for_wanted(applier, id));
+        settle_if(applier, alone);
         note_move(applier, comparison_instance(applier->comparison, id), directory, name.text);
     }
     window_drain(&applier->window);
@@ -443,11 +460,6 @@ void apply_plan(const struct comparison *comparison)
     for (struct plan_id id = plan_top(); id.at < plan_count(wanted); id.at++) {
         if (comparison_of_plan(comparison, id).present)
             fill(&applier, id);
-        if (!plan_is_primary(wanted, id)) {
-            struct supply object = supply_of(&applier, plan_primary(wanted, id));
-            object.linked = true;
-            set_supply(&applier, plan_primary(wanted, id), object);
-        }
         if (!found_exists(comparison_instance(comparison, id)) || !has_staging)
             run_stop(EXIT_NO, tree_path(wanted.tree, id.at, comparison->found->path),
                      "was changed on the receiver during the run; stop the writer, and try again");

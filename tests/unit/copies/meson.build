@@ -13,6 +13,7 @@ endforeach
 # The tables and formats of a mirror.
 foreach name, objects : {
   'mirror_formats': toystore_cli.extract_objects(mirror_decoder_sources, receiver_note_decoder_sources),
+  'mirror_window': toystore_cli.extract_objects(mirror_window_source),
   'node_cache': toystore_cli.extract_objects(node_cache_source),
   'tree_table': []}
   test(name, executable('test_' + name, 'test_' + name + '.c', objects: objects,
