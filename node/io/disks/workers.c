@@ -2,6 +2,7 @@
 #include "io/disks/workers.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -13,10 +14,11 @@ struct lane {
     struct list link; /* in workers->lanes */
     struct workers *workers;
     struct list queued[JOB_PRIORITIES], running;
-    pthread_cond_t has_job;
+    /* No condition variable: glibc before 2.41 can lose a signal, and none would follow it. */
+    sem_t has_job;
     unsigned thread_count, threads_max;
     unsigned idle_threads; /* that wait for `has_job` */
-    bool is_waking;        /* one of them has been signalled, and has not run yet */
+    bool is_waking;        /* one of them has been woken, and has not run yet */
     bool is_bulk;
     size_t unfinished;   /* queued or running */
     size_t jobs;         /* also counts those in workers->ended; the loop's own */
@@ -68,7 +70,7 @@ static void lane_wake_and_unlock(struct lane *lane)
     lane->is_waking |= wakes;
     pthread_mutex_unlock(&lane->workers->mutex);
     if (wakes)
-        pthread_cond_signal(&lane->has_job);
+        sem_post(&lane->has_job);
 }
 
 /* Lets event loops go first when the cores are busy. On Linux, the nice value belongs to the
@@ -92,7 +94,9 @@ static void *lane_thread(void *arg)
         struct job *job = lane_take(lane);
         if (job == NULL) {
             lane->idle_threads++;
-            pthread_cond_wait(&lane->has_job, &workers->mutex);
+            pthread_mutex_unlock(&workers->mutex);
+            sem_wait(&lane->has_job); /* an interruption only repeats the loop */
+            pthread_mutex_lock(&workers->mutex);
             lane->idle_threads--;
             lane->is_waking = false;
             continue;
@@ -177,7 +181,11 @@ void workers_stop(struct workers *workers)
     pthread_mutex_lock(&workers->mutex);
     workers->state = WORKERS_STOPPED;
     LIST_EACH(link, &workers->lanes)
-    pthread_cond_broadcast(&container_of(link, struct lane, link)->has_job);
+    {
+        struct lane *lane = container_of(link, struct lane, link);
+        for (unsigned i = 0; i < lane->idle_threads; i++)
+            sem_post(&lane->has_job);
+    }
     pthread_mutex_unlock(&workers->mutex);
 }
 
@@ -194,7 +202,7 @@ void workers_free(struct workers *workers)
             else
                 pthread_join(lane->threads[i], NULL);
         if (!abandoned) {
-            pthread_cond_destroy(&lane->has_job);
+            sem_destroy(&lane->has_job);
             free(lane);
         }
     }
@@ -213,7 +221,7 @@ struct lane *lane_new(struct workers *workers, unsigned threads_max)
     for (size_t i = 0; i < JOB_PRIORITIES; i++)
         list_init(&lane->queued[i]);
     list_init(&lane->running);
-    pthread_cond_init(&lane->has_job, NULL);
+    sem_init(&lane->has_job, 0, 0);
     list_push_back(&workers->lanes, &lane->link);
     return lane;
 }
