@@ -98,8 +98,8 @@ struct fetch *fetch_find_range(struct rocksdb_store *self, const struct store_pa
 int fetch_row(struct rocksdb_store *self, size_t family, struct slice key);
 int fetch_range(struct rocksdb_store *self, const struct store_page *page);
 /* A look-up that misses the caches costs half as much as the fetch that follows it. While reads of
- * records keep missing, most of them therefore go straight to a thread: this returns true for those.
- * The caller reports the outcome of every other look-up. */
+ * records keep missing, most of them therefore go straight to a thread: this returns true for
+ * those. The caller reports the outcome of every other look-up. */
 bool fetch_skips_caches(struct fetch_table *table, size_t family);
 void fetch_note_look_up(struct fetch_table *table, size_t family, bool has_missed);
 /* Keeps a row that was cached, if the running set wants that. `status` is 0 or -ENOENT. */
