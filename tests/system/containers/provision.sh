@@ -42,6 +42,7 @@ describe() (
     find . -printf '%p %y %m %U:%G %l %T@\n' -type f -printf '%p %n\n' -exec md5sum {} + | sort
     find . ! -type l | sort | xargs getfattr -d -m - -e hex
 )
+find "$a" -type d -exec sync {} + # a mount stores the times of a directory late
 claim b 2Gi "$(clone_of a)"
 provision || fail "the clone fails"
 await_bound b

@@ -35,9 +35,10 @@ plant() (
     touch -h -d '2001-02-03 04:05:06.789' small shared shared/symlink .
 )
 
-# describe DIRECTORY: all that a copy must keep.
+# describe DIRECTORY: all that a copy must keep. Without the sync, a mount shows times that it has yet to store.
 describe() (
     cd "$1" || exit
+    find . -type d,f -exec sync {} +
     find . -printf '%p %y %m %U:%G %l %T@\n' -type f -printf '%p %s %n\n' -size -1000000 -exec md5sum {} + | sort
     find . -type f -links +1 -printf '%i %p\n' | sort -k 2 | awk '!($1 in first) { first[$1] = $2 } { print $2, first[$1] }'
     find . ! -type l -print0 | sort -z | xargs -0 getfattr -d -m - -e hex

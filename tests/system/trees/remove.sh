@@ -74,9 +74,14 @@ toystore config history on >/dev/null
 # ---- the parent's quota is credited at once ----
 mkdir -p "$m/limited/old"
 toystore quota limited 5M >/dev/null
-head -c 4M /dev/urandom >"$m/limited/old/file"
+uses() { [ "$(toystore --json quota limited | json_number bytes_used)" = "$1" ]; }
+fits() { head -c 4M /dev/urandom >"$m/limited/$1"; }
+fits old/file && wait_for 60 uses $((4 << 20)) || die "the quota does not count the tree"
+overflows() { rm -f "$m/limited/old/more" && ! fits old/more; }
+wait_for 60 overflows || die "the mount does not enforce the quota"
 says 0 "removed" rm -r --no-wait limited/old
-head -c 4M /dev/urandom >"$m/limited/new" || fail "the quota still counts the tree"
+wait_for 10 uses 0 || fail "the quota still counts the tree"
+wait_for 10 fits new || fail "the mount does not learn of the free space"
 ends_clean "after --no-wait"
 
 # ---- mirrors ----
