@@ -36,11 +36,7 @@ static int record_edit(void *arg, struct slice value, struct buf *out)
 
 static void record_on_stored(void *arg, int error, const char *why, struct slice value)
 {
-    (void)value;
-    if (error < 0)
-        client_say("the mirror's path is not recorded: %s; until its next run, toystore rm -r does "
-                   "not refuse the directories above it",
-                   why);
+    (void)error, (void)why, (void)value;
     ((struct recording *)arg)->is_done = true;
 }
 

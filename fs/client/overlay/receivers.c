@@ -257,6 +257,13 @@ char *receivers_find_in_cut(struct receivers *receivers, struct store_io *io, ui
                          "");
 }
 
+char *receivers_search(struct receivers *receivers, uint32_t hash, const char *top)
+{
+    struct search search = {.receivers = receivers, .io = receivers->io, .receiver = hash};
+    search_below(&search, top);
+    return search.found;
+}
+
 /* Returns true if the receiver's directory is still at `path`, or is being restored there. */
 static bool is_in_place(struct receivers *receivers, const char *path,
                         const struct toystore_op *file)

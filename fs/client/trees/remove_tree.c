@@ -72,14 +72,18 @@ static bool is_at_or_below(const char *path, uint32_t hash)
     return is_found;
 }
 
-/* A failure becomes the outage of `receivers`. */
-static bool contains_source(struct receivers *receivers, const char *path, uint32_t hash)
+/* Returns true if the directory of a mirror is at or below `path`. Earlier releases record no path,
+ * so the tree is then searched. A failure becomes the outage of `receivers`. */
+static bool contains_directory(struct receivers *receivers, const char *path, uint32_t hash)
 {
     struct reply source = {0};
-    int error = mirror_source_read(receivers->io, hash, &source);
-    bool contains = error == 0 && source.text != NULL && path_is_within(source.text, path);
-    if (error < 0 && receivers->outage.error == 0)
-        reply_store(&receivers->outage, &(struct vfs_result){.error = error, .why = source.why});
+    const char *recorded = map_get(&receivers->paths, slice_of(&hash, sizeof hash));
+    if (recorded == NULL && mirror_source_read(receivers->io, hash, &source) == 0 &&
+        source.text[0] != '\0')
+        recorded = source.text;
+    char *found = recorded == NULL ? receivers_search(receivers, hash, path) : NULL;
+    bool contains = recorded != NULL ? path_is_within(recorded, path) : found != NULL;
+    free(found);
     reply_clear(&source);
     return contains;
 }
@@ -92,12 +96,9 @@ static bool concerns_mirror(const char *path, const struct history_settings *set
         struct mirror_name name;
         if (!mirror_name_parse(settings->names[i].text, &name))
             continue;
-        const char *receiver = map_get(&receivers->paths, slice_of(&name.path, sizeof name.path));
         bool receives = name.state == CUT_RECEIVING || name.state == CUT_RECEIVED;
-        if (name.path == mirror_name_of(path).path ||
-            (receives ? is_at_or_below(path, name.path)
-                      : contains_source(receivers, path, name.path)) ||
-            (receiver != NULL && path_is_within(receiver, path)))
+        if (is_at_or_below(path, name.path) ? receives || name.path == mirror_name_of(path).path
+                                            : contains_directory(receivers, path, name.path))
             return true;
     }
     return false;

@@ -12,8 +12,16 @@ says 3 "a member runs an older version" --node "$(host 2)" rm -r tree
 says 0 "" --node "$(host 2)" cp -r tree copy
 prints "f0 f1 f2" ls copy/d1
 
+# This mirror records no path.
+start_node 9 --seed "$(host 9)" --partitions 16
+wait_for 60 settled 9 1 || die "node 9 does not come up"
+toystore mirror copy/d1 --state "$work/state" -- toystore --node "$(host 9)" receive site >"$work/mirror.log" 2>&1 ||
+    die "no mirror"
+
 stop_node 1
 start_node 1 --seed "$(host 2)"
 wait_for 90 toystore rm -r tree || fail "rm -r is refused after the upgrade"
+says 1 "mirror" rm -r copy
+says 0 "removed" rm -r copy/d0
 prints copy/ ls
 ends_clean "in the end"
