@@ -22,6 +22,7 @@ struct ledger_read {
     /* Makes an attempt. Returns false if it has failed, and true once the action is carried out. */
     bool (*run)(struct ledger_read *read);
     struct attempt attempt;
+    struct buf sharers; /* struct resume: the equal scans that get the result of this one */
 };
 /* Calls `run` until it returns true. The first call is made at once, unless `follows_commits` is
  * set and earlier commits have yet to be written. Copies the action if it has to wait; the action

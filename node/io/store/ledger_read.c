@@ -4,7 +4,10 @@
  * rows (readers.h), and the read is repeated on the loop, so its result is current when the core
  * gets it. A load finds the commits that are not yet written in their groups; a scan waits until
  * they are written. The core's pools bound the number of reads. Once the node closes, the reads
- * that are left get no answer. */
+ * that are left get no answer.
+ *
+ * A scan of the listing index can take seconds (markers.h), and its request is then repeated. So a
+ * scan that equals a waiting one starts no further thread, but gets the same result. */
 #include <stdlib.h>
 
 #include "io/store/ledger.h"
@@ -38,6 +41,7 @@ static void read_free(struct ledger_read *read)
 {
     struct waiting_read *kept = container_of(read, struct waiting_read, read);
     attempt_release(&read->attempt);
+    buf_free(&read->sharers);
     blob_unref(&kept->action.key);
     blob_unref(&kept->action.end);
     blob_unref(&kept->action.body);
@@ -158,10 +162,49 @@ static bool add_pair(void *arg, struct toystore_bytes key, struct toystore_bytes
     return true;
 }
 
+static bool scan_run(struct ledger_read *read);
+
+static bool scans_are_equal(const struct action *a, const struct action *b)
+{
+    return a->space == b->space && a->limit == b->limit && a->keys_only == b->keys_only &&
+           slice_equal(blob_slice(a->key), blob_slice(b->key)) &&
+           slice_equal(blob_slice(a->end), blob_slice(b->end));
+}
+
+/* Returns true if a waiting scan will answer this one too. */
+static bool share_waiting_scan(const struct ledger_read *read)
+{
+    LIST_EACH(link, &read->ledger->waiting_reads)
+    {
+        struct ledger_read *other = container_of(link, struct ledger_read, link);
+        if (other->run == scan_run && scans_are_equal(other->action, read->action)) {
+            assert(read->sharers.size == 0); /* equal scans never wait side by side */
+            buf_append(&other->sharers, &read->action->resume, sizeof read->action->resume);
+            return true;
+        }
+    }
+    return false;
+}
+
+static void answer_scan(const struct ledger_read *read, int status, const struct scan *scan)
+{
+    const struct resume *sharers = (const void *)buf_slice(&read->sharers).data;
+    for (size_t i = 0; i <= read->sharers.size / sizeof *sharers; i++)
+        driver_event(read->ledger->driver,
+                     &(struct core_event){.type = EVENT_SCANNED,
+                                          .resume = i == 0 ? read->action->resume : sharers[i - 1],
+                                          .status = status,
+                                          .pairs = scan->pairs,
+                                          .pair_count = scan->count,
+                                          .more = scan->more});
+}
+
 static bool scan_run(struct ledger_read *read)
 {
     struct ledger *ledger = read->ledger;
     const struct action *action = read->action;
+    if (action->space == TOYSTORE_LISTING && share_waiting_scan(read))
+        return true;
     const struct store_page page = {
         .space = action->space,
         .from = blob_slice(action->key),
@@ -178,12 +221,7 @@ static bool scan_run(struct ledger_read *read)
     if (is_read && status == -EUCLEAN && page.space == TOYSTORE_LISTING)
         ledger_names_unread(ledger);
     if (is_read)
-        driver_event(ledger->driver, &(struct core_event){.type = EVENT_SCANNED,
-                                                          .resume = action->resume,
-                                                          .status = status,
-                                                          .pairs = scan.pairs,
-                                                          .pair_count = scan.count,
-                                                          .more = scan.more});
+        answer_scan(read, status, &scan);
     free(scan.pairs);
     arena_free(&scan.arena);
     return is_read;

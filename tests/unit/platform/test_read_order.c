@@ -72,13 +72,51 @@ static void on_room(struct core *core, const struct core_event *event, struct re
               resume_to(on_scanned, 0, 0));
 }
 
-static void on_ready(void *arg)
+static void start_reads_and_commits(void *arg)
 {
-    struct rocksdb_store *store = rocksdb_of(arg);
-    rocksdb_cache_set_capacity(store->rocks.cache, 0);
+    rocksdb_cache_set_capacity(rocksdb_of(arg)->rocks.cache, 0);
     /* A way into the core. */
     ledger_room_action(&driver->ledger, &(struct action){.resume = resume_to(on_room, 0, 0)});
 }
+
+/* ---- equal scans ---- */
+
+static void on_listed(struct core *core, const struct core_event *event, struct resume resume)
+{
+    (void)core;
+    assert_int_equal(event->pair_count, resume.index);
+    count_answer(event);
+}
+
+/* Returns the number of reads that the scan adds to those that wait for a thread. */
+static size_t list_rows(const char *from, size_t limit, size_t expected_rows)
+{
+    struct action action = {.space = TOYSTORE_LISTING,
+                            .key = blob_copy(slice_str(from)),
+                            .end = blob_copy(slice_str("e")),
+                            .limit = limit,
+                            .resume = resume_to(on_listed, 0, expected_rows)};
+    const struct list *last = driver->ledger.waiting_reads.prev;
+    ledger_scan_action(&driver->ledger, &action);
+    blob_unref(&action.key);
+    blob_unref(&action.end);
+    return driver->ledger.waiting_reads.prev != last;
+}
+
+static void start_equal_scans(void *arg)
+{
+    struct toystore_store *store = arg;
+    const struct toystore_write removal = {TOYSTORE_LISTING, true, .key = {"d", 1}};
+    rocksdb_cache_set_capacity(rocksdb_of(store)->rocks.cache, 0);
+    assert_int_equal(list_rows("b", 10, 2), 1);
+    assert_int_equal(list_rows("b", 10, 2), 0);
+    assert_int_equal(list_rows("b", 1, 1), 1);
+    assert_int_equal(list_rows("a", 10, 3), 1);
+    assert_int_equal(store->ops->write(store, &removal, 1), 0);
+    assert_int_equal(list_rows("b", 10, 2), 0);
+}
+
+/* ---- running the driver ---- */
 
 static int remove_entry(const char *path, const struct stat *stat, int type, struct FTW *at)
 {
@@ -86,15 +124,16 @@ static int remove_entry(const char *path, const struct stat *stat, int type, str
     return remove(path);
 }
 
-static void a_load_is_current_and_a_scan_follows_waiting_commits(void **state)
+/* Runs a driver whose store has the rows a to d in `space`, until all answers have arrived. */
+static void run_driver(enum toystore_space space, void (*on_ready)(void *store))
 {
     char directory[] = "/tmp/toystore-read-order.XXXXXX", error[200] = "";
     struct toystore_store *store;
-    (void)state;
+    answers = 0;
     assert_non_null(mkdtemp(directory));
     assert_int_equal(store_rocksdb.open(directory, error, sizeof error, &store), 0);
     for (const char *key = "abcd"; *key != '\0'; key++) {
-        struct toystore_write write = {.key = {key, 1}, .value = bytes_of(value_of(OLD))};
+        struct toystore_write write = {space, .key = {key, 1}, .value = bytes_of(value_of(OLD))};
         assert_int_equal(store->ops->write(store, &write, 1), 0);
     }
     store->ops->close(store); /* opening turns the log into a table */
@@ -120,10 +159,23 @@ static void a_load_is_current_and_a_scan_follows_waiting_commits(void **state)
     assert_int_equal(nftw(directory, remove_entry, FOLDERS_OPEN, FTW_DEPTH | FTW_PHYS), 0);
 }
 
+static void a_load_is_current_and_a_scan_follows_waiting_commits(void **state)
+{
+    (void)state;
+    run_driver(TOYSTORE_RECORDS, start_reads_and_commits);
+}
+
+static void equal_scans_of_the_listing_index_share_one_current_result(void **state)
+{
+    (void)state;
+    run_driver(TOYSTORE_LISTING, start_equal_scans);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_load_is_current_and_a_scan_follows_waiting_commits),
+        cmocka_unit_test(equal_scans_of_the_listing_index_share_one_current_result),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
