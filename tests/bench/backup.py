@@ -15,6 +15,7 @@ from shapes import Site
 HOST, S3 = "127.0.0.2", "127.0.0.2:9000"
 SHARES = {"tree": 1, "flat": 2, "pairs": 20, "links": 20, "versions": 20}
 MEMORY_MAX_MIB, VERSIONS_PER_KEY, WRITERS, START_S = 256, 10, 8, 60
+LINKS_MAX = 64999  # besides the first name of the file
 
 parser = argparse.ArgumentParser(prog="tests/bench/backup")
 parser.add_argument("work")
@@ -95,6 +96,8 @@ def run_jobs(site, shape, count):
 def measure(shape):
     """Prints a row for each job, and returns the highest peak."""
     count, peak_mib = options.files // SHARES[shape], 0
+    if shape == "links":
+        count = min(count, LINKS_MAX)
     os.mkdir(f"{options.work}/{shape}")
     os.chdir(f"{options.work}/{shape}")
     site = Site(HOST)
