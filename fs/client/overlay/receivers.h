@@ -56,7 +56,7 @@ bool receivers_has_staging(struct receivers *receivers, struct vfs_node *directo
 /* Returns the path of a receiver's directory in the snapshot `io` of its cut, or NULL. The caller
  * frees it. Searches the snapshot if the receiver is of a version that records no path. */
 char *receivers_find_in_cut(struct receivers *receivers, struct store_io *io, uint32_t receiver);
-/* Returns the directory at or below `top` whose path has this hash, or NULL. The caller frees it. */
+/* Returns the path at or below `top` that has this hash, or NULL. The caller frees it. */
 char *receivers_search(struct receivers *receivers, uint32_t hash, const char *top);
 /* Returns the path that the directory `file`, which was at `path` in the cut, has in receivers->io.
  * Returns NULL unless that is above, at or below `top`. The caller frees the result. */
