@@ -12,6 +12,7 @@
 
 #include "base/base.h"
 #include "base/quote.h"
+#include "hold_file.h"
 #include "io/recovery/quarantine.h"
 #include "io/recovery/reindex.h"
 #include "io/recovery/salvage.h"
@@ -129,7 +130,7 @@ static int check_label(const struct toystore_config *config, const char *store,
     return -EPROTO;
 }
 
-/* Hidden files and what a fresh file system has do not count. */
+/* Hidden files, lost+found and a hold file do not count. */
 static bool holds_files(const char *path)
 {
     DIR *directory = opendir(path);
@@ -137,7 +138,8 @@ static bool holds_files(const char *path)
     if (directory == NULL)
         return false;
     for (struct dirent *item; !any && (item = readdir(directory)) != NULL;)
-        any = item->d_name[0] != '.' && strcmp(item->d_name, "lost+found") != 0;
+        any = item->d_name[0] != '.' && strcmp(item->d_name, "lost+found") != 0 &&
+              strcmp(item->d_name, HOLD_FILE_NAME) != 0;
     closedir(directory);
     return any;
 }

@@ -4,6 +4,7 @@
  * Enters from any program; leaves to the node's thread by driver_post. */
 #include "base/quote.h"
 #include "node_degraded.h"
+#include "hold_file.h"
 #include "node_facts.h"
 #include "node_waits.h"
 #include "node_leftovers.h"
@@ -140,6 +141,8 @@ int node_new(const struct toystore_config *config, const struct options_more *mo
         return status;
     }
     node->data = config->data ? text_path(config->data) : NULL;
+    if (node_facts(node).is_storing)
+        node->hold_watch = hold_watch_start(node->driver, more->file, node->data);
     node->sweep = base_alloc(sizeof *node->sweep);
     leftover_sweep_init(node->sweep, backend_node(&node->self));
     node_set_cleanups(node, has_cleanups, node->sweep);
@@ -260,6 +263,7 @@ void toystore_free(struct toystore *node)
     free(node->sweep);
     free(node->data);
     driver_free(node->driver);
+    hold_watch_free(node->hold_watch);
     pthread_cond_destroy(&node->changed);
     pthread_mutex_destroy(&node->mutex);
     free(node->secret_file);

@@ -536,6 +536,7 @@ node_sources = node_client_sources + files(
   'node_leftovers.c',
   'node_load.c',
   'node_offload.c',
+  'hold_file.c',
   'secret_file.c',
   )
 memory_trim_source = files('memory_trim.c')

@@ -11,6 +11,7 @@
 
 #include <pthread.h>
 
+struct hold_watch;
 struct leftover_sweep;
 
 struct toystore {
@@ -21,6 +22,7 @@ struct toystore {
     struct transfer_queues transfers;
     struct spool spool;                /* see node_leftovers.h */
     char *data;                        /* the data directory, or NULL */
+    struct hold_watch *hold_watch;     /* NULL on a client */
     struct toystore_config log_config; /* only log and log_arg are set */
     pthread_t thread, runner;
     bool threaded;

@@ -405,7 +405,8 @@ static bool report_skipped(struct bucket_restore *restore)
         char *store_path = path_join(restore->extraction->top_path, skipped.path);
         report_path(store_path,
                     "the settings and versions of this S3 bucket were not restored, because a "
-                    "member runs an older version of toystore; upgrade it, and restore again");
+                    "member runs an older version of toystore, or the upgrade is held; see "
+                    "toystore upgrade, and restore again afterwards");
         free(store_path);
     }
     path_sorter_clear(&skipped);

@@ -26,6 +26,7 @@ struct cli {
     bool no_snapshot; /* rm -r */
     bool live;        /* backup --live */
     bool confirm;     /* backup and clock --confirm */
+    bool finish;      /* upgrade --finish */
     bool lifecycle;   /* restore and receive --lifecycle */
     bool check, settings; /* restore */
     const char *only; /* restore --only: a name in the archive, not a key */
@@ -77,6 +78,8 @@ int run_check(struct cli *cli);
 int check_after_repair(struct cli *cli, bool retries);
 /* clock.c: */
 int run_clock(struct cli *cli);
+/* upgrade.c: */
+int run_upgrade(struct cli *cli);
 /* config.c: */
 int run_config(struct cli *cli);
 /* diff.c: */

@@ -181,8 +181,8 @@ bool cluster_has_classes(struct store_client *client)
     if (cluster_allows(client, PROTOCOL_FRAMES))
         return true;
     client_complain("class",
-                    "a node or mount is too old for storage classes; upgrade the members that "
-                    "toystore status -v lists under protocol_waits_for");
+                    "a node or mount is too old for storage classes, or the upgrade is held; "
+                    "see toystore upgrade");
     return false;
 }
 

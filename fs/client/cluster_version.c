@@ -21,7 +21,7 @@ bool cluster_must_allow(struct store_client *client, enum protocol_allows featur
     if (cluster_allows(client, feature))
         return true;
     client->exit_status = client_complain(
-        what, "a member runs an older version of toystore; upgrade the members that "
-              "toystore status -v lists under protocol_waits_for");
+        what, "a member runs an older version of toystore, or the upgrade is held; see toystore "
+              "upgrade");
     return false;
 }

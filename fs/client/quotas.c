@@ -184,8 +184,8 @@ bool cluster_has_quotas(struct store_client *client)
     if (cluster_allows(client, PROTOCOL_QUOTAS))
         return true;
     client->exit_status = client_complain(
-        "quota", "a node or mount is too old to enforce quotas; upgrade the members that "
-                 "toystore status -v lists under protocol_waits_for");
+        "quota", "a node or mount is too old to enforce quotas, or the upgrade is held; see "
+                 "toystore upgrade");
     return false;
 }
 

@@ -4,10 +4,12 @@
 
 #include "fs/core/store/backend_node.h"
 #include "http/http.h"
+#include "mount/point.h"
 #include "s3/server.h"
 #include "tree/trash_keeper.h"
 #include "vfs/trusted_clock.h"
 
+#include "hold_file.h"
 #include "host.h"
 #include "node_load.h"
 #include "secret/secrets.h"
@@ -80,6 +82,19 @@ static int wait_for_address(struct mount *mount, const sigset_t *signals, struct
     }
 }
 
+/* Whether the path of --config leads through the mount point. The node would then wait for itself
+ * when it checks for a hold file there. */
+static bool covers_hold_file(const struct mount *mount)
+{
+    char unused[1];
+    if (mount->options.more.file == NULL || mount->options.namespace)
+        return false;
+    char *path = hold_file_beside(mount->options.more.file);
+    bool covers = mount_point_path_check(mount->mountpoint, "", path, unused, sizeof unused) < 0;
+    free(path);
+    return covers;
+}
+
 static int start_node(struct mount *mount, const sigset_t *signals, char *error, size_t error_size)
 {
     struct toystore_config *config = &mount->options.config;
@@ -94,7 +109,10 @@ static int start_node(struct mount *mount, const sigset_t *signals, char *error,
     const struct handover_member *previous = &mount->handover.state.member;
     if (handover_is_pending(&mount->handover))
         mount_ports_inherit(&mount->ports, previous->rpc_port, previous->gossip_port, config);
-    result = node_new(config, &mount->options.more, &mount->node, error, error_size);
+    struct options_more more = mount->options.more;
+    if (covers_hold_file(mount))
+        more.file = NULL;
+    result = node_new(config, &more, &mount->node, error, error_size);
     if (result < 0)
         return result;
     if (handover_is_pending(&mount->handover))

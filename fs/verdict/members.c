@@ -2,6 +2,8 @@
  * about members that run an older release. */
 #include "verdict/verdict_priv.h"
 
+#include "wire/blockers.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -157,17 +159,21 @@ static const char *advise_upgrade(bool is_storing)
                         "before 0.3.0 cannot hand over, and needs one last unmount";
 }
 
+bool blocker_is_older(const json_t *blocker)
+{
+    return strncmp(field_text(blocker, "why"), BLOCKER_OLDER, strlen(BLOCKER_OLDER)) == 0;
+}
+
 /* The other reasons to wait are over within seconds, or have a warning of their own. */
 static json_t *list_upgrade_blockers(const struct judgement *judgement)
 {
-    static const char too_old[] = "speaks no newer version";
     json_t *names = json_array();
     for (size_t i = 0; i < judgement->member_count; i++) {
         const struct judged_member *member = &judgement->members[i];
         const json_t *blockers = json_object_get(member->status, "protocol_waits_for");
         for (size_t at = 0; member->is_storing && at < json_array_size(blockers); at++) {
             const json_t *blocker = json_array_get(blockers, at);
-            if (strncmp(field_text(blocker, "why"), too_old, strlen(too_old)) == 0)
+            if (blocker_is_older(blocker))
                 names_insert(names, json_object_get(blocker, "name"));
         }
     }
@@ -243,6 +249,7 @@ void judge_members(struct judgement *judgement)
                            "check the mount or program, and its machine. A dead "
                            "client is forgotten after a minute");
     judge_releases(judgement);
+    judge_upgrade_hold(judgement);
 }
 
 /* ---- the list of members ---- */

@@ -19,6 +19,7 @@ verdict_lib = static_library('toystore_verdict', files(
   'summary.c',
   'tolerance.c',
   'trash.c',
+  'upgrade.c',
   'verdict.c',
   'warnings.c',
   'witness.c',

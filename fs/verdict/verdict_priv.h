@@ -96,6 +96,8 @@ bool members_share_address(const struct judged_member *one, const struct judged_
 void names_insert(json_t *names, json_t *name);
 /* Returns true if the member's report is of a release that lacks some of the evidence. */
 bool member_is_too_old(const struct judged_member *member);
+/* Returns true if this entry of `protocol_waits_for` names a process of an older release. */
+bool blocker_is_older(const json_t *blocker);
 /* Returns true if the member is a client that has neither answered, stopped nor restarted. */
 bool member_is_silent_client(const struct judgement *judgement, const struct judged_member *member);
 /* Warns about storage nodes and clients that do not answer, are refused, or are too old. */
@@ -184,6 +186,7 @@ void judge_troubles(struct judgement *judgement); /* nodes.c: the members' own w
 void judge_work(struct judgement *judgement);     /* nodes.c: rebalance, catch-up, hints */
 /* summary.c: a survey that is worse than the layout promises, and that no warning explains */
 void judge_tolerance(struct judgement *judgement);
+void judge_upgrade_hold(struct judgement *judgement);
 void judge_clock(struct judgement *judgement);
 void judge_buckets(struct judgement *judgement);
 void judge_trash(struct judgement *judgement); /* also sets "trash" */

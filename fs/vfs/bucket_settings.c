@@ -105,7 +105,7 @@ static int change_edit(void *arg, struct slice value, struct buf *out)
         return INTERNAL_RECORD_KEEP;
     if (!fs_allows(call->bucket->vfs->fs, PROTOCOL_BUCKET_SETTINGS)) {
         call->refusal = "versioning, object lock and lifecycle rules need protocol version 7; "
-                        "upgrade all nodes and mounts";
+                        "see toystore upgrade";
         return -EOPNOTSUPP;
     }
     call->waits = call->progress == NEEDS_MARK || (call->progress == NEEDS_CLOCK && needs_clock);

@@ -5,7 +5,7 @@
 # manual stays within its limit of words.
 set -u
 cd "$1" || exit 1
-failures=0 words_max=56500
+failures=0 words_max=59500
 fail() {
     echo "$*"
     failures=$((failures + 1))
@@ -28,7 +28,8 @@ for guide in deployment.md operations.md s3.md; do
     headings=$(python3 tests/system/manual/guide.py procedures "man/$guide")
     [ -n "$headings" ] || fail "man/$guide has no procedures"
     while read -r heading; do
-        grep -qF "follow $guide \"$heading\"" tests/system/manual/*.sh || fail "no test follows '$heading' in man/$guide"
+        grep -qF "follow $guide \"$heading\"" tests/system/{manual,boot}/*.sh ||
+            fail "no test follows '$heading' in man/$guide"
     done <<<"$headings"
 done
 

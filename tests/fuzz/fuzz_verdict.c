@@ -4,6 +4,7 @@
 
 #include "verdict/fields.h"
 #include "verdict/job_failures.h"
+#include "verdict/upgrade.h"
 #include "verdict/verdict.h"
 
 #include <stdlib.h>
@@ -28,6 +29,10 @@ void fuzz_one(struct slice bytes)
     assert(text != NULL && !field_is(verdict.json, "summary", ""));
     free(text);
 
+    struct upgrade upgrade = upgrade_evaluate(cluster);
+    assert(json_array_size(upgrade.members) == 1);
+    upgrade_free(&upgrade);
+
     json_t *failures = job_failures_decode(bytes);
     job_failures_expire(failures, NULL, NOW_S);
     if (failures != NULL)
@@ -48,7 +53,7 @@ void fuzz_example(struct prng *prng, struct buf *out)
         "\"disk_bytes\":9,\"disk_free_bytes\":1,\"hints\":3,\"check_result\":\"damage\","
         "\"check_age_seconds\":77777,\"troubles\":[{\"what\":\"w\",\"member\":\"1\",\"text\":"
         "\"a (b; c); d\"}],\"protocol_waits_for\":[{\"name\":\"n\",\"why\":\"speaks no newer "
-        "version than 5\"}]}"};
+        "version than 5\"}],\"protocol_supported\":9,\"upgrade_held\":true}"};
     const char *example = examples[prng_below(prng, ARRAY_COUNT(examples))];
     buf_append(out, example, strlen(example));
 }

@@ -22,6 +22,7 @@ foreach name : [
   'get',
   'gone',
   'heard',
+  'hold',
   'interleavings',
   'lead',
   'lease',

@@ -402,6 +402,7 @@ void node_start(struct sim *sim, struct sim_node *node)
     rot_start(node);
     clients_on_start(sim);
     node->core = core_new(&node->config);
+    versions_boot(sim, node);
     in_use_set_open_files(node->core, has_no_record, sim);
     sim_at_node(sim, sim->now_us + SECOND, sync_log, node);
     struct actions out = {0};

@@ -4,6 +4,8 @@
  *   - once one answers the new version, every storing member refuses the old one, those that are
  *     down too, and nothing that is asked of an old process from then on is done, however long it
  *     has slept;
+ *   - if the storage nodes have hold files, no member rejects the old version until one is asked to
+ *     finish the upgrade;
  *   - when all is mended and upgraded, all get to the new version.
  * One seed in sixteen is of this kind, and half of those where mounts rename directories, which the
  * new version allows. What it needs is drawn apart, so that other seeds stay as they are.
@@ -13,6 +15,7 @@
 
 #include "core/members/members.h"
 #include "core/state/state.h"
+#include "core/version/negotiate.h"
 #include "core/view/view.h"
 #include "sim/sim.h"
 #include "wire/messages.h"
@@ -20,6 +23,7 @@
 struct versions {
     uint32_t old, new;
     struct prng prng;
+    enum { HOLD_NONE, HOLD_IN_FORCE, HOLD_FINISHING } hold;
     bool holds;      /* somebody has answered the new one */
     struct map late; /* calls that an old process was given since */
     struct {
@@ -62,6 +66,8 @@ void versions_plan(struct sim *sim)
     static const uint32_t released[] = {
         1, 3, PROTOCOL_PAST, PROTOCOL_SEALS, PROTOCOL_AUDITS, PROTOCOL_WITNESSES};
     versions_new(sim, released[sim->seed / 16 % ARRAY_COUNT(released)], PROTOCOL_HIGH);
+    if (sim->seed / 16 / ARRAY_COUNT(released) % 4 == 3)
+        sim->versions->hold = HOLD_IN_FORCE;
     plan->gateways = (unsigned)between(sim, 1, 2);
     plan->storing = (unsigned)between(sim, 1, 5);
     plan->joining = (unsigned)between(sim, 0, 2);
@@ -115,10 +121,35 @@ static void fall_asleep(struct sim *sim, struct sim_event *event)
     sim_at(sim, sim->now_us + between(sim, 50, 300) * probe_us, wake_up)->who = node->index;
 }
 
+void versions_boot(struct sim *sim, struct sim_node *node)
+{
+    if (sim->versions != NULL && sim->versions->hold != HOLD_NONE && node->storing)
+        negotiate_set_hold_file(node->core, "hold");
+}
+
+/* Repeats the request at random members, until a storage node has stored it. */
+static void finish_upgrade(struct sim *sim, struct sim_event *event)
+{
+    struct versions *versions = sim->versions;
+    struct sim_node *node = &sim->nodes[between(sim, 0, sim->node_count - 1)];
+    bool has_begun = false;
+    (void)event;
+    for (unsigned i = 0; i < sim->node_count; i++)
+        has_begun |= sim->nodes[i].state == NODE_UP && versions->nodes[i].lets_in >= versions->new;
+    if (!has_begun && node->state == NODE_UP && node->ready && !node->paused) {
+        versions->hold = HOLD_FINISHING;
+        node_change(sim, node, &(struct core_change){.what = slice_str("upgrade")});
+    }
+    if (!versions->holds)
+        sim_at(sim, sim->now_us + SECOND, finish_upgrade);
+}
+
 /* Most are upgraded soon. Some clients never are, and sleep; some newcomers come with the old
  * version, whenever that is. */
 void versions_start(struct sim *sim)
 {
+    if (sim->versions->hold != HOLD_NONE)
+        sim_at(sim, sim->now_us + between(sim, 1, 2 * sim->plan.safety_us), finish_upgrade);
     for (unsigned i = 0; i < sim->node_count; i++) {
         uint64_t at_us = sim->now_us + between(sim, 1, sim->plan.safety_us / 6);
         bool stays = between(sim, 0, 1) == 0;
@@ -179,6 +210,8 @@ void versions_step(struct sim *sim, const struct sim_node *node)
     }
     if (answers < versions->nodes[node->index].answered)
         sim_fail(sim, "node %u goes back to protocol version %u", node->index, answers);
+    if (versions->hold == HOLD_IN_FORCE && core->protocol.lets_in > versions->old)
+        sim_fail(sim, "node %u rejects the old version despite the holds", node->index);
     bool first = answers >= versions->new && versions->nodes[node->index].answered < versions->new;
     versions->nodes[node->index].answered = answers;
     versions->nodes[node->index].lets_in = core->protocol.lets_in_noted;

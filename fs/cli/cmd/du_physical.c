@@ -273,9 +273,8 @@ int du_physical(struct cli *cli, const char *directory)
     if (!cluster_version_is_known(&cli->client))
         return cli->client.exit_status;
     if (!cluster_allows(&cli->client, PROTOCOL_FRAMES))
-        return client_complain("du",
-                               "a node or mount is too old for --physical; upgrade the members "
-                               "that toystore status -v lists under protocol_waits_for");
+        return client_complain("du", "a node or mount is too old for --physical, or the upgrade is "
+                                     "held; see toystore upgrade");
     struct stripe stripe;
     if (!stripe_read(&cli->client, &stripe))
         return cli->client.exit_status;

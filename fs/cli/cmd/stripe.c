@@ -114,9 +114,8 @@ int config_stripe_change(struct cli *cli, const char *word)
         return cli->client.exit_status;
     if (!cluster_allows(&cli->client, PROTOCOL_FRAMES))
         return client_complain("stripe",
-                               "a node or mount is too old for erasure coding; upgrade the "
-                               "members that toystore status -v lists under "
-                               "protocol_waits_for");
+                               "a node or mount is too old for erasure coding, or the upgrade "
+                               "is held; see toystore upgrade");
     struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
     int status = request_stripe(cli, word, &watch);
     watch_end(&watch);

@@ -30,7 +30,7 @@ static void end_step(struct publication *publication, int error, enum publish_st
     publish_discount_transfer(publication);
     publication->lacks_page = error == -ESTALE;
     if (error == -EFBIG)
-        publication->why = "it has too many extents for older members; upgrade them all";
+        publication->why = "it has too many extents for the active protocol; see toystore upgrade";
     if (error == 0 || publication->lacks_page)
         publish_next(publication, error == 0 ? next : PUBLISH_RIVAL);
     else

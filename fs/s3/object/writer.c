@@ -52,8 +52,8 @@ void s3_fail_write(struct s3_request *request, const struct vfs_result *result)
         break;
     case -EOPNOTSUPP:
         s3_fail_with(request, S3_SERVICE_UNAVAILABLE,
-                     "A member of the cluster is too old for this request; upgrade the members "
-                     "that toystore status lists with an older version.");
+                     "A member of the cluster is too old for this request, or the upgrade is "
+                     "held; see toystore upgrade.");
         break;
     default:
         s3_fail_vfs(request, result);

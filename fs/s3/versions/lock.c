@@ -25,8 +25,8 @@ static bool check_lockable(struct s3_request *request)
     if (!s3_key_is_directory(request->key) || s3_directory_is_lockable(request))
         return true;
     s3_fail_with(request, S3_INVALID_REQUEST,
-                 "A key that ends with / can be locked once all members are upgraded (see toystore "
-                 "status), and if it has at most %zu bytes.",
+                 "A key that ends with / can be locked once the upgrade is finished (see toystore "
+                 "upgrade), and if it has at most %zu bytes.",
                  S3_KEY_MAX - strlen(S3_STAND_IN_NAME));
     return false;
 }

@@ -513,8 +513,8 @@ uint64_t check_begin(struct core *core, struct slice path, struct slice prefix)
     if (!core->ready)
         check_fail(check, "%s has not joined its cluster yet", core->self.name);
     else if (!protocol_allows(core, PROTOCOL_CHECKS))
-        check_fail(check, "an older toystore is still in the cluster; upgrade all members, or wait "
-                          "a minute if you have");
+        check_fail(check, "an older toystore is still in the cluster, or the upgrade is held; "
+                          "see toystore upgrade");
     timer_set_after_ms(core, &check->timer, 0, run_on_timer);
     timer_set_after_ms(core, &check->abandon, ABANDON_MS, run_on_abandoned);
     return handle;

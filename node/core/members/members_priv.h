@@ -16,7 +16,7 @@ enum {
 struct spoken {
     bool answers;     /* when it was asked last */
     uint32_t lets_in; /* 0: it never said; does not go back */
-    uint32_t speaks, layout, guest_speaks;
+    uint32_t speaks, speaks_unheld, layout, guest_speaks;
     char guest[GUEST_SIZE];
 };
 

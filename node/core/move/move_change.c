@@ -11,6 +11,7 @@
 #include "core/members/members.h"
 #include "core/members/protocol.h"
 #include "core/move/move_priv.h"
+#include "core/version/negotiate.h"
 #include "core/view/lineage.h"
 
 enum { FORWARD_TIMEOUT_MS = 20000 }; /* longer than the survey before a forced removal */
@@ -24,8 +25,8 @@ struct change_parked {
     struct rpc_origin origin;
     node_id node;
     node_id through; /* whom it was given to; 0: it is this node's */
-    bool forced, joins, stripes, resumes;
-    bool accepts_loss;
+    enum { CHANGE_RING, CHANGE_JOIN, CHANGE_STRIPE, CHANGE_RESUME, CHANGE_UPGRADE } kind;
+    bool forced, accepts_loss;
     uint32_t copies;   /* 0: it is about a member */
     char message[120]; /* with OK */
 };
@@ -346,13 +347,13 @@ static bool carry_out(struct core *core, const struct change_parked *parked, str
         move_copies_put(core, parked->copies, copies_kept, resume.handle);
         return true;
     }
-    if (parked->stripes || parked->resumes) {
-        disk_commit(core, &(struct batch){0}, false, resume);
+    if (parked->kind != CHANGE_RING && parked->kind != CHANGE_JOIN) { /* judge() has begun it */
+        disk_commit(core, &(struct batch){0}, parked->kind == CHANGE_UPGRADE, resume);
         return true;
     }
     if (parked->forced)
         return gone_note(core, &parked->node, 1, resume);
-    if (parked->joins) {
+    if (parked->kind == CHANGE_JOIN) {
         move->rejoins = move->rejoins || move->place != PLACE_IN;
         move->place = PLACE_IN;
         move->came_outside = false;
@@ -407,9 +408,10 @@ static void forward(struct core *core, const struct change_parked *parked,
 {
     char id[17];
     snprintf(id, sizeof id, "%016llx", (unsigned long long)parked->node);
+    struct slice member = parked->kind == CHANGE_RING ? slice_str(id) : in->member;
     rpc_call(core, parked->through, METHOD_CHANGE,
              RPC_PARAMS(change_request, {.what = in->what,
-                                         .member = parked->stripes ? in->member : slice_str(id),
+                                         .member = member,
                                          .force = in->force,
                                          .accept_loss = in->accept_loss}),
              FORWARD_TIMEOUT_MS, forwarded, handle, 0);
@@ -420,19 +422,25 @@ static bool judge(struct core *core, const struct core_change *in, struct change
 {
     char word[HOST_SIZE_MAX + NAME_SIZE_MAX];
     bool leave = slice_equal(in->what, slice_str("leave"));
-    parked->joins = slice_equal(in->what, slice_str("join"));
-    if (parked->joins)
+    parked->kind = slice_equal(in->what, slice_str("join"))      ? CHANGE_JOIN
+                   : slice_equal(in->what, slice_str("resume"))  ? CHANGE_RESUME
+                   : slice_equal(in->what, slice_str("stripe"))  ? CHANGE_STRIPE
+                   : slice_equal(in->what, slice_str("upgrade")) ? CHANGE_UPGRADE
+                                                                 : CHANGE_RING;
+    if (parked->kind == CHANGE_JOIN)
         return may_join(core, refusal, parked->message);
-    parked->resumes = slice_equal(in->what, slice_str("resume"));
-    if (parked->resumes) {
+    if (parked->kind == CHANGE_RESUME) {
         char reason[300];
         return move_resume(core, reason, sizeof reason) ||
                refuse(refusal, TOYSTORE_CONFLICT, "%s", reason);
     }
-    parked->stripes = slice_equal(in->what, slice_str("stripe"));
-    if (parked->stripes && !core->config.storing)
+    if (parked->kind != CHANGE_RING && !core->config.storing)
         return may_forward(core, in, parked, refusal);
-    if (parked->stripes) {
+    if (parked->kind == CHANGE_UPGRADE) {
+        const char *reason = negotiate_finish(core);
+        return reason == NULL || refuse(refusal, TOYSTORE_BUSY, "%s", reason);
+    }
+    if (parked->kind == CHANGE_STRIPE) {
         char reason[300];
         enum toystore_status status = move_stripe_request(core, in->member, reason, sizeof reason);
         return status == TOYSTORE_OK || refuse(refusal, status, "%s", reason);

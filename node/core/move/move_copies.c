@@ -86,7 +86,8 @@ enum toystore_status move_copies_judge(const struct core *core, struct slice wor
     }
     if (!protocol_allows(core, PROTOCOL_COPIES)) {
         snprintf(message, message_size,
-                 "an older toystore is still in the cluster; upgrade all nodes and mounts first");
+                 "an older toystore is still in the cluster, or the upgrade is held; see "
+                 "toystore upgrade");
         return TOYSTORE_CONFLICT;
     }
     if (!move_witness_allows_copies(core, copies, message, message_size))

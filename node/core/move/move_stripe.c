@@ -54,7 +54,8 @@ enum toystore_status move_stripe_request(struct core *core, struct slice word, c
         snprintf(message, message_size, "the stripe is %u, and cannot be changed", newest->stripe);
     else if (!protocol_allows(core, PROTOCOL_FRAMES))
         snprintf(message, message_size,
-                 "an older toystore is still in the cluster; upgrade all nodes and mounts first");
+                 "an older toystore is still in the cluster, or the upgrade is held; see "
+                 "toystore upgrade");
     else if (fits(core, 0, newest->n, k, message, message_size))
         core->move->stripe = k;
     return message[0] == 0 ? TOYSTORE_OK : TOYSTORE_CONFLICT;

@@ -7,8 +7,8 @@
 const char *move_witnesses_refused(const struct core *core)
 {
     if (!protocol_allows(core, PROTOCOL_WITNESSES))
-        return "a witness needs protocol version 7, and an older toystore is still in the cluster; "
-               "upgrade all nodes and mounts";
+        return "a witness needs protocol version 7, and an older toystore is still in the "
+               "cluster, or the upgrade is held; see toystore upgrade";
     if (view_newest(core)->stripe != 0)
         return "the cluster uses erasure coding, which a witness cannot store; add a data node "
                "instead";

@@ -4,6 +4,7 @@
 #include "core/members/members_priv.h"
 #include "core/members/protocol.h"
 #include "core/view/view.h"
+#include "wire/blockers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,9 +18,10 @@ enum {
 struct negotiation {
     struct timer round_on_timer;
     uint64_t settled_us;
-    size_t pending; /* unanswered requests of the current round */
-    uint32_t held;  /* see negotiate_hold() */
-    bool announces; /* this node activated a version, and announces it in one more round */
+    size_t pending;  /* unanswered requests of the current round */
+    uint32_t held;   /* see negotiate_hold() */
+    bool announces;  /* this node activated a version, and announces it in one more round */
+    char *hold_file; /* see negotiate_set_hold_file(); NULL: none */
 };
 
 struct negotiation *negotiate_new(void)
@@ -29,6 +31,7 @@ struct negotiation *negotiate_new(void)
 
 void negotiate_free(struct negotiation *levels)
 {
+    free(levels->hold_file);
     free(levels);
 }
 
@@ -37,11 +40,52 @@ void negotiate_hold(struct core *core, uint32_t version)
     core->levels->held = version;
 }
 
-/* Returns the highest version to which this member agrees now. */
-static uint32_t offered_version(const struct core *core)
+void negotiate_set_hold_file(struct core *core, const char *description)
+{
+    assert(core->config.storing);
+    free(core->levels->hold_file);
+    core->levels->hold_file = description[0] != '\0' ? base_string(slice_str(description)) : NULL;
+}
+
+/* Returns the highest version to which this member would agree without a hold file. */
+static uint32_t unheld_version(const struct core *core)
 {
     uint32_t held = core->levels->held, speaks = core->protocol.speaks;
     return held != 0 && held < speaks ? held : speaks;
+}
+
+/* Returns the highest version that a storage node is known to require of its peers. The cluster
+ * cannot return to a release below it, so a hold would only leave the activation half done. */
+static uint32_t irreversible_version(const struct core *core)
+{
+    uint64_t version = core->protocol.lets_in;
+    for (size_t i = 1; i < members_count(core); i++) {
+        const struct member_entry *m = core->members->list[i];
+        if (m->own.storing)
+            version = max_u64(version, m->spoken.lets_in);
+    }
+    return (uint32_t)version;
+}
+
+/* Returns the highest version to which this member agrees now. */
+static uint32_t offered_version(const struct core *core)
+{
+    return core->levels->hold_file != NULL
+               ? (uint32_t)min_u64(unheld_version(core), irreversible_version(core))
+               : unheld_version(core);
+}
+
+/* Returns the highest version that the hold files of all nodes allow. A node that joins or has left
+ * the ring counts too, while it answers. */
+static uint32_t version_under_holds(const struct core *core)
+{
+    uint64_t version = offered_version(core);
+    for (size_t i = 1; i < members_count(core); i++) {
+        const struct spoken *spoken = &core->members->list[i]->spoken;
+        if (spoken->answers && spoken->speaks < spoken->speaks_unheld)
+            version = min_u64(version, spoken->speaks);
+    }
+    return (uint32_t)version;
 }
 
 static uint64_t interval_ms(const struct core *core)
@@ -89,7 +133,7 @@ static bool lowest_versions(const struct core *core, uint32_t *ret_speak, uint32
     bool same_layout = true;
     for (size_t i = 0; i < count; i++) {
         struct spoken spoken = versions_of(core, ids[i]);
-        uint64_t speaks = min_u64(spoken.speaks, spoken.guest_speaks);
+        uint64_t speaks = min_u64(spoken.speaks_unheld, spoken.guest_speaks);
         speak = min_u64(speak, spoken.answers ? speaks : spoken.lets_in);
         let_in = min_u64(let_in, spoken.lets_in);
         same_layout &= !spoken.answers || spoken.layout == view_newest(core)->number;
@@ -102,15 +146,38 @@ static bool lowest_versions(const struct core *core, uint32_t *ret_speak, uint32
 
 static void round_on_timer(struct core *core, struct timer *timer);
 
+/* Whether this member has run long enough to know all others. */
+static bool has_settled(const struct core *core)
+{
+    /* A witness cannot join, and so is not ready, before the version that it needs is active. */
+    bool takes_part = core->ready || core->config.witness;
+    return takes_part && view_newest(core) != NULL && core->now_us >= core->levels->settled_us;
+}
+
+const char *negotiate_finish(struct core *core)
+{
+    uint32_t speak, let_in, newest = core->protocol.speaks;
+    assert(core->config.storing);
+    if (core->protocol.lets_in >= newest)
+        return NULL;
+    if (!has_settled(core) || unheld_version(core) < newest)
+        return "the node has just started, and may not know all mounts yet; try again";
+    if (!lowest_versions(core, &speak, &let_in))
+        return "the members do not have the same layout yet; try again";
+    if (speak < newest)
+        return "a member runs an older release or does not answer; see toystore upgrade";
+    core_log(core, LOG_INFO, "finishing the upgrade to protocol version %u on request", newest);
+    rpc_let_in(core, newest);
+    return NULL;
+}
+
 static void round_finish(struct core *core)
 {
     struct negotiation *levels = core->levels;
     uint32_t speak, let_in;
-    /* A witness cannot join, and so is not ready, before the version that it needs is active. */
-    bool takes_part = core->ready || core->config.witness;
-    if (!takes_part || core->now_us < levels->settled_us || !lowest_versions(core, &speak, &let_in))
+    if (!has_settled(core) || !lowest_versions(core, &speak, &let_in))
         return;
-    speak = (uint32_t)min_u64(speak, offered_version(core));
+    speak = (uint32_t)min_u64(speak, version_under_holds(core));
     let_in = (uint32_t)min_u64(let_in, offered_version(core));
     if (!core->config.storing) {
         rpc_let_in(core, let_in); /* the storage nodes know the other clients */
@@ -127,16 +194,20 @@ static void round_finish(struct core *core)
 static void record_reply(struct spoken *spoken, const struct rpc_answer *answer)
 {
     struct protocol_reply reply;
+    struct protocol_hold_reply hold;
     spoken->answers = true;
     if (answer->status == TOYSTORE_OK && protocol_reply_decode(answer->result, &reply)) {
         spoken->speaks = reply.speaks;
+        spoken->speaks_unheld =
+            protocol_hold_reply_decode(answer->result, &hold) ? hold.speaks_unheld : reply.speaks;
         spoken->lets_in = (uint32_t)max_u64(spoken->lets_in, reply.lets_in);
         spoken->layout = reply.layout;
         spoken->guest_speaks = reply.guest_speaks;
         snprintf(spoken->guest, sizeof spoken->guest, "%.*s",
                  (int)min_size(reply.guest.size, GUEST_SIZE - 1), (const char *)reply.guest.data);
     } else if (answer->status == TOYSTORE_NO_METHOD) {
-        *spoken = (struct spoken){.answers = true, .speaks = 1, .lets_in = 1, .guest_speaks = 1};
+        *spoken = (struct spoken){
+            .answers = true, .speaks = 1, .speaks_unheld = 1, .lets_in = 1, .guest_speaks = 1};
     } else {
         spoken->answers = false;
     }
@@ -246,13 +317,14 @@ void negotiate_handle(struct core *core, const struct rpc_request *request)
     rpc_agreed(core, in.agreed);
     uint32_t guest_speaks = rpc_guest(core, guest, sizeof guest);
     const struct layout *newest = view_newest(core);
-    RPC_REPLY(core, &request->origin, protocol_reply,
+    RPC_REPLY(core, &request->origin, protocol_hold_reply,
               {.speaks = offered_version(core),
                .lets_in = rpc_lets_in(core),
                .agreed = core->protocol.agreed,
                .layout = newest ? newest->number : 0,
                .guest_speaks = guest_speaks,
-               .guest = slice_str(guest)});
+               .guest = slice_str(guest),
+               .speaks_unheld = unheld_version(core)});
 }
 
 /* ---- status ---- */
@@ -265,22 +337,29 @@ static void report_blocker(struct json *json, const char *name, const char *why)
     json_close(json, '}');
 }
 
+static void report_older(struct json *json, const char *name, uint32_t speaks)
+{
+    char why[80];
+    snprintf(why, sizeof why, BLOCKER_OLDER " than %u", speaks);
+    report_blocker(json, name, why);
+}
+
 static void report_member(const struct core *core, struct json *json, node_id id)
 {
     const struct member *member = members_find(core, id);
     const char *name = member ? member->name : "a member that was never seen";
     struct spoken spoken = versions_of(core, id);
     uint32_t wanted = core->protocol.speaks;
-    char why[80];
     if (spoken.lets_in >= wanted)
         return;
     if (!spoken.answers) {
-        report_blocker(json, name, "does not answer");
+        report_blocker(json, name, BLOCKER_SILENT);
+    } else if (spoken.speaks_unheld < wanted) {
+        report_older(json, name, spoken.speaks_unheld);
     } else if (spoken.speaks < wanted) {
-        snprintf(why, sizeof why, "speaks no newer version than %u", spoken.speaks);
-        report_blocker(json, name, why);
+        report_blocker(json, name, BLOCKER_HOLDS);
     } else if (core->protocol.lets_in >= wanted) {
-        report_blocker(json, name, "still lets older ones in");
+        report_blocker(json, name, BLOCKER_ACCEPTS);
     }
 }
 
@@ -299,31 +378,31 @@ static bool is_reported(const struct core *core, const node_id *ids, size_t coun
     return false;
 }
 
-static void report_guest(struct json *json, const char *guest, uint32_t speaks)
-{
-    char why[80];
-    snprintf(why, sizeof why, "speaks no newer version than %u", speaks);
-    report_blocker(json, guest, why);
-}
-
 void negotiate_report(const struct core *core, struct json *json)
 {
     const struct protocol *protocol = &core->protocol;
     char guest[GUEST_SIZE];
     size_t count = 0;
-    json_u64(json, "protocol", protocol->agreed);
-    json_open(json, "protocol_waits_for", '[');
     bool done = is_newest_active(core) || !view_newest(core);
+    bool holds = !done && offered_version(core) < unheld_version(core);
+    json_u64(json, "protocol", protocol->agreed);
+    json_u64(json, "protocol_minimum", protocol->lets_in);
+    json_u64(json, "protocol_supported", protocol->speaks);
+    json_text(json, "upgrade_hold", core->levels->hold_file ? core->levels->hold_file : "");
+    json_bool(json, "upgrade_held", holds);
+    json_open(json, "protocol_waits_for", '[');
+    if (holds)
+        report_blocker(json, core->self.name, BLOCKER_HOLDS);
     node_id *ids = done ? NULL : members_to_consult(core, &count);
     for (size_t i = 0; i < count; i++) {
         struct spoken spoken = versions_of(core, ids[i]);
         report_member(core, json, ids[i]);
         if (spoken.answers && spoken.guest[0] && !is_reported(core, ids, count, i, spoken.guest))
-            report_guest(json, spoken.guest, spoken.guest_speaks);
+            report_older(json, spoken.guest, spoken.guest_speaks);
     }
     uint32_t guest_speaks = rpc_guest(core, guest, sizeof guest);
     if (!done && guest[0] && !is_reported(core, ids, count, count, guest))
-        report_guest(json, guest, guest_speaks);
+        report_older(json, guest, guest_speaks);
     free(ids);
     json_close(json, ']');
 }

@@ -13,6 +13,10 @@
  * format that an older toystore refuses to read. A member that missed the upgrade must learn V
  * before its requests are accepted (hello_outdated).
  *
+ * A storage node with a *hold file* agrees to no version beyond the highest that a storage node
+ * already requires of its peers. No node is then the first to require V, until negotiate_finish()
+ * makes one do so. That one stored fact ends all holds for V, so they need no state of their own.
+ *
  * The version is not part of the layout, because a new layout makes every replica catch up on all
  * of its partitions. */
 #ifndef TOYSTORE_CORE_VERSION_NEGOTIATE_H
@@ -28,10 +32,15 @@ void negotiate_start(struct core *core);
 /* Keeps this member, and with it the cluster, from moving beyond `version`, so that a process which
  * supports no more can still take its place. 0 ends that. */
 void negotiate_hold(struct core *core, uint32_t version);
+/* Sets this storage node's hold file, as the status report names it; "" if it has none. */
+void negotiate_set_hold_file(struct core *core, const char *description);
+/* Begins to activate the newest version on a storage node, whatever hold files there are. Returns
+ * NULL, or the reason why it cannot do so now. */
+const char *negotiate_finish(struct core *core);
 /* Serves METHOD_PROTOCOL: records the sender's versions, and replies with the protocol versions
  * that this node supports, accepts and has active. */
 void negotiate_handle(struct core *core, const struct rpc_request *request);
-/* Serves METHOD_WANT. It only replies, because this node activates all versions automatically. */
+/* Serves METHOD_WANT. It only replies, because no version waits for a member's request. */
 void negotiate_handle_want(struct core *core, const struct rpc_request *request);
 /* Adds the active version, and the processes that block the next one, to "status". */
 void negotiate_report(const struct core *core, struct json *json);

@@ -36,13 +36,9 @@ mount_disk() {
 }
 
 step "packages"
-old_programs=$("$top/tests/system/upgrade/build_release.sh" "$BUILD" 6) || exit
-mkdir "$work"/{old,new,next}
-release=$(basename "$(dirname "$old_programs")")
-git -C "$top" archive "${release#release-}" LICENSE meson.build fs/package fs/service node/release | tar -x -C "$work/old"
-ln -s "$BUILD"/fs/{toystored,mount.toystore,cli/toystore} "$work/new"
-"$top/tests/system/boot/package.sh" "$work/old" "$old_programs" "$work/old" >"$work/package.log" 2>&1 || die "no old package"
-"$top/tests/system/boot/package.sh" "$top" "$work/new" "$work/new" >"$work/package.log" 2>&1 || die "no new package"
+make_release_package 6
+make_package
+mkdir "$work/next"
 # The second build is this one with another version number, which saves compiling it.
 version=$(toystored --version)
 next_version=9${version#* ?}

@@ -3,3 +3,4 @@ test('boot_by_hand', bash, args: [files('by_hand.sh')], suite: 'system', timeout
 test('boot_shutdown', bash, args: [files('shutdown.sh')], suite: 'system', timeout: 300, env: system_env)
 test('boot_slow_link', bash, args: [files('slow_link.sh')], suite: 'system', timeout: 600, env: system_env)
 test('boot_remount', bash, args: [files('remount.sh')], suite: 'system', timeout: 400, env: system_env)
+test('boot_rollback', bash, args: [files('rollback.sh')], suite: 'system', timeout: 900, priority: 1, env: system_env)

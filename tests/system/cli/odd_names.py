@@ -50,6 +50,7 @@ CASES = {
     "config": [(0,), (0, "quotas"), (2, ODD), (2, "history", ODD), (2, "retention", ODD),
                (2, "copies", ODD)],
     "clock": [(0,)],
+    "upgrade": [(0,), (2, ODD)],
     "leave": [(2, "--secret-file", ODD)],
     "join": [(2, "--secret-file", ODD)],
     "resume": [(2, "--secret-file", ODD)],

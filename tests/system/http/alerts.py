@@ -24,7 +24,7 @@ def warning(alert, name):
     return case(alert, (series.format("false"), "1", None), *routine)
 
 
-# Each kind of warning is in one of these three lists.
+# Each kind of warning is in one of these four lists.
 WARNING_ALERTS = {
     "SingleCopy": ["single_copy", "one_data_node"],
     "StillFetching": ["still_fetching"],
@@ -38,6 +38,7 @@ WARNING_ALERTS = {
 ALERTS_ON_OTHER_METRICS = {"backup_overdue": "BackupOld", "hints_pending": "WritesMissed",
                            "member_absent": "MemberAbsent", "mirror_overdue": "MirrorOld"}
 WORK_IN_PROGRESS = ["conversion_running", "leases_expiring"]  # these end by themselves
+INTENDED = ["upgrade_held"]  # the administrator has asked for these
 
 RISING = "0+5"
 CASES = [
@@ -121,7 +122,7 @@ alerts = set(re.findall(r"- alert: Toystore(\w+)", open(f"{service}/alerts.yml")
 for name in alerts - {one[0] for one in CASES}:
     failures.append(f"no case covers Toystore{name}")
 kinds = set(re.findall(r"^WARNING\((\w+)", open(f"{service}/../verdict/warnings.def").read(), re.M))
-for name in kinds ^ {*sum(WARNING_ALERTS.values(), []), *ALERTS_ON_OTHER_METRICS, *WORK_IN_PROGRESS}:
+for name in kinds ^ {*sum(WARNING_ALERTS.values(), []), *ALERTS_ON_OTHER_METRICS, *WORK_IN_PROGRESS, *INTENDED}:
     failures.append(f"{name} must be in warnings.def, and have an alert or be listed as work in progress")
 for name in set(ALERTS_ON_OTHER_METRICS.values()) - alerts:
     failures.append(f"there is no alert Toystore{name}")

@@ -49,7 +49,7 @@ def features_are_refused() -> None:
 def files_arrive_without_versions() -> None:
     make_history(near, "source")
     near.run("backup", "versions.tar", "source")
-    says(far.run("restore", "versions.tar", "restored", status=1), "restored: the settings and versions", "upgrade it")
+    says(far.run("restore", "versions.tar", "restored", status=1), "restored: the settings and versions", "upgrade")
     says(old_cli.run("restore", "versions.tar", "by-old", status=1), "restore-with-toystore-0.3.0-or-later")
     says(near.mirror("source", far, "mirrored", status=1), OLDER_RECEIVER)
     says(near.mirror("source", old_cli, "to-old", status=1), OLDER_RECEIVER)

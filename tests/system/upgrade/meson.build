@@ -8,6 +8,7 @@ foreach name : ['later_versions', 'status_refused', 'upgrade']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 300,
        env: system_env, depends: other_versions)
 endforeach
+test('upgrade_hold', bash, args: [files('hold.sh')], suite: 'system', timeout: 300, env: system_env, depends: other_versions)
 foreach protocol : ['5', '6', '7']
   test('upgrade_release_' + protocol, bash, args: [files('release.sh'), protocol], suite: 'system', timeout: 600,
        priority: 1, env: system_env)

@@ -1,0 +1,32 @@
+/* upgrade: the state of an upgrade to a newer protocol version, from the reports of all members. */
+#ifndef TOYSTORE_FS_VERDICT_UPGRADE_H
+#define TOYSTORE_FS_VERDICT_UPGRADE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+enum upgrade_state {
+    UPGRADE_COMPLETE,  /* the newest version is active */
+    UPGRADE_HELD,      /* a storage node has a hold file */
+    UPGRADE_AUTOMATIC, /* no known hold: the version is activated once all members support it */
+    UPGRADE_ACTIVATING /* a storage node already rejects the previous release */
+};
+
+struct upgrade {
+    enum upgrade_state state;
+    unsigned active;            /* the cluster's protocol version */
+    unsigned newest;            /* the highest that a member or this program supports */
+    unsigned probe_interval_ms; /* the longest of any member */
+    bool has_silent_node;       /* a storage node's hold and versions are unknown */
+    bool has_lagging_member;    /* a member that answers has not learned the active version yet */
+    /* {name, storing, version, supports, hold}. `hold` is a path or "". Unknown values are null. */
+    json_t *members;
+    /* {name, why, remedy}: the processes that delay the newest version, apart from their holds. */
+    json_t *waits_for;
+};
+
+/* Evaluates the report "cluster", which may be incomplete or malformed. */
+struct upgrade upgrade_evaluate(json_t *cluster);
+void upgrade_free(struct upgrade *upgrade);
+
+#endif
