@@ -122,7 +122,11 @@ static int copy_planned(struct salvage *self, struct rocks *from)
     int status = rocks_open(&to, self->made, ROCKS_TORN, self->error, self->error_size);
     if (status < 0)
         return status;
+    int fd = open(self->planned, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd >= 0) /* otherwise a restart begins again */
+        close(fd);
     status = salvage_copy(self, from, &to);
+    unlink(self->planned);
     rocks_close(&to);
     return status;
 }
@@ -224,7 +228,7 @@ static int take_place(const char *made, const char *path, const char *old)
 }
 
 /* A checkpoint counts only for the same damaged database, and from STAGE_COPY on, only with the
- * database that it was filling. */
+ * database that it was filling. An earlier release leaves the checkpoint, but replaces `made`. */
 static int load_plan(struct salvage *self)
 {
     struct salvage_plan *plan = &self->plan;
@@ -235,7 +239,7 @@ static int load_plan(struct salvage *self)
     bool is_valid = checkpoint_load(self->checkpoint, plan, sizeof *plan) &&
                     plan->fingerprint == fingerprint && plan->range_count <= RANGES_MAX &&
                     plan->hole_count <= RANGES_MAX &&
-                    (plan->stage == STAGE_CHECK || access(self->made, F_OK) == 0);
+                    (plan->stage == STAGE_CHECK || access(self->planned, F_OK) == 0);
     if (is_valid) {
         progress_report(self->request->progress, "going on where the last start has stopped");
         return 0;
@@ -255,6 +259,7 @@ int salvage(const struct salvage_request *request, bool *ret_lossless, char *err
     snprintf(self->work, sizeof self->work, "%s.work", request->path);
     snprintf(self->made, sizeof self->made, "%s.new", request->path);
     snprintf(self->checkpoint, sizeof self->checkpoint, "%s.salvage", request->path);
+    snprintf(self->planned, sizeof self->planned, "%s.new/PLANNED", request->path);
     int status = load_plan(self);
     *ret_lossless = status == 0 && !request->suspects_tables && repair_losslessly(self);
     error[0] = '\0';

@@ -46,6 +46,7 @@ struct salvage {
     char work[PATH_MAX]; /* a copy of the damaged database, with its log repaired */
     char made[PATH_MAX]; /* the result */
     char checkpoint[PATH_MAX];
+    char planned[PATH_MAX]; /* a file in `made`, if that is the database that the plan fills */
     struct salvage_plan plan;
     char *error;
     size_t error_size;

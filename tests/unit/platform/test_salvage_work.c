@@ -280,20 +280,29 @@ static int repair_until_killed(void)
     return repair(&(struct repair_progress){exit_at_third_report, &reports, .interval_rows = 400});
 }
 
+/* Returns the exit status of repair_until_killed(). */
+static int repair_in_child(void)
+{
+    int result;
+    pid_t child = fork();
+    if (child == 0) {
+        execl("/proc/self/exe", "test_salvage_work", directory, (char *)NULL);
+        _exit(1);
+    }
+    assert_int_equal(waitpid(child, &result, 0), child);
+    assert_true(WIFEXITED(result));
+    return WEXITSTATUS(result);
+}
+
 static void expect_end_despite_kills(int damaged_level)
 {
     int result, runs = 0;
     damage(build(KEYS, damaged_level));
     do {
-        pid_t child = fork();
-        if (child == 0) {
-            execl("/proc/self/exe", "test_salvage_work", directory, (char *)NULL);
-            _exit(1);
-        }
-        assert_int_equal(waitpid(child, &result, 0), child);
-        assert_true(WIFEXITED(result) && ++runs < 40);
-    } while (WEXITSTATUS(result) == KILLED);
-    assert_int_equal(WEXITSTATUS(result), 0);
+        result = repair_in_child();
+        assert_true(++runs < 40);
+    } while (result == KILLED);
+    assert_int_equal(result, 0);
     assert_true(runs > 8);
     assert_in_range(count_lost(), 1, BLOCK_KEYS_MAX);
     glob_t asides;
@@ -312,6 +321,22 @@ static void a_full_copy_goes_on_after_each_kill(void **state)
 {
     (void)state;
     expect_end_despite_kills(0);
+}
+
+/* Release 0.3.0 ignores the checkpoint, and begins its own copy under the same name. */
+static void the_copy_of_an_earlier_release_is_not_continued(void **state)
+{
+    struct rocks rocks;
+    (void)state;
+    damage(build(KEYS, 0));
+    for (int run = 0; run < 2; run++)
+        assert_int_equal(repair_in_child(), KILLED);
+    assert_int_equal(access(path_of("db.salvage"), F_OK), 0);
+    assert_int_equal(database_remove(path_of("db.new")), 0);
+    assert_int_equal(rocks_open(&rocks, path_of("db.new"), ROCKS_NEW, error, sizeof error), 0);
+    rocks_close(&rocks);
+    assert_int_equal(repair(&(struct repair_progress){0}), 0);
+    assert_in_range(count_lost(), 1, BLOCK_KEYS_MAX);
 }
 
 static void a_copy_that_cannot_fit_is_refused_with_the_remedy(void **state)
@@ -350,6 +375,7 @@ int main(int argc, char **argv)
         TEST(a_corrupt_first_block_hides_the_older_versions),
         TEST(replacing_a_table_goes_on_after_each_kill),
         TEST(a_full_copy_goes_on_after_each_kill),
+        TEST(the_copy_of_an_earlier_release_is_not_continued),
         TEST(a_copy_that_cannot_fit_is_refused_with_the_remedy),
     };
     if (argc == 1)
