@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "io/disks/packs.h"
+#include "io/recovery/quarantine.h"
 #include "io/store/stores.h"
 
 enum { REMOVED_ROWS_MAX = 16384 /* in one tick */ };
@@ -171,6 +172,11 @@ static bool create_keep_file(const struct disk *data)
     if (fd < 0)
         return false;
     bool has_text = write(fd, text, sizeof text - 1) >= 0 || errno == ENOSPC;
+    if (symlinkat(KEEP_FILE, data->dir->fd, QUARANTINE_KEEP_LINK) < 0 && errno != EEXIST)
+        packs_log(data->packs, 1,
+                  "cannot create %s/" QUARANTINE_KEEP_LINK ": %s; do not start an earlier release, "
+                  "which would free the unknown chunks",
+                  data->path, strerror(errno));
     bool is_durable = has_text && fsync(fd) == 0 && fsync(data->dir->fd) == 0;
     close(fd);
     return is_durable;
@@ -280,8 +286,10 @@ static void end_keeping(struct packs *packs)
 {
     if (packs->rollback.state != ROLLBACK_POSSIBLE)
         packs_log(packs, 2, "the chunks that the database does not know are now freed");
-    if (disk_is_online(packs->disks[0]))
+    if (disk_is_online(packs->disks[0])) {
         unlinkat(packs->disks[0]->dir->fd, KEEP_FILE, 0);
+        unlinkat(packs->disks[0]->dir->fd, QUARANTINE_KEEP_LINK, 0);
+    }
     packs->rollback.has_found = false;
     set_state(packs, ROLLBACK_ENDING);
 }

@@ -60,12 +60,18 @@ void quarantine_discard(const char *path)
     rmdir(path);
 }
 
+static bool is_quarantine(const char *name)
+{
+    return strncmp(name, ASIDE_PREFIX, strlen(ASIDE_PREFIX)) == 0 &&
+           strcmp(name, QUARANTINE_KEEP_LINK) != 0;
+}
+
 bool quarantine_find(const char *directory, char *ret_path, size_t size)
 {
     unsigned count = 0;
     DIR *all = opendir(directory);
     for (struct dirent *item; all != NULL && (item = readdir(all)) != NULL;)
-        if (strncmp(item->d_name, ASIDE_PREFIX, strlen(ASIDE_PREFIX)) == 0 && count++ == 0)
+        if (is_quarantine(item->d_name) && count++ == 0)
             snprintf(ret_path, size, "%s/%s", directory, item->d_name);
     if (all != NULL)
         closedir(all);
@@ -81,8 +87,7 @@ void quarantine_each(const char *directory, void (*each)(void *arg, const char *
     DIR *all = opendir(directory);
     for (struct dirent *item; all != NULL && (item = readdir(all)) != NULL;) {
         snprintf(path, sizeof path, "%s/%s", directory, item->d_name);
-        if (strncmp(item->d_name, ASIDE_PREFIX, strlen(ASIDE_PREFIX)) == 0 &&
-            stat(path, &st) == 0 && S_ISDIR(st.st_mode))
+        if (is_quarantine(item->d_name) && stat(path, &st) == 0 && S_ISDIR(st.st_mode))
             each(arg, path);
     }
     if (all != NULL)

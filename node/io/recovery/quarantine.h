@@ -6,6 +6,10 @@
 
 #include "base/base.h"
 
+/* A symbolic link to KEEP-CHUNKS, which the functions below ignore. Release 0.3.0 does not know
+ * that file, but takes the link for a quarantine, and so keeps the unknown chunks too. */
+#define QUARANTINE_KEEP_LINK "aside-chunks"
+
 /* Creates DIRECTORY/aside-DATE, with `why` in the file WHY. `ret_path` must have PATH_MAX bytes. */
 int quarantine_create(const char *directory, const char *why, char *ret_path);
 
