@@ -5,6 +5,7 @@
 #include "backup/copy_queue.h"
 #include "backup/format.h"
 #include "backup/origin.h"
+#include "client/cluster_version.h"
 #include "client/overlay/overlay.h"
 #include "client/spill.h"
 
@@ -114,9 +115,11 @@ void copy_note_lost(struct copier *copier, const char *path, const char *why)
 
 void copy_lost_list(struct copier *copier)
 {
+    enum { PROTOCOL_LOST_LIST = 8 }; /* the first whose release knows BACKUP_LOST */
+    bool is_known = cluster_allows(copier->client, (enum protocol_allows)PROTOCOL_LOST_LIST);
     struct path_sorter list;
     path_map_sort(&copier->lacking, PATHS_PARENTS_FIRST, &list);
-    copy_paths(copier, BACKUP_LOST, &list);
+    copy_paths(copier, is_known ? BACKUP_LOST : BACKUP_NOTICE, &list);
 }
 
 /* ---- the contents of a regular file ---- */

@@ -16,7 +16,8 @@
  * directory before the directory.
  *
  * BACKUP_LOST is a list of the same form. It names what the archive lacks because of an
- * acknowledged loss, and changes nothing in a restore.
+ * acknowledged loss, and changes nothing in a restore. Release 0.3.0 stops at it. While the cluster
+ * can return to that release, the list therefore has the one name that it skips: BACKUP_NOTICE.
  *
  * The members below BACKUP_BUCKETS hold the settings and versions of S3 buckets (bucket_member.h).
  * Releases before 0.3.0 would restore them as files, and report success. BACKUP_NOTICE therefore

@@ -266,8 +266,11 @@ static struct member *read_member(struct tar_reader *reader, struct archive_entr
     reader->by_toystore = records.by_toystore;
     reader->source.is_summing &= reader->label.has_checksum;
     if (records.by_toystore && name && strcmp(name, BACKUP_NOTICE) == 0) {
-        member_free(member);
-        return NULL;
+        if (member->attr.st_size == 0) {
+            member_free(member);
+            return NULL;
+        }
+        name = BACKUP_LOST;
     }
     member->has_settings = reader->label.has_settings;
     if (member->has_settings && !directory_settings_decode(records.comment, &member->settings))
