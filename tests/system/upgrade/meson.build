@@ -13,7 +13,8 @@ foreach protocol : ['5', '6', '7']
   test('upgrade_release_' + protocol, bash, args: [files('release.sh'), protocol], suite: 'system', timeout: 600,
        priority: 1, env: system_env)
 endforeach
-foreach name : ['features_wait', 'mirror_narrowed']
+foreach name : ['features_wait', 'mirror_narrowed', 'rollback_cluster', 'rollback_kept_chunks', 'rollback_lost_file',
+                'rollback_mount']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 600, env: system_env)
 endforeach
 
