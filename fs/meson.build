@@ -60,6 +60,9 @@ fs_names = [
   'core/rename/global_lock.c',
   'core/rename/rename.c',
   'core/rename/steps.c',
+  'core/confine/ascent.c',
+  'core/confine/confine.c',
+  'core/confine/discovery.c',
   'core/requests/attributes.c',
   'core/requests/change.c',
   'core/requests/copy_range.c',
@@ -139,6 +142,7 @@ kernel_lib = static_library('toystore_kernel', files('mount/caller.c', 'mount/fu
 mount_sources = files(
   'mount/background.c',
   'mount/command_line.c',
+  'mount/fuse/boundary.c',
   'mount/fuse/dentry_hooks.c',
   'mount/open_files.c',
   'mount/fuse/device.c',

@@ -252,6 +252,19 @@ static void serve(void *arg)
             "cannot poll the FUSE device, so no request will be answered; unmount and mount again");
 }
 
+static void confine_on_thread(void *arg)
+{
+    struct checking *checking = arg;
+    checking->result = session_confine(checking->mount->session) ? 0 : -ESTALE;
+}
+
+static bool confine(void *arg)
+{
+    struct checking checking = {.mount = arg, .result = -ESTALE};
+    node_call_on_thread(checking.mount->node, confine_on_thread, &checking);
+    return checking.result == 0;
+}
+
 /* Returns true if the mount may hold delegations, and warns if another option prevents that. */
 static bool may_delegate(struct mount *mount)
 {
@@ -312,7 +325,7 @@ static int begin_session(struct mount *mount, char *error, size_t error_size)
                                     .exports = mount->options.exports,
                                     .delegates = may_delegate(mount),
                                     .deaf = mount->options.deaf,
-                                    .is_part = mount->options.root != NULL,
+                                    .root = mount->options.root,
                                     .log = log_line,
                                     .lost = lost,
                                     .ending = began_to_end,
@@ -321,7 +334,9 @@ static int begin_session(struct mount *mount, char *error, size_t error_size)
                                     .arg = mount};
     struct subdir_view view = {.namespace = mount->namespace,
                                .mountpoint = mount->mountpoint,
-                               .directory = mount->options.root};
+                               .directory = mount->options.root,
+.confine = confine,
+.arg = mount};
     mount->losses = mount_losses_new(mount->node);
     if (handover_is_pending(&mount->handover))
         return resume_session(mount, &config, error, error_size);

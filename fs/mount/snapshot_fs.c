@@ -205,6 +205,15 @@ bool snapshot_fs_has(struct fs *present, uint64_t node)
     return past_view_number(node) != 0 || fs_snapshot_time(present, node) != 0;
 }
 
+struct past_view *snapshot_fs_view_of(const struct snapshot_fs *pasts, uint64_t node)
+{
+    unsigned number = past_view_number(node);
+    for (unsigned i = 1; number == 0 && i <= PAST_VIEWS_MAX; i++)
+        if (pasts->entries[i].top == node)
+            number = i;
+    return pasts->entries[number].view;
+}
+
 size_t snapshot_fs_enter(struct snapshot_fs *pasts, struct ops *ops, void *bytes, size_t size,
                          uint8_t ret_answer[PROTOCOL_REFUSAL_SIZE])
 {

@@ -74,6 +74,8 @@ static const char *error_text(const struct subdir_view *view, int error)
         return "too few replicas answered; see toystore status";
     case -ESTALE:
         return "the snapshot has just expired or been released";
+    case -EAGAIN:
+        return "the directory was moved while it was being mounted; try again";
     case -EXDEV:
         return "the path leads out of the store";
     default:
@@ -85,6 +87,10 @@ int subdir_attach(const struct subdir_view *view, char *error, size_t error_size
 {
     struct bind_mount mount = {.view = view};
     int result = mount_namespace_run(view->hidden, clone_directory, &mount);
+    if (result == 0 && mount.tree >= 0 && !view->confine(view->arg)) {
+        close(mount.tree);
+        result = -EAGAIN;
+    }
     if (result == 0 && mount.tree >= 0)
         result = mount_namespace_run(view->namespace, attach_directory, &mount);
     if (result == 0)

@@ -13,6 +13,9 @@ struct subdir_view {
     const char *mountpoint;
     const char *directory; /* a path in the store */
     int hidden;            /* set by subdir_begin(): the private namespace for the whole store */
+    /* Runs after the directory's lookup, before any program can reach it. False fails the mount. */
+    bool (*confine)(void *arg);
+    void *arg;
 };
 
 /* Creates the private mount namespace in which the whole store will be mounted, and stores it in

@@ -16,6 +16,8 @@ void fuzz_one(struct slice bytes)
         memcpy(request, bytes.data, bytes.size);
     size_t size = protocol_refuse(request, bytes.size, EIO, answer);
     assert(size == 0 || size == sizeof answer);
+    struct protocol_access access = protocol_access(request, bytes.size);
+    assert(access.node_count == 0 || size > 0); /* a request that is checked can be refused */
     struct protocol_extra extra = protocol_request(&protocol, request, bytes.size);
     assert(!extra.kills_set_gid || !extra.kills_set_id);
     protocol_init_answer(&protocol, request, bytes.size);
@@ -25,7 +27,7 @@ void fuzz_one(struct slice bytes)
 void fuzz_example(struct prng *prng, struct buf *out)
 {
     static const uint32_t opcodes[] = {FUSE_INIT, FUSE_TMPFILE, FUSE_CREATE,   FUSE_OPEN,
-                                       FUSE_READ, FUSE_WRITE,   FUSE_SETXATTR, FUSE_SETATTR};
+                                       FUSE_READ, FUSE_WRITE,   FUSE_SETXATTR, FUSE_SETATTR, FUSE_LOOKUP, FUSE_LINK, FUSE_RENAME2};
     struct fuse_in_header header = {.opcode = opcodes[prng_below(prng, ARRAY_COUNT(opcodes))]};
     buf_append(out, &header, sizeof header);
     for (uint64_t i = prng_below(prng, 100); i > 0; i--) {

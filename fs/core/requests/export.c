@@ -189,7 +189,7 @@ static void resolve_on_record(void *arg, const struct toystore_result *result)
     if (!answered)
         resolve_end(resolve, error_of(result));
     else if (op_none(&resolve->file))
-        resolve_end(resolve, -ESTALE);
+        resolve_end(resolve, result->sloppy ? -EIO : -ESTALE);
     else
         find_by_id(resolve->fs, &resolve->file, last_key, FIND_BRIEF, resolve_on_found, resolve);
 }
@@ -239,6 +239,19 @@ static void node_lookup_on_parent(void *arg, int error, const struct seen *seen)
         inode_release(inode);
 }
 
+void export_find_directory(struct fs *fs, struct slice prefix, fs_done_fn *done, void *arg)
+{
+    struct toystore_op file;
+    if (dirs_file(prefix, &file)) {
+        resolve_node(fs, lasting_node(&file), &file, done, arg);
+        return;
+    }
+    struct node_lookup *lookup = base_alloc(sizeof *lookup);
+    *lookup = (struct node_lookup){.fs = fs, .done = done, .arg = arg};
+    slice_replace(&lookup->prefix, prefix); /* it is also the directory's key */
+    dentry_stat(fs, lookup->prefix, 0, node_lookup_on_parent, lookup);
+}
+
 /* Continues a lookup of "." or ".." after the inode was revalidated: replies with the inode, or
  * goes on to find its parent. */
 static void node_lookup_on_getattr(void *arg, const struct fs_answer *answer)
@@ -252,16 +265,12 @@ static void node_lookup_on_getattr(void *arg, const struct fs_answer *answer)
     }
     struct slice prefix = key_parent_of(inode_key(inode));
     struct inode *parent = inode->control ? NULL : directory_at(fs, prefix);
-    struct toystore_op file;
     if (parent || inode->control || inode->gone) {
         node_lookup_end(lookup, parent, -ESTALE);
-    } else if (dirs_file(prefix, &file)) {
-        resolve_node(fs, lasting_node(&file), &file, lookup->done, lookup->arg);
-        free(lookup);
-    } else { /* the parent's prefix is also its key */
-        lookup->prefix = slice_of(base_string(prefix), prefix.size);
-        dentry_stat(fs, lookup->prefix, 0, node_lookup_on_parent, lookup);
+        return;
     }
+    export_find_directory(fs, prefix, lookup->done, lookup->arg);
+    free(lookup);
 }
 
 static void node_lookup_start(struct fs *fs, uint64_t node, bool wants_parent, fs_done_fn *done,

@@ -32,6 +32,9 @@ void fs_name_removed(struct fs *fs, struct slice key, const struct seen *seen);
 /* Updates the inode's NFS handle record, if it has one, after its name has changed. */
 void export_record_update(struct inode *inode);
 void export_record_delete(struct inode *inode); /* deletes the handle record of a removed file */
+/* Replies with the entry of the directory whose entries have `prefix`. -ESTALE: it is gone, or no
+ * record has its name. */
+void export_find_directory(struct fs *fs, struct slice prefix, fs_done_fn *done, void *arg);
 
 /* ---- requests/export_gc.c ---- */
 void export_gc_start(struct fs *fs);

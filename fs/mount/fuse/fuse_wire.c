@@ -189,6 +189,45 @@ uint64_t *protocol_node(void *bytes, size_t size)
     return has ? &header->nodeid : NULL;
 }
 
+struct protocol_access protocol_access(void *bytes, size_t size)
+{
+    if (protocol_node(bytes, size) == NULL)
+        return (struct protocol_access){0};
+    const struct fuse_in_header *header = bytes;
+    const uint64_t *second = body_of(bytes, size, sizeof *second);
+    const char *name = body_of(bytes, size, sizeof "..");
+    struct protocol_access access = {{header->nodeid}, .node_count = 1, .thread = header->pid};
+    switch (header->opcode) {
+    case FUSE_READ:
+    case FUSE_WRITE:
+    case FUSE_FLUSH:
+    case FUSE_FSYNC:
+    case FUSE_FSYNCDIR:
+    case FUSE_RELEASE:
+    case FUSE_RELEASEDIR:
+    case FUSE_FALLOCATE:
+    case FUSE_LSEEK:
+    case FUSE_COPY_FILE_RANGE:
+    case FUSE_GETLK:
+    case FUSE_SETLK:
+    case FUSE_SETLKW:
+        access.node_count = 0;
+        break;
+    case FUSE_LINK:
+    case FUSE_RENAME:
+    case FUSE_RENAME2: /* the body begins with the linked file, or with the new directory */
+        access.nodes[access.node_count++] = second ? *second : 0;
+        break;
+    case FUSE_LOOKUP:
+        access.wants_parent = name && memcmp(name, "..", sizeof "..") == 0;
+        break;
+    default:
+        access.may_use_descriptor = header->opcode != FUSE_OPEN;
+        break;
+    }
+    return access;
+}
+
 enum protocol_effect protocol_effect(void *bytes, size_t size)
 {
     const struct fuse_in_header *header = bytes;

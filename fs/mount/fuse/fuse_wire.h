@@ -35,6 +35,15 @@ enum { PROTOCOL_EXPIRY_HEAD_SIZE = 32 };
 size_t protocol_expire_entry(uint64_t parent, const char *name, uint8_t *ret_message);
 /* Returns a pointer to the request's node id; NULL for FORGET, INTERRUPT, INIT and DESTROY. */
 uint64_t *protocol_node(void *bytes, size_t size);
+/* The nodes that a request reaches without an open file. */
+struct protocol_access {
+    uint64_t nodes[2];
+    size_t node_count;
+    uint32_t thread;
+    bool may_use_descriptor; /* fstat(2), fchmod(2) and the like send it without their open file */
+    bool wants_parent;       /* a lookup of ".." */
+};
+struct protocol_access protocol_access(void *bytes, size_t size);
 /* What a log line says about a request. */
 struct protocol_call {
     const char *operation; /* static */

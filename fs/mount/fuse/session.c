@@ -54,22 +54,35 @@ static void device_ended(void *arg);
 
 static void log_line(void *arg, int level, const char *line);
 
-static void dispatch(struct session *session, const struct fuse_buf *request)
+/* Starts a raw request, or fails it if `error` is not 0. */
+static void start_request(void *arg, void *request, size_t size, int error)
 {
+    struct session *session = arg;
+    struct ops *ops = &session->ops;
     uint8_t answer[PROTOCOL_REFUSAL_SIZE];
-    session->ops.raw = slice_of(request->mem, request->size);
-    if (!session->init_answered)
-        buf_append(&session->init_request, request->mem, request->size);
-    if (session_intercept(session, session->ops.raw))
+    if (session->unmounted) /* while it waited at the boundary */
         return;
-    session->ops.extra = protocol_request(&session->protocol, request->mem, request->size);
-    size_t answered =
-        snapshot_fs_enter(session->ops.pasts, &session->ops, request->mem, request->size, answer);
+    ops->raw = slice_of(request, size);
+    ops->extra = protocol_request(&session->protocol, request, size);
+    size_t answered = error < 0 ? protocol_refuse(request, size, -error, answer)
+                                : snapshot_fs_enter(ops->pasts, ops, request, size, answer);
     if (answered == 0)
-        fuse_session_process_buf(session->fuse, request);
+        fuse_session_process_buf(session->fuse, &(struct fuse_buf){.mem = request, .size = size});
     else if (write(fuse_session_fd(session->fuse), answer, answered) < 0)
         log_line(session, 3, "a request was abandoned before it was answered");
-    snapshot_fs_leave(session->ops.pasts, &session->ops);
+    snapshot_fs_leave(ops->pasts, ops);
+}
+
+static void dispatch(struct session *session, const struct fuse_buf *request)
+{
+    if (!session->init_answered)
+        buf_append(&session->init_request, request->mem, request->size);
+    if (session_intercept(session, slice_of(request->mem, request->size)))
+        return;
+    if (session->boundary)
+        boundary_check(session->boundary, request->mem, request->size);
+    else
+        start_request(session, request->mem, request->size, 0);
 }
 
 static void device_on_request(void *arg, void *request, size_t size)
@@ -252,7 +265,7 @@ static void make_fs(struct session *session)
                                 .generation = generation_now()};
     ops_init(&session->ops);
     session->ops.fs = fs_new(&config);
-    session->ops.pasts = snapshot_fs_new(session->ops.fs, &config, session->config.is_part);
+    session->ops.pasts = snapshot_fs_new(session->ops.fs, &config, session->config.root != NULL);
 }
 
 /* ---- beginning ---- */
@@ -423,6 +436,8 @@ static void sweep(void *arg)
 {
     struct session *session = arg;
     ops_sweep(&session->ops);
+    if (session->boundary)
+        boundary_sweep(session->boundary);
     session_unpark(session); /* a wait may have been parked just after a handover failed */
     snapshot_fs_sweep(session->ops.pasts, session->device);
     fs_set_free_memory(session->ops.fs, meminfo_available(""));
@@ -442,7 +457,7 @@ static void begin_to_notify(void *arg)
                                          .dentries = session->ops.dentries,
                                          .mountpoint = session->config.mountpoint,
                                          .namespace = session->config.namespace,
-                                         .is_part = session->config.is_part,
+                                         .is_part = session->config.root != NULL,
                                          .device = session->device,
                                          .debug = session->config.debug,
                                          .saved = resumed ? resumed->watches : slice_of(NULL, 0)};
@@ -457,9 +472,21 @@ int session_serve(struct session *session)
     open_files_report(session->config.node, session->ops.fs);
     sweep(session);
     dentry_hooks_start(&session->dentry_hooks);
-    if (!session->config.is_part || session->config.resumed)
+    if (session->config.root == NULL || session->config.resumed)
         begin_to_notify(session);
     return device_watch(&session->io, true);
+}
+
+bool session_confine(struct session *session)
+{
+    if (session->config.root == NULL || !session->config.exports)
+        return true;
+    if (session->top == 0) /* a new mount, or a handover from a release that did not confine */
+        session->top = boundary_find_top(&session->ops, session->config.root);
+    if (session->top == FS_ROOT)
+        return true;
+    session->boundary = boundary_new(&session->ops, session->top, start_request, session);
+    return session->boundary != NULL;
 }
 
 void session_moved(struct session *session, int namespace)
@@ -562,6 +589,8 @@ static void refuse_all(struct session *session)
 {
     struct pollfd device = {.fd = fuse_session_fd(session->fuse), .events = POLLIN};
     ops_refuse(&session->ops, EIO);
+    if (session->boundary)
+        boundary_refuse_all(session->boundary);
     while (!invalidate_idle(session->pages) || !invalidate_idle(session->names) ||
            !invalidate_idle(session->mappings)) {
         uint8_t answer[PROTOCOL_REFUSAL_SIZE];
@@ -593,6 +622,8 @@ void session_free(struct session *session)
     }
     if (session->ops.notify)
         notify_free(session->ops.notify);
+    if (session->boundary)
+        boundary_free(session->boundary);
     snapshot_fs_free(session->ops.pasts);
     if (fs_idle(session->ops.fs)) /* else the node has ended before it, and the process does now */
         fs_free(session->ops.fs);

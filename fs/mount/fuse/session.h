@@ -25,7 +25,7 @@ struct session_config {
     bool exports;           /* -o export */
     bool delegates;         /* -o delegate */
     bool deaf;              /* -o notify=off */
-    bool is_part;           /* one directory of the store will be shown: session_moved */
+    const char *root;       /* --root, see session_moved(); NULL: the whole store */
     void (*log)(void *arg, int level, const char *line);
     fs_lost_fn *lost;
     /* On the node's thread: the session has begun to end. */
@@ -43,6 +43,9 @@ struct session_config {
 int session_new(const struct session_config *config, struct session **ret_session, char *error,
                 size_t error_size);
 int session_serve(struct session *session); /* on the node's thread, or before it runs */
+/* On the node's thread, once the kernel has looked up --root: with -o export, refuses all nodes
+ * outside that directory from now on. Returns false if the directory's node is unknown. */
+bool session_confine(struct session *session);
 /* That directory is there, at the mount point in this namespace. */
 void session_moved(struct session *session, int namespace);
 /* On the node's thread: publishes all, unmounts, and tells `ended`. */

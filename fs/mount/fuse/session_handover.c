@@ -131,7 +131,8 @@ static const char *drain_advance(struct session *session)
         device_read_requests(&session->io);
     if (drain->busy_steps > 0)
         return "the writeback of the kernel's cache";
-    if (!ops_have_replied(ops) || !device_is_idle(&session->io))
+    if (!ops_have_replied(ops) || !device_is_idle(&session->io) ||
+        (session->boundary && !boundary_is_idle(session->boundary)))
         return "the system calls in progress";
     if (drain->needs_publishing && drain->publishing == 0)
         drain_publish(session);
@@ -208,7 +209,8 @@ int session_write_state(struct session *session, struct handover_state *state)
                                                .offsets = numbers_of(&ops->offsets),
                                                .files = buf_slice(&files),
                                                .views = buf_slice(&views),
-                                               .watches = buf_slice(&watches)};
+                                               .watches = buf_slice(&watches),
+.top = session->top};
     handover_state_encode(state, &whole);
     /* The size of a group has 32 bits. */
     int file = whole.size <= UINT32_MAX ? handover_file_new(buf_slice(&whole)) : -EFBIG;
@@ -243,6 +245,7 @@ bool session_read_state(struct session *session)
     struct state_io files = {.in = state->files}, views = {.in = state->views};
     ops->generation = state->generation;
     session->device = state->device;
+    session->top = state->top;
     session->drain.asker = state->asker;
     restore_numbers(&ops->inodes, state->inode_numbers);
     restore_numbers(&ops->offsets, state->offsets);

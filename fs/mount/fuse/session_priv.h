@@ -2,6 +2,7 @@
 #ifndef TOYSTORE_FS_MOUNT_FUSE_SESSION_PRIV_H
 #define TOYSTORE_FS_MOUNT_FUSE_SESSION_PRIV_H
 
+#include "mount/fuse/boundary.h"
 #include "mount/fuse/dentry_hooks.h"
 #include "mount/fuse/device.h"
 #include "mount/fuse/session_handover.h"
@@ -37,6 +38,8 @@ struct session {
     struct toystore *node; /* NULL: it has been freed */
     struct buf init_request, init_reply;
     struct session_drain drain;
+    uint64_t top;              /* the node of --root with -o export; else 0 */
+    struct boundary *boundary; /* NULL: the mount is not confined */
 };
 
 /* ---- session.c ---- */

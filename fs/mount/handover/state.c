@@ -69,6 +69,7 @@ static void session_state(struct state_io *io, struct handover_session *session)
     session->files = state_bytes(io, session->files);
     session->views = state_bytes(io, session->views);
     session->watches = state_bytes(io, session->watches);
+    STATE_FIELD(io, session->top);
     state_require(io, are_requests(session->init_request) && are_requests(session->parked) &&
                           session->inode_numbers.size % sizeof(uint64_t) == 0 &&
                           session->offsets.size % sizeof(uint64_t) == 0);

@@ -46,6 +46,7 @@ struct handover_session {
     struct slice files;                  /* fs_handover_state() */
     struct slice views;                  /* snapshot_fs_state() */
     struct slice watches;                /* notify_state() */
+    uint64_t top; /* the node in `files` or `views` to which the mount is confined; 0: none */
 };
 
 struct handover_state {

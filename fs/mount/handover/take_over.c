@@ -267,6 +267,8 @@ static void restore(void *arg)
         takeover->rejection = "it has joined another cluster than the mount's";
     else if (!session_read_state(takeover->parts->session))
         takeover->rejection = "cannot restore the mount's state: it is malformed";
+    else if (!session_confine(takeover->parts->session))
+        takeover->rejection = "cannot identify the directory of --root; unmount and mount again";
 }
 
 static void take_device(void *arg)

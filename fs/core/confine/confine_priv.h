@@ -1,0 +1,41 @@
+/* confine_priv: the state of a confinement, and the steps that its checks share. */
+#ifndef TOYSTORE_FS_CONFINE_CONFINE_PRIV_H
+#define TOYSTORE_FS_CONFINE_CONFINE_PRIV_H
+
+#include "fs/core/confine/confine.h"
+#include "fs/core/requests/requests.h"
+
+enum {
+    CONFINE_KEPT_MAX = 2 * DIRECTORY_DEPTH_MAX,
+    CONFINE_MOVES_MAX = 50 /* concurrent renames that one check follows */
+};
+
+struct confinement {
+    struct fs *fs;
+    struct inode *top;                    /* held */
+    struct inode *kept[CONFINE_KEPT_MAX]; /* held: a ring; see confine_keep() */
+    size_t kept_next;
+};
+
+/* ---- confine/ascent.c ---- */
+
+/* Keeps the inode of a directory that the kernel may not know, for later walks and for quotas. */
+void confine_keep(struct confinement *confinement, struct inode *directory);
+
+/* Reads the entry at `key` with a strict quorum, for confine_match_entry(). */
+void confine_read_entry(struct fs *fs, struct slice key, toystore_done_fn *done, void *arg);
+/* Returns 0 if the entry is a name of `inode`, -ENOENT if it is not or is being renamed, or -EIO.
+ */
+int confine_match_entry(const struct toystore_result *result, const struct inode *inode);
+
+/* Walks up from the directory whose entries have `prefix`. `done`, which may run before this
+ * returns, gets a result of confine_check(), or -ENOENT if a directory's name is unknown. */
+void confine_ascend(struct confinement *confinement, struct slice prefix, confine_done_fn *done,
+                    void *arg);
+
+/* ---- confine/discovery.c ---- */
+
+/* Makes the directories nearest to the top known to confine_ascend(). `done` gets 0 or -EIO. */
+void confine_discover(struct confinement *confinement, confine_done_fn *done, void *arg);
+
+#endif
