@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+enum { LOOKUP_TRIES = 100 };
+
 struct bind_mount {
     const struct subdir_view *view;
     int tree; /* a detached mount of the directory, or -errno */
@@ -34,6 +36,9 @@ static void clone_directory(void *arg)
                            .resolve = RESOLVE_BENEATH | RESOLVE_NO_SYMLINKS};
     int store_root = open(mount->view->mountpoint, O_PATH | O_DIRECTORY | O_CLOEXEC);
     int directory = sys_openat2(store_root, mount->view->directory, how);
+    /* A ".." fails if anything is renamed or mounted on this machine during the lookup. */
+    for (int tries = 1; directory < 0 && errno == EAGAIN && tries < LOOKUP_TRIES; tries++)
+        directory = sys_openat2(store_root, mount->view->directory, how);
     /* O_PATH sends no request for the directory itself. The fstat makes the mount hold a
      * snapshot. */
     struct stat attr;
@@ -74,7 +79,7 @@ static const char *error_text(const struct subdir_view *view, int error)
         return "too few replicas answered; see toystore status";
     case -ESTALE:
         return "the snapshot has just expired or been released";
-    case -EAGAIN:
+    case -EBUSY:
         return "the directory was moved while it was being mounted; try again";
     case -EXDEV:
         return "the path leads out of the store";
@@ -89,7 +94,7 @@ int subdir_attach(const struct subdir_view *view, char *error, size_t error_size
     int result = mount_namespace_run(view->hidden, clone_directory, &mount);
     if (result == 0 && mount.tree >= 0 && !view->confine(view->arg)) {
         close(mount.tree);
-        result = -EAGAIN;
+        result = -EBUSY;
     }
     if (result == 0 && mount.tree >= 0)
         result = mount_namespace_run(view->namespace, attach_directory, &mount);

@@ -26,8 +26,9 @@ void fuzz_one(struct slice bytes)
 
 void fuzz_example(struct prng *prng, struct buf *out)
 {
-    static const uint32_t opcodes[] = {FUSE_INIT, FUSE_TMPFILE, FUSE_CREATE,   FUSE_OPEN,
-                                       FUSE_READ, FUSE_WRITE,   FUSE_SETXATTR, FUSE_SETATTR, FUSE_LOOKUP, FUSE_LINK, FUSE_RENAME2};
+    static const uint32_t opcodes[] = {FUSE_INIT,   FUSE_TMPFILE, FUSE_CREATE,   FUSE_OPEN,
+                                       FUSE_READ,   FUSE_WRITE,   FUSE_SETXATTR, FUSE_SETATTR,
+                                       FUSE_LOOKUP, FUSE_LINK,    FUSE_RENAME2};
     struct fuse_in_header header = {.opcode = opcodes[prng_below(prng, ARRAY_COUNT(opcodes))]};
     buf_append(out, &header, sizeof header);
     for (uint64_t i = prng_below(prng, 100); i > 0; i--) {

@@ -7,6 +7,8 @@
 
 #include "fs_calls.h"
 
+#include "fs/core/confine/confine.h"
+
 #define HANDLES_ROOM ".toystore/handles/"
 
 enum { LARGE = 100000 };
@@ -243,6 +245,85 @@ static void a_renamed_directory_is_found(void **state)
     assert_true(lookup_in(b, FS_ROOT, "up") == top);
 }
 
+/* ---- a confined export ---- */
+
+static void note_result(void *arg, int error)
+{
+    *(int *)arg = error;
+}
+
+static int check_node(struct confinement *confinement, uint64_t node)
+{
+    int result = CONFINE_PENDING;
+    result = confine_check(confinement, node, note_result, &result);
+    pump();
+    pass_ms(1);
+    return result;
+}
+
+static uint64_t make_in(struct fs *fs, uint64_t parent, const char *name)
+{
+    fs_mknod(fs, parent, name, S_IFREG | 0644, 0, user, keep, NULL);
+    assert_int_equal(ended(), 0);
+    return tell(fs, last.answer.node);
+}
+
+/* Before protocol version 3, the prefix of a directory's entries was its path. */
+static void an_old_prefix_does_not_tell_where_a_directory_is(void **state)
+{
+    (void)state;
+    store.protocol = 2;
+    uint64_t top = make_directory(a, FS_ROOT, "top");
+    uint64_t leaves = make_in(a, make_directory(a, top, "leaves"), "f");
+    uint64_t comes = make_in(a, make_directory(a, FS_ROOT, "comes"), "f");
+    uint64_t stays = make_in(a, make_directory(a, top, "stays"), "f");
+    store.protocol = 4;
+    rename_in(a, top, "leaves", FS_ROOT, "left");
+    rename_in(a, FS_ROOT, "comes", top, "came");
+    make_directory(a, top, "leaves");
+    struct confinement *confinement = confine_new(b, told(b, "top"));
+    assert_int_equal(check_node(confinement, stays), 0);
+    assert_int_equal(check_node(confinement, leaves), -ESTALE);
+    assert_int_equal(check_node(confinement, comes), 0);
+    assert_int_equal(check_node(confinement, FS_ROOT), -ESTALE);
+    pass_ms(4 * 60 * 60 * 1000);
+    assert_int_equal(find(b, leaves), 0); /* its handle record serves other exports */
+    confine_free(confinement);
+}
+
+static bool require_strict(const struct toystore_request *request)
+{
+    assert_true(request->type != TOYSTORE_STAT || request->strict == 1);
+    return false;
+}
+
+static void a_failed_read_gives_no_verdict(void **state)
+{
+    (void)state;
+    uint64_t top = make_directory(a, FS_ROOT, "top");
+    uint64_t files[] = {make_in(a, make_directory(a, top, "in"), "f"),
+                        make_in(a, make_directory(a, top, "out"), "f")};
+    rename_in(a, top, "out", FS_ROOT, "out");
+    pass_ms(60 * 1000);
+    assert_true(told(b, "top") == top);
+    for (size_t i = 0; i < ARRAY_COUNT(files); i++)
+        for (size_t failing = 1, sent = 1; sent + 1 >= failing; failing++) {
+            struct confinement *confinement = confine_new(b, top);
+            size_t before = store.requests;
+            store.fail_at = before + failing;
+            int result = check_node(confinement, files[i]);
+            sent = store.requests - before;
+            assert_int_equal(result, sent >= failing ? -EIO : i == 0 ? 0 : -ESTALE);
+            confine_free(confinement);
+        }
+    struct confinement *confinement = confine_new(a, top);
+    store.fail_at = 0;
+    store.holds = require_strict;
+    assert_int_equal(check_node(confinement, files[0]), 0);
+    store.holds = NULL;
+    confine_free(confinement);
+}
+
 /* ---- who does not export ---- */
 
 static void it_costs_nothing_else(void **state)
@@ -270,6 +351,8 @@ int main(void)
         TEST(what_others_have_removed_leaves_nothing),
         TEST(a_directory_is_found_and_what_is_above_it),
         TEST(a_renamed_directory_is_found),
+        TEST(an_old_prefix_does_not_tell_where_a_directory_is),
+        TEST(a_failed_read_gives_no_verdict),
         TEST(it_costs_nothing_else),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -90,7 +90,7 @@ static void ascent_verify(struct ascent *ascent, struct inode *directory)
         inode_release(ascent->directory);
     ascent->directory = directory;
     slice_replace(&ascent->key, inode_key(directory));
-    confine_read_entry(directory->fs, ascent->key, ascent_on_entry, ascent);
+    confine_read_entry(ascent->confinement->fs, ascent->key, ascent_on_entry, ascent);
 }
 
 static void ascent_on_found(void *arg, const struct fs_answer *answer)

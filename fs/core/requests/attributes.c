@@ -62,6 +62,8 @@ static void get_seen(void *arg, int error, const struct seen *seen)
     }
     if (error < 0) {
         bool gone = error == -ENOENT || error == -ESTALE;
+        if (gone && inode->fs->config.exports) /* as if the kernel had forgotten the handle */
+            error = -ESTALE;
         get_end(op, gone && (inode->content || inode->removed) ? 0 : error); /* it is open */
         return;
     }

@@ -76,8 +76,12 @@ struct boundary *boundary_new(struct ops *ops, uint64_t top, boundary_verdict_fn
     if (confinement == NULL)
         return NULL;
     struct boundary *boundary = base_alloc(sizeof *boundary);
-    *boundary = (struct boundary){
-        .ops = ops, .top = top, .fs = fs, .confinement = confinement, .verdict = verdict, .arg = arg};
+    *boundary = (struct boundary){.ops = ops,
+                                  .top = top,
+                                  .fs = fs,
+                                  .confinement = confinement,
+                                  .verdict = verdict,
+                                  .arg = arg};
     list_init(&boundary->waiting);
     return boundary;
 }

@@ -210,7 +210,7 @@ int session_write_state(struct session *session, struct handover_state *state)
                                                .files = buf_slice(&files),
                                                .views = buf_slice(&views),
                                                .watches = buf_slice(&watches),
-.top = session->top};
+                                               .top = session->top};
     handover_state_encode(state, &whole);
     /* The size of a group has 32 bits. */
     int file = whole.size <= UINT32_MAX ? handover_file_new(buf_slice(&whole)) : -EFBIG;

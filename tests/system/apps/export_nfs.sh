@@ -2,13 +2,16 @@
 # export_nfs.sh: a mount is exported by nfs-ganesha, as toystore-exports(7) has it. A client that is in the middle
 # of a file goes on when the mount was made anew below the server, and when another machine takes over.
 . "$(dirname "$0")/../lib.sh"
+. "$(dirname "$0")/../lib/manual_example.sh"
 [ "$(awk '{ print $1 $2 }' /proc/self/uid_map)" = 00 ] ||
     skip "only root can open a file by its handle"
 command -v ganesha.nfsd rpcbind nfs-cat >/dev/null || die "nfs-ganesha and its client are not there: fs/packages"
 start_node 1
 wait_for 20 settled 1 1 || die "node 1 does not come up"
 share=$work/share server=$work/ganesha
-v3="nfs://127.0.0.1$share/files" v4=nfs://127.0.0.1/files
+# A connection to an address of the loopback device also comes from that address.
+ip address add 10.0.0.21/32 dev lo && ip address add 10.0.0.99/32 dev lo || die "no addresses"
+v3="nfs://10.0.0.21$share/files" v4=nfs://10.0.0.21/files
 mkdir "$server"
 
 # Where these servers write, whatever they are told.
@@ -20,22 +23,12 @@ wait_for 20 rpcinfo -p 127.0.0.1 || die "rpcbind does not answer"
 cat >"$server/ganesha.conf" <<END
 NFS_KRB5 { Active_krb5 = false; }
 NFSv4 { RecoveryRoot = $server; Graceless = true; Only_Numeric_Owners = true; }
-MDCACHE { Dir_Chunk = 0; }
-EXPORT {
-    Export_Id = 1;
-    Path = $share/files;
-    Pseudo = /files;
-    Filesystem_Id = 1.1;
-    Access_Type = RW;
-    Squash = No_Root_Squash;
-    Attr_Expiration_Time = 0;
-    FSAL { Name = VFS; fsid_type = Major64; }
-}
+$(manual_example toystore-exports.7 "Pseudo = /files" | sed "s|/mnt/toy|$share|")
 END
 
 begin_export() { # HOST
     start_mount share --seed "$(host 1)" --host "$(host "$1")" -o export
-    mkdir -p "$share/files"
+    install -d -m 777 "$share/files"
     ganesha.nfsd -F -f "$server/ganesha.conf" -L "$work/ganesha.log" -p "$server/pid" -N NIV_EVENT &
     pid_of[ganesha]=$!
     wait_for 60 nfs-ls "$v4?version=4" || die "the server does not answer"
@@ -69,6 +62,14 @@ nfs-cp "$work/small" "$v4/small?version=4" >/dev/null || fail "version 4: a clie
 nfs-cp "$work/large" "$v3/large?version=3" >/dev/null || fail "version 3: a client cannot write"
 cmp "$work/small" "$share/files/small" || fail "a small file has come as something else"
 cmp "$work/large" "$share/files/large" || fail "a large file has come as something else"
+
+[ "$(stat -c %u "$share/files/small")" != 0 ] || fail "root is not squashed"
+for url in "${v3/.21/.99}/NAME?version=3" "${v4/.21/.99}/NAME?version=4"; do
+    nfs-ls "${url/\/NAME/}" 2>&1 | grep " small$" && fail "an unlisted host lists $url"
+    nfs-cat "${url/NAME/small}" 2>&1 | grep -x small && fail "an unlisted host reads $url"
+    nfs-cp "$work/small" "${url/NAME/unlisted}" &>/dev/null
+    [ ! -e "$share/files/unlisted" ] || fail "an unlisted host writes $url"
+done
 
 # What others change shows at once.
 ts 1 put files/small "changed elsewhere" && ts 1 put files/new "made elsewhere" || fail "put"

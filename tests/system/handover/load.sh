@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # load.sh KIND HANDOVERS: no call fails while two mounts are handed over in turn under random calls that are compared
-# with a local file system, fio, and SQLite on both. The first is a `client`, `delegating`, `rooted` or `storing` mount.
-# TOYSTORE_LONG makes 100 handovers of each kind.
+# with a local file system, fio, and SQLite on both. The first is a `client`, `delegating`, `rooted`, `confined` or
+# `storing` mount. TOYSTORE_LONG makes 100 handovers of each kind.
 kind=$1 count=${TOYSTORE_LONG:+100}
 count=${count:-$2}
 # shellcheck source=tests/system/handover/common.sh
@@ -65,6 +65,7 @@ case $kind in
 client) start_mount client --seed "$(host 1)" ;;
 delegating) start_mount delegating --seed "$(host 1)" -o delegate ;;
 rooted) part=part && mkdir "$work/other/part" && start_mount rooted --seed "$(host 1)" --root part ;;
+confined) part=part && mkdir "$work/other/part" && start_mount confined --seed "$(host 1)" --root part -o export ;;
 esac
 under_load "$kind" other "$part" "$count"
 ts 1 check >"$work/check.log" || fail "toystore check: status $?"

@@ -53,4 +53,5 @@ def main(what, mount, kept):
         print(path, content(top, path, handles[path]))
 
 
-main(*sys.argv[1:])
+if __name__ == "__main__":
+    main(*sys.argv[1:])

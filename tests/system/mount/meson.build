@@ -5,6 +5,7 @@ mount_tests = [
   'below',
   'callers',
   'calls',
+  'confined',
   'containers',
   'dentries',
   'ends',
