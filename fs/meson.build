@@ -172,7 +172,7 @@ mount_sources = files(
   'mount/supervision.c',
   'mount/watchdog.c',
   )
-mount_toystore = executable('mount.toystore', mount_sources + memory_trim_source,
+mount_toystore = executable('mount.toystore', mount_sources + process_sources,
   include_directories: include, link_with: http_libs + [kernel_lib] + node_libs,
   dependencies: [fuse] + http_deps + node_deps,
   install: true, install_dir: get_option('prefix') / 'sbin')

@@ -539,8 +539,8 @@ node_sources = node_client_sources + files(
   'hold_file.c',
   'secret_file.c',
   )
-memory_trim_source = files('memory_trim.c')
-toystored_sources = files('host_watch.c', 'sd_notify.c', 'toystored.c') + memory_trim_source
+process_sources = files('memory_trim.c', 'oom_score.c')
+toystored_sources = files('host_watch.c', 'sd_notify.c', 'toystored.c') + process_sources
 toystore_map = files('libtoystore.map')
 install_headers('../include/toystore/options.def', '../include/toystore/status.def',
   '../include/toystore/store.h', '../include/toystore/toystore.h', subdir: 'toystore')

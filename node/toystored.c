@@ -7,6 +7,7 @@
 #include "memory_trim.h"
 #include "node_load.h"
 #include "node_thread.h"
+#include "oom_score.h"
 #include "process.h"
 #include "release.h"
 
@@ -331,6 +332,7 @@ int main(int argc, char **argv)
     char error[1000] = "";
     output_begin();
     process_prepare();
+    oom_score_protect("self");
     service = notify_open();
     toystore_config_init(&config);
     int status = parse(&config, &more, argc, argv, error, sizeof error);

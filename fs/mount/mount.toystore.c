@@ -25,6 +25,7 @@
 #include "core/delegate/delegate.h"
 #include "memory_trim.h"
 #include "node_thread.h"
+#include "oom_score.h"
 #include "process.h"
 #include "trusted_path.h"
 
@@ -335,8 +336,8 @@ static int begin_session(struct mount *mount, char *error, size_t error_size)
     struct subdir_view view = {.namespace = mount->namespace,
                                .mountpoint = mount->mountpoint,
                                .directory = mount->options.root,
-.confine = confine,
-.arg = mount};
+                               .confine = confine,
+                               .arg = mount};
     mount->losses = mount_losses_new(mount->node);
     if (handover_is_pending(&mount->handover))
         return resume_session(mount, &config, error, error_size);
@@ -482,6 +483,7 @@ static int mount_it(struct mount *mount)
 {
     char error[1000] = "";
     bool retries = mount->options.retries && !mount->options.fake;
+    oom_score_protect("self"); /* all later processes of the mount inherit it */
     if (retries)
         supervision_retry(EXIT_FAILED);
     int result = find_mount_point(mount, error, sizeof error);
@@ -516,6 +518,7 @@ static int take_over(struct mount *mount)
     handover_adjust_options(&mount->handover, &mount->options);
     if (mount->handover.role == ROLE_CHECK)
         handover_check(&mount->handover, &mount->options);
+    handover_adopt_oom_score(&mount->handover);
     mount->mountpoint = base_string(slice_str(mount->handover.state.launch.mountpoint));
     mount->fuse_options = mount_options_fuse(&mount->options);
     if (mount->fuse_options == NULL)

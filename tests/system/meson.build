@@ -35,7 +35,7 @@ foreach name, speaks : {'toystored_old': [1, 1], 'toystored_previous': [1, 7],
   endif
 endforeach
 other_versions += executable('mount_old', build_by_default: plain,
-  objects: [mount_toystore.extract_objects(mount_sources + memory_trim_source),
+  objects: [mount_toystore.extract_objects(mount_sources + process_sources),
             toystored_old.extract_objects(versioned)],
   link_with: http_libs + [fs_lib, kernel_lib] + node_libs, dependencies: [fuse] + http_deps + versioned_deps)
 other_versions += executable('toystore_old', cli_hello_source, build_by_default: plain,

@@ -59,6 +59,9 @@ _Noreturn void handover_reject(const struct handover *handover, const char *reas
 void handover_adjust_options(const struct handover *handover, struct mount_options *options);
 /* The whole job of ROLE_CHECK. */
 _Noreturn void handover_check(const struct handover *handover, const struct mount_options *options);
+/* Keeps a score that an administrator gave the old worker; see oom_score.h. Call it before any
+ * fork. */
+void handover_adopt_oom_score(const struct handover *handover);
 /* Makes a node that has not started yet the successor of the old worker's. */
 void handover_prepare_node(const struct handover *handover, struct toystore *node);
 /* Restores the state, waits for the supervisor's permission, and serves. Sets parts->marker and

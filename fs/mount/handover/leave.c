@@ -16,6 +16,7 @@
 #include "core/retire/clean_end.h"
 #include "core/state/state.h"
 #include "node_thread.h"
+#include "oom_score.h"
 #include "secret/secrets.h"
 
 #include <stdio.h>
@@ -274,6 +275,7 @@ static bool drain_and_save(struct leaving *leaving, const sigset_t *signals)
 {
     const struct handover_parts *parts = leaving->parts;
     leaving->deadline_ns = toystore_now_ns() + parts->options->timeout_s * 1000ull * MS;
+    leaving->state.has_oom_score = oom_score_read("self", &leaving->state.oom_score);
     while (leaving->file < 0) {
         if (is_signalled(signals, leaving->may_save ? 0 : 1) ||
             toystore_stop_reason(parts->node)[0] != '\0')

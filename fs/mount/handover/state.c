@@ -84,6 +84,8 @@ static void whole_state(struct state_io *io, struct handover_state *state)
     session_state(io, &state->session);
     STATE_FIELD(io, state->has_marker);
     STATE_FIELD(io, state->has_namespace);
+    STATE_FIELD(io, state->has_oom_score);
+    STATE_FIELD(io, state->oom_score);
     state_end(io, group);
 }
 

@@ -54,6 +54,8 @@ struct handover_state {
     struct handover_member member;
     struct handover_session session;
     bool has_marker, has_namespace; /* their descriptors follow that of the FUSE device */
+    bool has_oom_score;
+    int oom_score; /* of the old worker */
 };
 
 void handover_state_encode(struct handover_state *state, struct buf *out);

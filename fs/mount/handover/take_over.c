@@ -19,6 +19,7 @@
 #include "host.h"
 #include "io/store/rocks_reopen.h"
 #include "node_thread.h"
+#include "oom_score.h"
 #include "release.h"
 #include "secret/secrets.h"
 
@@ -233,6 +234,22 @@ _Noreturn void handover_check(const struct handover *handover, const struct moun
         handover_reject(handover, error);
     channel_send(handover->channel, &(struct channel_message){.text = "R"});
     _exit(0);
+}
+
+void handover_adopt_oom_score(const struct handover *handover)
+{
+    const struct handover_state *state = &handover->state;
+    char supervisor[16];
+    if (state->has_oom_score) {
+        if (state->oom_score != OOM_SCORE_PROTECTED) /* else the supervisor's applies */
+            oom_score_write("self", state->oom_score);
+        return;
+    }
+    /* The supervisor keeps running the release that started the mount, which set no score. */
+    snprintf(supervisor, sizeof supervisor, "%d", (int)getppid());
+    oom_score_protect("self");
+    if (proc_matches_pids())
+        oom_score_protect(supervisor);
 }
 
 void handover_prepare_node(const struct handover *handover, struct toystore *node)

@@ -53,6 +53,11 @@ test('mount_leaves_nothing', bash, args: [files('leaves_nothing.sh')],
      suite: ['system', 'leaks'], timeout: 120, is_parallel: false,
      env: system_env)
 
+oom_shift = shared_module('oom_shift', 'oom_shift.c', name_prefix: 'lib', c_args: '-U_FORTIFY_SOURCE',
+  override_options: ['b_sanitize=none'])
+test('mount_oom_score', bash, args: [files('oom_score.sh')], suite: 'system', timeout: 300, env: system_env,
+     depends: oom_shift)
+
 alarmed = executable('alarmed', 'alarmed.c')
 test('mount_signals', bash, suite: 'system', timeout: 300,
      args: [files('signals.sh')], env: {'ALARMED': alarmed.full_path(),

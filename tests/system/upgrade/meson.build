@@ -17,6 +17,7 @@ foreach name : ['features_wait', 'mirror_narrowed', 'rollback_cluster', 'rollbac
                 'rollback_mount']
   test(name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 600, env: system_env)
 endforeach
+test('old_export', bash, args: [files('old_export.sh')], suite: 'system', timeout: 600, env: system_env, depends: oom_shift)
 
 # These mostly wait. The release of protocol version 4 needs seven minutes for its first snapshot.
 foreach protocol : ['4', '1', '3', '5', '6', '7']
