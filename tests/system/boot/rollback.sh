@@ -65,7 +65,7 @@ follow operations.md "Upgrade" 01
 install_everywhere new
 follow operations.md "Upgrade" 02
 must $four "echo 'seed = $one' >>$conf && systemctl enable --now toystored"
-await $one "toystore status --wait 30 | grep '^4 of 4'"
+await $one "toystore status --wait 30 2>&1 | grep '4 of 4 nodes'"
 must $one 'toystore config stripe 2 && toystore class data/coded coded'
 is_well $one
 stage held
