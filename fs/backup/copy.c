@@ -137,7 +137,8 @@ static int seek(struct pass *pass, struct vfs_file *file, int whence, uint64_t e
 }
 
 /* Appends a `struct pax_piece` for each range of data. The last one ends where the file does, and
- * is empty if the file ends with a hole. */
+ * is empty if the file ends with a hole. The others are extended to whole blocks, because GNU tar
+ * expects each piece to start in a new block of the archive, and other readers do not. */
 static int find_pieces(struct pass *pass, struct vfs_file *file, uint64_t end, struct buf *pieces)
 {
     uint64_t at = 0;
@@ -147,6 +148,8 @@ static int find_pieces(struct pass *pass, struct vfs_file *file, uint64_t end, s
         struct pax_piece piece = {.offset = at};
         if (error == 0)
             error = seek(pass, file, SEEK_HOLE, end, &at);
+        uint64_t blocks = (at - piece.offset + PAX_BLOCK - 1) / PAX_BLOCK;
+        at = min_u64(piece.offset + blocks * PAX_BLOCK, end);
         piece.size = at - piece.offset;
         if (error == 0 && piece.size == 0 && at < end)
             error = -ESTALE; /* data that is also a hole: these were two versions */

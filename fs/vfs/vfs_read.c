@@ -184,7 +184,7 @@ static void seek_on_answer(void *arg, const struct fs_answer *answer)
 static void seek_start(struct vfs_call *call)
 {
     const struct position *position = container_of(call, struct position, call);
-    fs_seek(call->vfs->fs, position->file->handle, position->offset, position->whence,
+    fs_seek(call->vfs->fs, position->file->handle, position->offset, position->whence, 1,
             seek_on_answer, call);
 }
 

@@ -59,14 +59,20 @@ static unsigned check_record(void)
     return file.pieces.page_count > 0 ? file.height + 1 : 0;
 }
 
+static bool block_has_data(size_t start, size_t block_size)
+{
+    return memchr(&is_data[start], true, min_size(block_size, size - start)) != NULL;
+}
+
 static void check_seeks(struct fs *fs, uint64_t handle, struct prng *prng)
 {
     for (unsigned i = 0; i < 10 && size > (32 << 10); i++) {
         size_t from = prng_below(prng, size), to = from;
         bool seeks_data = prng_chance(prng, 1, 2);
-        while (to < size && is_data[to] != seeks_data)
-            to++;
-        fs_seek(fs, handle, from, seeks_data ? SEEK_DATA : SEEK_HOLE, keep, NULL);
+        unsigned block = i % 2 == 0 ? 1 : 64;
+        while (to < size && block_has_data(to - to % block, block) != seeks_data)
+            to = min_size(to - to % block + block, size);
+        fs_seek(fs, handle, from, seeks_data ? SEEK_DATA : SEEK_HOLE, block, keep, NULL);
         assert_int_equal(ended(), seeks_data && to == size ? -ENXIO : 0);
         assert_true(last.answer.error < 0 || last.answer.offset == to);
     }

@@ -120,9 +120,9 @@ void fs_release(struct fs *fs, uint64_t handle, fs_done_fn *done, void *arg);
 void fs_allocate(struct fs *fs, uint64_t handle, int mode, uint64_t offset, uint64_t size,
                  struct fs_caller caller, fs_done_fn *done, void *arg);
 /* Replies with the offset of the next data (SEEK_DATA) or hole (SEEK_HOLE) at or after `offset`, as
- * lseek(2) does. -ENXIO if there is none. */
-void fs_seek(struct fs *fs, uint64_t handle, uint64_t offset, int whence, fs_done_fn *done,
-             void *arg);
+ * lseek(2) does. -ENXIO if there is none. Only whole blocks of `block_size` count as holes. */
+void fs_seek(struct fs *fs, uint64_t handle, uint64_t offset, int whence, unsigned block_size,
+             fs_done_fn *done, void *arg);
 /* Creates and opens an unnamed file, as O_TMPFILE does. fs_link() can give it a name. */
 void fs_tmpfile(struct fs *fs, uint64_t parent, mode_t mode, int flags, struct fs_caller caller,
                 fs_done_fn *done, void *arg);

@@ -119,10 +119,41 @@ struct seek {
     struct content *content; /* a reference */
     uint64_t start, offset;  /* the data from `start` to `offset` has been passed */
     int whence;
+    uint64_t block_size; /* a block with any data counts as data */
     struct content_access access;
     fs_done_fn *done;
     void *arg;
 };
+
+static uint64_t block_start(const struct seek *op, uint64_t offset)
+{
+    return offset - offset % op->block_size;
+}
+
+/* Advances to the first block without data. Returns false if it needs a page. */
+static bool seek_hole(struct seek *op)
+{
+    const struct image *view = &op->content->view;
+    struct page_hold *hold = &op->access.pages;
+    for (;;) {
+        struct extent piece;
+        uint64_t before = op->offset;
+        if (!extent_map_skip_data(&view->extents, &op->offset, NULL) && op->offset > before)
+            page_hold_free(hold); /* of the pages that it has passed */
+        if (!extent_map_skip_data(&view->extents, &op->offset, hold))
+            return false;
+        uint64_t size = view->attributes.size;
+        op->offset = min_u64(block_start(op, op->offset + op->block_size - 1), size);
+        if (op->offset == size)
+            return true;
+        struct file_range block = {op->offset, min_u64(op->offset + op->block_size, size)};
+        enum find_result result = extent_map_find(&view->extents, block, hold, &piece);
+        if (result == FIND_NOTHING || result == FIND_UNKNOWN)
+            return result == FIND_NOTHING;
+        op->offset = block.end;
+        page_hold_free(hold);
+    }
+}
 
 /* Returns false if it needs a page. */
 static bool seek_advance(struct seek *op, int *ret_error)
@@ -135,18 +166,13 @@ static bool seek_advance(struct seek *op, int *ret_error)
         return true;
     }
     if (op->whence == SEEK_DATA) {
-        struct file_range rest = {op->start, view->attributes.size};
+        struct file_range rest = {block_start(op, op->start), view->attributes.size};
         enum find_result result = extent_map_find(&view->extents, rest, hold, &piece);
         *ret_error = result == FIND_NOTHING ? -ENXIO : 0;
-        op->offset = piece.offset;
+        op->offset = block_start(op, piece.offset);
         return result != FIND_UNKNOWN;
     }
-    uint64_t before = op->offset;
-    if (!extent_map_skip_data(&view->extents, &op->offset, NULL) && op->offset > before)
-        page_hold_free(hold); /* of the pages that it has passed */
-    bool is_at_hole = extent_map_skip_data(&view->extents, &op->offset, hold);
-    op->offset = min_u64(op->offset, view->attributes.size);
-    return is_at_hole;
+    return seek_hole(op);
 }
 
 static void seek_continue(void *arg, int error)
@@ -156,21 +182,27 @@ static void seek_continue(void *arg, int error)
         content_fetch_pages(op->content, &op->access, seek_continue, op);
         return;
     }
-    op->done(op->arg,
-             &(struct fs_answer){.error = error, .offset = error == 0 ? op->offset : op->start});
+    uint64_t found = error == 0 ? max_u64(op->offset, op->start) : op->start;
+    op->done(op->arg, &(struct fs_answer){.error = error, .offset = found});
     page_hold_free(&op->access.pages);
     content_unref(op->content);
     free(op);
 }
 
-void fs_seek(struct fs *fs, uint64_t id, uint64_t offset, int whence, fs_done_fn *done, void *arg)
+void fs_seek(struct fs *fs, uint64_t id, uint64_t offset, int whence, unsigned block_size,
+             fs_done_fn *done, void *arg)
 {
     const struct handle *handle = handle_get(fs, id);
     if (handle == NULL || handle->content == NULL) {
         answer_error(-EBADF, done, arg);
         return;
     }
-    struct seek op = {
-        content_ref(handle->content), offset, offset, whence, .done = done, .arg = arg};
+    struct seek op = {.content = content_ref(handle->content),
+                      .start = offset,
+                      .offset = offset - offset % block_size,
+                      .whence = whence,
+                      .block_size = block_size,
+                      .done = done,
+                      .arg = arg};
     seek_continue(base_copy(&op, sizeof op), 0);
 }

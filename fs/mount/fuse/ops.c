@@ -297,17 +297,19 @@ static void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset,
                 request_done, change_begin(req, REPLY_ERROR, ino));
 }
 
-/* The kernel knows the other ways to seek itself. */
+/* The kernel handles the other kinds of seek. Holes are whole sectors, as on a local file system:
+ * with smaller ones, `tar --sparse` writes a corrupt archive. */
 static void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t offset, int whence,
                      struct fuse_file_info *file)
 {
+    enum { SECTOR_SIZE = 512 };
     (void)ino;
     if (offset < 0)
         fuse_reply_err(req, ENXIO);
     else if (whence != SEEK_DATA && whence != SEEK_HOLE)
         fuse_reply_err(req, EINVAL);
     else
-        fs_seek(fs_of(req), file->fh, (uint64_t)offset, whence, request_done,
+        fs_seek(fs_of(req), file->fh, (uint64_t)offset, whence, SECTOR_SIZE, request_done,
                 request_begin(req, REPLY_SEEK, NULL));
 }
 

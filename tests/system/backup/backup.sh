@@ -17,6 +17,9 @@ mkfifo -m 600 "$tree/pipe"
 printf x >"$tree/$(printf 'no\377text')"
 chmod 4711 "$tree/small" && chown 12:34 "$tree/deep/large" && chmod 1777 "$tree/empty"
 truncate -s 50M "$tree/holes" && echo data >>"$tree/holes"
+for offset in 7 300 1000 2000000; do # ranges of data that are no multiples of a tar block
+    echo odd | dd of="$tree/holes" bs=1 seek=$offset conv=notrunc status=none
+done
 for name in note "x y" a=b a%3Db "$(printf '\377')"; do
     setfattr -n "user.$name" -v "of it" "$tree/deep/large" || fail "no attribute $name"
 done

@@ -326,7 +326,7 @@ static void a_lost_page_is_an_error_and_not_a_hole(void **state)
     uint64_t handle = open_file(b, "f", O_RDWR);
     assert_int_equal(read_piece_at(b, handle, COUNT - 1, 0), 0);
     assert_int_equal(read_piece_at(b, handle, 1, 0), -EIO);
-    fs_seek(b, handle, STRIDE / 2, SEEK_DATA, keep, NULL);
+    fs_seek(b, handle, STRIDE / 2, SEEK_DATA, 1, keep, NULL);
     assert_int_equal(ended(), -EIO);
     for (size_t i = 0; i < COUNT; i++)
         write_piece_at(b, handle, i, 1);
