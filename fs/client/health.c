@@ -134,21 +134,36 @@ static const char *cause_of_wait(const struct health *health)
     return field_is_true(first, "advisory") ? "" : field_text(first, "line");
 }
 
+/* A node accepts a Hello before it has started, and refuses all other requests until then. */
+static bool is_serving(struct remote *remote, struct health *health)
+{
+    enum toystore_status status = TOYSTORE_OK;
+    char *text = NULL;
+    if (*remote_error(remote) == '\0')
+        remote_report(remote, "metrics", slice_str(""), &status, &text);
+    snprintf(health->why, sizeof health->why, "%s",
+             status != TOYSTORE_OK ? text : "the node returned no status report");
+    free(text);
+    return status == TOYSTORE_OK;
+}
+
 void health_ask(struct remote *remote, struct health *ret)
 {
     struct verdict_records records = {0};
     struct loss_list *undelivered = base_alloc(sizeof *undelivered);
     *ret = (struct health){0};
-    if (read_records(remote, &records))
+    if (is_serving(remote, ret) && read_records(remote, &records))
         ret->status = ask_report(remote, "status", "");
     if (ret->status != NULL &&
         loss_record_deliver(remote, patience_ms(), field_text(ret->status, "cluster"), undelivered))
         read_records(remote, &records);
     if (ret->status != NULL)
         judge(remote, ret, (struct verdict_evidence){NULL, &records, undelivered});
-    if (*remote_error(remote) != '\0')
+    if (*remote_error(remote) != '\0') {
         health_free(ret);
-    waiting_because(cause_of_wait(ret));
+        snprintf(ret->why, sizeof ret->why, "%s", remote_error(remote));
+    }
+    waiting_because(ret->status != NULL ? cause_of_wait(ret) : ret->why);
     verdict_records_clear(&records);
     loss_list_clear(undelivered);
     free(undelivered);

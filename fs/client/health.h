@@ -9,6 +9,7 @@ struct health {
     /* The status report of the connected node, with the fault tolerance. NULL: the node has not
      * answered, and the verdict is empty. */
     json_t *status;
+    char why[300]; /* the cause, if `status` is NULL */
     struct verdict verdict;
     uint64_t work_mark; /* changes while any node makes progress with a rebalance */
 };

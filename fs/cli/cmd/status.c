@@ -6,6 +6,7 @@
 #include "cli/rebalance_line.h"
 #include "cli/render.h"
 #include "cli/watch.h"
+#include "client/waiting.h"
 #include "verdict/fields.h"
 
 #include <stdio.h>
@@ -104,6 +105,24 @@ static void print_tolerance(const json_t *tolerance)
     fputc('\n', stderr);
 }
 
+/* Replaces the connection to a node that is starting or has stopped. Returns false if the time of
+ * --wait ends first, or if the node refuses this command. */
+static bool reconnect(struct cli *cli, uint64_t end_ms)
+{
+    char error[400];
+    if (watch_now_ms() + POLL_MS >= end_ms)
+        return false;
+    waiting_sleep(POLL_MS);
+    struct remote *remote = client_connect(&cli->client, error, sizeof error);
+    if (remote == NULL)
+        return false;
+    if (cli->strict)
+        remote_be_strict(remote);
+    remote_close(cli->client.remote);
+    cli->client.remote = remote;
+    return true;
+}
+
 /* On a terminal, a rebalance is followed to its end below the status, and the summary is then
  * repeated. With --wait, the status comes after the progress. That option also waits for routine
  * work, and fails if some is left, because scripts take its success as leave to stop a node. */
@@ -119,6 +138,8 @@ int run_status(struct cli *cli)
         if (options->wait && remote_left_ms() < LAST_ASK_MS)
             remote_give_up_after(LAST_ASK_MS); /* a healthy node gets to say so */
         health_ask(cli->client.remote, &health);
+        if (health.status == NULL && reconnect(cli, end_ms))
+            continue;
         bool waits = options->wait && health.verdict.may_recover && watch_now_ms() < end_ms;
         if (!waits && !(follows && health.verdict.moves))
             break;
@@ -135,10 +156,8 @@ int run_status(struct cli *cli)
         nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
     }
     watch_end(&watch);
-    if (health.status == NULL) {
-        const char *why = remote_error(cli->client.remote);
-        return client_complain(cli->client.node, *why ? why : "the node returned no status report");
-    }
+    if (health.status == NULL)
+        return client_complain(cli->client.node, health.why);
     if (cli->json)
         show_first_counts(&health, cli);
     if (is_printed)

@@ -20,6 +20,7 @@ cli_tests = [
   'stalled_mount',
   'status_bars',
   'status_progress',
+  'status_starting',
   'status_verdict',
   'stored_snapshot_name',
   'top',
