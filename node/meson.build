@@ -144,6 +144,7 @@ core_names = [
   'core/swim/swim_self.c',
   'core/swim/swim_state.c',
   'core/swim/swim_wire.c',
+  'core/swim/news.c',
   'core/retire/clean_end.c',
   'core/retire/commands.c',
   'core/retire/in_use.c',
@@ -426,6 +427,7 @@ core_names = [
   'core/summary.c',
   ]
 core_sources = files(core_names)
+news_source = files('core/swim/news.c') # linked with the command line too
 core_lib = static_library('core', core_sources, include_directories: include,
   link_with: [rules_lib, wire_lib, base_lib], pic: true)
 

@@ -2,6 +2,7 @@
 #include "node_facts.h"
 
 #include "core/ask/ask.h"
+#include "core/report/report.h"
 #include "core/retire/clean_end.h"
 #include "core/state/state.h"
 #include "node_thread.h"
@@ -26,4 +27,10 @@ void node_refuse_simple(struct toystore *node, bool refuses)
 void node_set_cleanups(struct toystore *node, bool (*has_cleanups)(void *arg), void *arg)
 {
     clean_end_set_cleanups(driver_core(node->driver), has_cleanups, arg);
+}
+
+void node_set_lock_report(struct toystore *node,
+                          void (*write)(void *arg, struct slice from, struct buf *out), void *arg)
+{
+    report_set_locks(driver_core(node->driver), write, arg);
 }

@@ -18,5 +18,8 @@ struct node_facts node_facts(struct toystore *node);
 void node_refuse_simple(struct toystore *node, bool refuses);
 /* See clean_end_set_cleanups(). This one may be called before the node runs. */
 void node_set_cleanups(struct toystore *node, bool (*has_cleanups)(void *arg), void *arg);
+/* See report_set_locks(). */
+void node_set_lock_report(struct toystore *node,
+                          void (*write)(void *arg, struct slice from, struct buf *out), void *arg);
 
 #endif

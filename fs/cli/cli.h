@@ -92,6 +92,10 @@ int run_du(struct cli *cli);
 int du_physical(struct cli *cli, const char *directory);
 /* forget.c: `toystore history --forget PATH`. */
 int run_forget(struct cli *cli);
+/* locks.c: */
+int run_locks(struct cli *cli);
+/* report.c: */
+int run_bug_report(struct cli *cli);
 /* log.c: */
 int run_log(struct cli *cli);
 const char *log_usage_problem(const struct cli *cli); /* or NULL */

@@ -93,13 +93,13 @@ struct child {
     struct buf reply;
 };
 
-static void close_all_but_stdin(void)
+void local_close_from(int first_fd)
 {
 #ifdef SYS_close_range
-    if (syscall(SYS_close_range, 1, ~0U, 0) == 0)
+    if (syscall(SYS_close_range, first_fd, ~0U, 0) == 0)
         return;
 #endif
-    for (long fd = sysconf(_SC_OPEN_MAX) - 1; fd > 0; fd--) /* before Linux 5.9 */
+    for (long fd = sysconf(_SC_OPEN_MAX) - 1; fd >= first_fd; fd--) /* before Linux 5.9 */
         close((int)fd);
 }
 
@@ -109,7 +109,7 @@ static _Noreturn void child_run(local_call_fn *function, const char *path, int p
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (dup2(pipe_fd, STDIN_FILENO) < 0)
         _exit(1);
-    close_all_but_stdin();
+    local_close_from(STDOUT_FILENO);
     int error = function(path, &reply);
     buf_append(&reply, &error, sizeof error);
     /* A blocking write to a pipe is complete, since the command handles no signals here. */

@@ -30,6 +30,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'cmd/history.c',
   'cmd/key.c',
   'cmd/list.c',
+  'cmd/locks.c',
   'cmd/log.c',
   'cmd/losses.c',
   'cmd/lost_found.c',
@@ -62,9 +63,14 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'default_mount.c',
   'help.c',
   'input.c',
+  'jobs.c',
   'json_names.c',
   'local_call.c',
   'local_path.c',
+  'locks/holders.c',
+  'locks/paths.c',
+  'locks/records.c',
+  'locks/survey.c',
   'path_argument.c',
   'rebalance_line.c',
   'render.c',
@@ -74,7 +80,7 @@ cli_sources = client_sources + backup_sources + bucket_sources + mirror_sources 
   'watch.c',
   )
 cli_objects = [node_lib.extract_objects(node_client_sources), s3_text_lib.extract_objects(s3_policy_source),
-               io_lib.extract_objects(temporary_file_source)]
+               io_lib.extract_objects(temporary_file_source), core_lib.extract_objects(news_source)]
 cli_libs = [s3_keys_lib, verdict_lib, fs_lib, rules_lib, options_lib, secret_lib, wire_lib, release_lib, base_lib]
 cli_deps = [jansson, libarchive, openssl]
 toystore_cli = executable('toystore', cli_sources, cli_hello_source, objects: cli_objects,

@@ -45,6 +45,7 @@ client_sources = barrier_source + receiver_note_decoder_sources + local_sync_sou
   'remote.c',
   'remote_clock.c',
   'results.c',
+  'roster.c',
   'run_end.c',
   'scan/findings.c',
   'scan/inspector.c',

@@ -52,6 +52,9 @@ bool remote_call(struct remote *remote, const struct toystore_request *request,
 /* A report as JSON text, malloc()ed. */
 bool remote_report(struct remote *remote, const char *what, struct slice argument,
                    enum toystore_status *ret_status, char **ret_text);
+/* Appends the node's gossip about all members to *ret, and sends none. Returns false on failure. */
+struct buf;
+bool remote_gossip(struct remote *remote, const char *cluster_name, struct buf *ret);
 
 enum round_step { ROUND_POLL, ROUND_BEGIN, ROUND_CONTINUE };
 /* A round of repair at this node: begins it, or asks how far it is, as JSON. */

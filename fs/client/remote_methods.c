@@ -56,9 +56,43 @@ bool remote_report(struct remote *remote, const char *what, struct slice argumen
                    enum toystore_status *ret_status, char **ret_text)
 {
     struct buf params = {0};
+    if (*remote_error(remote) != '\0') { /* a late reply would reach a call that has returned */
+        *ret_status = TOYSTORE_UNAVAILABLE;
+        *ret_text = NULL;
+        return false;
+    }
     report_request_encode(&params,
                           &(struct report_request){.what = slice_str(what), .argument = argument});
     return call_and_wait(remote, METHOD_REPORT, &params, report_on_reply, ret_status, ret_text);
+}
+
+struct gossip_call {
+    bool finished, is_read;
+    struct buf *payload;
+};
+
+static void gossip_on_reply(struct pending *pending, const struct frame *frame)
+{
+    struct gossip_call *call = pending->done_arg;
+    struct exchange_reply reply;
+    call->finished = true;
+    call->is_read = !frame->failed && exchange_reply_decode(frame->result, &reply) &&
+                    reply.status == TOYSTORE_OK;
+    if (call->is_read)
+        buf_append(call->payload, reply.payload.data, reply.payload.size);
+}
+
+bool remote_gossip(struct remote *remote, const char *cluster_name, struct buf *ret)
+{
+    struct gossip_call call = {.payload = ret};
+    struct buf params = {0};
+    exchange_request_encode(&params,
+                            &(struct exchange_request){.cluster_name = slice_str(cluster_name)});
+    struct pending *pending = remote_send(remote, METHOD_EXCHANGE, buf_slice(&params));
+    buf_free(&params);
+    pending->answered = gossip_on_reply;
+    pending->done_arg = &call;
+    return remote_run(remote, &call.finished) && call.is_read;
 }
 
 bool remote_round(struct remote *remote, enum round_step step, enum toystore_status *ret_status,

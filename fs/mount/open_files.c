@@ -1,9 +1,11 @@
 /* open_files: see open_files.h. */
 #include "mount/open_files.h"
 
+#include "fs/core/locks/report.h"
 #include "fs/core/requests/fs.h"
 
 #include "io/open_files_hook.h"
+#include "node_facts.h"
 #include "node_thread.h"
 
 static bool is_open(void *arg, const struct toystore_op *file)
@@ -11,9 +13,15 @@ static bool is_open(void *arg, const struct toystore_op *file)
     return fs_process_has_file_open(arg, file);
 }
 
+static void report_locks(void *arg, struct slice from, struct buf *out)
+{
+    locks_report(arg, from, out);
+}
+
 void open_files_report(struct toystore *node, struct fs *fs)
 {
     open_files_hook_set(node->driver, is_open, fs);
+    node_set_lock_report(node, report_locks, fs);
 }
 
 static bool may_be_open(void *arg, const struct toystore_op *file)

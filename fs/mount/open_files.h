@@ -1,4 +1,5 @@
-/* open_files: reports a mount's open files to its node, so that a sweep keeps their chunks. */
+/* open_files: reports a mount's open files to its node, so that a sweep keeps their chunks,
+ * and `toystore locks` finds their locks. */
 #ifndef TOYSTORE_FS_MOUNT_OPEN_FILES_H
 #define TOYSTORE_FS_MOUNT_OPEN_FILES_H
 

@@ -71,7 +71,7 @@ _toystore_files() {
 _toystore_arguments() { # WORD
     case $command-$words in
     -* | help-0) mapfile -t COMPREPLY < <(compgen -W "$(sed -nE 's/^  ([a-z]+) .*/\1/p' <<<"$help")" -- "$1") ;;
-    get-0 | put-0 | rm-0 | ls-0 | du-0 | quota-0 | class-0 | stat-0 | locate-0) _toystore_keys "$1" ;;
+    get-0 | put-0 | rm-0 | ls-0 | du-0 | quota-0 | class-0 | stat-0 | locate-0 | locks-0) _toystore_keys "$1" ;;
     history-0 | undelete-0 | diff-1 | backup-1 | restore-1 | mirror-0 | receive-0) _toystore_keys "$1" ;;
     losses-0) [[ " ${typed[*]} " != *" --acknowledge "* ]] || _toystore_losses "$1" ;;
     snapshot-0) [[ " ${typed[*]} " != *" --release "* ]] || _toystore_snapshots "$1" 2 ;;

@@ -8,6 +8,7 @@
 struct handle_call {
     struct vfs_call call;
     struct toystore_op file;
+    unsigned how; /* of vfs_locate(): FIND_ flags */
 };
 
 void vfs_handle_of(const struct vfs_node *directory, struct buf *out)
@@ -62,4 +63,29 @@ void vfs_stat_handle(struct vfs *vfs, struct slice handle, vfs_done_fn *done, vo
     memcpy(&search->file, handle.data, sizeof search->file);
     search->call.key = slice_of(vfs_text(&search->call, key), key.size);
     vfs_call_start(&search->call, handle_start);
+}
+
+static void locate_on_found(void *arg, int error, struct slice key, const struct seen *seen)
+{
+    struct vfs_call *call = arg;
+    call->result.bytes = slice_of(vfs_text(call, key), key.size);
+    call->result.attr.st_nlink = seen->links;
+    vfs_finish(call, error);
+}
+
+static void locate_start(struct vfs_call *call)
+{
+    const struct handle_call *search = container_of(call, struct handle_call, call);
+    find_by_id(call->vfs->fs, &search->file, call->key, search->how, locate_on_found, call);
+}
+
+void vfs_locate(struct vfs *vfs, const struct toystore_op *file, mode_t kind, struct slice key,
+                vfs_done_fn *done, void *arg)
+{
+    struct handle_call *search = base_alloc(sizeof *search);
+    vfs_call_init(&search->call, NULL, vfs, (struct vfs_path){0}, done, arg);
+    search->file = *file;
+    search->how = S_ISREG(kind) && key.size > 0 ? FIND_IN_DIRECTORY : 0;
+    search->call.key = slice_of(vfs_text(&search->call, key), key.size);
+    vfs_call_start(&search->call, locate_start);
 }

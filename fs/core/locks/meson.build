@@ -6,6 +6,7 @@ fs_names += [
   'core/locks/locks.c',
   'core/locks/pass.c',
   'core/locks/record.c',
+  'core/locks/report.c',
   'core/locks/session_state.c',
   'core/locks/table.c',
 ]

@@ -411,6 +411,13 @@ static bool counts_load(const struct core *core)
     return core->protocol.speaks >= PROTOCOL_COMPLETE_LOG;
 }
 
+void report_set_locks(struct core *core,
+                      void (*write)(void *arg, struct slice from, struct buf *out), void *arg)
+{
+    core->reports->locks = write;
+    core->reports->locks_arg = arg;
+}
+
 bool report_make(struct core *core, struct slice what, struct slice argument, struct buf *out)
 {
     struct json json = {.out = out};
@@ -434,6 +441,8 @@ bool report_make(struct core *core, struct slice what, struct slice argument, st
         history_moments(core, &json);
     else if (slice_equal(what, slice_str("locate")))
         report_locate(core, &json, argument);
+    else if (slice_equal(what, slice_str("locks")) && core->reports->locks != NULL)
+        core->reports->locks(core->reports->locks_arg, argument, out);
     else
         return false;
     buf_append(out, "\n", 1);

@@ -26,6 +26,8 @@ struct reports {
     struct pool version_queries;       /* of member_versions.c */
     struct pool tops;                  /* of report_top.c */
     struct secret_ids secrets;
+    void (*locks)(void *arg, struct slice from, struct buf *out); /* NULL: this is no mount */
+    void *locks_arg;
 };
 struct reports *reports_new(void);
 void reports_free(struct reports *reports);
@@ -35,6 +37,9 @@ void report_plan_clear(void *plan);
 void report_sample_clear(void *sample);
 /* JSON, as toystore_report; false: no such report. */
 bool report_make(struct core *core, struct slice what, struct slice argument, struct buf *out);
+/* Lets a mount supply the report "locks". `write` must not call into the node. */
+void report_set_locks(struct core *core,
+                      void (*write)(void *arg, struct slice from, struct buf *out), void *arg);
 /* REPORT. */
 void report_handle(struct core *core, const struct rpc_request *request);
 /* "stat": asks every owner of the key what it keeps, answers when all have, or their time is up. */

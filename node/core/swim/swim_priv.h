@@ -13,7 +13,7 @@
 
 #include "core/members/members_priv.h"
 #include "core/state/state.h"
-#include "wire/cursor.h"
+#include "core/swim/news.h"
 
 enum {
     DATAGRAM_SIZE_MAX = 1400,
@@ -36,12 +36,6 @@ enum {
 };
 
 enum datagram_type { SWIM_PING, SWIM_ACK, SWIM_NACK, SWIM_PING_REQ, SWIM_GOSSIP, SWIM_TYPES };
-
-/* What is said of a member: its attributes, and who says it. */
-struct news {
-    struct member member;
-    node_id from;
-};
 
 struct probe {
     struct timer timer; /* the quarters of the interval, its end the last */
@@ -148,7 +142,6 @@ void join_stranger(struct core *core, const struct address *gossip);
 
 /* ---- swim_wire.c ---- */
 void news_encode(struct buf *out, const struct member *member, node_id from);
-bool news_read(struct cursor *cursor, struct news *ret);
 void datagram_begin(struct buf *out, const struct core *core, enum datagram_type type, uint64_t seq,
                     node_id target);
 struct datagram {

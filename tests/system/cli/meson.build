@@ -11,6 +11,8 @@ cli_tests = [
   'completion',
   'disks_command',
   'du',
+  'locks_command',
+  'locks_failures',
   'log',
   'odd_names',
   'put_stream',

@@ -1,0 +1,231 @@
+/* `toystore locks` lists file locks with the mounts that hold them or wait for them. */
+#include "base/output.h"
+#include "cli/cli.h"
+#include "cli/json_names.h"
+#include "cli/locks/survey.h"
+#include "cli/render.h"
+#include "client/lookup.h"
+#include "verdict/fields.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* ---- the operand ---- */
+
+struct operand {
+    bool is_read;
+    struct lookup lookup;
+    struct toystore_op file;
+    char *directory; /* its path without symbolic links; NULL for a file */
+};
+
+static void operand_on_stat(void *arg, const struct vfs_result *result)
+{
+    struct operand *operand = arg;
+    operand->is_read = true;
+    lookup_take_error(&operand->lookup, result);
+    if (result->error == 0 && S_ISDIR(result->attr.st_mode))
+        operand->directory = vfs_node_path(result->node);
+    else if (result->error == 0)
+        operand->file = vfs_node_identity(result->node).file;
+}
+
+/* Runs the survey for `path`, which may be NULL. Returns the exit status. */
+static int run_survey(struct lock_survey *survey, const char *path)
+{
+    struct operand operand = {.lookup = {.error = -EPIPE, .exit_status = EXIT_NO_QUORUM}};
+    if (path != NULL) {
+        vfs_stat(survey->io.vfs, (struct vfs_path){.text = path, .flags = VFS_FOLLOW},
+                 operand_on_stat, &operand);
+        store_io_run(&survey->io, &operand.is_read);
+        if (operand.lookup.error < 0)
+            return lookup_fail(survey->client, path, &operand.lookup);
+        if (operand.directory == NULL)
+            survey_format_id(&operand.file, survey->only);
+    }
+    survey_read_records(survey);
+    survey_ask_holders(survey);
+    struct locked_file *file = survey_file(survey, slice_str(survey->only));
+    if (file != NULL) {
+        file->place = PLACE_FOUND;
+        file->path = base_string(slice_str(path));
+    } else {
+        survey_find_paths(survey, operand.directory);
+    }
+    free(operand.directory);
+    return EXIT_DONE;
+}
+
+/* ---- the listing ---- */
+
+static const char *holder_word(const struct holder *holder)
+{
+    if (holder == NULL)
+        return "unknown";
+    if (holder->state >= HOLDER_ANSWERED)
+        return "alive";
+    return holder->member->state >= TOYSTORE_DEAD ? "dead" : "unknown";
+}
+
+static json_t *number_or_null(bool is_known, uint64_t number)
+{
+    return is_known ? json_integer((json_int_t)number) : null_value();
+}
+
+static void set_name(json_t *object, const char *key, const char *name)
+{
+    if (name != NULL && name[0] != '\0')
+        json_names_set(object, key, slice_str(name));
+    else
+        json_object_set_new(object, key, null_value());
+}
+
+static json_t *describe(const struct locked_file *file, const struct lock_row *row)
+{
+    static const char *const states[] = {
+        [LOCK_HELD] = "held", [LOCK_DELEGATED] = "reserved", [LOCK_WANTED] = "waiting"};
+    const struct lock *lock = &row->lock;
+    const struct holder *holder = row->holder;
+    bool is_known = row->what != LOCK_DELEGATED;
+    json_t *item = json_object();
+    set_name(item, "path", file->path);
+    json_object_set_new(item, "inode",
+                        json_sprintf("%llu", (unsigned long long)ino_of(&file->file)));
+    json_object_set_new(item, "unlinked",
+                        file->place == PLACE_UNKNOWN ? null_value()
+                                                     : json_boolean(file->place == PLACE_UNLINKED));
+    set_name(item, "state", states[row->what]);
+    set_name(item, "type", !is_known ? NULL : lock->flock ? "flock" : "fcntl");
+    set_name(item, "mode", !is_known ? NULL : lock->exclusive ? "write" : "read");
+    json_object_set_new(item, "start", number_or_null(is_known, lock->first));
+    json_object_set_new(item, "end", number_or_null(is_known && lock->last < INT64_MAX, lock->last));
+    json_object_set_new(item, "pid", number_or_null(lock->pid != 0, lock->pid));
+    set_name(item, "member", holder ? holder->member->name : NULL);
+    set_name(item, "id", holder ? holder->member->id : NULL);
+    set_name(item, "address", holder ? holder->member->address : NULL);
+    set_name(item, "mount",
+             holder ? (const char *)json_names_get(holder->answer, "mount").data : NULL);
+    set_name(item, "holder", holder_word(holder));
+    return item;
+}
+
+/* Returns the line of the table for `item`, and frees that. */
+static json_t *shorten(const struct locked_file *file, json_t *item)
+{
+    static const char *const columns[] = {"member", "mount", "holder", "pid", "state",
+                                          "type",   "mode",  "start",  "end"};
+    const char *suffix = file->place == PLACE_UNLINKED ? " (deleted)" : "";
+    json_t *line = json_object();
+    struct buf path = {0};
+    char inode[32];
+    for (size_t i = 0; i < ARRAY_COUNT(columns); i++)
+        json_object_set(line, columns[i], json_object_get(item, columns[i]));
+    if (json_is_string(json_object_get(item, "type")) && json_is_null(json_object_get(item, "end")))
+        set_name(line, "end", "EOF");
+    snprintf(inode, sizeof inode, "(inode %s)", field_text(item, "inode"));
+    const char *name = file->path != NULL ? file->path : inode;
+    buf_append(&path, name, strlen(name));
+    buf_append(&path, suffix, strlen(suffix));
+    json_names_set(line, "path", buf_slice(&path));
+    buf_free(&path);
+    json_decref(item);
+    return line;
+}
+
+static int compare_files(const void *left, const void *right)
+{
+    const struct locked_file *a = left, *b = right;
+    int order = path_compare(a->path ? a->path : "", b->path ? b->path : "");
+    return order != 0 ? order : strcmp(a->id, b->id);
+}
+
+/* Holders come before waiters. */
+static int compare_rows(const void *left, const void *right)
+{
+    const struct lock_row *a = left, *b = right;
+    if (a->what != b->what)
+        return a->what < b->what ? -1 : 1;
+    return (a->lock.first > b->lock.first) - (a->lock.first < b->lock.first);
+}
+
+static void note_reservation(struct lock_survey *survey, struct holder *holder)
+{
+    if (!holder->is_gap_noted)
+        survey_note_gap(survey, "%s has not listed its locks on the files that it has reserved: %s",
+                        quote_name(holder->member->name), holder->failure);
+    holder->is_gap_noted = true;
+}
+
+/* Also notes the gaps of the rows that are listed. */
+static json_t *list_locks(struct lock_survey *survey, bool as_json)
+{
+    struct locked_file *files = base_alloc((survey->files.count + 1) * sizeof *files);
+    json_t *list = json_array();
+    size_t count = 0, without_holder = 0;
+    MAP_EACH(entry, &survey->files)
+    {
+        const struct locked_file *file = entry->value;
+        if (file->row_count > 0 && file->place != PLACE_OUTSIDE)
+            files[count++] = *file;
+    }
+    qsort(files, count, sizeof *files, compare_files);
+    for (const struct locked_file *file = files; file < files + count; file++) {
+        qsort(file->rows, file->row_count, sizeof *file->rows, compare_rows);
+        for (const struct lock_row *row = file->rows; row < file->rows + file->row_count; row++) {
+            json_t *item = describe(file, row);
+            json_array_append_new(list, as_json ? item : shorten(file, item));
+            if (row->holder == NULL)
+                without_holder++;
+            else if (row->what == LOCK_DELEGATED)
+                note_reservation(survey, row->holder);
+        }
+    }
+    if (without_holder > 0)
+        survey_note_gap(survey,
+                        "the mount of %zu locks is unknown: it is in a handover, or has ended, "
+                        "and they then expire once another mount has waited for them",
+                        without_holder);
+    free(files);
+    return list;
+}
+
+static int print_locks(struct lock_survey *survey, bool as_json)
+{
+    json_t *list = list_locks(survey, as_json);
+    bool is_complete = json_array_size(survey->gaps) == 0;
+    if (as_json) {
+        json_t *all =
+            json_pack("{sbsOsO}", "complete", is_complete, "missing", survey->gaps, "locks", list);
+        json_names_print(all, 0);
+        json_decref(all);
+    } else if (json_array_size(list) > 0) {
+        char *text = json_dumps(list, JSON_COMPACT);
+        json_array_clear(list);
+        render(text);
+        free(text);
+    } else if (is_complete) {
+        client_say("no locks");
+    }
+    json_decref(list);
+    output_flush();
+    for (size_t i = 0; i < json_array_size(survey->gaps); i++)
+        client_say("the list may be incomplete: %s", text_of(json_array_get(survey->gaps, i)));
+    return is_complete ? EXIT_DONE : EXIT_NO_QUORUM;
+}
+
+int run_locks(struct cli *cli)
+{
+    struct store_client *client = &cli->client;
+    if (!client_is_ready(client))
+        return client->exit_status;
+    remote_be_strict(client->remote);
+    struct lock_survey survey = {.client = client,
+                                 .io = {.remote = client->remote, .vfs = lookup_vfs_open(client)},
+                                 .gaps = json_array()};
+    int status = run_survey(&survey, cli->argc > 1 ? cli->argv[1] : NULL);
+    if (status == EXIT_DONE)
+        status = print_locks(&survey, cli->json);
+    store_io_close(&survey.io);
+    survey_free(&survey);
+    return status;
+}

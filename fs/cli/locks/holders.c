@@ -1,0 +1,197 @@
+/* Asks the mounts for their locks, and makes the rows of each file.
+ *
+ * A mount's own list replaces its entries in a lock record. It does not count if the record lacks
+ * the mount, which may have lost its locks without knowing it yet. The entries of a mount that gives
+ * no list become rows as they are. */
+#include "cli/jobs.h"
+#include "cli/json_names.h"
+#include "cli/locks/survey.h"
+#include "verdict/fields.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { ASK_MS = 30000 };
+
+struct question {
+    struct holder *holder;
+    const char *only;
+};
+
+/* ---- in a child process ---- */
+
+static void add_mount_point(struct store_client *client, json_t *answer)
+{
+    json_t *load = client_report(client, "load", "");
+    const json_t *sources = json_object_get(load, "sources");
+    for (size_t i = 0; i < json_array_size(sources); i++)
+        if (field_is(json_array_get(sources, i), "kind", "mount"))
+            json_names_set(answer, "mount", json_names_get(json_array_get(sources, i), "name"));
+    json_decref(load);
+}
+
+static int add_files(struct store_client *client, const char *only, json_t *answer)
+{
+    char from[OP_TEXT_SIZE + 1];
+    json_object_set_new(answer, "files", json_array());
+    snprintf(from, sizeof from, "%s", only);
+    do {
+        json_t *page = client_report(client, "locks", from);
+        if (page == NULL && *remote_error(client->remote) == '\0')
+            return job_fail("it runs an older release, or is starting or stopping");
+        if (page == NULL)
+            return client->exit_status;
+        json_array_extend(json_object_get(answer, "files"), json_object_get(page, "files"));
+        snprintf(from, sizeof from, "%s", field_text(page, "next"));
+        json_decref(page);
+    } while (from[0] != '\0' && only[0] == '\0');
+    return EXIT_DONE;
+}
+
+static int ask_holder(const void *arg)
+{
+    const struct question *question = arg;
+    const struct roster_member *member = question->holder->member;
+    struct store_client client;
+    if (!roster_connect(member, &client) || roster_status(member, &client) == NULL)
+        return EXIT_NO_QUORUM;
+    json_t *answer = json_object();
+    add_mount_point(&client, answer);
+    int status = add_files(&client, question->only, answer);
+    json_dumpf(answer, stdout, JSON_COMPACT);
+    return status;
+}
+
+/* ---- asking ---- */
+
+static const char *session_text(const struct lock_entry *entry)
+{
+    return quote_hex(slice_of(entry->session, sizeof entry->session));
+}
+
+/* Marks the members that the records name as silent, until they answer. Returns false if any member
+ * may hold a lock: during a handover, the records have a session that is no member's. */
+static bool mark_holders(struct lock_survey *survey, const struct map *by_session)
+{
+    bool knows_all = survey->has_all_records;
+    MAP_EACH(entry, &survey->files)
+    {
+        const struct lock_record *record = &((struct locked_file *)entry->value)->record;
+        for (size_t i = 0; i < record->count; i++) {
+            struct holder *holder = map_get(by_session, slice_str(session_text(&record->items[i])));
+            if (holder != NULL)
+                holder->state = HOLDER_SILENT;
+            knows_all = knows_all && holder != NULL;
+        }
+    }
+    return knows_all;
+}
+
+static void ask_holders(struct lock_survey *survey, bool asks_all)
+{
+    struct question *questions = base_alloc((survey->roster.count + 1) * sizeof *questions);
+    struct jobs jobs = {0};
+    for (size_t i = 0; i < survey->roster.count; i++) {
+        struct holder *holder = &survey->holders[i];
+        if (holder->state == HOLDER_UNASKED && !asks_all)
+            continue;
+        questions[jobs.count] = (struct question){holder, survey->only};
+        jobs_add(&jobs, holder->member->name, ask_holder, &questions[jobs.count]);
+    }
+    jobs_run(&jobs, ASK_MS);
+    for (size_t i = 0; i < jobs.count; i++) {
+        const struct job *job = &jobs.items[i];
+        struct holder *holder = ((const struct question *)job->arg)->holder;
+        holder->answer =
+            json_loadb((const char *)buf_slice(&job->output).data, job->output.size, 0, NULL);
+        holder->state = holder->answer == NULL     ? HOLDER_SILENT
+                        : job->status == EXIT_DONE ? HOLDER_LISTED
+                                                   : HOLDER_ANSWERED;
+        holder->failure = base_string(slice_str(job_failure(job)));
+    }
+    jobs_free(&jobs);
+    free(questions);
+}
+
+/* ---- rows ---- */
+
+static void add_row(struct locked_file *file, struct lock_row row)
+{
+    file->rows = base_realloc(file->rows, (file->row_count + 1) * sizeof *file->rows);
+    file->rows[file->row_count++] = row;
+}
+
+/* Returns true if the record had an entry of one of the sessions. */
+static bool remove_entries(struct lock_record *record, const json_t *sessions)
+{
+    size_t before = record->count;
+    record->count = 0;
+    for (size_t i = 0; i < before; i++)
+        if (!list_has_text(sessions, session_text(&record->items[i])))
+            record->items[record->count++] = record->items[i];
+    return record->count < before;
+}
+
+static void take_listed_file(struct lock_survey *survey, struct holder *holder,
+                             const json_t *listed)
+{
+    const json_t *directories = json_object_get(listed, "directories");
+    const json_t *locks = json_object_get(listed, "locks");
+    for (size_t i = 0; i < json_array_size(directories); i++) {
+        json_t *directory = json_array_get(directories, i);
+        map_put(&survey->directories, json_names_get(directory, "prefix"), directory);
+    }
+    struct locked_file *file = survey_file(survey, slice_str(field_text(listed, "id")));
+    if (file == NULL)
+        return;
+    file->hint = listed;
+    bool holds = remove_entries(&file->record, json_object_get(listed, "sessions")) ||
+                 (!file->has_record && !survey->has_all_records);
+    for (size_t i = 0; i < json_array_size(locks); i++) {
+        const json_t *item = json_array_get(locks, i);
+        struct lock lock = {.flock = field_is_true(item, "flock"),
+                            .exclusive = field_is_true(item, "exclusive"),
+                            .first = (uint64_t)field_number(item, "first"),
+                            .last = (uint64_t)field_number(item, "last"),
+                            .pid = (uint32_t)field_number(item, "pid")};
+        bool waits = field_is_true(item, "waits");
+        if (waits || holds)
+            add_row(file, (struct lock_row){waits ? LOCK_WANTED : LOCK_HELD, lock, holder});
+    }
+}
+
+static void take_entries(struct locked_file *file, const struct map *by_session)
+{
+    for (size_t i = 0; i < file->record.count; i++) {
+        const struct lock_entry *entry = &file->record.items[i];
+        struct holder *holder = map_get(by_session, slice_str(session_text(entry)));
+        /* A mount that does not list the file has released it since the record was read. */
+        if (holder == NULL || holder->state != HOLDER_LISTED || entry->what == LOCK_HELD)
+            add_row(file, (struct lock_row){entry->what, entry->lock, holder});
+    }
+}
+
+void survey_ask_holders(struct lock_survey *survey)
+{
+    struct map by_session = {0};
+    if (survey->io.state != STORE_IO_DISCONNECTED && !roster_read(survey->client, &survey->roster))
+        survey_note_gap(survey, "the node has not listed its members");
+    if (*remote_error(survey->io.remote) != '\0')
+        survey->io.state = STORE_IO_DISCONNECTED;
+    survey->holders = base_alloc((survey->roster.count + 1) * sizeof *survey->holders);
+    for (size_t i = 0; i < survey->roster.count; i++) {
+        survey->holders[i].member = &survey->roster.members[i];
+        map_put(&by_session, slice_str(survey->roster.members[i].session), &survey->holders[i]);
+    }
+    ask_holders(survey, !mark_holders(survey, &by_session));
+    for (size_t i = 0; i < survey->roster.count; i++) {
+        const json_t *files = json_object_get(survey->holders[i].answer, "files");
+        for (size_t k = 0; k < json_array_size(files); k++)
+            take_listed_file(survey, &survey->holders[i], json_array_get(files, k));
+    }
+    MAP_EACH(entry, &survey->files)
+    {
+        take_entries(entry->value, &by_session);
+    }
+    map_free(&by_session);
+}

@@ -1,0 +1,29 @@
+/* The members that a node knows, with their sessions. They come from the node's gossip state, which
+ * every release returns, and which needs no quorum. */
+#ifndef TOYSTORE_FS_CLIENT_ROSTER_H
+#define TOYSTORE_FS_CLIENT_ROSTER_H
+
+#include "client/client.h"
+
+struct roster_member {
+    char id[17], session[25]; /* in hexadecimal */
+    char name[300], address[300];
+    bool is_storing;
+    enum toystore_member_state state;
+};
+
+struct roster {
+    char cluster[40]; /* its id; "" if the node is in none yet */
+    struct roster_member *members;
+    size_t count;
+};
+
+/* Returns false after printing the cause. The caller frees ret->members in both cases. */
+bool roster_read(struct store_client *client, struct roster *ret);
+/* Connects to a member, which gets 5 s for each reply. Returns false after printing the cause. */
+bool roster_connect(const struct roster_member *member, struct store_client *ret);
+/* Returns the member's status report. Returns NULL, after printing the cause, if there is none, or
+ * if another member has taken over the address. */
+struct json_t *roster_status(const struct roster_member *member, struct store_client *client);
+
+#endif

@@ -1,0 +1,14 @@
+/* The report "locks" of a mount, which toystore-protocol(7) describes. It has what the lock records
+ * lack: the locks under a delegation, the local waiters, and the names of the files. */
+#ifndef TOYSTORE_FS_LOCKS_REPORT_H
+#define TOYSTORE_FS_LOCKS_REPORT_H
+
+#include "base/buf.h"
+
+struct fs;
+
+/* Appends one page, from memory alone. It has the files whose FILEID, in hexadecimal, is not less
+ * than `from`. */
+void locks_report(struct fs *fs, struct slice from, struct buf *out);
+
+#endif
