@@ -96,6 +96,7 @@ int run_forget(struct cli *cli);
 int run_locks(struct cli *cli);
 /* report.c: */
 int run_bug_report(struct cli *cli);
+const char *bug_report_usage_problem(const struct cli *cli); /* or NULL */
 /* log.c: */
 int run_log(struct cli *cli);
 const char *log_usage_problem(const struct cli *cli); /* or NULL */

@@ -182,6 +182,8 @@ static const char *broken_rule(const struct cli *cli, const struct command *comm
         return cli->plan ? "--plan needs a CHANGE" : "a CHANGE needs --plan";
     if (command->run == run_log)
         return log_usage_problem(cli);
+    if (command->run == run_bug_report)
+        return bug_report_usage_problem(cli);
     if (command->run == run_top)
         return top_usage_problem(cli);
     if (command->run == run_class)

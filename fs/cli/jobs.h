@@ -23,11 +23,12 @@ struct jobs {
 
 /* Copies `name`, and borrows `arg`. */
 void jobs_add(struct jobs *jobs, const char *name, job_fn *run, const void *arg);
-/* Starts the jobs in their order, and returns when all have ended, or after `timeout_ms`. The caller
- * must have no other threads. */
+/* Starts the jobs in their order, and returns when all have ended, or after `timeout_ms`. The
+ * caller must have no other threads. */
 void jobs_run(struct jobs *jobs, unsigned timeout_ms);
 void jobs_free(struct jobs *jobs);
-/* Returns why a job has failed, usually its last message. The result lasts like those of quote.h. */
+/* Returns why a job has failed, usually its last message. The result lasts like those of quote.h.
+ */
 const char *job_failure(const struct job *job);
 /* For a job_fn: prints the cause of its failure, and returns an exit status. */
 int job_fail(const char *cause);

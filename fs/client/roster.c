@@ -9,7 +9,16 @@
 
 enum { PATIENCE_MS = 5000 };
 
-static void add_member(struct roster *roster, const struct member *member)
+/* `members` is the report of that name. */
+static bool is_outside_ring(const json_t *members, const char *id)
+{
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (field_is(json_array_get(members, i), "id", id))
+            return json_is_false(json_object_get(json_array_get(members, i), "in_ring"));
+    return false;
+}
+
+static void add_member(struct roster *roster, const struct member *member, const json_t *members)
 {
     roster->members = base_realloc(roster->members, (roster->count + 1) * sizeof *roster->members);
     struct roster_member *added = &roster->members[roster->count++];
@@ -21,6 +30,9 @@ static void add_member(struct roster *roster, const struct member *member)
     snprintf(added->address, sizeof added->address,
              strchr(member->rpc.host, ':') ? "[%s]:%u" : "%s:%u", member->rpc.host,
              member->rpc.port);
+    added->is_former = member->storing
+                           ? member->state >= TOYSTORE_DEAD && is_outside_ring(members, added->id)
+                           : member->state == TOYSTORE_LEFT;
 }
 
 bool roster_read(struct store_client *client, struct roster *ret)
@@ -33,13 +45,16 @@ bool roster_read(struct store_client *client, struct roster *ret)
         return false;
     if (field_is_true(status, "ready"))
         snprintf(ret->cluster, sizeof ret->cluster, "%s", field_text(status, "cluster"));
-    bool is_read = remote_gossip(client->remote, field_text(status, "cluster_name"), &gossip);
+    json_t *members = client_report(client, "members", "");
+    bool is_read = members != NULL &&
+                   remote_gossip(client->remote, field_text(status, "cluster_name"), &gossip);
     struct cursor cursor = cursor_of(buf_slice(&gossip));
     while (is_read && cursor.at < cursor.end && (is_read = news_read(&cursor, &news)))
-        add_member(ret, &news.member);
+        add_member(ret, &news.member, members);
     if (!is_read)
         client->exit_status = client_complain(client->node, "the node does not list its members");
     buf_free(&gossip);
+    json_decref(members);
     json_decref(status);
     return is_read;
 }

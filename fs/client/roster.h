@@ -9,6 +9,7 @@ struct roster_member {
     char id[17], session[25]; /* in hexadecimal */
     char name[300], address[300];
     bool is_storing;
+    bool is_former; /* it was unmounted, or has ended outside the ring */
     enum toystore_member_state state;
 };
 

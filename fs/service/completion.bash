@@ -76,7 +76,7 @@ _toystore_arguments() { # WORD
     losses-0) [[ " ${typed[*]} " != *" --acknowledge "* ]] || _toystore_losses "$1" ;;
     snapshot-0) [[ " ${typed[*]} " != *" --release "* ]] || _toystore_snapshots "$1" 2 ;;
     diff-0) _toystore_snapshots "$1" 1 ;;
-    backup-0 | restore-0) _toystore_files "$1" ;;
+    backup-0 | restore-0 | report-0) _toystore_files "$1" ;;
     mirror-1) mapfile -t COMPREPLY < <(compgen -c -- "$1") ;;
     class-1) mapfile -t COMPREPLY < <(compgen -W "coded copies none" -- "$1") ;;
     key-0) mapfile -t COMPREPLY < <(compgen -W "add ls rm" -- "$1") ;;

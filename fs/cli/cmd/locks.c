@@ -98,7 +98,8 @@ static json_t *describe(const struct locked_file *file, const struct lock_row *r
     set_name(item, "type", !is_known ? NULL : lock->flock ? "flock" : "fcntl");
     set_name(item, "mode", !is_known ? NULL : lock->exclusive ? "write" : "read");
     json_object_set_new(item, "start", number_or_null(is_known, lock->first));
-    json_object_set_new(item, "end", number_or_null(is_known && lock->last < INT64_MAX, lock->last));
+    json_object_set_new(item, "end",
+                        number_or_null(is_known && lock->last < INT64_MAX, lock->last));
     json_object_set_new(item, "pid", number_or_null(lock->pid != 0, lock->pid));
     set_name(item, "member", holder ? holder->member->name : NULL);
     set_name(item, "id", holder ? holder->member->id : NULL);

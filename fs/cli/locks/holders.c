@@ -1,8 +1,8 @@
 /* Asks the mounts for their locks, and makes the rows of each file.
  *
  * A mount's own list replaces its entries in a lock record. It does not count if the record lacks
- * the mount, which may have lost its locks without knowing it yet. The entries of a mount that gives
- * no list become rows as they are. */
+ * the mount, which may have lost its locks without knowing it yet. The entries of a mount that
+ * gives no list become rows as they are. */
 #include "cli/jobs.h"
 #include "cli/json_names.h"
 #include "cli/locks/survey.h"

@@ -11,7 +11,7 @@ offers() { # WORDS OFFERED: behind the node's address; the last word is being ty
     _toystore toystore "${1##*[ :]}" ""
     [ "${COMPREPLY[*]}" = "$2" ] || fail "'$1' is completed to '${COMPREPLY[*]}' instead of '$2'"
 }
-offers "re" "resume remove replace repair restore receive"
+offers "re" "resume remove replace repair report restore receive"
 offers "get ph" "phone photos/"
 offers "get photos/" 'photos/one photos/two photos/with\ space'
 offers "--json ls photos/t" "photos/two"
@@ -25,7 +25,7 @@ cd "$work" && touch archive.tar
 offers "restore arch" archive.tar
 offers "backup archive.tar pho" "phone photos/"
 offers "--lo" ""
-offers "help re" "resume remove replace repair restore receive"
+offers "help re" "resume remove replace repair report restore receive"
 offers "remove n1 --f" --force
 offers "get --f" ""
 offers "get --at 2h ph" "phone photos/"

@@ -18,6 +18,8 @@ cli_tests = [
   'put_stream',
   'quota',
   'quota_counts',
+  'report_command',
+  'report_failures',
   'ring_plan',
   'stalled_mount',
   'status_bars',

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The operations guide: importing data into a single node, growing it to three, and finding the holder of a lock.
+# The operations guide: importing data into a single node, growing it to three, finding the holder of a lock, and a bug report.
 # shellcheck source=tests/system/manual/machines.sh
 . "$(dirname "$0")/machines.sh"
 
@@ -20,12 +20,11 @@ on 10.0.0.1 diff -r /mnt/old /mnt/toy/projects || fail "the imported files diffe
 [ "$(on 10.0.0.1 stat -c %b /mnt/toy/projects/sparse)" = 0 ] || fail "the import has filled a hole"
 on 10.0.0.1 systemctl start toystored
 
-if ! command -v fuser >/dev/null; then
-    skip_part "fuser is not installed"
-    exit
-fi
-on 10.0.0.1 'exec 3> /mnt/toy/report.txt && flock 3 && echo $$ > /run/work/holder && exec sleep 200' &
+on 10.0.0.1 'flock --no-fork /mnt/toy/report.txt sh -c "echo \$\$ > /run/work/holder && exec sleep 200"' &
 wait_for 60 test -s "$work/holder" || die "cannot lock the file"
 follow operations.md "Find the holder of a lock"
 grep -qw "$(cat "$work/holder")" "$work/step.log" || fail "the holder of the lock is not listed"
 command kill "$(cat "$work/holder")"
+
+follow operations.md "Report a bug"
+[ "$(on 10.0.0.1 tar -tzf /var/backups/bug.tar.gz | grep -c 'members/.*/ring.json')" = 3 ] || fail "the report lacks a node"

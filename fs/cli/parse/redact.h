@@ -1,0 +1,30 @@
+/* Decides which text may go into a bug report. Options and log lines pass allow-lists, and
+ * redact_secrets() then covers a secret that was typed in the wrong place. Pure. */
+#ifndef TOYSTORE_CLI_PARSE_REDACT_H
+#define TOYSTORE_CLI_PARSE_REDACT_H
+
+#include "base/buf.h"
+
+#define REDACTED "[removed]"
+
+enum { REDACT_MATCH_MIN = 16 };
+
+enum option_class { OPTION_IS_UNKNOWN, OPTION_IS_FLAG, OPTION_HAS_VALUE };
+/* Classifies the name of an option of a node or mount. No known option has a secret as its value.
+ */
+enum option_class redact_classify_option(const char *name);
+
+enum log_format {
+    LOG_OF_PROCESS, /* standard error, which other programs may share */
+    LOG_OF_SYSTEM,  /* a file of syslog */
+    LOG_OF_JOURNAL  /* likewise, but the lines of systemd are about the node's service */
+};
+/* Appends the lines that a node or mount has written, without their quotations of a malformed
+ * configuration. */
+void redact_log(struct slice text, enum log_format format, struct buf *out);
+
+/* Appends `text` without the `secrets`, or their beginnings of at least REDACT_MATCH_MIN bytes, and
+ * without words that have the form of a generated secret, password or S3 key. */
+void redact_secrets(struct slice text, const struct slice *secrets, size_t count, struct buf *out);
+
+#endif

@@ -1,0 +1,43 @@
+/* The facts of a bug report. Collectors run as jobs (cli/jobs.h), and send each fact to the command
+ * as soon as they have it, so one that hangs loses only the rest of its work. */
+#ifndef TOYSTORE_CLI_REPORT_FACTS_H
+#define TOYSTORE_CLI_REPORT_FACTS_H
+
+#include "cli/jobs.h"
+
+enum fact_kind {
+    /* name; value */
+    FACT_PART = 'A', /* a file of the archive; its content */
+    FACT_MISSING,    /* what is missing; why */
+    FACT_SECRET,     /* a text that must not appear */
+    FACT_PROCESS,    /* the id of a local node's or mount's process; its program */
+    FACT_MOUNT,      /* a local mount point */
+    FACT_CONTACT,    /* the address of a local member; see use_contact() in cluster.c */
+    FACT_SEED,       /* likewise, of a seed */
+    FACT_SYSLOG      /* a process that logs to the journal or to syslog */
+};
+
+struct fact {
+    enum fact_kind kind;
+    char *name, *value;
+};
+
+/* A fact keeps its address, so a job may borrow it. */
+struct facts {
+    struct fact **items;
+    size_t count;
+};
+
+/* ---- in a collector ---- */
+void fact_send(enum fact_kind kind, const char *name, const char *value);
+/* Makes a FACT_PART of what the collector has printed to standard output since its last part. */
+__attribute__((format(printf, 1, 2))) void part_send(const char *name_format, ...);
+
+/* ---- in the command ---- */
+/* Ignores an empty part, and any other fact that is known already. */
+void facts_add(struct facts *facts, enum fact_kind kind, const char *name, const char *value);
+/* Runs the jobs, adds their facts, notes each job that has failed as missing, and frees them. */
+void facts_collect(struct facts *facts, struct jobs *jobs, unsigned timeout_ms);
+void facts_free(struct facts *facts);
+
+#endif

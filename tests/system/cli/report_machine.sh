@@ -1,0 +1,27 @@
+# shellcheck shell=bash
+# A machine with its own settings and logs, and assertions on toystore report. Source this after lib.sh.
+cd "${work:?}" || die "no directory"
+mkdir -p etc/toystore
+cp -a /etc/{alternatives,ld.so.cache,passwd,group,os-release} etc 2>/dev/null
+mount --bind etc /etc && mount -t tmpfs none /var/log && mount -t tmpfs none /run || die "cannot hide the host's files"
+
+# report STATUS [OPTION...]: writes a report within a minute, and unpacks it into `got`. Its messages are in `said`.
+report() {
+    local began=$SECONDS status
+    rm -rf got report.tgz
+    toystore report report.tgz "${@:2}" 2>&1 | cat >said # a child that stays must not keep the pipe open
+    status=${PIPESTATUS[0]}
+    [ "$status" = "$1" ] || fail "line ${BASH_LINENO[0]}: status $status: $(cat said)"
+    ((SECONDS - began < 60)) || fail "line ${BASH_LINENO[0]}: the report takes over a minute"
+    mkdir got && tar -xzf report.tgz -C got --strip-components=1 || die "no archive: $(cat said)"
+}
+has() { grep -qE -- "$1" "${@:2}" || fail "line ${BASH_LINENO[0]}: no '$1' in ${*:2}"; } # PATTERN FILE...
+has_members() {
+    local name
+    for name; do
+        grep -q '"version"' got/members/"$name".*/status.json || fail "line ${BASH_LINENO[0]}: no status of $name: $(cat said)"
+    done
+}
+misses() { # PATTERN
+    grep -qE "missing: $1" said && grep -qE "missing: $1" got/README || fail "'$1' is not listed as missing: $(cat said)"
+}
