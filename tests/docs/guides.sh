@@ -33,10 +33,11 @@ for guide in deployment.md operations.md s3.md; do
     done <<<"$headings"
 done
 
+# tests/system/mount/hanging.sh checks that it runs each command of "A MOUNT HANGS".
 commands=$(sed -e 's/^ *//' -e 's/  *# .*//' man/operations.md)
 while read -r command; do
     grep -qFx -- "$command" <<<"$commands" || fail "toystore-trouble(7) has a command that man/operations.md lacks: $command"
-done < <(sed -n '/^\.Bd -literal/,/^\.Ed/{/^\./!p}' man/toystore-trouble.7)
+done < <(sed -n '/^\.Sh A MOUNT HANGS/,/^\.Sh/d; /^\.Bd -literal/,/^\.Ed/{/^\./!p}' man/toystore-trouble.7)
 
 while read -r heading; do
     sed -n 's/^##* //p' man/operations.md | grep -qFx -- "$heading" ||

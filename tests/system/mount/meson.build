@@ -16,6 +16,7 @@ mount_tests = [
   'full_disk',
   'full_disk_delete',
   'handles',
+  'hanging',
   'inode32',
   'inotify_compare',
   'installed',
