@@ -115,8 +115,7 @@ void copy_note_lost(struct copier *copier, const char *path, const char *why)
 
 void copy_lost_list(struct copier *copier)
 {
-    enum { PROTOCOL_LOST_LIST = 8 }; /* the first whose release knows BACKUP_LOST */
-    bool is_known = cluster_allows(copier->client, (enum protocol_allows)PROTOCOL_LOST_LIST);
+    bool is_known = cluster_allows(copier->client, PROTOCOL_LOST_LIST);
     struct path_sorter list;
     path_map_sort(&copier->lacking, PATHS_PARENTS_FIRST, &list);
     copy_paths(copier, is_known ? BACKUP_LOST : BACKUP_NOTICE, &list);
