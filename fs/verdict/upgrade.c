@@ -46,7 +46,7 @@ static void add_older(struct upgrade *upgrade, const char *name)
 static void add_silent(struct upgrade *upgrade, const char *name, bool is_storing)
 {
     add_blocker(upgrade, name, BLOCKER_SILENT,
-                is_storing ? "start it, or remove it with --force if it will never return"
+                is_storing ? "follow the advice of toystore status"
                            : "check the mount; a dead one is forgotten after a minute");
 }
 
@@ -59,7 +59,8 @@ static void add_reported_blockers(struct upgrade *upgrade, const struct judgemen
         const json_t *blocker = json_array_get(blockers, i);
         const char *name = field_text(blocker, "name");
         const struct judged_member *member = member_with(judgement, "name", name);
-        if (blocker_is_older(blocker))
+        /* A member's own report is more recent, and list_blockers() uses that. */
+        if (blocker_is_older(blocker) && (member == NULL || member->status == NULL))
             add_older(upgrade, name);
         else if (field_is(blocker, "why", BLOCKER_SILENT))
             add_silent(upgrade, name, member == NULL || member->is_storing);
@@ -111,6 +112,9 @@ struct upgrade upgrade_evaluate(json_t *cluster)
             member->status != NULL && field_count(member->status, "protocol") < upgrade.active;
         if (holds_upgrade(member))
             upgrade.state = UPGRADE_HELD;
+        else if (upgrade.state == UPGRADE_AUTOMATIC && member->is_storing &&
+                 json_object_get(member->status, "upgrade_hold") == NULL)
+            upgrade.state = UPGRADE_UNKNOWN;
     }
     if (upgrade.active >= upgrade.newest)
         upgrade.state = UPGRADE_COMPLETE;

@@ -8,7 +8,8 @@
 enum upgrade_state {
     UPGRADE_COMPLETE,  /* the newest version is active */
     UPGRADE_HELD,      /* a storage node has a hold file */
-    UPGRADE_AUTOMATIC, /* no known hold: the version is activated once all members support it */
+    UPGRADE_UNKNOWN,   /* no hold is known, but a storage node is silent or too old to report one */
+    UPGRADE_AUTOMATIC, /* no hold: the version is activated once all members support it */
     UPGRADE_ACTIVATING /* a storage node already rejects the previous release */
 };
 
@@ -17,7 +18,7 @@ struct upgrade {
     unsigned active;            /* the cluster's protocol version */
     unsigned newest;            /* the highest that a member or this program supports */
     unsigned probe_interval_ms; /* the longest of any member */
-    bool has_silent_node;       /* a storage node's hold and versions are unknown */
+    bool has_silent_node;       /* a storage node does not answer, and may be activating */
     bool has_lagging_member;    /* a member that answers has not learned the active version yet */
     /* {name, storing, version, supports, hold}. `hold` is a path or "". Unknown values are null. */
     json_t *members;

@@ -148,6 +148,25 @@ static void an_accepted_request_survives_a_power_cut(void **state)
     expect_version(NODES, NEW);
 }
 
+static void a_rollback_that_came_too_late_can_be_undone(void **state)
+{
+    (void)state;
+    cluster_lose(METHOD_PROTOCOL, true);
+    assert_int_equal(finish(0), TOYSTORE_OK);
+    cluster_kill(0);
+    cluster_lose(METHOD_PROTOCOL, false);
+    install(1, OLD);
+    install(2, OLD);
+    cluster_speak(NEW);
+    start_again(0);
+    cluster_run_ms(LONG_MS);
+    assert_int_equal(cluster_put(1, "k", "old"), TOYSTORE_OK);
+    install(1, NEW);
+    install(2, NEW);
+    expect_version(NODES, NEW);
+    assert_true(shows(cluster_get(0, "k"), "old"));
+}
+
 static void a_leftover_hold_keeps_no_node_out(void **state)
 {
     (void)state;
@@ -176,6 +195,7 @@ int main(void)
         HELD_TEST(a_hold_outlasts_changes_of_the_ring),
         HELD_TEST(finishing_waits_for_an_older_mount),
         HELD_TEST(an_accepted_request_survives_a_power_cut),
+        HELD_TEST(a_rollback_that_came_too_late_can_be_undone),
         HELD_TEST(a_leftover_hold_keeps_no_node_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

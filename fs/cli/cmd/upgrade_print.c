@@ -38,16 +38,15 @@ void upgrade_print_json(const struct upgrade *upgrade)
 {
     static const char *const states[] = {[UPGRADE_COMPLETE] = "complete",
                                          [UPGRADE_HELD] = "held",
+                                         [UPGRADE_UNKNOWN] = "unknown",
                                          [UPGRADE_AUTOMATIC] = "automatic",
                                          [UPGRADE_ACTIVATING] = "activating"};
     bool is_unknown = upgrade->has_silent_node && !is_irreversible(upgrade);
     json_t *report = json_pack(
-        "{sssIsIso?sOsOso}", "state",
-        is_unknown && upgrade->state == UPGRADE_AUTOMATIC ? "unknown" : states[upgrade->state],
-        "active", (json_int_t)upgrade->active, "newest", (json_int_t)upgrade->newest,
-        "can_roll_back", is_unknown ? NULL : json_boolean(!is_irreversible(upgrade)), "members",
-        upgrade->members, "waits_for", upgrade->waits_for, "features",
-        list_waiting_features(upgrade));
+        "{sssIsIso?sOsOso}", "state", states[upgrade->state], "active", (json_int_t)upgrade->active,
+        "newest", (json_int_t)upgrade->newest, "can_roll_back",
+        is_unknown ? NULL : json_boolean(!is_irreversible(upgrade)), "members", upgrade->members,
+        "waits_for", upgrade->waits_for, "features", list_waiting_features(upgrade));
     json_dumpf(report, stdout, 0);
     putchar('\n');
     json_decref(report);
@@ -55,20 +54,25 @@ void upgrade_print_json(const struct upgrade *upgrade)
 
 static void print_summary(const struct upgrade *upgrade)
 {
+    static const char *const states[] = {
+        [UPGRADE_HELD] = "is held until you run toystore upgrade --finish",
+        [UPGRADE_UNKNOWN] = "activates itself once all members support it, unless a node whose "
+                            "hold is unknown has the hold file",
+        [UPGRADE_AUTOMATIC] = "is not held, and activates itself once all members support it",
+        [UPGRADE_ACTIVATING] = "is being activated"};
     printf("Protocol version %u is active. ", upgrade->active);
     if (upgrade->state == UPGRADE_COMPLETE) {
         puts("No upgrade is pending.");
         return;
     }
-    printf("Version %u %s.\n", upgrade->newest,
-           upgrade->state == UPGRADE_HELD ? "is held until you run toystore upgrade --finish"
-           : upgrade->state == UPGRADE_ACTIVATING ? "is being activated"
-           : upgrade->has_silent_node
-               ? "is not held by any node that answers"
-               : "is not held, and activates itself once all members support it");
-    puts(is_irreversible(upgrade)   ? "A rollback is no longer possible."
-         : upgrade->has_silent_node ? "The machines that answer can still be rolled back."
-                                    : "Every machine can still be rolled back.");
+    printf("Version %u %s.\n", upgrade->newest, states[upgrade->state]);
+    if (is_irreversible(upgrade))
+        puts("A rollback is no longer possible.");
+    else if (upgrade->has_silent_node)
+        puts("Do not roll back the running machines now: a node that does not answer may have "
+             "begun the activation.");
+    else
+        puts("Every machine can still be rolled back.");
 }
 
 static const char *text_or_unknown(const json_t *member, const char *field)

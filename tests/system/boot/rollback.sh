@@ -76,6 +76,8 @@ is_well $two
 follow operations.md "Upgrade" 02
 
 install_everywhere old
+cp -L "$work/new/toystore" "$work/toystore-new"
+must $one "/run/work/toystore-new upgrade --json | grep '\"state\": \"unknown\".*\"can_roll_back\": true'"
 stage back
 install_everywhere new
 stage again

@@ -39,6 +39,7 @@ says 1 'n2 runs an older release' ts 1 upgrade --finish
 
 stop_node 2
 says 3 '^n2 .*unknown +unknown' ts 1 upgrade
+says 3 'Do not roll back' ts 1 upgrade
 shows 1 'can_roll_back is None and holds["n2"] is None' || fail "a node that is down is not unknown"
 says 1 'n2 does not answer' ts 1 upgrade --finish
 start_node 2
