@@ -209,7 +209,7 @@ void collect_cluster(const struct cli *cli, struct facts *facts, struct jobs *ot
         facts_add(facts, FACT_MISSING, "the cluster's settings and the reports of all members",
                   "no member answers; you can name another one with --node");
     for (size_t i = 0; chosen != NULL && i < ARRAY_COUNT(cluster_commands); i++) {
-        snprintf(name, sizeof name, "the output of toystore %s", cluster_commands[i]);
+        snprintf(name, sizeof name, "the full output of toystore %s", cluster_commands[i]);
         add_task(others, &tasks, name, collect_command,
                  (struct task){chosen->arg, NULL, cluster_commands[i]});
     }

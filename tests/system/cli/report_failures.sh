@@ -57,7 +57,7 @@ report 3
 has_members n3 _._old
 for name in n1 n2 m; do misses "reports of the member $name"; done
 misses "the address of the mount at $work/m"
-misses "the output of toystore config"
+misses "the full output of toystore config"
 has '"health"' got/cluster/status.json
 has stopped "got/machine/mount.toystore-${pid_of[m]}/state.txt"
 has . "got/logs/toystored-${pid_of[1]}"
