@@ -4,3 +4,4 @@ test('boot_shutdown', bash, args: [files('shutdown.sh')], suite: 'system', timeo
 test('boot_slow_link', bash, args: [files('slow_link.sh')], suite: 'system', timeout: 600, env: system_env)
 test('boot_remount', bash, args: [files('remount.sh')], suite: 'system', timeout: 400, env: system_env)
 test('boot_rollback', bash, args: [files('rollback.sh')], suite: 'system', timeout: 900, priority: 1, env: system_env)
+test('boot_docker', bash, args: [files('docker.sh')], suite: 'system', timeout: 400, env: system_env)

@@ -44,9 +44,9 @@ run 'systemctl restart toystore-shutdown && test -e /mnt/hand/.toystore/status'
 run 'cd /var/lib/toystore && rm -r mounted && ln -s /etc mounted && chown -h toystore . mounted && mkdir of-root &&
     timeout 90 systemctl restart toystored && [ "$(stat -c %U:%G:%a /etc of-root | xargs)" = "root:root:755 root:root:755" ] &&
     runuser -u toystore -- sh -c "touch mounted/note && ! mv of-root away && ! mv mounted away"'
-# A unit that is added to the package must get its place in the order below.
+# A unit that is added to the package must get its place in the order below, or in docker.sh.
 units=$(on $one "dpkg --listfiles toystore | sed -n 's,.*/system/,,p' | LC_ALL=C sort | xargs")
-[ "$units" = "$(echo toystore-{backup.{service,timer},disks.target,mirror@.{service,timer},mounts{-pre,}.target} \
+[ "$units" = "$(echo toystore-{backup.{service,timer},disks.target,docker@.service,mirror@.{service,timer},mounts{-pre,}.target} \
     toystore-{remount@,shutdown}.service toystored{-serving.target,.service})" ] || fail "the package has the units $units"
 
 shut_down $one 120

@@ -62,12 +62,27 @@ guest 'toystore --node 10.0.2.15 ring' | grep -q secret || fail "the node does n
 guest 'docker stop -t 60 real' && prints 0 guest 'docker wait real' || fail "docker stop"
 
 # ---- a volume in a mount of the host ----
-guest 'mount.toystore /mnt/toy && mkdir -p /mnt/toy/volumes/app && chown 900 /mnt/toy/volumes/app' || die "no mount"
+guest 'mount.toystore /mnt/toy && mkdir -p /mnt/toy/docker/app && chown 900 /mnt/toy/docker/app' || die "no mount"
 compose compose-volume.yaml run --rm app || fail "the container cannot use the volume"
-prints 1 guest 'toystore get /mnt/toy/volumes/app/visits | wc -l' || fail "the file is not in the store"
+prints 1 guest 'toystore get /mnt/toy/docker/app/visits | wc -l' || fail "the file is not in the store"
+
+# The commands of toystore-docker@.service bring containers back after a crash of the mount, except for a finished job.
+for name in always unless-stopped no; do
+    guest "docker run -d --name $name --restart $name --label toystore.mount=/mnt/toy --no-healthcheck --network none \
+        --stop-timeout 1 -v t_app:/shared localhost/toystore sleep infinity" || die "docker run"
+done
+guest 'umount -f /mnt/toy; umount -l /mnt/toy; docker exec always cat /shared/visits' && fail "the mount is still alive"
+guest '/usr/lib/toystore/docker-containers stop /mnt/toy' || fail "the containers do not stop"
+guest 'docker start always' && fail "a stopped container starts without the mount"
+eventually guest 'mount.toystore /mnt/toy' || die "no second mount"
+guest '/usr/lib/toystore/docker-containers start /mnt/toy' || fail "the containers do not start"
+prints 'always unless-stopped' guest "docker ps --format '{{.Names}}' | sort | xargs" || fail "the running containers"
+guest 'docker exec always cat /shared/visits' || fail "a container keeps the dead mount"
+guest 'docker rm -f always unless-stopped no'
+
 guest 'umount /mnt/toy' || die "cannot unmount"
 compose compose-volume.yaml run --rm app >"$work/out" && fail "a container starts without the mount"
 grep -q 'no such file or directory' "$work/out" || fail "without the mount: $(cat "$work/out")"
-guest 'docker run --rm --mount type=bind,src=/mnt/toy/volumes/app,dst=/shared localhost/toystore true' >"$work/out"
+guest 'docker run --rm --mount type=bind,src=/mnt/toy/docker/app,dst=/shared localhost/toystore true' >"$work/out"
 grep -q 'does not exist' "$work/out" || fail "docker run without the mount: $(cat "$work/out")"
 prints '' guest 'ls -A /mnt/toy' || fail "something has appeared below the mount point"
