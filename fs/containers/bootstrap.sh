@@ -33,3 +33,11 @@ bootstrap() {
 dependencies_of() { # FILE
     dpkg-deb --field "$1" Depends | sed -E 's/ *\([^)]*\)//g; s/ *\|[^,]*//g; s/ //g'
 }
+
+# Prints the fields of an image's configuration for a Debian architecture. Images use Go's names.
+oci_platform() { # ARCHITECTURE
+    jq -cn --arg name "$1" '{os: "linux", architecture: $name} + {
+        armel: {architecture: "arm", variant: "v5"}, armhf: {architecture: "arm", variant: "v7"},
+        i386: {architecture: "386"}, mips64el: {architecture: "mips64le"}, mipsel: {architecture: "mipsle"},
+        ppc64el: {architecture: "ppc64le"}}[$name]'
+}

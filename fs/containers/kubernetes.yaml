@@ -1,6 +1,6 @@
 # The storage class toystore, and its provisioner. See containers.md in the manual.
 #
-# Every node with the label toystore/mounted must have the store mounted at /mnt/toy, with -o acl.
+# Every node with the label toystore/mounted=true must have the store mounted at /mnt/toy, with -o acl.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata:
@@ -29,13 +29,13 @@ metadata:
 rules:
   - apiGroups: [storage.k8s.io]
     resources: [storageclasses]
-    verbs: [list]
+    verbs: [list, watch]
   - apiGroups: [""]
     resources: [persistentvolumes]
-    verbs: [get, list, create, patch, delete]
+    verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [""]
     resources: [persistentvolumeclaims]
-    verbs: [get, list, patch]
+    verbs: [get, list, watch, patch]
   - apiGroups: [""]
     resources: [persistentvolumeclaims/status]
     verbs: [patch]
@@ -81,12 +81,20 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             nodeSelectorTerms:
               - matchExpressions:
-                  - {key: toystore/mounted, operator: Exists}
+                  - {key: toystore/mounted, operator: In, values: ["true"]}
       containers:
         - name: provision
           image: localhost/toystore:latest
           imagePullPolicy: IfNotPresent
-          command: [toystore-provision, --secret-file, /etc/toystore/secret, /mnt/toy]
+          command: [toystore-provision, --secret-file, /etc/toystore/secret, --host-root, /host,
+                    --heartbeat, /tmp/heartbeat, /mnt/toy]
+          # Fails if one step has hung for 5 minutes. An outage of the store or of the API server does not count.
+          livenessProbe:
+            exec:
+              command: [sh, -c, "find /tmp/heartbeat -mmin -5 | grep -q ."]
+            initialDelaySeconds: 30
+            periodSeconds: 60
+            timeoutSeconds: 30
           securityContext:
             # It copies and deletes the files of all users, and keeps their owners, modes and capabilities.
             runAsUser: 0
@@ -100,11 +108,15 @@ spec:
             requests: {cpu: 20m, memory: 64Mi}
           volumeMounts:
             - {name: store, mountPath: /mnt/toy} # the same path as on the node
+            # Only to resolve symbolic links in the paths of other volumes, before a deletion.
+            - {name: host, mountPath: /host, readOnly: true, mountPropagation: HostToContainer}
             - {name: secret, mountPath: /etc/toystore, readOnly: true}
             - {name: scratch, mountPath: /tmp}
       volumes:
         - name: store
           hostPath: {path: /mnt/toy, type: Directory}
+        - name: host
+          hostPath: {path: /, type: Directory}
         - name: secret
           secret: {secretName: toystore, defaultMode: 0400}
         - name: scratch

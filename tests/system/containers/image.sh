@@ -14,6 +14,10 @@ mapfile -t health_check < <(jq -r '.config.Healthcheck.Test[1:][]' "$config")
 prints 900:700 stat -c %u:%a "$rootfs/data" || fail "the owner of /data"
 [ -s "$rootfs/usr/share/doc/libc6/copyright" ] && [ -s "$rootfs/usr/share/doc/toystore/copyright" ] || fail "no licences"
 grep -qx 'Package: toystore' "$rootfs/var/lib/dpkg/status" || fail "scanners cannot see the package"
+chroot "$rootfs" toystore-provision --help 2>&1 | grep -v ^usage: && fail "the provisioner is incomplete"
+# shellcheck source=fs/containers/bootstrap.sh
+. "$shipped/bootstrap.sh"
+prints ppc64le jq -r .architecture <(oci_platform ppc64el) || fail "an architecture has Debian's name"
 
 # This machine's cgroups are not the test's to change, and runc --rootless does without them.
 while read -r point; do
@@ -90,6 +94,8 @@ refuses 'a secret key has' TOYSTORE_ACCESS_KEY=admin TOYSTORE_SECRET_KEY=short
 refuses 'remove one' "${key[@]}" TOYSTORE_SECRET_KEY_FILE=/run/secrets/key
 refuses '/run/secrets/short: line 1' TOYSTORE_SECRET_FILE=/run/secrets/short TOYSTORE_HOST=127.0.0.1
 refuses 'that user 900 can read' TOYSTORE_SECRET_FILE=/run/secrets/of-root
+refuses 'a witness cannot create' TOYSTORE_WITNESS=True
+refuses 'a witness cannot create' TOYSTORE_SEED=, -- --witness
 refuses 'except --config' -- --config /run/secrets/key
 for setting in TOYSTORE_HOST=192.0.2.1 TOYSTORE_ADVERTISE=127.0.0.1 TOYSTORE_SEED=127.0.0.1,box2 TOYSTORE_HTTP=8080; do
     refuses 'needs a cluster secret' "$setting"
@@ -185,3 +191,18 @@ inside box1 toystore status --wait 90 >"$work/out" 2>&1 || fail "not well at oth
 grep -q "^rpc_address *$(host 4):" "$work/out" || fail "the node has its old address"
 prints '' keys_of box1 || fail "a restart has brought the revoked key back"
 for name in box1 box2 box3; do stop $name; done
+
+# ---- the guide's upgrade, with the node of release 0.3.0 in the image ----
+old=$("$here/../upgrade/build_release.sh" "$BUILD" 7) || exit
+cp "$rootfs/usr/sbin/toystored" "$work/toystored"
+start_from() { cp "$1/toystored" "$rootfs/usr/sbin" && start held && await held; }
+protocol() { inside held toystore --json status | jq .protocol; }
+start_from "$old"
+inside held touch /data/hold-upgrade && inside held toystore put a b || fail "cannot hold the upgrade"
+for programs in "$work" "$old" "$work"; do
+    stop held
+    start_from "$programs"
+    inside held toystore status --wait 60 >"$work/out" 2>&1 && prints 7 protocol || fail "a held node: $(cat "$work/out")"
+done
+inside held toystore upgrade --finish && [ "$(protocol)" -gt 7 ] && prints b inside held toystore get a || fail "upgrade --finish"
+stop held

@@ -67,6 +67,19 @@ release() {
     api DELETE "$claims/$1" >/dev/null
     wait_for 60 prints Released of_volume "$volume" .status.phase || die "the volume of $1 is not released"
 }
+static_volume() { # NAME PATH
+    api POST $volumes "$(jq -n --arg name "$1" --arg path "$2" '{metadata: {name: $name},
+        spec: {capacity: {storage: 1}, accessModes: ["ReadWriteMany"], hostPath: {path: $path}}}')" >"$work/out" ||
+        die "the volume $1: $(cat "$work/out")"
+}
+patch_volume() { kubectl patch pv "$1" --type merge -p "$2" >/dev/null || die "cannot change $1"; }
+# follow_advice NAME: runs the kubectl command that ends the newest message about this object.
+follow_advice() {
+    local advice
+    advice=$(grep "$1: .*: kubectl" "$work/provision.log" | tail -n 1)
+    # shellcheck disable=SC2086 # its words are the arguments
+    [ -n "$advice" ] && kubectl ${advice##*: kubectl} >/dev/null || fail "the advice for $1: $advice"
+}
 
 # ---- the provisioner outside a pod ----
 
@@ -76,7 +89,7 @@ start_store_and_account() {
     secret_file=$work/secret
     (umask 077 && toystore secret >"$secret_file")
     start_cluster 1 --secret-file "$secret_file"
-    mount_store -o acl
+    mount_store -o "acl${mount_options:+,$mount_options}"
     start_kubernetes
     mount -t tmpfs none /run
     mkdir -p $account
@@ -103,5 +116,6 @@ is_tidy() {
         prints "$expected" env LC_ALL=C ls "$work/toy/volumes" &&
         prints "$expected" jq -r 'map(.path | ltrimstr("volumes/")) | sort[]' <(ts 1 --json quota) &&
         prints '' jq -r '.items[].metadata.finalizers[] | select(startswith("toystore"))' <(api GET $claims) &&
+        prints '' ls -A "$work/toy/volumes/.work" &&
         prints '' named_snapshots
 }

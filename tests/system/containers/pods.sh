@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The shipped manifests, with a kubelet in a guest. Two pods share a claim, exclude each other with flock, and see
-# the quota in df, also after an expansion. A clone keeps its ACLs. Without the mount, a pod waits.
+# the quota in df, also after an expansion. A clone keeps its ACLs. The guide's settings spare a volume from fsGroup.
+# Without the mount, or with the label false, a pod waits.
 needs="qemu-system-x86_64 mke2fs umoci etcd kube-apiserver kube-controller-manager kube-scheduler kubelet kubectl"
 prepares=guest
 # shellcheck source=tests/system/containers/lib.sh
@@ -60,14 +61,16 @@ guest 'iptables -t nat -A OUTPUT -d 10.96.0.1 -p tcp --dport 443 -j DNAT --to-de
 eventually api GET /api/v1/nodes/guest || die "the kubelet does not register: $(guest 'tail /var/log/kubelet')"
 
 # ---- the steps of the guide ----
+guest 'ctr -n k8s.io images label localhost/toystore:latest io.cri-containerd.pinned=pinned' || fail "cannot pin the image"
 kubectl label node guest toystore/mounted=true
 guest 'cat /etc/toystore/secret' >"$work/secret"
 kubectl -n toystore create secret generic toystore --from-file=secret="$work/secret"
 
-# pod NAME CLAIM SCRIPT: runs it without any privilege, in the claim's volume.
+# pod NAME CLAIM SCRIPT [SECURITY_CONTEXT]: runs it without any privilege, in the claim's volume.
 pod() {
-    api POST /api/v1/namespaces/default/pods "$(jq -n --arg name "$1" --arg claim "$2" --arg script "$3" '
-        {metadata: {name: $name}, spec: {restartPolicy: "Never", automountServiceAccountToken: false,
+    api POST /api/v1/namespaces/default/pods "$(jq -n --arg name "$1" --arg claim "$2" --arg script "$3" \
+        --argjson security "${4:-null}" '
+        {metadata: {name: $name}, spec: {restartPolicy: "Never", automountServiceAccountToken: false, securityContext: $security,
          volumes: [{name: "shared", persistentVolumeClaim: {claimName: $claim}}],
          containers: [{name: "app", image: "localhost/toystore:latest", imagePullPolicy: "Never",
             command: ["sh", "-ec", $script], workingDir: "/shared", securityContext: {capabilities: {drop: ["ALL"]}},
@@ -108,8 +111,25 @@ claim copy 200Mi "$(clone_of shared)"
 binds copy
 copy=$(volume_of copy)
 guest "getfacl -n /mnt/toy/volumes/$copy/greeting" | grep -qx user:1002:r-- || fail "the clone has lost an ACL"
+
+# ---- fsGroup ----
+guest "cd /mnt/toy/volumes/$copy && install -m 600 /dev/null private && chgrp 2000 . && chmod g+s ."
+pod spares copy 'stat -c %g:%a private | grep -x 0:600' '{"fsGroup": 2000, "fsGroupChangePolicy": "OnRootMismatch"}'
+succeeds spares
+kubectl delete pod spares
+eventually guest "! grep $copy /proc/mounts" || die "the kubelet keeps the clone"
+pod rewrites copy 'stat -c %g:%a private | grep -x 2000:660' '{"fsGroup": 2000}'
+succeeds rewrites
+kubectl delete pod rewrites
+
+# ---- the provisioner's pod sees a link that exists only on the node ----
+guest "ln -s /mnt/toy/volumes/$copy /srv/app"
+static_volume linked /srv/app
 api DELETE "$claims/copy" >/dev/null
+eventually has_event "$copy" 'linked uses the same directory' || fail "a link on the node is overlooked"
+api DELETE "$volumes/linked" >/dev/null
 eventually is_gone "$volumes/$copy" && guest "[ ! -e /mnt/toy/volumes/$copy ]" || fail "the clone is not deleted"
+api GET /api/v1/namespaces/toystore/events | grep -i 'liveness probe' && fail "the liveness probe has failed"
 
 # ---- without the mount, a pod waits ----
 kubectl delete pod first second
@@ -117,7 +137,10 @@ eventually guest '! grep local-volume /proc/mounts' || die "the kubelet keeps th
 # shellcheck disable=SC2016 # the guest expands it
 guest 'kill -9 $(cat mount.pid) && umount -l /mnt/toy' || die "cannot unmount"
 claim later 1Mi
+kubectl label --overwrite node guest toystore/mounted=false
 pod third shared 'grep hello greeting'
+eventually has_event third 'node affinity' || fail "the label false does not keep a pod away"
+kubectl label --overwrite node guest toystore/mounted=true
 eventually has_event third 'does not exist' || fail "no event says why the pod waits"
 prints Pending phase_of third || fail "a pod runs without the mount"
 prints '' guest 'ls -A /mnt/toy' || fail "something has appeared below the mount point"

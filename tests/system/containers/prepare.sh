@@ -57,5 +57,5 @@ update() {
 }
 
 programs=("$BUILD"/{fs/toystored,fs/mount.toystore,fs/cli/toystore})
-update image "${programs[@]}" "$top"/fs/{image,package,containers/bootstrap.sh,containers/toystore*}
+update image "${programs[@]}" "$top"/fs/{image,package,containers/bootstrap.sh,containers/toystore*,containers/provision/*,service/*}
 [ "$1" = image ] || update guest "$0" "$here/guest_init" <(dependencies_of "$out/toystore.deb")

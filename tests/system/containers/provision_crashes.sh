@@ -10,12 +10,12 @@ start_store_and_account
 
 # Stand-ins count the commands that change something, and kill the provisioner's process group after one of them.
 mkdir "$work/bin"
-for program in curl toystore cp mv mkdir rm; do
+for program in curl toystore mv mkdir rm rmdir sync; do
     cat >"$work/bin/$program" <<END
 #!/bin/bash
 $(command -v $program) "\$@"
 status=\$?
-[[ "\$*" != *@(GET|events|$work/tmp.)* ]] || exit \$status
+[[ "\$*" != *@(GET|events|--json|$work/tmp.)* ]] || exit \$status
 echo $program >>$work/steps
 [ "\$(wc -l <$work/steps)" != "\$LAST_STEP" ] || { : >$work/killed; kill -9 0; }
 exit \$status

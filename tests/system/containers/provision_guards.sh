@@ -97,7 +97,7 @@ await_bound quick
 wait_for 60 is_gone "$claims/unwanted" || fail "a claim cannot be deleted during its clone"
 : >"$work/go"
 await_bound slow
-wait_for 60 grep -q 'removed the abandoned directory .*clone' "$work/provision.log" || fail "the unwanted clone stays"
+wait_for 60 grep -q 'removed the abandoned directory .*work/pvc-' "$work/provision.log" || fail "the unwanted clone stays"
 has_clones 2 || fail "a clone was started twice"
 stop_node provisioner
 wait_for 30 is_tidy || fail "after the slow clones"
