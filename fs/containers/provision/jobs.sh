@@ -167,7 +167,7 @@ job_delete() {
     set_finalizer absent
     if [ -n "$undo" ]; then
         echo "deleted $mount/$directory; $undo"
-    else
+    elif [ -n "$(field .has_finalizer)" ]; then # another finalizer may keep the volume for many passes
         echo "the volume is deleted; $mount/$directory was already gone"
     fi
 }
