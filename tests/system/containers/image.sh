@@ -89,6 +89,7 @@ refuses '/run/secrets/none' TOYSTORE_S3_CERT=/run/secrets/none
 refuses 'no such address' "$secret" TOYSTORE_HOST=192.0.2.1
 refuses 'TOYSTORE_REPLICA: no such variable' TOYSTORE_REPLICA=1
 refuses 'cannot write to /srv' TOYSTORE_DISK=/srv
+refuses 'inside the data directory' TOYSTORE_DISK=/data/disk
 refuses 'needs both' TOYSTORE_ACCESS_KEY=admin
 refuses 'a secret key has' TOYSTORE_ACCESS_KEY=admin TOYSTORE_SECRET_KEY=short
 refuses 'remove one' "${key[@]}" TOYSTORE_SECRET_KEY_FILE=/run/secrets/key
