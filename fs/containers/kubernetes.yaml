@@ -105,7 +105,7 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
           resources:
-            requests: {cpu: 20m, memory: 64Mi}
+            requests: {cpu: 50m, memory: 64Mi}
           volumeMounts:
             - {name: store, mountPath: /mnt/toy} # the same path as on the node
             # Only to resolve symbolic links in the paths of other volumes, before a deletion.

@@ -44,6 +44,10 @@ index_paths() {
     fi
     list /api/v1/persistentvolumes | jq -j '.items[] | (.spec | .local // .hostPath // empty) as $source
         | "\(.metadata.name):\($source.path | explode - [0] | implode)\u0000"' >"$scratch/others" || exit 1
+    # One command covers most volumes. A directory that it misses gets its own in walk.
+    while IFS= read -rd '' other; do
+        stat_of[${other#* }]="${other%% *} directory"
+    done < <(find ./volumes/ -mindepth 1 -maxdepth 1 -name 'pvc-*' -type d -exec stat --printf '%d:%i %n\0' {} + 2>/dev/null)
     while IFS= read -rd '' other; do
         beat
         name=${other%%:*} other=${other#*:}
