@@ -94,12 +94,13 @@ remove_setting() { # quota|class PATH
 # Removes the quotas and classes that are listed below a directory, and its own class. The lists have the original
 # paths, so an entry whose directory has moved, perhaps out of the volume, stays. No pod's symbolic link is followed.
 remove_inner_settings() { # PATH
-    local kind inner real
+    local kind inner real lists
     real=$(realpath "$1") || exit 1
-    { store --json config && store --json class; } 2>"$scratch/said" | jq -js --arg top "$1" '
+    lists=$({ store --json config && store --json class; } 2>"$scratch/said") || fail "$(<"$scratch/said")"
+    jq -js --arg top "$1" '
         (.[0].quotas[].path | select(startswith($top + "/")) | "quota:\(.)\u0000"),
         (.[1][] | select(.moved | not).path | select(. + "/" | startswith($top + "/")) | "class:\(.)\u0000")' \
-        >"$scratch/settings" || fail "cannot list the quotas and classes: $(<"$scratch/said")"
+        <<<"$lists" >"$scratch/settings" || exit 1
     while IFS= read -rd '' inner; do
         beat
         kind=${inner%%:*} inner=${inner#*:}

@@ -5,7 +5,7 @@
 #   pvc-UID           A volume that is being created: `tree`, and before that gets its final name, its `inode`.
 #                     It exists before the claim has our finalizer, and until the claim has lost it.
 #   trash-N           `tree` is being deleted.
-#   deleted-TIME-N    The snapshot of this name is ours, and is released a day after TIME.
+#   deleted-TIME-N    The snapshot of this name is ours, and is released a day after TIME, or for its space.
 work_area=volumes/.work
 PROTOCOL_TRASH=8 # allows toystore rm -r
 undo_s=86400 undo_snapshots_max=16 removals_max=4
@@ -60,10 +60,18 @@ discard() { # PATH
     rm -rf --one-file-system "$1"
 }
 
+# The cluster expires the snapshots of toystore rm -r when it needs their space, but never a named one.
+is_short_of_space() {
+    local status=$scratch/pass/status
+    [ -e "$status" ] || store --json status >"$status" 2>/dev/null || true # it fails with any warning
+    [ "$(jq '.health.percent_full >= 90' "$status")" = true ]
+}
+
 # Prints the name of a snapshot that is newer than the lists of this pass. The deletions of a pass share it.
 take_undo_snapshot() {
     local name=deleted-$pass_id taken=("$work_area"/deleted-*)
     ! cat "$scratch/pass/snapshot" 2>/dev/null || return 0
+    ! is_short_of_space || fail "a disk is almost full"
     [ ${#taken[@]} -lt $undo_snapshots_max ] || fail "the deletions of the last day have $undo_snapshots_max snapshots"
     open_work "$work_area/$name" && store snapshot "$name" >/dev/null && tee "$scratch/pass/snapshot" <<<"$name"
 }
@@ -89,7 +97,7 @@ expire_snapshot() { # DIRECTORY
     IFS=- read -r _ taken_at _ <<<"$name"
     snapshots=$(ls .toystore/at) || return 1
     if grep -qxF "$name" <<<"$snapshots"; then
-        [ $((EPOCHSECONDS - taken_at)) -gt $undo_s ] || return 0
+        [ $((EPOCHSECONDS - taken_at)) -gt $undo_s ] || is_short_of_space || return 0
         store snapshot --release "$name" || return 1
     fi
     close_work "$1"

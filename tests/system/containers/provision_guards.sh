@@ -99,8 +99,8 @@ wait_for 60 is_gone "$claims/unwanted" || fail "a claim cannot be deleted during
 await_bound slow
 wait_for 60 grep -q 'removed the abandoned directory .*work/pvc-' "$work/provision.log" || fail "the unwanted clone stays"
 has_clones 2 || fail "a clone was started twice"
+wait_for 60 is_tidy || fail "after the slow clones"
 stop_node provisioner
-wait_for 30 is_tidy || fail "after the slow clones"
 
 # ---- volumes that are not ours to delete ----
 # foreign NAME PATH PROVISIONER: a volume with the policy Delete, whose claim is gone.

@@ -74,9 +74,18 @@ release c
 old_provision
 wait_for 30 is_tidy || fail "the old provisioner does not delete a new volume"
 
-# ---- a full store ----
+# ---- a full store gets its space back, even if a quota allows no work directory ----
+claim d 1Mi
+provision
+await_bound d
+release d
+provision
 head -c 500M /dev/urandom 2>&1 >"$root/$b/filler" | grep -q 'No space' || die "the store is not full"
+ts 1 quota volumes 1M 1
+is_full() { ! mkdir "$root/$b/$SRANDOM"; }
+wait_for 60 is_full || die "the quota is not enforced"
 release b
 provision
-wait_for 30 is_gone "$volumes/$b" && prints '' find "$root" -name filler || fail "a full store prevents a deletion"
+ts 1 quota volumes none
+wait_for 30 is_tidy || fail "a full store keeps a volume or a snapshot"
 prints 7 jq .protocol "$work/toy/.toystore/status" || fail "the protocol version"
