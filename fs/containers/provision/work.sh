@@ -114,11 +114,19 @@ empty_trash() { # DIRECTORY
 
 close_if_abandoned() { grep -qF "\"volume\":\"${1##*/}\"" "$scratch/jobs" || close_work "$1"; }
 
+# A crash before the record is written, or after it is removed, leaves a directory without any data.
+close_if_blank() { # DIRECTORY
+    local contents
+    [[ -d $1 && ! -L $1 ]] || return 0
+    contents=$(find "$1" -mindepth 1 ! \( -name owner -type f -empty \) -print -quit) || return 1
+    [ -n "$contents" ] || { rm -f "$1/owner" && rmdir "$1"; }
+}
+
 sweep_each() { # FUNCTION DIRECTORY...
     local work status=0
     for work in "${@:2}"; do
         beat
-        (! is_our_work "$work" || "$1" "$work") || status=1
+        (if is_our_work "$work"; then "$1" "$work"; else close_if_blank "$work"; fi) || status=1
     done
     return $status
 }

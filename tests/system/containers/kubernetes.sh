@@ -105,6 +105,10 @@ start_store_and_account() {
 mount_store() { start_mount toy --seed "$(host 1)" --host "$(host 9)" --secret-file "$secret_file" "$@"; }
 unmount_store() { wait_for 30 umount "$work/toy" && wait "${pid_of[toy]}" || die "cannot unmount"; }
 provision() { "${provisioner[@]}" --once "$work/toy" 2>>"$work/provision.log"; }
+fill_disk() { # of the node, which must have a small one of its own
+    fallocate -l $(($(df --output=avail "$work/d1" | tail -n 1) - 12000))K "$work/d1/filler"
+    wait_for 60 warning_field 1 disk_full line || die "the store is not full"
+}
 quota_of() { ts 1 --json quota "volumes/$1" | jq '.[0].bytes'; }
 named_snapshots() { ts 1 --json history 2>&1 | grep -v "no snapshots" | jq -r '[.[].names[]?] | join(" ")'; }
 

@@ -64,7 +64,7 @@ wait_for 60 is_alive || fail "the probe keeps failing"
 
 # ---- a full store ----
 a=$(volume_of a)
-head -c 500M /dev/urandom 2>&1 >"$work/toy/volumes/$a/filler" | grep -q 'No space' || die "the store is not full"
+fill_disk
 api DELETE "$claims/a" >/dev/null
 wait_for 120 is_gone "$volumes/$a" && [ ! -e "$work/toy/volumes/$a" ] || fail "a full store prevents a deletion"
 

@@ -80,7 +80,7 @@ provision
 await_bound d
 release d
 provision
-head -c 500M /dev/urandom 2>&1 >"$root/$b/filler" | grep -q 'No space' || die "the store is not full"
+fill_disk
 ts 1 quota volumes 1M 1
 is_full() { ! mkdir "$root/$b/$SRANDOM"; }
 wait_for 60 is_full || die "the quota is not enforced"
