@@ -3,6 +3,7 @@
 #   docker run --rm localhost/toystore toystore secret > secret
 #   export TOYSTORE_ACCESS_KEY=admin TOYSTORE_SECRET_KEY=...
 #   docker compose -f compose-cluster.yaml up -d
+#   docker compose -f compose-cluster.yaml exec node1 toystore status --wait 60
 x-node: &node
   image: localhost/toystore:latest
   restart: unless-stopped
