@@ -61,6 +61,8 @@ CASES = {
     "check": [(0, ODD), (1, NOTHING), (2, f".toystore/at/{QUOTES}/{ODD}")],
     "repair": [([0],)],
     "losses": [(0,), (2, "--acknowledge", ODD)],
+    "locks": [(0,), (0, ODD), (0, FILE), (1, NOTHING)],
+    "report": [([0], ODD + ".tgz"), (1, ODD + ".tgz"), (1, NOTHING + "/x")],
     "collect": [(0,)],
     "history": [(0,), (0, FILE), (1, NOTHING), (1, "--forget", NOTHING)],
     "snapshot": [(0, QUOTES + "#"), (2, CONTROLS), (2, BYTES), (2, "a\x9b"), (1, "--release", ODD)],
