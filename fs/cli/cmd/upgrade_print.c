@@ -56,8 +56,7 @@ static void print_summary(const struct upgrade *upgrade)
 {
     static const char *const states[] = {
         [UPGRADE_HELD] = "is held until you run toystore upgrade --finish",
-        [UPGRADE_UNKNOWN] = "activates itself once all members support it, unless a node whose "
-                            "hold is unknown has the hold file",
+        [UPGRADE_UNKNOWN] = "is held only if a node whose hold is unknown has the hold file",
         [UPGRADE_AUTOMATIC] = "is not held, and activates itself once all members support it",
         [UPGRADE_ACTIVATING] = "is being activated"};
     printf("Protocol version %u is active. ", upgrade->active);
