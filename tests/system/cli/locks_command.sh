@@ -28,7 +28,7 @@ hold ofd read 100 0 b/db
 ranges+=("b /b alive $holder held fcntl read 100 EOF db")
 request posix read 12 1 b/db
 wait_for 20 has_locks 0 db "${ranges[@]}" "b /b alive $holder waiting fcntl read 12 12 db" || fail "no waiter"
-kill $holder
+kill "$holder"
 wait_for 20 has_locks 0 db "${ranges[@]}" || fail "the waiter stays"
 
 # The holder knows nothing of what the other mount does to the names.
@@ -43,7 +43,7 @@ lists 0 other/h "$whole other/h"
 
 mount.toystore none "$work/a" -o remount,restart || die "no handover"
 lists 0 "" "${ranges[@]}" "$whole papers/g"
-kill $first
+kill "$first"
 wait_for 5 has_locks 0 "" "${ranges[@]}" || fail "a released lock is listed"
 
 hold flock read 0 0 a/free/gone
