@@ -1,4 +1,4 @@
-/* client_traffic: tells the requests that serve clients from a cluster's own traffic, so that
+/* client_traffic: distinguishes requests that serve clients from internal traffic, so that
  * background work can yield to them (core/state/pace.h). */
 #ifndef TOYSTORE_CORE_CLIENT_TRAFFIC_H
 #define TOYSTORE_CORE_CLIENT_TRAFFIC_H

@@ -1,6 +1,7 @@
-/* Encoders and decoders of messages.def, and the names of methods. */
+/* Encoders and decoders of messages.def, and the properties of methods. */
 #include "wire/messages.h"
 
+#include "wire/methods.h"
 #include "wire/pack.h"
 #include "wire/values.h"
 
@@ -35,28 +36,29 @@ static void put_tail(struct buf *out)
     }
 STRUCTS(WIRE_STRUCT)
 
-static const struct {
-    const char *text;
-    size_t size;
-} method_names[METHOD_COUNT] = {
-    [METHOD_NONE] = {"", 0},
-#define M(constant, name, request, reply, who) [METHOD_##constant] = {name, sizeof name - 1},
-    METHODS(M)
+#define M(constant, name, request, reply, ...)                                                     \
+    _Static_assert(sizeof(struct request) + sizeof(struct reply) > 0, "both must be in STRUCTS");
+METHODS(M)
 #undef M
-#define M(constant, name) [METHOD_##constant] = {name, sizeof name - 1},
-        CLIENT_METHODS(M)
+
+#define M(constant, name, request, reply, handler, gate, server, top, traffic, conn, latency,      \
+          encoding)                                                                                \
+    [METHOD_##constant] = {{(const uint8_t *)name, sizeof name - 1},                               \
+                           GATE_##gate, SERVER_##server, TOP_##top, TRAFFIC_##traffic,             \
+                           CONN_##conn, LATENCY_##latency, ENCODING_##encoding},
+const struct method_properties wire_methods[METHOD_COUNT] = {
+    [METHOD_NONE] = {.name = {(const uint8_t *)"", 0}, .gate = GATE_MEMBER}, METHODS(M)};
 #undef M
-};
 
 const char *wire_method_name(enum wire_method method)
 {
-    return method < METHOD_COUNT ? method_names[method].text : "";
+    return method < METHOD_COUNT ? (const char *)wire_methods[method].name.data : "";
 }
 
 enum wire_method wire_method_find(struct slice name)
 {
     for (int i = METHOD_NONE + 1; i < METHOD_COUNT; i++) {
-        if (slice_equal(name, slice_of(method_names[i].text, method_names[i].size)))
+        if (slice_equal(name, wire_methods[i].name))
             return (enum wire_method)i;
     }
     return METHOD_NONE;

@@ -136,13 +136,10 @@ STRUCTS(WIRE_STRUCT)
 
 enum wire_method {
     METHOD_NONE = 0,
-#define M(constant, name, request, reply, who) METHOD_##constant,
+#define M(constant, ...) METHOD_##constant,
     METHODS(M)
 #undef M
-#define M(constant, name) METHOD_##constant,
-        CLIENT_METHODS(M)
-#undef M
-            METHOD_COUNT
+        METHOD_COUNT
 };
 
 const char *wire_method_name(enum wire_method method);

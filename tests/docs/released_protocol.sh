@@ -10,7 +10,8 @@ describe() {
 #include "wire/messages.def"
 #define FIELD(type, name) type
 #define MESSAGE(name) @message name FIELDS_##name(FIELD)
-#define METHOD(constant, name, request, reply, caller) @method name request reply caller
+#define METHOD(constant, name, request, reply, handler, gate, ...) @method name request reply gate
+#define CLIENT_CERT ANY /* both need no Hello */
 #define ALLOWS(constant, version, what) @allows version constant
 STRUCTS(MESSAGE)
 METHODS(METHOD)

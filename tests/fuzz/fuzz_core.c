@@ -485,6 +485,16 @@ static void example_valid_delta(struct prng *prng, struct arena *arena, struct b
     buf_free(&steps);
 }
 
+/* The parameters of a Coordinate method. */
+static void example_toystore_request(struct prng *prng, struct arena *arena, struct buf *out)
+{
+    (void)prng;
+    (void)arena;
+    pack_array(out, 2);
+    pack_text(out, slice_str("a/b"));
+    pack_bytes(out, slice_str("value"));
+}
+
 static void example_params(struct prng *prng, struct arena *arena, struct buf *out,
                            enum wire_method method)
 {
@@ -493,16 +503,14 @@ static void example_params(struct prng *prng, struct arena *arena, struct buf *o
         return;
     }
     switch (method) {
-#define M(constant, name, request, reply, who)                                                     \
+#define M(constant, name, request, ...)                                                            \
     case METHOD_##constant:                                                                        \
         example_##request(prng, arena, out);                                                       \
         return;
         METHODS(M)
 #undef M
     default:
-        pack_array(out, 2);
-        pack_text(out, slice_str("a/b"));
-        pack_bytes(out, slice_str("value"));
+        abort();
     }
 }
 

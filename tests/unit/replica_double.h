@@ -419,6 +419,10 @@ static void deliver(struct message *message)
         else if (message->method == METHOD_TREE || message->method == METHOD_COMPARE ||
                  message->method == METHOD_FETCH)
             tree_handle(core, &request);
+        else if (message->method == METHOD_TRANSFER)
+            replica_transfer(core, &request);
+        else if (message->method == METHOD_SYNC)
+            replica_sync(core, &request);
         else
             replica_handle(core, &request);
     }

@@ -6,8 +6,16 @@
 #include "core/rpc/rpc.h"
 #include "wire/record.h"
 
-/* GET LEASE PREPARE PUT SETTLED HINT_PUT TRANSFER SYNC BODY KEEPS */
+/* Serves the methods that read or change the record of one key, such as Get, Prepare and Put. */
 void replica_handle(struct core *core, const struct rpc_request *request);
+/* Each serves the method in its name. */
+void replica_transfer(struct core *core, const struct rpc_request *request);
+void replica_sync(struct core *core, const struct rpc_request *request);
+void replica_serve_durable(struct core *core, const struct rpc_request *request);
+void replica_serve_body(struct core *core, const struct rpc_request *request);
+void replica_serve_keeps(struct core *core, const struct rpc_request *request);
+void replica_serve_head(struct core *core, const struct rpc_request *request);
+void replica_serve_link(struct core *core, const struct rpc_request *request);
 
 /* Rebuilds the request that a Delta stands for, and has it served like any other. */
 void replica_handle_delta(struct core *core, const struct rpc_request *request);

@@ -8,6 +8,7 @@
 #include "core/replica/replica_priv.h"
 #include "core/view/view.h"
 #include "rules/key.h"
+#include "wire/methods.h"
 
 /* Returns the rebuilt parameters, or NULL if the stored record is not the base of the delta. */
 static struct blob *rebuild(const struct delta_request *delta, struct replica_work *work)
@@ -69,20 +70,12 @@ static void delta_on_base_read(struct core *core, struct replica_work *work)
     blob_unref(&params);
 }
 
-/* Returns true for the methods that carry a value. None of them fails with UNKNOWN itself, so the
- * sender can take that error as proof that the request was not served. */
-static bool may_be_delta(enum wire_method method)
-{
-    return method == METHOD_FORWARD || method == METHOD_PUT || method == METHOD_PUT_TELL ||
-           method == METHOD_TRANSFER;
-}
-
 void replica_handle_delta(struct core *core, const struct rpc_request *request)
 {
     struct delta_request delta;
     char error[160];
     if (!delta_request_decode(request->params, &delta) ||
-        !may_be_delta(wire_method_find(delta.method)) ||
+        wire_methods[wire_method_find(delta.method)].encoding != ENCODING_DELTA ||
         key_check(delta.base_key, error, sizeof error) != TOYSTORE_OK ||
         key_is_immutable(delta.base_key)) {
         rpc_fail(core, &request->origin, TOYSTORE_INVALID, "malformed Delta");

@@ -227,11 +227,6 @@ bool replica_admit(struct core *core, const struct rpc_request *request, uint32_
 enum toystore_status replica_still(struct core *core, const struct replica_request *request);
 struct replica_request *replica_request_new(struct core *core, const struct rpc_request *request);
 void replica_request_free(struct core *core, struct replica_request *request);
-void replica_transfer(struct core *core, const struct rpc_request *request);
-void replica_sync(struct core *core, const struct rpc_request *request);
-void replica_serve_durable(struct core *core, const struct rpc_request *request);
-void replica_serve_body(struct core *core, const struct rpc_request *request);
-void replica_serve_keeps(struct core *core, const struct rpc_request *request);
 /* Notes, for up to ten minutes, that a coded chunk has been deleted and that all storage nodes
  * together have too few shards to decode it. Keeps then confirms the chunk without a shard. */
 void replica_note_undecodable(struct core *core, struct slice key);
@@ -239,8 +234,6 @@ bool replica_is_undecodable(const struct core *core, struct slice key);
 /* Answers a Part, or a Get whose record is a head, and frees the request. */
 void replica_reply_with_body(struct core *core, struct replica_request *request,
                              const struct replica_work *work);
-void replica_serve_head(struct core *core, const struct rpc_request *request);
-void replica_serve_link(struct core *core, const struct rpc_request *request);
 /* Returns true if `incoming`, which `from` does not know to be chosen, has a sealed stamp and must
  * be settled by a round instead of being stored. */
 bool replica_is_late(struct core *core, node_id from, const struct replica_work *work,

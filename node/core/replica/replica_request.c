@@ -540,35 +540,6 @@ static void run_request(struct core *core, const struct replica_request *own, st
 
 void replica_handle(struct core *core, const struct rpc_request *request)
 {
-    if (!core->config.storing || view_partition_count(core) == 0) {
-        rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "this member stores nothing");
-        return;
-    }
-    switch (request->method) {
-    case METHOD_TRANSFER:
-        replica_transfer(core, request);
-        return;
-    case METHOD_SYNC:
-        replica_sync(core, request);
-        return;
-    case METHOD_DURABLE:
-        replica_serve_durable(core, request);
-        return;
-    case METHOD_BODY:
-        replica_serve_body(core, request);
-        return;
-    case METHOD_KEEPS:
-        replica_serve_keeps(core, request);
-        return;
-    case METHOD_HEAD:
-        replica_serve_head(core, request);
-        return;
-    case METHOD_LINK:
-        replica_serve_link(core, request);
-        return;
-    default:
-        break;
-    }
     struct replica_request *own = replica_request_new(core, request);
     if (own == NULL)
         return;

@@ -348,9 +348,7 @@ static void serve_fetch(struct core *core, const struct rpc_request *request)
 
 void tree_handle(struct core *core, const struct rpc_request *request)
 {
-    if (!core->config.storing || view_partition_count(core) == 0)
-        rpc_fail(core, &request->origin, TOYSTORE_UNAVAILABLE, "this member stores nothing");
-    else if (request->method == METHOD_FETCH)
+    if (request->method == METHOD_FETCH)
         serve_fetch(core, request);
     else
         serve_tree(core, request);

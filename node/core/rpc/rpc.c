@@ -5,6 +5,7 @@
 #include "core/members/members.h"
 #include "core/rpc/rpc_priv.h"
 #include "core/state/load.h"
+#include "wire/methods.h"
 
 #include <stdlib.h>
 
@@ -251,13 +252,13 @@ uint64_t rpc_late_reply_us(const struct core *core)
     return core->rpc->late_reply_us;
 }
 
-/* A Relay is left out, because it waits for another member. */
+/* Returns the oldest unanswered request that does not wait for another member, or NULL. */
 static const struct pending *oldest_open(struct peer *peer)
 {
     LIST_EACH(link, &peer->open)
     {
         const struct pending *pending = container_of(link, struct pending, link);
-        if (pending->method != METHOD_RELAY)
+        if (wire_methods[pending->method].latency != LATENCY_INDIRECT)
             return pending;
     }
     return NULL;
@@ -277,12 +278,6 @@ uint64_t rpc_longest_wait_us(const struct core *core, node_id id, enum wire_meth
         }
     }
     return longest_us;
-}
-
-static bool is_small(uint8_t method)
-{
-    return method == METHOD_GET || method == METHOD_LEASE || method == METHOD_WATCH ||
-           method == METHOD_PREPARE || method == METHOD_PUT || method == METHOD_PUT_TELL;
 }
 
 /* Sends the whole request after the peer has refused its Delta. Deltas that are still under way may
@@ -310,7 +305,7 @@ void pending_answered(struct core *core, struct pending *pending, const struct f
     core->rpc->answers++;
     if (pending->method == METHOD_HELLO && !frame->failed)
         hello_hear_reply(core, pending->peer->address.host, frame->result);
-    if (is_small(pending->method) && bytes->size < RPC_LARGE_SIZE) {
+    if (wire_methods[pending->method].latency == LATENCY_SAMPLED && bytes->size < RPC_LARGE_SIZE) {
         p95_sample(&core->rpc->p95_us, core->now_us - pending->sent_us);
         p95_sample(&pending->peer->p95_us, core->now_us - pending->sent_us);
     }

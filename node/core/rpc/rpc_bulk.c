@@ -9,6 +9,7 @@
 #include "base/bulk.h"
 #include "base/hash.h"
 #include "rules/key.h"
+#include "wire/methods.h"
 
 /* Returns true if the request stores a large chunk, and sets `*ret_key`. */
 static bool writes_large_chunk(enum wire_method method, struct slice params, struct slice *ret_key)
@@ -16,6 +17,7 @@ static bool writes_large_chunk(enum wire_method method, struct slice params, str
     struct hint_put_request hint;
     struct transfer_request transfer;
     struct transfer_item item;
+    assert(method == METHOD_HINT_PUT || method == METHOD_TRANSFER);
     if (!is_bulk(params.size))
         return false;
     if (method == METHOD_HINT_PUT && hint_put_request_decode(params, &hint)) {
@@ -29,20 +31,6 @@ static bool writes_large_chunk(enum wire_method method, struct slice params, str
         return false;
     *ret_key = item.key;
     return transfer.reason == TRANSFER_IMMUTABLE || key_is_chunk(item.key);
-}
-
-/* A Relay must use the connection of the Transfer that follows it. */
-static bool announces_large_chunk(enum wire_method method, struct slice params)
-{
-    struct relay_request relay;
-    return method == METHOD_RELAY && relay_request_decode(params, &relay) && is_bulk(relay.size);
-}
-
-static bool reads_chunk(enum wire_method method, struct slice params)
-{
-    struct get_request get;
-    return method == METHOD_BODY ||
-           (method == METHOD_GET && get_request_decode(params, &get) && key_is_chunk(get.key));
 }
 
 /* Returns the connection of `lane`, or NULL if it is not open and is unlikely to open. */
@@ -92,6 +80,7 @@ static struct peer *writer_to_follow(struct core *core, const struct peer *main,
     struct peer *writer = peer_of_lane(core, main->id, LANE_WRITES);
     struct link_request link;
     struct sync_request sync;
+    assert(method == METHOD_LINK || method == METHOD_SYNC);
     if (writer == NULL || writer->queued_count + writer->open_count == 0)
         return NULL;
     if (method == METHOD_LINK)
@@ -112,15 +101,31 @@ struct peer *peer_for_request(struct core *core, struct peer *main, struct pendi
     enum wire_method method = (enum wire_method)pending->method;
     struct slice params = blob_slice(pending->params), key;
     struct peer *peer = NULL;
-    if (writes_large_chunk(method, params, &key)) {
-        pending->chunk_hash = hash64(key);
-        peer = usable_lane(core, main, LANE_WRITES);
-    } else if (announces_large_chunk(method, params)) {
-        peer = usable_lane(core, main, LANE_WRITES);
-    } else if (reads_chunk(method, params)) {
+    struct get_request get;
+    struct relay_request relay;
+    switch (wire_methods[method].conn) {
+    case CONN_MAIN:
+        break;
+    case CONN_BULK_READ:
         peer = least_busy_reader(core, main);
-    } else if (method == METHOD_SYNC || method == METHOD_LINK) {
+        break;
+    case CONN_CHUNK_GET:
+        if (get_request_decode(params, &get) && key_is_chunk(get.key))
+            peer = least_busy_reader(core, main);
+        break;
+    case CONN_CHUNK_WRITE:
+        if (writes_large_chunk(method, params, &key)) {
+            pending->chunk_hash = hash64(key);
+            peer = usable_lane(core, main, LANE_WRITES);
+        }
+        break;
+    case CONN_BEFORE_CHUNK:
+        if (relay_request_decode(params, &relay) && is_bulk(relay.size))
+            peer = usable_lane(core, main, LANE_WRITES);
+        break;
+    case CONN_AFTER_CHUNK:
         peer = writer_to_follow(core, main, method, params);
+        break;
     }
     if (peer != NULL && main->state == PEER_IDLE)
         peer_connect(core, main);

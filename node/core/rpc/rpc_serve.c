@@ -5,30 +5,10 @@
 #include "core/members/protocol.h"
 #include "core/rpc/rpc_priv.h"
 #include "rules/access_scope.h"
+#include "wire/methods.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-enum gate { GATE_ANY, GATE_CLIENT, GATE_MEMBER };
-
-static enum gate gate_of(enum wire_method method)
-{
-    switch (method) {
-#define ANY    GATE_ANY
-#define CLIENT GATE_CLIENT
-#define MEMBER GATE_MEMBER
-#define M(constant, name, request, reply, who)                                                     \
-    case METHOD_##constant:                                                                        \
-        return who;
-        METHODS(M)
-#undef M
-#undef ANY
-#undef CLIENT
-#undef MEMBER
-    default:
-        return GATE_ANY; /* the methods of raw clients */
-    }
-}
 
 /* One that this node does not understand allows nothing. */
 static struct access_scope *right_of(const char *name)
@@ -86,8 +66,7 @@ static enum toystore_status admit(const struct core *core, const struct inbound 
                                   enum wire_method method, const char **ret_why)
 {
     const struct rpc *rpc = core->rpc;
-    enum gate gate = gate_of(method);
-    bool of_client = method == METHOD_CALL || method >= METHOD_COORDINATE_GET;
+    enum method_gate gate = wire_methods[method].gate;
     if (method == METHOD_NONE) {
         *ret_why = "no such method";
         return TOYSTORE_NO_METHOD;
@@ -96,19 +75,19 @@ static enum toystore_status admit(const struct core *core, const struct inbound 
         *ret_why = "this node is still reading its data directory";
         return TOYSTORE_UNAVAILABLE;
     }
-    if (core->clean_marked || (core->stopping && of_client)) {
+    if (core->clean_marked || (core->stopping && wire_methods[method].server == SERVER_UNSTOPPED)) {
         *ret_why = "this node is shutting down";
         return TOYSTORE_STOPPING;
     }
-    if (inbound->client_only && method != METHOD_REPORT && method < METHOD_COORDINATE_GET) {
+    if (inbound->client_only && gate > GATE_CLIENT_CERT) {
         *ret_why = "a client certificate permits only Report and the Coordinate methods";
         return TOYSTORE_INVALID;
     }
-    if (inbound->right && method == METHOD_REPORT) {
+    if (inbound->right && gate == GATE_CLIENT_CERT) {
         *ret_why = "a limited certificate permits only the Coordinate methods";
         return TOYSTORE_INVALID;
     }
-    if (gate != GATE_ANY && (!inbound->greeted || (gate == GATE_MEMBER && inbound->member == 0))) {
+    if (gate > GATE_ANY && (!inbound->greeted || (gate == GATE_MEMBER && inbound->member == 0))) {
         *ret_why = gate == GATE_MEMBER ? "only members may call this method"
                                        : "this method needs a Hello first";
         return TOYSTORE_INVALID;
