@@ -27,8 +27,12 @@ done
 [ "$(grep -c -e 'warning.*--pid=host' "$work/hidden.log")" = 1 ] || fail "not exactly one warning names --pid=host"
 grep -q 'inotify' "$work/a.log" && fail "a mount that sees its callers warns"
 
+# A lease on a directory answers for its absent names too, so use one that this mount has never entered.
+mkdir "$work/a/unvisited"
 kill -STOP "${pid_of[1]}"
-stat "$hidden/hidden/absent" 2>/dev/null &
+has_stopped() { ! grep -qs '^State:.[^T]' "/proc/${pid_of[1]}"/task/*/status; }
+wait_for 10 has_stopped || die "the node does not stop"
+stat "$hidden/unvisited/absent" 2>/dev/null &
 waiting=$!
 wait_for 10 grep -q request_wait_answer "/proc/$waiting/wchan" || fail "stat does not wait for the node"
 kill -9 $waiting
