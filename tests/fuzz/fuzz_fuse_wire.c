@@ -18,6 +18,9 @@ void fuzz_one(struct slice bytes)
     assert(size == 0 || size == sizeof answer);
     struct protocol_access access = protocol_access(request, bytes.size);
     assert(access.node_count == 0 || size > 0); /* a request that is checked can be refused */
+    assert(protocol_effect(request, bytes.size) == PROTOCOL_CHANGES ||
+           protocol_is_implemented(request, bytes.size));
+    protocol_describe(request, bytes.size, &(struct protocol_call){0});
     struct protocol_extra extra = protocol_request(&protocol, request, bytes.size);
     assert(!extra.kills_set_gid || !extra.kills_set_id);
     protocol_init_answer(&protocol, request, bytes.size);
@@ -28,7 +31,7 @@ void fuzz_example(struct prng *prng, struct buf *out)
 {
     static const uint32_t opcodes[] = {FUSE_INIT,   FUSE_TMPFILE, FUSE_CREATE,   FUSE_OPEN,
                                        FUSE_READ,   FUSE_WRITE,   FUSE_SETXATTR, FUSE_SETATTR,
-                                       FUSE_LOOKUP, FUSE_LINK,    FUSE_RENAME2};
+                                       FUSE_LOOKUP, FUSE_LINK,    FUSE_RENAME2,  FUSE_BMAP};
     struct fuse_in_header header = {.opcode = opcodes[prng_below(prng, ARRAY_COUNT(opcodes))]};
     buf_append(out, &header, sizeof header);
     for (uint64_t i = prng_below(prng, 100); i > 0; i--) {

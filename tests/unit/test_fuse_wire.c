@@ -1,6 +1,7 @@
 /* protocol: what is read from a request's bytes, and what is changed in them. */
 #include "mount/fuse/fuse_wire.h"
 
+#include <fcntl.h>
 #include <linux/fuse.h>
 
 #include <setjmp.h>
@@ -109,11 +110,51 @@ static void refusals(void **state)
     assert_int_equal(protocol_refuse(&header, sizeof header - 1, EIO, answer), 0);
 }
 
+static void an_unlisted_operation_is_a_checked_change(void **state)
+{
+    (void)state;
+    /* The protocol leaves 0, 7 and 19 unused. */
+    static const uint32_t opcodes[] = {0, 7, 19, FUSE_SETUPMAPPING, 1000, CUSE_INIT, UINT32_MAX};
+    for (size_t i = 0; i < ARRAY_COUNT(opcodes); i++) {
+        struct fuse_in_header header = {.opcode = opcodes[i], .nodeid = 5};
+        uint8_t answer[PROTOCOL_REFUSAL_SIZE];
+        assert_false(protocol_is_implemented(&header, sizeof header));
+        assert_int_equal(protocol_effect(&header, sizeof header), PROTOCOL_CHANGES);
+        struct protocol_access access = protocol_access(&header, sizeof header);
+        assert_true(access.node_count == 1 && access.nodes[0] == 5 && !access.may_use_descriptor);
+        struct protocol_extra extra =
+            protocol_request(&(struct protocol){0}, &header, sizeof header);
+        assert_false(extra.repeatable || extra.opens || extra.closes);
+        assert_int_equal(protocol_refuse(&header, sizeof header, ENOSYS, answer), sizeof answer);
+    }
+}
+
+static void only_a_read_only_open_is_a_read(void **state)
+{
+    (void)state;
+    static const uint32_t modes[] = {O_WRONLY, O_RDWR, O_RDONLY | O_TRUNC, O_RDONLY};
+    for (size_t i = 0; i < ARRAY_COUNT(modes); i++) {
+        struct {
+            struct fuse_in_header header;
+            struct fuse_open_in in;
+        } request = {{.opcode = FUSE_OPEN}, {.flags = modes[i]}};
+        bool reads = modes[i] == O_RDONLY;
+        assert_int_equal(protocol_effect(&request, sizeof request),
+                         reads ? PROTOCOL_READS : PROTOCOL_CHANGES);
+        assert_int_equal(
+            protocol_request(&(struct protocol){0}, &request, sizeof request).repeatable, reads);
+        assert_int_equal(protocol_effect(&request, sizeof request.header), PROTOCOL_CHANGES);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(set_id_goes),
                                        cmocka_unit_test(tmpfile_is_a_create),
                                        cmocka_unit_test(setxattr_is_shortened),
-                                       cmocka_unit_test(init_asks), cmocka_unit_test(refusals)};
+                                       cmocka_unit_test(init_asks),
+                                       cmocka_unit_test(refusals),
+                                       cmocka_unit_test(an_unlisted_operation_is_a_checked_change),
+                                       cmocka_unit_test(only_a_read_only_open_is_a_read)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,6 +11,92 @@ enum { INIT2_DIRECT_IO_ALLOW_MMAP = 1 << 4 };
  * lack both. */
 enum { INIT2_HAS_EXPIRE_ONLY = 1 << 3, NOTIFY_EXPIRE_ONLY = 1 };
 
+/* The object of an operation, which decides what a confined export checks (boundary.h). */
+enum target {
+    ON_NODE,       /* the node in the header; always checked */
+    ON_TWO_NODES,  /* also the node with which the body begins; both are checked */
+    ON_NODE_OR_FD, /* not checked while the node is an open file: fstat(2) sends no handle */
+    ON_HANDLE,     /* an open file or directory, which was checked when it was opened */
+    ON_CONNECTION  /* no node is checked, and the request is never routed to a snapshot */
+};
+
+enum { NO_NAME = -1 };
+enum {
+    REPEATABLE = 1, /* may fail with EINTR and be sent again; comes from the calling thread */
+    OPENS = 2,      /* creates a handle, so its snapshot must be held */
+    CLOSES = 4,     /* closes a handle, so it is served even after its snapshot has expired */
+    NO_REPLY = 8    /* the kernel expects no reply */
+};
+
+/* One row for each implemented operation; see "Add a FUSE operation" in fs/README.md. */
+static const struct operation {
+    const char *name;            /* in the log */
+    enum protocol_effect effect; /* on the node in the header */
+    enum target target;
+    int name_offset; /* of a directory entry's name in the body, for the log; or NO_NAME */
+    unsigned flags;
+} operations[] = {
+    [FUSE_INIT] = {"init", PROTOCOL_READS, ON_CONNECTION, NO_NAME, 0},
+    [FUSE_DESTROY] = {"destroy", PROTOCOL_READS, ON_CONNECTION, NO_NAME, 0},
+    [FUSE_INTERRUPT] = {"interrupt", PROTOCOL_READS, ON_CONNECTION, NO_NAME, NO_REPLY},
+    [FUSE_FORGET] = {"forget", PROTOCOL_READS, ON_CONNECTION, NO_NAME, NO_REPLY},
+    [FUSE_BATCH_FORGET] = {"forget", PROTOCOL_READS, ON_CONNECTION, NO_NAME, NO_REPLY},
+    [FUSE_LOOKUP] = {"lookup", PROTOCOL_READS, ON_NODE, 0, REPEATABLE},
+    [FUSE_GETATTR] = {"getattr", PROTOCOL_READS, ON_NODE_OR_FD, NO_NAME, REPEATABLE},
+    [FUSE_SETATTR] = {"setattr", PROTOCOL_CHANGES, ON_NODE_OR_FD, NO_NAME, 0},
+    [FUSE_READLINK] = {"readlink", PROTOCOL_READS, ON_NODE_OR_FD, NO_NAME, REPEATABLE},
+    [FUSE_STATFS] = {"statfs", PROTOCOL_READS, ON_NODE_OR_FD, NO_NAME, REPEATABLE},
+    [FUSE_GETXATTR] = {"getxattr", PROTOCOL_READS, ON_NODE_OR_FD, NO_NAME, REPEATABLE},
+    [FUSE_LISTXATTR] = {"listxattr", PROTOCOL_READS, ON_NODE_OR_FD, NO_NAME, REPEATABLE},
+    [FUSE_SETXATTR] = {"setxattr", PROTOCOL_CHANGES, ON_NODE_OR_FD, NO_NAME, 0},
+    [FUSE_REMOVEXATTR] = {"removexattr", PROTOCOL_CHANGES, ON_NODE_OR_FD, NO_NAME, 0},
+    [FUSE_CREATE] = {"create", PROTOCOL_CHANGES, ON_NODE, sizeof(struct fuse_create_in), 0},
+    [FUSE_TMPFILE] = {"create", PROTOCOL_CHANGES, ON_NODE, sizeof(struct fuse_create_in), 0},
+    [FUSE_MKNOD] = {"mknod", PROTOCOL_CHANGES, ON_NODE, sizeof(struct fuse_mknod_in), 0},
+    [FUSE_MKDIR] = {"mkdir", PROTOCOL_CHANGES, ON_NODE, sizeof(struct fuse_mkdir_in), 0},
+    [FUSE_SYMLINK] = {"symlink", PROTOCOL_CHANGES, ON_NODE, 0, 0},
+    [FUSE_UNLINK] = {"unlink", PROTOCOL_CHANGES, ON_NODE, 0, 0},
+    [FUSE_RMDIR] = {"rmdir", PROTOCOL_CHANGES, ON_NODE, 0, 0},
+    [FUSE_LINK] = {"link", PROTOCOL_CHANGES, ON_TWO_NODES, sizeof(struct fuse_link_in), 0},
+    [FUSE_RENAME] = {"rename", PROTOCOL_CHANGES, ON_TWO_NODES, sizeof(struct fuse_rename_in), 0},
+    [FUSE_RENAME2] = {"rename", PROTOCOL_CHANGES, ON_TWO_NODES, sizeof(struct fuse_rename2_in), 0},
+    /* protocol_effect() counts an open for writing as a change. */
+    [FUSE_OPEN] = {"open", PROTOCOL_READS, ON_NODE, NO_NAME, OPENS | REPEATABLE},
+    [FUSE_READ] = {"read", PROTOCOL_READS, ON_HANDLE, NO_NAME, 0},
+    [FUSE_WRITE] = {"write", PROTOCOL_CHANGES, ON_HANDLE, NO_NAME, 0},
+    [FUSE_FALLOCATE] = {"fallocate", PROTOCOL_CHANGES, ON_HANDLE, NO_NAME, 0},
+    [FUSE_LSEEK] = {"lseek", PROTOCOL_READS, ON_HANDLE, NO_NAME, 0},
+    /* The header names the source. The handler refuses a destination in a snapshot. */
+    [FUSE_COPY_FILE_RANGE] = {"copy_file_range", PROTOCOL_READS, ON_HANDLE, NO_NAME, 0},
+    [FUSE_FSYNC] = {"fsync", PROTOCOL_READS, ON_HANDLE, NO_NAME, 0},
+    [FUSE_FLUSH] = {"close", PROTOCOL_READS, ON_HANDLE, NO_NAME, CLOSES},
+    [FUSE_RELEASE] = {"release", PROTOCOL_READS, ON_HANDLE, NO_NAME, CLOSES},
+    [FUSE_GETLK] = {"lock test", PROTOCOL_READS, ON_HANDLE, NO_NAME, 0},
+    [FUSE_SETLK] = {"lock", PROTOCOL_LOCKS, ON_HANDLE, NO_NAME, 0},
+    [FUSE_SETLKW] = {"lock", PROTOCOL_LOCKS, ON_HANDLE, NO_NAME, 0},
+    [FUSE_OPENDIR] = {"opendir", PROTOCOL_READS, ON_NODE, NO_NAME, OPENS | REPEATABLE},
+    [FUSE_READDIR] = {"readdir", PROTOCOL_READS, ON_NODE, NO_NAME, REPEATABLE},
+    [FUSE_READDIRPLUS] = {"readdir", PROTOCOL_READS, ON_NODE, NO_NAME, REPEATABLE},
+    [FUSE_FSYNCDIR] = {"fsync", PROTOCOL_READS, ON_HANDLE, NO_NAME, 0},
+    [FUSE_RELEASEDIR] = {"release", PROTOCOL_READS, ON_HANDLE, NO_NAME, CLOSES},
+};
+
+/* An opcode without a row gets the strictest properties. */
+static const struct operation unlisted = {"request", PROTOCOL_CHANGES, ON_NODE, NO_NAME, 0};
+
+static const struct operation *operation_of(const void *bytes, size_t size)
+{
+    const struct fuse_in_header *header = bytes;
+    bool is_listed = size >= sizeof *header && header->opcode < ARRAY_COUNT(operations) &&
+                     operations[header->opcode].name != NULL;
+    return is_listed ? &operations[header->opcode] : &unlisted;
+}
+
+bool protocol_is_implemented(const void *bytes, size_t size)
+{
+    return operation_of(bytes, size) != &unlisted;
+}
+
 /* Returns the body that follows the request's header; NULL if it is shorter than `wanted`. */
 static void *body_of(void *bytes, size_t size, size_t wanted)
 {
@@ -39,9 +125,11 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
     struct fuse_in_header *header = bytes;
     if (size < sizeof *header)
         return extra;
-    extra.opens = header->opcode == FUSE_OPEN || header->opcode == FUSE_OPENDIR;
-    extra.closes = header->opcode == FUSE_FLUSH || header->opcode == FUSE_RELEASE ||
-                   header->opcode == FUSE_RELEASEDIR;
+    unsigned flags = operation_of(bytes, size)->flags;
+    extra.opcode = header->opcode;
+    extra.opens = (flags & OPENS) != 0;
+    extra.closes = (flags & CLOSES) != 0;
+    extra.repeatable = (flags & REPEATABLE) != 0 && protocol_effect(bytes, size) == PROTOCOL_READS;
     /* The body, for each type of request that has flags; NULL if the request is too short. */
     const struct fuse_init_in *init = body_of(bytes, size, offsetof(struct fuse_init_in, flags2));
     const struct fuse_init_in *long_init = body_of(bytes, size, sizeof *long_init);
@@ -64,7 +152,6 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
         break;
     case FUSE_OPEN:
         extra.kills_set_id = open && (open->open_flags & FUSE_OPEN_KILL_SUIDGID) != 0;
-        extra.repeatable = protocol_effect(bytes, size) == PROTOCOL_READS;
         break;
     case FUSE_WRITE:
         extra.kills_set_id = write && (write->write_flags & FUSE_WRITE_KILL_SUIDGID) != 0;
@@ -77,17 +164,6 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
             extra.kills_set_gid =
                 (shorten_setxattr(bytes, size) & FUSE_SETXATTR_ACL_KILL_SGID) != 0;
         break;
-    case FUSE_LOOKUP:
-    case FUSE_GETATTR:
-    case FUSE_READLINK:
-    case FUSE_OPENDIR:
-    case FUSE_READDIR:
-    case FUSE_READDIRPLUS:
-    case FUSE_STATFS:
-    case FUSE_GETXATTR:
-    case FUSE_LISTXATTR:
-        extra.repeatable = true;
-        break;
     default:
         break;
     }
@@ -96,54 +172,13 @@ struct protocol_extra protocol_request(struct protocol *protocol, void *bytes, s
 
 void protocol_describe(const void *bytes, size_t size, struct protocol_call *ret)
 {
-    enum { NO_NAME = -1 };
-    static const struct {
-        const char *operation;
-        int name_offset; /* in the body */
-    } kinds[] = {[FUSE_LOOKUP] = {"lookup", 0},
-                 [FUSE_GETATTR] = {"getattr", NO_NAME},
-                 [FUSE_SETATTR] = {"setattr", NO_NAME},
-                 [FUSE_READLINK] = {"readlink", NO_NAME},
-                 [FUSE_SYMLINK] = {"symlink", 0},
-                 [FUSE_MKNOD] = {"mknod", sizeof(struct fuse_mknod_in)},
-                 [FUSE_MKDIR] = {"mkdir", sizeof(struct fuse_mkdir_in)},
-                 [FUSE_UNLINK] = {"unlink", 0},
-                 [FUSE_RMDIR] = {"rmdir", 0},
-                 [FUSE_RENAME] = {"rename", sizeof(struct fuse_rename_in)},
-                 [FUSE_LINK] = {"link", sizeof(struct fuse_link_in)},
-                 [FUSE_OPEN] = {"open", NO_NAME},
-                 [FUSE_READ] = {"read", NO_NAME},
-                 [FUSE_WRITE] = {"write", NO_NAME},
-                 [FUSE_STATFS] = {"statfs", NO_NAME},
-                 [FUSE_RELEASE] = {"release", NO_NAME},
-                 [FUSE_FSYNC] = {"fsync", NO_NAME},
-                 [FUSE_SETXATTR] = {"setxattr", NO_NAME},
-                 [FUSE_GETXATTR] = {"getxattr", NO_NAME},
-                 [FUSE_LISTXATTR] = {"listxattr", NO_NAME},
-                 [FUSE_REMOVEXATTR] = {"removexattr", NO_NAME},
-                 [FUSE_FLUSH] = {"close", NO_NAME},
-                 [FUSE_OPENDIR] = {"opendir", NO_NAME},
-                 [FUSE_READDIR] = {"readdir", NO_NAME},
-                 [FUSE_FSYNCDIR] = {"fsync", NO_NAME},
-                 [FUSE_GETLK] = {"lock test", NO_NAME},
-                 [FUSE_SETLK] = {"lock", NO_NAME},
-                 [FUSE_SETLKW] = {"lock", NO_NAME},
-                 [FUSE_CREATE] = {"create", sizeof(struct fuse_create_in)},
-                 [FUSE_FALLOCATE] = {"fallocate", NO_NAME},
-                 [FUSE_READDIRPLUS] = {"readdir", NO_NAME},
-                 [FUSE_RENAME2] = {"rename", sizeof(struct fuse_rename2_in)},
-                 [FUSE_LSEEK] = {"lseek", NO_NAME},
-                 [FUSE_COPY_FILE_RANGE] = {"copy_file_range", NO_NAME}};
+    const struct operation *operation = operation_of(bytes, size);
     const struct fuse_in_header *header = bytes;
-    ret->operation = "request";
+    ret->operation = operation->name;
     ret->node = size >= sizeof *header ? header->nodeid : 0;
     ret->name[0] = '\0';
-    if (size < sizeof *header || header->opcode >= ARRAY_COUNT(kinds) ||
-        kinds[header->opcode].operation == NULL)
-        return;
-    ret->operation = kinds[header->opcode].operation;
-    size_t offset = sizeof *header + (size_t)kinds[header->opcode].name_offset;
-    if (kinds[header->opcode].name_offset == NO_NAME || offset >= size)
+    size_t offset = sizeof *header + (size_t)operation->name_offset;
+    if (operation->name_offset == NO_NAME || offset >= size)
         return;
     const char *name = (const char *)bytes + offset;
     size_t length = strnlen(name, min_size(size - offset, sizeof ret->name - 1));
@@ -156,8 +191,7 @@ size_t protocol_refuse(const void *bytes, size_t size, int error,
 {
     static_assert(sizeof(struct fuse_out_header) == PROTOCOL_REFUSAL_SIZE, "an answer of a header");
     const struct fuse_in_header *header = bytes;
-    if (size < sizeof *header || header->opcode == FUSE_FORGET ||
-        header->opcode == FUSE_BATCH_FORGET || header->opcode == FUSE_INTERRUPT)
+    if (size < sizeof *header || (operation_of(bytes, size)->flags & NO_REPLY) != 0)
         return 0;
     struct fuse_out_header answer = {
         .len = sizeof answer, .error = -error, .unique = header->unique};
@@ -183,9 +217,7 @@ size_t protocol_expire_entry(uint64_t parent, const char *name, uint8_t *ret_mes
 uint64_t *protocol_node(void *bytes, size_t size)
 {
     struct fuse_in_header *header = bytes;
-    bool has = size >= sizeof *header && header->opcode != FUSE_FORGET &&
-               header->opcode != FUSE_BATCH_FORGET && header->opcode != FUSE_INTERRUPT &&
-               header->opcode != FUSE_INIT && header->opcode != FUSE_DESTROY;
+    bool has = size >= sizeof *header && operation_of(bytes, size)->target != ON_CONNECTION;
     return has ? &header->nodeid : NULL;
 }
 
@@ -196,68 +228,25 @@ struct protocol_access protocol_access(void *bytes, size_t size)
     const struct fuse_in_header *header = bytes;
     const uint64_t *second = body_of(bytes, size, sizeof *second);
     const char *name = body_of(bytes, size, sizeof "..");
-    struct protocol_access access = {{header->nodeid}, .node_count = 1, .thread = header->pid};
-    switch (header->opcode) {
-    case FUSE_READ:
-    case FUSE_WRITE:
-    case FUSE_FLUSH:
-    case FUSE_FSYNC:
-    case FUSE_FSYNCDIR:
-    case FUSE_RELEASE:
-    case FUSE_RELEASEDIR:
-    case FUSE_FALLOCATE:
-    case FUSE_LSEEK:
-    case FUSE_COPY_FILE_RANGE:
-    case FUSE_GETLK:
-    case FUSE_SETLK:
-    case FUSE_SETLKW:
-        access.node_count = 0;
-        break;
-    case FUSE_LINK:
-    case FUSE_RENAME:
-    case FUSE_RENAME2: /* the body begins with the linked file, or with the new directory */
+    enum target target = operation_of(bytes, size)->target;
+    struct protocol_access access = {{header->nodeid}, .thread = header->pid};
+    access.node_count = target == ON_HANDLE ? 0 : 1;
+    if (target == ON_TWO_NODES)
         access.nodes[access.node_count++] = second ? *second : 0;
-        break;
-    case FUSE_LOOKUP:
-        access.wants_parent = name && memcmp(name, "..", sizeof "..") == 0;
-        break;
-    default:
-        access.may_use_descriptor = header->opcode != FUSE_OPEN;
-        break;
-    }
+    access.may_use_descriptor = target == ON_NODE_OR_FD;
+    access.wants_parent =
+        header->opcode == FUSE_LOOKUP && name && memcmp(name, "..", sizeof "..") == 0;
     return access;
 }
 
 enum protocol_effect protocol_effect(void *bytes, size_t size)
 {
-    const struct fuse_in_header *header = bytes;
+    const struct operation *operation = operation_of(bytes, size);
     const struct fuse_open_in *open = body_of(bytes, size, sizeof *open);
-    switch (header->opcode) {
-    case FUSE_OPEN:
-        return open && (open->flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY ? PROTOCOL_CHANGES
-                                                                         : PROTOCOL_READS;
-    case FUSE_SETLK:
-    case FUSE_SETLKW:
-        return PROTOCOL_LOCKS;
-    case FUSE_SETATTR:
-    case FUSE_SYMLINK:
-    case FUSE_MKNOD:
-    case FUSE_MKDIR:
-    case FUSE_UNLINK:
-    case FUSE_RMDIR:
-    case FUSE_RENAME:
-    case FUSE_RENAME2:
-    case FUSE_LINK:
-    case FUSE_CREATE:
-    case FUSE_TMPFILE:
-    case FUSE_WRITE:
-    case FUSE_FALLOCATE:
-    case FUSE_SETXATTR:
-    case FUSE_REMOVEXATTR:
+    if (operation == &operations[FUSE_OPEN] &&
+        (open == NULL || (open->flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY))
         return PROTOCOL_CHANGES;
-    default:
-        return PROTOCOL_READS;
-    }
+    return operation->effect;
 }
 
 /* Adds our feature flags to the body of the reply to INIT. PARALLEL_DIROPS: lookups in one

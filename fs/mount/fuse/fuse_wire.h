@@ -1,5 +1,6 @@
-/* fuse_wire: FUSE features that libfuse 3.14 neither requests nor passes to its handlers. We read
- * and patch the raw messages between the device and libfuse. */
+/* fuse_wire: the properties of each FUSE operation, and the features that libfuse 3.14 neither
+ * requests nor passes to its handlers. We read and patch the raw messages between the device and
+ * libfuse. */
 #ifndef TOYSTORE_FS_MOUNT_FUSE_FUSE_WIRE_H
 #define TOYSTORE_FS_MOUNT_FUSE_FUSE_WIRE_H
 
@@ -12,6 +13,7 @@ struct protocol {
 
 /* Properties of a request that libfuse does not pass to the handler. */
 struct protocol_extra {
+    uint32_t opcode;    /* as the kernel has sent it */
     bool tmpfile;       /* an O_TMPFILE, passed to libfuse as a CREATE */
     bool kills_set_id;  /* WRITE, SETATTR, OPEN, CREATE: as in struct fs_caller */
     bool kills_set_gid; /* SETXATTR of an ACL: clear S_ISGID, the caller is not in the group */
@@ -19,6 +21,9 @@ struct protocol_extra {
     bool repeatable;    /* it changes nothing, so it may fail with EINTR and be sent again */
 };
 
+/* Returns false if the request's opcode has no row in the table of operations. The functions below
+ * treat such a request as a change of the node in its header. */
+bool protocol_is_implemented(const void *bytes, size_t size);
 /* Returns the properties of a raw request that libfuse would drop, and rewrites TMPFILE and
  * extended SETXATTR in place into forms that libfuse knows. Call this before libfuse gets the
  * request. */
@@ -51,8 +56,9 @@ struct protocol_call {
     char name[256]; /* the entry of `node` that it concerns, or empty */
 };
 void protocol_describe(const void *bytes, size_t size, struct protocol_call *ret);
-/* Whether a request reads, changes or locks a file. */
-enum protocol_effect { PROTOCOL_READS, PROTOCOL_CHANGES, PROTOCOL_LOCKS };
+/* Whether a request changes, reads or locks a file. In a snapshot, a change fails with EROFS, a
+ * lock is granted at once, and only a read reaches its handler. */
+enum protocol_effect { PROTOCOL_CHANGES, PROTOCOL_READS, PROTOCOL_LOCKS };
 enum protocol_effect protocol_effect(void *bytes, size_t size);
 /* Adds our feature flags to the body of the reply to INIT. */
 void protocol_init_answer(const struct protocol *protocol, void *bytes, size_t size);

@@ -1,5 +1,6 @@
 /* handover_wire: see handover_wire.h. Parked requests are not aligned, so headers are copied. */
 #include "mount/fuse/handover_wire.h"
+#include "mount/fuse/fuse_wire.h"
 
 #include <linux/fuse.h>
 #include <stdio.h>
@@ -57,7 +58,7 @@ bool wire_may_park(struct slice request, struct slice parked)
         return false;
     if (header.opcode != FUSE_INTERRUPT ||
         !copy_part(request, sizeof header, &interrupt, sizeof interrupt))
-        return header.opcode == FUSE_SETLK || header.opcode == FUSE_SETLKW;
+        return protocol_effect(&header, sizeof header) == PROTOCOL_LOCKS;
     while (copy_part(wire_next_request(&parked), 0, &header, sizeof header))
         if (header.unique == interrupt.unique)
             return true;

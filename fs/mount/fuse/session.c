@@ -64,6 +64,8 @@ static void start_request(void *arg, void *request, size_t size, int error)
         return;
     ops->raw = slice_of(request, size);
     ops->extra = protocol_request(&session->protocol, request, size);
+    if (error == -ENOSYS && session->config.debug) /* libfuse logs the requests that it gets */
+        fuse_log(FUSE_LOG_DEBUG, "opcode %u is not implemented\n", ops->extra.opcode);
     size_t answered = error < 0 ? protocol_refuse(request, size, -error, answer)
                                 : snapshot_fs_enter(ops->pasts, ops, request, size, answer);
     if (answered == 0)
@@ -73,30 +75,30 @@ static void start_request(void *arg, void *request, size_t size, int error)
     snapshot_fs_leave(ops->pasts, ops);
 }
 
-static void dispatch(struct session *session, const struct fuse_buf *request)
-{
-    if (!session->init_answered)
-        buf_append(&session->init_request, request->mem, request->size);
-    if (session_intercept(session, slice_of(request->mem, request->size)))
-        return;
-    if (session->boundary)
-        boundary_check(session->boundary, request->mem, request->size);
-    else
-        start_request(session, request->mem, request->size, 0);
-}
-
-static void device_on_request(void *arg, void *request, size_t size)
+/* Routes a raw request. An unimplemented operation fails before a snapshot or the boundary can
+ * choose another error: only ENOSYS makes the kernel fall back, as from STATX to GETATTR. */
+static void dispatch(void *arg, void *request, size_t size)
 {
     struct session *session = arg;
-    if (!session->unmounted) /* a thread may have read it just before */
-        dispatch(session, &(struct fuse_buf){.mem = request, .size = size});
+    if (session->unmounted) /* a thread may have read the request just before */
+        return;
+    if (!session->init_answered)
+        buf_append(&session->init_request, request, size);
+    if (session_intercept(session, slice_of(request, size)))
+        return;
+    if (!protocol_is_implemented(request, size))
+        start_request(session, request, size, -ENOSYS);
+    else if (session->boundary)
+        boundary_check(session->boundary, request, size);
+    else
+        start_request(session, request, size, 0);
 }
 
 void session_replay(struct session *session, struct slice request)
 {
-    struct fuse_buf copy = {.mem = base_copy(request.data, request.size), .size = request.size};
-    dispatch(session, &copy);
-    free(copy.mem);
+    void *copy = base_copy(request.data, request.size);
+    dispatch(session, copy, request.size);
+    free(copy);
 }
 
 static char *report(void *arg, const char *what)
@@ -379,8 +381,8 @@ static int mount_fuse(struct session *session, char *error, size_t error_size)
     static const struct fuse_custom_io io = {.writev = device_writev, .read = device_read};
     /* session_take_device() replaces the stand-in. */
     int fd = resumes ? open("/dev/null", O_RDWR | O_CLOEXEC) : fuse_session_fd(session->fuse);
-    device_init(&session->io, &(struct device_config){session->config.node, fd, device_on_request,
-                                                      device_ended, session});
+    device_init(&session->io,
+                &(struct device_config){session->config.node, fd, dispatch, device_ended, session});
     result = fuse_session_custom_io(session->fuse, &io, fd);
     if (result == 0 && fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK) < 0)
         result = -errno;

@@ -26,6 +26,8 @@ ls "$at" >/dev/null || fail "the snapshots cannot be listed"
 fails_with "No such file" ls "$at/s"
 snapshot s
 [ "$(cat "$at/s/d/f")" = first ] || fail "a new snapshot is not there at once"
+# The mount's first STATX, which is not implemented. Only after ENOSYS does the kernel send GETATTR instead.
+stat -c %W "$at/s/d/f" >/dev/null || fail "statx with the birth time fails in a snapshot"
 [ "$(stat -c %i "$at/s")" = "$(stat -c %i "$at/s/.")" ] || fail "the top of a snapshot has two inode numbers"
 rows=$(python3 -c "import sqlite3; print(*sqlite3.connect('file:$at/s/d/app.db?mode=ro', uri=True).execute('select count(*) from t').fetchone())")
 [ "$rows" = 3 ] || fail "SQLite reads '$rows' rows"
