@@ -3,8 +3,6 @@
 #include "mount/fuse/session_priv.h"
 #include "mount/caller.h"
 #include "mount/fuse/dentry_cache.h"
-#include "mount/fuse/dentry_hooks.h"
-#include "mount/fuse/fuse_wire.h"
 #include "mount/watchdog.h"
 #include "mount/mappings.h"
 #include "mount/mount_table.h"
@@ -13,8 +11,6 @@
 #include "mount/notify/notify.h"
 #include "mount/meminfo.h"
 #include "mount/point.h"
-#include "mount/fuse/ops.h"
-#include "mount/fuse/invalidate.h"
 #include "mount/snapshot_fs.h"
 #include "mount/syscalls.h"
 #include "mount/notify/replay_ops.h"
@@ -52,7 +48,11 @@ static ssize_t device_read(int fd, void *buffer, size_t size, void *userdata)
 
 static void device_ended(void *arg);
 
-static void log_line(void *arg, int level, const char *line);
+static void log_line(void *arg, int level, const char *line)
+{
+    struct session *session = arg;
+    session->config.log(session->config.arg, level, line);
+}
 
 /* Starts a raw request, or fails it if `error` is not 0. */
 static void start_request(void *arg, void *request, size_t size, int error)
@@ -119,7 +119,7 @@ static void drop_pages(void *arg, uint64_t node, uint64_t offset, uint64_t size,
                        void (*done)(void *done_arg), void *done_arg)
 {
     struct session *session = arg;
-    invalidate_pages(session->pages, node, offset, size, done, done_arg);
+    invalidate_pages(session->queues[QUEUE_PAGES], node, offset, size, done, done_arg);
 }
 
 /* Drops a range of the kernel's page cache. Runs on a thread of mount/fuse/invalidate.c. */
@@ -163,13 +163,13 @@ static void write_back(void *arg, uint32_t process, uint64_t node, void (*done)(
     struct write_back *request = base_alloc(sizeof *request);
     (void)node; /* it is among the mappings of the process, or among all files */
     *request = (struct write_back){session, process, .done = done, .arg = done_arg};
-    invalidate_call(session->mappings, write_back_run, write_back_on_done, request);
+    invalidate_call(session->queues[QUEUE_MAPPINGS], write_back_run, write_back_on_done, request);
 }
 
 static void forget(void *arg, uint64_t parent, const char *name)
 {
     struct session *session = arg;
-    invalidate_dentry(session->names, parent, name);
+    invalidate_dentry(session->queues[QUEUE_DENTRIES], parent, name);
 }
 
 /* Drops a dentry from the kernel's cache, if it is there. Runs on a thread of
@@ -201,12 +201,6 @@ static int post(void *arg, void (*call)(void *call_arg), void *call_arg)
 {
     struct session *session = arg;
     return toystore_post(session->config.node, call, call_arg);
-}
-
-static void log_line(void *arg, int level, const char *line)
-{
-    struct session *session = arg;
-    session->config.log(session->config.arg, level, line);
 }
 
 static void report_loss(void *arg, enum loss_cause cause, struct slice path, const char *reason)
@@ -397,13 +391,11 @@ int session_new(const struct session_config *config, struct session **ret_sessio
     struct session *session = base_alloc(sizeof *session);
     session->config = *config;
     make_fs(session);
-    const struct invalidate_config pages = {
+    const struct invalidate_config queue = {
         .drop = drop_now, .forget = forget_now, .post = post, .arg = session};
-    int result = invalidate_new(&pages, &session->pages);
-    if (result == 0)
-        result = invalidate_new(&pages, &session->names);
-    if (result == 0)
-        result = invalidate_new(&pages, &session->mappings);
+    int result = 0;
+    for (int i = 0; i < QUEUE_COUNT && result == 0; i++)
+        result = invalidate_new(&queue, &session->queues[i]);
     if (result < 0)
         snprintf(error, error_size, "cannot start a thread: %s; check the limit on processes",
                  strerror(-result));
@@ -414,8 +406,8 @@ int session_new(const struct session_config *config, struct session **ret_sessio
         session_free(session);
         return result;
     }
-    session->dentry_hooks =
-        (struct dentry_hooks){&session->ops, session->fuse, &session->protocol, session->names};
+    session->dentry_hooks = (struct dentry_hooks){&session->ops, session->fuse, &session->protocol,
+                                                  session->queues[QUEUE_DENTRIES]};
     dentry_hooks_install(&session->dentry_hooks);
     *ret_session = session;
     return 0;
@@ -545,19 +537,19 @@ static void unmount(void *arg)
 static void names_ended(void *arg)
 {
     struct session *session = arg;
-    invalidate_end(session->mappings, unmount, session);
+    invalidate_end(session->queues[QUEUE_MAPPINGS], unmount, session);
 }
 
 static void pages_ended(void *arg)
 {
     struct session *session = arg;
-    invalidate_end(session->names, names_ended, session);
+    invalidate_end(session->queues[QUEUE_DENTRIES], names_ended, session);
 }
 
 static void drained(void *arg)
 {
     struct session *session = arg;
-    invalidate_end(session->pages, pages_ended, session);
+    invalidate_end(session->queues[QUEUE_PAGES], pages_ended, session);
 }
 
 void session_end(struct session *session)
@@ -577,12 +569,8 @@ void session_close(struct session *session)
 {
     if (session->ops.notify)
         notify_close(session->ops.notify);
-    if (session->pages)
-        invalidate_close(session->pages);
-    if (session->names)
-        invalidate_close(session->names);
-    if (session->mappings)
-        invalidate_close(session->mappings);
+    for (int i = 0; i < QUEUE_COUNT && session->queues[i]; i++)
+        invalidate_close(session->queues[i]);
 }
 
 /* Fails all requests with EIO until the invalidation threads are idle. If the node stops first, an
@@ -593,8 +581,9 @@ static void refuse_all(struct session *session)
     ops_refuse(&session->ops, EIO);
     if (session->boundary)
         boundary_refuse_all(session->boundary);
-    while (!invalidate_idle(session->pages) || !invalidate_idle(session->names) ||
-           !invalidate_idle(session->mappings)) {
+    while (!invalidate_idle(session->queues[QUEUE_PAGES]) ||
+           !invalidate_idle(session->queues[QUEUE_DENTRIES]) ||
+           !invalidate_idle(session->queues[QUEUE_MAPPINGS])) {
         uint8_t answer[PROTOCOL_REFUSAL_SIZE];
         poll(&device, 1, REFUSE_POLL_MS);
         int size = fuse_session_receive_buf(session->fuse, &session->buffer);
@@ -610,12 +599,8 @@ void session_free(struct session *session)
     session->node = session->ops.node = NULL;
     if (session->fuse && !session->unmounted)
         refuse_all(session);
-    if (session->pages)
-        invalidate_free(session->pages);
-    if (session->names)
-        invalidate_free(session->names);
-    if (session->mappings)
-        invalidate_free(session->mappings);
+    for (int i = 0; i < QUEUE_COUNT && session->queues[i]; i++)
+        invalidate_free(session->queues[i]);
     if (session->ops.dentries)
         dentry_cache_free(session->ops.dentries);
     if (session->fuse) {

@@ -1,10 +1,4 @@
-/* session_handover: see session_handover.h. A drain has three stages:
- *
- *   PREPARING  Calls are still served. Files are published, delegations end, change replay stops,
- *              and the kernel's cached directory entries run out.
- *   FINISHING  No request is read. Those in progress end, except the waits for locks, which are
- *              *parked*: kept as raw requests for the next worker. Files are published again.
- *   PARKING    The locks go to the placeholder session, and watched directories are listed.
+/* session_handover: see session_handover.h, and mount/handover/handover.h for the invariants.
  *
  * A thread of this process that is in the kernel may wait for a lock whose holder waits for a
  * request that we have not read. So requests are read for as long as such a thread is busy, and the
@@ -19,9 +13,55 @@
 #include "mount/snapshot_fs.h"
 #include "mount/watchdog.h"
 
+#include "base/state_table.h"
+
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
+
+enum stage {
+    SERVING,
+    REQUESTED, /* requests are served while the main thread runs its checks */
+    PREPARING, /* also while files are published, delegations end, and cached dentries expire */
+    FINISHING, /* the device is not polled; requests end or are parked; files are published again */
+    PARKING,   /* the held locks move to the placeholder session */
+    SAVED,     /* the state is written, and this process must exit */
+    RESTORING, /* a new worker reads the state, and waits for the device */
+    ADOPTING   /* it has the device, and moves the locks to its own session */
+};
+
+#define TO(stage) (1u << (stage))
+static const struct state_rule stages[] = {
+    [SERVING] = {"SERVING", TO(REQUESTED) | TO(RESTORING)},
+    [REQUESTED] = {"REQUESTED", TO(PREPARING) | TO(SERVING)},
+    [PREPARING] = {"PREPARING", TO(FINISHING) | TO(SERVING)},
+    [FINISHING] = {"FINISHING", TO(PARKING) | TO(SERVING)},
+    [PARKING] = {"PARKING", TO(SAVED) | TO(SERVING)},
+    [SAVED] = {"SAVED", 0},
+    [RESTORING] = {"RESTORING", TO(ADOPTING)},
+    [ADOPTING] = {"ADOPTING", TO(SERVING)},
+};
+
+static void session_move(struct session *session, enum stage stage)
+{
+    state_table_move(stages, ARRAY_COUNT(stages), &session->stage, stage); /* H3, H4, H6 */
+    session->ops.is_handing_over = stage >= PREPARING && stage <= SAVED;
+    assert((session->config.resumed != NULL) == (stage == RESTORING || stage == ADOPTING));
+    assert(stage < FINISHING || !session->io.is_watched); /* H1 */
+}
+
+static bool is_parking_requests(const struct session *session)
+{
+    return session->stage == FINISHING || session->stage == PARKING;
+}
+
+/* Asserts invariant H2. Call it in the same turn of the loop as the last step of the drain. */
+static void assert_quiescent(struct session *session)
+{
+    assert(ops_have_replied(&session->ops) && device_is_idle(&session->io));
+    assert(session->drain.publishing == 0 && !session->drain.needs_publishing);
+    assert(fs_handover_unfinished(session->ops.fs) == NULL);
+}
 
 int session_device_fd(const struct session *session)
 {
@@ -44,7 +84,8 @@ bool session_intercept(struct session *session, struct slice request)
     struct session_drain *drain = &session->drain;
     uint64_t unique;
     uint32_t uid;
-    if (drain->stage >= DRAIN_FINISHING) {
+    assert(session->stage != SAVED); /* H3 */
+    if (is_parking_requests(session)) {
         if (wire_may_park(request, buf_slice(&session->ops.parked))) {
             buf_append(&session->ops.parked, request.data, request.size);
             return true;
@@ -58,10 +99,11 @@ bool session_intercept(struct session *session, struct slice request)
         answer(session, unique, true, "only root and the mount's owner may ask for a handover");
     } else if (session->ending) {
         answer(session, unique, true, "the mount is ending");
-    } else if (drain->asker != 0) {
+    } else if (session->stage != SERVING) {
         answer(session, unique, true, "another handover is in progress; try again after it");
     } else {
         drain->asker = unique;
+        session_move(session, REQUESTED);
         session->config.asked(session->config.arg);
     }
     return true;
@@ -69,7 +111,7 @@ bool session_intercept(struct session *session, struct slice request)
 
 void session_unpark(struct session *session)
 {
-    if (session->drain.stage != DRAIN_NONE || session->unmounted)
+    if (session->ops.is_handing_over || session->unmounted)
         return;
     struct buf parked = session->ops.parked;
     struct slice rest = buf_slice(&parked), request;
@@ -83,9 +125,11 @@ void session_unpark(struct session *session)
 
 static void drain_on_published(void *arg, const char *failure)
 {
-    struct session_drain *drain = arg;
+    struct session *session = arg;
+    struct session_drain *drain = &session->drain;
+    assert(drain->publishing > 0);
     drain->publishing--;
-    if (failure && drain->stage != DRAIN_NONE && drain->failure[0] == '\0')
+    if (failure && session->ops.is_handing_over && drain->failure[0] == '\0')
         snprintf(drain->failure, sizeof drain->failure, "%s", failure);
 }
 
@@ -93,38 +137,42 @@ static void drain_publish(struct session *session)
 {
     session->drain.needs_publishing = false;
     session->drain.publishing++;
-    fs_handover_publish(session->ops.fs, drain_on_published, &session->drain);
+    fs_handover_publish(session->ops.fs, drain_on_published, session);
 }
 
 static void drain_begin(struct session *session)
 {
-    session->drain.stage = DRAIN_PREPARING;
-    session->ops.is_handing_over = true;
+    session_move(session, PREPARING);
     notify_stop_replay(session->ops.notify);
     fs_handover_begin(session->ops.fs);
     drain_publish(session);
 }
 
+/* Returns true if an invalidation or inotify thread may be in a system call on this mount. */
 static bool has_busy_thread(struct session *session)
 {
-    return invalidate_busy(session->pages) || invalidate_busy(session->names) ||
-           invalidate_busy(session->mappings) || notify_is_replaying(session->ops.notify);
+    for (int i = 0; i < QUEUE_COUNT; i++)
+        if (invalidate_busy(session->queues[i]))
+            return true;
+    return notify_is_replaying(session->ops.notify);
 }
 
-/* Returns a phrase for what the session still waits for, or NULL. */
+/* Starts the drain's next work. Returns a description of the pending work, for a timeout's message,
+ * or NULL if the session is quiescent. */
 static const char *drain_advance(struct session *session)
 {
     struct session_drain *drain = &session->drain;
     struct ops *ops = &session->ops;
-    if (drain->stage == DRAIN_PREPARING) {
+    if (session->stage == PREPARING) {
         if (drain->publishing > 0)
             return fs_handover_describe_publishing(ops->fs);
         if (!dentry_cache_is_empty(ops->dentries))
             return "the expiry of cached directory entries";
-        drain->stage = DRAIN_FINISHING;
         drain->needs_publishing = drain->needs_baselines = true;
         device_watch(&session->io, false);
+        session_move(session, FINISHING);
     }
+    assert(is_parking_requests(session));
     ops_park_lock_waits(ops);
     drain->busy_steps = has_busy_thread(session) ? drain->busy_steps + 1 : 0;
     if (drain->busy_steps > 1)
@@ -152,7 +200,7 @@ enum drain_result session_drain_step(struct session *session, const char **ret_t
     *ret_text = session->ending ? "the mount is ending" : drain->failure;
     if (**ret_text != '\0')
         return DRAIN_FAILS;
-    if (drain->stage == DRAIN_NONE)
+    if (session->stage == REQUESTED)
         drain_begin(session);
     if ((*ret_text = drain_advance(session)) != NULL)
         return DRAIN_WAITS;
@@ -161,25 +209,27 @@ enum drain_result session_drain_step(struct session *session, const char **ret_t
                     : "cannot list the directories that programs watch; see toystore status";
     if (*ret_text != NULL)
         return DRAIN_FAILS;
-    return drain->stage == DRAIN_PARKING ? DRAIN_AT_REST : DRAIN_WANTS_PARK;
+    return session->stage == PARKING ? DRAIN_AT_REST : DRAIN_WANTS_PARK;
 }
 
 bool session_park_locks(struct session *session, struct toystore_op placeholder)
 {
-    session->drain.stage = DRAIN_PARKING;
+    assert_quiescent(session);
+    session_move(session, PARKING);
     return fs_handover_park_locks(session->ops.fs, placeholder);
 }
 
 void session_refuse_handover(struct session *session, const char *reason)
 {
     struct session_drain drain = session->drain;
+    bool has_stopped_polling = is_parking_requests(session);
     session->drain = (struct session_drain){.publishing = drain.publishing};
-    session->ops.is_handing_over = false;
+    session_move(session, SERVING);
     fs_handover_resume(session->ops.fs);
     notify_resume(session->ops.notify);
     if (session->unmounted)
         return;
-    if (drain.stage >= DRAIN_FINISHING)
+    if (has_stopped_polling)
         device_watch(&session->io, true);
     session_unpark(session);
     answer(session, drain.asker, true, reason);
@@ -196,6 +246,7 @@ int session_write_state(struct session *session, struct handover_state *state)
 {
     struct ops *ops = &session->ops;
     struct buf files = {0}, views = {0}, watches = {0}, whole = {0};
+    assert_quiescent(session);
     fs_handover_state(&(struct state_io){.out = &files}, ops->fs);
     snapshot_fs_state(&(struct state_io){.out = &views}, ops->pasts);
     notify_save(ops->notify, &watches);
@@ -221,11 +272,11 @@ int session_write_state(struct session *session, struct handover_state *state)
     buf_free(&whole);
     if (file < 0)
         return file;
+    session_move(session, SAVED);
     fs_handover_release_leftovers(ops->fs);
     /* A thread that entered the kernel now could keep this process from exiting. */
-    invalidate_close(session->pages);
-    invalidate_close(session->names);
-    invalidate_close(session->mappings);
+    for (int i = 0; i < QUEUE_COUNT; i++)
+        invalidate_close(session->queues[i]);
     return file;
 }
 
@@ -243,6 +294,7 @@ bool session_read_state(struct session *session)
     const struct handover_session *state = session->config.resumed;
     struct ops *ops = &session->ops;
     struct state_io files = {.in = state->files}, views = {.in = state->views};
+    session_move(session, RESTORING);
     ops->generation = state->generation;
     session->device = state->device;
     session->top = state->top;
@@ -260,6 +312,8 @@ bool session_read_state(struct session *session)
 
 void session_take_device(struct session *session, int device, int namespace)
 {
+    assert(!session->has_device); /* H4 */
+    session_move(session, ADOPTING);
     int result = dup3(device, session_device_fd(session), O_CLOEXEC);
     assert(result >= 0); /* both are open */
     close(device);
@@ -277,10 +331,11 @@ bool session_is_adopting_locks(const struct session *session)
 void session_finish_handover(struct session *session, bool has_failed, const char *message)
 {
     struct slice parked = session->config.resumed->parked;
+    uint64_t asker = session->drain.asker;
     session->config.resumed = NULL;
+    session_move(session, SERVING);
     fs_handover_release_unused(session->ops.fs);
     buf_append(&session->ops.parked, parked.data, parked.size);
     session_unpark(session);
-    answer(session, session->drain.asker, has_failed, message);
-    session->drain.asker = 0;
+    answer(session, asker, has_failed, message);
 }

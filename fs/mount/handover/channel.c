@@ -49,6 +49,7 @@ union rights {
 
 int channel_send(int channel, const struct channel_message *message)
 {
+    assert(message->fd_count <= CHANNEL_FDS_MAX);
     struct channel_message own = *message;
     union rights rights = {.bytes = {0}};
     size_t fds_size = own.fd_count * sizeof(int);
@@ -150,10 +151,12 @@ _Noreturn static void candidate_main(const struct execution *execution, pid_t pa
 
 void candidate_kill(struct candidate *candidate)
 {
+    assert(candidate->pid > 0);     /* other values would signal unrelated processes */
     kill(-candidate->pid, SIGKILL); /* a wrapper script may have children */
     kill(candidate->pid, SIGKILL);
     waitpid(candidate->pid, NULL, 0);
     close(candidate->channel);
+    *candidate = (struct candidate){.channel = -1};
 }
 
 /* Returns true if the process has ended, and describes how. It stays a zombie. */
@@ -218,6 +221,7 @@ bool candidate_start(struct candidate *ret, const struct program *program, enum 
     close(ends[1]);
     if (ret->pid < 0) {
         close(ends[0]);
+        *ret = (struct candidate){.channel = -1};
         return false;
     }
     if (await_ready(ret, deadline_ns, reason, reason_size))

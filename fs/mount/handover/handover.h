@@ -1,5 +1,24 @@
-/* handover: replaces the process that serves a mount, without unmounting it. fs/README.md has the
- * steps. leave.c is the old worker's part, and take_over.c the new one's.
+/* handover: replaces the *worker*, the process that serves a mount, without unmounting it.
+ * fs/README.md has the steps. leave.c is the old worker's part, and take_over.c the new one's. If
+ * the new executable fails, the old one is started in its place, as the *fallback*.
+ *
+ * Invariants, which the assertions cite by number:
+ *
+ *   H1  At most one process reads the FUSE device. The old worker stops polling before it passes
+ *       the device on, and the supervisor reaps each worker before it starts the next.
+ *   H2  Locks are parked, and the state is written, only while the mount is *quiescent*: each
+ *       request that was read is answered or parked, and all changes are published.
+ *   H3  Writing the state is the commit point. After an earlier failure the old worker goes on
+ *       serving. After the commit it serves no request, so the state stays current.
+ *   H4  A new worker gets the device only after it has restored the state. Until then it writes no
+ *       lock record and deletes no chunk, so the fallback can start from the same state.
+ *   H5  Held locks are handed over only if every running storage node is known to keep them for
+ *       long enough to start a worker.
+ *   H6  One handover runs at a time. Its ioctl is answered once, by the worker that serves next.
+ *
+ * The state tables in leave.c and mount/fuse/session_handover.c enforce the order of the steps.
+ * The state file, the channel's messages and the kernel's requests are input: check them, and never
+ * assert on them, because an abort disconnects the mount.
  *
  * Call these on the main thread. */
 #ifndef TOYSTORE_FS_MOUNT_HANDOVER_HANDOVER_H

@@ -1,8 +1,8 @@
 /* leave: the old worker's part of a handover. The main thread drives it, and runs each step on the
  * node's thread. Until the state is written, any failure leaves this process serving.
  *
- * Parked locks last for the cluster's patience (patience.h). The new worker must be ready within
- * the first half of that time, so that the fallback has the second. */
+ * Parked locks last for the cluster's session timeout (patience.h). The new worker must be ready
+ * within the first half of that time, so that the fallback has the second. */
 #include "mount/handover/handover.h"
 
 #include "mount/fuse/session_handover.h"
@@ -11,6 +11,7 @@
 #include "mount/losses.h"
 #include "mount/watchdog.h"
 
+#include "base/state_table.h"
 #include "core/lease/key_cache.h"
 #include "core/members/members.h"
 #include "core/retire/clean_end.h"
@@ -36,7 +37,27 @@ enum {
     CHECKS_LAST_MS = 2000 /* after a longer wait for the servers, the checks are repeated */
 };
 
+enum stage {
+    CHECKING,  /* the executables are tried, and HTTP and S3 requests end */
+    DRAINING,  /* the session has work in progress */
+    QUIESCENT, /* the main thread saves the list of lost files, and tries the secret */
+    VERIFIED,  /* the next step writes the state, unless new work has begun meanwhile */
+    SAVED,
+    FAILED
+};
+
+#define TO(stage) (1u << (stage))
+static const struct state_rule stages[] = {
+    [CHECKING] = {"CHECKING", TO(DRAINING) | TO(FAILED)},
+    [DRAINING] = {"DRAINING", TO(DRAINING) | TO(QUIESCENT) | TO(FAILED)},
+    [QUIESCENT] = {"QUIESCENT", TO(VERIFIED) | TO(FAILED)},
+    [VERIFIED] = {"VERIFIED", TO(SAVED) | TO(DRAINING) | TO(FAILED)},
+    [SAVED] = {"SAVED", 0},
+    [FAILED] = {"FAILED", 0},
+};
+
 struct leaving {
+    uint8_t stage;
     struct handover *handover;
     const struct handover_parts *parts;
     struct handover_state state; /* borrows the launch */
@@ -44,11 +65,19 @@ struct leaving {
     struct toystore_op placeholder;
     uint64_t deadline_ns; /* of the drain */
     uint64_t parked_ns;   /* when the parking of locks began; 0: none is held */
-    enum drain_result result;
-    bool may_save, is_returning_leases;
+    bool is_returning_leases;
     int file;          /* the state; -1: not written yet */
     char reason[1000]; /* of a failure, or else what the drain waits for */
 };
+
+static void leaving_move(struct leaving *leaving, enum stage stage)
+{
+    const struct patience *patience = &leaving->patience;
+    state_table_move(stages, ARRAY_COUNT(stages), &leaving->stage, stage);
+    assert((leaving->file >= 0) == (stage == SAVED)); /* H3 */
+    if (leaving->parked_ns != 0 && stage != FAILED)
+        assert(patience->unknown[0] == '\0' && patience->ms >= PATIENCE_MS_MIN); /* H5 */
+}
 
 static uint64_t start_ms(const struct leaving *leaving)
 {
@@ -85,12 +114,12 @@ static void describe_member(void *arg)
     }
 }
 
-static void park_locks(struct leaving *leaving)
+/* Starts parking the locks. Returns false if the cluster might release them too early. */
+static bool park_locks(struct leaving *leaving)
 {
     const struct patience *patience = &leaving->patience;
-    leaving->result = DRAIN_WAITS;
     if (!session_park_locks(leaving->parts->session, leaving->placeholder))
-        return;
+        return true;
     leaving->parked_ns = toystore_now_ns();
     leaving->deadline_ns =
         min_u64(leaving->deadline_ns, leaving->parked_ns + patience->ms / 4 * MS);
@@ -108,29 +137,35 @@ static void park_locks(struct leaving *leaving)
                  "--probe-interval",
                  (unsigned)patience->ms);
     else
-        return;
-    leaving->result = DRAIN_FAILS;
+        return true;
+    return false;
+}
+
+static bool write_state(struct leaving *leaving)
+{
+    describe_member(leaving);
+    leaving->file = session_write_state(leaving->parts->session, &leaving->state);
+    if (leaving->file < 0)
+        snprintf(leaving->reason, sizeof leaving->reason, "cannot write the mount's state: %s",
+                 strerror(-leaving->file));
+    return leaving->file >= 0;
 }
 
 static void step(void *arg)
 {
     struct leaving *leaving = arg;
-    struct session *session = leaving->parts->session;
     const char *text = NULL;
-    leaving->result = session_drain_step(session, &text);
+    enum drain_result result = session_drain_step(leaving->parts->session, &text);
     if (text)
         snprintf(leaving->reason, sizeof leaving->reason, "%s", text);
-    if (leaving->result == DRAIN_WANTS_PARK)
-        park_locks(leaving);
-    if (leaving->result != DRAIN_AT_REST || !leaving->may_save)
-        return;
-    describe_member(leaving);
-    leaving->file = session_write_state(session, &leaving->state);
-    if (leaving->file >= 0)
-        return;
-    snprintf(leaving->reason, sizeof leaving->reason, "cannot write the mount's state: %s",
-             strerror(-leaving->file));
-    leaving->result = DRAIN_FAILS;
+    if (result == DRAIN_WANTS_PARK)
+        leaving_move(leaving, park_locks(leaving) ? DRAINING : FAILED);
+    else if (result != DRAIN_AT_REST)
+        leaving_move(leaving, result == DRAIN_WAITS ? DRAINING : FAILED);
+    else if (leaving->stage == VERIFIED)
+        leaving_move(leaving, write_state(leaving) ? SAVED : FAILED);
+    else
+        leaving_move(leaving, QUIESCENT);
 }
 
 static void refuse(void *arg)
@@ -249,10 +284,14 @@ static bool is_signalled(const sigset_t *signals, long ms)
     return signal > 0 && kill(getpid(), signal) == 0;
 }
 
-/* The last step before the state is written, because the file may have changed since the checks. */
-static bool check_secret(struct leaving *leaving)
+/* The last checks before the state is written: the list of lost files must outlive this process,
+ * and the cluster must accept the secret file, which may have changed since the first checks. */
+static bool verify(struct leaving *leaving)
 {
     struct toystore *node = leaving->parts->node;
+    if (!mount_losses_save(leaving->parts->losses, &leaving->state.member.has_lost))
+        return fail(leaving, "the list of files that this mount has lost is neither delivered "
+                             "nor stored on this machine; see its log");
     if (node->secret_file == NULL && access(SECRET_FILE, R_OK) != 0)
         return true;
     node_call_on_thread(node, describe_member, leaving);
@@ -260,7 +299,7 @@ static bool check_secret(struct leaving *leaving)
                         sizeof leaving->reason) == SECRET_ACCEPTED;
 }
 
-static bool fail_on_timeout(struct leaving *leaving)
+static void fail_on_timeout(struct leaving *leaving)
 {
     char reason[400];
     snprintf(reason, sizeof reason, "timed out waiting for %.200s%s; see toystore status",
@@ -268,32 +307,29 @@ static bool fail_on_timeout(struct leaving *leaving)
              toystore_majority(leaving->parts->node)
                  ? ""
                  : ": there is no quorum, because too many storage nodes are down");
-    return fail(leaving, reason);
+    fail(leaving, reason);
+    leaving_move(leaving, FAILED);
 }
 
-static bool drain_and_save(struct leaving *leaving, const sigset_t *signals)
+/* Drains the session until the stage is SAVED or FAILED. */
+static void drain_and_save(struct leaving *leaving, const sigset_t *signals)
 {
     const struct handover_parts *parts = leaving->parts;
     leaving->deadline_ns = toystore_now_ns() + parts->options->timeout_s * 1000ull * MS;
     leaving->state.has_oom_score = oom_score_read("self", &leaving->state.oom_score);
-    while (leaving->file < 0) {
-        if (is_signalled(signals, leaving->may_save ? 0 : 1) ||
-            toystore_stop_reason(parts->node)[0] != '\0')
-            return fail(leaving, "the mount is ending");
+    while (leaving->stage != SAVED && leaving->stage != FAILED) {
+        if (is_signalled(signals, leaving->stage == VERIFIED ? 0 : 1) ||
+            toystore_stop_reason(parts->node)[0] != '\0') {
+            fail(leaving, "the mount is ending");
+            leaving_move(leaving, FAILED);
+            return;
+        }
         node_call_on_thread(parts->node, step, leaving);
-        if (leaving->result == DRAIN_FAILS)
-            return false;
-        leaving->may_save = leaving->result == DRAIN_AT_REST;
-        if (leaving->may_save && leaving->file < 0 &&
-            !mount_losses_save(parts->losses, &leaving->state.member.has_lost))
-            return fail(leaving, "the list of files that this mount has lost is neither delivered "
-                                 "nor stored on this machine; see its log");
-        if (leaving->may_save && leaving->file < 0 && !check_secret(leaving))
-            return false;
-        if (leaving->result == DRAIN_WAITS && toystore_now_ns() > leaving->deadline_ns)
-            return fail_on_timeout(leaving);
+        if (leaving->stage == QUIESCENT)
+            leaving_move(leaving, verify(leaving) ? VERIFIED : FAILED);
+        else if (leaving->stage == DRAINING && toystore_now_ns() > leaving->deadline_ns)
+            fail_on_timeout(leaving);
     }
-    return true;
 }
 
 /* A client exits without leaving the cluster. Its leases would then delay each change of a name
@@ -336,6 +372,7 @@ static void send_state(const struct leaving *leaving, int channel)
              (unsigned long long)worker_deadline_ns(leaving),
              (unsigned long long)start_ms(leaving) + FALLBACK_GRACE_MS,
              leaving->state.launch.executable);
+    assert(leaving->stage == SAVED); /* H1 */
     watchdog_stop();
     if (channel_send(channel, &message) == 0)
         return;
@@ -386,7 +423,10 @@ bool handover_leave(struct handover *handover, const struct handover_parts *part
                                         .has_marker = parts->marker >= 0,
                                         .has_namespace = parts->namespace >= 0},
                               .file = -1};
-    bool leaves = prepare(&leaving, ends) && drain_and_save(&leaving, signals);
+    assert(!handover_is_pending(handover));
+    leaving_move(&leaving, prepare(&leaving, ends) ? DRAINING : FAILED);
+    drain_and_save(&leaving, signals);
+    bool leaves = leaving.stage == SAVED;
     if (leaves && leaving.state.launch.data == NULL) {
         return_leases(&leaving);
         node_leftovers_save(parts->node); /* a storage node does that when it is freed */

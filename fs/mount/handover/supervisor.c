@@ -73,6 +73,8 @@ static bool start_worker(struct supervisor *supervisor, const struct program *pr
                          const struct channel_message *handover, uint64_t deadline_ns,
                          const char *earlier_failure, char reason[REASON_SIZE])
 {
+    assert(supervisor->worker.pid == 0);   /* H1: every earlier worker has been reaped */
+    assert(handover->fd_count > KEPT_FDS); /* await_handover() drops other messages */
     struct channel_message go = {.fd_count = handover->fd_count - KEPT_FDS};
     if (!candidate_start(&supervisor->worker, program,
                          earlier_failure[0] ? ROLE_FALLBACK : ROLE_WORKER, handover->fds[STATE_FD],
@@ -96,7 +98,6 @@ static bool fall_back(struct supervisor *supervisor, const struct channel_messag
     char reason[REASON_SIZE], logged[REASON_SIZE] = "";
     openlog("mount.toystore", LOG_PID | LOG_PERROR, LOG_DAEMON);
     while (!start_worker(supervisor, &program, handover, deadline_ns, failure, reason)) {
-        supervisor->worker.pid = 0;
         if (poll(&(struct pollfd){.fd = supervisor->signals, .events = POLLIN}, 1, 0) > 0)
             take_signal(supervisor);
         if (supervisor->ending_signal != 0 ||
@@ -147,6 +148,7 @@ int supervisor_run(int channel, char **argv)
         channel_message_close(&handover);
         if (!serves)
             return EXIT_FAILED;
+        assert(supervisor.worker.pid > 0);
         if (supervisor.ending_signal != 0)
             kill(supervisor.worker.pid, supervisor.ending_signal);
     }

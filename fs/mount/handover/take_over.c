@@ -347,6 +347,8 @@ void handover_take_over(struct handover *handover, struct handover_parts *parts)
     const struct handover_state *state = &handover->state;
     struct takeover takeover = {.handover = handover, .parts = parts, .is_adopting = true};
     struct channel_message go;
+    assert(handover->role == ROLE_WORKER || handover->role == ROLE_FALLBACK);
+    assert(handover_is_pending(handover));
     node_call_on_thread(parts->node, restore, &takeover);
     if (takeover.rejection)
         handover_reject(handover, takeover.rejection);
