@@ -14,7 +14,7 @@
 
 enum { POLL_MS = 50, NOTICE_MS = 1000 };
 
-/* Returns -1 unless the file is this user's alone. */
+/* Opens or creates mount.lock in `directory`. Returns -1 on failure, or if others can access it. */
 static int open_in(const char *directory)
 {
     struct stat attr;
@@ -29,8 +29,8 @@ static int open_in(const char *directory)
     return -1;
 }
 
-/* Prefers a directory that does not depend on the environment, which differs between a service and
- * a shell. */
+/* Opens this user's lock file, or returns -1. Prefers a directory that does not depend on the
+ * environment, which differs between a service and a shell. */
 static int open_lock_file(void)
 {
     char directory[PATH_MAX];

@@ -1,5 +1,5 @@
-/* drain: brings a file system to rest for a handover; see handover.h. Unlike fs_drain(), it ends
- * nothing for good. */
+/* drain: quiesces a file system for a handover; see handover.h. Unlike after fs_drain(), the file
+ * system can resume serving. */
 #include "fs/core/handover/handover.h"
 
 #include "fs/core/chunks/links.h"
@@ -52,7 +52,7 @@ static void publishing_end(void *arg)
     free(publishing);
 }
 
-/* Returns true if the request was answered. Otherwise ends the publishing with `what` failed. */
+/* Returns true if the get was answered. Otherwise reports "cannot WHAT" and frees `publishing`. */
 static bool publishing_check(struct publishing *publishing, const struct toystore_result *result,
                              const char *what)
 {
@@ -70,8 +70,8 @@ static void publishing_on_quorum(void *arg, const struct toystore_result *result
         publishing_end(arg);
 }
 
-/* Without a quorum, neither the new worker nor the fallback could start. The key is new, so that no
- * lease answers for it. */
+/* Checks that a quorum answers, since no worker could start without one. Reads an unused key, which
+ * no lease can have cached. */
 static void publishing_check_quorum(struct publishing *publishing)
 {
     struct fs *fs = publishing->fs;

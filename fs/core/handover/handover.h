@@ -1,10 +1,10 @@
-/* handover: brings a file system to rest, and moves its state to another process, without the
+/* handover: quiesces a file system, and moves its state to another process, without the
  * kernel noticing. The state is what the kernel refers to: inodes, handles with their open files,
- * and locks. It also has the duties that would otherwise be lost: chunks to delete, names to sync.
- * Caches are not passed.
+ * and locks. It also has the pending work that would otherwise be lost: chunks to delete, names to
+ * sync. Caches are not passed.
  *
  * The old process calls fs_handover_begin(), stops sending requests, calls fs_handover_publish(),
- * waits until fs_handover_unfinished() has nothing, parks the locks, waits again, and calls
+ * waits until fs_handover_unfinished() returns NULL, parks the locks, waits again, and calls
  * fs_handover_state(). Until it exits, it can go back to serving with fs_handover_resume(). The new
  * process calls fs_handover_state() on a new file system, and then fs_handover_resume(). */
 #ifndef TOYSTORE_FS_HANDOVER_HANDOVER_H
@@ -23,39 +23,39 @@ typedef void fs_handover_done_fn(void *arg, const char *failure);
  * quorum answers. Requests may go on meanwhile. Calls `done` once, never before returning. */
 void fs_handover_publish(struct fs *fs, fs_handover_done_fn *done, void *arg);
 
-/* Returns a phrase for what fs_handover_publish() is waiting for. */
+/* Describes the work that fs_handover_publish() is waiting for, for a timeout's message. */
 const char *fs_handover_describe_publishing(const struct fs *fs);
 
 /* Stops or restarts the deletion of unused chunks, which could keep the file system busy for long.
  * A request may wait for that deletion. */
 void fs_handover_hold_deletions(struct fs *fs, bool is_held);
 
-/* Returns NULL if nothing is unpublished or in progress. Otherwise returns a phrase for the work
- * that is left. */
+/* Returns NULL if the file system is quiescent: nothing is unpublished or in progress. Otherwise
+ * describes the pending work, for a timeout's message. */
 const char *fs_handover_unfinished(const struct fs *fs);
 
-/* Returns why the state of this quiet file system cannot be passed safely, or NULL. */
+/* Returns the reason why a handover of this quiescent file system would lose data, or NULL. */
 const char *fs_handover_obstacle(struct fs *fs);
 
-/* Starts parking the locks of a quiet file system under the random session `placeholder`
- * (locks/handover.h). Returns false if none is held. */
+/* Starts *parking* the locks of a quiescent file system: moving them to the session `placeholder`,
+ * which outlives this process (locks/handover.h). Returns false if no lock is held. */
 bool fs_handover_park_locks(struct fs *fs, struct toystore_op placeholder);
 
-/* Writes the state of a quiet file system with parked locks, or reads it into a new one. A file
- * system that has read a state, even a malformed one, deletes nothing until fs_handover_resume().
- */
+/* Writes the state of a quiescent file system with parked locks, or reads it into a new one. After
+ * a read, even of a malformed state, nothing is deleted until fs_handover_resume(). */
 void fs_handover_state(struct state_io *io, struct fs *fs);
 
-/* Call this once the state is written. It keeps the cleanups of this file system and of its open
- * files out of the spool, where another process would delete data that the next worker reads. */
+/* Keeps the pending deletions of this file system and of its open files from being saved to disk at
+ * exit: another process would run them on data that the next worker reads. Call it once the state
+ * is written. */
 void fs_handover_release_leftovers(struct fs *fs);
 
 /* Frees the restored inodes that only the old process held. Call it after the watches and the
  * snapshots have taken their inodes again. */
 void fs_handover_release_unused(struct fs *fs);
 
-/* Restarts the background work, and starts taking the parked locks back. */
+/* Restarts the background work, and starts moving the parked locks to this process's session. */
 void fs_handover_resume(struct fs *fs);
-bool fs_handover_is_adopting_locks(const struct fs *fs); /* the first attempt has not ended */
+bool fs_handover_is_adopting_locks(const struct fs *fs); /* a lock record is being updated */
 
 #endif

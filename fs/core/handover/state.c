@@ -84,7 +84,7 @@ static void directory_state(struct state_io *io, struct inode *inode)
     STATE_FIELD(io, inode->times_set_ns);
 }
 
-/* A restored content has one reference of its own, which release_restored() drops. */
+/* Writes or reads an inode's open file. Reading takes a reference; see release_restored(). */
 static void open_file_state(struct state_io *io, struct inode *inode)
 {
     if (state_number(io, inode->content != NULL) == 0 ||
@@ -133,7 +133,7 @@ static void inode_state(struct state_io *io, struct inode *inode)
     state_end(io, group);
 }
 
-/* Passes the generations of a pool's slots. Reading begins the pool's restoration. */
+/* Writes or reads the generations of a pool's slots. Reading calls pool_restore_begin(). */
 static void slots_state(struct state_io *io, struct pool *pool)
 {
     size_t capacity = state_count(io, pool->generation_count);
@@ -189,7 +189,8 @@ static void read_inodes(struct state_io *io, struct fs *fs)
 
 /* ---- handles ---- */
 
-/* An open directory lists its entries again, from the cookie that the kernel sends. */
+/* Writes or reads a directory handle, without its entries. The new worker lists them again, from
+ * the cookie that the kernel sends. */
 static void open_directory_state(struct state_io *io, struct handle *handle)
 {
     if (state_number(io, handle->dir != NULL) == 0)
@@ -275,7 +276,7 @@ static void read_handles(struct state_io *io, struct fs *fs)
 
 /* ---- the whole ---- */
 
-/* Leaves the restored contents to their handles. */
+/* Drops the initial reference to each restored open file, now that its handles have their own. */
 static void release_restored(struct fs *fs)
 {
     LIST_EACH(link, &fs->contents->all)

@@ -13,7 +13,7 @@
 struct boundary {
     struct ops *ops;
     uint64_t top;
-    struct fs *fs; /* that has the top: the live file system, or a snapshot's */
+    struct fs *fs; /* that contains `top`: the live file system, or a snapshot's */
     struct confinement *confinement;
     struct list waiting; /* one for each thread that is in a system call, at most */
     boundary_verdict_fn *verdict;
@@ -30,7 +30,7 @@ struct waiting_request {
     size_t size;
 };
 
-/* ---- the top ---- */
+/* ---- the exported directory ---- */
 
 /* Splits `path` into `names`, without "." and "..". Returns their number. */
 static size_t split_path(const char *path, struct slice *names)
@@ -96,9 +96,8 @@ void boundary_free(struct boundary *boundary)
 
 /* ---- requests ---- */
 
-/* Translates a node of the kernel for the file system of the top. For the live file system, the
- * entry in .toystore/at stands for all nodes of its snapshot. Returns 0 if there is no such node.
- */
+/* Translates a kernel node id into one of the exported file system. If that is the live one, all
+ * nodes of a snapshot map to its entry in .toystore/at. Returns 0 if there is no such node. */
 static uint64_t translate_node(const struct boundary *boundary, uint64_t node)
 {
     const struct snapshot_fs *pasts = boundary->ops->pasts;
@@ -137,7 +136,8 @@ static void waiting_continue(void *arg, int error)
     free(request);
 }
 
-/* The mount's own threads replay changes on entries that are gone, and write back open files. */
+/* Returns true for the mount's inotify and writeback threads. They are exempt from the check,
+ * because they replay changes on removed entries and write back open files. */
 static bool is_own_thread(const struct ops *ops, pid_t thread)
 {
     return thread != 0 && (thread == ops->writer_back ||

@@ -10,19 +10,20 @@
 
 struct boundary;
 
-/* Receives a request, borrowed, to serve it if `error` is 0 and to fail it otherwise. */
+/* A callback that serves the borrowed request if `error` is 0, and otherwise fails it. */
 typedef void boundary_verdict_fn(void *arg, void *request, size_t size, int error);
 
-/* Returns the node that the kernel has got for `path`, which has no symbolic link, even if the
- * directory was renamed since. Returns 0 if that node is unknown. */
+/* Returns the node id under which the kernel has looked up the directory `path`, even if it was
+ * renamed since, or 0 if that is unknown. `path` must contain no symbolic link. */
 uint64_t boundary_find_top(const struct ops *ops, const char *path);
 
-/* Returns NULL if `top` is not a directory's node. */
+/* Creates a boundary around the exported directory `top`. Returns NULL if that is no directory. */
 struct boundary *boundary_new(struct ops *ops, uint64_t top, boundary_verdict_fn *verdict,
                               void *arg);
 void boundary_free(struct boundary *boundary); /* before the file systems */
 
-/* Passes the request, or a copy of it, to `verdict` exactly once, possibly before returning. */
+/* Checks that the request's nodes are inside the export. Passes the request, or a copy of it, to
+ * `verdict` exactly once, possibly before returning. */
 void boundary_check(struct boundary *boundary, void *request, size_t size);
 bool boundary_is_idle(const struct boundary *boundary); /* no check is in progress */
 /* Fails the waiting requests that are overdue or whose caller is being killed. */

@@ -75,7 +75,8 @@ static ssize_t read_request(const struct device *device)
 
 enum next_reader { NEXT_NONE, NEXT_LOOP, NEXT_THREAD };
 
-/* Takes the result of read_request(). Returns who should read the next request at once. */
+/* Dispatches the request that read_request() has read, or handles its error. Returns whether the
+ * event loop, a bulk thread or neither should read the next request at once. */
 static enum next_reader take_request(struct device *device, ssize_t size)
 {
     const struct device_config *config = &device->config;
@@ -193,7 +194,8 @@ static void reply_on_done(struct job *job)
     reply_free(container_of(job, struct reply, job));
 }
 
-/* Returns NULL if much of the reply is not in bulk buffers, and would have to be copied. */
+/* Creates a job that writes a reply from its bulk buffers. Returns NULL if much of the reply is in
+ * other memory, and would have to be copied. */
 static struct reply *reply_new(struct device *device, const struct iovec *iov, int count)
 {
     struct reply *reply = base_alloc(sizeof *reply + (size_t)count * sizeof(struct blob *));

@@ -37,18 +37,18 @@ struct device {
 };
 
 void device_init(struct device *device, const struct device_config *config);
-/* Accepts a zeroed device. Call it after the node has stopped. */
+/* Frees the request buffer after the node has stopped. Does nothing for a zeroed device. */
 void device_free(struct device *device);
 
 /* Starts or stops reading requests as they arrive. Returns 0 or a negative errno. After a stop, one
  * more request may follow unless device_is_idle(). */
 int device_watch(struct device *device, bool is_watched);
-/* Reads some of the requests that wait in the kernel. */
+/* Reads and dispatches a bounded number of pending requests, without blocking. */
 void device_read_requests(struct device *device);
 /* Like writev(), but may only queue a large reply. Other threads may call it with small ones. */
 ssize_t device_write(struct device *device, int fd, const struct iovec *iov, int count);
 
-/* Returns true if all replies are written, and no request is on its way from a thread. */
+/* Returns true if all replies are written, and no bulk thread's read awaits its dispatch. */
 bool device_is_idle(struct device *device);
 /* Blocks until no thread uses the descriptor, for a few milliseconds. Stop watching first. */
 void device_wait(struct device *device);

@@ -22,8 +22,7 @@ void wire_answer_handover(struct buf *out, uint64_t unique, bool has_failed, con
 /* Returns true if the request can wait for the next worker without holding a lock in the kernel: it
  * takes or releases a file lock, or interrupts one of the `parked` requests. */
 bool wire_may_park(struct slice request, struct slice parked);
-/* Cuts the first request off a sequence of them. Returns an empty slice if there is no whole one.
- */
+/* Removes and returns the first of the concatenated raw requests; empty if it is incomplete. */
 struct slice wire_next_request(struct slice *requests);
 
 #endif

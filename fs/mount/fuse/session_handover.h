@@ -1,4 +1,6 @@
-/* session_handover: moves a FUSE session to another process. Call these on the node's thread. */
+/* session_handover: moves a FUSE session to another process. The old worker *drains* the session:
+ * it finishes all requests except those for locks, which it *parks*, as raw requests that the next
+ * worker dispatches. Call these on the node's thread. */
 #ifndef TOYSTORE_FS_MOUNT_FUSE_SESSION_HANDOVER_H
 #define TOYSTORE_FS_MOUNT_FUSE_SESSION_HANDOVER_H
 
@@ -16,10 +18,11 @@ enum drain_result {
 
 /* Begins or advances the drain; call it about once a millisecond. The text is borrowed. */
 enum drain_result session_drain_step(struct session *session, const char **ret_text);
-/* Starts parking the locks under a random session. Returns false if none is held. */
+/* Starts moving the held locks to the session `placeholder`, under which they outlive this process.
+ * Call it right after DRAIN_WANTS_PARK. Returns false if no lock is held. */
 bool session_park_locks(struct session *session, struct toystore_op placeholder);
-/* Returns a file with `state` and the session's own part of it, or a negative errno. Call it right
- * after a step that has found the session at rest. After a success the session must not go on. */
+/* Writes `state` and the session into a sealed memory file, and returns its descriptor or a
+ * negative errno. Call it right after DRAIN_AT_REST. After a success the process must exit. */
 int session_write_state(struct session *session, struct handover_state *state);
 int session_device_fd(const struct session *session);
 /* Goes back to serving, and answers the request for the handover with `reason`. */
@@ -30,7 +33,8 @@ void session_refuse_handover(struct session *session, const char *reason);
 /* Restores the state, without any effect on the kernel or the store. Returns false if the state is
  * malformed; the process must then exit without freeing the session. */
 bool session_read_state(struct session *session);
-/* Takes over the FUSE device, and starts adopting the locks. `namespace` is the mount point's. */
+/* Takes ownership of the FUSE descriptor `device`, and starts moving the old worker's locks to this
+ * process's session. `namespace` is the mount namespace of the mount point. */
 void session_take_device(struct session *session, int device, int namespace);
 bool session_is_adopting_locks(const struct session *session);
 /* Call this after session_serve(). Starts the parked requests, and answers the request for the

@@ -137,7 +137,7 @@ void program_become_supervisor(const struct program *program, int channel)
     free(execution.environment);
 }
 
-/* Reports a failed exec as the letter E and one byte, the errno. */
+/* Executes the program in the forked child. If that fails, sends E and the errno as one byte. */
 _Noreturn static void candidate_main(const struct execution *execution, pid_t parent)
 {
     setpgid(0, 0);

@@ -42,7 +42,7 @@ struct channel_message {
     size_t fd_count;
 };
 
-/* Returns 0 or a negative errno. The descriptors stay open. */
+/* Sends the text and the descriptors, which stay open. Returns 0 or a negative errno. */
 int channel_send(int channel, const struct channel_message *message);
 /* Waits for a message. Returns 0, -EPIPE if the other end is closed, or another negative errno. */
 int channel_receive(int channel, struct channel_message *ret);
@@ -58,19 +58,18 @@ struct program {
 /* Replaces this process with the program, as the supervisor. Returns only if that fails. */
 void program_become_supervisor(const struct program *program, int channel);
 
-/* A process that may become the worker. It has no access to the FUSE device before it is sent G, so
- * it can be killed without harm. It is killed when the calling thread ends. */
+/* A child process that may become the worker. It gets the FUSE device only with the message G, so
+ * until then it can be killed without harm. It is killed when the calling thread ends. */
 struct candidate {
     pid_t pid;
     int channel;
 };
 
-/* Starts the program in `role`, and waits for its R until `deadline_ns` of the monotonic clock.
- * Otherwise kills it, and returns false with a phrase in `reason`, such as "exited with status 1".
- */
+/* Starts the program in `role`, and waits until it reports ready or the monotonic clock reaches
+ * `deadline_ns`. On failure, kills it and returns false with the cause in `reason`. */
 bool candidate_start(struct candidate *ret, const struct program *program, enum handover_role role,
                      int state, uint64_t deadline_ns, char *reason, size_t reason_size);
-/* Kills the process and its group, waits for it, and closes the channel. */
+/* Kills the process and its group, reaps it, closes the channel, and sets `pid` to 0. */
 void candidate_kill(struct candidate *candidate);
 
 #endif

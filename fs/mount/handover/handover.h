@@ -38,10 +38,10 @@ struct handover {
     enum handover_role role;
     int channel;                 /* to the supervisor; -1: this process will become it */
     char **argv;                 /* an unparsed copy, with space for one more argument */
-    int executable;              /* this process's own; -1: unknown */
+    int executable;              /* a descriptor of the running executable; -1: unknown */
     const char *obstacle;        /* why this mount can never hand over; NULL: it can */
-    struct handover_state state; /* the launch; in a new worker also the rest, until it serves */
-    struct slice mapped;         /* the bytes of that state */
+    struct handover_state state; /* a serving worker keeps only state.launch */
+    struct slice mapped;         /* the state file, until the new worker serves */
     char config_copy[32];        /* the path of a file with launch.config; "": none */
 };
 
@@ -68,7 +68,8 @@ static inline bool handover_is_pending(const struct handover *handover)
 {
     return handover->mapped.size > 0;
 }
-/* In the first process: notes all that a later worker needs beside the arguments. */
+/* In the first process: records the executable's path, the directories and the text of --config for
+ * later workers. Sets `obstacle` if the mount can never hand over. */
 void handover_note_launch(struct handover *handover, const struct mount_options *options,
                           const char *mountpoint);
 /* Reports the failure to the process that has started this one, and exits without any cleanup. */
@@ -76,12 +77,14 @@ _Noreturn void handover_reject(const struct handover *handover, const char *reas
 
 /* Gives the options the old worker's data directory and current seeds. */
 void handover_adjust_options(const struct handover *handover, struct mount_options *options);
-/* The whole job of ROLE_CHECK. */
+/* Runs ROLE_CHECK: tests the secrets, certificates, addresses and data directory that a worker
+ * would need, reports the result to the old worker, and exits. */
 _Noreturn void handover_check(const struct handover *handover, const struct mount_options *options);
-/* Keeps a score that an administrator gave the old worker; see oom_score.h. Call it before any
- * fork. */
+/* Applies the oom_score_adj that an administrator gave the old worker; see oom_score.h. Call it
+ * before any fork. */
 void handover_adopt_oom_score(const struct handover *handover);
-/* Makes a node that has not started yet the successor of the old worker's. */
+/* Call it before the node starts. Gives a client the old worker's member id. Until the worker
+ * serves, the node offers only the old protocol version, and reports every file as open. */
 void handover_prepare_node(const struct handover *handover, struct toystore *node);
 /* Restores the state, waits for the supervisor's permission, and serves. Sets parts->marker and
  * parts->namespace. Returns only if this process has become the worker. */
@@ -89,9 +92,9 @@ void handover_take_over(struct handover *handover, struct handover_parts *parts)
 
 /* ---- leave.c ---- */
 
-/* Checks both executables, brings the servers and the mount to rest, and passes its state to the
- * supervisor. A pending one of `signals` cancels that. Returns false if this process goes on
- * serving. Otherwise the caller stops a storage node, and calls handover_exit(). */
+/* Checks the new and the running executable, drains the HTTP and S3 servers and the mount, and
+ * passes the state to the supervisor. Any of `signals` cancels that. Returns false if this process
+ * goes on serving. Otherwise the caller stops a storage node, and calls handover_exit(). */
 bool handover_leave(struct handover *handover, const struct handover_parts *parts,
                     const sigset_t *signals);
 /* Ends the worker: a client vanishes without leaving the cluster, so that its member keeps blocking

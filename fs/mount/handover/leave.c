@@ -200,8 +200,8 @@ static bool fail(struct leaving *leaving, const char *reason)
     return false;
 }
 
-/* Lets an executable try the options and `state`: the open file `fd`, or the new one if that is -1.
- * Returns false with a phrase in `reason` if it fails. */
+/* Runs an executable as ROLE_CHECK on the state file `state`. `fd` is the open executable, or -1
+ * for the installed one. Returns false, with the cause in `reason`, if the check fails. */
 static bool passes_check(const struct leaving *leaving, int fd, int state, char *reason,
                          size_t reason_size)
 {
@@ -258,9 +258,9 @@ static bool check_executables(struct leaving *leaving)
     return passes;
 }
 
-/* Without --secret-file, a worker has a secret only if the default file is readable when it starts.
- * If that has changed, the cluster would refuse both the new worker and the fallback, or a storing
- * mount would lose its authentication. */
+/* Returns false if the default secret file has appeared or vanished since this worker started
+ * without --secret-file. The cluster would then refuse both the new worker and the fallback, or a
+ * storing mount would lose its authentication. A new file with the line 'open' is accepted. */
 static bool check_default_secret(struct leaving *leaving)
 {
     bool has_secret = leaving->parts->node->secret_file != NULL;
@@ -332,8 +332,8 @@ static void drain_and_save(struct leaving *leaving, const sigset_t *signals)
     }
 }
 
-/* A client exits without leaving the cluster. Its leases would then delay each change of a name
- * that it has cached by up to 2 s, on every mount, and in its own successor too. */
+/* Returns a client's leases, because it exits without leaving the cluster. They would delay each
+ * change of a name that it has cached by up to 2 s, on every mount and in the new worker. */
 static void return_leases(struct leaving *leaving)
 {
     struct toystore *node = leaving->parts->node;
@@ -381,8 +381,9 @@ static void send_state(const struct leaving *leaving, int channel)
     _exit(EXIT_FAILED);
 }
 
-/* The mount serves meanwhile, so that its calls and locks do not wait for a transfer. Without a
- * quorum the handover will fail, and the transfers are left alone. */
+/* Drains the HTTP and S3 servers while the mount still serves, so that no system call waits for a
+ * transfer. Does nothing without a quorum, because the handover will fail. After a long drain,
+ * repeats the checks and returns their result. */
 static bool drain_servers(struct leaving *leaving)
 {
     uint64_t began_ns = toystore_now_ns();

@@ -96,7 +96,8 @@ static void take(struct probe *probe, struct slice bytes)
     probe_end(probe, is_admitted ? SECRET_ACCEPTED : SECRET_REFUSED);
 }
 
-/* A handshake and the request fit into the buffer of a new socket. */
+/* Sends or receives on a ready socket. One send(2) suffices, because a handshake and the request
+ * fit into the buffer of a new socket. */
 static void probe_on_event(struct probe *probe)
 {
     uint8_t bytes[PIECE_SIZE];
@@ -119,7 +120,8 @@ static size_t count_of(const struct probe *probes, size_t count, enum secret_ver
     return found;
 }
 
-/* Asks the nodes that have not accepted yet. `guard` NULL: without a secret. */
+/* Probes the nodes that have not accepted yet, until a majority has or PROBE_MS have passed.
+ * Connects without TLS if `guard` is NULL. */
 static void probe_all(struct probe *probes, size_t count, const struct guard *guard)
 {
     struct pollfd polls[TOYSTORE_SEEDS_MAX];

@@ -7,8 +7,8 @@
 
 enum secret_verdict { SECRET_ACCEPTED, SECRET_REFUSED, SECRET_UNANSWERED };
 
-/* Reads the file, and opens a new connection to each of the member's seeds. `file` NULL stands for
- * the default file, if that is readable. Blocks for a few seconds at most. Unless the result is
+/* Tries the secret in `file` on a new connection to each of the member's seeds. NULL stands for the
+ * default file, if that is readable. Blocks for a few seconds at most. Unless the result is
  * SECRET_ACCEPTED, `reason` has a message. */
 enum secret_verdict secret_probe(const char *file, const struct handover_member *member,
                                  char *reason, size_t reason_size);

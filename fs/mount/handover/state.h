@@ -1,5 +1,5 @@
 /* state: all that a mount's worker passes to the next one in a handover. It is written once, when
- * the mount is at rest, into a sealed memory file.
+ * the mount is quiescent, into a sealed memory file.
  *
  *     "toystore handover\n"   u32 format   u64 checksum of the rest   one group (state_io.h)
  *
@@ -40,12 +40,12 @@ struct handover_session {
     struct slice init_request, init_reply;
     uint32_t generation;
     unsigned device;
-    uint64_t asker;                      /* the request that has asked for the handover */
+    uint64_t asker;                      /* the `unique` of the handover ioctl */
     struct slice parked;                 /* unanswered lock requests, as the kernel has sent them */
     struct slice inode_numbers, offsets; /* the arrays of -o inode32 */
     struct slice files;                  /* fs_handover_state() */
     struct slice views;                  /* snapshot_fs_state() */
-    struct slice watches;                /* notify_state() */
+    struct slice watches;                /* notify_save() */
     uint64_t top; /* the node in `files` or `views` to which the mount is confined; 0: none */
 };
 

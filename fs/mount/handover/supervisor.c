@@ -35,7 +35,8 @@ static void take_signal(struct supervisor *supervisor)
         kill(supervisor->worker.pid, supervisor->ending_signal);
 }
 
-/* Returns true with the worker's H message, or false once it has closed the channel. */
+/* Forwards signals until the worker sends its state (H in channel.h). Returns true with that
+ * message, or false once the worker has closed the channel. */
 static bool await_handover(struct supervisor *supervisor, struct channel_message *ret)
 {
     struct pollfd fds[] = {{.fd = supervisor->worker.channel, .events = POLLIN},
@@ -55,7 +56,8 @@ static bool await_handover(struct supervisor *supervisor, struct channel_message
     }
 }
 
-/* The old worker closes its data directory and its ports. The state is complete by now. */
+/* Gives the old worker until `deadline_ns` to close its data directory and ports, then kills and
+ * reaps it. That is safe because the state is already written. */
 static void await_exit(struct candidate *worker, uint64_t deadline_ns)
 {
     struct pollfd channel = {.fd = worker->channel};

@@ -1,5 +1,5 @@
-/* supervisor: what the process that a user has started becomes at the mount's first handover. It
- * keeps the process id, holds the FUSE device between two workers, and starts the next one.
+/* supervisor: the parent of a mount's workers. The original process takes this role at the first
+ * handover, so the mount keeps its process id. It holds the FUSE device between two workers.
  *
  * While a worker serves, the supervisor has none of the mount's descriptors. It passes signals on,
  * and exits with the worker's status. If it is killed, the kernel kills the worker. So a crash of
@@ -7,7 +7,8 @@
 #ifndef TOYSTORE_FS_MOUNT_HANDOVER_SUPERVISOR_H
 #define TOYSTORE_FS_MOUNT_HANDOVER_SUPERVISOR_H
 
-/* Supervises the mount, whose first H message waits in `channel`. Returns the exit status. */
+/* Starts a worker for each handover until the mount ends, and returns the exit status. The first
+ * worker's state (message H in channel.h) must be waiting in `channel`. */
 int supervisor_run(int channel, char **argv);
 
 #endif

@@ -1,7 +1,7 @@
 /* take_over: the start of a mount's process, and the new worker's part of a handover.
  *
- * Until the supervisor's G, a new worker changes nothing that the fallback needs: it has no FUSE
- * device, writes no lock record, deletes no chunk, and holds back the protocol version. */
+ * Until the supervisor lets it serve, a new worker changes nothing that the fallback needs: it has
+ * no FUSE device, writes no lock record, deletes no chunk, and holds back the protocol version. */
 #include "mount/handover/handover.h"
 
 #include "http/admission.h"
@@ -76,8 +76,8 @@ void handover_note_launch(struct handover *handover, const struct mount_options 
 
 /* ---- the start of any process ---- */
 
-/* Relative paths in the options start from the first process's directory. A path that leads into
- * the mount must not be used while nothing serves it. */
+/* Changes to the first process's working directory, for relative paths in the options. Skips a
+ * directory inside the mount, where chdir(2) would hang while no worker serves. */
 static void enter_start_directory(const struct handover_launch *launch)
 {
     size_t size = strlen(launch->mountpoint);
@@ -148,7 +148,7 @@ _Noreturn void handover_reject(const struct handover *handover, const char *reas
 
 /* ---- options and the node ---- */
 
-/* The seeds of the command line may have left the cluster long ago. */
+/* Replaces the configured seeds, which may have left the cluster, with live storage nodes. */
 static void replace_seeds(const struct handover_member *member, struct toystore_config *config)
 {
     char error[200];
@@ -172,7 +172,7 @@ void handover_adjust_options(const struct handover *handover, struct mount_optio
     options->join_s = options->timeout_s > FALLBACK_JOIN_S ? options->timeout_s : FALLBACK_JOIN_S;
 }
 
-/* A running server keeps its certificate if the file becomes invalid, but a new one needs it. */
+/* Checks that a certificate file still loads. A running server would not notice an invalid one. */
 static int check_certificate(const char *option, const char *file, char *error, size_t error_size)
 {
     struct credentials credentials = {0};
@@ -181,8 +181,8 @@ static int check_certificate(const char *option, const char *file, char *error, 
     return result;
 }
 
-/* A socket outlives its address, but a new one cannot be bound to it. The old worker has the port.
- */
+/* Checks that a listen address still exists on this host. Binds port 0, because the old worker has
+ * the configured port. */
 static int check_address(const char *option, const char *text, char *error, size_t error_size)
 {
     struct listener_address address;
@@ -327,7 +327,7 @@ static void serve(void *arg)
     session_finish_handover(takeover->parts->session, has_failed, message);
 }
 
-/* Drops all of the state but the launch. */
+/* Unmaps the state file, and frees the state except `launch`, which the next handover needs. */
 static void forget_state(struct handover *handover)
 {
     struct handover_launch launch = handover->state.launch;
