@@ -61,6 +61,7 @@ struct test_node {
     struct batch undo; /* restores what the commits since the last sync have replaced */
     struct batch image; /* see cluster_take_image() */
     bool syncs_fail, is_full;
+    unsigned reserve_commits;
     size_t received; /* see cluster_received_bytes() */
 };
 
@@ -499,9 +500,14 @@ void cluster_fill_disk(unsigned node, bool is_full)
     cluster.nodes[node].is_full = is_full;
 }
 
-static bool adds_records(const struct batch *batch)
+unsigned cluster_reserve_commits(unsigned node)
 {
-    for (size_t i = 0; i < batch->count && batch->need == BATCH_ADDS; i++)
+    return cluster.nodes[node].reserve_commits;
+}
+
+static bool adds_records(const struct batch *batch, enum batch_need need)
+{
+    for (size_t i = 0; i < batch->count && batch->need == need; i++)
         if (batch->writes[i].space == TOYSTORE_RECORDS && !batch->writes[i].remove)
             return true;
     return false;
@@ -509,7 +515,9 @@ static bool adds_records(const struct batch *batch)
 
 static void commit(unsigned node, const struct action *action)
 {
-    if (cluster.nodes[node].is_full && adds_records(&action->batch)) {
+    if (cluster.nodes[node].is_full && adds_records(&action->batch, BATCH_DECIDES))
+        cluster.nodes[node].reserve_commits++;
+    if (cluster.nodes[node].is_full && adds_records(&action->batch, BATCH_ADDS)) {
         struct core_event *refusal = deliver(node, EVENT_COMMITTED, 10);
         refusal->resume = action->resume;
         refusal->status = -ENOSPC;

@@ -181,6 +181,8 @@ void cluster_disk(unsigned node, unsigned ms);
 void cluster_fail_syncs(unsigned node, bool fail);
 /* While set, the node's commits of new records fail with ENOSPC. */
 void cluster_fill_disk(unsigned node, bool is_full);
+/* Returns how many such commits have used the reserve of the full disk instead (BATCH_DECIDES). */
+unsigned cluster_reserve_commits(unsigned node);
 /* From now on each load of a chunk's record takes so long, one at a time, as on a spinning disk. */
 void cluster_seek(unsigned node, unsigned ms);
 /* Returns the number of such loads since the last call. */

@@ -115,8 +115,16 @@ static void a_full_witness_finishes_a_put_from_its_reserve(void **state)
     start_witnessed();
     kill_and_wait(B);
     assert_int_equal(put_small_file("file"), TOYSTORE_OK);
+    struct entry entry;
+    struct record record;
+    assert_true(cluster_stored(W, "file", &entry, &record));
+    struct op_id first = record.reg.version.op;
+
     cluster_fill_disk(W, true);
     assert_int_equal(put_small_file("file"), TOYSTORE_OK);
+    assert_int_equal(cluster_reserve_commits(W), 1);
+    assert_true(cluster_stored(W, "file", &entry, &record));
+    assert_false(op_id_equal(&record.reg.version.op, &first));
     cluster_stop();
 }
 

@@ -145,6 +145,14 @@ prints provision-day named_snapshots || fail "somebody else's snapshot"
 # ---- while the lock is taken, nothing happens ----
 claim locked 1Mi
 exec {lock}<>"$root/.lock"
-flock "$lock"
-provision {lock}>&-
-[ ! -e "$root/$(volume_of locked)" ] || fail "the lock is ignored"
+flock --wait 60 "$lock" || die "cannot take the lock"
+locked=$(volume_of locked)
+"${provisioner[@]}" --once "$work/toy" 2>"$work/out" {lock}>&-
+[ $? = 1 ] && grep -q 'another provisioner has the lock' "$work/out" || fail "no wait for the lock: $(cat "$work/out")"
+[ ! -e "$root/$locked" ] && is_gone "$volumes/$locked" || fail "the lock is ignored"
+# The lock was the only obstacle.
+flock --unlock "$lock"
+exec {lock}>&-
+provision
+await_bound locked
+[ -d "$root/$locked" ] || fail "no directory after the lock was released"

@@ -19,14 +19,28 @@ have_explained() {
     done
     return $status
 }
+# is_quiet MS NODE COMMAND...: the command succeeds after at least MS, and announces no wait.
+is_quiet() {
+    local said began_us=${EPOCHREALTIME/[.,]/}
+    said=$(ts "${@:2}" 2>&1 >/dev/null) || fail "$3 fails: $said"
+    ((${EPOCHREALTIME/[.,]/} - began_us >= $1 * 1000)) || fail "$3 has not waited for $1 ms"
+    [[ $said != *waiting* ]] || fail "a short wait of $3 is announced: $said"
+}
 is_missed() { ts 1 status 2>&1 | grep "n3 does not answer"; }
 
 start_cluster 3 --partitions 16
 start_node 5 --seed "$(host 5)" --cluster other --partitions 16
 wait_for 20 settled 5 1 || die "node 5 does not come up"
 put_keys 1 k 5
-said=$(ts 1 repair 2>&1 >/dev/null && ts 1 check 2>&1 >/dev/null && ts 1 snapshot s 2>&1 >/dev/null)
-[[ $said != *waiting* ]] || fail "a short wait is announced: $said"
+is_quiet 0 1 repair
+is_quiet 0 1 check
+is_quiet 0 1 snapshot s
+# Those may not wait at all. The next two do: for a goal, and for a node that does not answer.
+is_quiet 2000 1 top 2
+kill -STOP "${pid_of[5]}"
+(sleep 2 && kill -CONT "${pid_of[5]}") &
+is_quiet 1000 5 ls
+wait $!
 stop_node 3
 wait_for 30 is_missed || die "n3 is not missed"
 kill -STOP "${pid_of[5]}"
