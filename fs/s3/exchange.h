@@ -26,6 +26,7 @@ struct s3_server {
     struct s3_keyring keyring;
     struct md5_queue md5_queue;
     char *domain; /* or NULL */
+    bool traces;  /* the node has --log-level debug */
     uint64_t next_id;
     struct list exchanges;
     struct {

@@ -91,6 +91,13 @@ struct s3_request {
 const char *s3_header(const struct s3_request *request, const char *lowercase_name); /* or NULL */
 const char *s3_query(const struct s3_request *request, const char *name);            /* or NULL */
 
+typedef void s3_step_fn(void *arg);
+
+/* Logs a state transition of one of the request's operations, with --log-level debug. */
+void s3_trace(struct s3_request *request, const char *operation, const char *from, const char *to);
+/* The `trace` argument of STATE_MACHINE(), for a struct with the member `request`. */
+#define S3_TRACE(operation, ...) s3_trace((operation)->request, __VA_ARGS__)
+
 /* ---- resources that last as long as the request ---- */
 
 /* Returns the request's vfs, which no other request uses meanwhile: strict quorum, durable, quotas

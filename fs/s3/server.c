@@ -1,6 +1,8 @@
 /* Turns the requests of connections into exchanges, and starts and stops the server. */
 #include "s3/server.h"
 
+#include "core/state/state.h"
+#include "node_thread.h"
 #include "options.h"
 #include "s3/exchange.h"
 #include "s3/lifecycle/lifecycle.h"
@@ -136,6 +138,17 @@ static const struct request_handlers handlers = {.on_headers = request_on_header
                                                  .on_transferred = request_on_transferred,
                                                  .on_ended = request_on_ended};
 
+void s3_trace(struct s3_request *request, const char *operation, const char *from, const char *to)
+{
+    const struct s3_server *server = s3_exchange_of(request)->server;
+    char line[512];
+    if (!server->traces || server->node == NULL)
+        return;
+    snprintf(line, sizeof line, "%s %s %.100s/%.300s: %s -> %s", operation, request->id,
+             request->bucket, request->key, from, to);
+    node_log(server->node, LOG_DEBUG, line);
+}
+
 /* ---- start and stop ---- */
 
 static int check_options(const struct options_more *options, char *error, size_t error_size)
@@ -175,6 +188,7 @@ static struct s3_server *server_new(struct toystore *node, const char *domain)
     struct s3_server *server = base_alloc(sizeof *server);
     server->node = node;
     server->domain = domain ? base_string(slice_str(domain)) : NULL;
+    server->traces = driver_core(node->driver)->config.log_level >= LOG_DEBUG;
     server->next_id = (uint64_t)toystore_wall_ns();
     vfs_pool_init(&server->pool, &server->node, (struct vfs_config){.durable = true, .strict = 1});
     s3_parking_init(&server->parking, &server->pool);

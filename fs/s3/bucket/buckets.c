@@ -141,7 +141,7 @@ static void create_on_inspected(void *arg, const struct vfs_result *result)
             "A new bucket's name must be a host name of 3 to 63 lowercase letters, digits, "
             "dots and hyphens, and not an IP address.");
     else if (wants_lock(request) && !s3_cluster_allows(request, PROTOCOL_BUCKET_SETTINGS))
-        s3_fail_write(request, &(struct vfs_result){.error = -EOPNOTSUPP}); /* creates nothing */
+        s3_fail_result(request, S3_WRITE_MEMBER_TOO_OLD, NULL); /* creates nothing */
     else
         vfs_stat(s3_vfs(request), (struct vfs_path){0}, create_on_root, creation);
 }

@@ -8,7 +8,7 @@
 #include "s3/bucket/form_policy.h"
 #include "s3/head.h"
 #include "s3/lifecycle/lifecycle.h"
-#include "s3/object/object.h"
+#include "s3/object/object_priv.h"
 #include "s3/xml_schema.h"
 
 #include <stdlib.h>
@@ -211,10 +211,10 @@ static void reply_redirect(struct post *post, const char *target, const char *et
     s3_reply(request, 303);
 }
 
-static void reply_stored(struct post *post, const char *bare_etag)
+static void reply_stored(struct post *post)
 {
     struct s3_request *request = post->request;
-    const char *etag = s3_format(request, "\"%s\"", bare_etag);
+    const char *etag = s3_etag_quoted(request, post->writer->etag);
     const char *status = field(post, "success_action_status");
     const char *target = field(post, "success_action_redirect");
     const char *location = with_encoded(post, post->location, request->key, true);
@@ -241,13 +241,13 @@ static void reply_stored(struct post *post, const char *bare_etag)
 
 /* ---- the file ---- */
 
-static void post_on_committed(void *arg, const struct vfs_result *result, const char *etag)
+static void post_on_published(void *arg)
 {
     struct post *post = arg;
-    if (result->error < 0)
-        s3_fail_write(post->request, result);
+    if (post->writer->result != S3_WRITE_OK)
+        s3_fail_result(post->request, post->writer->result, &post->writer->cause);
     else
-        reply_stored(post, etag);
+        reply_stored(post);
 }
 
 static void post_commit(void *arg)
@@ -257,7 +257,6 @@ static void post_commit(void *arg)
         refuse(post, S3_ENTITY_TOO_SMALL, "The file is smaller than the form's policy allows.");
         return;
     }
-    struct s3_checksum stored = {.kind = S3_CHECKSUM_NONE}, md5 = stored;
     for (size_t kind = 0; kind < S3_CHECKSUM_KINDS; kind++) {
         if (post->hashers[kind].kind == S3_CHECKSUM_NONE)
             continue;
@@ -267,9 +266,13 @@ static void post_commit(void *arg)
             s3_fail(post->request, S3_BAD_DIGEST);
             return;
         }
-        *(kind == S3_CHECKSUM_MD5 ? &md5 : &stored) = found;
+        if (kind == S3_CHECKSUM_MD5)
+            s3_hex_encode(slice_of(found.bytes, S3_MD5_SIZE), post->writer->etag);
+        else
+            post->writer->checksum.sum = found;
     }
-    s3_writer_commit(post->writer, &md5, &stored, post_on_committed, post);
+    post->writer->size = post->size;
+    s3_writer_publish(post->writer, post_on_published, post);
 }
 
 static void post_continue(struct post *post)
@@ -280,10 +283,9 @@ static void post_continue(struct post *post)
         s3_body_read(post->request, post_on_piece, post);
 }
 
-static void post_on_written(void *arg, const struct vfs_result *result, const char *etag)
+static void post_on_written(void *arg, const struct vfs_result *result)
 {
     struct post *post = arg;
-    (void)etag;
     if (result->error < 0)
         s3_fail_write(post->request, result);
     else
@@ -301,7 +303,8 @@ static void post_digest(void *arg)
 static void post_on_digested(void *arg)
 {
     struct post *post = arg;
-    s3_writer_write(post->writer, blob_slice(post->copy), post_on_written, post);
+    vfs_write(post->writer->file, post->size - post->parsed.size, blob_slice(post->copy),
+              post_on_written, post);
     blob_unref(&post->copy);
 }
 
@@ -325,6 +328,8 @@ static void post_on_parsed(void *arg)
     post->size += post->parsed.size;
     if (post->size > post->size_max)
         refuse(post, S3_ENTITY_TOO_LARGE, "The file is larger than the form's policy allows.");
+    else if (post->parsed.size > 0 && s3_key_is_directory(post->request->key))
+        s3_fail(post->request, S3_PATH_CONFLICT);
     else if (post->parsed.size > 0)
         s3_compute(post->request, post->parsed.size, post_digest, post_on_digested, post);
     else

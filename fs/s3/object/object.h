@@ -99,26 +99,29 @@ void s3_metadata_reply(struct s3_request *request, const struct vfs_result *foun
 void s3_metadata_to_xml(struct s3_request *request, const struct s3_metadata *metadata,
                         struct s3_xml *xml);
 
-/* ---- writer.c: storing request->key ---- */
+/* ---- writer.c: the results of changes ---- */
 
-struct s3_writer;
+enum s3_write_result {
+    S3_WRITE_OK,
+    S3_WRITE_NO_BUCKET,          /* the bucket was removed or renamed during the request */
+    S3_WRITE_NO_OBJECT,          /* If-Match was given, and the key has no object */
+    S3_WRITE_CONDITION_FAILED,   /* an If-* header does not hold for the existing object */
+    S3_WRITE_APPEND_ONLY,        /* the name exists, and the access key may not replace it */
+    S3_WRITE_CONFLICT,           /* the object changed after each check of the conditions */
+    S3_WRITE_CONTENDED,          /* other clients won too many races, or changed the upload */
+    S3_WRITE_TOO_MANY_VERSIONS,  /* the key has VERSIONS_MAX versions */
+    S3_WRITE_VERSION_PROTECTED,  /* a lock or an append-only key protects the version null */
+    S3_WRITE_METADATA_TOO_LARGE, /* the file's extended attributes do not fit */
+    S3_WRITE_MEMBER_TOO_OLD,     /* the cluster's active protocol lacks a feature */
+    S3_WRITE_VFS_ERROR           /* any other failure, such as a quota, a full disk or no quorum */
+};
 
-/* `etag` is set after a successful commit, and NULL otherwise. */
-typedef void s3_writer_done_fn(void *arg, const struct vfs_result *result, const char *etag);
-
-/* Creates a writer that stages a new object for the request's key. Both the writer and `metadata`
- * last as long as the request. The commit honours the request's If-Match and If-None-Match. Nothing
- * is visible before the commit, not even the key's directories. */
-struct s3_writer *s3_writer_new(struct s3_request *request, struct s3_metadata *metadata);
-/* Appends `data` to the staged object, and calls `done`. One call at a time, and none after an
- * error. */
-void s3_writer_write(struct s3_writer *writer, struct slice data, s3_writer_done_fn *done,
-                     void *arg);
-/* Publishes the object durably, with its MD5 and a checksum that may have the kind NONE. */
-void s3_writer_commit(struct s3_writer *writer, const struct s3_checksum *md5,
-                      const struct s3_checksum *checksum, s3_writer_done_fn *done, void *arg);
-/* Ends the request with the error of a writer, or of any other change to an object. */
-void s3_fail_write(struct s3_request *request, const struct vfs_result *result);
+/* Ends the request with the S3 error for a result other than S3_WRITE_OK. `cause` is the failed vfs
+ * call for S3_WRITE_VFS_ERROR, and may otherwise be NULL. */
+void s3_fail_result(struct s3_request *request, enum s3_write_result result,
+                    const struct vfs_result *cause);
+/* Like s3_fail_result(), for a vfs call that has failed to change an object or a bucket. */
+void s3_fail_write(struct s3_request *request, const struct vfs_result *cause);
 
 /* ---- prune.c ---- */
 

@@ -2,6 +2,7 @@
 #ifndef TOYSTORE_FS_S3_OBJECT_OBJECT_PRIV_H
 #define TOYSTORE_FS_S3_OBJECT_OBJECT_PRIV_H
 
+#include "base/state_table.h"
 #include "s3/object/object.h"
 #include "s3/object/stored_checksum.h"
 #include "vfs/vfs_install.h"
@@ -35,31 +36,42 @@ enum s3_verdict s3_conditions_check(const struct s3_conditions *conditions,
 bool s3_etag_matches(const char *header, const char *etag);
 const char *s3_etag_quoted(struct s3_request *request, const char *etag);
 
-/* ---- writer.c ---- */
+/* ---- writer.c: storing request->key ---- */
 
 struct s3_writer {
     struct s3_request *request;
     struct s3_metadata *metadata;
     struct vfs_file *file; /* NULL for a directory */
+
+    /* The caller sets these before s3_writer_publish(). */
     uint64_t size;
     char etag[S3_ETAG_SIZE];
-    struct s3_object_checksum checksum;
-    struct timespec modified;
+    struct s3_object_checksum checksum; /* may have the kind NONE */
+    struct timespec modified;           /* zero: now */
+    const char *upload;                 /* the ID of the upload that is being completed, or NULL */
+
+    /* The caller reads these in `done`. */
+    enum s3_write_result result;
+    struct vfs_result cause; /* the vfs call that failed; all zeroes if none did */
+
+    uint8_t state;
     struct s3_conditions conditions;
-    const char *upload; /* the ID of the upload that is being completed, or NULL */
+    struct vfs_placement placement; /* the condition of the next installation */
     unsigned tries;
-    bool has_tried;            /* to install the object */
-    struct vfs_result failure; /* while the directories of a failed commit are pruned */
-    s3_writer_done_fn *done;
+    bool has_tried; /* to install the object */
+    s3_step_fn *done;
     void *arg;
 };
 
+/* Creates a writer, and stages its `file` for the caller to fill. Both the writer and `metadata`
+ * last as long as the request. Nothing is visible yet, not even the key's directories. */
+struct s3_writer *s3_writer_new(struct s3_request *request, struct s3_metadata *metadata);
 /* Creates a writer like s3_writer_new(), but stages no file. The caller sets `file` later, and the
  * writer closes it. */
 struct s3_writer *s3_writer_alloc(struct s3_request *request, struct s3_metadata *metadata);
-/* Publishes the object durably like s3_writer_commit(), but the caller has set `file`, `size` and
- * `etag`. A `modified` of zero means now. */
-void s3_writer_publish(struct s3_writer *writer, s3_writer_done_fn *done, void *arg);
+/* Publishes the object durably if the request's If-Match and If-None-Match hold, and calls `done`,
+ * also after a failure. Ends the request instead if s3_settings_load() fails. Call it only once. */
+void s3_writer_publish(struct s3_writer *writer, s3_step_fn *done, void *arg);
 /* The number of leading directories of `key` that the identity may not remove. */
 unsigned s3_directories_kept(struct s3_request *request, const char *key);
 
@@ -121,15 +133,16 @@ struct s3_transfer {
     uint8_t md5[S3_MD5_SIZE];
     struct s3_checksum checksum;
 
+    uint8_t state;
     struct s3_hasher md5_hasher, hasher;
     struct vfs_node *source_bucket;
     struct s3_reopen *reopen;
     struct blob *read; /* from the source */
     struct slice data; /* the current piece */
-    uint64_t copied;   /* by vfs_copy(), before any of it is digested */
+    uint64_t shared;   /* bytes that vfs_copy() has added to `to` */
     bool last;
-    void (*found)(void *arg, const struct vfs_result *source);
-    void (*done)(void *arg);
+    vfs_done_fn *found;
+    s3_step_fn *done;
     void *arg;
 };
 
@@ -137,8 +150,8 @@ struct s3_transfer {
 struct s3_transfer *s3_transfer_new(struct s3_request *request);
 /* Opens the request's copy source and makes it the transfer's source in place of the body. Checks
  * the source's conditions and range, and then calls `done`. */
-void s3_transfer_open_source(struct s3_transfer *transfer,
-                             void (*done)(void *arg, const struct vfs_result *source), void *arg);
-void s3_transfer_run(struct s3_transfer *transfer, void (*done)(void *arg), void *arg);
+void s3_transfer_open_source(struct s3_transfer *transfer, vfs_done_fn *done, void *arg);
+/* Moves all the data into `to` at `offset`, sets the results, and calls `done`. */
+void s3_transfer_run(struct s3_transfer *transfer, s3_step_fn *done, void *arg);
 
 #endif

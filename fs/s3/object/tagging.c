@@ -20,9 +20,10 @@ static void tagging_on_set(void *arg, const struct vfs_result *result)
                      "Another client has just replaced or deleted the object; try again.");
     else if (result->error < 0)
         s3_fail_write(request, result);
+    else if (error == -EOPNOTSUPP)
+        s3_fail_result(request, S3_WRITE_MEMBER_TOO_OLD, NULL);
     else
-        s3_fail_write(request,
-                      &(struct vfs_result){.error = error == -EOPNOTSUPP ? error : -E2BIG});
+        s3_fail_result(request, S3_WRITE_METADATA_TOO_LARGE, NULL);
 }
 
 static void tagging_on_allowed(void *arg)

@@ -119,17 +119,17 @@ static void completion_on_credit(void *arg, const struct vfs_result *result)
         completion_retry(completion);
 }
 
-static void completion_on_published(void *arg, const struct vfs_result *result, const char *etag)
+static void completion_on_published(void *arg)
 {
     struct completion *completion = arg;
-    (void)etag;
-    if (s3_upload_find_credit(completion->upload, S3_CREDIT_OTHER_UPLOADS, result,
+    const struct s3_writer *writer = completion->writer;
+    if (s3_upload_find_credit(completion->upload, S3_CREDIT_OTHER_UPLOADS, &writer->cause,
                               completion_on_credit, completion))
         return;
-    if (result->error == -EAGAIN) {
+    if (writer->result == S3_WRITE_CONTENDED) {
         completion_retry(completion);
-    } else if (result->error < 0) {
-        s3_fail_write(completion->request, result);
+    } else if (writer->result != S3_WRITE_OK) {
+        s3_fail_result(completion->request, writer->result, &writer->cause);
     } else {
         completion_close(completion);
         vfs_stat(s3_vfs(completion->request), s3_upload_path(completion->upload),

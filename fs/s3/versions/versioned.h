@@ -19,7 +19,6 @@ static inline bool s3_is_versioned(const struct s3_request *request, const char 
 
 /* ---- configuration.c ---- */
 
-typedef void s3_step_fn(void *arg);
 /* Sets the request's `settings`, and for a change under object lock its times. Then calls `next`,
  * perhaps before returning, or ends the request. */
 void s3_settings_load(struct s3_request *request, s3_step_fn *next, void *arg);

@@ -42,6 +42,7 @@ post(forged={"x-amz-signature": "0" * 64}).expect(403, "SignatureDoesNotMatch")
 for forged in {"key": "elsewhere"}, {"Content-Type": "text/html"}, {"bucket": "other"}:
     post(forged=forged).expect(403, "AccessDenied")
 post({"key": "inside/../escape"}).expect(400)
+post({"key": "inside/directory/"}).expect(409, "PathConflict")
 post({"key": "inside-not"}, signer=inside).expect(403)
 post(signer=reader).expect(403)
 post(forged={"Content-Type": "image/png, text/html"}, conditions=[["starts-with", "$Content-Type", "image/"]]).expect(403)

@@ -1,4 +1,4 @@
-foreach name : ['expectations', 'objects', 'races', 'trouble']
+foreach name : ['expectations', 'objects', 'races', 'traces', 'trouble']
   test('s3_' + name, bash, args: [files(name + '.sh')], suite: 'system', timeout: 1800,
        env: system_env)
 endforeach
