@@ -103,7 +103,7 @@ static void report_progress(struct connection *connection)
     transfer->has_request_ended = false;
 }
 
-/* Gives the server the incoming piece, if that is complete. */
+/* Passes the incoming piece of the body to `on_piece`, once it is full or the body has ended. */
 static void deliver_piece(struct connection *connection)
 {
     struct transfer *transfer = &connection->transfer;
@@ -202,7 +202,8 @@ static enum MHD_Result library_on_request(void *arg, struct MHD_Connection *mhd,
     return config->handlers->on_step(connection->request);
 }
 
-/* libmicrohttpd asks for more only when it has sent all that it has taken. */
+/* Copies the next bytes of the response into libmicrohttpd's buffer. libmicrohttpd asks for more
+ * only when it has sent all that it has taken. */
 static ssize_t library_on_pull(void *arg, uint64_t offset, char *to, size_t room)
 {
     struct connection *connection = arg;
@@ -346,7 +347,8 @@ static void finish(struct connection *connection)
     connection_free(connection);
 }
 
-/* Reports what a bulk thread has done, and then runs libmicrohttpd once, here or on a thread. */
+/* Reports a bulk thread's progress to the server, and then runs libmicrohttpd once, on the loop or
+ * on a bulk thread. */
 static void advance(struct connection *connection)
 {
     struct transfer *transfer = &connection->transfer;

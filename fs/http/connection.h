@@ -39,18 +39,18 @@ enum pull_result {
 struct request_handlers {
     void *(*on_headers)(void *server, struct connection *connection,
                         const struct request_line *line);
-    /* Called after `on_headers` and after the end of the body, and again whenever it has called
-     * connection_wait() and is resumed. It may queue a response. If it does neither the first time,
-     * libmicrohttpd sends "100 Continue", and takes no response until the body has ended. */
+    /* Called after `on_headers`, after the end of the body, and after each connection_wait() is
+     * resumed. It may queue a response, or wait. If the first call does neither, libmicrohttpd
+     * sends "100 Continue", and takes no response until the body has ended. */
     enum MHD_Result (*on_step)(void *request);
     /* Returns true if the next piece of the body may be received; if not, it is asked again after
      * connection_resume(). */
     bool (*has_room)(void *request);
     /* Takes over a piece of the body. Returns false to close the connection. */
     bool (*on_piece)(void *request, struct blob *piece);
-    /* Gives up the next piece of a connection_response(), which must not be empty. */
+    /* Returns the next piece of a connection_response(), not empty, for the connection to own. */
     enum pull_result (*on_pull)(void *request, struct blob **ret);
-    /* Reports bytes of pieces as they are transferred. */
+    /* Reports how many bytes of the bodies were sent and received since the last call. */
     void (*on_transferred)(void *request, size_t sent, size_t received);
     /* The last call: the response has been sent, or the connection is closed. */
     void (*on_ended)(void *request);
@@ -71,15 +71,15 @@ struct connection_config {
 struct MHD_Connection *connection_library(const struct connection *connection);
 /* Returns a response whose body comes from `on_pull`. `size` may be MHD_SIZE_UNKNOWN. */
 struct MHD_Response *connection_response(struct connection *connection, uint64_t size);
-/* Returns a response that announces `size` bytes but has none, for HEAD. Another method gets
- * `on_pull`, which may break off. */
+/* Returns a response that announces `size` bytes but has no body, for HEAD. With any other method,
+ * `on_pull` is called, and may abort the response. */
 struct MHD_Response *connection_head_response(struct connection *connection, uint64_t size);
 /* Queues the response to the request. Call it only in `on_step`. */
 enum MHD_Result connection_respond(struct connection *connection, unsigned status,
                                    struct MHD_Response *response);
 /* Suspends the request until connection_resume(). Call it only in `on_step`. */
 void connection_wait(struct connection *connection);
-/* Continues the request from a timer, if it waits. */
+/* Resumes a suspended request in the next turn of the loop. Does nothing for any other request. */
 void connection_resume(struct connection *connection);
 /* Keeps the socket open for a while after the response, and discards its input. Use it for a
  * response that is sent before the request's body was read. Closing at once would reset the
@@ -88,13 +88,15 @@ void connection_linger(struct connection *connection);
 
 /* ---- for the listener ---- */
 
-/* `lingering_fd` is a duplicate of the socket, which the callee owns, or -1. */
+/* Reports a closed connection. After connection_linger(), `lingering_fd` is a duplicate of the
+ * socket, which the callee owns; otherwise it is -1. */
 typedef void connection_closed_fn(void *arg, int lingering_fd);
 
 /* Returns false if libmicrohttpd lacks a feature that `config` needs. */
 bool connection_is_supported(const struct connection_config *config);
-/* Serves the accepted socket `fd`, which it takes over. After the socket has been closed, it frees
- * itself and calls `on_closed`. Returns NULL if it lacks a descriptor. `config` must outlive it. */
+/* Takes over the accepted socket `fd`, and serves it. Once the socket is closed, the connection
+ * calls `on_closed` and frees itself. Returns NULL if the process is out of file descriptors.
+ * `config` must outlive the connection. */
 struct connection *connection_open(struct toystore *node, const struct connection_config *config,
                                    int fd, const struct sockaddr_storage *client,
                                    connection_closed_fn *on_closed, void *arg);
@@ -104,7 +106,8 @@ int connection_socket(const struct connection *connection);
 uint64_t connection_idle_ns(const struct connection *connection, uint64_t now_ns);
 /* Closes the connection from a timer if it has been silent for too long. */
 void connection_check_timeout(struct connection *connection);
-/* Closes the socket, which breaks off a request in progress. It may take several calls. */
+/* Shuts the socket down, which aborts a request in progress. Does nothing while a bulk thread has
+ * the connection, so repeat the call. */
 void connection_break(struct connection *connection);
 /* Ends the request and frees the connection, without calling `on_closed`. Call it only after the
  * node has been freed. */

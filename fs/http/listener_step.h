@@ -5,7 +5,7 @@
 enum listener_step {
     LISTENER_SERVES, /* may follow any step but LISTENER_CLOSES */
     LISTENER_PAUSES, /* new clients wait in the listen queue; connections end with their request */
-    LISTENER_CLOSES, /* likewise, but new clients are refused, for good */
+    LISTENER_CLOSES, /* like LISTENER_PAUSES, but new clients are refused, permanently */
     LISTENER_BREAKS  /* requests in progress are broken off */
 };
 

@@ -1,4 +1,4 @@
-/* md5_queue: see md5_queue.h. */
+/* Batches the MD5 work of concurrent uploads; see md5_queue.h. */
 #include "s3/md5_queue.h"
 
 #include "node_offload.h"
@@ -30,7 +30,8 @@ static void batch_run(struct job *job)
     md5_add_together(batch->inputs, batch->count);
 }
 
-/* The job counts until all its callbacks have run, so that their next pieces stay together. */
+/* Calls back each request of a batch. The job counts as running meanwhile, so that the next pieces
+ * of these uploads form one batch again. */
 static void batch_on_done(struct job *job)
 {
     struct batch *batch = container_of(job, struct batch, job);

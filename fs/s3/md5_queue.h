@@ -1,6 +1,6 @@
 /* md5_queue: hashes the pieces of concurrent uploads together, on the bulk threads.
  *
- * A piece never waits for company: it is hashed at once while fewer than `jobs_max` jobs run.
+ * A piece never waits for a full batch: it is hashed at once while fewer than `jobs_max` jobs run.
  * Otherwise it waits, and the next job takes up to MD5_LANES waiting pieces, oldest first. Each
  * upload has at most one piece here, which bounds the queue. Use it on the node's thread. */
 #ifndef TOYSTORE_FS_S3_MD5_QUEUE_H

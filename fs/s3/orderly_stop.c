@@ -1,4 +1,4 @@
-/* orderly_stop: see orderly_stop.h. */
+/* Drains HTTP and S3 requests before a stop or a handover; see orderly_stop.h. */
 #include "s3/orderly_stop.h"
 
 #include "directory.h"
@@ -28,7 +28,7 @@ static void take_step(void *arg)
     step->is_over = s3_server_drain(stop->s3, step->step) && is_http_over;
 }
 
-/* Returns true if the requests have ended before `until_ns`. */
+/* Puts the listeners into `wanted`, and waits. Returns true if all requests end by `until_ns`. */
 static bool wait_for_requests(const struct orderly_stop *stop, enum listener_step wanted,
                               uint64_t until_ns)
 {
@@ -41,7 +41,7 @@ static bool wait_for_requests(const struct orderly_stop *stop, enum listener_ste
     }
 }
 
-/* A handover keeps the socket, because this process may have to go on. */
+/* Returns how to stop new clients. A handover may fail, so it keeps the listening socket open. */
 static enum listener_step first_step(const struct orderly_stop *stop)
 {
     return stop->ending == NODE_HANDS_OVER ? LISTENER_PAUSES : LISTENER_CLOSES;

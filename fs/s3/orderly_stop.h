@@ -21,9 +21,9 @@ struct orderly_stop {
 
 /* These functions block. Call them on a thread that is not the node's. */
 
-/* Begins step 1, so that the caller can do other work meanwhile. */
+/* Stops accepting requests, and starts the 30 s for those in progress, without waiting for them. */
 void orderly_stop_begin(struct orderly_stop *stop);
-/* Takes all steps. It returns early if the node has stopped. */
+/* Drains the requests and then their background work. Returns early if the node has stopped. */
 void orderly_stop_run(struct orderly_stop *stop);
 /* Lets the servers serve again, after a handover has failed. */
 void orderly_stop_undo(struct orderly_stop *stop);

@@ -1,4 +1,4 @@
-/* See parking.h. */
+/* A cache of open multipart uploads, each with its vfs; see parking.h. */
 #include "s3/parking.h"
 
 #include <stdlib.h>

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* One element. A list of them ends with an entry without a name. */
+/* The schema of one XML element. A list of them ends with an entry without a name. */
 struct shape {
     const char *name;
     const struct shape *children; /* NULL: the element has text */
@@ -176,7 +176,7 @@ static bool has_listed_value(const struct shape *shape, const struct s3_element 
     return false;
 }
 
-/* Returns the shape of the level's next element, or NULL after it has set *refusal. */
+/* Validates the next child element. Returns its schema, or sets *refusal and returns NULL. */
 static const struct shape *level_admit(struct level *level, struct s3_xml_refusal *refusal)
 {
     const struct s3_element *element = level->next;

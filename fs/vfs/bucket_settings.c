@@ -1,7 +1,8 @@
 /* Reads and changes the record of a bucket's settings; see bucket_settings.h.
  *
  * A change takes up to four steps: a trial of the edit, the directory's mark, the trusted clock,
- * and the put. Whatever interrupts it, a record is never visible without what it depends on. */
+ * and the put. So even after a crash, the record never exists without the mark and the clock that
+ * it needs. */
 #include "vfs/bucket_settings.h"
 
 #include "fs/core/chunks/firm.h"
@@ -138,7 +139,8 @@ static void change_on_marked(void *arg, int error)
         change_try(call);
 }
 
-/* The mark must survive every power cut that the record survives, whatever the vfs is set to. */
+/* Syncs the bucket's mark, even if the vfs is not durable: no power cut may leave only the
+ * record. */
 static void change_on_mark_put(void *arg, int error)
 {
     struct settings_call *call = arg;
@@ -151,7 +153,8 @@ static void change_on_mark_put(void *arg, int error)
     firm_sync(firm, change_on_marked, call);
 }
 
-/* After an error, the settings are stored all the same, and the warning about the name stays. */
+/* Reports success even after an error: the settings are stored, and only the warning about a
+ * displaced bucket stays. */
 static void change_on_name_confirmed(void *arg, int error)
 {
     struct settings_call *call = arg;

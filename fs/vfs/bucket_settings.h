@@ -13,9 +13,9 @@
 #include "fs/core/store/bucket_settings_format.h"
 #include "vfs/vfs.h"
 
-/* `bucket` is a directory from a lookup or from VFS_LIST_STAT, of a live or a snapshot's vfs. These
- * two use the version that was read then, and send no request. Without the mark, the settings are
- * the zero value. */
+/* Returns true if the bucket may have a settings record; otherwise its settings are all zeroes.
+ * `bucket` is a directory from a lookup or from VFS_LIST_STAT, of a live or a snapshot's vfs. This
+ * function and bucket_id() use the version that was read then, and send no request. */
 bool bucket_is_marked(const struct vfs_node *bucket);
 /* Returns the FILEID under which the bucket's settings and versions are stored. */
 struct toystore_op bucket_id(const struct vfs_node *bucket);

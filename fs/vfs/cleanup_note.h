@@ -1,8 +1,8 @@
-/* cleanup_note: what another process needs to finish the deletion of a file that has a file record,
- * or to delete one that never got its first name. Pure.
+/* cleanup_note: a journal entry that lets another process finish the deletion of a file that has a
+ * file record, or delete one that never got its first name. Pure.
  *
- * A note is only a reason to look: the record and its names are read again before anything is
- * deleted. It is a sequence of MessagePack values, and notes are stored one after another. */
+ * A note is only a hint: the record and its names are read again before anything is deleted. It is
+ * a sequence of MessagePack values, and notes are stored one after another. */
 #ifndef TOYSTORE_FS_VFS_CLEANUP_NOTE_H
 #define TOYSTORE_FS_VFS_CLEANUP_NOTE_H
 
@@ -12,9 +12,9 @@
 struct cleanup_note {
     struct toystore_op file;
     struct slice key; /* the name that is being removed; empty: any */
-    /* Once the file record is gone, only these lead to its chunks and pages. */
+    /* The file's chunks and extent pages, which nothing else lists once its record is deleted. */
     struct piece_list pieces;
-    struct slice record; /* its value, if the pieces are too many to list */
+    struct slice record; /* the file record's value, if the pieces are too many to list */
 };
 
 void cleanup_note_encode(const struct cleanup_note *note, struct buf *out);

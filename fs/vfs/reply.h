@@ -23,7 +23,7 @@ struct reply {
     size_t count;
 };
 
-/* The callback of a call whose argument is a zeroed `struct reply`. */
+/* A vfs callback that copies the result into its `arg`, a zeroed `struct reply`. */
 vfs_done_fn reply_store;
 /* Frees the reply and zeroes it for the next call. */
 void reply_clear(struct reply *reply);

@@ -21,7 +21,7 @@ enum {
     TRUSTED_CLOCK_SETBACKS_MAX = 8
 };
 
-/* Times that a wall clock has shown while it was behind. Files may be dated with them. */
+/* A range of times that a slow wall clock has shown, and its lag. Files may carry these times. */
 struct clock_setback {
     int64_t from_ns, to_ns, behind_ns;
 };
@@ -29,15 +29,15 @@ struct clock_setback {
 /* All times are since the epoch. */
 struct clock_record {
     int64_t passed_ns;
-    uint64_t confirmations; /* so far; each one voids what the processes have measured */
+    uint64_t confirmations; /* of the time; each one resets every process's clock_estimate */
     struct clock_setback setbacks[TRUSTED_CLOCK_SETBACKS_MAX];
     size_t setback_count;
 };
 
 struct trusted_time {
-    /* It is at least this late. A lock has ended, or an object has expired, only by this time. */
+    /* The lower bound of the current time. Locks end, and objects expire, only by this bound. */
     int64_t earliest_ns;
-    /* It is at most this late. Count a new retention period from here, and date versions by it. */
+    /* The upper bound. Count a new retention period from here, and date versions by it. */
     int64_t latest_ns;
     struct clock_record record;
 };
@@ -50,7 +50,7 @@ struct trusted_time trusted_time_of(const struct clock_record *record, int64_t w
 /* Returns the latest time at which a file with the time stamp `stamp_ns` can have been written. */
 int64_t trusted_time_of_stamp(const struct trusted_time *time, int64_t stamp_ns);
 
-/* What one process has measured. The zero value has no measurement. */
+/* One process's estimate of the trusted time, by its monotonic clock. All zeroes: none yet. */
 struct clock_estimate {
     int64_t passed_ns;
     uint64_t at_ns; /* monotonic */
@@ -65,7 +65,7 @@ void clock_record_confirm(struct clock_record *record, int64_t wall_ns);
 
 /* ---- the record (trusted_clock.c) ---- */
 
-/* With an `error`, `why` has the cause in words and `time` is NULL; a guard must then refuse. */
+/* With an `error`, `why` has the cause in words and `time` is NULL; treat no lock as ended. */
 typedef void trusted_clock_done_fn(void *arg, int error, const char *why,
                                    const struct trusted_time *time);
 /* Reads the time, with one get that a lease usually answers. `face` must be live. -ENOENT: the
@@ -76,7 +76,7 @@ void trusted_clock_start(const struct store_face *face, trusted_clock_done_fn *d
 
 /* ---- trusted_clock_keeper.c ---- */
 
-/* Advances the record for as long as the node runs. Call before it runs, or on its thread. */
+/* Periodically advances the clock's record. Call it before the node runs, or on its thread. */
 struct clock_keeper *clock_keeper_start(struct toystore *node);
 void clock_keeper_free(struct clock_keeper *keeper); /* after the node was freed; accepts NULL */
 

@@ -88,8 +88,8 @@ int64_t trusted_time_of_stamp(const struct trusted_time *time, int64_t stamp_ns)
     return stamp_ns + earlier(behind_ns, TIME_MAX_NS - stamp_ns);
 }
 
-/* Notes that a clock shows `wall_ns` although it is `behind_ns` later. The range reaches a little
- * further, to cover the time until the next look at that clock. Returns true after a change. */
+/* Records that a wall clock shows `wall_ns`, and lags by `behind_ns`. The range includes a margin
+ * for the time until that clock is read again. Returns true if the record has changed. */
 static bool note_setback(struct clock_record *record, int64_t wall_ns, int64_t behind_ns)
 {
     struct clock_setback *nearest = NULL;

@@ -85,7 +85,7 @@ static void annex_read(struct annex_call *annex)
     dentry_stat(annex->call.vfs->fs, annex->call.key, 0, annex_on_read, annex);
 }
 
-/* Finds the annex of `owner`, inside the last one that was found, and runs `found`. */
+/* Finds the annex of `owner`, inside the previously found annex or at the top, and runs `found`. */
 static void annex_find(struct annex_call *annex, struct vfs_node *owner, vfs_step_fn *found)
 {
     struct buf key = {0};

@@ -22,7 +22,7 @@ void vfs_annex_for(struct vfs_node *bucket, const char *key, enum annex_kind kin
 /* Removes the directories inside an annex, if it has no files. A missing annex is no error.
  * -ENOTEMPTY: it has files. */
 void vfs_annex_prune(struct vfs_node *bucket, enum annex_kind kind, vfs_done_fn *done, void *arg);
-/* Likewise, and then removes the annex. Only for a bucket that has been removed. */
+/* Like vfs_annex_prune(), and then removes the annex. Only for a bucket that has been removed. */
 void vfs_annex_remove(struct vfs_node *bucket, enum annex_kind kind, vfs_done_fn *done, void *arg);
 
 #endif

@@ -1,4 +1,4 @@
-/* Notes of removals, and the cleanups that they stand for; see vfs_cleanup.h. */
+/* Journal entries for the deletion of files, and their replay; see vfs_cleanup.h. */
 #include "vfs/vfs_cleanup.h"
 
 #include "fs/core/chunks/links.h"
@@ -34,7 +34,8 @@ static struct vfs_call *note_call_new(struct vfs *vfs, struct vfs_path path, vfs
 
 /* ---- vfs_note_removal() ---- */
 
-/* Pieces below a page that is lost cannot be found by any cleanup, and are left to a repair. */
+/* Encodes the note with the list of the file's chunks and pages, or with its record if that list is
+ * long or incomplete. Chunks below a lost page are left to a repair. */
 static void note_on_listed(void *arg, int error)
 {
     enum { PIECES_MAX = 1024 };
@@ -93,7 +94,7 @@ void vfs_note_removal(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, 
 
 /* ---- vfs_resume_cleanup() ---- */
 
-/* A page that cannot be read may have been deleted already, so those pieces that were found go. */
+/* Deletes the chunks and pages that were found. An unreadable page may be deleted already. */
 static void resume_on_listed(void *arg, int error)
 {
     struct vfs_call *call = arg;
@@ -154,7 +155,7 @@ static void finish_end(void *arg)
     vfs_finish(call, has_outage ? error_of(&(struct toystore_result){.status = vfs->failure}) : 0);
 }
 
-/* This runs within the cleanup that was the last one. */
+/* Ends the call from a timer, because this callback runs inside the last cleanup. */
 static void finish_on_reclaimed(void *arg)
 {
     const struct vfs_call *call = arg;

@@ -9,13 +9,13 @@
 #include "vfs/cleanup_note.h"
 #include "vfs/vfs.h"
 
-/* Gives the encoded note for the removal of `path` in `bytes`, which are empty if it needs none. */
+/* Encodes the cleanup note for removing `path` into the result's `bytes`; empty: none is needed. */
 void vfs_note_removal(struct vfs *vfs, struct vfs_path path, vfs_done_fn *done, void *arg);
-/* Starts the background work that a note may stand for. */
+/* Resumes the background deletion of the noted file's record and chunks, if it has no name left. */
 void vfs_resume_cleanup(struct vfs *vfs, const struct cleanup_note *note, vfs_done_fn *done,
                         void *arg);
 
-/* Returns a number for vfs_finish_cleanups(). */
+/* Returns the number of failed requests so far, as the `mark` for vfs_finish_cleanups(). */
 uint64_t vfs_cleanup_mark(const struct vfs *vfs);
 /* Does all background work of removals now, without the usual pause for readers. Fails if the
  * cluster has not answered some request since `mark`, because a cleanup may then be unfinished. One

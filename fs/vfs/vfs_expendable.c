@@ -24,7 +24,8 @@ static bool is_of_object(struct slice name)
            key_has_prefix(name, XATTR_LABEL);
 }
 
-/* Marks store this number. If it changes, their directories only stay. */
+/* Hashes a directory's owner, mode and extended attributes, without those of its S3 object. The
+ * hash is stored in marks; after a change of this function, their directories are merely kept. */
 static uint64_t digest_of(const struct toystore_attributes *attributes, struct slice xattrs)
 {
     struct slice name, value;

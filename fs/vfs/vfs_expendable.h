@@ -1,4 +1,4 @@
-/* Removes directories that nobody has asked to remove, but only if that loses nothing.
+/* Removes empty directories automatically, unless they have settings that would be lost.
  *
  * A directory is *expendable* if it has no quota and no storage class, and vfs_install() would
  * recreate it with the same owner, group, mode, ACLs and other extended attributes. The attributes
@@ -13,13 +13,14 @@
 void vfs_prune_expendable(struct vfs *vfs, struct vfs_path path, const char *mark, unsigned keep,
                           vfs_done_fn *done, void *arg);
 /* Removes an empty directory. -ECANCELED: it is not expendable, or does not have `if_version`.
- * Fails if one of those lists cannot be read. */
+ * Fails if the list of quotas or of storage classes cannot be read. */
 void vfs_rmdir_expendable(struct vfs *vfs, struct vfs_path path, struct toystore_op if_version,
                           vfs_done_fn *done, void *arg);
 
 enum { VFS_MARK_SIZE = 17 };
-/* Sets `ret` to the value of the mark for a directory that a user has asked to remove once it is
- * empty. Its attributes as last read then do not keep it, but a later change of them does. */
+/* Computes the value of the `mark` attribute for a directory that a user has asked to remove once
+ * it is empty. With that value, the directory is expendable despite its own attributes, until they
+ * change. */
 void vfs_mark_of_deleted(const struct vfs_node *directory, char ret[VFS_MARK_SIZE]);
 
 #endif

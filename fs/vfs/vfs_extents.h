@@ -4,7 +4,7 @@
 
 #include "vfs/vfs.h"
 
-/* A range of a file that is stored in one place. Equal places in equal chunks have equal bytes. */
+/* A range of a file that is stored contiguously. The same range of a chunk has the same bytes. */
 struct vfs_extent {
     uint64_t offset, size;
     struct toystore_op chunk; /* none: the bytes are in the file's record or entry */
@@ -12,13 +12,13 @@ struct vfs_extent {
     uint64_t checksum;        /* of the whole chunk */
 };
 
-const struct toystore_op *vfs_file_id(const struct vfs_file *file); /* whose chunks it has */
+const struct toystore_op *vfs_file_id(const struct vfs_file *file); /* the FILEID of its chunks */
 /* Finds the first data at or after `offset`, without a request. Returns 1, or 0 if only a hole
  * follows. After -EAGAIN, call vfs_fetch_extents() and try again. */
 int vfs_extent_at(struct vfs_file *file, uint64_t offset, struct vfs_extent *ret);
-/* Fetches the pages that vfs_extent_at() has missed. -ESTALE: the file has changed. */
+/* Fetches the extent pages that vfs_extent_at() lacked. -ESTALE: the file has changed. */
 void vfs_fetch_extents(struct vfs_file *file, vfs_done_fn *done, void *arg);
-/* Loads all pages of the file, and keeps them in memory until it is closed. Errors as above. */
+/* Loads all extent pages, and keeps them until the file is closed. -ESTALE: it has changed. */
 void vfs_load_extents(struct vfs_file *file, vfs_done_fn *done, void *arg);
 
 #endif

@@ -1,5 +1,5 @@
-/* Handles of directories. Like a node, a handle leads to its directory after a rename. Unlike a
- * node, it is only bytes, so a program can keep millions on disk. The rules of vfs.h apply. */
+/* Persistent handles of directories. Like a vfs_node, a handle finds its directory after a rename,
+ * but it is only bytes, so a program can keep millions on disk. The rules of vfs.h apply. */
 #ifndef TOYSTORE_FS_VFS_VFS_HANDLE_H
 #define TOYSTORE_FS_VFS_VFS_HANDLE_H
 

@@ -1,6 +1,6 @@
-/* See vfs_sorted.h. One request lists the page. A name that is being renamed is in it at both of
- * its positions, as a file and as a directory. A lookup waits for the rename, and decides which
- * stays. */
+/* Lists a page of a directory in name order, with one request; see vfs_sorted.h. A name that is
+ * being renamed appears twice, as a file and as a directory. A lookup waits for the rename, and
+ * decides which of the two entries stays. */
 #include "vfs/vfs_sorted.h"
 
 #include "fs/core/entries/look.h"

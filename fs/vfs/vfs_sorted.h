@@ -19,8 +19,9 @@ struct vfs_sorted_range {
 void vfs_list_sorted(struct vfs_node *directory, const struct vfs_sorted_range *range,
                      vfs_done_fn *done, void *arg);
 
-/* Several lookups in a directory make the node prefetch up to 32 of its entries for each, in cookie
- * order. That is allowed at first. It is wasted on lookups in name order in a large directory. */
+/* Turns the prefetch of directory entries on (the default) or off. After several lookups in a
+ * directory, the node fetches up to 32 entries for each, in cookie order. That is wasted on lookups
+ * in name order in a large directory. */
 void vfs_allow_prefetch(struct vfs *vfs, bool is_allowed);
 
 #endif

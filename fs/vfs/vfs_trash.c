@@ -67,7 +67,8 @@ static void finish_like(void *arg, const struct vfs_result *result)
     vfs_finish(call, result->error);
 }
 
-/* The trash is made durable first, or a power cut could leave the tree without a path. */
+/* Renames the entry into the trash, which is durable by now: otherwise a power cut could leave the
+ * tree without a path. */
 static void trashing_on_confirmed(struct vfs_call *call, int error, struct vfs_node *dead)
 {
     const struct trashing *trashing = trashing_of(call);
@@ -157,7 +158,7 @@ static void flag_on_put(void *arg, const struct toystore_result *result)
                result->status == TOYSTORE_CONFLICT ? vfs_again_or(call, -EBUSY) : error_of(result));
 }
 
-/* The put is conditional on this version, and so is the first step of a rename. */
+/* Flags the directory by compare-and-swap. A rename begins with one too, so only one succeeds. */
 static void flag_on_read(void *arg, int error, const struct seen *seen)
 {
     struct vfs_call *call = arg;

@@ -13,7 +13,8 @@ void vfs_check_removable(struct vfs *vfs, struct vfs_path path, vfs_done_fn *don
 void vfs_move_to_trash(struct vfs *vfs, struct vfs_path path, const char *name, vfs_done_fn *done,
                        void *arg);
 
-/* Both take an entry of `parent`, which must be the top of a tree in the trash, or be flagged. */
+/* The next two functions change an entry of `parent`, which must be the top of a tree in the trash,
+ * or have been flagged by vfs_flag_in_trash(). */
 
 /* Durably flags `directory`, so that it cannot be renamed. -ENOENT: it is no longer `name`. */
 void vfs_flag_in_trash(struct vfs_node *parent, const char *name, const struct vfs_node *directory,

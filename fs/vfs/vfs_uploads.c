@@ -1,4 +1,4 @@
-/* See vfs_uploads.h. */
+/* Support for unfinished uploads; see vfs_uploads.h. */
 #include "vfs/vfs_uploads.h"
 
 #include "fs/core/quotas/quotas.h"
@@ -41,7 +41,7 @@ void vfs_hidden_names(struct vfs *vfs, uint64_t after, vfs_done_fn *done, void *
     vfs_call_start(&names->call, names_start);
 }
 
-/* Returns the last chunk that is on its way, or NULL. The earlier ones mostly arrive before it. */
+/* Returns a file's last chunk that is being sent, or NULL. Earlier ones mostly arrive before it. */
 static struct segment *find_unsent(struct fs *fs)
 {
     LIST_EACH(link, &fs->contents->all)

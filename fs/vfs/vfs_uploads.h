@@ -1,4 +1,4 @@
-/* What unfinished uploads need from the vfs besides annexes (vfs_annex.h). */
+/* Support for unfinished uploads: finding them, checking their quotas, and awaiting their data. */
 #ifndef TOYSTORE_FS_VFS_VFS_UPLOADS_H
 #define TOYSTORE_FS_VFS_VFS_UPLOADS_H
 
@@ -9,10 +9,12 @@
 void vfs_hidden_names(struct vfs *vfs, uint64_t after, vfs_done_fn *done, void *arg);
 
 /* Lets the quota checks of this vfs disregard `files` files and `bytes` bytes in `directory`,
- * because the change that is being checked will free them. Replaces any earlier discount. Other
- * clients learn nothing of it, so a change that then fails has freed nothing. */
+ * because the change that is being checked will free them. Replaces the amounts of an earlier call.
+ * Other clients learn nothing of it, so a change that then fails has freed nothing. */
 void vfs_discount(struct vfs_node *directory, unsigned files, uint64_t bytes);
-/* Ends the discount, if any. With `freed`, accounts for it as removed: at most one file. */
+/* Makes quota checks count the files and bytes of the last vfs_discount() again. With `freed`,
+ * subtracts them from the directory's usage instead; that allows at most one file. Does nothing
+ * without a vfs_discount(). */
 void vfs_discount_end(struct vfs *vfs, bool freed);
 
 /* Waits until the chunks that the vfs has written so far are stored, except for a short last one,

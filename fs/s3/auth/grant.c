@@ -1,4 +1,4 @@
-/* See grant.h. */
+/* Encodes and decodes the permissions of an access key; see grant.h. */
 #include "s3/auth/grant.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* grant: what an access key allows, and how its record says so.
+/* grant: the permissions of an access key, and their encoding in the key's record.
  *
  * The record of a key has one directory and one flag, read-only. A grant that needs more is stored
  * as a read-only key for a directory that S3 cannot reach, whose path spells out the grant:
@@ -35,10 +35,10 @@ struct s3_grant {
 /* Appends a path that is not empty. Returns false if the list is full. */
 bool s3_directories_add(struct s3_directories *directories, struct slice path);
 
-/* Appends the directory of the grant's record to `out`, and sets the record's flag. Returns NULL,
- * or the rule that the grant breaks. */
+/* Encodes a grant as the two fields of a key's record: appends the directory to `out`, and sets the
+ * read-only flag. Returns NULL, or an error message if the grant is invalid. */
 const char *s3_grant_encode(const struct s3_grant *grant, struct buf *out, bool *ret_read_only);
-/* Returns true if a record with this directory spells out a grant, which older nodes refuse. */
+/* Returns true if `below`, the directory of a key's record, is an encoded grant and not a path. */
 bool s3_grant_is_extended(const char *below);
 /* The inverse of s3_grant_encode(). `below` is that of a record that passes s3_access_key_check().
  */

@@ -1,4 +1,4 @@
-/* See directory.h. Chooses the source of a directory's names, and defines their sorted texts. */
+/* Reads a directory's sorted names from the index or from a scan; see directory.h. */
 #include "s3/bucket/directory_priv.h"
 
 #include "rules/annex.h"
@@ -35,7 +35,8 @@ const char *s3_directory_text(const struct s3_directory *directory, struct arena
     return S_ISDIR(mode) || S_ISREG(mode) ? text : NULL;
 }
 
-/* The index sorts a directory as its name followed by "/", which is not the order of buckets. */
+/* Returns true if the names come from the index. Buckets never do: the index sorts a directory as
+ * its name followed by "/", which is not the order of buckets. */
 static bool uses_index(const struct s3_directory *directory)
 {
     return directory->kind != S3_DIRECTORY_BUCKETS && !directory->index.is_unavailable;

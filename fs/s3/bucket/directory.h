@@ -12,7 +12,7 @@
 
 enum s3_directory_kind {
     S3_DIRECTORY_OBJECTS, /* a subdirectory appears as its name followed by "/" */
-    S3_DIRECTORY_LISTS,   /* the same in the tree of version lists, with the names decoded */
+    S3_DIRECTORY_LISTS,   /* like OBJECTS, in the tree of version lists; names are decoded */
     S3_DIRECTORY_BUCKETS  /* the root: only directories, without "/" */
 };
 

@@ -1,5 +1,5 @@
-/* What directory.c shares with the two sources of names. The functions of each source have the
- * contracts of those in directory.h. */
+/* Internals of directory.c and its two sources of names, the index and the scan. The functions of
+ * each source have the contracts of those in directory.h. */
 #ifndef TOYSTORE_FS_S3_BUCKET_DIRECTORY_PRIV_H
 #define TOYSTORE_FS_S3_BUCKET_DIRECTORY_PRIV_H
 
@@ -7,7 +7,7 @@
 
 /* ---- directory.c ---- */
 
-/* Returns the text under which an entry is sorted, in `arena`, or NULL if it is not listed. */
+/* Returns the sort key of an entry, in `arena`, or NULL if the listing leaves the entry out. */
 const char *s3_directory_text(const struct s3_directory *directory, struct arena *arena,
                               const char *name, mode_t mode);
 void s3_directory_count_scanned(size_t entries);

@@ -23,7 +23,7 @@
 
 enum { LOOKUPS_MAX = 32 };
 
-/* A name that the logs have reported. */
+/* A name that the storage nodes have logged as changed. */
 struct change {
     struct load *load;
     const char *name;
@@ -63,7 +63,7 @@ static struct slice prefix_of(const struct s3_directory *directory)
     return directory->node ? vfs_node_prefix(directory->node) : slice_str("");
 }
 
-/* Returns the label that is equal for directories whose sorted names are interchangeable. */
+/* Returns the key under which the pool caches the directory's sorted names. */
 static struct slice label_of(const struct s3_directory *directory)
 {
     struct slice prefix = prefix_of(directory);
@@ -143,7 +143,7 @@ static void load_list(struct load *load)
 
 /* ---- updating names from the pool ---- */
 
-/* Replaces what the sorted names have for each changed name by what its lookup has found. */
+/* Updates the cached names: removes each changed name, and adds those that still exist. */
 static void load_apply_changes(struct load *load)
 {
     static const mode_t kinds[] = {S_IFREG, S_IFDIR};

@@ -57,7 +57,7 @@ static void take_own_name(void *arg, const struct toystore_member *member)
         snprintf(daily->name, sizeof daily->name, "%s", member->name);
 }
 
-/* All attempts of a day revise one entry. */
+/* Adds the run's summary to the administrative log. All attempts of a day revise one entry. */
 static int log_edit(void *arg, struct slice value, struct buf *out)
 {
     struct s3_lifecycle *daily = arg;
@@ -79,7 +79,7 @@ static int log_edit(void *arg, struct slice value, struct buf *out)
     return changed ? 0 : INTERNAL_RECORD_KEEP;
 }
 
-/* Stores the own record, unless another server has taken over. */
+/* Stores this server's copy of the daily record, unless another server has taken over the run. */
 static int store_edit(void *arg, struct slice value, struct buf *out)
 {
     struct s3_lifecycle *daily = arg;

@@ -50,7 +50,7 @@ bool daily_record_claim(struct daily_record *record, uint64_t owner, struct dail
     bool is_own = record->state == DAILY_RUNNING && record->owner == owner;
     if (time.now_s < record->until_s && !is_from_future && !is_own)
         return false;
-    /* What an interrupted attempt has deleted is not in the log yet, so its totals carry over. */
+    /* An interrupted attempt's deletions are not in the log yet, so its totals carry over. */
     if (record->state == DAILY_RUNNING)
         record->totals[TOTAL_INTERRUPTIONS] += !is_own;
     else if (record->day != today)

@@ -9,7 +9,7 @@
 
 #define KEY_LIFECYCLE ".toystore/config/lifecycle"
 
-/* Never renumber. */
+/* The counters of a run. Their order is stored, so never renumber them. */
 enum lifecycle_total {
     /* Of all attempts of the day. */
     TOTAL_OBJECTS,
@@ -29,7 +29,7 @@ enum daily_state { DAILY_DONE, DAILY_RUNNING, DAILY_FAILED };
 struct daily_record {
     uint64_t day; /* since the epoch */
     enum daily_state state;
-    uint64_t owner;    /* of the last attempt; random */
+    uint64_t owner;    /* the random ID of the server that made the last attempt */
     uint64_t until_s;  /* no other attempt begins before this time */
     uint64_t attempts; /* on this day */
     uint64_t totals[TOTAL_COUNT];
@@ -40,15 +40,15 @@ void daily_record_decode(struct slice value, struct daily_record *ret);
 void daily_record_encode(const struct daily_record *record, struct buf *out);
 
 struct daily_time {
-    uint64_t now_s;  /* the earliest that it can be */
-    uint64_t most_s; /* the latest; a record from beyond it was made with a wrong clock */
+    uint64_t now_s;  /* the lower bound of the trusted time */
+    uint64_t most_s; /* the upper bound; a record from beyond it was made with a wrong clock */
     uint64_t day_s;
 };
-/* Begins an attempt of `owner` if one is due, and then returns true. */
+/* If a run is due, records that the server `owner` begins an attempt, and returns true. */
 bool daily_record_claim(struct daily_record *record, uint64_t owner, struct daily_time time);
 /* Sets the state, and with it the time of the next attempt. */
 void daily_record_set(struct daily_record *record, enum daily_state state, struct daily_time time);
-/* Writes the text for the log. `failure` describes the first one. */
+/* Formats the run's summary for the administrative log. `failure` describes its first failure. */
 void daily_record_describe(const struct daily_record *record, const char *failure, char *ret,
                            size_t size);
 

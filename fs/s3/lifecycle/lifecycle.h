@@ -1,4 +1,4 @@
-/* lifecycle: what the rest of the S3 server needs of lifecycle rules (PROTOCOL 24). */
+/* lifecycle: the response headers and the daily run of lifecycle rules (PROTOCOL 24). */
 #ifndef TOYSTORE_FS_S3_LIFECYCLE_LIFECYCLE_H
 #define TOYSTORE_FS_S3_LIFECYCLE_LIFECYCLE_H
 
@@ -12,7 +12,7 @@ int64_t s3_lifecycle_day_s(void);
 void s3_lifecycle_reply(struct s3_request *request, const struct stat *attr,
                         const struct slice *tags);
 
-/* Likewise, for the object that the request has just stored. */
+/* Like s3_lifecycle_reply(), for the object that the request has just stored. */
 void s3_lifecycle_reply_stored(struct s3_request *request, uint64_t size,
                                const struct s3_metadata *metadata);
 
@@ -22,7 +22,7 @@ void s3_lifecycle_reply_upload(struct s3_request *request, int64_t initiated_s);
 /* Takes part in the cluster's daily run of the rules, for as long as the node runs. Call on the
  * node's thread. */
 struct s3_lifecycle *s3_lifecycle_start(struct toystore *node, const struct vfs_config *config);
-/* While it is paused, a run begins no further deletion. Accepts NULL. */
+/* Pauses or resumes the daily run. A paused run begins no further deletion. Accepts NULL. */
 void s3_lifecycle_pause(struct s3_lifecycle *daily, bool is_paused);
 void s3_lifecycle_free(struct s3_lifecycle *daily); /* after the node has stopped; accepts NULL */
 

@@ -4,10 +4,10 @@
  * listing only finds candidates. Each deletion then follows the same path:
  *
  *   1. reaper_confirm() reads the bucket, its rules and the trusted clock again;
- *   2. the object or version is judged by those;
- *   3. the deletion is conditional on what was read.
+ *   2. the object or version is checked against those rules at that time;
+ *   3. the deletion is conditional on the version that was checked.
  *
- * A failure is counted, and the reaper goes on; an outage ends the bucket's turn. */
+ * A failure is counted, and the reaper goes on; after an outage it skips the rest of the bucket. */
 #ifndef TOYSTORE_FS_S3_LIFECYCLE_REAPER_H
 #define TOYSTORE_FS_S3_LIFECYCLE_REAPER_H
 
@@ -34,14 +34,14 @@ struct reaper_top {
     bool is_listed;   /* there is no next page */
 };
 
-/* A version of the key that is being judged. */
+/* A version of reaper->key, to be checked against the rules. */
 struct reaper_version {
     size_t position;   /* in its history */
     size_t newer;      /* how many newer versions are noncurrent and have data */
     struct slice tags; /* in a batch; empty if they do not matter */
 };
 
-/* Expired versions of that key, which one change deletes. */
+/* Expired versions of reaper->key, which one versions_change() deletes. */
 struct reaper_batch {
     struct reaper_version *versions;
     struct pruned_version *pruned; /* in the same order */
@@ -71,9 +71,9 @@ struct reaper {
     reaper_step_fn *confirmed;
     enum { REAPER_RUNS, REAPER_PAUSES, REAPER_IS_PAUSED } pause;
 
-    char *key; /* that is being judged */
+    char *key; /* the object key that is being checked against the rules */
     struct walker *walker;
-    reaper_step_fn *after_walker;         /* runs when its next call has ended; or NULL */
+    reaper_step_fn *after_walker;         /* runs when the walker's next call has ended; or NULL */
     unsigned depth;                       /* of `key` in the walk */
     bool has_deleted[S3_KEY_MAX / 2 + 2]; /* in each directory above `key`, by depth */
     struct versions_cursor *cursor;
@@ -84,30 +84,34 @@ struct reaper {
     char upload_prefix[UPLOAD_PREFIX_SIZE];
 };
 
-/* Calls `done` once, later. `face` and `totals` must last until then. */
+/* Starts one pass over all buckets, which adds its counts to `totals`. Calls `done` once, never
+ * before returning. `face` and `totals` must last until then. */
 void reaper_start(struct reaper *reaper, struct vfs *vfs, const struct store_face *face,
                   uint64_t *totals, void (*done)(void *arg), void *arg);
-/* Holds the reaper before its next deletion, or lets it go on. */
+/* Pauses the reaper before its next deletion, or resumes it. */
 void reaper_pause(struct reaper *reaper, bool is_paused);
 void reaper_abandon(struct reaper *reaper); /* after the node has stopped */
 
 /* ---- for the steps ---- */
 
-/* Each step ends with reaper_next_step(), unless one of the two functions below ends the bucket. */
+/* These expire the current objects, the versions and the uploads of one bucket. Each ends with
+ * reaper_next_step(), unless reaper_confirm() or reaper_continue() skips to the next bucket. */
 void reaper_objects(struct reaper *reaper);
 void reaper_versions(struct reaper *reaper);
 void reaper_uploads(struct reaper *reaper);
 void reaper_next_step(struct reaper *reaper);
 
-/* Runs `next` if the bucket still has its name and its rules. Otherwise ends the bucket's turn. */
+/* Reads the bucket, its rules and the trusted time again. Runs `next` if the bucket's name and
+ * rules are unchanged, and otherwise skips to the next bucket. */
 void reaper_confirm(struct reaper *reaper, reaper_step_fn *next);
 /* Takes the result of a call about reaper->key, and runs `next`. Counts an error as a failure,
- * unless it means that the object has changed or gone. After an outage, ends the bucket's turn
+ * unless it means that the object has changed or gone. After an outage, skips to the next bucket
  * instead. */
 void reaper_continue(struct reaper *reaper, const struct vfs_result *result, reaper_step_fn *next);
 
 void reaper_set_key(struct reaper *reaper, const char *directory, struct slice name);
-/* Returns true if the subject has expired. Its `since_s` is a time stamp by any machine's clock. */
+/* Returns true if the rules expire this object, version or upload by the trusted time. Its
+ * `since_s` may come from any machine's clock. */
 bool reaper_is_due(const struct reaper *reaper, struct lifecycle_subject subject);
 /* Returns the stored tags in a result of vfs_inspect(); never NULL. */
 const struct slice *reaper_tags_of(const struct vfs_result *found);

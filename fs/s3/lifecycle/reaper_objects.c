@@ -64,7 +64,8 @@ static void object_delete(struct reaper *reaper, const struct vfs_result *found)
     versions_change(reaper->bucket, reaper->key, &change, NULL, object_on_deleted, reaper);
 }
 
-/* A name with siblings stays until a user resolves it: the rule has seen only one of them. */
+/* Deletes the object if it has expired. A name with siblings stays until a user resolves the
+ * conflict, because the rules were checked against only one sibling. */
 static void object_on_inspected(void *arg, const struct vfs_result *found)
 {
     struct reaper *reaper = arg;
@@ -167,9 +168,9 @@ static void leave_on_access_keys(void *arg, int error, const char *why, struct s
     prune(arg, error, why, value, leave_on_pruned);
 }
 
-/* An implicit directory goes with its last entry. Any other is the object "NAME/", and expires once
- * it has been empty for long enough. Both stay unless they are expendable (vfs_expendable.h), and
- * no access key names them. */
+/* Removes a directory that the walk has left, if it is empty: an implicit one at once, and any
+ * other, the object "NAME/", when it has expired. Both stay unless they are expendable
+ * (vfs_expendable.h), and no access key names them. */
 static void leave(struct reaper *reaper, const struct walk_step *step)
 {
     internal_record_read(reaper->face, S3_ACCESS_KEYS_RECORD,
@@ -183,7 +184,7 @@ static void set_key(struct reaper *reaper, const char *path, bool is_directory)
     reaper_set_key(reaper, path, slice_str(is_directory && *path != '\0' ? "/" : ""));
 }
 
-/* Wants the entries that may have expired, and the directories that may have such entries. */
+/* Returns true for a file that may have expired, and for a directory that may have such files. */
 static bool is_candidate(void *arg, const char *directory, const struct vfs_entry *entry)
 {
     struct reaper *reaper = arg;
@@ -198,7 +199,7 @@ static bool is_candidate(void *arg, const char *directory, const struct vfs_entr
     return S_ISREG(entry->attr.st_mode) && (entry->error < 0 || is_due(reaper, &entry->attr, NULL));
 }
 
-/* Returns false if the step needs no work. */
+/* Handles one event of the walk. Returns false if the event needs no work. */
 static bool take_step(struct reaper *reaper, const struct walk_step *step)
 {
     const struct reply *failure = step->failure;

@@ -24,8 +24,8 @@ static const struct object_version *version_of(const struct reaper *reaper,
     return &reaper->history.versions[judged->position];
 }
 
-/* The newest version is judged only if it is a marker, and all others have gone. With NULL for
- * `tags`, they are assumed to match. */
+/* Returns true if the version has expired, with its age counted from `since_ns`. Pass the newest
+ * version only if it is a delete marker without older versions. NULL `tags` match every rule. */
 static bool is_due_since(const struct reaper *reaper, const struct reaper_version *judged,
                          const struct slice *tags, int64_t since_ns)
 {
@@ -50,7 +50,8 @@ static bool is_listed_as_due(const struct reaper *reaper, const struct reaper_ve
     return is_due_since(reaper, judged, tags, since_ns);
 }
 
-/* An old file may have replaced the newest stored version only recently, by a move. */
+/* Returns true if the version has expired. If a mount has moved an old file over the version, its
+ * age counts from that move, and not from the file's time. */
 static bool is_due(const struct reaper *reaper, const struct reaper_version *judged,
                    const struct slice *tags)
 {
@@ -60,14 +61,14 @@ static bool is_due(const struct reaper *reaper, const struct reaper_version *jud
            (!is_replaced || is_due_since(reaper, judged, tags, reaper->history.replaced_ns));
 }
 
-/* ---- the end of a key's turn ---- */
+/* ---- finishing a key ---- */
 
 static void key_on_done(void *arg, const struct vfs_result *result)
 {
     reaper_continue(arg, result, next_key);
 }
 
-/* Ends the key's turn with a delete marker, from whose time later runs count. */
+/* Stores a delete marker, from whose time later runs count, and continues with the next key. */
 static void keep_marker(struct reaper *reaper, int64_t time_ns)
 {
     struct versions_change keep = {.action = VERSIONS_KEEP_MARKER,
@@ -76,8 +77,8 @@ static void keep_marker(struct reaper *reaper, int64_t time_ns)
     versions_change(reaper->bucket, reaper->key, &keep, NULL, key_on_done, reaper);
 }
 
-/* Each change of a directory advances `replaced_ns`, so a marker fixes it; or else the version
- * might never expire. */
+/* Records `replaced_ns` in a delete marker. Each change of a directory advances that estimate, so
+ * the replaced version might otherwise never expire. */
 static void keep_replacement_time(struct reaper *reaper)
 {
     int64_t replaced_ns = reaper->history.replaced_ns;
@@ -133,7 +134,7 @@ void reaper_batch_free(struct reaper_batch *batch)
     *batch = (struct reaper_batch){0};
 }
 
-/* history.count counts the versions that have not been deleted. */
+/* Counts the deleted versions, and subtracts them from history.count. */
 static void batch_on_deleted(void *arg, const struct vfs_result *result)
 {
     struct reaper *reaper = arg;
@@ -148,7 +149,7 @@ static void batch_on_deleted(void *arg, const struct vfs_result *result)
     reaper_continue(reaper, result, next_version);
 }
 
-/* Judges the batch again, by the time that has just been read. */
+/* Deletes the versions of the batch that are still expired by the time that was just read. */
 static void batch_delete(struct reaper *reaper)
 {
     struct reaper_batch *batch = &reaper->batch;
@@ -186,7 +187,7 @@ static void judge(struct reaper *reaper, const struct slice *tags)
     }
 }
 
-/* A version whose data is lost stays: nobody can tell whether the rule's tags match it. */
+/* Checks a version against the rules with its tags. If its data and tags are lost, it stays. */
 static void version_on_inspected(void *arg, const struct vfs_result *found)
 {
     if (found->error == 0)
@@ -288,9 +289,9 @@ static void judge_stand_in(struct reaper *reaper)
 
 /* ---- one key ---- */
 
-/* The time that the history shows for a mount's file advances with each change of a moved directory
- * above it. Only by the file's own time can judge() notice that `replaced_ns` postpones an expiry.
- */
+/* Dates the current version, a file from a mount, by the file's own time, so that judge() notices
+ * when `replaced_ns` postpones an expiry. The time in the history is of no use for that: it
+ * advances with each change of a moved directory above the file. */
 static void key_on_file(void *arg, const struct vfs_result *found)
 {
     struct reaper *reaper = arg;

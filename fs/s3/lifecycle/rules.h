@@ -1,4 +1,4 @@
-/* rules: a bucket's lifecycle rules, and the time at which they make something expire. Pure.
+/* rules: a bucket's lifecycle rules, and when they expire an object, version or upload. Pure.
  *
  * An element that is not understood is refused, never ignored: a filter that was dropped would
  * widen a rule. All times are in seconds since the epoch. */

@@ -1,4 +1,4 @@
-/* Decides when lifecycle rules make something expire; see rules.h. */
+/* Computes when lifecycle rules expire an object, version or upload; see rules.h. */
 #include "s3/lifecycle/rules.h"
 
 #include "s3/object/tags.h"

@@ -35,7 +35,7 @@ static bool is(const struct s3_element *element, const char *name)
     return strcmp(element->name, name) == 0;
 }
 
-/* Returns false if there is no child `name`, or after an error. */
+/* Parses the child element `name` as a number. Returns false if it is missing or malformed. */
 static bool read_number(struct parser *parser, const struct s3_element *parent, const char *name,
                         uint64_t *ret)
 {
@@ -51,7 +51,7 @@ static bool read_number(struct parser *parser, const struct s3_element *parent, 
     return true;
 }
 
-/* Returns 0 if there is no child `name`. */
+/* Returns the number of days or versions in the child element `name`, or 0 if it is missing. */
 static uint32_t read_count(struct parser *parser, const struct s3_element *parent, const char *name)
 {
     uint64_t number = 0;
@@ -85,7 +85,7 @@ static void read_tag(struct parser *parser, const struct s3_element *tag)
     buf_append(&parser->tags, "&", 1);
 }
 
-/* Every condition of a Filter and of its And must hold. */
+/* Adds the prefix, tags and size limits of a <Filter> or <And> to the rule. All must match. */
 static void read_conditions(struct parser *parser, const struct s3_element *parent)
 {
     struct lifecycle_rule *rule = parser->rule;
@@ -254,7 +254,7 @@ static void write_element(const struct s3_element *top, struct s3_xml *xml)
     }
 }
 
-/* The seed depends on the given IDs, so a generated one differs from all of them. */
+/* Returns the seed of generated rule IDs. It hashes the given IDs, so none of them is generated. */
 static uint64_t seed_of_ids(const struct lifecycle *lifecycle)
 {
     uint64_t seed = 0;

@@ -97,7 +97,7 @@ static void inquiry_on_inspected(void *arg, const struct vfs_result *found)
         inquiry_reply(inquiry, found, &object);
 }
 
-/* Returns false unless `list` has at least one name, and only names of attributes. */
+/* Parses x-amz-object-attributes. Returns false if it is empty or has an unknown name. */
 static bool read_wanted(const char *list, bool wanted[ATTRIBUTE_COUNT])
 {
     struct slice name;
@@ -113,7 +113,7 @@ static bool read_wanted(const char *list, bool wanted[ATTRIBUTE_COUNT])
     return any;
 }
 
-/* Leaves *value as it is if there is no `text`. */
+/* Parses a number into *value, capped at `most`; NULL keeps the default. False: it is malformed. */
 static bool read_count(const char *text, unsigned most, unsigned *value)
 {
     uint64_t number = *value;

@@ -1,4 +1,4 @@
-/* reopen: see reopen.h. */
+/* Reopens a replaced object from the data file of its version; see reopen.h. */
 #include "s3/object/reopen.h"
 
 #include "s3/object/object_priv.h"
@@ -44,8 +44,8 @@ struct s3_reopen *s3_reopen_new(struct s3_request *request, struct vfs_node *buc
     return reopen;
 }
 
-/* The ID does not suffice: each upload to a suspended bucket, and each write in a mount, gives the
- * ID "null" other contents. */
+/* Returns true if `found` has the contents that were being read. The version ID does not suffice:
+ * each upload to a suspended bucket, and each write in a mount, gives "null" other contents. */
 static bool has_same_contents(const struct s3_reopen *reopen, const struct vfs_result *found)
 {
     struct s3_object_info object;

@@ -15,9 +15,9 @@ struct s3_reopen;
 struct s3_reopen *s3_reopen_new(struct s3_request *request, struct vfs_node *bucket,
                                 const char *key, const char *wanted, const struct vfs_result *found,
                                 struct vfs_file **file);
-/* Handles the failure of a read of the file. Returns false, and does nothing, if no other file can
- * have the contents. Otherwise replaces the file by its version's and calls `retry`, or ends the
- * request if that version is gone or has other contents. */
+/* Recovers from -ESTALE in a read: replaces `*file` with the data file of the same version and
+ * calls `retry`, or ends the request if that version is gone or has other contents. Returns false,
+ * and does nothing, for any other result, for a NULL `reopen`, or after too many reopens. */
 bool s3_reopen(struct s3_reopen *reopen, const struct vfs_result *failure, void (*retry)(void *arg),
                void *arg);
 

@@ -1,4 +1,4 @@
-/* See stored_checksum.h. */
+/* Formats and parses the checksum that is stored with an object; see stored_checksum.h. */
 #include "s3/object/stored_checksum.h"
 
 #include "http/headers.h"

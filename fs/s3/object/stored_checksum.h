@@ -15,7 +15,7 @@ enum { S3_OBJECT_CHECKSUM_SIZE = S3_CHECKSUM_TEXT_SIZE + 8, S3_CHECKSUM_XATTR_SI
 
 struct s3_object_checksum {
     struct s3_checksum sum; /* kind NONE: the object has none */
-    unsigned parts; /* of a composite checksum, that is, one of the parts' checksums; or 0 */
+    unsigned parts;         /* for a composite checksum (over the parts' checksums); else 0 */
 };
 
 /* Formats the checksum as in S3: base64, and "-PARTS" if it is composite. */
@@ -27,7 +27,7 @@ const char *s3_object_checksum_type(const struct s3_object_checksum *checksum);
 /* Formats the value of S3_XATTR_CHECKSUM for an object with this ETag. */
 struct slice s3_checksum_xattr(const struct s3_object_checksum *checksum, const char *etag,
                                char buffer[S3_CHECKSUM_XATTR_SIZE]);
-/* The inverse. The result has kind NONE if `value` is malformed or belongs to another ETag. */
+/* Parses S3_XATTR_CHECKSUM. Gives the kind NONE if `value` is malformed or is for another ETag. */
 struct s3_object_checksum s3_checksum_xattr_parse(struct slice value, const char *etag);
 
 #endif

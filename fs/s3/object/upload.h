@@ -111,7 +111,7 @@ typedef enum s3_scan_action s3_scan_fn(void *arg, const char *id, const struct v
  * `done`. */
 struct s3_scan *s3_scan_uploads(struct vfs *vfs, const char *prefix, s3_scan_fn *visit,
                                 vfs_done_fn *done, void *arg);
-/* Likewise, but does not search the annexes of other buckets than `bucket`. */
+/* Like s3_scan_uploads(), but does not search the annexes of other buckets than `bucket`. */
 struct s3_scan *s3_scan_bucket_uploads(struct vfs *vfs, struct vfs_node *bucket, const char *prefix,
                                        s3_scan_fn *visit, vfs_done_fn *done, void *arg);
 struct vfs_node *s3_scan_directory(const struct s3_scan *scan); /* of the upload being visited */

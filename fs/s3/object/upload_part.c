@@ -15,7 +15,7 @@ struct part_upload {
     struct s3_part part;
     uint64_t freed;                          /* bytes of the earlier part with this number */
     uint64_t more;                           /* of the quota check in progress */
-    void (*checked)(struct part_upload *op); /* likewise */
+    void (*checked)(struct part_upload *op); /* runs when that check has passed */
 };
 
 static void part_on_committed(void *arg, const struct vfs_result *result)

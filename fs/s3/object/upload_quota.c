@@ -1,4 +1,4 @@
-/* The room under quotas that multipart uploads get beyond the free space (upload.h).
+/* Quota credits: the amount by which a multipart upload may exceed a quota (upload.h).
  *
  * Parts count against quotas as they arrive, but an upload may use the space of the object that it
  * will replace. A step that a quota refuses is therefore tried again with a credit:
@@ -36,7 +36,7 @@ static uint64_t stored_by(const struct vfs_result *found)
     return (uint64_t)found->attr.st_blocks * BLOCK_SIZE;
 }
 
-/* Reads the next upload, or ends the survey. A missing or corrupt file does not end it. */
+/* Reads the next upload, or calls `done` after the last. Skips a missing or corrupt file. */
 static void survey_continue(struct survey *survey, const struct vfs_result *found)
 {
     const struct s3_upload *upload = survey->upload;

@@ -212,7 +212,7 @@ static void removal_free(void *arg)
     version_history_free(&removal->history);
 }
 
-/* The bucket is gone, whatever becomes of its annex. */
+/* Reports success even if the hidden directory of uploads remains: the bucket itself is gone. */
 static void removal_on_annex_removed(void *arg, const struct vfs_result *result)
 {
     struct removal *removal = arg;
@@ -220,7 +220,8 @@ static void removal_on_annex_removed(void *arg, const struct vfs_result *result)
     removal->done(removal->arg, &(struct vfs_result){0});
 }
 
-/* rmdir has removed the annexes of a marked bucket. Any other can have one for uploads. */
+/* Removes the hidden directory of uploads (vfs_annex.h) of a removed bucket. If the bucket had
+ * settings, rmdir has done that already. */
 static void removal_on_removed(void *arg, const struct vfs_result *result)
 {
     struct removal *removal = arg;
@@ -253,7 +254,8 @@ static void removal_next_key(void *arg, const struct vfs_result *result)
         versions_cursor_next(removal->cursor, removal_on_key, removal);
 }
 
-/* A list without versions is left from an interrupted request, and must not keep the bucket. */
+/* Refuses the removal if the key has versions. Otherwise deletes its version list, which an
+ * interrupted request has left. */
 static void removal_on_history(void *arg, const struct vfs_result *result)
 {
     struct removal *removal = arg;

@@ -1,6 +1,6 @@
 /* One deletion in a versioned bucket: it adds a delete marker, or deletes a version for good.
  *
- * With conditions, the version is inspected first, and the change is tied to what was found. A
+ * With conditions, the version is inspected first, and the change is conditional on that version. A
  * missing version counts as deleted. No condition holds for a key that a delete marker hides, so
  * only one of several clients deletes an object. A marker that the request names is judged as an
  * empty object without an ETag. */
@@ -52,7 +52,8 @@ static void removal_on_changed(void *arg, const struct vfs_result *result)
         removal_fail(removal, result);
 }
 
-/* `if_version` is that of the visible file, and `if_identity` that of the version; none: any. */
+/* Deletes the version, or adds the delete marker, if the visible file has `if_version` and the
+ * version has `if_identity`. A condition of zero always holds. */
 static void removal_change(struct s3_version_delete *removal, struct toystore_op if_version,
                            struct toystore_op if_identity)
 {

@@ -71,7 +71,7 @@ static int find_directory(const struct call *call, const struct vfs_result *foun
     return s3_object_find(found, call->key, &object);
 }
 
-/* Returns the attributes of `found`. The request has the copies of its extended attributes. */
+/* Returns the attributes of `found`, with copies of user.s3.* that last as long as the request. */
 static struct vfs_attributes attributes_of(struct s3_request *request,
                                            const struct vfs_result *found)
 {

@@ -50,7 +50,7 @@ static uint64_t place_of(const struct version_history *history, size_t at)
     return history->count > 1 ? history->versions[1].order + 1 : 1;
 }
 
-/* Returns NULL if the page is full. */
+/* Appends an item for `key` to the page, and returns it. Returns NULL if the page is full. */
 static struct s3_listed *lister_add(struct lister *lister, const char *key)
 {
     lister->is_truncated = lister->is_truncated || lister->count == lister->query.limit;
@@ -109,7 +109,7 @@ static void item_on_opened(void *arg, const struct vfs_result *found)
     lister_inspect(lister);
 }
 
-/* After a change of the key, the version's ID says where it is now. */
+/* Takes an inspected version, or looks it up by its ID if a change of the key has moved it. */
 static void item_on_inspected(void *arg, const struct vfs_result *found)
 {
     struct item *item = arg;

@@ -8,7 +8,7 @@
 #define HEADER_DATE "x-amz-object-lock-retain-until-date"
 #define HEADER_HOLD "x-amz-object-lock-legal-hold"
 
-/* These end the request and return false if its bucket has no locks, or its object can get none. */
+/* These two end the request and return false if the bucket or the key does not support locks. */
 static bool check_bucket(struct s3_request *request)
 {
     if (!request->settings.object_lock)
@@ -48,7 +48,7 @@ static bool check_date(struct s3_request *request, const struct version_lock *lo
 
 /* ---- new objects ---- */
 
-/* An empty header asks for nothing. */
+/* Returns the value of a header, or NULL if it is missing or empty. */
 static const char *lock_header(const struct s3_request *request, const char *name)
 {
     const char *value = s3_header(request, name);
@@ -94,7 +94,7 @@ void s3_lock_save(struct s3_metadata *metadata)
         s3_metadata_set(metadata, S3_XATTR_UPLOAD_LOCK, slice_str(text));
 }
 
-/* The attribute stays on the file, from which a repeated completion reads it again. */
+/* Keeps S3_XATTR_UPLOAD_LOCK on the file, because a repeated completion reads it again. */
 void s3_lock_restore(struct s3_metadata *metadata, const struct vfs_result *upload)
 {
     const struct slice *stored = vfs_xattr_find(upload, S3_XATTR_UPLOAD_LOCK);

@@ -1,8 +1,8 @@
-/* Lets the changes of one key take turns on a node. Each is a compare-and-swap of the key's list,
- * so concurrent ones would only spoil each other's work. At most one change per node then competes.
+/* Serializes a node's changes to the versions of one key. Each is a compare-and-swap of the version
+ * list, so concurrent changes would only make each other retry.
  *
- * Those of other nodes poll, and would always come too late while this node has a queue. So the
- * queue rests from time to time, for longer than they wait between two tries. */
+ * Other nodes poll, and would starve while this node has a queue. So the queue pauses from time to
+ * time, for longer than they wait between two tries. */
 #include "s3/versions/versioned.h"
 
 #include "base/list.h"
@@ -12,7 +12,7 @@
 
 enum { BUSY_MAX_MS = 400, REST_MS = VERSIONS_PAUSE_MAX_MS + 5, NS_PER_MS = 1000000 };
 
-/* It exists while one of its turns runs, or while it rests. */
+/* The waiting changes of one key. The queue exists while a change runs, or during a pause. */
 struct queue {
     struct map *queues;
     struct list waiting;
@@ -21,7 +21,7 @@ struct queue {
 
 struct turn {
     struct list link;
-    struct queue *queue; /* NULL: it runs out of turn */
+    struct queue *queue; /* NULL: an outage has released the change from its queue */
     struct slice name;   /* of the queue */
     struct s3_request *request;
     const char *key;
@@ -66,7 +66,7 @@ static void turn_on_rested(void *arg)
     turn_start(turn);
 }
 
-/* Returns NULL if no turn waits. */
+/* Removes and returns the oldest waiting change, or returns NULL. */
 static struct turn *queue_pop(struct queue *queue)
 {
     if (list_empty(&queue->waiting))
@@ -76,7 +76,7 @@ static struct turn *queue_pop(struct queue *queue)
     return next;
 }
 
-/* In an outage, each turn would wait for its own timeout, so all start at once. */
+/* Starts the key's next change. In an outage starts all, or their timeouts would add up. */
 static void turn_pass(struct turn *turn, bool is_outage)
 {
     struct queue *queue = turn->queue;

@@ -19,14 +19,14 @@ static inline bool s3_is_versioned(const struct s3_request *request, const char 
 
 /* ---- configuration.c ---- */
 
-/* Sets the request's `settings`, and for a change under object lock its times. Then calls `next`,
- * perhaps before returning, or ends the request. */
+/* Reads the bucket's settings into the request, and for a change under object lock the trusted
+ * time. Then calls `next`, perhaps before returning, or ends the request if a read fails. */
 void s3_settings_load(struct s3_request *request, s3_step_fn *next, void *arg);
 /* Turns versioning and object lock on for a bucket that has just been created. Then calls `next`
  * with the request, or ends the request. */
 void s3_lock_bucket(struct s3_request *request, struct vfs_node *bucket, s3_step_fn *next);
-/* Calls `next` if a bucket that CreateBucket has found has object lock, and else ends the request.
- */
+/* For CreateBucket of an existing bucket: calls `next` if it has object lock, or ends the
+ * request. */
 void s3_require_lock(struct s3_request *request, struct vfs_node *bucket, s3_step_fn *next);
 /* Removes the request's bucket if it has neither entries nor versions, and then its settings. */
 void s3_bucket_remove(struct s3_request *request, vfs_done_fn *done, void *arg);
@@ -48,10 +48,10 @@ void s3_fail_marker(struct s3_request *request, const struct object_version *mar
 
 /* ---- store.c ---- */
 
-/* For `on_adoption`. The ETag of a large file that a mount has written is derived from its FILEID,
- * which a clone does not share, so it is stored with the clone. */
+/* Returns the extended attribute that preserves a file's ETag in a clone, for `on_adoption`. The
+ * ETag of a large file from a mount is derived from its FILEID, which a clone does not share. */
 struct vfs_xattr s3_keep_etag(const struct vfs_result *file);
-/* Returns a change with the request's time and its rights over locks. */
+/* Initializes a versions_change with the time, and whether the request bypasses governance. */
 struct versions_change s3_version_change(struct s3_request *request, enum versions_action action);
 /* Chooses the ID of the version that the request will store, for its response. An `upload` always
  * gives the same ID, so a repeated completion adds no second version. Call it again after
@@ -73,7 +73,7 @@ bool s3_lock_take(struct s3_metadata *metadata, struct s3_request *request);
  * bucket's default, even if it has ended, as in a migrated bucket: the version then has none. */
 struct version_lock s3_lock_of_upload(const struct s3_request *request, struct version_lock given,
                                       int64_t created_ns);
-/* These store metadata->lock among an upload's attributes, and take it from there. */
+/* These save metadata->lock in a multipart upload's extended attributes, and read it back. */
 void s3_lock_save(struct s3_metadata *metadata);
 void s3_lock_restore(struct s3_metadata *metadata, const struct vfs_result *upload);
 void s3_lock_reply(struct s3_request *request, const struct version_lock *lock);
@@ -102,7 +102,8 @@ void s3_version_delete(struct s3_version_delete *removal);
 
 /* Returns true if `key` is a directory object that may have a lock. */
 bool s3_has_stand_in(const struct s3_request *request, const char *key);
-/* Returns false if a member is too old, or if the request's key leaves no space for a stand-in. */
+/* Returns true if the request's directory object can be locked: no member is too old, and the key
+ * is short enough to append the name of its stand-in, the hidden version that holds the lock. */
 bool s3_directory_is_lockable(struct s3_request *request);
 /* These are like versions_open() of the request's key, and like versions_read(). The history is
  * empty unless the directory has had a lock. */
@@ -116,8 +117,9 @@ void s3_directory_install(struct s3_writer *writer, const struct vfs_placement *
 /* Like versions_change() of the request's key, for VERSIONS_RETAIN and VERSIONS_HOLD. */
 void s3_directory_lock(struct s3_request *request, const struct versions_change *change,
                        vfs_done_fn *done, void *arg);
-/* Deletes the stand-in, but not the directory; -EACCES if it is locked. Deleting the marker above
- * it restores the directory. -ESRCH, -ENOENT or -EEXIST: there is no such version. */
+/* Deletes the hidden version that holds a directory object's lock, but not the directory; -EACCES
+ * if it is locked. Deleting the delete marker above that version restores the directory. -ESRCH,
+ * -ENOENT or -EEXIST: there is no such version. */
 void s3_directory_delete_version(struct s3_request *request, const char *key,
                                  const struct version_id *id, vfs_done_fn *done, void *arg);
 
@@ -136,7 +138,7 @@ const char *s3_versions_marker(struct s3_request *request, const struct s3_liste
 /* ---- turns.c ---- */
 
 /* Like versions_change() in the request's bucket, after this node's earlier changes of the key.
- * `key` and what `change` points to must last until `done`. */
+ * `key` and the pointers in `change` must last until `done`. */
 void s3_versions_change(struct s3_request *request, const char *key,
                         const struct versions_change *change, struct object_version *ret,
                         vfs_done_fn *done, void *arg);

@@ -4,7 +4,7 @@
  * A list has at most one intent. A writer that finds another's waits for it, and after
  * INTENT_WAIT_MS resolves it by the visible file. The other writer may still replace that file
  * later, but that is no more than a mount can do: versions leave a list only by its own
- * compare-and-swap. No clock therefore affects what is kept.
+ * compare-and-swap. No clock therefore affects which versions are kept.
  *
  * Two invariants hold. A list names a data file before it exists, and until it is gone. And an
  * entry becomes ENTRY_STORED only after its data file is durable. */
@@ -14,7 +14,7 @@
 
 enum {
     INTENT_WAIT_MS = 3000,
-    OLD_INTENT_WAIT_MS = 200, /* for one that is this old by the wall clocks: */
+    OLD_INTENT_WAIT_MS = 200, /* for an intent older than OLD_INTENT_MS by the wall clock */
     OLD_INTENT_MS = 30000,
     PATIENCE_MS = 30000, /* for races, in all */
     RACES_MIN = 20,      /* that may be lost however long a step takes */
@@ -25,7 +25,7 @@ typedef void versioning_step_fn(struct versioning *op);
 static versioning_step_fn versioning_read, versioning_pause, versioning_intend, versioning_resolve,
     versioning_commit, versioning_reply;
 
-/* Returns the entry whose data file the list's intent must still be given, or NULL. */
+/* Returns the entry that the list's intent adds, if its data file is yet to be stored; or NULL. */
 static const struct list_entry *entry_to_store(const struct versioning *op)
 {
     const struct list_entry *entry = version_list_find(&op->key.list, &op->key.list.intent.shown);
@@ -230,7 +230,8 @@ static void decide_intent(struct versioning *op)
                     op->has_happened && entry_to_store(op) ? VERSIONING_STORE : VERSIONING_RESOLVE);
 }
 
-/* A change that has replaced the visible file must not have its effect a second time. */
+/* Returns the planner's `error`, corrected for a retry: a change that has already replaced the
+ * visible file must not take effect twice. */
 static int check_repetition(const struct versioning *op, int error, const struct plan *plan)
 {
     enum versions_action action = op->change.action;

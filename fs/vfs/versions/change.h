@@ -52,7 +52,7 @@ struct clone {
     struct vfs_attributes attributes;
     uint64_t copied;
     struct toystore_op of_version; /* that the source must have; none: any */
-    struct toystore_op of_stamp;   /* likewise, the identity in its stamp */
+    struct toystore_op of_stamp;   /* if set, the source's stamp must have this identity instead */
     key_step_fn *done;
 };
 
@@ -70,7 +70,7 @@ struct versioning {
 
     struct toystore_op intent; /* the last one that this call has written */
     enum { INTENT_UNDONE, INTENT_SWAPPED } progress;
-    bool has_swapped;           /* in any last step so far */
+    bool has_swapped;           /* the swap of the change's final plan has succeeded */
     struct toystore_op adopted; /* the identity under which this call has stored a mount's file */
     struct toystore_op adopted_file; /* the FILEID of that file */
     struct list_entry stored;        /* the last data file that this call has installed */
@@ -85,7 +85,7 @@ struct versioning {
     struct clone clone;
     struct vfs_placement shared; /* for SHARE */
     struct vfs_node *labelled;   /* a reference to the data file of LABEL, or NULL */
-    struct slice old_labels;     /* its extended attributes before that */
+    struct slice old_labels;     /* that file's extended attributes before LABEL */
     struct vfs_file *list_file;  /* being written */
     size_t at;                   /* bytes of it that are written, or entries that are swept */
     key_step_fn *written;
@@ -119,10 +119,10 @@ void versioning_label(struct versioning *op);
 void versioning_unlabel(struct versioning *op);
 
 /* ---- change_list.c ---- */
-/* Replaces the list that was read by key.list. Reports VFS_AGAIN if it has changed since. */
+/* Stores key.list by compare-and-swap. Reports VFS_AGAIN if the list changed after it was read. */
 void versioning_write_list(struct versioning *op, key_step_fn *done);
 void versioning_sweep(struct versioning *op);
-/* Returns `attributes` with a stamp and a label for `version` added, in the call's arena. */
+/* Returns `attributes` plus the stamp and the label (list.h) of `version`, in the call's arena. */
 struct vfs_attributes versioning_stamp(struct versioning *op, struct vfs_attributes attributes,
                                        const struct object_version *version);
 

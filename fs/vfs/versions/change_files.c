@@ -112,7 +112,8 @@ static void place_on_admitted(void *arg, const struct vfs_result *result)
         vfs_annex_for(path.at, path.text, ANNEX_VERSIONS, place_on_found, op);
 }
 
-/* An upload that a quota refuses must not store the file that it would have replaced. */
+/* Finds the directory for a new data file. Before an upload stores the file that it replaces as a
+ * version, checks the upload's quota, so that a refused upload stores nothing. */
 void versioning_place(struct versioning *op)
 {
     if (op->plan.work == WORK_ADOPT && !op->plan.is_last && op->input.has_file)
@@ -122,7 +123,8 @@ void versioning_place(struct versioning *op)
         place_on_admitted(op, &(struct vfs_result){0});
 }
 
-/* A directory, or a file above the key, keeps a version from becoming the visible file. */
+/* Records and returns whether a restore has failed because the key's path is a directory, or leads
+ * through a file. */
 static bool blocks_restore(struct versioning *op, int error)
 {
     bool blocks = op->plan.work == WORK_RESTORE && (error == -EISDIR || error == -ENOTDIR);
@@ -196,7 +198,8 @@ static struct slice data_owner(const struct versioning *op, const struct vfs_nod
     return vfs_node_prefix(dir);
 }
 
-/* A quota that is newer than a version does not cover its data file, but only its visible copy. */
+/* Updates quota usage after the visible file was replaced or removed. A quota that is newer than a
+ * version does not cover its data file, but only its visible copy. */
 static void count_old_file(struct versioning *op)
 {
     const struct vfs_node *node = op->key.file_node;
@@ -288,7 +291,7 @@ void versioning_swap(struct versioning *op)
 
 /* ---- STAMP: if a mount has changed the file since CLONE, that is a later version ---- */
 
-/* Without its twin number, the file only counts twice against quotas. */
+/* Ignores a failure of key_state_twin(): the file then merely counts twice against quotas. */
 static void stamp_on_twinned(struct key_state *key, int error)
 {
     (void)error;
@@ -416,8 +419,7 @@ void versioning_share(struct versioning *op)
     key_state_find_data(&op->key, share_inspect);
 }
 
-/* ---- TAG: first the data file, from which a restore would take them, then the visible file ----
- */
+/* ---- TAG: first the data file, from which a restore copies tags, then the visible file ---- */
 
 static void tag_on_set(void *arg, const struct vfs_result *result)
 {

@@ -8,8 +8,9 @@
 
 /* ---- LABEL ---- */
 
-/* Without its data file, a version has been deleted, which COMMIT finds out, or is lost. The lock
- * of a lost version must still change, or a legal hold would keep it for ever. */
+/* Continues with COMMIT, even if the data file is missing. The version was then deleted, which
+ * COMMIT detects, or is lost. A lost version's lock must still change, or a legal hold would keep
+ * it for ever. */
 static void label_end(void *arg, const struct vfs_result *result)
 {
     struct versioning *op = arg;

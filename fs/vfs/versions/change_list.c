@@ -1,5 +1,6 @@
-/* The parts of versions_change() that replace a version list, and that empty its trash. A list is
- * an ordinary file, which is installed over the version that was read, and removed when empty. */
+/* The parts of versions_change() that replace a version list, and that delete the data files of
+ * ENTRY_TRASH. A list is an ordinary file, which is installed over the version that was read, and
+ * removed when empty. */
 #include "vfs/versions/change.h"
 
 #include "fs/core/store/xattr_list.h"
@@ -8,8 +9,9 @@
 
 enum { SWEEPS_MAX = 8 };
 
-/* A visible file has no use for the label. It gets one so that attributes which leave no space for
- * it fail a change before the swap, and not at the data file. */
+/* Adds the label to a visible file too, although only data files need one. If the extended
+ * attributes have no space for the label, the change then fails before the visible file is
+ * replaced. */
 struct vfs_attributes versioning_stamp(struct versioning *op, struct vfs_attributes attributes,
                                        const struct object_version *version)
 {

@@ -23,8 +23,8 @@ bool version_retention_covers(const struct version_lock *lock, const struct vers
             lock->until_ms >= other->until_ms);
 }
 
-/* Clients tell versions apart by their milliseconds. A time that is further ahead than the clocks
- * of two serving nodes can differ is wrong, and must not spread. */
+/* Clients order versions by their milliseconds, so the time must follow that of `below`. But if
+ * `below` is further ahead than two nodes' clocks can differ, its time is wrong, and is ignored. */
 int64_t version_time_after(const struct object_version *below, int64_t time_ns)
 {
     const int64_t skew_max_ns = INT64_C(30) * 60 * 1000 * NS_PER_MS;
@@ -96,7 +96,7 @@ void version_history_free(struct version_history *history)
     *history = (struct version_history){0};
 }
 
-/* Puts `version` on top, in place of `replaced`, which may be NULL. */
+/* Makes `version` the newest of the history, and removes `replaced` unless that is NULL. */
 static void history_push(struct version_history *history, struct object_version version,
                          const struct object_version *replaced)
 {
@@ -105,9 +105,9 @@ static void history_push(struct version_history *history, struct object_version 
     history->versions[0] = version;
 }
 
-/* A file that is no copy of a stored version keeps the ID of its stamp if that is free, and is
- * otherwise the null version. It hides a stored null version, which the next change drops, unless
- * that has ever been locked. */
+/* Adds the visible file as the current version. A file that is no copy of a stored version keeps
+ * the ID of its stamp if that is free, and is otherwise the null version. It hides a stored null
+ * version, which the next change drops, unless that has ever been locked. */
 static void history_add_file(struct version_history *history, const struct visible_file *file)
 {
     struct object_version current = {.id = file->id,

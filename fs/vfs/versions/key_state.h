@@ -1,4 +1,4 @@
-/* What the calls on one key share: reading its version list together with its visible file. */
+/* The common state of calls on one object key: its version list and visible file (versions.h). */
 #ifndef TOYSTORE_FS_VFS_VERSIONS_KEY_STATE_H
 #define TOYSTORE_FS_VFS_VERSIONS_KEY_STATE_H
 
@@ -15,7 +15,7 @@ struct key_state {
     const char *list_path;
     struct vfs_node *lists, *data; /* references to the annexes; NULL: not found yet */
 
-    /* As they were last read. */
+    /* The list and the visible file, as they were last read. */
     struct version_list list;
     struct toystore_op list_version; /* none: there is no list */
     struct visible_file file;
@@ -37,15 +37,15 @@ struct key_state {
 void key_state_init(struct key_state *state, const struct vfs_call_kind *kind,
                     struct vfs_node *bucket, const char *key, vfs_done_fn *done, void *arg);
 void key_state_release(struct vfs_call *call);
-/* Reads the list and the visible file as they were at one time. */
+/* Reads a consistent pair of the version list and the visible file into `state`. */
 void key_state_read(struct key_state *state, key_step_fn *done);
 void key_state_read_list(struct key_state *state, key_step_fn *done);
-/* Sets state->data. -EIO if the annex is missing. */
+/* Looks up state->data, the bucket's hidden directory of data files. -EIO if it is missing. */
 void key_state_find_data(struct key_state *state, key_step_fn *done);
 struct vfs_path key_state_data_path(struct key_state *state, const struct list_entry *entry);
-/* Keeps the cause of a failed call for the end of this one, and returns its error. */
+/* Copies the `status` and `why` of a failed `result` to this call's result. Returns its error. */
 int key_state_note(struct key_state *state, const struct vfs_result *result);
-/* Like key_state_note(), for the result of reading a data file that the list names. */
+/* Like key_state_note(), but turns -ENOENT into -EIO: a data file that the list names is lost. */
 int key_state_note_data(struct key_state *state, const struct vfs_result *result);
 
 /* ---- times.c ---- */
@@ -58,12 +58,13 @@ void key_state_estimate_times(struct key_state *state, key_step_fn *done);
 /* Returns the stamp among `xattrs` that is for this key, or else one that is all zeroes. */
 struct version_stamp version_stamp_find(const struct vfs_node *bucket, const char *key,
                                         struct slice xattrs);
-/* Stamps the visible file as the copy of `version`, in place, unless it has been written since it
- * was read. Either is a success. -ECANCELED: the file has been removed. */
+/* Sets the stamp (list.h) that identifies the visible file as the copy of `version`. Succeeds
+ * without a change if the file was written since it was read. -ECANCELED: the file was removed. */
 void key_state_stamp(struct key_state *state, const struct object_version *version,
                      key_step_fn *done);
-/* Gives the entry of the stamped file the twin number of the version `identity` (rules/annex.h).
- * -EALREADY: it has that number. -ECANCELED: the entry has changed. */
+/* Makes quotas count the visible file and the version `identity` only once, by giving the file's
+ * entry that version's twin number (rules/annex.h). -EALREADY: the entry has that number.
+ * -ECANCELED: the entry has changed. */
 void key_state_twin(struct key_state *state, const struct toystore_op *identity, key_step_fn *done);
 /* Returns the identity in the stamp among `xattrs` if the stamp is for this key, or else none. */
 struct toystore_op key_state_stamped(const struct key_state *state, struct slice xattrs);

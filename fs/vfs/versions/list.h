@@ -44,7 +44,8 @@ struct version_list {
     struct arena arena;
 };
 
-/* The value of XATTR_VERSION. A long version list has one too, with a zero identity. */
+/* A *stamp*, the value of XATTR_VERSION, says which version of which key a file holds. A long
+ * version list has one too, with a zero identity. */
 struct version_stamp {
     struct version_id id;
     struct toystore_op identity;
@@ -57,7 +58,7 @@ struct version_stamp {
  * file always has a label with its current lock, and may have others. */
 #define XATTR_LABEL "toystore.label."
 
-/* What the key's path leads to. */
+/* The state of the key's path in the bucket, as a mount sees it. */
 struct visible_file {
     enum {
         VISIBLE_NONE,
@@ -69,10 +70,10 @@ struct visible_file {
     uint64_t size;
     bool has_other_names;
     /* These two are estimates (times.c), set only if the list does not explain the path's state. */
-    int64_t placed_ns;           /* the latest time at which the path can have got into it */
-    int64_t added_ns;            /* the time to show for it */
+    int64_t placed_ns;           /* the latest time at which the path can have reached this state */
+    int64_t added_ns;            /* the time that listings show for this version */
     struct version_id id;        /* from its stamp, if it has one for this key */
-    struct toystore_op identity; /* likewise */
+    struct toystore_op identity; /* from the same stamp */
 };
 
 /* ---- list_format.c ---- */
@@ -91,10 +92,10 @@ struct version_id version_id_of_op(const struct toystore_op *op);
 
 /* ---- history.c ---- */
 
-/* Returns the time of a version that is added at `time_ns`, directly above `below`. */
+/* Returns `time_ns`, raised if necessary to follow the previous version, `below`. */
 int64_t version_time_after(const struct object_version *below, int64_t time_ns);
 bool intent_has_happened(const struct intent *intent, const struct visible_file *file);
-/* Ends the list's intent with this outcome. */
+/* Commits the list's intent if it `has_happened`, and otherwise rolls it back. */
 void version_list_resolve(struct version_list *list, bool has_happened);
 /* Returns the entry with this identity, in any state, or NULL. */
 struct list_entry *version_list_find(const struct version_list *list,
@@ -102,10 +103,10 @@ struct list_entry *version_list_find(const struct version_list *list,
 /* Returns the newest ENTRY_STORED, or the one with `id` if that is not NULL; or else NULL. */
 struct list_entry *version_list_stored(const struct version_list *list,
                                        const struct version_id *id);
-/* Fills in `*ret`, which the caller frees. */
+/* Computes a key's history from its list and its visible file. The caller frees `*ret`. */
 void version_history_derive(const struct version_list *list, const struct visible_file *file,
                             struct version_history *ret);
-/* Likewise, with only the stored versions, in the order of the list. */
+/* Like version_history_derive(), but gives only the stored versions, the newest first. */
 void version_history_of_list(const struct version_list *list, const struct visible_file *file,
                              struct version_history *ret);
 
@@ -114,7 +115,7 @@ void version_history_of_list(const struct version_list *list, const struct visib
 enum plan_work {
     WORK_NOTHING,
     WORK_LIST,    /* only the list changes */
-    WORK_LOCK,    /* likewise, after `entry`'s data has got a label with its new lock */
+    WORK_LOCK,    /* labels `entry`'s data file with its new lock, and then changes the list */
     WORK_REMOVE,  /* removes the visible file */
     WORK_INSTALL, /* the caller's file becomes the visible file, and then `entry`'s data */
     WORK_ADOPT,   /* a clone of the visible file becomes `entry`'s data, and the file its copy */
@@ -132,7 +133,7 @@ struct plan_input {
     bool has_file;               /* the caller's file has not been used up */
     bool is_installed;           /* that file is the visible one: an earlier call got so far */
     bool is_adopted;          /* this change has stored the visible file, perhaps written since */
-    bool is_path_blocked;     /* a restore has failed for that reason */
+    bool is_path_blocked;     /* a directory or file in the path has made a restore fail */
     struct toystore_op stray; /* a copy that this change installed after losing its intent */
 };
 
@@ -141,7 +142,7 @@ struct plan {
     bool is_last;       /* otherwise another plan must follow */
     bool keeps_current; /* the visible file is the copy of a version that stays */
     struct list_entry entry;
-    struct object_version subject; /* what versions_change() returns */
+    struct object_version subject; /* the version that versions_change() returns */
 };
 
 /* Decides the next step of a change, and applies it to `list`, which has no intent. Unless the work

@@ -39,7 +39,7 @@ static int drop(struct planner *planner, const struct version_id *id)
     return entry ? drop_entry(planner, entry) : 0;
 }
 
-/* Adds `version` in its order, or on top if it has none. */
+/* Inserts `version` into the list by its `order`, or as the newest if that is 0. */
 static int add(struct planner *planner, struct object_version version)
 {
     struct version_list *list = planner->list;
@@ -65,7 +65,7 @@ static int add(struct planner *planner, struct object_version version)
     return 0;
 }
 
-/* The visible file must follow the newest stored version that remains. */
+/* Plans to restore or remove the visible file, so that it matches the newest remaining version. */
 static void show_newest(struct planner *planner)
 {
     const struct list_entry *newest = version_list_stored(planner->list, NULL);
@@ -242,8 +242,8 @@ static int compare_identities(const void *a, const void *b)
     return order != 0 ? order : (x->sequence > y->sequence) - (x->sequence < y->sequence);
 }
 
-/* The marker that stands for a missing file has the identity of the version below it, which
- * therefore stays too. */
+/* Removes the versions of `pruned` that are neither current nor locked. The delete marker that
+ * stands for a missing file has the identity of the version below it, which therefore stays too. */
 static int plan_prune(struct planner *planner)
 {
     const struct versions_change *change = planner->change;
@@ -268,7 +268,7 @@ static int plan_prune(struct planner *planner)
     return 0;
 }
 
-/* While a retention lasts, it may only become stronger, unless it is bypassed. */
+/* Returns true if the retention `from` has ended, is bypassed, or is not weakened by the change. */
 static bool retention_may_change(const struct version_lock *from,
                                  const struct versions_change *change)
 {

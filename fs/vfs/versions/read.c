@@ -121,8 +121,8 @@ static void open_on_file(void *arg, const struct vfs_result *found)
     open_again(open);
 }
 
-/* A data file is removed only after its version has left the list. It is therefore lost only if
- * the list still has the version afterwards. */
+/* Reads the list again if the data file is missing. A data file is removed only after its version
+ * has left the list, so it is lost only if the list still has the version. */
 static void open_on_data(void *arg, const struct vfs_result *found)
 {
     struct open_call *open = arg;
@@ -169,7 +169,7 @@ static void open_on_read(struct key_state *state, int error)
         key_state_find_data(state, open_data);
 }
 
-/* Most versions can be read whatever has happened to the visible file. */
+/* Opens a stored version from the list alone. Reads the visible file only for any other ID. */
 static void open_on_list(struct key_state *state, int error)
 {
     struct open_call *open = open_of(state);

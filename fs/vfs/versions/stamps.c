@@ -1,5 +1,5 @@
-/* Finds the stamp of a visible file, and stamps an existing file in place, so that programs which
- * have it open keep it.
+/* Finds the stamp of a visible file, the extended attribute that names its version (list.h), and
+ * stamps an existing file in place, so that programs which have it open keep it.
  *
  * The hard links of a file can be several keys. The first has XATTR_VERSION. Each other has a stamp
  * whose name depends on its key and on the first stamp, so it is valid only as long as that one is,
@@ -133,7 +133,7 @@ static void twin_on_entry(void *arg, const struct toystore_result *result)
     fs_submit(state->call.vfs->fs, &put, twin_on_put, state);
 }
 
-/* The inode follows a rename, but the number belongs only to the entry at the key. */
+/* Addresses the entry by the object's key, and not by the inode, which would follow a rename. */
 void key_state_twin(struct key_state *state, const struct toystore_op *identity, key_step_fn *done)
 {
     struct vfs_call *call = &state->call;

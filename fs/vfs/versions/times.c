@@ -40,8 +40,8 @@ static void estimate_end(struct estimate *estimate, int64_t added_ns)
 
 /* ---- the mount's clock ---- */
 
-/* Corrects the time by the slow clocks that the trusted clock has noted. If it is still well before
- * the version below, nothing is known but that it has passed. */
+/* Corrects the estimate by the lag of slow clocks that the trusted clock has recorded. If the
+ * result is still well before the previous version, uses the current time instead. */
 static void placed_on_clock(void *arg, int error, const char *why, const struct trusted_time *time)
 {
     const int64_t grace_ns = TRUSTED_CLOCK_GRACE_S * INT64_C(1000000000);
@@ -124,8 +124,8 @@ static void choose_added(struct estimate *estimate)
 
 static void ancestors_next(struct estimate *estimate);
 
-/* A directory that has been renamed has a location record, and so may one whose record is unread.
- */
+/* Takes the ancestor's ctime if it was ever renamed, which its location record shows, or if that
+ * record cannot be read. */
 static void ancestor_on_location(void *arg, int error, struct slice key,
                                  const struct toystore_op *version)
 {
@@ -218,7 +218,8 @@ static void estimate_on_done(void *arg, const struct vfs_result *result)
     state->estimated(state, key_state_note(state, result));
 }
 
-/* A write removes a file's stamp, but not its label. */
+/* Returns true if the file has ever held a version. A write removes its stamp, but not its
+ * label. */
 static bool was_version(const struct vfs_node *file)
 {
     struct slice xattrs = vfs_xattrs_of(&vfs_inode(file)->seen);

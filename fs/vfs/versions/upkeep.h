@@ -11,8 +11,8 @@ struct vfs_node *versions_parent(const struct vfs_node *directory);
  * it. */
 char *versions_path_between(const struct vfs_node *ancestor, const struct vfs_node *directory);
 
-/* Describes the data file `file` by its stamp and labels, as VERSIONS_RELIST needs it, except for
- * its place. Returns its key, which the caller frees, or NULL if the file has no stamp. */
+/* Rebuilds the list entry of a data file from its extended attributes, for VERSIONS_RELIST, except
+ * for `place`. Returns the object's key, which the caller frees, or NULL without XATTR_VERSION. */
 char *versions_describe_data(const struct vfs_node *file, struct object_version *ret);
 
 /* Frees the record and chunks of a file with FLAG_VERSIONED that a check has found without a name.

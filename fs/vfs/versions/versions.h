@@ -1,4 +1,4 @@
-/* The versions of the objects in a bucket (PROTOCOL 24).
+/* The versions of the objects in a bucket (PROTOCOL 26).
  *
  * The current version of a key is the ordinary file at that path, the *visible file*. Each version
  * also has a *data file*, a clone in a directory that no path reaches, and each key has a *version
@@ -19,7 +19,7 @@
 #include "vfs/bucket_settings.h"
 #include "vfs/vfs_install.h"
 
-/* The mark of the implicit directories that a restored version's path gets. */
+/* The extended attribute that marks the implicit directories of a restored version's path. */
 #define VERSIONS_IMPLICIT "user.s3.implicit"
 
 enum {
@@ -51,7 +51,8 @@ struct version_lock {
 
 /* Returns true if the lock forbids deleting its version at `now_ns`. */
 bool version_lock_holds(const struct version_lock *lock, int64_t now_ns, bool bypass_governance);
-/* Returns true if the retention of `lock` forbids all that the one of `other` still forbids. */
+/* Returns true if the retention of `other` has ended, or that of `lock` is as strict and as
+ * long. */
 bool version_retention_covers(const struct version_lock *lock, const struct version_lock *other,
                               int64_t now_ns);
 
@@ -68,7 +69,7 @@ struct object_version {
     /* Tells apart the versions that have had the ID "null". It names the data file of a stored
      * version. */
     struct toystore_op identity;
-    const char *place; /* of that file, from vfs_annex_for(); set only in a version_history */
+    const char *place; /* the data file's directory (vfs_annex_for()); only in a version_history */
 };
 
 /* ---- reading ---- */
@@ -107,9 +108,9 @@ void versions_open(struct vfs_node *bucket, const char *key, const struct versio
                    enum versions_access access, struct object_version *ret, vfs_done_fn *done,
                    void *arg);
 
-/* Likewise, for a stored version with data from versions_read(). It does not read the list again,
- * so use it to visit many versions of one key. -ENOENT: the version may have been deleted since, or
- * may still be being stored; versions_open() can tell. */
+/* Like versions_open(), for a stored version with data from versions_read(). It does not read the
+ * list again, so use it to visit many versions of one key. -ENOENT: the version may have been
+ * deleted since, or may still be being stored; versions_open() can tell. */
 void versions_open_stored(struct vfs_node *bucket, const char *key,
                           const struct object_version *version, enum versions_access access,
                           vfs_done_fn *done, void *arg);
@@ -121,7 +122,7 @@ struct version_id versions_id_of_file(const struct vfs_node *bucket, const char 
 /* ---- finding the keys that have a version list ---- */
 
 struct versions_cursor;
-/* Visits the keys below `directory` ("" or "a/b"), in no particular order. */
+/* Creates an iterator over the keys below `directory` ("" or "a/b"), in no particular order. */
 struct versions_cursor *versions_cursor_new(struct vfs_node *bucket, const char *directory);
 /* Gives the next key in the result's `bytes`, which is empty at the end. One call at a time, and
  * none after an error. */
@@ -137,7 +138,8 @@ void versions_tree(struct vfs_node *bucket, vfs_done_fn *done, void *arg);
 
 enum versions_action {
     /* Makes `*file` the current version, with `version.id` and `version.lock`. The ID null replaces
-     * the key's null version. If the key has any other ID already, only completes that version. */
+     * the key's null version. If `version.id` is not null and exists already, only finishes storing
+     * that version. */
     VERSIONS_PUT,
     /* Adds a delete marker with `version.id`, and removes the visible file. */
     VERSIONS_MARK,
@@ -150,7 +152,8 @@ enum versions_action {
      * to that of `version.lock`. -ENODATA: it is a delete marker. */
     VERSIONS_RETAIN,
     VERSIONS_HOLD,
-    /* Replaces the extended attributes that `placement.attributes` selects, of the same version. */
+    /* Replaces the extended attributes that `placement.attributes` selects. Addresses the version
+     * as VERSIONS_RETAIN does. */
     VERSIONS_TAG,
     /* Adds `version` as it is (id, is_marker, order, created_ns and lock), with the contents of
      * `*file`, and leaves the visible file alone. The placement has the mode, owner, mtime and all
@@ -167,7 +170,7 @@ enum versions_action {
     /* Replaces the data file of the current version with a clone of the visible file, if that is
      * its copy. The two then share their chunks again, after the visible file's were converted. */
     VERSIONS_SHARE,
-    /* Only finishes what interrupted changes have left, as every other action does first. */
+    /* Only cleans up after interrupted changes, as every other action does first. */
     VERSIONS_TIDY
 };
 
@@ -179,7 +182,7 @@ enum versions_position {
 
 struct pruned_version {
     struct toystore_op identity; /* of a stored version or marker */
-    bool is_gone;                /* a result, after a success */
+    bool is_gone;                /* set by a successful change: the version is no longer stored */
 };
 
 struct versions_change {
@@ -207,8 +210,8 @@ struct versions_change {
     struct toystore_op if_identity; /* none: any */
     enum versions_position if_position;
     bool keeps_null; /* -EACCES instead of replacing a null version */
-    /* May be NULL. Returns an extended attribute to add to a file that is stored as a version only
-     * now, or one without a name. It must last until this function is called again. */
+    /* Called when an existing visible file is stored as a version; may be NULL. Returns an extended
+     * attribute for the data file, valid until the next call, or one without a name to add none. */
     struct vfs_xattr (*on_adoption)(const struct vfs_result *file);
 
     /* For locks. A retention has ended if its date is at most `now_ns`; with 0, none has. */
