@@ -3,9 +3,9 @@
  * with all bits inverted. */
 #include "s3/checksum.h"
 
+#include "base/byte_order.h"
 #include "s3/names.h"
 
-#include <endian.h>
 #include <isa-l/crc.h>
 #include <isa-l/crc64.h>
 #include <openssl/evp.h>
@@ -61,9 +61,7 @@ static uint64_t crc64_add(uint64_t crc, struct slice data)
 {
     size_t at = 0;
     for (; data.size - at >= 8; at += 8) {
-        uint64_t word;
-        memcpy(&word, data.data + at, sizeof word);
-        word = le64toh(word) ^ crc;
+        uint64_t word = load_le(data.data + at, 8) ^ crc;
         crc = table[7][word & 0xff] ^ table[6][word >> 8 & 0xff] ^ table[5][word >> 16 & 0xff] ^
               table[4][word >> 24 & 0xff] ^ table[3][word >> 32 & 0xff] ^
               table[2][word >> 40 & 0xff] ^ table[1][word >> 48 & 0xff] ^ table[0][word >> 56];
@@ -167,17 +165,13 @@ static uint64_t crc_add(enum s3_checksum_kind kind, uint64_t crc, struct slice d
 static struct s3_checksum crc_to_checksum(enum s3_checksum_kind kind, uint64_t crc)
 {
     struct s3_checksum checksum = {.kind = kind};
-    for (size_t i = algorithms[kind].info.size; i > 0; i--, crc >>= 8)
-        checksum.bytes[i - 1] = (uint8_t)crc;
+    store_be(checksum.bytes, crc, algorithms[kind].info.size);
     return checksum;
 }
 
 static uint64_t crc_from_checksum(const struct s3_checksum *checksum)
 {
-    uint64_t crc = 0;
-    for (size_t i = 0; i < algorithms[checksum->kind].info.size; i++)
-        crc = crc << 8 | checksum->bytes[i];
-    return crc;
+    return load_be(checksum->bytes, algorithms[checksum->kind].info.size);
 }
 
 /* Multiplies two polynomials modulo that of the CRC. The highest bit stands for x^0. */

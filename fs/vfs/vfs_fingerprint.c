@@ -2,6 +2,7 @@
  * large one by the checksums in its file record. */
 #include "vfs/vfs_fingerprint.h"
 
+#include "base/byte_order.h"
 #include "fs/core/chunks/file_record.h"
 #include "fs/core/store/xattr_list.h"
 #include "rules/content_version.h"
@@ -62,16 +63,10 @@ struct hash128 vfs_fingerprint(const struct vfs_result *inspected)
     return fingerprint;
 }
 
-static void append_u64(struct buf *out, uint64_t number)
-{
-    uint64_t little = htole64(number);
-    buf_append(out, &little, sizeof little);
-}
-
 static void append_op(struct buf *out, const struct toystore_op *op)
 {
     buf_append(out, op->session, sizeof op->session);
-    append_u64(out, op->sequence);
+    append_le(out, op->sequence, 8);
 }
 
 static struct hash128 hash_and_free(struct buf *text)
@@ -97,7 +92,7 @@ static uint64_t origin_of(const struct toystore_op *file,
     }
     struct buf text = {0};
     append_op(&text, file);
-    append_u64(&text, content_version_of(attributes));
+    append_le(&text, content_version_of(attributes), 8);
     origin = hash64(buf_slice(&text));
     buf_free(&text);
     return origin;
@@ -116,9 +111,9 @@ struct hash128 vfs_content_stamp(const struct vfs_result *inspected)
         return hash_and_free(&text);
     }
     struct slice xattrs = view ? blob_slice(view->xattrs) : vfs_xattrs_of(&inode->seen);
-    append_u64(&text, origin_of(&inode->seen.file, attributes, xattrs));
-    append_u64(&text, attributes->size);
-    append_u64(&text, (uint64_t)attributes->mtime_ns);
+    append_le(&text, origin_of(&inode->seen.file, attributes, xattrs), 8);
+    append_le(&text, attributes->size, 8);
+    append_le(&text, (uint64_t)attributes->mtime_ns, 8);
     return hash_and_free(&text);
 }
 

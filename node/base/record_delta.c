@@ -6,6 +6,8 @@
  * within any common run of about 300 bytes. */
 #include "base/record_delta.h"
 
+#include "base/byte_order.h"
+
 enum {
     BLOCK_SIZE = 32,
     INDEX_STRIDE = 16,
@@ -14,14 +16,6 @@ enum {
     SLOT_BITS = 13,
     WORD_SIZE = 4
 };
-
-static void put_word(struct buf *out, size_t word)
-{
-    uint8_t bytes[WORD_SIZE];
-    for (size_t i = 0; i < WORD_SIZE; i++)
-        bytes[i] = (uint8_t)(word >> 8 * i);
-    buf_append(out, bytes, sizeof bytes);
-}
 
 static bool take(struct slice *from, size_t size, struct slice *ret)
 {
@@ -37,9 +31,7 @@ static bool take_word(struct slice *from, size_t *ret)
     struct slice bytes;
     if (!take(from, WORD_SIZE, &bytes))
         return false;
-    *ret = 0;
-    for (size_t i = 0; i < WORD_SIZE; i++)
-        *ret |= (size_t)bytes.data[i] << 8 * i;
+    *ret = load_le(bytes.data, WORD_SIZE);
     return true;
 }
 
@@ -47,7 +39,7 @@ static void put_literal(struct buf *out, struct slice value, size_t from, size_t
 {
     if (from == to)
         return;
-    put_word(out, 2 * (to - from));
+    append_le(out, 2 * (to - from), WORD_SIZE);
     buf_append(out, value.data + from, to - from);
 }
 
@@ -91,8 +83,8 @@ void record_delta_make(struct buf *out, struct slice base, struct slice value)
         size_t size = common_prefix(base.data + from, value.data + at,
                                     min_size(base.size - from, value.size - at));
         put_literal(out, value, done, at);
-        put_word(out, 2 * size + 1);
-        put_word(out, from);
+        append_le(out, 2 * size + 1, WORD_SIZE);
+        append_le(out, from, WORD_SIZE);
         done = at += size;
     }
     put_literal(out, value, done, value.size);

@@ -1,6 +1,8 @@
 /* sorter: see sorter.h. In the buffer and in a run, a record is a header, its key and its value. */
 #include "base/sorter.h"
 
+#include "base/byte_order.h"
+
 #include <stdlib.h>
 
 /* A merge reads one page of each run at a time, and takes at most this share of the cache. */
@@ -34,17 +36,13 @@ static size_t record_size(const uint8_t *bytes)
 
 struct slice sorter_key_of_u64(uint8_t *bytes, uint64_t number)
 {
-    for (size_t i = 0; i < sizeof number; i++)
-        bytes[i] = (uint8_t)(number >> (56 - 8 * i));
+    store_be(bytes, number, sizeof number);
     return slice_of(bytes, sizeof number);
 }
 
 uint64_t sorter_key_to_u64(const uint8_t *bytes)
 {
-    uint64_t number = 0;
-    for (size_t i = 0; i < sizeof number; i++)
-        number = number << 8 | bytes[i];
-    return number;
+    return load_be(bytes, sizeof(uint64_t));
 }
 
 static void run_free(struct scratch *scratch, struct sorter_run *run)

@@ -1,6 +1,7 @@
 #include "base/text.h"
 
 #include "base/buf.h"
+#include "base/byte_order.h"
 #include "base/quote.h"
 
 #include <ctype.h>
@@ -48,8 +49,8 @@ static bool from_utf16(struct slice bytes, bool big_endian, struct buf *out)
 {
     uint32_t high = 0;
     for (size_t i = 0; i + 1 < bytes.size; i += 2) {
-        uint32_t unit = big_endian ? (uint32_t)bytes.data[i] << 8 | bytes.data[i + 1]
-                                   : (uint32_t)bytes.data[i + 1] << 8 | bytes.data[i];
+        uint32_t unit =
+            (uint32_t)(big_endian ? load_be(bytes.data + i, 2) : load_le(bytes.data + i, 2));
         if (high ? !is_low_surrogate(unit) : is_low_surrogate(unit))
             return false;
         if (is_high_surrogate(unit)) {

@@ -2,6 +2,7 @@
 #include "rules/chunk.h"
 
 #include "base/bulk.h"
+#include "base/byte_order.h"
 #include "rules/frames.h"
 #include "rules/shards.h"
 #include "wire/head.h"
@@ -187,8 +188,7 @@ struct hash128 chunk_hash(struct slice bytes)
         return fields.body_size != 0 || fields.frames.size != 0 ? fields.plain : hash128(bytes);
     uint8_t marked[sizeof fields.plain.bytes + sizeof fields.deleted_us];
     memcpy(marked, fields.plain.bytes, sizeof fields.plain.bytes);
-    for (size_t i = 0; i < sizeof fields.deleted_us; i++)
-        marked[sizeof fields.plain.bytes + i] = (uint8_t)(fields.deleted_us >> (8 * i));
+    store_le(marked + sizeof fields.plain.bytes, fields.deleted_us, sizeof fields.deleted_us);
     return hash128(slice_of(marked, sizeof marked));
 }
 

@@ -1,26 +1,13 @@
 /* frames: see frames.h. */
 #include "rules/frames.h"
 
+#include "base/byte_order.h"
 #include "base/hash.h"
 
 #include <toystore/toystore.h>
 #include <zstd.h>
 
 enum { TABLE_HEAD = 4, TABLE_ENTRY = 6, LEVEL = 1, LEAST_GAIN = 8 /* an eighth */ };
-
-static void put_little(uint8_t *at, uint64_t number, size_t size)
-{
-    for (size_t i = 0; i < size; i++)
-        at[i] = (uint8_t)(number >> (8 * i));
-}
-
-static uint32_t get_little(const uint8_t *at, size_t size)
-{
-    uint32_t number = 0;
-    for (size_t i = size; i-- > 0;)
-        number = number << 8 | at[i];
-    return number;
-}
 
 static size_t frame_count(size_t value_size)
 {
@@ -34,14 +21,14 @@ static size_t full_size(size_t value_size, size_t frame)
 
 static size_t stored_size(struct slice table, size_t frame)
 {
-    return (size_t)get_little(table.data + TABLE_HEAD + frame * TABLE_ENTRY, 2) + 1;
+    return (size_t)load_le(table.data + TABLE_HEAD + frame * TABLE_ENTRY, 2) + 1;
 }
 
 static void put_entry(uint8_t *table, size_t frame, struct slice stored)
 {
     uint8_t *entry = table + TABLE_HEAD + frame * TABLE_ENTRY;
-    put_little(entry, stored.size - 1, 2);
-    put_little(entry + 2, hash64(stored), 4);
+    store_le(entry, stored.size - 1, 2);
+    store_le(entry + 2, hash64(stored), 4);
 }
 
 /* Returns the compressed size, or 0 if the frame does not shrink enough. */
@@ -74,7 +61,7 @@ static bool may_repeat(struct slice frame)
     const uint8_t *at = frame.data, *end = frame.data + frame.size - sizeof word;
     size_t anchors = 0;
     for (; (at = memchr(at, ANCHOR, (size_t)(end - at))) != NULL; at++, anchors++) {
-        uint64_t *slot = &seen[(size_t)(at[1] << 8 | at[2]) % SLOTS];
+        uint64_t *slot = &seen[load_be(at + 1, 2) % SLOTS];
         memcpy(&word, at, sizeof word);
         if (*slot == word)
             return true;
@@ -97,7 +84,7 @@ struct slice frames_encode(struct arena *arena, struct slice value, bool compres
     uint8_t *table = arena_alloc(arena, TABLE_HEAD + count * TABLE_ENTRY), *stored = NULL;
     struct slice first = slice_of(value.data, full_size(value.size, 0));
     ZSTD_CCtx *context = compress && !looks_random(first) ? ZSTD_createCCtx() : NULL;
-    put_little(table, value.size, TABLE_HEAD);
+    store_le(table, value.size, TABLE_HEAD);
     *ret_table = slice_of(table, TABLE_HEAD + count * TABLE_ENTRY);
     for (size_t i = 0; i < count; i++) {
         uint8_t packed[FRAME_SIZE];
@@ -119,7 +106,7 @@ struct slice frames_encode(struct arena *arena, struct slice value, bool compres
 
 bool frames_span(struct slice table, uint64_t offset, uint64_t size, struct frame_span *ret_span)
 {
-    size_t value_size = table.size >= TABLE_HEAD ? get_little(table.data, TABLE_HEAD) : 0;
+    size_t value_size = table.size >= TABLE_HEAD ? load_le(table.data, TABLE_HEAD) : 0;
     if (value_size == 0 || value_size > TOYSTORE_VALUE_SIZE_MAX ||
         table.size != TABLE_HEAD + frame_count(value_size) * TABLE_ENTRY)
         return false;
@@ -161,7 +148,7 @@ static bool decode_frame(ZSTD_DCtx *context, struct slice frame, uint8_t *out, s
 bool frames_decode(struct arena *arena, struct slice table, const struct frame_span *span,
                    struct slice stored, struct slice *ret_range)
 {
-    size_t value_size = get_little(table.data, TABLE_HEAD);
+    size_t value_size = load_le(table.data, TABLE_HEAD);
     size_t end = span->first + span->count;
     size_t full =
         span->count == 0 ? 0 : min_size(end * FRAME_SIZE, value_size) - span->first * FRAME_SIZE;
@@ -171,10 +158,10 @@ bool frames_decode(struct arena *arena, struct slice table, const struct frame_s
     const uint8_t *at = stored.data;
     for (size_t i = span->first; good && i < end; i++) {
         struct slice frame = slice_of(at, stored_size(table, i));
-        good = (uint32_t)hash64(frame) ==
-                   get_little(table.data + TABLE_HEAD + i * TABLE_ENTRY + 2, 4) &&
-               (all_raw || decode_frame(context, frame, out + (i - span->first) * FRAME_SIZE,
-                                        full_size(value_size, i)));
+        good =
+            (uint32_t)hash64(frame) == load_le(table.data + TABLE_HEAD + i * TABLE_ENTRY + 2, 4) &&
+            (all_raw || decode_frame(context, frame, out + (i - span->first) * FRAME_SIZE,
+                                     full_size(value_size, i)));
         at += frame.size;
     }
     ZSTD_freeDCtx(context);

@@ -1,6 +1,7 @@
 /* key: the rules of keys, and where a key stands in the store's spaces. */
 #include "rules/key.h"
 
+#include "base/byte_order.h"
 #include "rules/layout.h"
 #include "wire/messages.h"
 
@@ -145,11 +146,8 @@ struct hash128 key_token(struct slice key)
 void key_listing(struct buf *out, struct slice parent, uint64_t cookie, struct slice name)
 {
     struct hash128 directory = hash128(parent);
-    uint8_t big_endian[8];
-    for (int i = 0; i < 8; i++)
-        big_endian[i] = (uint8_t)(cookie >> (56 - 8 * i));
     buf_append(out, directory.bytes, sizeof directory.bytes);
-    buf_append(out, big_endian, sizeof big_endian);
+    append_be(out, cookie, 8);
     buf_append(out, name.data, name.size);
 }
 

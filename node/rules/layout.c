@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "base/byte_order.h"
 #include "base/hash.h"
 #include "rules/rank.h"
 #include "rules/roles.h"
@@ -368,7 +369,6 @@ bool partition_first_token(uint32_t partition, uint32_t partitions, struct hash1
     uint64_t high = (uint64_t)((start + partitions - 1) / partitions);
     *ret_token = (struct hash128){{0}};
     memset(ret_token->bytes, 0xff, prefix);
-    for (size_t i = 8; i-- > 0; high >>= 8)
-        ret_token->bytes[prefix + i] = (uint8_t)high;
+    store_be(ret_token->bytes + prefix, high, 8);
     return true;
 }

@@ -7,6 +7,7 @@
 #define TOYSTORE_RULES_LAYOUT_H
 
 #include "base/buf.h"
+#include "base/byte_order.h"
 #include "wire/types.h"
 
 enum {
@@ -103,9 +104,7 @@ static inline bool token_is_coded(const struct hash128 *token)
 static inline uint32_t partition_of(const struct hash128 *token, uint32_t partitions)
 {
     bool coded = token_is_coded(token);
-    uint64_t high = 0;
-    for (int i = 0; i < 8; i++)
-        high = high << 8 | token->bytes[(coded ? CODED_TOKEN_PREFIX : 0) + i];
+    uint64_t high = load_be(token->bytes + (coded ? CODED_TOKEN_PREFIX : 0), 8);
     __extension__ unsigned __int128 product = (unsigned __int128)high * partitions;
     return (uint32_t)(product >> 64) + (coded ? partitions : 0);
 }

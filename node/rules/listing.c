@@ -1,6 +1,7 @@
 /* listing: the index entry of a key: what a record shows, without its value. */
 #include "rules/listing.h"
 
+#include "base/byte_order.h"
 #include "rules/key.h"
 #include "rules/version.h"
 #include "wire/messages.h"
@@ -67,8 +68,7 @@ bool listing_decode(struct slice key, struct slice value, struct listing *ret)
         (count >= LISTING_FIELDS && !wire_get_BOOL(&cursor, &listing.plain)))
         return false;
     listing.kind = (uint8_t)kind;
-    for (size_t i = LISTING_HEAD_SIZE - 8; i < LISTING_HEAD_SIZE; i++)
-        listing.cookie = listing.cookie << 8 | key.data[i];
+    listing.cookie = load_be(key.data + LISTING_HEAD_SIZE - 8, 8);
     listing.name = slice_of(key.data + LISTING_HEAD_SIZE, key.size - LISTING_HEAD_SIZE);
     *ret = listing;
     return true;

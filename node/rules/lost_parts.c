@@ -2,24 +2,16 @@
  * Its lowest bit says whether the key is that of a coded chunk. */
 #include "rules/lost_parts.h"
 
+#include "base/byte_order.h"
 #include "rules/key.h"
 #include "rules/layout.h"
 
 #include <stdlib.h>
 
-static void encode(uint64_t id, uint8_t ret[LOST_PART_SIZE])
-{
-    for (size_t i = 0; i < LOST_PART_SIZE; i++)
-        ret[i] = (uint8_t)(id >> (56 - 8 * i));
-}
-
 uint64_t lost_parts_at(struct slice list, size_t index)
 {
-    uint64_t id = 0;
     assert(index < lost_parts_count(list));
-    for (size_t i = 0; i < LOST_PART_SIZE; i++)
-        id = id << 8 | list.data[index * LOST_PART_SIZE + i];
-    return id;
+    return load_be(list.data + index * LOST_PART_SIZE, LOST_PART_SIZE);
 }
 
 uint64_t lost_part_of_token(const struct hash128 *token)
@@ -40,15 +32,13 @@ uint32_t lost_part_partition(uint64_t id, uint32_t ring_size)
 {
     struct hash128 token;
     memset(token.bytes, 0xff, sizeof token.bytes);
-    encode(id, token.bytes + (id & 1 ? CODED_TOKEN_PREFIX : 0));
+    store_be(token.bytes + (id & 1 ? CODED_TOKEN_PREFIX : 0), id, LOST_PART_SIZE);
     return partition_of(&token, ring_size);
 }
 
 void lost_parts_append(struct buf *list, uint64_t id)
 {
-    uint8_t bytes[LOST_PART_SIZE];
-    encode(id, bytes);
-    buf_append(list, bytes, sizeof bytes);
+    append_be(list, id, LOST_PART_SIZE);
 }
 
 static int compare_parts(const void *a, const void *b)
@@ -73,7 +63,7 @@ void lost_parts_sort(struct buf *list)
 bool lost_parts_have(struct slice list, uint64_t id)
 {
     uint8_t bytes[LOST_PART_SIZE];
-    encode(id, bytes);
+    store_be(bytes, id, LOST_PART_SIZE);
     return lost_parts_count(list) > 0 &&
            bsearch(bytes, list.data, lost_parts_count(list), LOST_PART_SIZE, compare_parts) != NULL;
 }

@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 
+#include "base/byte_order.h"
 #include "base/hash.h"
 #include "rules/roles.h"
 
@@ -73,10 +74,8 @@ static uint64_t log2_fixed(uint64_t x)
 static uint64_t draw_cost(uint32_t partition, node_id id)
 {
     uint8_t bytes[12];
-    for (int i = 0; i < 4; i++)
-        bytes[i] = (uint8_t)(partition >> (24 - 8 * i));
-    for (int i = 0; i < 8; i++)
-        bytes[4 + i] = (uint8_t)(id >> (56 - 8 * i));
+    store_be(bytes, partition, 4);
+    store_be(bytes + 4, id, 8);
     uint64_t drawn = hash64(slice_of(bytes, sizeof bytes)) | 1; /* never 0 */
     return ((uint64_t)64 << 32) - log2_fixed(drawn);
 }

@@ -2,6 +2,7 @@
 #include "rules/shards.h"
 
 #include "base/bulk.h"
+#include "base/byte_order.h"
 #include "rules/chunk.h"
 
 #include <isa-l/erasure_code.h>
@@ -52,8 +53,7 @@ static uint8_t *shard_begin(struct buf *out, uint8_t point, size_t data_size)
 static void shard_seal(uint8_t *shard, size_t data_size)
 {
     uint64_t checksum = checksum_of(slice_of(shard, SHARD_HEAD + data_size));
-    for (size_t i = 0; i < sizeof checksum; i++)
-        shard[1 + i] = (uint8_t)(checksum >> (8 * i));
+    store_le(shard + 1, checksum, sizeof checksum);
 }
 
 void shard_encode(struct buf *out, struct slice value, unsigned k, uint8_t point)
@@ -103,13 +103,10 @@ void shard_wrap(struct buf *out, uint8_t point, struct slice data)
 
 bool shard_is_intact(const struct record *head, struct slice shard)
 {
-    uint64_t checksum = 0;
     if (head->chunk.stripe == 0 ||
         shard.size != shard_size(head->chunk.body_size, head->chunk.stripe))
         return false;
-    for (size_t i = sizeof checksum; i-- > 0;)
-        checksum = checksum << 8 | shard.data[1 + i];
-    return checksum == checksum_of(shard);
+    return load_le(shard.data + 1, 8) == checksum_of(shard);
 }
 
 bool shard_set_add(struct shard_set *set, const struct record *head, struct slice shard,

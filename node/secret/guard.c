@@ -1,5 +1,6 @@
 #include "secret/guard_priv.h"
 
+#include "base/byte_order.h"
 #include "secret/certificate.h"
 
 #include <stdio.h>
@@ -71,8 +72,7 @@ static bool derive_ids(struct guard *guard)
         uint8_t bytes[sizeof(uint32_t)];
         if (!secret_derive(secrets->texts[i], "secret id", slice_str(""), bytes, sizeof bytes))
             return false;
-        for (size_t at = 0; at < sizeof bytes; at++)
-            guard->ids.ids[i] = guard->ids.ids[i] << 8 | bytes[at];
+        guard->ids.ids[i] = (uint32_t)load_be(bytes, sizeof bytes);
     }
     return true;
 }

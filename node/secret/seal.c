@@ -7,6 +7,8 @@
  * datagram is recognized as outdated. */
 #include "secret/guard_priv.h"
 
+#include "base/byte_order.h"
+
 #include <openssl/evp.h>
 #include <sys/random.h>
 
@@ -40,8 +42,7 @@ size_t seal(struct guard *guard, struct slice datagram, uint8_t *ret)
     int size = 0, rest = 0;
     ret[0] = MAGIC;
     memcpy(ret + 1, guard->salt, SEAL_SALT_SIZE);
-    for (unsigned i = 0; i < NUMBER_SIZE; i++)
-        ret[1 + SEAL_SALT_SIZE + i] = (uint8_t)(number >> 8 * i);
+    store_le(ret + 1 + SEAL_SALT_SIZE, number, NUMBER_SIZE);
     nonce_of(ret, nonce);
     EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
     bool good = context &&

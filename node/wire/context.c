@@ -1,6 +1,7 @@
 /* Contexts: a byte of format, then 20 bytes an op: session and sequence, most significant first. */
 #include "wire/context.h"
 
+#include "base/byte_order.h"
 #include "wire/pack.h"
 
 enum { CONTEXT_FORMAT = 1, CONTEXT_OP_SIZE = 20 };
@@ -12,11 +13,8 @@ void context_put(struct buf *out, const struct toystore_op *ops, size_t count)
     if (count > 0)
         buf_append(&bytes, &format, 1);
     for (size_t i = 0; i < count; i++) {
-        uint8_t sequence[8];
-        for (size_t j = 0; j < sizeof sequence; j++)
-            sequence[j] = (uint8_t)(ops[i].sequence >> (56 - 8 * j));
         buf_append(&bytes, ops[i].session, sizeof ops[i].session);
-        buf_append(&bytes, sequence, sizeof sequence);
+        append_be(&bytes, ops[i].sequence, 8);
     }
     pack_bytes(out, buf_slice(&bytes));
     buf_free(&bytes);
@@ -34,9 +32,7 @@ bool context_get(struct slice context, struct toystore_op *ops, size_t max, size
     const uint8_t *at = context.data + 1;
     for (size_t i = 0; i < count; i++, at += CONTEXT_OP_SIZE) {
         memcpy(ops[i].session, at, sizeof ops[i].session);
-        ops[i].sequence = 0;
-        for (size_t j = 0; j < 8; j++)
-            ops[i].sequence = ops[i].sequence << 8 | at[sizeof ops[i].session + j];
+        ops[i].sequence = load_be(at + sizeof ops[i].session, 8);
     }
     *ret_count = count;
     return true;

@@ -3,6 +3,7 @@
  * that a damaged entry is never taken for a newer one. */
 #include "wire/record.h"
 
+#include "base/byte_order.h"
 #include "wire/messages.h"
 #include "wire/pack.h"
 #include "wire/values.h"
@@ -25,8 +26,7 @@ static struct slice begin(struct buf *out, const struct entry *entry)
 static void set_checksum(const struct slice *body, uint64_t checksum)
 {
     uint8_t *at = (uint8_t *)(uintptr_t)body->data - sizeof checksum;
-    for (size_t i = 0; i < sizeof checksum; i++)
-        at[i] = (uint8_t)(checksum >> (56 - 8 * i));
+    store_be(at, checksum, sizeof checksum);
 }
 
 void entry_encode_head(struct buf *out, const struct entry *entry)
@@ -49,9 +49,7 @@ int entry_decode(struct slice bytes, struct entry *ret_entry)
 {
     if (bytes.size < ENTRY_HEAD_SIZE)
         return -EUCLEAN;
-    uint64_t checksum = 0;
-    for (size_t i = 0; i < sizeof checksum; i++)
-        checksum = checksum << 8 | bytes.data[1 + i];
+    uint64_t checksum = load_be(bytes.data + 1, sizeof checksum);
     struct slice body = slice_of(bytes.data + ENTRY_HEAD_SIZE, bytes.size - ENTRY_HEAD_SIZE);
     if (checksum != hash64_seeded(body, bytes.data[0]))
         return -EUCLEAN;

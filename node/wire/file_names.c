@@ -1,6 +1,8 @@
 /* file_names: decodes, checks and re-encodes the list of names in a file record. */
 #include "wire/file_names.h"
 
+#include "base/byte_order.h"
+
 enum { SPARE_NAMES = 2, FLAGS_AT = 1, NAME_COUNT_AT = 2 };
 
 bool file_name_is_bucket(struct slice key)
@@ -11,10 +13,8 @@ bool file_name_is_bucket(struct slice key)
 
 static void split_bucket_count(struct file_name *name)
 {
-    uint32_t count = 0;
     name->key.size -= FILE_BUCKET_COUNT_SIZE;
-    for (size_t i = 0; i < FILE_BUCKET_COUNT_SIZE; i++)
-        count |= (uint32_t)name->key.data[name->key.size + i] << (8 * i);
+    uint32_t count = (uint32_t)load_le(name->key.data + name->key.size, FILE_BUCKET_COUNT_SIZE);
     name->links = count & ~(uint32_t)FILE_BUCKET_CHANGED;
     name->changed = (count & FILE_BUCKET_CHANGED) != 0;
 }
@@ -181,14 +181,11 @@ static void put_name(struct buf *out, const struct file_name *name)
 {
     bool bucket = file_name_is_bucket(name->key);
     size_t field_size = name->key.size + (bucket ? FILE_BUCKET_COUNT_SIZE : 0);
-    uint8_t size[2] = {(uint8_t)field_size, (uint8_t)(field_size >> 8)};
-    buf_append(out, size, sizeof size);
+    append_le(out, field_size, 2);
     buf_append(out, name->key.data, name->key.size);
     uint32_t count = name->links | (name->changed ? (uint32_t)FILE_BUCKET_CHANGED : 0);
-    for (size_t i = 0; bucket && i < FILE_BUCKET_COUNT_SIZE; i++) {
-        uint8_t byte = (uint8_t)(count >> (8 * i));
-        buf_append(out, &byte, 1);
-    }
+    if (bucket)
+        append_le(out, count, FILE_BUCKET_COUNT_SIZE);
 }
 
 /* Encodes the names whose flag equals `sure`, and returns their number. */
@@ -223,6 +220,5 @@ void file_names_encode(struct buf *out, struct slice record, const struct file_n
     bytes[0] = file_record_format(pieces.is_indexed, has_buckets);
     bytes[FLAGS_AT] =
         (uint8_t)((bytes[FLAGS_AT] & FILE_FLAG_TAIL) | file_names_flags(names->count, sure_count));
-    bytes[NAME_COUNT_AT] = (uint8_t)names->count;
-    bytes[NAME_COUNT_AT + 1] = (uint8_t)(names->count >> 8);
+    store_le(bytes + NAME_COUNT_AT, names->count, 2);
 }

@@ -2,6 +2,8 @@
  * are read and written at fixed positions. */
 #include "wire/file_pages.h"
 
+#include "base/byte_order.h"
+
 enum {
     OFFSET_BITS = 62,
     OP_SIZE = SESSION_SIZE + 8,
@@ -12,27 +14,15 @@ enum {
 
 struct op_id file_op_at(const uint8_t *bytes)
 {
-    struct op_id op = {.sequence = file_u64_at(bytes + SESSION_SIZE)};
+    struct op_id op = {.sequence = load_le(bytes + SESSION_SIZE, 8)};
     memcpy(op.session.bytes, bytes, SESSION_SIZE);
     return op;
-}
-
-static void set_u64(uint8_t *bytes, uint64_t value)
-{
-    uint64_t little = htole64(value);
-    memcpy(bytes, &little, sizeof little);
-}
-
-static void set_u32(uint8_t *bytes, uint32_t value)
-{
-    uint32_t little = htole32(value);
-    memcpy(bytes, &little, sizeof little);
 }
 
 static void set_op(uint8_t *bytes, const struct op_id *op)
 {
     memcpy(bytes, op->session.bytes, SESSION_SIZE);
-    set_u64(bytes + SESSION_SIZE, op->sequence);
+    store_le(bytes + SESSION_SIZE, op->sequence, 8);
 }
 
 /* ---- rows ---- */
@@ -40,23 +30,23 @@ static void set_op(uint8_t *bytes, const struct op_id *op)
 struct file_extent file_extent_row(struct slice rows, size_t index)
 {
     const uint8_t *row = rows.data + index * FILE_EXTENT_SIZE;
-    return (struct file_extent){.offset = file_u64_at(row),
-                                .size = file_u32_at(row + 8),
-                                .start = file_u32_at(row + 12),
+    return (struct file_extent){.offset = load_le(row, 8),
+                                .size = (uint32_t)load_le(row + 8, 4),
+                                .start = (uint32_t)load_le(row + 12, 4),
                                 .chunk = file_op_at(row + 16),
-                                .chunk_size = file_u32_at(row + 36),
-                                .checksum = file_u64_at(row + 40)};
+                                .chunk_size = (uint32_t)load_le(row + 36, 4),
+                                .checksum = load_le(row + 40, 8)};
 }
 
 void file_extent_put(struct buf *out, const struct file_extent *extent)
 {
     uint8_t row[FILE_EXTENT_SIZE];
-    set_u64(row, extent->offset);
-    set_u32(row + 8, extent->size);
-    set_u32(row + 12, extent->start);
+    store_le(row, extent->offset, 8);
+    store_le(row + 8, extent->size, 4);
+    store_le(row + 12, extent->start, 4);
     set_op(row + 16, &extent->chunk);
-    set_u32(row + 36, extent->chunk_size);
-    set_u64(row + 40, extent->checksum);
+    store_le(row + 36, extent->chunk_size, 4);
+    store_le(row + 40, extent->checksum, 8);
     buf_append(out, row, sizeof row);
 }
 
@@ -82,15 +72,16 @@ int file_extent_take(struct slice *extents, size_t patch_size, struct file_exten
 struct chunk_usage file_usage_row(struct slice rows, size_t index)
 {
     const uint8_t *row = rows.data + index * FILE_USAGE_SIZE;
-    return (struct chunk_usage){file_op_at(row), file_u32_at(row + OP_SIZE), file_u64_at(row + 24)};
+    return (struct chunk_usage){file_op_at(row), (uint32_t)load_le(row + OP_SIZE, 4),
+                                load_le(row + 24, 8)};
 }
 
 void file_usage_put(struct buf *out, const struct chunk_usage *usage)
 {
     uint8_t row[FILE_USAGE_SIZE];
     set_op(row, &usage->chunk);
-    set_u32(row + OP_SIZE, usage->size);
-    set_u64(row + 24, usage->referenced);
+    store_le(row + OP_SIZE, usage->size, 4);
+    store_le(row + 24, usage->referenced, 8);
     buf_append(out, row, sizeof row);
 }
 
@@ -98,21 +89,21 @@ struct file_page file_index_row(struct slice rows, size_t index)
 {
     const uint8_t *row = rows.data + index * FILE_INDEX_SIZE;
     return (struct file_page){.page = file_op_at(row),
-                              .rows = file_u32_at(row + OP_SIZE),
-                              .checksum = file_u64_at(row + 24),
+                              .rows = (uint32_t)load_le(row + OP_SIZE, 4),
+                              .checksum = load_le(row + 24, 8),
                               .tree = (enum file_tree)row[32],
                               .height = row[33],
-                              .summary = {file_op_at(row + 36), file_u64_at(row + 56),
-                                          file_u64_at(row + 64), file_u64_at(row + 72),
-                                          file_u64_at(row + 80)}};
+                              .summary = {file_op_at(row + 36), load_le(row + 56, 8),
+                                          load_le(row + 64, 8), load_le(row + 72, 8),
+                                          load_le(row + 80, 8)}};
 }
 
 void file_page_put(struct buf *out, const struct file_page *page)
 {
     uint8_t row[FILE_PAGE_SIZE];
     set_op(row, &page->page);
-    set_u32(row + OP_SIZE, page->rows);
-    set_u64(row + 24, page->checksum);
+    store_le(row + OP_SIZE, page->rows, 4);
+    store_le(row + 24, page->checksum, 8);
     buf_append(out, row, sizeof row);
 }
 
@@ -120,10 +111,10 @@ void file_index_put(struct buf *out, const struct file_page *page)
 {
     uint8_t rest[FILE_INDEX_SIZE - FILE_PAGE_SIZE] = {(uint8_t)page->tree, (uint8_t)page->height};
     set_op(rest + 4, &page->summary.first);
-    set_u64(rest + 24, page->summary.end);
-    set_u64(rest + 32, page->summary.bytes);
-    set_u64(rest + 40, page->summary.count);
-    set_u64(rest + 48, page->summary.score);
+    store_le(rest + 24, page->summary.end, 8);
+    store_le(rest + 32, page->summary.bytes, 8);
+    store_le(rest + 40, page->summary.count, 8);
+    store_le(rest + 48, page->summary.score, 8);
     file_page_put(out, page);
     buf_append(out, rest, sizeof rest);
 }
@@ -192,7 +183,7 @@ static bool usage_is_valid(struct slice rows)
 
 static struct page_summary summary_of_extents(struct slice rows)
 {
-    struct page_summary summary = {.first.sequence = file_u64_at(rows.data),
+    struct page_summary summary = {.first.sequence = load_le(rows.data, 8),
                                    .count = rows.size / FILE_EXTENT_SIZE};
     uint64_t joints = 0;
     for (size_t i = 0; i < summary.count; i++) {

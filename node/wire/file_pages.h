@@ -17,9 +17,8 @@
 #define TOYSTORE_WIRE_FILE_PAGES_H
 
 #include "base/buf.h"
+#include "base/byte_order.h"
 #include "wire/types.h"
-
-#include <endian.h>
 
 enum file_tree { FILE_TREE_EXTENTS, FILE_TREE_USAGE };
 
@@ -67,20 +66,6 @@ struct file_page {
     struct page_summary summary;
 };
 
-static inline uint64_t file_u64_at(const uint8_t *bytes)
-{
-    uint64_t little;
-    memcpy(&little, bytes, sizeof little);
-    return le64toh(little);
-}
-
-static inline uint32_t file_u32_at(const uint8_t *bytes)
-{
-    uint32_t little;
-    memcpy(&little, bytes, sizeof little);
-    return le32toh(little);
-}
-
 struct op_id file_op_at(const uint8_t *bytes);
 
 /* A chunk is *sparse* if less than half of it is in use. */
@@ -105,9 +90,9 @@ bool file_index_is_valid(struct slice rows);
 static inline uint64_t file_row_end(struct slice rows, unsigned height, size_t index)
 {
     if (height > 0)
-        return file_u64_at(rows.data + index * FILE_INDEX_SIZE + 56);
+        return load_le(rows.data + index * FILE_INDEX_SIZE + 56, 8);
     const uint8_t *row = rows.data + index * FILE_EXTENT_SIZE;
-    return file_u64_at(row) + file_u32_at(row + 8);
+    return load_le(row, 8) + load_le(row + 8, 4);
 }
 
 /* Returns true if `next` follows `extent` both in the file and in their chunk. */

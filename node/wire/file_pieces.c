@@ -1,16 +1,9 @@
 /* file_pieces: reading a file record, bounded by what is there. Numbers are little-endian. */
 #include "wire/file_pieces.h"
 
-enum { HEAD_SIZE = 36, NOTES_SIZE = 9, COUNTS_AT = 4 /* of extents and pages */ };
+#include "base/byte_order.h"
 
-static uint64_t take(struct slice *in, size_t size)
-{
-    uint64_t value = 0;
-    for (size_t i = 0; i < size; i++)
-        value |= (uint64_t)in->data[i] << (8 * i);
-    *in = slice_of(in->data + size, in->size - size);
-    return value;
-}
+enum { HEAD_SIZE = 36, NOTES_SIZE = 9, COUNTS_AT = 4 /* of extents and pages */ };
 
 static struct slice split(struct slice *in, size_t size)
 {
@@ -23,7 +16,7 @@ int file_name_take(struct slice *names, struct slice *ret)
 {
     if (names->size < 2)
         return -EBADMSG;
-    size_t size = take(names, 2);
+    size_t size = take_le(names, 2);
     if (size > names->size || size > TOYSTORE_KEY_SIZE_MAX)
         return -EBADMSG;
     *ret = split(names, size);
@@ -44,11 +37,11 @@ static int take_tail(struct file_pieces *pieces)
     if (in.size < FILE_TAIL_SIZE)
         return -EBADMSG;
     struct slice last = slice_of(in.data + in.size - 4, 4);
-    size_t size = take(&last, 4);
+    size_t size = take_le(&last, 4);
     if (size < FILE_TAIL_SIZE || size > in.size || size - FILE_TAIL_SIZE > FILE_XATTRS_MAX)
         return -EBADMSG;
     pieces->patches = split(&in, in.size - size);
-    pieces->stored = take(&in, 8);
+    pieces->stored = take_le(&in, 8);
     pieces->xattrs = split(&in, size - FILE_TAIL_SIZE);
     return 0;
 }
@@ -96,18 +89,18 @@ int file_pieces_open(struct slice bytes, struct file_pieces *ret)
         bytes.size < HEAD_SIZE + (is_indexed ? NOTES_SIZE : 0))
         return -EBADMSG;
     struct slice in = bytes;
-    bool buckets = take(&in, 1) == file_record_format(is_indexed, true);
-    unsigned flags = (unsigned)take(&in, 1);
+    bool buckets = take_le(&in, 1) == file_record_format(is_indexed, true);
+    unsigned flags = (unsigned)take_le(&in, 1);
     struct file_pieces pieces = {
-        .name_count = (uint32_t)take(&in, 2), .is_indexed = is_indexed, .buckets = buckets};
+        .name_count = (uint32_t)take_le(&in, 2), .is_indexed = is_indexed, .buckets = buckets};
     pieces.sure_count = sure_count(flags, pieces.name_count);
-    size_t extents = take(&in, 4);
-    pieces.page_count = (uint32_t)take(&in, 4);
-    size_t patch_size = take(&in, 4);
+    size_t extents = take_le(&in, 4);
+    pieces.page_count = (uint32_t)take_le(&in, 4);
+    size_t patch_size = take_le(&in, 4);
     pieces.made_from = file_op_at(split(&in, SESSION_SIZE + 8).data);
     if (is_indexed) {
-        pieces.notes = (unsigned)take(&in, 1);
-        pieces.compaction_offset = take(&in, 8);
+        pieces.notes = (unsigned)take_le(&in, 1);
+        pieces.compaction_offset = take_le(&in, 8);
     }
     if (pieces.name_count > FILE_NAMES_MAX + (buckets ? FILE_BUCKETS_MAX : 0) ||
         pieces.page_count > FILE_PAGES_MAX)
@@ -142,8 +135,9 @@ void file_page_at(const struct file_pieces *pieces, uint32_t index, struct file_
         return;
     }
     const uint8_t *row = pieces->pages.data + (size_t)index * FILE_PAGE_SIZE;
-    *ret = (struct file_page){
-        .page = file_op_at(row), .rows = file_u32_at(row + 20), .checksum = file_u64_at(row + 24)};
+    *ret = (struct file_page){.page = file_op_at(row),
+                              .rows = (uint32_t)load_le(row + 20, 4),
+                              .checksum = load_le(row + 24, 8)};
 }
 
 bool file_extent_is_hidden(const struct file_pieces *pieces, struct slice *rows,
@@ -161,12 +155,6 @@ bool file_extent_is_hidden(const struct file_pieces *pieces, struct slice *rows,
     return covered >= extent->offset + extent->size;
 }
 
-static void put(struct buf *out, uint64_t value, size_t size)
-{
-    for (size_t i = 0; i < size; i++)
-        buf_append(out, &(uint8_t){(uint8_t)(value >> (8 * i))}, 1);
-}
-
 void file_pieces_replace(struct buf *out, struct slice record, struct slice extents,
                          struct slice pages)
 {
@@ -176,8 +164,8 @@ void file_pieces_replace(struct buf *out, struct slice record, struct slice exte
     const uint8_t *counts_end = record.data + COUNTS_AT + 8,
                   *rest = old.pages.data + old.pages.size;
     buf_append(out, record.data, COUNTS_AT);
-    put(out, extents.size / FILE_EXTENT_SIZE, 4);
-    put(out, pages.size / page_row_size(&old), 4);
+    append_le(out, extents.size / FILE_EXTENT_SIZE, 4);
+    append_le(out, pages.size / page_row_size(&old), 4);
     buf_append(out, counts_end, (size_t)(old.extents.data - counts_end));
     buf_append(out, extents.data, extents.size);
     buf_append(out, pages.data, pages.size);

@@ -1,7 +1,7 @@
 /* The heads of MessagePack values. Source: github.com/msgpack/msgpack/blob/master/spec.md */
 #include "wire/head.h"
 
-#include <endian.h>
+#include "base/byte_order.h"
 
 /* First bytes 0xc0 to 0xdf: what they begin, and how wide the number behind them is. */
 struct form {
@@ -54,17 +54,12 @@ static void head_fixed(uint8_t first, struct head *head)
         head_set(head, CURSOR_INT, (uint64_t)(int64_t)(int8_t)first);
 }
 
-/* Big-endian. A number of eight bytes, an id or a time, is in every message and record. */
+/* Every message and record passes through here, and a constant width compiles to one load. */
 static uint64_t read_number(const uint8_t *at, unsigned width)
 {
-    uint64_t number = 0;
-    if (width == 8) {
-        memcpy(&number, at, sizeof number);
-        return be64toh(number);
-    }
-    for (unsigned i = 0; i < width; i++)
-        number = number << 8 | at[i];
-    return number;
+    if (width >= 4)
+        return width == 8 ? load_be(at, 8) : load_be(at, 4);
+    return width == 2 ? load_be(at, 2) : width == 1 ? at[0] : 0;
 }
 
 /* The smallest number that needs this width. */

@@ -2,9 +2,8 @@
 #ifndef TOYSTORE_WIRE_HEAD_H
 #define TOYSTORE_WIRE_HEAD_H
 
+#include "base/byte_order.h"
 #include "wire/cursor.h"
-
-#include <endian.h>
 
 struct head {
     enum cursor_type type;
@@ -33,8 +32,7 @@ static inline enum head_result head_parse(struct slice bytes, struct head *ret)
     } else if (first == BIN8) {
         *ret = (struct head){CURSOR_BIN, .minimal = true, .size = 2, .body = bytes.data[1]};
     } else if (first == UINT64) {
-        memcpy(&number, bytes.data + 1, sizeof number);
-        number = be64toh(number);
+        number = load_be(bytes.data + 1, sizeof number);
         *ret = (struct head){CURSOR_UINT, .minimal = number >> 32 != 0, .size = 9, .number = number};
     } else {
         return head_parse_any(bytes, ret);

@@ -1,6 +1,8 @@
 /* MessagePack out. The only file that includes msgpack-c. */
 #include "wire/pack.h"
 
+#include "base/byte_order.h"
+
 #include <msgpack/pack.h>
 
 static int pack_write(void *data, const char *bytes, size_t size)
@@ -74,8 +76,7 @@ void pack_bytes_end_around(struct buf *out, size_t begun, size_t omitted)
 {
     size_t size = out->size - begun + omitted;
     assert(size <= UINT32_MAX);
-    for (size_t i = 0; i < 4; i++)
-        out->blob->data[begun - 4 + i] = (uint8_t)(size >> (24 - 8 * i));
+    store_be(out->blob->data + begun - 4, size, 4);
 }
 
 void pack_text(struct buf *out, struct slice text)

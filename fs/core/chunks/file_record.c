@@ -1,6 +1,7 @@
 /* file_record: encoding, and decoding into extents; the bytes are read by wire/file_pieces.c. */
 #include "fs/core/chunks/file_record.h"
 
+#include "base/byte_order.h"
 #include "fs/core/store/encode.h"
 #include "wire/file_names.h"
 
@@ -35,9 +36,9 @@ static bool has_tail(const struct file_record *record)
 
 static void put_tail(struct buf *out, const struct file_record *record)
 {
-    put_number(out, stored_to_say(record), 8);
+    append_le(out, stored_to_say(record), 8);
     buf_append(out, record->xattrs.data, record->xattrs.size);
-    put_number(out, FILE_TAIL_SIZE + record->xattrs.size, 4);
+    append_le(out, FILE_TAIL_SIZE + record->xattrs.size, 4);
 }
 
 void file_record_encode(struct buf *out, const struct file_record *record)
@@ -51,19 +52,19 @@ void file_record_encode(struct buf *out, const struct file_record *record)
     bool buckets = false;
     for (size_t i = 0; i < record->name_count; i++)
         buckets = buckets || file_name_is_bucket(record->names[i]);
-    put_number(out, file_record_format(record->is_indexed, buckets), 1);
-    put_number(out, flags | (has_tail(record) ? FILE_FLAG_TAIL : 0), 1);
-    put_number(out, record->name_count, 2);
-    put_number(out, record->extents.count, 4);
-    put_number(out, record->page_count, 4);
-    put_number(out, patch_size, 4);
+    append_le(out, file_record_format(record->is_indexed, buckets), 1);
+    append_le(out, flags | (has_tail(record) ? FILE_FLAG_TAIL : 0), 1);
+    append_le(out, record->name_count, 2);
+    append_le(out, record->extents.count, 4);
+    append_le(out, record->page_count, 4);
+    append_le(out, patch_size, 4);
     put_op(out, &record->made_from);
     if (record->is_indexed) {
-        put_number(out, record->is_durable ? FILE_NOTE_DURABLE : 0, 1);
-        put_number(out, record->compaction_offset, 8);
+        append_le(out, record->is_durable ? FILE_NOTE_DURABLE : 0, 1);
+        append_le(out, record->compaction_offset, 8);
     }
     for (size_t i = 0; i < record->name_count; i++) {
-        put_number(out, record->names[i].size, 2);
+        append_le(out, record->names[i].size, 2);
         buf_append(out, record->names[i].data, record->names[i].size);
     }
     uint32_t patched = 0;

@@ -10,6 +10,7 @@
  *   releases ignore the mark, because it is shorter than an entry. */
 #include "fs/core/identity/identity.h"
 
+#include "base/byte_order.h"
 #include "fs/core/store/encode.h"
 
 enum { MOVES_FORMAT = 1, MOVE_HEAD = 22, CAME_SIZE = 21, REMOVALS_MAX = 4 };
@@ -25,8 +26,7 @@ static struct toystore_op take_op(const uint8_t *in)
 {
     struct toystore_op op = {.sequence = 0};
     memcpy(op.session, in, sizeof op.session);
-    for (size_t i = 0; i < 8; i++)
-        op.sequence |= (uint64_t)in[sizeof op.session + i] << (8 * i);
+    op.sequence = load_le(in + sizeof op.session, 8);
     return op;
 }
 
@@ -35,7 +35,7 @@ static bool next_move(struct slice *in, struct move *ret)
     if (in->size < MOVE_HEAD)
         return false;
     ret->file = take_op(in->data);
-    size_t size = (size_t)(in->data[20] | in->data[21] << 8);
+    size_t size = load_le(in->data + 20, 2);
     if (size > in->size - MOVE_HEAD)
         return false;
     ret->to = slice_of(in->data + MOVE_HEAD, size);
@@ -96,12 +96,12 @@ static void append_entries(struct buf *out, struct slice moves, const struct mov
     size_t count = 0, limit = is_removal(added) ? REMOVALS_MAX : MOVES_MAX;
     while (next_move(&counted, &move))
         count += is_removal(&move) == is_removal(added);
-    put_number(out, MOVES_FORMAT, 1);
+    append_le(out, MOVES_FORMAT, 1);
     while (next_move(&in, &move))
         if (is_removal(&move) != is_removal(added) || count-- < limit)
             buf_append(out, move.whole.data, move.whole.size);
     put_op(out, &added->file);
-    put_number(out, added->to.size, 2);
+    append_le(out, added->to.size, 2);
     buf_append(out, added->to.data, added->to.size);
 }
 
@@ -118,7 +118,7 @@ struct blob *moves_without(struct slice moves, const struct toystore_op *file)
     struct toystore_op removal = removal_of(file);
     struct move move;
     struct buf out = {0};
-    put_number(&out, MOVES_FORMAT, 1);
+    append_le(&out, MOVES_FORMAT, 1);
     while (next_move(&in, &move))
         if (!op_equal(&move.file, file) && !op_equal(&move.file, &removal))
             buf_append(&out, move.whole.data, move.whole.size);
@@ -149,10 +149,10 @@ struct blob *moves_with_came(struct slice extra, struct came came)
     struct slice kept = entries(extra);
     kept.size -= behind(extra).size;
     struct buf out = {0};
-    put_number(&out, MOVES_FORMAT, 1);
+    append_le(&out, MOVES_FORMAT, 1);
     buf_append(&out, kept.data, kept.size);
     put_op(&out, &came.copy_of);
-    put_number(&out, came.replaces, 1);
+    append_le(&out, came.replaces, 1);
     return buf_take(&out);
 }
 

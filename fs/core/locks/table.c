@@ -1,7 +1,7 @@
 /* table: tables of byte-range locks, and the encoding of the lock records that mounts share. */
 #include "fs/core/locks/table.h"
 
-#include "fs/core/store/encode.h"
+#include "base/byte_order.h"
 
 #include <stdlib.h>
 
@@ -130,15 +130,6 @@ void lock_record_add(struct lock_record *record, const struct lock_entry *entry)
     record->items[record->count++] = *entry;
 }
 
-static uint64_t take_number(struct slice *in, size_t size)
-{
-    uint64_t value = 0;
-    for (size_t i = 0; i < size; i++)
-        value |= (uint64_t)in->data[i] << (8 * i);
-    *in = slice_of(in->data + size, in->size - size);
-    return value;
-}
-
 static bool has_session(const struct lock_entry *entry, const uint8_t session[12])
 {
     return memcmp(entry->session, session, sizeof entry->session) == 0;
@@ -177,25 +168,25 @@ void lock_record_grant(struct lock_record *record, const uint8_t own_session[12]
 
 void lock_record_encode(struct buf *out, const struct lock_record *record)
 {
-    put_number(out, LOCK_FORMAT, 1);
+    append_le(out, LOCK_FORMAT, 1);
     for (size_t i = 0; i < record->count; i++) {
         const struct lock_entry *entry = &record->items[i];
         const struct lock *lock = &entry->lock;
         unsigned bits = (unsigned)entry->what | (lock->flock ? ENTRY_FLOCK : 0) |
                         (lock->exclusive ? ENTRY_EXCLUSIVE : 0);
-        put_number(out, bits, 1);
+        append_le(out, bits, 1);
         buf_append(out, entry->session, sizeof entry->session);
-        put_number(out, lock->owner, 8);
-        put_number(out, lock->first, 8);
-        put_number(out, lock->last, 8);
-        put_number(out, lock->pid, 4);
-        put_number(out, 0, 1); /* reserved */
+        append_le(out, lock->owner, 8);
+        append_le(out, lock->first, 8);
+        append_le(out, lock->last, 8);
+        append_le(out, lock->pid, 4);
+        append_le(out, 0, 1); /* reserved */
     }
 }
 
 static int take_entry(struct slice *in, struct lock_entry *ret)
 {
-    uint64_t bits = take_number(in, 1);
+    uint64_t bits = take_le(in, 1);
     *ret = (struct lock_entry){.what = (enum lock_entry_type)(bits & 3)};
     if (bits > ENTRY_BITS || ret->what > LOCK_WANTED)
         return -EINVAL;
@@ -204,11 +195,11 @@ static int take_entry(struct slice *in, struct lock_entry *ret)
     struct lock *lock = &ret->lock;
     lock->flock = (bits & ENTRY_FLOCK) != 0;
     lock->exclusive = (bits & ENTRY_EXCLUSIVE) != 0;
-    lock->owner = take_number(in, 8);
-    lock->first = take_number(in, 8);
-    lock->last = take_number(in, 8);
-    lock->pid = (uint32_t)take_number(in, 4);
-    take_number(in, 1);
+    lock->owner = take_le(in, 8);
+    lock->first = take_le(in, 8);
+    lock->last = take_le(in, 8);
+    lock->pid = (uint32_t)take_le(in, 4);
+    take_le(in, 1);
     return lock->first <= lock->last ? 0 : -EINVAL;
 }
 

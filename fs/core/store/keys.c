@@ -1,6 +1,7 @@
 /* keys: paths as keys, and the file layer's own keys. */
 #include "fs/core/store/keys.h"
 
+#include "base/byte_order.h"
 #include "base/hash.h"
 
 #include <stdio.h>
@@ -190,8 +191,7 @@ uint64_t ino_of(const struct toystore_op *file)
 {
     uint8_t bytes[sizeof file->session + 8];
     memcpy(bytes, file->session, sizeof file->session);
-    for (size_t i = 0; i < 8; i++)
-        bytes[sizeof file->session + i] = (uint8_t)(file->sequence >> (56 - 8 * i));
+    store_be(bytes + sizeof file->session, file->sequence, 8);
     return ino_from(hash64(slice_of(bytes, sizeof bytes)));
 }
 

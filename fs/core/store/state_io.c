@@ -2,7 +2,7 @@
  * follows its size as four little-endian bytes. */
 #include "fs/core/store/state_io.h"
 
-#include "fs/core/store/encode.h"
+#include "base/byte_order.h"
 
 enum { GROUP_HEAD_SIZE = 4, NUMBER_SIZE_MAX = 10 };
 
@@ -26,14 +26,11 @@ static struct slice take(struct state_io *io, uint64_t size)
 struct state_group state_begin(struct state_io *io)
 {
     if (!state_is_read(io)) {
-        put_number(io->out, 0, GROUP_HEAD_SIZE);
+        append_le(io->out, 0, GROUP_HEAD_SIZE);
         return (struct state_group){.start = io->out->size};
     }
     struct slice head = take(io, io->in.size > 0 ? GROUP_HEAD_SIZE : 0);
-    uint64_t size = 0;
-    for (size_t i = 0; i < head.size; i++)
-        size |= (uint64_t)head.data[i] << (8 * i);
-    struct slice inside = take(io, size);
+    struct slice inside = take(io, load_le(head.data, head.size));
     struct state_group group = {.rest = io->in};
     io->in = inside;
     return group;
@@ -47,8 +44,7 @@ void state_end(struct state_io *io, struct state_group group)
     }
     uint64_t size = io->out->size - group.start;
     state_require(io, size <= UINT32_MAX);
-    for (size_t i = 0; i < GROUP_HEAD_SIZE; i++)
-        io->out->blob->data[group.start - GROUP_HEAD_SIZE + i] = (uint8_t)(size >> (8 * i));
+    store_le(io->out->blob->data + group.start - GROUP_HEAD_SIZE, size, GROUP_HEAD_SIZE);
 }
 
 static uint64_t read_number(struct state_io *io)

@@ -1,8 +1,8 @@
 /* xattr_list: encoded lists of extended attributes. Every change builds a new list. */
 #include "fs/core/store/xattr_list.h"
 
-#include "fs/core/store/encode.h"
 #include "base/buf.h"
+#include "base/byte_order.h"
 #include "wire/file_pieces.h"
 
 #include <sys/xattr.h>
@@ -19,9 +19,7 @@ static bool next_attribute(struct slice *in, struct attribute *ret)
 {
     if (in->size < HEAD_SIZE)
         return false;
-    size_t name_size = in->data[0], value_size = 0;
-    for (size_t i = 0; i < 4; i++)
-        value_size |= (size_t)in->data[1 + i] << (8 * i);
+    size_t name_size = in->data[0], value_size = load_le(in->data + 1, 4);
     size_t rest = in->size - HEAD_SIZE;
     if (name_size == 0 || name_size > rest || value_size > rest - name_size)
         return false;
@@ -35,8 +33,8 @@ static bool next_attribute(struct slice *in, struct attribute *ret)
 
 static void append_attribute(struct buf *out, struct slice name, struct slice value)
 {
-    put_number(out, name.size, 1);
-    put_number(out, value.size, 4);
+    append_le(out, name.size, 1);
+    append_le(out, value.size, 4);
     buf_append(out, name.data, name.size);
     buf_append(out, value.data, value.size);
 }

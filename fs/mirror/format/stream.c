@@ -1,6 +1,7 @@
 /* Frames and messages; see stream.h. */
 #include "mirror/format/stream.h"
 
+#include "base/byte_order.h"
 #include "base/hash.h"
 #include "client/codec.h"
 
@@ -15,20 +16,6 @@ enum {
     HELLO_SIZE_MAX = 16 * 1024
 };
 #define BUCKET_BYTES_MAX (UINT64_C(1) << 31)
-
-static void store_le(uint8_t *to, uint64_t number, size_t size)
-{
-    for (size_t i = 0; i < size; i++)
-        to[i] = (uint8_t)(number >> (8 * i));
-}
-
-static uint64_t load_le(const uint8_t *from, size_t size)
-{
-    uint64_t number = 0;
-    for (size_t i = 0; i < size; i++)
-        number |= (uint64_t)from[i] << (8 * i);
-    return number;
-}
 
 void stream_encode(struct buf *out, uint64_t *position, const struct message *frame, bool more)
 {

@@ -1,9 +1,9 @@
 /* state: see state.h. */
 #include "mount/handover/state.h"
 
-#include "fs/core/store/encode.h"
 #include "mount/fuse/handover_wire.h"
 
+#include "base/byte_order.h"
 #include "base/hash.h"
 
 #include <fcntl.h>
@@ -98,29 +98,19 @@ void handover_state_encode(struct handover_state *state, struct buf *out)
 {
     assert(out->size == 0);
     buf_append(out, magic, FORMAT_AT);
-    put_number(out, HANDOVER_FORMAT, CHECKSUM_AT - FORMAT_AT);
-    put_number(out, 0, HEAD_SIZE - CHECKSUM_AT);
+    append_le(out, HANDOVER_FORMAT, CHECKSUM_AT - FORMAT_AT);
+    append_le(out, 0, HEAD_SIZE - CHECKSUM_AT);
     whole_state(&(struct state_io){.out = out}, state);
-    uint64_t checksum = checksum_of(buf_slice(out));
-    for (size_t i = CHECKSUM_AT; i < HEAD_SIZE; i++, checksum >>= 8)
-        out->blob->data[i] = (uint8_t)checksum;
-}
-
-static uint64_t number_at(struct slice bytes, size_t first, size_t end)
-{
-    uint64_t value = 0;
-    while (end > first)
-        value = value << 8 | bytes.data[--end];
-    return value;
+    store_le(out->blob->data + CHECKSUM_AT, checksum_of(buf_slice(out)), HEAD_SIZE - CHECKSUM_AT);
 }
 
 int handover_state_decode(struct slice bytes, struct handover_state *ret)
 {
     if (bytes.size < HEAD_SIZE || memcmp(bytes.data, magic, FORMAT_AT) != 0)
         return -EBADMSG;
-    if (number_at(bytes, FORMAT_AT, CHECKSUM_AT) != HANDOVER_FORMAT)
+    if (load_le(bytes.data + FORMAT_AT, CHECKSUM_AT - FORMAT_AT) != HANDOVER_FORMAT)
         return -EPROTO;
-    if (number_at(bytes, CHECKSUM_AT, HEAD_SIZE) != checksum_of(bytes))
+    if (load_le(bytes.data + CHECKSUM_AT, HEAD_SIZE - CHECKSUM_AT) != checksum_of(bytes))
         return -EBADMSG;
     struct state_io io = {.in = slice_of(bytes.data + HEAD_SIZE, bytes.size - HEAD_SIZE)};
     whole_state(&io, ret);

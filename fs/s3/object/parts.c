@@ -1,5 +1,6 @@
 /* See parts.h. */
 #include "s3/object/parts.h"
+#include "base/byte_order.h"
 #include "http/headers.h"
 #include "s3/names.h"
 
@@ -44,27 +45,13 @@ bool s3_copy_range_parse(struct slice text, uint64_t *ret_first, uint64_t *ret_l
 
 /* ---- the table ---- */
 
-static void put_u64(uint8_t *to, uint64_t number)
-{
-    for (size_t i = 0; i < sizeof number; i++)
-        to[i] = (uint8_t)(number >> (8 * i));
-}
-
-static uint64_t get_u64(const uint8_t *from)
-{
-    uint64_t number = 0;
-    for (size_t i = 0; i < sizeof number; i++)
-        number |= (uint64_t)from[i] << (8 * i);
-    return number;
-}
-
 void s3_part_encode(const struct s3_part *part, uint8_t ret[S3_PART_ENTRY_SIZE])
 {
     memset(ret, 0, S3_PART_ENTRY_SIZE);
     ret[0] = ENTRY_FORMAT;
     ret[AT_KIND] = (uint8_t)part->checksum.kind;
-    put_u64(ret + AT_SIZE, part->size);
-    put_u64(ret + AT_TIME, (uint64_t)part->time);
+    store_le(ret + AT_SIZE, part->size, 8);
+    store_le(ret + AT_TIME, (uint64_t)part->time, 8);
     memcpy(ret + AT_MD5, part->md5, sizeof part->md5);
     memcpy(ret + AT_CHECKSUM, part->checksum.bytes, sizeof part->checksum.bytes);
 }
@@ -72,11 +59,11 @@ void s3_part_encode(const struct s3_part *part, uint8_t ret[S3_PART_ENTRY_SIZE])
 bool s3_part_decode(const uint8_t entry[S3_PART_ENTRY_SIZE], struct s3_part *ret)
 {
     if (entry[0] != ENTRY_FORMAT || entry[AT_KIND] >= S3_CHECKSUM_KINDS ||
-        get_u64(entry + AT_SIZE) > S3_SLOT_SIZE)
+        load_le(entry + AT_SIZE, 8) > S3_SLOT_SIZE)
         return false;
     ret->checksum.kind = (enum s3_checksum_kind)entry[AT_KIND];
-    ret->size = get_u64(entry + AT_SIZE);
-    ret->time = (int64_t)get_u64(entry + AT_TIME);
+    ret->size = load_le(entry + AT_SIZE, 8);
+    ret->time = (int64_t)load_le(entry + AT_TIME, 8);
     memcpy(ret->md5, entry + AT_MD5, sizeof ret->md5);
     memcpy(ret->checksum.bytes, entry + AT_CHECKSUM, sizeof ret->checksum.bytes);
     return true;

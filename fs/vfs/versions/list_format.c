@@ -7,6 +7,7 @@
  *   label   u8 format   u8 mode   u8 hold   i64 until   u64 order   i64 created */
 #include "vfs/versions/list.h"
 
+#include "base/byte_order.h"
 #include "base/hash.h"
 #include "fs/core/store/encode.h"
 #include "fs/core/store/xattr_list.h"
@@ -103,10 +104,7 @@ static struct slice take_bytes(struct reader *reader, size_t size)
 static uint64_t take_number(struct reader *reader, size_t size)
 {
     struct slice bytes = take_bytes(reader, size);
-    uint64_t number = 0;
-    for (size_t i = 0; i < bytes.size; i++)
-        number |= (uint64_t)bytes.data[i] << (8 * i);
-    return number;
+    return load_le(bytes.data, bytes.size);
 }
 
 static void take_into(struct reader *reader, uint8_t *to, size_t size)
@@ -231,42 +229,42 @@ void version_labels_apply(struct slice xattrs, struct object_version *version)
 
 void version_label_encode(const struct object_version *version, struct buf *out)
 {
-    put_number(out, FORMAT, 1);
-    put_number(out, version->lock.mode, 1);
-    put_number(out, version->lock.legal_hold, 1);
-    put_number(out, (uint64_t)version->lock.until_ms, 8);
-    put_number(out, version->order, 8);
-    put_number(out, (uint64_t)version->created_ns, 8);
+    append_le(out, FORMAT, 1);
+    append_le(out, version->lock.mode, 1);
+    append_le(out, version->lock.legal_hold, 1);
+    append_le(out, (uint64_t)version->lock.until_ms, 8);
+    append_le(out, version->order, 8);
+    append_le(out, (uint64_t)version->created_ns, 8);
 }
 
 void version_list_encode(const struct version_list *list, struct buf *out)
 {
-    put_number(out, FORMAT, 1);
-    put_number(out, list->intent.kind, 1);
+    append_le(out, FORMAT, 1);
+    append_le(out, list->intent.kind, 1);
     put_op(out, &list->intent.id);
     put_op(out, &list->intent.shown);
-    put_number(out, (uint64_t)list->intent.began_ns, 8);
+    append_le(out, (uint64_t)list->intent.began_ns, 8);
     for (const struct list_entry *entry = list->entries; entry < list->entries + list->count;
          entry++) {
         const struct object_version *version = &entry->version;
         buf_append(out, version->id.bytes, VERSION_ID_SIZE);
         put_op(out, &version->identity);
-        put_number(out, entry->state, 1);
-        put_number(out, version->is_marker, 1);
-        put_number(out, version->lock.mode, 1);
-        put_number(out, version->lock.legal_hold, 1);
-        put_number(out, (uint64_t)version->lock.until_ms, 8);
-        put_number(out, version->order, 8);
-        put_number(out, (uint64_t)version->created_ns, 8);
-        put_number(out, version->size, 8);
-        put_number(out, strlen(version->place), 2);
+        append_le(out, entry->state, 1);
+        append_le(out, version->is_marker, 1);
+        append_le(out, version->lock.mode, 1);
+        append_le(out, version->lock.legal_hold, 1);
+        append_le(out, (uint64_t)version->lock.until_ms, 8);
+        append_le(out, version->order, 8);
+        append_le(out, (uint64_t)version->created_ns, 8);
+        append_le(out, version->size, 8);
+        append_le(out, strlen(version->place), 2);
         buf_append(out, version->place, strlen(version->place));
     }
 }
 
 void version_stamp_encode(const struct version_stamp *stamp, struct buf *out)
 {
-    put_number(out, FORMAT, 1);
+    append_le(out, FORMAT, 1);
     buf_append(out, stamp->id.bytes, VERSION_ID_SIZE);
     put_op(out, &stamp->identity);
     put_op(out, &stamp->bucket);

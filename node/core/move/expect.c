@@ -26,6 +26,7 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
+#include "base/byte_order.h"
 #include "core/members/members.h"
 #include "core/move/move_priv.h"
 
@@ -316,8 +317,7 @@ static uint64_t hash_ids(const node_id *ids, size_t count)
     uint64_t hash = 0;
     for (size_t i = 0; i < count; i++) {
         uint8_t bytes[sizeof *ids];
-        for (size_t j = 0; j < sizeof bytes; j++)
-            bytes[j] = (uint8_t)(ids[i] >> 8 * j);
+        store_le(bytes, ids[i], sizeof bytes);
         hash = hash64_seeded(slice_of(bytes, sizeof bytes), hash);
     }
     return hash | 1; /* never 0 */

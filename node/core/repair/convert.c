@@ -4,6 +4,7 @@
  * that fails is repeated after a pause. */
 #include "core/repair/convert.h"
 
+#include "base/byte_order.h"
 #include "core/members/protocol.h"
 #include "core/replica/replica.h"
 #include "core/replica/tree.h"
@@ -167,8 +168,7 @@ void convert_on_view_changed(struct core *core)
 struct convert_status convert_status(const struct core *core)
 {
     struct convert_status status = core->convert->status;
-    const uint8_t *token = core->convert->after.bytes;
-    unsigned high = (unsigned)token[0] << 8 | token[1];
+    unsigned high = (unsigned)load_be(core->convert->after.bytes, 2);
     status.permille = status.state == CONVERT_DONE ? 1000 : high * 1000 / 65536;
     return status;
 }

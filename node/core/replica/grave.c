@@ -2,6 +2,7 @@
  * number in two bytes, then the key; its value is the kind and the era.
  * Enters from replica_commit.c, boot and collect; leaves to the disk. */
 #include "core/replica/grave.h"
+#include "base/byte_order.h"
 #include "core/view/view.h"
 #include "rules/version.h"
 
@@ -108,9 +109,8 @@ bool grave_collected(struct core *core, uint32_t partition, const struct record 
 static struct blob *pair_key(uint32_t partition, struct slice key)
 {
     struct buf out = {0};
-    uint8_t number[2] = {(uint8_t)(partition >> 8), (uint8_t)partition};
     buf_append(&out, META_GRAVE, sizeof META_GRAVE - 1);
-    buf_append(&out, number, sizeof number);
+    append_be(&out, partition, 2);
     buf_append(&out, key.data, key.size);
     return buf_take(&out);
 }
@@ -240,8 +240,7 @@ static void count_pair(struct core *core, struct slice meta_key, struct slice va
         core_log(core, LOG_ERROR, "corrupt entry in the tombstone index");
         return;
     }
-    uint32_t partition =
-        (uint32_t)meta_key.data[GRAVE_HEAD_SIZE - 2] << 8 | meta_key.data[GRAVE_HEAD_SIZE - 1];
+    uint32_t partition = (uint32_t)load_be(meta_key.data + GRAVE_HEAD_SIZE - 2, 2);
     if (partition < view_partition_slots(core))
         count(slot_of(core, partition), &grave, true);
 }

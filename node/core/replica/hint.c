@@ -3,6 +3,7 @@
  * a key is enough, however often it was written meanwhile.
  * Enters from the replica and the coordinator (hint_add); what is kept here hint_round.c sends. */
 #include "core/replica/hint.h"
+#include "base/byte_order.h"
 #include "core/replica/hint_priv.h"
 #include "core/rpc/rpc.h"
 #include "core/view/view.h"
@@ -97,8 +98,7 @@ struct hint_owner *hint_owner_get(struct hints *hints, node_id id)
 struct blob *hint_pair(node_id owner, struct slice key)
 {
     struct blob *pair = blob_new(PAIR_HEAD_SIZE + key.size);
-    for (size_t i = 0; i < PAIR_HEAD_SIZE; i++)
-        pair->data[i] = (uint8_t)(owner >> (56 - 8 * i));
+    store_be(pair->data, owner, PAIR_HEAD_SIZE);
     if (key.size > 0)
         memcpy(pair->data + PAIR_HEAD_SIZE, key.data, key.size);
     return pair;
@@ -108,10 +108,7 @@ bool hint_pair_key(struct slice pair, node_id *ret_owner, struct slice *ret_key)
 {
     if (pair.size < PAIR_HEAD_SIZE)
         return false;
-    node_id owner = 0;
-    for (size_t i = 0; i < PAIR_HEAD_SIZE; i++)
-        owner = owner << 8 | pair.data[i];
-    *ret_owner = owner;
+    *ret_owner = load_be(pair.data, PAIR_HEAD_SIZE);
     *ret_key = slice_of(pair.data + PAIR_HEAD_SIZE, pair.size - PAIR_HEAD_SIZE);
     return true;
 }

@@ -4,6 +4,7 @@
  * It is empty for a register, whose ballot names its layout, and in the rows of older releases. */
 #include "core/replica/journal.h"
 
+#include "base/byte_order.h"
 #include "core/members/protocol.h"
 #include "core/replica/replica_priv.h"
 #include "core/view/view.h"
@@ -28,23 +29,15 @@ static uint64_t this_start(const struct core *core)
 
 static void append_head(struct buf *out, uint64_t start, uint64_t ms)
 {
-    uint8_t bytes[16];
-    for (int i = 0; i < 8; i++) {
-        bytes[i] = (uint8_t)(start >> (56 - 8 * i));
-        bytes[8 + i] = (uint8_t)(ms >> (56 - 8 * i));
-    }
     buf_append(out, PREFIX, PREFIX_SIZE);
-    buf_append(out, bytes, sizeof bytes);
+    append_be(out, start, 8);
+    append_be(out, ms, 8);
 }
 
 static struct journal_mark head_of(struct slice row)
 {
-    struct journal_mark head = {0};
-    for (int i = 0; i < 8; i++) {
-        head.start = head.start << 8 | row.data[PREFIX_SIZE + i];
-        head.ms = head.ms << 8 | row.data[PREFIX_SIZE + 8 + i];
-    }
-    return head;
+    return (struct journal_mark){.start = load_be(row.data + PREFIX_SIZE, 8),
+                                 .ms = load_be(row.data + PREFIX_SIZE + 8, 8)};
 }
 
 /* The journal's clock begins at OLD_MS, so that an age can be subtracted. */

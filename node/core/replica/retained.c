@@ -1,5 +1,6 @@
 /* retained: writes and counts the notes of retained.h. */
 #include "core/replica/retained_priv.h"
+#include "base/byte_order.h"
 #include "rules/chunk.h"
 #include "rules/key.h"
 #include "wire/values.h"
@@ -137,26 +138,10 @@ bool retained_has_gap(const struct core *core, uint64_t at_us, bool complete)
 
 /* ---- notes ---- */
 
-static void append_big_endian(struct buf *out, uint64_t number)
-{
-    uint8_t bytes[8];
-    for (int i = 0; i < 8; i++)
-        bytes[i] = (uint8_t)(number >> (56 - 8 * i));
-    buf_append(out, bytes, sizeof bytes);
-}
-
-static uint64_t read_big_endian(const uint8_t *bytes)
-{
-    uint64_t number = 0;
-    for (int i = 0; i < 8; i++)
-        number = number << 8 | bytes[i];
-    return number;
-}
-
 void retained_pin_key(struct buf *out, uint64_t pin_us)
 {
     buf_append(out, META_RETAINED, strlen(META_RETAINED));
-    append_big_endian(out, pin_us);
+    append_be(out, pin_us, 8);
 }
 
 static void note_change(struct replica_work *work, struct retained_note note, bool adds)
@@ -171,7 +156,7 @@ void retained_note_encode(struct slice item, const struct retained_note *note, s
                           struct buf *value)
 {
     retained_pin_key(key, retained_pin(note));
-    append_big_endian(key, note->since_us);
+    append_be(key, note->since_us, 8);
     buf_append(key, item.data, item.size);
     wire_put_U64(value, note->span.first_us);
     wire_put_U64(value, note->deleted_us);
@@ -208,10 +193,10 @@ bool retained_note_decode(struct slice meta_key, struct slice value, struct reta
     *ret_key = slice_of(meta_key.data + head, meta_key.size - head);
     if (old)
         return wire_get_U64(&cursor, &ret_note->deleted_us);
-    uint64_t pin = read_big_endian(meta_key.data + head - 16);
+    uint64_t pin = load_be(meta_key.data + head - 16, 8);
     ret_note->span.last_us = pin & ~PIN_TRANSIENT;
     ret_note->shown_by = (pin & PIN_TRANSIENT) ? SHOWN_BY_COMPLETE : SHOWN_BY_ALL;
-    ret_note->since_us = read_big_endian(meta_key.data + head - 8);
+    ret_note->since_us = load_be(meta_key.data + head - 8, 8);
     if (!wire_get_U64(&cursor, &ret_note->span.first_us) ||
         !wire_get_U64(&cursor, &ret_note->deleted_us) || !wire_get_U64(&cursor, &ret_note->bytes))
         return false;

@@ -1,5 +1,6 @@
 #include "core/replica/token_range.h"
 
+#include "base/byte_order.h"
 #include "core/replica/tree.h"
 #include "core/replica/tree_state.h"
 
@@ -8,10 +9,7 @@ __extension__ typedef unsigned __int128 wide;
 static uint64_t position_of(const struct hash128 *token)
 {
     size_t offset = token_is_coded(token) ? CODED_TOKEN_PREFIX : 0;
-    uint64_t position = 0;
-    for (size_t i = 0; i < sizeof position; i++)
-        position = position << 8 | token->bytes[offset + i];
-    return position;
+    return load_be(token->bytes + offset, 8);
 }
 
 static struct hash128 first_token_at(uint64_t position, bool is_coded)
@@ -19,8 +17,7 @@ static struct hash128 first_token_at(uint64_t position, bool is_coded)
     struct hash128 token = {{0}};
     size_t offset = is_coded ? CODED_TOKEN_PREFIX : 0;
     memset(token.bytes, 0xff, offset);
-    for (size_t i = sizeof position; i-- > 0; position >>= 8)
-        token.bytes[offset + i] = (uint8_t)position;
+    store_be(token.bytes + offset, position, 8);
     return token;
 }
 

@@ -9,6 +9,7 @@
  * key, if keys may have arrived behind it: in a new layout, or in a recovery. */
 #include "core/sweep/sweep_pass.h"
 
+#include "base/byte_order.h"
 #include "core/retire/retire.h"
 #include "core/sweep/sweep_file.h"
 #include "core/sweep/sweep_marks.h"
@@ -89,9 +90,7 @@ static bool read_op(const uint8_t *text, size_t gap, struct op_id *ret)
     if (!hex_bytes(text, ret->session.bytes, SESSION_SIZE) ||
         !hex_bytes(text + 2 * SESSION_SIZE + gap, sequence, sizeof sequence))
         return false;
-    ret->sequence = 0;
-    for (size_t i = 0; i < sizeof sequence; i++)
-        ret->sequence = ret->sequence << 8 | sequence[i];
+    ret->sequence = load_be(sequence, sizeof sequence);
     return true;
 }
 

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "io/disks/packs.h"
+#include "base/byte_order.h"
 #include "io/store/stores.h"
 
 enum { PLACE_SIZE = 17, LOCATION_KEY_SIZE = 13, LOCATION_FIXED = 5 };
@@ -28,9 +29,9 @@ static struct blob *key_row(uint8_t kind, struct slice key)
 static struct slice location_key(uint8_t out[LOCATION_KEY_SIZE], const struct place *place)
 {
     out[0] = ROW_LOCATION;
-    put_big_endian(out + 1, 4, place->disk);
-    put_big_endian(out + 5, 4, place->pack);
-    put_big_endian(out + 9, 4, place->offset);
+    store_be(out + 1, place->disk, 4);
+    store_be(out + 5, place->pack, 4);
+    store_be(out + 9, place->offset, 4);
     return slice_of(out, LOCATION_KEY_SIZE);
 }
 
@@ -45,9 +46,8 @@ bool place_decode(struct slice value, struct place *ret)
     const uint8_t *at = value.data;
     if (value.size < PLACE_SIZE || at[0] < PLACE_MISSING || at[0] > PLACE_GOOD)
         return false;
-    *ret = (struct place){at[0], (uint32_t)get_big_endian(at + 1, 4),
-                          (uint32_t)get_big_endian(at + 5, 4), (uint32_t)get_big_endian(at + 9, 4),
-                          (uint32_t)get_big_endian(at + 13, 4)};
+    *ret = (struct place){at[0], (uint32_t)load_be(at + 1, 4), (uint32_t)load_be(at + 5, 4),
+                          (uint32_t)load_be(at + 9, 4), (uint32_t)load_be(at + 13, 4)};
     return place_is_possible(ret);
 }
 
@@ -57,10 +57,10 @@ bool location_decode(struct scan_pair row, struct place *ret_place, struct slice
     if (row.key.size != LOCATION_KEY_SIZE || row.value.size <= LOCATION_FIXED ||
         row.value.size > LOCATION_FIXED + TOYSTORE_KEY_SIZE_MAX)
         return false;
-    *ret_place = (struct place){
-        row.value.data[0] == PLACE_GOOD ? PLACE_GOOD : PLACE_BAD,
-        (uint32_t)get_big_endian(at + 1, 4), (uint32_t)get_big_endian(at + 5, 4),
-        (uint32_t)get_big_endian(at + 9, 4), (uint32_t)get_big_endian(row.value.data + 1, 4)};
+    *ret_place =
+        (struct place){row.value.data[0] == PLACE_GOOD ? PLACE_GOOD : PLACE_BAD,
+                       (uint32_t)load_be(at + 1, 4), (uint32_t)load_be(at + 5, 4),
+                       (uint32_t)load_be(at + 9, 4), (uint32_t)load_be(row.value.data + 1, 4)};
     *ret_key = slice_of(row.value.data + LOCATION_FIXED, row.value.size - LOCATION_FIXED);
     return place_is_possible(ret_place);
 }
@@ -131,10 +131,10 @@ void place_row(struct batch *rows, uint8_t kind, struct slice key, const struct 
 {
     struct blob *row = key_row(kind, key);
     uint8_t value[PLACE_SIZE] = {(uint8_t)place->state};
-    put_big_endian(value + 1, 4, place->disk);
-    put_big_endian(value + 5, 4, place->pack);
-    put_big_endian(value + 9, 4, place->offset);
-    put_big_endian(value + 13, 4, place->size);
+    store_be(value + 1, place->disk, 4);
+    store_be(value + 5, place->pack, 4);
+    store_be(value + 9, place->offset, 4);
+    store_be(value + 13, place->size, 4);
     if (place->state == PLACE_NONE)
         batch_remove(rows, ROCKSDB_BODY_INDEX, blob_slice(row));
     else
@@ -147,7 +147,7 @@ static void put_location(struct batch *rows, struct slice key, const struct plac
     uint8_t row[LOCATION_KEY_SIZE];
     struct blob *value = blob_new(LOCATION_FIXED + key.size);
     value->data[0] = (uint8_t)place->state;
-    put_big_endian(value->data + 1, 4, place->size);
+    store_be(value->data + 1, place->size, 4);
     memcpy(value->data + LOCATION_FIXED, key.data, key.size);
     batch_put_blob(rows, ROCKSDB_BODY_INDEX, location_key(row, place), value);
 }

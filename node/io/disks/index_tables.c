@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "io/disks/packs.h"
+#include "base/byte_order.h"
 #include "io/store/stores.h"
 
 enum { PACK_KEY_SIZE = 9, PACK_ROW_SIZE = 21, DISK_KEY_SIZE = 5, DISK_ROW_FIXED = 41 };
@@ -17,23 +18,18 @@ enum { PACK_STAMP_SIZE = 24 }; /* earlier releases ignore it, and write rows wit
 enum { PACK_HAS_TAIL = 1, PACK_HAS_LEFTOVERS = 2, PACK_MUST_SEARCH = 4, PACK_HAD_TAIL = 8 };
 enum { DISK_DRAINS = 1, DISK_REPLACED = 2, DISK_MUST_LIST = 4, DISK_SCRUB_ASKED = 8 };
 
-static uint32_t get_u32(const uint8_t *at)
-{
-    return (uint32_t)get_big_endian(at, 4);
-}
-
 static struct slice pack_key(uint8_t out[PACK_KEY_SIZE], const struct pack *pack)
 {
     out[0] = ROW_PACK;
-    put_big_endian(out + 1, 4, pack->disk->number);
-    put_big_endian(out + 5, 4, pack->number);
+    store_be(out + 1, pack->disk->number, 4);
+    store_be(out + 5, pack->number, 4);
     return slice_of(out, PACK_KEY_SIZE);
 }
 
 static struct slice disk_key(uint8_t out[DISK_KEY_SIZE], const struct disk *disk)
 {
     out[0] = ROW_DISK;
-    put_big_endian(out + 1, 4, disk->number);
+    store_be(out + 1, disk->number, 4);
     return slice_of(out, DISK_KEY_SIZE);
 }
 
@@ -59,16 +55,16 @@ static void disk_rows(struct batch *rows, struct disk *disk)
         (uint8_t)((disk->drain.state != DRAIN_OFF && !disk->drain.is_implied ? DISK_DRAINS : 0) |
                   (disk->option == OPTION_REPLACED ? DISK_REPLACED : 0) |
                   (disk->must_list ? DISK_MUST_LIST : 0) | (scrub->asked ? DISK_SCRUB_ASKED : 0));
-    put_big_endian(value->data + 1, 4, disk->next_pack);
-    put_big_endian(value->data + 5, 4, scrub->pack);
-    put_big_endian(value->data + 9, 4, scrub->offset);
-    put_big_endian(value->data + 13, 4, scrub->end_pack);
-    put_big_endian(value->data + 17, 8, scrub->done_bytes);
-    put_big_endian(value->data + 25, 8, (uint64_t)scrub->started_s);
-    put_big_endian(value->data + 33, 8, (uint64_t)scrub->ended_s);
+    store_be(value->data + 1, disk->next_pack, 4);
+    store_be(value->data + 5, scrub->pack, 4);
+    store_be(value->data + 9, scrub->offset, 4);
+    store_be(value->data + 13, scrub->end_pack, 4);
+    store_be(value->data + 17, scrub->done_bytes, 8);
+    store_be(value->data + 25, (uint64_t)scrub->started_s, 8);
+    store_be(value->data + 33, (uint64_t)scrub->ended_s, 8);
     memcpy(value->data + DISK_ROW_FIXED, disk->path, path_size);
     batch_put_blob(rows, ROCKSDB_BODY_INDEX, disk_key(key, disk), value);
-    put_big_endian(owner, 8, disk->packs->label.owner);
+    store_be(owner, disk->packs->label.owner, 8);
     batch_put(rows, ROCKSDB_BODY_INDEX, slice_of(&owner_key, 1), slice_of(owner, sizeof owner));
 }
 
@@ -90,14 +86,14 @@ void pack_row(struct batch *rows, const struct pack *pack, bool frees)
                          (leftovers ? PACK_HAS_LEFTOVERS : 0) |
                          (pack->must_search ? PACK_MUST_SEARCH : 0) |
                          (pack->has_tail ? PACK_HAD_TAIL : 0));
-    put_big_endian(value + 1, 4, pack->bodies);
-    put_big_endian(value + 5, 4, pack->bad);
-    put_big_endian(value + 9, 4, pack->synced);
-    put_big_endian(value + 13, 8, pack->bytes);
+    store_be(value + 1, pack->bodies, 4);
+    store_be(value + 5, pack->bad, 4);
+    store_be(value + 9, pack->synced, 4);
+    store_be(value + 13, pack->bytes, 8);
     struct pack_stamp stamp = pack->doubt == DOUBT_NONE ? pack->stamp : (struct pack_stamp){0};
-    put_big_endian(value + 21, 8, stamp.inode);
-    put_big_endian(value + 29, 8, stamp.size);
-    put_big_endian(value + 37, 8, stamp.ctime_ns);
+    store_be(value + 21, stamp.inode, 8);
+    store_be(value + 29, stamp.size, 8);
+    store_be(value + 37, stamp.ctime_ns, 8);
     batch_put(rows, ROCKSDB_BODY_INDEX, pack_key(key, pack),
               slice_of(value, pack->doubt == DOUBT_UNSTAMPED ? PACK_ROW_SIZE : sizeof value));
     if (pack->disk->unsaved) /* a body must not be indexed without its disk */
@@ -145,20 +141,20 @@ static int load_disk(void *arg, struct slice key, struct slice value)
     struct packs *packs = arg;
     if (key.size != DISK_KEY_SIZE || value.size < DISK_ROW_FIXED)
         return -EUCLEAN;
-    struct disk *disk = disk_ensure(packs, get_u32(key.data + 1));
+    struct disk *disk = disk_ensure(packs, (uint32_t)load_be(key.data + 1, 4));
     if (disk == NULL)
         return -EUCLEAN;
     const uint8_t *at = value.data;
     disk->drain.state = (at[0] & DISK_DRAINS) != 0 ? DRAIN_ON : DRAIN_OFF;
     disk->option = (at[0] & DISK_REPLACED) != 0 ? OPTION_REPLACED : OPTION_NONE;
     disk->must_list = (at[0] & DISK_MUST_LIST) != 0;
-    disk->next_pack = get_u32(at + 1);
-    disk->scrub = (struct scrub){.pack = get_u32(at + 5),
-                                 .offset = get_u32(at + 9),
-                                 .end_pack = get_u32(at + 13),
-                                 .done_bytes = get_big_endian(at + 17, 8),
-                                 .started_s = (int64_t)get_big_endian(at + 25, 8),
-                                 .ended_s = (int64_t)get_big_endian(at + 33, 8)};
+    disk->next_pack = (uint32_t)load_be(at + 1, 4);
+    disk->scrub = (struct scrub){.pack = (uint32_t)load_be(at + 5, 4),
+                                 .offset = (uint32_t)load_be(at + 9, 4),
+                                 .end_pack = (uint32_t)load_be(at + 13, 4),
+                                 .done_bytes = load_be(at + 17, 8),
+                                 .started_s = (int64_t)load_be(at + 25, 8),
+                                 .ended_s = (int64_t)load_be(at + 33, 8)};
     disk->scrub.asked = (at[0] & DISK_SCRUB_ASKED) != 0 && disk->scrub.end_pack != 0;
     if (disk->number != DATA_DISK) {
         free(disk->path);
@@ -172,10 +168,9 @@ static int load_disk(void *arg, struct slice key, struct slice value)
 static void load_stamp(struct pack *pack, struct slice row)
 {
     bool has_stamp = row.size >= PACK_ROW_SIZE + PACK_STAMP_SIZE;
-    if (has_stamp && get_big_endian(row.data + 37, 8) != 0 && pack->state == PACK_STABLE) {
-        pack->stamp =
-            (struct pack_stamp){get_big_endian(row.data + 21, 8), get_big_endian(row.data + 29, 8),
-                                get_big_endian(row.data + 37, 8)};
+    if (has_stamp && load_be(row.data + 37, 8) != 0 && pack->state == PACK_STABLE) {
+        pack->stamp = (struct pack_stamp){load_be(row.data + 21, 8), load_be(row.data + 29, 8),
+                                          load_be(row.data + 37, 8)};
         return;
     }
     pack->stamp.size = pack->synced - min_u64(pack->synced, PACK_BLOCK - 1);
@@ -186,14 +181,15 @@ static int load_pack(void *arg, struct slice key, struct slice value)
 {
     if (key.size != PACK_KEY_SIZE || value.size < PACK_ROW_SIZE)
         return -EUCLEAN;
-    struct disk *disk = disk_ensure(arg, get_u32(key.data + 1));
+    struct disk *disk = disk_ensure(arg, (uint32_t)load_be(key.data + 1, 4));
     if (disk == NULL)
         return -EUCLEAN;
     const uint8_t *at = value.data;
-    struct pack *pack = pack_insert(disk, get_u32(key.data + 5),
+    struct pack *pack = pack_insert(disk, (uint32_t)load_be(key.data + 5, 4),
                                     (at[0] & PACK_HAS_TAIL) != 0 ? PACK_UNVERIFIED : PACK_STABLE);
-    pack_count(pack, get_u32(at + 1), get_u32(at + 5), get_big_endian(at + 13, 8));
-    pack->synced = pack->verify_from = get_u32(at + 9);
+    pack_count(pack, (uint32_t)load_be(at + 1, 4), (uint32_t)load_be(at + 5, 4),
+               load_be(at + 13, 8));
+    pack->synced = pack->verify_from = (uint32_t)load_be(at + 9, 4);
     pack->must_search = (at[0] & PACK_MUST_SEARCH) != 0;
     pack->has_tail = (at[0] & (PACK_HAS_TAIL | PACK_HAD_TAIL)) != 0;
     load_stamp(pack, value);
@@ -207,7 +203,7 @@ static int load_owner(void *arg, struct slice key, struct slice value)
     struct packs *packs = arg;
     if (key.size != 1 || value.size < 8)
         return -EUCLEAN;
-    packs->label.owner = get_big_endian(value.data, 8);
+    packs->label.owner = load_be(value.data, 8);
     return 0;
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/byte_order.h"
 #include "base/hash.h"
 
 enum { HEADER_VERSION = 1, LABEL_VERSION = 1, CHECKSUM_AT = 20 };
@@ -14,12 +15,11 @@ void pack_header_encode(uint8_t *out, const struct pack_header *header, uint64_t
 {
     assert(header->key.size > 0 && header->key.size <= TOYSTORE_KEY_SIZE_MAX);
     memcpy(out, magic, sizeof magic);
-    put_big_endian(out + 4, 2, HEADER_VERSION);
-    put_big_endian(out + 6, 2, header->key.size);
-    put_big_endian(out + 8, 4, header->size);
-    put_big_endian(out + 12, 8, header->checksum);
-    put_big_endian(out + CHECKSUM_AT, 8,
-                   hash64_of_two(slice_of(out, CHECKSUM_AT), header->key, seed));
+    store_be(out + 4, HEADER_VERSION, 2);
+    store_be(out + 6, header->key.size, 2);
+    store_be(out + 8, header->size, 4);
+    store_be(out + 12, header->checksum, 8);
+    store_be(out + CHECKSUM_AT, hash64_of_two(slice_of(out, CHECKSUM_AT), header->key, seed), 8);
     memcpy(out + PACK_HEADER_FIXED, header->key.data, header->key.size);
 }
 
@@ -27,14 +27,13 @@ bool pack_header_decode(struct slice bytes, uint64_t seed, struct pack_header *r
 {
     const uint8_t *at = bytes.data;
     if (bytes.size < PACK_HEADER_FIXED || memcmp(at, magic, sizeof magic) != 0 ||
-        get_big_endian(at + 4, 2) != HEADER_VERSION)
+        load_be(at + 4, 2) != HEADER_VERSION)
         return false;
-    *ret = (struct pack_header){slice_of(at + PACK_HEADER_FIXED, get_big_endian(at + 6, 2)),
-                                (uint32_t)get_big_endian(at + 8, 4), get_big_endian(at + 12, 8)};
+    *ret = (struct pack_header){slice_of(at + PACK_HEADER_FIXED, load_be(at + 6, 2)),
+                                (uint32_t)load_be(at + 8, 4), load_be(at + 12, 8)};
     return ret->key.size > 0 && ret->key.size <= TOYSTORE_KEY_SIZE_MAX &&
            ret->key.size <= bytes.size - PACK_HEADER_FIXED && ret->size <= PACK_BODY_MAX &&
-           get_big_endian(at + CHECKSUM_AT, 8) ==
-               hash64_of_two(slice_of(at, CHECKSUM_AT), ret->key, seed);
+           load_be(at + CHECKSUM_AT, 8) == hash64_of_two(slice_of(at, CHECKSUM_AT), ret->key, seed);
 }
 
 static void copy_printable(char to[65], const char *from, size_t size)
@@ -95,8 +94,8 @@ int disk_label_decode(struct slice bytes, struct disk_label *ret)
 void disk_serial_encode(uint8_t out[DISK_SERIAL_SIZE], uint64_t serial, uint64_t owner,
                         uint32_t disk)
 {
-    put_big_endian(out, 8, serial);
-    put_big_endian(out + 8, 8, hash64_of_two(slice_of(out, 8), slice_str("serial"), owner ^ disk));
+    store_be(out, serial, 8);
+    store_be(out + 8, hash64_of_two(slice_of(out, 8), slice_str("serial"), owner ^ disk), 8);
 }
 
 uint64_t disk_serial_decode(struct slice bytes, uint64_t owner, uint32_t disk)
@@ -104,7 +103,7 @@ uint64_t disk_serial_decode(struct slice bytes, uint64_t owner, uint32_t disk)
     uint8_t expected[DISK_SERIAL_SIZE];
     if (bytes.size < DISK_SERIAL_SIZE)
         return 0;
-    uint64_t serial = get_big_endian(bytes.data, 8);
+    uint64_t serial = load_be(bytes.data, 8);
     disk_serial_encode(expected, serial, owner, disk);
     return memcmp(expected, bytes.data, sizeof expected) == 0 ? serial : 0;
 }

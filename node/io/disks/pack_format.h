@@ -60,18 +60,4 @@ void disk_serial_encode(uint8_t out[DISK_SERIAL_SIZE], uint64_t serial, uint64_t
 /* Returns the number, or 0 if the bytes are corrupt or belong to another disk. */
 uint64_t disk_serial_decode(struct slice bytes, uint64_t owner, uint32_t disk);
 
-static inline void put_big_endian(uint8_t *at, size_t size, uint64_t value)
-{
-    for (size_t i = 0; i < size; i++)
-        at[i] = (uint8_t)(value >> (8 * (size - 1 - i)));
-}
-
-static inline uint64_t get_big_endian(const uint8_t *at, size_t size)
-{
-    uint64_t value = 0;
-    for (size_t i = 0; i < size; i++)
-        value = value << 8 | at[i];
-    return value;
-}
-
 #endif

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "io/disks/disk_check.h"
+#include "base/byte_order.h"
 #include "io/disks/packs.h"
 #include "io/store/stores.h"
 
@@ -42,14 +43,14 @@ struct serial_job {
 static struct slice serial_key(uint8_t out[SERIAL_KEY_SIZE], uint32_t number)
 {
     out[0] = ROW_SERIAL;
-    put_big_endian(out + 1, 4, number);
+    store_be(out + 1, number, 4);
     return slice_of(out, SERIAL_KEY_SIZE);
 }
 
 void serial_row(struct batch *rows, const struct disk *disk, uint64_t serial)
 {
     uint8_t key[SERIAL_KEY_SIZE], value[8];
-    put_big_endian(value, sizeof value, serial);
+    store_be(value, serial, sizeof value);
     batch_put(rows, ROCKSDB_BODY_INDEX, serial_key(key, disk->number),
               slice_of(value, sizeof value));
 }
@@ -70,8 +71,7 @@ uint64_t serial_stored(struct packs *packs, uint32_t number)
     uint8_t key[SERIAL_KEY_SIZE];
     struct blob *value = NULL;
     int status = index_read(packs->host.store, ROCKSDB_BODY_INDEX, serial_key(key, number), &value);
-    uint64_t serial =
-        status == 0 && value->size >= 8 ? get_big_endian(value->data, 8) : EMPTY_SERIAL;
+    uint64_t serial = status == 0 && value->size >= 8 ? load_be(value->data, 8) : EMPTY_SERIAL;
     blob_unref(&value);
     return serial;
 }

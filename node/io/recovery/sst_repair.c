@@ -5,6 +5,7 @@
  * metaindex block, with a trailer of 5 bytes, directly precedes the footer. */
 #include "io/recovery/sst_repair.h"
 
+#include "base/byte_order.h"
 #include "io/recovery/database_files.h"
 #include "io/store/rocks.h"
 
@@ -62,8 +63,7 @@ static struct footer parse_footer(const uint8_t bytes[FOOTER_SIZE], off_t file_s
     struct footer footer = {.kind = FOOTER_OTHER, .end_at = file_size - END_SIZE};
     const uint8_t *end = bytes + VERSION_AT;
     size_t wrong = 0;
-    for (size_t i = VERSION_SIZE; i-- > 0;)
-        footer.version = footer.version << 8 | end[i];
+    footer.version = (uint32_t)load_le(end, VERSION_SIZE);
     for (size_t i = 0; i < END_SIZE; i++)
         wrong += end[i] != table_end[i];
     bool ours = has_our_layout(bytes, (uint64_t)file_size);

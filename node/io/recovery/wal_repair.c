@@ -4,6 +4,7 @@
  * the data, the type, and the data. No record crosses a block boundary, and the last bytes of a
  * block may be too few for a record. */
 #include "io/recovery/wal_repair.h"
+#include "base/byte_order.h"
 #include "io/store/rocks.h"
 
 #include <dirent.h>
@@ -42,18 +43,12 @@ static uint32_t checksum(const uint8_t *record, size_t size)
 /* Returns the record's total size according to its header. */
 static size_t size_of(const uint8_t *record)
 {
-    return HEADER_SIZE + record[4] + ((size_t)record[5] << 8);
+    return HEADER_SIZE + load_le(record + 4, 2);
 }
 
 static bool checksum_matches(const uint8_t *record, size_t size, size_t left)
 {
-    if (size > left)
-        return false;
-    uint32_t sum = checksum(record, size);
-    for (int i = 0; i < 4; i++)
-        if (record[i] != (uint8_t)(sum >> 8 * i))
-            return false;
-    return true;
+    return size <= left && load_le(record, 4) == checksum(record, size);
 }
 
 static bool is_intact(const uint8_t *record, size_t left)
@@ -77,9 +72,7 @@ static void put_empty(uint8_t *record, size_t size)
     memset(record, 0, size);
     record[4] = (uint8_t)(size - HEADER_SIZE);
     record[TYPE_AT] = TYPE_FULL;
-    uint32_t sum = checksum(record, size);
-    for (int i = 0; i < 4; i++)
-        record[i] = (uint8_t)(sum >> 8 * i);
+    store_le(record, checksum(record, size), 4);
 }
 
 static void replace_with_empty(uint8_t *record, size_t size)

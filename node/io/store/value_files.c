@@ -12,6 +12,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#include "base/byte_order.h"
 #include "base/hash.h"
 
 void numbers_add(struct numbers *numbers, uint64_t number)
@@ -29,35 +30,21 @@ void numbers_free(struct numbers *numbers)
     *numbers = (struct numbers){0};
 }
 
-static void put_u64(uint8_t *at, uint64_t value)
-{
-    for (size_t i = 0; i < 8; i++)
-        at[i] = (uint8_t)(value >> (8 * i));
-}
-
-static uint64_t get_u64(const uint8_t *at)
-{
-    uint64_t value = 0;
-    for (size_t i = 8; i-- > 0;)
-        value = value << 8 | at[i];
-    return value;
-}
-
 void value_reference_pack(const struct value_reference *reference,
                           uint8_t ret_bytes[VALUE_REFERENCE_SIZE])
 {
-    put_u64(ret_bytes, reference->number);
-    put_u64(ret_bytes + 8, reference->size);
-    put_u64(ret_bytes + 16, reference->checksum);
+    store_le(ret_bytes, reference->number, 8);
+    store_le(ret_bytes + 8, reference->size, 8);
+    store_le(ret_bytes + 16, reference->checksum, 8);
 }
 
 bool value_reference_unpack(struct slice bytes, struct value_reference *ret_reference)
 {
     if (bytes.size != VALUE_REFERENCE_SIZE)
         return false;
-    ret_reference->number = get_u64(bytes.data);
-    ret_reference->size = get_u64(bytes.data + 8);
-    ret_reference->checksum = get_u64(bytes.data + 16);
+    ret_reference->number = load_le(bytes.data, 8);
+    ret_reference->size = load_le(bytes.data + 8, 8);
+    ret_reference->checksum = load_le(bytes.data + 16, 8);
     return true;
 }
 

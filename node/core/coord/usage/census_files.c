@@ -3,6 +3,7 @@
  * file with several names counts once, in the first line that has it. */
 #include "core/coord/usage/census.h"
 
+#include "base/byte_order.h"
 #include "rules/annex.h"
 #include "rules/listing.h"
 
@@ -20,17 +21,6 @@ struct twin_order {
     uint8_t line[4]; /* inverted: an annex is in line 0, or else in that of the visible copy */
 };
 
-static void put_line(uint8_t *bytes, uint32_t line)
-{
-    for (size_t i = 0; i < sizeof line; i++)
-        bytes[i] = (uint8_t)(line >> (24 - 8 * i));
-}
-
-static uint32_t get_line(const uint8_t *bytes)
-{
-    return (uint32_t)bytes[0] << 24 | (uint32_t)bytes[1] << 16 | (uint32_t)bytes[2] << 8 | bytes[3];
-}
-
 void census_add_file(struct census *census, struct sum_file file)
 {
     char text[OP_TEXT_SIZE + 1];
@@ -39,7 +29,7 @@ void census_add_file(struct census *census, struct sum_file file)
     sorter_key_of_u64(order.cookie, key_cookie(slice_str(text)));
     memcpy(order.session, file.file.session.bytes, SESSION_SIZE);
     sorter_key_of_u64(order.sequence, file.file.sequence);
-    put_line(order.line, file.line);
+    store_be(order.line, file.line, sizeof order.line);
     SORTER_ADD(&census->files, BYTES_OF(order),
                slice_of(&file.twin, order.has_twin ? sizeof file.twin : 0));
 }
@@ -53,7 +43,7 @@ bool census_next_files(struct census *census)
         struct file_order order;
         sorter_value_take(record.key, &order, sizeof order);
         struct sum_file file = {.file.sequence = sorter_key_to_u64(order.sequence),
-                                .line = get_line(order.line)};
+                                .line = (uint32_t)load_be(order.line, sizeof order.line)};
         memcpy(file.file.session.bytes, order.session, SESSION_SIZE);
         if (order.has_twin)
             sorter_value_take(record.value, &file.twin, sizeof file.twin);
@@ -85,7 +75,7 @@ bool census_take_files(struct census *census, struct sum_task *task)
         if (file.twin != 0 && (size & STORED_IS_VERSIONED)) {
             struct twin_order order;
             sorter_key_of_u64(order.number, file.twin);
-            put_line(order.line, ~file.line);
+            store_be(order.line, ~file.line, sizeof order.line);
             SORTER_ADD(&census->twins, BYTES_OF(order), BYTES_OF(bytes));
         } else {
             census_count(census, file.line, (struct sum_amount){bytes, 1, 0});
@@ -105,7 +95,7 @@ void census_count_twins(struct census *census)
         sorter_value_take(record.key, &order, sizeof order);
         sorter_value_take(record.value, &amount.bytes, sizeof amount.bytes);
         if (sorter_key_to_u64(order.number) != last)
-            census_count(census, ~get_line(order.line), amount);
+            census_count(census, ~(uint32_t)load_be(order.line, sizeof order.line), amount);
         last = sorter_key_to_u64(order.number);
     }
     sorter_clear(&census->twins);
