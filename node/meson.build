@@ -25,6 +25,7 @@ base_lib = static_library('base', files(
   'base/sorter.c',
   'base/text.c',
   'base/utc.c',
+  'base/utf8.c',
   ), include_directories: include, dependencies: [xxhash, threads],
   c_args: has_dispatch ? '-DHAVE_XXH_X86DISPATCH' : [], pic: true)
 

@@ -1,6 +1,7 @@
 /* Blocking reads of a bucket's settings and versions; see bucket.h. */
 #include "buckets/bucket.h"
 
+#include "base/utf8.h"
 #include "client/file_extents.h"
 #include "client/forgotten_version.h"
 #include "client/client.h"
@@ -69,9 +70,7 @@ char *bucket_name_aside(const struct store_io *io, const char *name)
     enum { KEPT_MAX = 47 };
     char text[VERSION_ID_TEXT_SIZE], *aside;
     struct version_id unique = version_id_new(vfs_face(io->vfs));
-    size_t size = min_size(strlen(name), KEPT_MAX);
-    while (size > 1 && (name[size] & 0xc0) == 0x80) /* within a character of UTF-8 */
-        size--;
+    size_t size = max_size(utf8_round_down(slice_str(name), min_size(strlen(name), KEPT_MAX)), 1);
     version_id_format(&unique, text);
     if (asprintf(&aside, "%.*s-locked-%.8s", (int)size, name, text) < 0)
         abort();

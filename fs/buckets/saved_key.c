@@ -4,11 +4,11 @@
 
 #include "base/hash.h"
 #include "base/map.h"
+#include "base/utf8.h"
 #include "client/codec.h"
 #include "rules/key.h"
 #include "wire/pack.h"
 
-#include <jansson.h>
 #include <linux/limits.h>
 
 #define SIZE_MAX_BYTES (UINT64_C(1) << 62)
@@ -25,12 +25,7 @@ bool saved_path_is_valid(struct slice path, bool may_be_empty)
     char error[160];
     if (path.size == 0 || key_check(path, error, sizeof error) != TOYSTORE_OK)
         return may_be_empty && path.size == 0;
-    if (may_be_empty)
-        return true;
-    json_t *text = json_stringn((const char *)path.data, path.size); /* only takes UTF-8 */
-    bool is_key = text != NULL && path.size <= KEY_SIZE_MAX;
-    json_decref(text);
-    return is_key;
+    return may_be_empty || (utf8_is_valid(path) && path.size <= KEY_SIZE_MAX);
 }
 
 void saved_key_free(struct saved_key *saved)

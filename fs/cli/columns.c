@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "base/quote.h"
+#include "base/utf8.h"
 
 #include <locale.h>
 #include <stdio.h>
@@ -14,7 +15,7 @@
 static size_t decode_at(struct slice text, size_t at, uint32_t *ret_character)
 {
     *ret_character = text.data[at];
-    return max_size(quote_decode(slice_of(text.data + at, text.size - at), ret_character), 1);
+    return max_size(utf8_decode(slice_of(text.data + at, text.size - at), ret_character), 1);
 }
 
 /* ---- names ---- */

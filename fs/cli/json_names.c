@@ -2,6 +2,7 @@
 #include "cli/json_names.h"
 
 #include "base/quote.h"
+#include "base/utf8.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@ static const char *hex_key(const char *key, char ret[KEY_SIZE])
 
 static json_t *name_string(struct slice name)
 {
-    if (name.size > 0 && quote_is_utf8(name))
+    if (name.size > 0 && utf8_is_valid(name))
         return json_stringn((const char *)name.data, name.size);
     return json_string(quote_escaped(name));
 }
@@ -26,7 +27,7 @@ void json_names_set(json_t *object, const char *key, struct slice name)
 {
     char hex[KEY_SIZE];
     json_object_set_new(object, key, name_string(name));
-    if (!quote_is_utf8(name))
+    if (!utf8_is_valid(name))
         json_object_set_new(object, hex_key(key, hex), json_string(quote_hex(name)));
 }
 
@@ -39,7 +40,7 @@ void json_names_set_array(json_t *object, const char *key, const struct slice *n
     for (size_t i = 0; i < count; i++) {
         json_array_append_new(texts, name_string(names[i]));
         json_array_append_new(bytes, json_string(quote_hex(names[i])));
-        is_utf8 = is_utf8 && quote_is_utf8(names[i]);
+        is_utf8 = is_utf8 && utf8_is_valid(names[i]);
     }
     json_object_set_new(object, key, texts);
     if (!is_utf8)

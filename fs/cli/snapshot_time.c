@@ -1,6 +1,7 @@
 /* Selects the snapshot that --at names, from the node's report "moments". */
 #include "cli/snapshot_time.h"
 
+#include "base/utf8.h"
 #include "client/snapshot_settings.h"
 #include "cli/json_names.h"
 #include "cli/parse/when.h"
@@ -122,7 +123,7 @@ bool snapshot_may_be_meant(struct cli *cli, const char *word)
 
 bool snapshot_switch_to(struct cli *cli, const char *word)
 {
-    uint64_t stored_us = quote_is_utf8(slice_str(word)) ? 0 : find_stored(cli, word);
+    uint64_t stored_us = utf8_is_valid(slice_str(word)) ? 0 : find_stored(cli, word);
     if (stored_us != 0)
         return snapshot_hold_and_switch(&cli->client, stored_us);
     json_t *report = snapshots_fetch(&cli->client);

@@ -1,33 +1,15 @@
 /* Escaping and the common parts of the HTML pages; see html.h. */
 #include "http/html.h"
 
+#include "base/utf8.h"
 #include "http/escape.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 void html_add(struct buf *out, const char *markup)
 {
     buf_append(out, markup, strlen(markup));
-}
-
-/* Returns the size of the UTF-8 character at `text` and gives its code point, or returns 0. */
-static size_t decode_character(const char *text, unsigned *ret_code)
-{
-    const uint8_t *bytes = (const uint8_t *)text;
-    *ret_code = bytes[0];
-    if (bytes[0] < 0x80)
-        return 1;
-    size_t size = bytes[0] < 0xe0 ? 2 : bytes[0] < 0xf0 ? 3 : 4;
-    json_t *valid = json_stringn(text, strnlen(text, size));
-    if (valid == NULL)
-        return 0;
-    json_decref(valid);
-    *ret_code &= 0x7fU >> size;
-    for (size_t i = 1; i < size; i++)
-        *ret_code = *ret_code << 6 | (bytes[i] & 0x3fU);
-    return size;
 }
 
 /* Returns true for control characters, bidirectional controls and line separators. */
@@ -41,8 +23,8 @@ void html_add_text(struct buf *out, const char *text)
 {
     while (*text) {
         char shown[24];
-        unsigned code;
-        size_t size = decode_character(text, &code);
+        uint32_t code = (uint8_t)*text;
+        size_t size = utf8_decode(slice_of(text, strnlen(text, 4)), &code);
         if (size == 0)
             snprintf(shown, sizeof shown, "[0x%02X]", code);
         else if (is_invisible(code))

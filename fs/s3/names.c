@@ -1,5 +1,6 @@
 #include "s3/names.h"
 
+#include "base/utf8.h"
 #include "vfs/mirror_name.h"
 
 #include <toystore/toystore.h>
@@ -7,47 +8,13 @@
 #include <openssl/evp.h>
 #include <time.h>
 
-/* ---- UTF-8 ---- */
-
-size_t s3_utf8_length(struct slice text)
-{
-    static const uint32_t smallest[] = {0, 0, 0x80, 0x800, 0x10000};
-    if (text.size == 0)
-        return 0;
-    uint8_t first = text.data[0];
-    if (first < 0x80)
-        return 1;
-    size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    if (first < 0xc0 || first > 0xf4 || text.size < length)
-        return 0;
-    uint32_t code = first & (0x7fu >> length);
-    for (size_t i = 1; i < length; i++) {
-        if ((text.data[i] & 0xc0) != 0x80)
-            return 0;
-        code = code << 6 | (text.data[i] & 0x3fu);
-    }
-    bool surrogate = code >= 0xd800 && code <= 0xdfff;
-    return code < smallest[length] || code > 0x10ffff || surrogate ? 0 : length;
-}
-
-bool s3_is_utf8(struct slice text)
-{
-    while (text.size > 0) {
-        size_t length = s3_utf8_length(text);
-        if (length == 0)
-            return false;
-        text = slice_of(text.data + length, text.size - length);
-    }
-    return true;
-}
-
 /* ---- buckets and keys ---- */
 
 bool s3_is_bucket_name(const char *name)
 {
     struct slice text = slice_str(name);
     return text.size > 0 && text.size <= TOYSTORE_COMPONENT_SIZE_MAX && name[0] != '.' &&
-           strchr(name, '/') == NULL && s3_is_utf8(text) && strcmp(name, "lost+found") != 0;
+           strchr(name, '/') == NULL && utf8_is_valid(text) && strcmp(name, "lost+found") != 0;
 }
 
 bool s3_is_reserved_name(struct slice name)
@@ -66,7 +33,7 @@ enum s3_error s3_key_check(const char **key)
     struct slice text = slice_str(*key);
     if (text.size > S3_KEY_MAX)
         return S3_KEY_TOO_LONG;
-    if (!s3_is_utf8(text))
+    if (!utf8_is_valid(text))
         return S3_INVALID_URI;
     const char *name = *key;
     do {

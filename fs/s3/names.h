@@ -3,13 +3,10 @@
 #define TOYSTORE_FS_S3_NAMES_H
 
 #include "base/buf.h"
+#include "base/utf8.h"
 #include "s3/errors.h"
 
 enum { S3_KEY_MAX = 1024 }; /* bytes */
-
-bool s3_is_utf8(struct slice text);
-/* The length of the valid UTF-8 character at the start of `text`, or 0. */
-size_t s3_utf8_length(struct slice text);
 
 /* Whether a top-level directory with this name is a bucket: any file name in UTF-8 that does not
  * start with ".", except lost+found. CreateBucket has stricter rules. */

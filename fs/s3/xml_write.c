@@ -1,6 +1,7 @@
 /* Writes the XML documents of responses. */
 #include "s3/xml.h"
 
+#include "base/utf8.h"
 #include "s3/names.h"
 
 #include <inttypes.h>
@@ -81,7 +82,8 @@ static const char *escape_of(const uint8_t *character, size_t length)
 void s3_xml_content(struct s3_xml *xml, struct slice text)
 {
     for (size_t at = 0; at < text.size;) {
-        size_t length = s3_utf8_length(slice_of(text.data + at, text.size - at));
+        uint32_t character;
+        size_t length = utf8_decode(slice_of(text.data + at, text.size - at), &character);
         const char *escape = escape_of(text.data + at, length);
         if (escape)
             add(xml, escape);

@@ -1,6 +1,8 @@
 /* warnings: the list of a verdict's warnings, and the formatting that their texts share. */
 #include "verdict/verdict_priv.h"
 
+#include "base/utf8.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +17,7 @@ static const char *const identifiers[] = {
 
 json_t *string_of_bytes(const char *text)
 {
-    return json_string(quote_is_utf8(slice_str(text)) ? text : quote_escaped(slice_str(text)));
+    return json_string(utf8_is_valid(slice_str(text)) ? text : quote_escaped(slice_str(text)));
 }
 
 static void note_effect(struct judged_member *member, enum warning_effect effect)

@@ -2,6 +2,7 @@
 #include "base/json.h"
 
 #include "base/quote.h"
+#include "base/utf8.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -33,7 +34,7 @@ static void append_characters(struct buf *out, struct slice text)
 static void append_string(struct buf *out, struct slice text)
 {
     append_text(out, "\"");
-    append_characters(out, quote_is_utf8(text) ? text : slice_str(quote_escaped(text)));
+    append_characters(out, utf8_is_valid(text) ? text : slice_str(quote_escaped(text)));
     append_text(out, "\"");
 }
 
@@ -70,7 +71,7 @@ static void begin_hex(struct json *json, const char *name)
 
 void json_bytes(struct json *json, const char *name, struct slice text)
 {
-    bool has_hex = name != NULL && !quote_is_utf8(text);
+    bool has_hex = name != NULL && !utf8_is_valid(text);
     begin(json, name);
     append_string(json->out, text);
     if (has_hex) {
@@ -85,7 +86,7 @@ void json_names(struct json *json, const char *name, const struct slice *names, 
     json_open(json, name, '[');
     for (size_t i = 0; i < count; i++) {
         json_bytes(json, NULL, names[i]);
-        is_utf8 = is_utf8 && quote_is_utf8(names[i]);
+        is_utf8 = is_utf8 && utf8_is_valid(names[i]);
     }
     json_close(json, ']');
     if (is_utf8)

@@ -1,6 +1,8 @@
 /* Quotes names; see quote.h. Each thread reuses a ring of buffers, which is freed when it ends. */
 #include "base/quote.h"
 
+#include "base/utf8.h"
+
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -85,26 +87,6 @@ static bool contains(struct slice bytes, char byte)
 
 /* ---- characters ---- */
 
-size_t quote_decode(struct slice bytes, uint32_t *ret_character)
-{
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    uint8_t first = bytes.data[0];
-    size_t size = 1U + (first >= 0x80) + (first >= 0xe0) + (first >= 0xf0);
-    if ((first >= 0x80 && first < 0xc2) || first > 0xf4 || size > bytes.size)
-        return 0;
-    uint32_t character = size == 1 ? first : first & (0x7fU >> size);
-    for (size_t i = 1; i < size; i++) {
-        if ((bytes.data[i] & 0xc0) != 0x80)
-            return 0;
-        character = character << 6 | (bytes.data[i] & 0x3f);
-    }
-    bool is_surrogate = character >= 0xd800 && character < 0xe000;
-    if (character < least[size] || is_surrogate || character > 0x10ffff)
-        return 0;
-    *ret_character = character;
-    return size;
-}
-
 bool quote_is_unsafe_character(uint32_t character)
 {
     return character < 0x20 || (character >= 0x7f && character < 0xa0) ||
@@ -116,7 +98,7 @@ bool quote_is_unsafe_character(uint32_t character)
 static size_t safe_size(struct slice bytes, size_t at)
 {
     uint32_t character = 0;
-    size_t size = quote_decode(slice_of(bytes.data + at, bytes.size - at), &character);
+    size_t size = utf8_decode(slice_of(bytes.data + at, bytes.size - at), &character);
     return quote_is_unsafe_character(character) ? 0 : size;
 }
 
@@ -124,17 +106,6 @@ bool quote_is_safe(struct slice bytes)
 {
     for (size_t at = 0, size = 0; at < bytes.size; at += size) {
         size = safe_size(bytes, at);
-        if (size == 0)
-            return false;
-    }
-    return true;
-}
-
-bool quote_is_utf8(struct slice bytes)
-{
-    uint32_t character = 0;
-    for (size_t at = 0, size = 0; at < bytes.size; at += size) {
-        size = quote_decode(slice_of(bytes.data + at, bytes.size - at), &character);
         if (size == 0)
             return false;
     }
@@ -240,7 +211,7 @@ void quote_append_json(struct buf *out, struct slice encoded)
 {
     for (size_t at = 0, size = 0; at < encoded.size; at += max_size(size, 1)) {
         uint32_t character = 0xfffd;
-        size = quote_decode(slice_of(encoded.data + at, encoded.size - at), &character);
+        size = utf8_decode(slice_of(encoded.data + at, encoded.size - at), &character);
         if (size > 0 && (character < 0x20 || !quote_is_unsafe_character(character))) {
             buf_append(out, encoded.data + at, size);
         } else {

@@ -38,7 +38,6 @@ const char *quote_text_bytes(struct slice text);
 
 /* For JSON, which holds only UTF-8. A name that is not UTF-8 is sent as quote_escaped(), and the
  * key with the suffix "_hex" has its quote_hex(). json_bytes() in json.h does that. */
-bool quote_is_utf8(struct slice bytes);
 const char *quote_hex(struct slice bytes);
 /* Reverses quote_hex(), up to the first character that is no digit. The bytes are not safe to
  * print. They end with a NUL, and last like the other results. */
@@ -55,8 +54,5 @@ const char *quote_nothing(struct slice bytes);
 bool quote_is_safe(struct slice bytes);
 /* Returns true for an unsafe code point. */
 bool quote_is_unsafe_character(uint32_t character);
-/* Decodes the first character of `bytes`, which is not empty. Returns its size, or 0 if the bytes
- * are not UTF-8. */
-size_t quote_decode(struct slice bytes, uint32_t *ret_character);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "base/buf.h"
 #include "base/byte_order.h"
-#include "base/quote.h"
+#include "base/utf8.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -70,7 +70,7 @@ static int check_utf8(struct slice text, char *error, size_t error_size)
     unsigned line = 1;
     for (size_t at = 0; text.data != NULL && at < text.size;) {
         uint32_t character = 0;
-        size_t size = quote_decode(slice_of(text.data + at, text.size - at), &character);
+        size_t size = utf8_decode(slice_of(text.data + at, text.size - at), &character);
         if (size == 0 || character == 0) {
             snprintf(error, error_size, "line %u is not valid text; save the file in UTF-8", line);
             return -EILSEQ;

@@ -1,6 +1,7 @@
 /* admin_list: see admin_list.h. */
 #include "rules/admin_list.h"
 
+#include "base/utf8.h"
 #include "wire/messages.h"
 
 #include <stdio.h>
@@ -74,21 +75,13 @@ bool admin_list_add(struct admin_list *list, const struct admin_entry *entry)
     return true;
 }
 
-static bool continues_character(uint8_t byte)
-{
-    return (byte & 0xc0) == 0x80;
-}
-
 void admin_text_shorten(struct slice text, char ret[ADMIN_TEXT_MAX + 1])
 {
     size_t head = text.size, tail = text.size; /* the text between them is left out */
     if (text.size > ADMIN_TEXT_MAX) {
-        head = ADMIN_TEXT_MAX / 2 - 2;
-        tail = text.size - head;
-        while (head > 0 && continues_character(text.data[head]))
-            head--;
-        while (tail < text.size && continues_character(text.data[tail]))
-            tail++;
+        size_t half = ADMIN_TEXT_MAX / 2 - 2;
+        head = utf8_round_down(text, half);
+        tail = utf8_round_up(text, text.size - half);
     }
     const char *bytes = text.size > 0 ? (const char *)text.data : "";
     snprintf(ret, ADMIN_TEXT_MAX + 1, "%.*s%s%.*s", (int)head, bytes, head < tail ? "..." : "",

@@ -1,6 +1,7 @@
 /* key_suffix: see key_suffix.h. */
 #include "rules/key_suffix.h"
 
+#include "base/utf8.h"
 #include "rules/key.h"
 
 #include <stdio.h>
@@ -12,7 +13,7 @@ struct blob *key_with_suffix(struct slice key, const char *suffix)
     size_t excess = max_size(key_name(key).size + size, TOYSTORE_COMPONENT_SIZE_MAX) -
                     TOYSTORE_COMPONENT_SIZE_MAX;
     size_t kept = key.size - excess;
-    for (int i = 0; i < 3 && kept < key.size && (key.data[kept] & 0xc0) == 0x80; i++)
+    for (int i = 0; i < 3 && kept < key.size && utf8_is_continuation(key.data[kept]); i++)
         kept--; /* do not cut a UTF-8 character */
     struct buf out = {0};
     buf_append(&out, key.data, kept);

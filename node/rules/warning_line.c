@@ -2,18 +2,14 @@
 #include "rules/warning_line.h"
 
 #include "base/quote.h"
+#include "base/utf8.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define ELLIPSIS "..."
 
-enum { SEPARATOR_SIZE = 2, PROBLEM_SIZE_MIN = 200, UTF8_TAIL_MASK = 0xc0, UTF8_TAIL = 0x80 };
-
-static bool is_inside_character(char byte)
-{
-    return ((unsigned char)byte & UTF8_TAIL_MASK) == UTF8_TAIL;
-}
+enum { SEPARATOR_SIZE = 2, PROBLEM_SIZE_MIN = 200 };
 
 /* Copies `text` to `out`, or its beginning and an ellipsis. Returns the size, at most `size_max`.
  */
@@ -22,9 +18,7 @@ static size_t copy_shortened(char *out, const char *text, size_t size_max)
     size_t size = strlen(text);
     bool is_cut = size > size_max;
     if (is_cut)
-        size = size_max - strlen(ELLIPSIS);
-    while (is_cut && size > 0 && is_inside_character(text[size]))
-        size--;
+        size = utf8_round_down(slice_of(text, size), size_max - strlen(ELLIPSIS));
     return (size_t)snprintf(out, size_max + 1, "%.*s%s", (int)size, text, is_cut ? ELLIPSIS : "");
 }
 
@@ -113,9 +107,7 @@ const char *warning_path(const char *path)
     size_t size = strlen(path), half = WARNING_PATH_SIZE / 2;
     if (size < WARNING_PATH_SIZE)
         return quote_name(path);
-    const char *tail = path + size - (half - 1);
-    while (is_inside_character(*tail))
-        tail++;
+    const char *tail = path + utf8_round_up(slice_of(path, size), size - (half - 1));
     size_t used = copy_shortened(shortened, path, half);
     snprintf(shortened + used, sizeof shortened - used, "%s", tail);
     return quote_name(shortened);

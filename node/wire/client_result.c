@@ -1,6 +1,7 @@
 /* Results of the methods for any MessagePack-RPC client: maps with string keys. */
 #include "wire/client.h"
 
+#include "base/utf8.h"
 #include "wire/context.h"
 #include "wire/frame.h"
 #include "wire/pack.h"
@@ -116,32 +117,12 @@ static const char *kind_word(enum toystore_kind kind)
     return "internal";
 }
 
-/* Well-formed as MessagePack's str wants it: no overlong forms, no surrogates. */
-static bool utf8_valid(struct slice text)
-{
-    for (size_t i = 0; i < text.size;) {
-        uint8_t first = text.data[i++];
-        if (first < 0x80)
-            continue;
-        size_t more = first >= 0xf0 ? 3 : first >= 0xe0 ? 2 : 1;
-        if (first < 0xc2 || first > 0xf4 || text.size - i < more)
-            return false;
-        uint8_t low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
-        uint8_t high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
-        for (; more > 0; more--, i++, low = 0x80, high = 0xbf) {
-            if (text.data[i] < low || text.data[i] > high)
-                return false;
-        }
-    }
-    return true;
-}
-
 static void put_entry(struct buf *out, const struct toystore_entry *entry)
 {
     struct slice name = slice_of(entry->name.data, entry->name.size);
     pack_map(out, 5);
     put_name(out, "name");
-    if (utf8_valid(name))
+    if (utf8_is_valid(name))
         pack_text(out, name);
     else
         pack_bytes(out, name);

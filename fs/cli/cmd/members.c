@@ -5,6 +5,7 @@
 
 #include "base/base.h"
 #include "base/quote.h"
+#include "base/utf8.h"
 #include "client/remote.h"
 #include "client/size.h"
 #include "cli/render.h"
@@ -53,11 +54,8 @@ static void set_cell(struct row *row, enum column column, const char *text)
         snprintf(row->cells[column], sizeof row->cells[column], "%s", size > 0 ? text : "-");
         return;
     }
-    const char *tail = text + size - head;
-    while ((*tail & 0xc0) == 0x80)
-        tail++;
-    while (head > 0 && (text[head] & 0xc0) == 0x80)
-        head--;
+    const char *tail = text + utf8_round_up(slice_of(text, size), size - head);
+    head = utf8_round_down(slice_of(text, size), head);
     snprintf(row->cells[column], sizeof row->cells[column], "%.*s...%s", (int)head, text, tail);
 }
 
@@ -138,7 +136,7 @@ static int width_of(const char *cell)
 {
     int width = 0;
     for (; *cell != '\0'; cell++)
-        width += (*cell & 0xc0) != 0x80;
+        width += !utf8_is_continuation((uint8_t)*cell);
     return width;
 }
 

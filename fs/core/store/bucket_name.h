@@ -2,7 +2,7 @@
 #ifndef TOYSTORE_FS_STORE_BUCKET_NAME_H
 #define TOYSTORE_FS_STORE_BUCKET_NAME_H
 
-#include "base/quote.h"
+#include "base/utf8.h"
 
 #include <string.h>
 
@@ -10,7 +10,7 @@
 static inline bool bucket_key_is_served(struct slice key)
 {
     return key.size > 0 && key.data[0] != '.' && memchr(key.data, '/', key.size) == NULL &&
-           quote_is_utf8(key) && !slice_equal(key, slice_str("lost+found"));
+           utf8_is_valid(key) && !slice_equal(key, slice_str("lost+found"));
 }
 
 #endif

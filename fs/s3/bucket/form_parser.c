@@ -1,5 +1,6 @@
 #include "s3/bucket/form_parser.h"
 
+#include "base/utf8.h"
 #include "http/headers.h"
 #include "s3/head.h"
 
@@ -32,7 +33,7 @@ static bool split(struct slice *text, struct slice mark, struct slice *ret_befor
 
 static bool is_text(struct slice text)
 {
-    return text.size == 0 || (memchr(text.data, '\0', text.size) == NULL && s3_is_utf8(text));
+    return text.size == 0 || (memchr(text.data, '\0', text.size) == NULL && utf8_is_valid(text));
 }
 
 /* ---- Each step takes from *rest, and returns false if it needs more input or has set `why`. ----

@@ -1,6 +1,7 @@
 /* ListBuckets, ListObjects, ListObjectsV2 and ListObjectVersions: their parameters and documents.
  */
 #include "s3/bucket/settings.h"
+#include "base/utf8.h"
 #include "s3/bucket/token.h"
 #include "s3/bucket/walk.h"
 #include "s3/route.h"
@@ -26,7 +27,7 @@ static bool read_text(struct s3_request *request, const char *name, const char *
 {
     const char *value = s3_query(request, name);
     *ret = value ? value : "";
-    if (s3_is_utf8(slice_str(*ret)))
+    if (utf8_is_valid(slice_str(*ret)))
         return true;
     s3_fail_with(request, S3_INVALID_ARGUMENT, "%s must be UTF-8.", name);
     return false;

@@ -1,6 +1,8 @@
 /* The text is a format letter and hexadecimal digits, which no client has to escape. */
 #include "s3/bucket/token.h"
 
+#include "base/utf8.h"
+
 enum { FORMAT = 'k', KEY_AT = 1 + 2 * S3_TOKEN_ID_SIZE };
 
 void s3_token_format(const struct s3_token *token, char ret[S3_TOKEN_TEXT_SIZE])
@@ -19,5 +21,5 @@ bool s3_token_parse(struct slice text, struct s3_token *ret)
     ret->key[size] = '\0';
     return s3_hex_decode(slice_of(text.data + 1, KEY_AT - 1), ret->listing, sizeof ret->listing) &&
            s3_hex_decode(digits, (uint8_t *)ret->key, size) && strlen(ret->key) == size &&
-           s3_is_utf8(slice_str(ret->key));
+           utf8_is_valid(slice_str(ret->key));
 }

@@ -2,6 +2,7 @@
  * header is user.s3.HEADER. Requests are checked on the way in. A mount can set the attributes to
  * any bytes, so responses are checked on the way out as well. */
 #include "http/headers.h"
+#include "base/utf8.h"
 #include "s3/object/object_priv.h"
 #include "s3/versions/versioned.h"
 #include "fs/core/store/fs_priv.h"
@@ -189,7 +190,7 @@ void s3_metadata_simplify(struct s3_metadata *metadata, const char *key)
  * as an encoded word (RFC 2047), as in Amazon S3. */
 static void reply_text(struct s3_request *request, const char *name, struct slice value)
 {
-    bool is_utf8 = s3_is_utf8(value);
+    bool is_utf8 = utf8_is_valid(value);
     if (is_utf8 && !has_controls(value)) {
         s3_reply_header(request, name, s3_string(request, value));
         return;

@@ -23,7 +23,7 @@ enum { S3_ETAG_SIZE = 40 }; /* 32 hex digits, perhaps "-" and a number of parts,
 /* Returns true if a directory entry with this name can be part of a key. */
 static inline bool s3_name_is_visible(const char *name)
 {
-    return s3_is_utf8(slice_str(name)) && !s3_is_reserved_name(slice_str(name));
+    return utf8_is_valid(slice_str(name)) && !s3_is_reserved_name(slice_str(name));
 }
 
 static inline bool s3_key_is_directory(const char *key)

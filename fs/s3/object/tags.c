@@ -4,6 +4,7 @@
 #include "s3/names.h"
 
 #include "base/arena.h"
+#include "base/utf8.h"
 
 enum { KEY_CHARACTERS_MAX = 128, VALUE_CHARACTERS_MAX = 256 };
 
@@ -26,9 +27,9 @@ static bool is_text(struct slice text, size_t characters_max)
         if (text.data[i] < ' ' || (i >= 2 && text.data[i - 2] == 0xef && text.data[i - 1] == 0xbf &&
                                    text.data[i] >= 0xbe))
             return false;
-        characters += (text.data[i] & 0xc0) != 0x80;
+        characters += !utf8_is_continuation(text.data[i]);
     }
-    return characters <= characters_max && s3_is_utf8(text);
+    return characters <= characters_max && utf8_is_valid(text);
 }
 
 static void add_tag(struct tag_set *set, struct slice key, struct slice value)

@@ -1,6 +1,7 @@
 /* Keys, base64, hexadecimal digits and times. */
 #include "pieces.h"
 
+#include "base/utf8.h"
 #include "rules/key.h"
 #include "s3/checksum.h"
 #include "s3/names.h"
@@ -14,7 +15,7 @@ static void take_key(struct slice bytes)
     const char *key = text;
     if (s3_key_check(&key) == S3_OK) {
         size_t size = strlen(key);
-        assert(size > 0 && size <= S3_KEY_MAX && s3_is_utf8(slice_str(key)));
+        assert(size > 0 && size <= S3_KEY_MAX && utf8_is_valid(slice_str(key)));
         assert(key_check(slice_of(key, size - (key[size - 1] == '/')), error, sizeof error) == 0);
     }
     free(text);

@@ -2,6 +2,7 @@
  * decodes is also planned on, and must keep its locked versions. */
 #include "pieces.h"
 
+#include "base/utf8.h"
 #include "fs/core/store/xattr_list.h"
 #include "s3/names.h"
 #include "s3/versions/lock_text.h"
@@ -53,10 +54,10 @@ static void take_text(char *text)
     if (s3_retention_parse("COMPLIANCE", text, &lock))
         s3_lock_date_format(lock.until_ms, formatted);
     char *name = base_string(slice_str(text));
-    bool is_key = text[0] != '\0' && s3_is_utf8(slice_str(text));
+    bool is_key = text[0] != '\0' && utf8_is_valid(slice_str(text));
     if (is_key)
         annex_list_name_encode(name);
-    assert(!is_key || !s3_is_utf8(slice_str(name)));
+    assert(!is_key || !utf8_is_valid(slice_str(name)));
     annex_list_name_decode(name);
     assert(!is_key || strcmp(name, text) == 0);
     free(name);

@@ -1,6 +1,7 @@
 /* Continuation tokens: one that is accepted is formatted as it was given, apart from case. */
 #include "examples.h"
 
+#include "base/utf8.h"
 #include "s3/bucket/token.h"
 
 #include <strings.h>
@@ -11,7 +12,7 @@ void fuzz_one(struct slice bytes)
     char text[S3_TOKEN_TEXT_SIZE];
     if (!s3_token_parse(bytes, &token))
         return;
-    assert(token.key[0] != '\0' && s3_is_utf8(slice_str(token.key)));
+    assert(token.key[0] != '\0' && utf8_is_valid(slice_str(token.key)));
     s3_token_format(&token, text);
     assert(strlen(text) == bytes.size);
     assert(strncasecmp(text, (const char *)bytes.data, bytes.size) == 0);
