@@ -36,9 +36,8 @@ enum bucket_member_kind bucket_member_kind_of(const char *name)
 static const char *take_path(struct cursor *cursor, bool is_bucket, struct arena *arena)
 {
     struct slice text = take_text(cursor, TOYSTORE_KEY_SIZE_MAX);
-    char *copy = arena_alloc(arena, text.size + 1);
     cursor->bad = cursor->bad || !saved_path_is_valid(text, is_bucket);
-    return memcpy(copy, text.data, text.size);
+    return arena_string(arena, text);
 }
 
 static void decode_removed(struct cursor *cursor, struct bucket_member *ret)

@@ -116,10 +116,8 @@ static int64_t take_time(struct cursor *cursor)
 static const char *take_string(struct cursor *cursor, size_t most, struct arena *arena)
 {
     struct slice text = take_text(cursor, most);
-    char *copy = arena_alloc(arena, text.size + 1);
-    memcpy(copy, text.data, text.size);
     cursor->bad = cursor->bad || text.size == 0;
-    return copy;
+    return arena_string(arena, text);
 }
 
 /* Reads the number of items that follow, each of at least `least_size` bytes. */

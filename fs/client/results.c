@@ -95,27 +95,19 @@ static bool read_entries(struct remote_result *ret, const struct wire_list *list
     return true;
 }
 
-static const char *arena_text(struct arena *arena, struct slice text)
-{
-    char *copy = arena_alloc(arena, text.size + 1);
-    if (text.size != 0)
-        memcpy(copy, text.data, text.size);
-    return copy;
-}
-
 void remote_result_decode(const struct frame *frame, struct remote_result *ret)
 {
     struct call_reply reply;
     *ret = (struct remote_result){0};
     if (frame->failed) {
         ret->result.status = frame->error_status;
-        ret->result.message = arena_text(&ret->arena, frame->error_message);
+        ret->result.message = arena_string(&ret->arena, frame->error_message);
         return;
     }
     if (call_reply_decode(frame->result, &reply) && read_versions(ret, &reply.versions) &&
         read_entries(ret, &reply.entries)) {
         ret->result.status = (enum toystore_status)reply.status;
-        ret->result.message = arena_text(&ret->arena, reply.message);
+        ret->result.message = arena_string(&ret->arena, reply.message);
         ret->result.sloppy = reply.sloppy;
         ret->result.op = op_to_public(reply.op);
         ret->result.more = reply.more;

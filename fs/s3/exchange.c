@@ -26,7 +26,7 @@ struct s3_exchange *s3_exchange_new(struct s3_server *server, struct connection 
     exchange->connection = connection;
     exchange->request = (struct s3_request){
         .operation = S3_OPERATION_UNKNOWN,
-        .id = s3_arena_format(&exchange->head.arena, "%016" PRIX64, server->next_id++),
+        .id = arena_format(&exchange->head.arena, "%016" PRIX64, server->next_id++),
         .secure = server->admission.credentials.certificate != NULL,
         .identity = {.grant.read_only = true}};
     list_push_back(&server->exchanges, &exchange->link);
@@ -175,19 +175,19 @@ const struct store_face *s3_face(const struct s3_request *request)
 
 void *s3_alloc(struct s3_request *request, size_t size)
 {
-    return s3_arena_alloc(&s3_exchange_of(request)->head.arena, size);
+    return arena_alloc(&s3_exchange_of(request)->head.arena, size);
 }
 
 char *s3_string(struct s3_request *request, struct slice text)
 {
-    return s3_arena_string(&s3_exchange_of(request)->head.arena, text);
+    return arena_string(&s3_exchange_of(request)->head.arena, text);
 }
 
 char *s3_format(struct s3_request *request, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
-    char *text = s3_arena_vformat(&s3_exchange_of(request)->head.arena, format, args);
+    char *text = arena_vformat(&s3_exchange_of(request)->head.arena, format, args);
     va_end(args);
     return text;
 }

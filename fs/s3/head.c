@@ -7,12 +7,12 @@
 
 /* ---- lists of fields ---- */
 
-void s3_fields_add(struct s3_fields *fields, struct s3_arena *arena, const char *name,
+void s3_fields_add(struct s3_fields *fields, struct arena *arena, const char *name,
                    const char *value)
 {
     if (fields->count == fields->capacity) {
         fields->capacity = max_size(16, 2 * fields->capacity);
-        struct s3_field *items = s3_arena_alloc(arena, fields->capacity * sizeof *items);
+        struct s3_field *items = arena_alloc(arena, fields->capacity * sizeof *items);
         for (size_t i = 0; i < fields->count; i++)
             items[i] = fields->items[i];
         fields->items = items;
@@ -54,7 +54,7 @@ char *s3_head_decode(struct s3_head *head, struct slice text, char plus)
     struct buf decoded = {0};
     char *result = NULL;
     if (escape_decode(text, plus, &decoded))
-        result = s3_arena_string(&head->arena, buf_slice(&decoded));
+        result = arena_string(&head->arena, buf_slice(&decoded));
     if (result && strlen(result) != decoded.size)
         result = NULL;
     buf_free(&decoded);
@@ -63,7 +63,7 @@ char *s3_head_decode(struct s3_head *head, struct slice text, char plus)
 
 char *s3_head_lowercase(struct s3_head *head, const char *text)
 {
-    char *lower = s3_arena_string(&head->arena, slice_str(text));
+    char *lower = arena_string(&head->arena, slice_str(text));
     for (char *letter = lower; *letter; letter++)
         if (*letter >= 'A' && *letter <= 'Z')
             *letter += 'a' - 'A';
@@ -105,7 +105,7 @@ bool s3_refuse_with(struct s3_head *head, enum s3_error error, const char *forma
     va_list args;
     va_start(args, format);
     if (head->error == S3_OK)
-        head->message = s3_arena_vformat(&head->arena, format, args);
+        head->message = arena_vformat(&head->arena, format, args);
     va_end(args);
     return s3_refuse(head, error);
 }
@@ -147,7 +147,7 @@ bool s3_head_set_target(struct s3_head *head, const char *target)
     const char *path = s3_head_decode(head, slice_of(target, path_size), '+');
     if (path == NULL || target[0] != '/')
         return s3_refuse(head, S3_INVALID_URI);
-    head->raw_path = s3_arena_string(&head->arena, slice_of(target, path_size));
+    head->raw_path = arena_string(&head->arena, slice_of(target, path_size));
     head->path = path;
     const char *query = target + path_size + (target[path_size] == '?');
     while (s3_list_next(&query, '&', &parameter))
@@ -161,14 +161,14 @@ bool s3_head_add_header(struct s3_head *head, const char *name, const char *valu
     if (!has_room(head, strlen(name) + strlen(value)))
         return false;
     name = s3_head_lowercase(head, name);
-    value = s3_arena_string(&head->arena, trimmed(value, strlen(value)));
+    value = arena_string(&head->arena, trimmed(value, strlen(value)));
     for (size_t i = 0; i < head->headers.count; i++) {
         struct s3_field *earlier = &head->headers.items[i];
         if (strcmp(earlier->name, name) != 0)
             continue;
         if (!has_room(head, strlen(earlier->value))) /* which is copied again */
             return false;
-        earlier->value = s3_arena_format(&head->arena, "%s,%s", earlier->value, value);
+        earlier->value = arena_format(&head->arena, "%s,%s", earlier->value, value);
         return true;
     }
     s3_fields_add(&head->headers, &head->arena, name, value);
@@ -183,7 +183,7 @@ bool s3_head_finish(struct s3_head *head, const char *method)
     const char *coding = s3_head_header(head, "transfer-encoding");
     const char *length = s3_head_header(head, "content-length");
     uint64_t size;
-    head->method = s3_arena_string(&head->arena, slice_str(method));
+    head->method = arena_string(&head->arena, slice_str(method));
     if (coding && strcasecmp(coding, "chunked") != 0)
         s3_refuse_with(head, S3_NOT_IMPLEMENTED,
                        "Only the Transfer-Encoding chunked is supported.");
@@ -194,5 +194,5 @@ bool s3_head_finish(struct s3_head *head, const char *method)
 
 void s3_head_free(struct s3_head *head)
 {
-    s3_arena_free(&head->arena);
+    arena_free(&head->arena);
 }

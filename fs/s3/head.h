@@ -3,7 +3,7 @@
 #ifndef TOYSTORE_FS_S3_HEAD_H
 #define TOYSTORE_FS_S3_HEAD_H
 
-#include "s3/arena.h"
+#include "base/arena.h"
 #include "s3/request.h"
 
 enum {
@@ -17,14 +17,14 @@ struct s3_fields {
 };
 
 /* Appends a field without copying its texts. */
-void s3_fields_add(struct s3_fields *fields, struct s3_arena *arena, const char *name,
+void s3_fields_add(struct s3_fields *fields, struct arena *arena, const char *name,
                    const char *value);
 /* The value of the first field with this name, or NULL. */
 const char *s3_field_find(const struct s3_field *fields, size_t count, const char *name);
 
 /* Start with the zero value. All texts are in `arena`. */
 struct s3_head {
-    struct s3_arena arena;
+    struct arena arena;
     const char *method;
     const char *raw_path; /* as sent */
     const char *path;     /* decoded; starts with "/" */

@@ -2,7 +2,6 @@
 expat = dependency('expat')
 # Decoders and rules that need neither a node nor a connection; the tests link these alone.
 s3_text_sources = files(
-  'arena.c',
   'auth/claim.c',
   'auth/signature.c',
   'checksum.c',

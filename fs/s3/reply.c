@@ -151,7 +151,7 @@ void s3_fail_with(struct s3_request *request, enum s3_error error, const char *f
 {
     va_list args;
     va_start(args, format);
-    const char *message = s3_arena_vformat(&s3_exchange_of(request)->head.arena, format, args);
+    const char *message = arena_vformat(&s3_exchange_of(request)->head.arena, format, args);
     va_end(args);
     fail(request, error, message);
 }

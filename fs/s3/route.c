@@ -67,7 +67,7 @@ static void find_names(struct s3_head *head, const char *domain, struct s3_reque
     request->virtual_host = request->bucket != NULL;
     if (!request->virtual_host && *rest) {
         size_t size = strcspn(rest, "/");
-        request->bucket = s3_arena_string(&head->arena, slice_of(rest, size));
+        request->bucket = arena_string(&head->arena, slice_of(rest, size));
         rest += size + (rest[size] == '/');
     }
     request->key = *rest ? rest : NULL;
@@ -87,7 +87,7 @@ static const char *without_aws_chunked(struct s3_head *head, const char *codings
         buf_append(&kept, ", ", kept.size > 0 ? 2 : 0);
         buf_append(&kept, coding.data, coding.size);
     }
-    const char *text = kept.size > 0 ? s3_arena_string(&head->arena, buf_slice(&kept)) : NULL;
+    const char *text = kept.size > 0 ? arena_string(&head->arena, buf_slice(&kept)) : NULL;
     buf_free(&kept);
     return text;
 }

@@ -250,10 +250,7 @@ static void explain(struct vfs_call *call)
 
 char *vfs_text(struct vfs_call *call, struct slice text)
 {
-    char *copy = arena_alloc(&call->arena, text.size + 1);
-    if (text.size > 0)
-        memcpy(copy, text.data, text.size);
-    return copy;
+    return arena_string(&call->arena, text);
 }
 
 const char *vfs_names_pop(struct slice *names)

@@ -1,8 +1,11 @@
 #include "base/arena.h"
 #include "base/block_cache.h"
 #include "base/bulk.h"
+#include "base/pool.h"
 
 #include <stdalign.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 enum { ARENA_BLOCK_SIZE = BLOCK_CACHE_SIZE_MAX - 32 }; /* the rest is for its header */
 
@@ -15,11 +18,14 @@ struct arena_block {
 
 static void *take(struct arena *arena, size_t size)
 {
+    /* AddressSanitizer finds an overrun only if the allocation has a block of its own size. */
+    bool is_sanitized = POOL_SPARES_MAX == 0;
     size_t align = alignof(max_align_t);
-    size = (size + align - 1) / align * align;
+    if (!is_sanitized)
+        size = (size + align - 1) / align * align;
     struct arena_block *block = arena->blocks;
-    if (block == NULL || block->size - block->used < size) {
-        size_t room = max_size(size, ARENA_BLOCK_SIZE);
+    if (is_sanitized || block == NULL || block->size - block->used < size) {
+        size_t room = is_sanitized ? size : max_size(size, ARENA_BLOCK_SIZE);
         block = block_cache_alloc(sizeof *block + room);
         *block = (struct arena_block){.next = arena->blocks, .size = room};
         arena->blocks = block;
@@ -50,6 +56,33 @@ struct slice arena_share(struct arena *arena, struct slice bytes)
     *block = (struct arena_block){.next = arena->blocks, .shared = bulk_share(bytes)};
     arena->blocks = block;
     return blob_slice(block->shared);
+}
+
+char *arena_string(struct arena *arena, struct slice text)
+{
+    char *copy = arena_alloc(arena, text.size + 1);
+    if (text.size > 0)
+        memcpy(copy, text.data, text.size);
+    return copy;
+}
+
+char *arena_vformat(struct arena *arena, const char *format, va_list args)
+{
+    char *text;
+    int size = vasprintf(&text, format, args);
+    assert(size >= 0);
+    char *copy = arena_string(arena, slice_of(text, (size_t)size));
+    free(text);
+    return copy;
+}
+
+char *arena_format(struct arena *arena, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    char *text = arena_vformat(arena, format, args);
+    va_end(args);
+    return text;
 }
 
 void arena_free(struct arena *arena)

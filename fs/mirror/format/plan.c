@@ -98,7 +98,7 @@ struct vfs_attributes plan_attributes(const struct plan *plan, uint32_t entry, s
     struct vfs_xattr *xattrs = arena_alloc(arena, all.xattr_count * sizeof *xattrs);
     for (size_t i = 0; i < all.xattr_count; i++) {
         struct slice name = take_bytes(&cursor);
-        xattrs[i].name = memcpy(arena_alloc(arena, name.size + 1), name.data, name.size);
+        xattrs[i].name = arena_string(arena, name);
         xattrs[i].value = take_bytes(&cursor);
     }
     all.xattrs = xattrs;

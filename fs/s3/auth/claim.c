@@ -18,7 +18,7 @@ static bool read_credential(struct s3_head *head, const char *credential, enum s
     if (service == NULL || strcmp(service, "/s3/aws4_request") != 0 || region - day != DAY_SIZE + 1)
         return s3_refuse_with(head, malformed,
                               "The credential must be KEY/YYYYMMDD/REGION/s3/aws4_request.");
-    claim->key_id = s3_arena_string(&head->arena, slice_of(credential, (size_t)(day - credential)));
+    claim->key_id = arena_string(&head->arena, slice_of(credential, (size_t)(day - credential)));
     claim->scope = day + 1;
     if (claim->time && strncmp(claim->scope, claim->time, DAY_SIZE) != 0)
         return s3_refuse_with(head, malformed,
@@ -41,7 +41,7 @@ static bool read_header_time(struct s3_head *head, int64_t now_s, struct s3_clai
                               "A signed request needs a valid x-amz-date or Date header.");
     if (seconds < now_s - SKEW_MAX_S || seconds > now_s + SKEW_MAX_S)
         return s3_refuse(head, S3_TIME_SKEWED);
-    char *formatted = s3_arena_alloc(&head->arena, TIME_SIZE + 1);
+    char *formatted = arena_alloc(&head->arena, TIME_SIZE + 1);
     time_t moment = (time_t)seconds;
     struct tm parts;
     strftime(formatted, TIME_SIZE + 1, "%Y%m%dT%H%M%SZ", gmtime_r(&moment, &parts));
@@ -64,7 +64,7 @@ static bool read_header(struct s3_head *head, const char *header, int64_t now_s,
         return s3_refuse_with(head, S3_AUTHORIZATION_MALFORMED,
                               "The Authorization header must start with " S3_V4_ALGORITHM ".");
     for (header += strlen(S3_V4_ALGORITHM); s3_list_next(&header, ',', &part);) {
-        const char *text = s3_arena_string(&head->arena, part);
+        const char *text = arena_string(&head->arena, part);
         const char **field = s3_starts_with(text, "Credential=")      ? &credential
                              : s3_starts_with(text, "SignedHeaders=") ? &claim->signed_headers
                              : s3_starts_with(text, "Signature=")     ? &claim->signature

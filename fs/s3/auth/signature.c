@@ -123,7 +123,7 @@ static const char *encoded(struct s3_head *head, const char *text, bool keep_sla
 {
     struct buf out = {0};
     s3_url_encode(slice_str(text), keep_slashes, &out);
-    text = s3_arena_string(&head->arena, buf_slice(&out));
+    text = arena_string(&head->arena, buf_slice(&out));
     buf_free(&out);
     return text;
 }
@@ -316,7 +316,7 @@ static bool verify_v2(struct s3_head *head, const struct s3_request *request,
         return true;
     return request->key == NULL &&
            verify_v2_path(head, request, claim, secret,
-                          s3_arena_format(&head->arena, "%s/", head->raw_path));
+                          arena_format(&head->arena, "%s/", head->raw_path));
 }
 
 bool s3_signature_verify(struct s3_head *head, const struct s3_request *request,

@@ -9,12 +9,6 @@
 
 enum { BOUNDARY_MAX = 70 }; /* RFC 2046 */
 
-static char *form_string(struct s3_form *form, struct slice text)
-{
-    char *copy = arena_alloc(&form->arena, text.size + 1);
-    return text.size > 0 ? memcpy(copy, text.data, text.size) : copy;
-}
-
 static struct slice behind(struct slice text, size_t size)
 {
     return slice_of(text.data + size, text.size - size);
@@ -66,12 +60,12 @@ static bool take_field(struct s3_form *form, struct slice name, struct slice val
         return true;
     if (!is_text(name) || !is_text(value))
         return refuse(form, "The fields of a form must be UTF-8, without NUL.");
-    char *lowercase = form_string(form, name);
+    char *lowercase = arena_string(&form->arena, name);
     for (char *at = lowercase; *at; at++)
         *at = (char)tolower((uint8_t)*at);
     if (form->count == S3_FORM_FIELDS_MAX || s3_field_find(form->fields, form->count, lowercase))
         return refuse(form, "A form can have 128 fields, each only once.");
-    form->fields[form->count++] = (struct s3_field){lowercase, form_string(form, value)};
+    form->fields[form->count++] = (struct s3_field){lowercase, arena_string(&form->arena, value)};
     return true;
 }
 
@@ -85,7 +79,7 @@ static bool begin_file(struct s3_form *form, struct slice disposition)
     size_t start = path.size;
     while (start > 0 && path.data[start - 1] != '/' && path.data[start - 1] != '\\')
         start--;
-    form->filename = form_string(form, behind(path, start));
+    form->filename = arena_string(&form->arena, behind(path, start));
     form->state = S3_FORM_FILE;
     return true;
 }

@@ -143,10 +143,7 @@ static bool take_entry(struct reader *reader, struct version_list *list)
     version.is_marker = marker;
     version.lock.mode = (enum retention_mode)mode;
     version.lock.legal_hold = hold;
-    char *text = place.size > 0 ? arena_alloc(&list->arena, place.size + 1) : NULL;
-    if (text)
-        memcpy(text, place.data, place.size);
-    version.place = text ? text : "";
+    version.place = place.size > 0 ? arena_string(&list->arena, place) : "";
     list->entries[list->count++] = (struct list_entry){version, (enum entry_state)state};
     return true;
 }

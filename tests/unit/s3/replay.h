@@ -23,7 +23,7 @@ static inline char *replay_line(struct replay *replay)
     const uint8_t *end = rest.size > 0 ? memmem(rest.data, rest.size, "\r\n", 2) : NULL;
     size_t size = end ? (size_t)(end - rest.data) : rest.size;
     replay->body = end ? slice_of(end + 2, rest.size - size - 2) : slice_str("");
-    return s3_arena_string(&replay->head.arena, slice_of(rest.data, size));
+    return arena_string(&replay->head.arena, slice_of(rest.data, size));
 }
 
 /* Reads the request line and the headers, and finds the operation. */
