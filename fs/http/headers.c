@@ -377,3 +377,15 @@ bool header_parameter(struct slice header, const char *name, struct slice *ret)
     }
     return false;
 }
+
+bool text_take_before(struct slice *text, struct slice mark, struct slice *ret)
+{
+    const uint8_t *at =
+        text->size > 0 ? memmem(text->data, text->size, mark.data, mark.size) : NULL;
+    if (at == NULL)
+        return false;
+    size_t size = (size_t)(at - text->data);
+    *ret = slice_of(text->data, size);
+    *text = slice_of(at + mark.size, text->size - size - mark.size);
+    return true;
+}

@@ -77,9 +77,12 @@ bool header_is(struct slice header, const char *type);
  * unchanged. Returns false if it is missing. */
 bool header_parameter(struct slice header, const char *name, struct slice *ret);
 
-/* ---- the query ---- */
+/* ---- queries and forms ---- */
 
 /* Parses the whole text as a decimal number below UINT64_MAX. Returns false if it is not one. */
 bool number_read(struct slice text, uint64_t *ret);
+/* Splits *text at the first `mark`: sets *ret to the part before it, and advances *text past the
+ * mark. Returns false if there is no such mark. */
+bool text_take_before(struct slice *text, struct slice mark, struct slice *ret);
 
 #endif

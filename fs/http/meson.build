@@ -8,7 +8,8 @@ foreach name : ['files', 'status', 'versions']
     command: [import('python').find_installation(), '@INPUT0@', '@INPUT1@', '@OUTPUT@', '@DEPFILE@'])
 endforeach
 # What clients send, decoded: by itself, for the tests.
-http_text_lib = static_library('toystore_http_text', files('content_type.c', 'escape.c', 'fields.c', 'headers.c'),
+http_text_lib = static_library('toystore_http_text', files('content_type.c', 'escape.c', 'fields.c', 'headers.c',
+  'multipart.c'),
   include_directories: include, link_with: base_lib)
 http_lib = static_library('toystore_http', files(
   'admission.c',

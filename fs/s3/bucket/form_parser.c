@@ -7,22 +7,9 @@
 #include <ctype.h>
 #include <strings.h>
 
-enum { BOUNDARY_MAX = 70 }; /* RFC 2046 */
-
 static struct slice behind(struct slice text, size_t size)
 {
     return slice_of(text.data + size, text.size - size);
-}
-
-/* Splits *text at the first `mark`. Returns false, and changes nothing, if there is none. */
-static bool split(struct slice *text, struct slice mark, struct slice *ret_before)
-{
-    const uint8_t *at = text->size ? memmem(text->data, text->size, mark.data, mark.size) : NULL;
-    if (at == NULL)
-        return false;
-    *ret_before = slice_of(text->data, (size_t)(at - text->data));
-    *text = behind(*text, ret_before->size + mark.size);
-    return true;
 }
 
 static bool is_text(struct slice text)
@@ -36,21 +23,6 @@ static bool is_text(struct slice text)
 static bool refuse(struct s3_form *form, const char *why)
 {
     form->why = why;
-    return false;
-}
-
-static bool find_disposition(struct slice headers, struct slice *ret_line)
-{
-    static const char name[] = "Content-Disposition:";
-    while (headers.size > 0) {
-        if (!split(&headers, slice_str("\r\n"), ret_line)) {
-            *ret_line = headers;
-            headers.size = 0;
-        }
-        if (ret_line->size >= strlen(name) &&
-            strncasecmp((const char *)ret_line->data, name, strlen(name)) == 0)
-            return true;
-    }
     return false;
 }
 
@@ -92,18 +64,19 @@ static bool step_part(struct s3_form *form, struct slice *rest)
     struct slice part = *rest, headers, disposition, name, value;
     if (part.size < 2)
         return false;
-    if (memcmp(part.data, "--", 2) == 0) {
+    if (multipart_is_end(part)) {
         form->state = S3_FORM_EPILOGUE;
         return true;
     }
     if (memcmp(part.data, "\r\n", 2) != 0)
         return refuse(form, "The boundary of the form occurs inside a part.");
-    if (!split(&part, slice_str("\r\n\r\n"), &headers))
+    if (!multipart_take_headers(&part, &headers))
         return false;
-    if (!find_disposition(headers, &disposition) || !header_parameter(disposition, "name", &name))
+    if (!multipart_next_disposition(&headers, &disposition) ||
+        !header_parameter(disposition, "name", &name))
         return refuse(form, "Each part of a form needs a Content-Disposition with a name.");
     bool is_file = name.size == 4 && strncasecmp((const char *)name.data, "file", 4) == 0;
-    if (!is_file && !split(&part, form->delimiter, &value))
+    if (!is_file && !multipart_take_content(&form->multipart, &part, &value))
         return false;
     *rest = part;
     return is_file ? begin_file(form, disposition) : take_field(form, name, value);
@@ -111,22 +84,22 @@ static bool step_part(struct s3_form *form, struct slice *rest)
 
 static bool step(struct s3_form *form, struct slice *rest, struct slice *ret_file)
 {
-    struct slice preamble;
     switch (form->state) {
     case S3_FORM_PREAMBLE:
-        if (!split(rest, form->delimiter, &preamble))
+        if (!multipart_skip_preamble(&form->multipart, rest))
             return false;
         form->state = S3_FORM_PARTS;
         return true;
     case S3_FORM_PARTS:
         return step_part(form, rest);
     case S3_FORM_FILE:
-        if (split(rest, form->delimiter, ret_file)) {
+        if (multipart_take_content(&form->multipart, rest, ret_file)) {
             form->state = S3_FORM_PARTS;
             return true;
         }
         /* The last bytes may be the start of the delimiter. */
-        *ret_file = slice_of(rest->data, rest->size - min_size(rest->size, form->delimiter.size));
+        *ret_file =
+            slice_of(rest->data, rest->size - min_size(rest->size, form->multipart.delimiter_size));
         *rest = behind(*rest, ret_file->size);
         return false;
     case S3_FORM_EPILOGUE:
@@ -138,18 +111,13 @@ static bool step(struct s3_form *form, struct slice *rest, struct slice *ret_fil
 
 enum s3_error s3_form_begin(struct s3_form *form, struct slice type)
 {
-    struct slice boundary;
     *form = (struct s3_form){.state = S3_FORM_PREAMBLE};
-    if (!header_is(type, "multipart/form-data") || !header_parameter(type, "boundary", &boundary) ||
-        boundary.size == 0 || boundary.size > BOUNDARY_MAX) {
+    if (!multipart_begin(&form->multipart, type)) {
         form->why =
             "A POST to a bucket needs the Content-Type multipart/form-data with a boundary.";
         return S3_MALFORMED_POST;
     }
-    buf_append(&form->input, "\r\n--", 4);
-    buf_append(&form->input, boundary.data, boundary.size);
-    form->delimiter = arena_copy(&form->arena, buf_slice(&form->input));
-    form->input.size = 2; /* the first delimiter needs no line before it */
+    buf_append(&form->input, "\r\n", 2); /* the first delimiter counts as overhead in full */
     return S3_OK;
 }
 

@@ -5,6 +5,7 @@
 #define TOYSTORE_FS_S3_BUCKET_FORM_PARSER_H
 
 #include "base/arena.h"
+#include "http/multipart.h"
 #include "s3/request.h"
 
 enum {
@@ -22,7 +23,7 @@ struct s3_form {
     const char *why;      /* after an error: a static sentence */
 
     enum s3_form_state state;
-    struct slice delimiter;
+    struct multipart multipart;
     struct buf input;
     size_t taken, overhead; /* bytes: of `input`, and of the body outside the file */
     struct arena arena;
