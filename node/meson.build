@@ -13,6 +13,7 @@ base_lib = static_library('base', files(
   'base/heap.c',
   'base/json.c',
   'base/map.c',
+  'base/mountinfo.c',
   'base/output.c',
   'base/pool.c',
   'base/prng.c',

@@ -4,7 +4,7 @@
 #define TOYSTORE_CLI_LOCAL_PATH_H
 
 #include "cli/local_call.h"
-#include "cli/parse/mountinfo.h"
+#include "base/mountinfo.h"
 
 struct local_path {
     struct mount_table mounts;

@@ -3,7 +3,6 @@
 cli_parse_sources = size_source + files(
   'parse/change_numbers.c',
   'parse/key_pair.c',
-  'parse/mountinfo.c',
   'parse/path.c',
   'parse/redact.c',
   'parse/typo.c',

@@ -1,5 +1,6 @@
 /* mount_table: see mount/mount_table.h. */
 #include "mount/mount_table.h"
+#include "base/mountinfo.h"
 #include "mount/proc.h"
 
 #include <dirent.h>
@@ -11,49 +12,11 @@
 
 #define READ_AGAIN_NS (1000 * 1000000ull)
 
-struct mount_line {
-    char root[PATH_MAX], where[PATH_MAX], options[MOUNTED_OPTIONS_SIZE / 2];
-    unsigned minor;
-    const char *type; /* points to the type and the rest of the line */
-};
-
-/* Decodes mountinfo's octal escapes, such as that of a space, in place. */
-static void unescape(char *text)
+static void read_mounts(const char *process, mount_entry_fn *each, void *arg)
 {
-    char *to = text;
-    for (const char *from = text; *from; to++) {
-        unsigned code;
-        if (from[0] == '\\' && sscanf(from + 1, "%3o", &code) == 1 && code < 256) {
-            *to = (char)code;
-            from += 4;
-        } else {
-            *to = *from++;
-        }
-    }
-    *to = 0;
-}
-
-static void read_mounts(const char *process, void (*each)(void *arg, struct mount_line *mount),
-                        void *arg)
-{
-    char path[300], *line = NULL;
-    size_t size = 0;
+    char path[300];
     snprintf(path, sizeof path, "%s/mountinfo", process);
-    FILE *file = proc_fopen(path);
-    while (file && getline(&line, &size, file) > 0) {
-        struct mount_line mount;
-        const char *dash = strstr(line, " - ");
-        if (dash == NULL || sscanf(line, "%*s %*s %*u:%u %4095s %4095s %511s", &mount.minor,
-                                   mount.root, mount.where, mount.options) != 4)
-            continue;
-        unescape(mount.root);
-        unescape(mount.where);
-        mount.type = dash + 3;
-        each(arg, &mount);
-    }
-    free(line);
-    if (file)
-        fclose(file);
+    mountinfo_read(proc_fopen(path), each, arg);
 }
 
 /* ---- one path ---- */
@@ -64,15 +27,15 @@ struct mount_query {
     char *options; /* NULL: not wanted */
 };
 
-static void match_mount_point(void *arg, struct mount_line *mount)
+static void match_mount_point(void *arg, const struct mount_entry *mount)
 {
     struct mount_query *wanted = arg;
-    if (strcmp(mount->where, wanted->path) == 0) /* the last one is on top */
-        wanted->device = strncmp(mount->type, "fuse.toystore ", 14) == 0 ? mount->minor : 0;
-    if (strcmp(mount->where, wanted->path) == 0 &&
-        wanted->options) /* superblock options come last */
-        snprintf(wanted->options, MOUNTED_OPTIONS_SIZE, "%s,%.500s", mount->options,
-                 strrchr(mount->type, ' ') + 1);
+    if (strcmp(mount->point, wanted->path) != 0)
+        return;
+    wanted->device = mount_entry_is_toystore(mount) ? mount->minor : 0; /* the last is on top */
+    if (wanted->options)
+        snprintf(wanted->options, MOUNTED_OPTIONS_SIZE, "%.511s,%.500s", mount->options,
+                 mount->superblock_options);
 }
 
 unsigned mounts_device(const char *path)
@@ -86,7 +49,6 @@ bool mounts_options(const char *path, char ret[MOUNTED_OPTIONS_SIZE])
 {
     struct mount_query wanted = {.path = path, .options = ret};
     read_mounts("thread-self", match_mount_point, &wanted);
-    ret[strcspn(ret, "\n")] = 0;
     return wanted.device != 0;
 }
 
@@ -97,16 +59,16 @@ struct location_query {
 };
 
 /* A mount point itself cannot be renamed, so a mount with another last name is a bind mount. */
-static void match_location(void *arg, struct mount_line *mount)
+static void match_location(void *arg, const struct mount_entry *mount)
 {
     struct location_query *wanted = arg;
-    const char *name = strrchr(mount->where, '/');
-    if (mount->minor != wanted->device || strncmp(mount->type, "fuse.toystore ", 14) != 0 ||
-        name == NULL || strcmp(name, strrchr(wanted->path, '/')) != 0 ||
-        (wanted->found != NULL && strcmp(mount->where, wanted->path) != 0))
+    const char *name = strrchr(mount->point, '/');
+    if (mount->minor != wanted->device || !mount_entry_is_toystore(mount) || name == NULL ||
+        strcmp(name, strrchr(wanted->path, '/')) != 0 ||
+        (wanted->found != NULL && strcmp(mount->point, wanted->path) != 0))
         return;
     free(wanted->found);
-    wanted->found = base_string(slice_str(mount->where));
+    wanted->found = base_string(slice_str(mount->point));
 }
 
 char *mounts_locate(unsigned device, const char *path)
@@ -139,19 +101,14 @@ static bool same_path(const char *a, const char *b)
     }
 }
 
-static void match_subdir(void *arg, struct mount_line *mount)
+static void match_subdir(void *arg, const struct mount_entry *mount)
 {
     struct subdir_query *wanted = arg;
-    char source[PATH_MAX];
-    if (strcmp(mount->where, wanted->path) != 0)
-        return;
-    wanted->found =
-        sscanf(mount->type, "fuse.toystore %4095s", source) == 1; /* the last is on top */
-    if (!wanted->found)
-        return;
-    unescape(source);
-    wanted->found = strcmp(source, wanted->source) == 0 && same_path(mount->root, wanted->root) &&
-                    (strncmp(mount->options, "ro", 2) == 0) == wanted->read_only;
+    if (strcmp(mount->point, wanted->path) == 0) /* the last is on top */
+        wanted->found = mount_entry_is_toystore(mount) &&
+                        strcmp(mount->source, wanted->source) == 0 &&
+                        same_path(mount->root, wanted->root) &&
+                        (strncmp(mount->options, "ro", 2) == 0) == wanted->read_only;
 }
 
 bool mounts_have_subdir(const char *path, const char *source, const char *root, bool read_only)
@@ -163,18 +120,21 @@ bool mounts_have_subdir(const char *path, const char *source, const char *root, 
 
 /* ---- all names ---- */
 
-static void collect_names(void *arg, struct mount_line *mount)
+static void collect_names(void *arg, const struct mount_entry *mount)
 {
     struct mounts_names *names = arg;
-    char *rest = NULL;
-    for (char *name = strtok_r(mount->where, "/", &rest); name; name = strtok_r(NULL, "/", &rest))
-        map_put(&names->names, slice_str(name), names);
+    for (const char *at = mount->point; *at == '/';) {
+        struct slice name = slice_of(at + 1, strcspn(at + 1, "/"));
+        if (name.size > 0)
+            map_put(&names->names, name, names);
+        at += 1 + name.size;
+    }
 }
 
 /* Calls `each` for every mount in every mount namespace: containers and services have their own.
  * Also calls `each_process`, if it is not NULL, with the name of each process's directory in
  * /proc. */
-static void read_all_mounts(void (*each)(void *arg, struct mount_line *mount),
+static void read_all_mounts(mount_entry_fn *each,
                             void (*each_process)(void *arg, const char *process), void *arg)
 {
     struct map namespaces = {0};
@@ -231,12 +191,12 @@ static void search_path(const struct snapshot_search *search, const char *path)
     }
 }
 
-static void search_mount(void *arg, struct mount_line *mount)
+static void search_mount(void *arg, const struct mount_entry *mount)
 {
     const struct snapshot_search *search = arg;
-    if (mount->minor == search->device && strncmp(mount->type, "fuse.toystore ", 14) == 0)
+    if (mount->minor == search->device && mount_entry_is_toystore(mount))
         search_path(search, mount->root);
-    search_path(search, mount->where);
+    search_path(search, mount->point);
 }
 
 /* Reports the snapshots that contain the working or root directory of `process`. Reading the links

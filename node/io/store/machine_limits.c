@@ -3,6 +3,8 @@
  * is mounted. */
 #include "io/store/machine_limits.h"
 
+#include "base/mountinfo.h"
+
 #include <ctype.h>
 #include <limits.h>
 #include <stdio.h>
@@ -83,22 +85,6 @@ static char *find_group(const char *root, const struct hierarchy *hierarchy)
     return group;
 }
 
-/* mountinfo writes a space or a backslash in a path as a backslash and three octal digits. */
-static char *unescape(char *path)
-{
-    char *to = path;
-    for (const char *at = path; *at != '\0'; at++) {
-        if (*at == '\\' && strspn(at + 1, "01234567") >= 3) {
-            *to++ = (char)((at[1] - '0') << 6 | (at[2] - '0') << 3 | (at[3] - '0'));
-            at += 3;
-        } else {
-            *to++ = *at;
-        }
-    }
-    *to = '\0';
-    return path;
-}
-
 /* Returns the lowest limit from the group's directory up to the mount point, which shows the
  * group `top`. */
 static uint64_t lowest_limit(const char *root, const struct hierarchy *hierarchy, const char *top,
@@ -121,31 +107,30 @@ static uint64_t lowest_limit(const char *root, const struct hierarchy *hierarchy
     }
 }
 
-/* Lines have the form "ID PARENT DEVICE TOP MOUNT_POINT ... - FILE_SYSTEM ...". The v1 hierarchies
- * of other controllers have no file with a memory limit. */
+struct limit_search {
+    const char *root;
+    const struct hierarchy *hierarchy;
+    char *group;
+    uint64_t limit;
+};
+
+/* The v1 hierarchies of other controllers have no file with a memory limit. */
+static void search_on_mount(void *arg, const struct mount_entry *mount)
+{
+    struct limit_search *search = arg;
+    if (strcmp(mount->type, search->hierarchy->file_system) == 0)
+        search->limit =
+            min_u64(search->limit, lowest_limit(search->root, search->hierarchy, mount->root,
+                                                mount->point, search->group));
+}
+
 static uint64_t cgroup_limit(const char *root, const struct hierarchy *hierarchy)
 {
-    char *line = NULL, *group = find_group(root, hierarchy);
-    size_t capacity = 0;
-    uint64_t limit = NO_LIMIT;
-    FILE *file = group == NULL ? NULL : open_in(root, "proc/self/mountinfo");
-    while (file != NULL && getline(&line, &capacity, file) > 0) {
-        char *fields[5], *rest = line;
-        for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
-            fields[i] = strsep(&rest, " ");
-        rest = rest == NULL ? NULL : strstr(rest, " - ");
-        if (rest == NULL)
-            continue;
-        rest += strlen(" - ");
-        if (strcmp(strsep(&rest, " "), hierarchy->file_system) == 0)
-            limit = min_u64(limit, lowest_limit(root, hierarchy, unescape(fields[3]),
-                                                unescape(fields[4]), group));
-    }
-    if (file != NULL)
-        fclose(file);
-    free(line);
-    free(group);
-    return limit;
+    struct limit_search search = {root, hierarchy, find_group(root, hierarchy), NO_LIMIT};
+    if (search.group != NULL)
+        mountinfo_read(open_in(root, "proc/self/mountinfo"), search_on_mount, &search);
+    free(search.group);
+    return search.limit;
 }
 
 struct machine_limits machine_limits_read(const char *root)

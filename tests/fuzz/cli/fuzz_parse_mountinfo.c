@@ -2,7 +2,7 @@
  */
 #include "fuzz.h"
 
-#include "cli/parse/mountinfo.h"
+#include "base/mountinfo.h"
 
 #include <stdio.h>
 

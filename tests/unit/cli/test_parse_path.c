@@ -1,4 +1,4 @@
-/* The syntax of paths (cli/parse/path.h) and the mount table (cli/parse/mountinfo.h). */
+/* The syntax of paths (cli/parse/path.h) and the mount table (base/mountinfo.h). */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "cli/parse/mountinfo.h"
+#include "base/mountinfo.h"
 #include "cli/parse/path.h"
 
 #include <stdlib.h>
@@ -80,7 +80,7 @@ static void a_path_lies_in_the_visible_mount(void **state)
         "21 20 0:50 / /mnt/toy rw shared:3 master:1 - fuse.toystore host rw\n"
         "20 1 8:1 / / rw - ext4 /dev/sda1 rw\n"
         "22 21 0:51 / /mnt/toy/tmp rw - tmpfs none rw\n"
-        "23 20 0:50 /my\\040docs /srv/a\\134b rw - fuse.toystore host rw\n"
+        "23 20 0:50 /my\\040docs /srv/a\\134b ro,nodev - fuse.toystore a\\040host rw,user_id=0\n"
         "24 20 0:50 / /old/toy rw - fuse.toystore host rw\n"
         "25 20 0:52 / /old rw - tmpfs none rw\n"
         "26 20 0:53 / /auto rw - autofs systemd-1 rw\n"
@@ -99,6 +99,10 @@ static void a_path_lies_in_the_visible_mount(void **state)
     assert_true(mount_entry_is_toystore(bound));
     assert_string_equal(bound->root, "/my docs");
     assert_string_equal(mount_entry_rest(bound, "/srv/a\\b/f"), "/f");
+    assert_int_equal(bound->minor, 50);
+    assert_string_equal(bound->source, "a host");
+    assert_string_equal(bound->options, "ro,nodev");
+    assert_string_equal(bound->superblock_options, "rw,user_id=0");
     assert_false(mount_entry_is_toystore(mount_table_find(&table, "/old/toy")));
     mount_table_free(&table);
 }

@@ -1,7 +1,7 @@
 /* The mount table. The longest mount point above a path is not always its mount, because a later
  * mount on a shorter path hides it. So the search descends the tree of mounts, as the kernel does.
  */
-#include "cli/parse/mountinfo.h"
+#include "base/mountinfo.h"
 
 #include <stdlib.h>
 
@@ -24,20 +24,41 @@ static char *unescape(char *text)
 
 static bool parse_line(char *line, struct mount_entry *ret)
 {
-    char *fields[5], *field;
+    char *fields[6], *field;
     for (size_t i = 0; i < ARRAY_COUNT(fields); i++)
         if ((fields[i] = strsep(&line, " ")) == NULL)
             return false;
-    do /* the options, then any number of optional fields */
+    do /* any number of optional fields */
         field = strsep(&line, " ");
     while (field != NULL && strcmp(field, "-") != 0);
+    const char *colon = strchr(fields[2], ':');
     *ret = (struct mount_entry){.id = fields[0],
                                 .parent_id = fields[1],
                                 .device = fields[2],
+                                .minor = colon ? (unsigned)strtoul(colon + 1, NULL, 10) : 0,
                                 .root = unescape(fields[3]),
                                 .point = unescape(fields[4]),
+                                .options = fields[5],
                                 .type = strsep(&line, " ")};
+    ret->source = line != NULL ? unescape(strsep(&line, " ")) : "";
+    ret->superblock_options = line != NULL ? line : "";
     return ret->type != NULL && ret->point[0] == '/';
+}
+
+void mountinfo_read(FILE *file, mount_entry_fn *each, void *arg)
+{
+    char *line = NULL;
+    size_t capacity = 0;
+    if (file == NULL)
+        return;
+    while (getline(&line, &capacity, file) > 0) {
+        struct mount_entry mount;
+        line[strcspn(line, "\n")] = '\0';
+        if (parse_line(line, &mount))
+            each(arg, &mount);
+    }
+    free(line);
+    fclose(file);
 }
 
 bool mount_table_parse(struct slice text, struct mount_table *ret)

@@ -1,15 +1,25 @@
-/* The mount table, parsed from the text of /proc/self/mountinfo (proc(5)). Pure. */
-#ifndef TOYSTORE_CLI_PARSE_MOUNTINFO_H
-#define TOYSTORE_CLI_PARSE_MOUNTINFO_H
+/* The mount table, parsed from the text of /proc/self/mountinfo (proc(5)). No function here
+ * accesses a mount point, so a hung mount cannot block the caller. */
+#ifndef TOYSTORE_BASE_MOUNTINFO_H
+#define TOYSTORE_BASE_MOUNTINFO_H
 
 #include "base/base.h"
 
+#include <stdio.h>
+
 struct mount_entry {
     const char *id, *parent_id, *device;
+    unsigned minor;    /* of `device`, which is MAJOR:MINOR */
     const char *root;  /* the directory of the file system that it shows; "/" for all of it */
     const char *point; /* where it is mounted */
-    const char *type;
+    const char *type, *source;
+    const char *options, *superblock_options; /* comma-separated */
 };
+
+typedef void mount_entry_fn(void *arg, const struct mount_entry *mount);
+/* Calls `each` for every well-formed line of a mountinfo file, and closes the file. The entry is
+ * valid only during the call. Does nothing if `file` is NULL. */
+void mountinfo_read(FILE *file, mount_entry_fn *each, void *arg);
 
 struct mount_table {
     char *text; /* holds the strings of the entries */
