@@ -94,6 +94,7 @@ fs_names = [
   'core/store/keys.c',
   'core/store/leftovers.c',
   'core/store/prefetch.c',
+  'core/store/record_update.c',
   'core/store/siblings.c',
   'core/store/snapshot.c',
   'core/store/state_io.c',

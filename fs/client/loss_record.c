@@ -2,8 +2,9 @@
  * after a conflict. */
 #include "client/loss_record.h"
 
+#include "client/setting.h"
 #include "loss_spool.h"
-#include "rules/delegation.h"
+#include "wire/types.h"
 
 #include <stdlib.h>
 
@@ -18,12 +19,9 @@ struct record_call {
     struct loss_list *list;
     struct toystore_op version; /* zero: there is no record */
     enum toystore_status status;
+    const struct loss_list *added; /* for edit_add() */
+    uint64_t acknowledged_number;  /* for edit_acknowledge() */
 };
-
-static void call_on_result(void *arg, const struct toystore_result *result)
-{
-    ((struct record_call *)arg)->status = result->status;
-}
 
 static void call_on_read(void *arg, const struct toystore_result *result)
 {
@@ -36,12 +34,11 @@ static void call_on_read(void *arg, const struct toystore_result *result)
         loss_list_decode(slice_public(result->versions[0].value), call->list);
 }
 
-static void call_run(struct record_call *call, struct toystore_request request,
-                     toystore_done_fn *done)
+static void call_run(struct record_call *call, struct toystore_request request)
 {
-    request.key = slice_to_public(slice_str(call->key));
+    request.key = client_key(call->key);
     request.deadline_ms = call->deadline_ms;
-    if (!remote_call(call->remote, &request, done, call))
+    if (!remote_call(call->remote, &request, call_on_read, call))
         call->status = TOYSTORE_STOPPING;
 }
 
@@ -49,23 +46,10 @@ static void call_run(struct record_call *call, struct toystore_request request,
  * reads as one loss, whose acknowledgement replaces it. */
 static bool call_read(struct record_call *call)
 {
-    call_run(call, (struct toystore_request){.type = TOYSTORE_GET, .strict = 1}, call_on_read);
+    call_run(call, (struct toystore_request){.type = TOYSTORE_GET, .strict = 1});
     if (call->status == TOYSTORE_IO)
-        call_run(call, (struct toystore_request){.type = TOYSTORE_STAT, .strict = 1}, call_on_read);
+        call_run(call, (struct toystore_request){.type = TOYSTORE_STAT, .strict = 1});
     return call->status == TOYSTORE_OK;
-}
-
-static void call_write(struct record_call *call)
-{
-    struct buf value = {0};
-    loss_list_encode(call->list, &value);
-    struct toystore_version version = {.kind = TOYSTORE_INTERNAL,
-                                       .value = slice_to_public(buf_slice(&value))};
-    struct toystore_request put = put_of_version(
-        slice_str(call->key), &version, call->version.sequence != 0 ? &call->version : NULL);
-    put.durable = true;
-    call_run(call, put, call_on_result);
-    buf_free(&value);
 }
 
 static enum toystore_status read_list(struct remote *remote, const char *key, unsigned deadline_ms,
@@ -77,6 +61,30 @@ static enum toystore_status read_list(struct remote *remote, const char *key, un
     return call.status;
 }
 
+/* Changes the record with `edit`, which leaves the result in call->status if it writes nothing. */
+static enum toystore_status call_update(struct record_call *call, setting_edit_fn *edit)
+{
+    struct store_client client = {.remote = call->remote};
+    struct setting_change change = {call->key, TRIES_MAX, call->deadline_ms, .edit = edit,
+                                    .arg = call};
+    if (setting_apply(&client, change, &call->status) == SETTING_DISCONNECTED)
+        return TOYSTORE_STOPPING;
+    return call->status == TOYSTORE_CONFLICT ? TOYSTORE_BUSY : call->status;
+}
+
+static bool edit_add(struct store_client *client, void *arg, struct toystore_op *ret_version,
+                     struct buf *ret_value)
+{
+    struct record_call *call = arg;
+    (void)client;
+    if (!call_read(call))
+        return false;
+    loss_list_merge(call->list, call->added);
+    loss_list_encode(call->list, ret_value);
+    *ret_version = call->version;
+    return true;
+}
+
 static enum toystore_status add_to_list(struct remote *remote, const char *key,
                                         unsigned deadline_ms, const struct loss_list *losses)
 {
@@ -84,15 +92,11 @@ static enum toystore_status add_to_list(struct remote *remote, const char *key,
                                .key = key,
                                .deadline_ms = deadline_ms,
                                .list = base_alloc(sizeof *call.list),
-                               .status = TOYSTORE_CONFLICT};
-    for (unsigned i = 0; i < TRIES_MAX && call.status == TOYSTORE_CONFLICT && call_read(&call);
-         i++) {
-        loss_list_merge(call.list, losses);
-        call_write(&call);
-    }
+                               .added = losses};
+    enum toystore_status status = call_update(&call, edit_add);
     loss_list_clear(call.list);
     free(call.list);
-    return call.status == TOYSTORE_CONFLICT ? TOYSTORE_BUSY : call.status;
+    return status;
 }
 
 enum toystore_status loss_record_read(struct remote *remote, unsigned deadline_ms,
@@ -120,20 +124,29 @@ static enum toystore_status copy_to_acknowledged(struct remote *remote, uint64_t
     return status;
 }
 
+static bool edit_acknowledge(struct store_client *client, void *arg,
+                             struct toystore_op *ret_version, struct buf *ret_value)
+{
+    struct record_call *call = arg;
+    uint64_t number = call->acknowledged_number;
+    if (!call_read(call))
+        return false;
+    call->status = number > call->list->last_number
+                       ? TOYSTORE_NOT_FOUND
+                       : copy_to_acknowledged(client->remote, number, call->list);
+    if (call->status != TOYSTORE_OK || loss_list_acknowledge(call->list, number) == 0)
+        return false;
+    loss_list_encode(call->list, ret_value);
+    *ret_version = call->version;
+    return true;
+}
+
 enum toystore_status loss_record_acknowledge(struct remote *remote, uint64_t number,
                                              struct loss_list *list)
 {
     struct record_call call = {
-        .remote = remote, .key = KEY_LOSSES, .list = list, .status = TOYSTORE_CONFLICT};
-    for (unsigned i = 0; i < TRIES_MAX && call.status == TOYSTORE_CONFLICT && call_read(&call);
-         i++) {
-        if (number > list->last_number)
-            return TOYSTORE_NOT_FOUND;
-        call.status = copy_to_acknowledged(remote, number, list);
-        if (call.status == TOYSTORE_OK && loss_list_acknowledge(list, number) > 0)
-            call_write(&call);
-    }
-    return call.status == TOYSTORE_CONFLICT ? TOYSTORE_BUSY : call.status;
+        .remote = remote, .key = KEY_LOSSES, .list = list, .acknowledged_number = number};
+    return call_update(&call, edit_acknowledge);
 }
 
 enum toystore_status loss_record_add(struct remote *remote, unsigned deadline_ms,

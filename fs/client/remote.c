@@ -446,16 +446,35 @@ static void waited_for(void *arg, const struct toystore_result *result)
     waiting->finished = true;
 }
 
+bool remote_submit_failed(struct remote *remote, int error)
+{
+    return remote_lost(remote, error == -EROFS ? "this request cannot be made in a snapshot"
+                                               : "the request is larger than the protocol allows");
+}
+
+void remote_forget(struct remote *remote, const void *done_arg)
+{
+    LIST_EACH(link, &remote->pending)
+    {
+        struct pending *pending = container_of(link, struct pending, link);
+        if (pending->done_arg == done_arg) {
+            list_remove(link);
+            free(pending);
+        }
+    }
+}
+
 bool remote_call(struct remote *remote, const struct toystore_request *request,
                  toystore_done_fn *seen, void *arg)
 {
     struct waiting waiting = {.seen = seen, .arg = arg};
     int error = face_submit(remote, request, waited_for, &waiting);
     if (error != 0)
-        return remote_lost(remote, error == -EROFS
-                                       ? "this request cannot be made in a snapshot"
-                                       : "the request is larger than the protocol allows");
-    return remote_run(remote, &waiting.finished);
+        return remote_submit_failed(remote, error);
+    if (remote_run(remote, &waiting.finished))
+        return true;
+    remote_forget(remote, &waiting);
+    return false;
 }
 
 /* ---- beginning and end ---- */

@@ -51,6 +51,10 @@ struct remote {
 struct pending *remote_send(struct remote *remote, enum wire_method method, struct slice params);
 /* Marks the connection as unusable, with `why` as its error message, and returns false. */
 bool remote_lost(struct remote *remote, const char *why);
+/* Ignores the late reply to a request whose callback argument `done_arg` is about to be freed. */
+void remote_forget(struct remote *remote, const void *done_arg);
+/* Like remote_lost(), for the negative errno of the face's submit(). */
+bool remote_submit_failed(struct remote *remote, int error);
 bool remote_turned_away(struct remote *remote, const char *why); /* likewise; no retry helps */
 
 bool remote_say_hello(struct remote *remote);

@@ -20,4 +20,23 @@ bool setting_update(struct store_client *client, const char *key, setting_edit_f
 bool setting_update_logged(struct store_client *client, struct logged_change *logged,
                            const char *key, setting_edit_fn *edit, void *arg);
 
+struct setting_change {
+    const char *key;
+    unsigned tries_max, deadline_ms; /* as in struct record_update */
+    struct logged_change *logged;    /* is begun before the first put; may be NULL */
+    setting_edit_fn *edit;
+    void *arg;
+};
+
+enum setting_end {
+    SETTING_DECLINED,    /* `edit` has returned false */
+    SETTING_ANSWERED,    /* *ret_status has the node's answer to the last put */
+    SETTING_DISCONNECTED /* the outcome of a put is unknown; see remote_error() */
+};
+
+/* Like setting_update(), but leaves messages, the exit status and change_log_end() to the caller.
+ * Of `client`, it needs only the connection. */
+enum setting_end setting_apply(struct store_client *client, struct setting_change change,
+                               enum toystore_status *ret_status);
+
 #endif

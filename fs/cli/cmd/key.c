@@ -4,6 +4,7 @@
 #include "cli/cli.h"
 #include "client/change_log.h"
 #include "client/lookup.h"
+#include "client/setting.h"
 #include "client/snapshot_settings.h"
 #include "cli/json_names.h"
 #include "cli/parse/key_pair.h"
@@ -43,13 +44,13 @@ static void record_on_read(void *arg, const struct toystore_result *result)
 
 /* Reads and decodes the record of all S3 access keys, with a quorum. Returns the exit status. The
  * caller frees ret->keys whatever the result. */
-static int record_read(struct cli *cli, struct key_record *ret)
+static int record_read(struct store_client *client, struct key_record *ret)
 {
     struct toystore_request get = {
         .type = TOYSTORE_GET, .key = client_key(S3_ACCESS_KEYS_RECORD), .strict = 1};
     *ret = (struct key_record){.decoded = false};
-    if (!remote_call(cli->client.remote, &get, record_on_read, ret))
-        return client_finish(&cli->client, false);
+    if (!remote_call(client->remote, &get, record_on_read, ret))
+        return client_finish(client, false);
     if (ret->status != TOYSTORE_OK && ret->status != TOYSTORE_NOT_FOUND)
         return client_complain("cannot read the access keys", toystore_status_meaning(ret->status));
     if (!ret->decoded)
@@ -58,59 +59,51 @@ static int record_read(struct cli *cli, struct key_record *ret)
     return EXIT_DONE;
 }
 
-static void record_on_written(void *arg, const struct toystore_result *result)
-{
-    ((struct key_record *)arg)->status = result->status;
-}
-
-static bool record_write(struct cli *cli, struct key_record *record)
-{
-    struct buf value = {0};
-    s3_access_keys_encode(&record->keys, &value);
-    struct toystore_request put = {.type = TOYSTORE_PUT,
-                                   .key = client_key(S3_ACCESS_KEYS_RECORD),
-                                   .condition = TOYSTORE_IF_MATCH,
-                                   .match = &record->op,
-                                   .match_count = record->op.sequence != 0,
-                                   .exclusive = true,
-                                   .durable = true,
-                                   .strict = 1,
-                                   .kind = TOYSTORE_INTERNAL,
-                                   .value = bytes_of(buf_slice(&value))};
-    bool alive = remote_call(cli->client.remote, &put, record_on_written, record);
-    buf_free(&value);
-    return alive;
-}
-
 /* Changes the keys in memory. Returns the reason why it cannot, or NULL. */
 typedef const char *change_fn(struct s3_access_keys *keys, const struct s3_access_key *key);
+
+struct key_edit {
+    change_fn *change;
+    const struct s3_access_key *key;
+};
+
+/* A refused change is not logged, because a refused word may be a mistyped secret. */
+static bool record_edit(struct store_client *client, void *arg, struct toystore_op *ret_version,
+                        struct buf *ret_value)
+{
+    const struct key_edit *edit = arg;
+    struct key_record record;
+    client->exit_status = record_read(client, &record);
+    const char *refusal =
+        client->exit_status == EXIT_DONE ? edit->change(&record.keys, edit->key) : NULL;
+    if (refusal) {
+        client_complain(edit->key->name, refusal);
+        client->exit_status = EXIT_NO;
+    }
+    if (client->exit_status == EXIT_DONE)
+        s3_access_keys_encode(&record.keys, ret_value);
+    *ret_version = record.op;
+    s3_access_keys_free(&record.keys);
+    return client->exit_status == EXIT_DONE;
+}
 
 /* Reads the access keys, applies `change` to them and writes them back. Starts again if another
  * command changed the record meanwhile. Returns the exit status. */
 static int record_change(struct cli *cli, change_fn *change, const struct s3_access_key *key,
                          struct logged_change *logged)
 {
-    struct key_record record;
-    unsigned tries = 0;
-    do {
-        int status = record_read(cli, &record);
-        const char *refusal = status == EXIT_DONE ? change(&record.keys, key) : NULL;
-        if (refusal) {
-            client_complain(key->name, refusal);
-            status = EXIT_NO;
-        }
-        if (status == EXIT_DONE) /* not earlier: a refused word may be a mistyped secret */
-            change_log_begin(cli->client.remote, logged);
-        if (status == EXIT_DONE && !record_write(cli, &record))
-            status = client_finish_put(&cli->client, false);
-        s3_access_keys_free(&record.keys);
-        if (status != EXIT_DONE)
-            return change_log_end(cli->client.remote, logged, status);
-    } while (record.status == TOYSTORE_CONFLICT && ++tries < TRIES_MAX);
-    if (record.status != TOYSTORE_OK)
+    struct store_client *client = &cli->client;
+    struct setting_change update = {S3_ACCESS_KEYS_RECORD, TRIES_MAX, .logged = logged,
+                                    .edit = record_edit, .arg = &(struct key_edit){change, key}};
+    enum toystore_status status;
+    enum setting_end end = setting_apply(client, update, &status);
+    if (end != SETTING_ANSWERED)
+        return change_log_end(client->remote, logged,
+                              client_finish_put(client, end != SETTING_DISCONNECTED));
+    if (status != TOYSTORE_OK)
         client_say("%s: cannot change the access keys: %s; see toystore key ls", key->name,
-                   toystore_status_meaning(record.status));
-    return change_log_end(cli->client.remote, logged, client_exit_of(record.status));
+                   toystore_status_meaning(status));
+    return change_log_end(client->remote, logged, client_exit_of(status));
 }
 
 /* Returns the index of the access key whose name or ID is `word`, or keys->count if there is none.
@@ -206,7 +199,7 @@ static void print_table(const struct s3_access_keys *keys)
 static int list_keys(struct cli *cli)
 {
     struct key_record record;
-    int status = record_read(cli, &record);
+    int status = record_read(&cli->client, &record);
     if (status == EXIT_DONE && cli->json) {
         json_t *all = json_array();
         for (size_t i = 0; i < record.keys.count; i++)

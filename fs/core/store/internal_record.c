@@ -3,20 +3,19 @@
 
 #include "fs/core/store/fs_priv.h"
 #include "fs/core/store/keys.h"
+#include "fs/core/store/record_update.h"
 
 #include <stdlib.h>
 
 enum { TRIES_MAX = 100 };
 
 struct access {
-    struct store_face face;
+    struct record_update update;
     char *key;
-    enum internal_record_sync sync;
     internal_record_edit_fn *edit; /* NULL: a read */
     internal_record_done_fn *done;
     void *arg;
     struct buf next;
-    unsigned tries;
     int submit_error;
 };
 
@@ -42,18 +41,14 @@ static void access_on_refused(void *arg)
     access_end(access, access->submit_error, NULL, slice_of(NULL, 0));
 }
 
-static void access_submit(struct access *access, struct toystore_request request,
-                          toystore_done_fn *done)
+/* Takes the return value of a submission, and reports a refusal from a timer. */
+static void access_check_submit(struct access *access, int error)
 {
-    const struct store_face *face = &access->face;
-    request.key = bytes_of(slice_str(access->key));
-    request.strict = 1;
-    access->submit_error = face->submit(face->arg, &request, done, access);
-    if (access->submit_error < 0)
-        face->after(face->arg, 0, access_on_refused, access);
+    if (error >= 0)
+        return;
+    access->submit_error = error;
+    access->update.face.after(access->update.face.arg, 0, access_on_refused, access);
 }
-
-static void access_read(void *arg);
 
 static void access_on_put(void *arg, const struct toystore_result *result)
 {
@@ -62,8 +57,6 @@ static void access_on_put(void *arg, const struct toystore_result *result)
         access_end(access, 0, NULL, buf_slice(&access->next));
     else if (result->status != TOYSTORE_CONFLICT)
         access_fail(access, result);
-    else if (++access->tries < TRIES_MAX)
-        access->face.after(access->face.arg, access->tries - 1, access_read, access);
     else
         access_end(access, -EAGAIN, "other clients keep changing it; try again", slice_of(NULL, 0));
 }
@@ -88,23 +81,19 @@ static void access_on_read(void *arg, const struct toystore_result *result)
         access_end(access, verdict < 0 ? verdict : 0, NULL, value);
         return;
     }
-    access_submit(access,
-                  (struct toystore_request){
-                      .type = TOYSTORE_PUT,
-                      .change = access->next.size ? TOYSTORE_SET : TOYSTORE_DELETE,
-                      .condition = exists ? TOYSTORE_IF_MATCH : TOYSTORE_IF_ABSENT,
-                      .match = exists ? &result->versions[0].op : NULL,
-                      .match_count = exists,
-                      .exclusive = true,
-                      .durable = access->sync == INTERNAL_RECORD_DURABLE,
-                      .kind = access->next.size ? TOYSTORE_INTERNAL : TOYSTORE_TOMBSTONE,
-                      .value = bytes_of(buf_slice(&access->next))},
-                  access_on_put);
+    struct slice next = buf_slice(&access->next);
+    const struct toystore_op *version = exists ? &result->versions[0].op : NULL;
+    access_check_submit(access,
+                        record_update_put(&access->update, version, next.size ? &next : NULL));
 }
 
 static void access_read(void *arg)
 {
-    access_submit(arg, (struct toystore_request){.type = TOYSTORE_GET}, access_on_read);
+    struct access *access = arg;
+    const struct store_face *face = &access->update.face;
+    struct toystore_request get = {
+        .type = TOYSTORE_GET, .key = bytes_of(slice_str(access->key)), .strict = 1};
+    access_check_submit(access, face->submit(face->arg, &get, access_on_read, access));
 }
 
 void internal_record_update(const struct store_face *face, const char *key,
@@ -112,12 +101,16 @@ void internal_record_update(const struct store_face *face, const char *key,
                             internal_record_done_fn *done, void *arg)
 {
     struct access *access = base_alloc(sizeof *access);
-    *access = (struct access){.face = *face,
-                              .key = base_string(slice_str(key)),
-                              .sync = sync,
-                              .edit = edit,
-                              .done = done,
-                              .arg = arg};
+    *access =
+        (struct access){.key = base_string(slice_str(key)), .edit = edit, .done = done, .arg = arg};
+    access->update = (struct record_update){.face = *face,
+                                            .key = access->key,
+                                            .is_durable = sync == INTERNAL_RECORD_DURABLE,
+                                            .tries_max = TRIES_MAX,
+                                            .pause_step_ms = 1,
+                                            .attempt = access_read,
+                                            .done = access_on_put,
+                                            .arg = access};
     access_read(access);
 }
 
