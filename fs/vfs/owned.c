@@ -28,13 +28,3 @@ void xattrs_free(struct vfs_xattr *xattrs, size_t count)
     }
     free(xattrs);
 }
-
-void map_free_with_values(struct map *map)
-{
-    MAP_EACH(entry, map)
-    {
-        free(entry->value);
-    }
-    map_free(map);
-    *map = (struct map){0};
-}

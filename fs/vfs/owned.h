@@ -9,7 +9,5 @@
 void free_const(const void *pointer);
 /* Returns the attribute with this name, or NULL. */
 const struct vfs_xattr *xattrs_find(const struct vfs_xattr *xattrs, size_t count, const char *name);
-void xattrs_free(struct vfs_xattr *xattrs, size_t count); /* accepts NULL */
-void map_free_with_values(struct map *map);               /* leaves it empty and usable */
-
+void xattrs_free(struct vfs_xattr *xattrs, size_t count);
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/byte_order.h"
 #include "fs/core/chunks/file_record.h"
+#include "fs/core/store/encode.h"
 #include "fs/core/store/xattr_list.h"
 #include "rules/content_version.h"
 #include "vfs/vfs_priv.h"
@@ -63,12 +64,6 @@ struct hash128 vfs_fingerprint(const struct vfs_result *inspected)
     return fingerprint;
 }
 
-static void append_op(struct buf *out, const struct toystore_op *op)
-{
-    buf_append(out, op->session, sizeof op->session);
-    append_le(out, op->sequence, 8);
-}
-
 static struct hash128 hash_and_free(struct buf *text)
 {
     struct hash128 hash = hash128(buf_slice(text));
@@ -91,7 +86,7 @@ static uint64_t origin_of(const struct toystore_op *file,
         return le64toh(origin);
     }
     struct buf text = {0};
-    append_op(&text, file);
+    put_op(&text, file);
     append_le(&text, content_version_of(attributes), 8);
     origin = hash64(buf_slice(&text));
     buf_free(&text);
@@ -107,7 +102,7 @@ struct hash128 vfs_content_stamp(const struct vfs_result *inspected)
         view ? &view->attributes : &inode->seen.attributes;
     struct buf text = {0};
     if (!has_origins(inspected->node->vfs)) {
-        append_op(&text, &inspected->version);
+        put_op(&text, &inspected->version);
         return hash_and_free(&text);
     }
     struct slice xattrs = view ? blob_slice(view->xattrs) : vfs_xattrs_of(&inode->seen);

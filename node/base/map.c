@@ -99,6 +99,15 @@ void map_free(struct map *map)
     *map = (struct map){.slab = map->slab};
 }
 
+void map_free_with_values(struct map *map)
+{
+    MAP_EACH(entry, map)
+    {
+        free(entry->value);
+    }
+    map_free(map);
+}
+
 struct map_entry *map_next(const struct map *map, struct map_entry *entry, size_t *position)
 {
     if (entry != NULL && entry->next != NULL)

@@ -27,6 +27,7 @@ void *map_get(const struct map *map, struct slice key);       /* NULL: not there
 void map_put(struct map *map, struct slice key, void *value); /* value not NULL; replaces */
 void *map_remove(struct map *map, struct slice key);          /* what stood there, or NULL */
 void map_free(struct map *map);                               /* frees the table, not the values */
+void map_free_with_values(struct map *map);                   /* also calls free() on each value */
 
 /* Walks in no special order. Start with *position = 0 and entry = NULL; the map must not change
  * meanwhile. */

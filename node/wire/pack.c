@@ -67,11 +67,6 @@ size_t pack_bytes_begin(struct buf *out)
     return out->size;
 }
 
-void pack_bytes_end(struct buf *out, size_t begun)
-{
-    pack_bytes_end_around(out, begun, 0);
-}
-
 void pack_bytes_end_around(struct buf *out, size_t begun, size_t omitted)
 {
     size_t size = out->size - begun + omitted;

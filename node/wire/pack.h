@@ -12,8 +12,7 @@ void pack_bytes(struct buf *out, struct slice bytes); /* bin */
 void pack_bytes_head(struct buf *out, size_t size);   /* what comes before the bytes */
 /* For bytes that are encoded in place: between the two, what is appended. */
 size_t pack_bytes_begin(struct buf *out);
-void pack_bytes_end(struct buf *out, size_t begun);
-/* Like pack_bytes_end(), if `omitted` more bytes will be inserted among the appended ones. */
+/* `omitted` more bytes will be inserted among the appended ones. */
 void pack_bytes_end_around(struct buf *out, size_t begun, size_t omitted);
 void pack_text(struct buf *out, struct slice text); /* str */
 void pack_array(struct buf *out, uint32_t count);

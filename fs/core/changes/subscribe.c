@@ -342,7 +342,5 @@ void subscribe_free(struct change_feed *feed)
     fs_cancel_timer(feed->fs, &feed->renew_timer);
     unmark_files(feed);
     watched_sweep(feed);
-    MAP_EACH(entry, &feed->followed)
-    free(entry->value);
-    map_free(&feed->followed);
+    map_free_with_values(&feed->followed);
 }

@@ -86,9 +86,7 @@ static void note_durable(struct fs *fs, struct slice key, const struct durable *
 
 void firm_forget(struct fs *fs)
 {
-    MAP_EACH(entry, &fs->chunks->durable)
-    free(entry->value);
-    map_free(&fs->chunks->durable);
+    map_free_with_values(&fs->chunks->durable);
     fs->chunks->durable = (struct map){0};
 }
 

@@ -17,14 +17,6 @@ struct page_diff {
     struct map evicting; /* twins of pages that the kernel is dropping */
 };
 
-static void free_pages(struct map *pages)
-{
-    MAP_EACH(entry, pages)
-    free(entry->value);
-    map_free(pages);
-    *pages = (struct map){0};
-}
-
 bool page_diff_begin(struct inode *inode)
 {
     if (inode->twins || inode->content == NULL)
@@ -38,8 +30,8 @@ void page_diff_end(struct inode *inode)
 {
     if (inode->twins == NULL)
         return;
-    free_pages(&inode->twins->pages);
-    free_pages(&inode->twins->evicting);
+    map_free_with_values(&inode->twins->pages);
+    map_free_with_values(&inode->twins->evicting);
     free(inode->twins);
     inode->twins = NULL;
 }
@@ -90,7 +82,7 @@ static void evict_on_pages_dropped(void *arg)
 {
     struct inode *inode = arg;
     if (inode->twins)
-        free_pages(&inode->twins->evicting);
+        map_free_with_values(&inode->twins->evicting);
 }
 
 static void evict_if_full(struct inode *inode)

@@ -96,7 +96,5 @@ uint64_t session_ended_ns(struct fs *fs, const uint8_t id[12])
 
 void sessions_free(struct fs *fs)
 {
-    MAP_EACH(entry, &fs->locks->peers)
-    free(entry->value);
-    map_free(&fs->locks->peers);
+    map_free_with_values(&fs->locks->peers);
 }

@@ -693,9 +693,7 @@ void ask_puts_free(struct asks *asks)
         arena_free(&put->arena);
         causes_free(&put->causes);
     }
-    MAP_EACH(entry, &asks->lines)
-    free(entry->value);
-    map_free(&asks->lines);
+    map_free_with_values(&asks->lines);
     pool_free(&asks->puts);
 }
 

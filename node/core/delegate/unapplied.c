@@ -9,9 +9,7 @@ enum { UNAPPLIED_MAX = 65536 }; /* beyond it, all are forgotten */
 
 void unapplied_clear(struct delegations *all)
 {
-    MAP_EACH(entry, &all->unapplied)
-    free(entry->value);
-    map_free(&all->unapplied);
+    map_free_with_values(&all->unapplied);
     all->unapplied = (struct map){0};
 }
 

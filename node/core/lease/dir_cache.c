@@ -92,9 +92,7 @@ static void directory_free(struct dir_cache *names, struct directory *directory)
     names->entries -= directory->entries.count;
     list_remove(&directory->link);
     map_remove(&names->directories, directory->key);
-    MAP_EACH(entry, &directory->entries)
-    free(entry->value);
-    map_free(&directory->entries);
+    map_free_with_values(&directory->entries);
     free(directory);
 }
 

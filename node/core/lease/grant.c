@@ -84,9 +84,7 @@ void grants_free(struct grants *grants)
     ((struct leased *)entry->value)->changing = 1; /* keeps the map unchanged */
     LIST_EACH(link, &grants->by_age)
     grant_free(grants, container_of(link, struct grant, link));
-    MAP_EACH(entry, &grants->leased)
-    free(entry->value);
-    map_free(&grants->leased);
+    map_free_with_values(&grants->leased);
     free(grants);
 }
 

@@ -30,9 +30,7 @@ void give_clear(struct give *give)
 {
     page_clear(give);
     blob_unref(&give->after);
-    MAP_EACH(entry, &give->corrupt)
-    free(entry->value);
-    map_free(&give->corrupt);
+    map_free_with_values(&give->corrupt);
 }
 
 static struct give *give_of(struct core *core, uint64_t handle)

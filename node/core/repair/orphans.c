@@ -44,16 +44,6 @@ struct orphans *orphans_new(void)
     return base_alloc(sizeof(struct orphans));
 }
 
-static void unused_clear(struct map *unused)
-{
-    MAP_EACH(entry, unused)
-    {
-        free(entry->value);
-    }
-    map_free(unused);
-    *unused = (struct map){0};
-}
-
 static void chunks_free(struct unfetched *chunks, size_t count)
 {
     for (size_t i = 0; i < count; i++)
@@ -64,8 +54,8 @@ static void chunks_free(struct unfetched *chunks, size_t count)
 void orphans_free(struct orphans *orphans)
 {
     chunks_free(orphans->chunks, orphans->count);
-    unused_clear(&orphans->earlier);
-    unused_clear(&orphans->unused);
+    map_free_with_values(&orphans->earlier);
+    map_free_with_values(&orphans->unused);
     map_free(&orphans->lost_earlier);
     map_free(&orphans->lost);
     free((void *)orphans->keys);
@@ -100,7 +90,7 @@ static void examination_end(struct core *core)
 {
     struct orphans *orphans = core->orphans;
     const struct orphans ended = *orphans;
-    unused_clear(&orphans->earlier);
+    map_free_with_values(&orphans->earlier);
     map_free(&orphans->lost_earlier);
     free((void *)orphans->keys);
     *orphans = (struct orphans){.earlier = ended.unused, .lost_earlier = ended.lost};
@@ -257,7 +247,7 @@ bool orphans_examine(struct core *core, orphans_done_fn *done)
     struct orphans *orphans = core->orphans;
     assert(orphans->done == NULL);
     if (orphans->count == 0) {
-        unused_clear(&orphans->earlier);
+        map_free_with_values(&orphans->earlier);
         map_free(&orphans->lost_earlier);
         orphans->lost_earlier = (struct map){0};
         return false;

@@ -14,11 +14,7 @@ struct retained *retained_new(void)
 
 void retained_free(struct retained *retained)
 {
-    MAP_EACH(entry, &retained->buckets)
-    {
-        free(entry->value);
-    }
-    map_free(&retained->buckets);
+    map_free_with_values(&retained->buckets);
     map_free(&retained->chunks);
     retained_survey_free(&retained->survey);
     blob_unref(&retained->sweep.after);

@@ -34,16 +34,6 @@ struct shared_body {
 
 static void scan(struct core *core);
 
-static void free_values(struct map *map)
-{
-    MAP_EACH(entry, map)
-    {
-        free(entry->value);
-    }
-    map_free(map);
-    *map = (struct map){0};
-}
-
 static void forget_page(struct retained_survey *survey)
 {
     for (size_t i = 0; i < RETAINED_PAGE_NOTES; i++) {
@@ -55,8 +45,8 @@ static void forget_page(struct retained_survey *survey)
 
 void retained_survey_free(struct retained_survey *survey)
 {
-    free_values(&survey->buckets);
-    free_values(&survey->shared);
+    map_free_with_values(&survey->buckets);
+    map_free_with_values(&survey->shared);
     forget_page(survey);
     blob_unref(&survey->after);
 }
@@ -157,7 +147,7 @@ static void halve_sample(struct retained_survey *survey)
 static void finish(struct core *core, enum retained_survey_end end)
 {
     struct retained_survey *survey = &core->retained->survey;
-    free_values(&survey->shared);
+    map_free_with_values(&survey->shared);
     survey->state = SURVEY_IDLE;
     survey->request.done(core, end, core->now_us - survey->began_us);
 }

@@ -18,11 +18,7 @@ struct unsettled *unsettled_new(void)
 
 void unsettled_free(struct unsettled *unsettled)
 {
-    MAP_EACH(entry, &unsettled->keys)
-    {
-        free(entry->value);
-    }
-    map_free(&unsettled->keys);
+    map_free_with_values(&unsettled->keys);
     free(unsettled);
 }
 

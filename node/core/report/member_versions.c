@@ -31,11 +31,7 @@ void member_versions_clear(void *object)
     struct member_versions *versions = object;
     if (versions == NULL)
         return;
-    MAP_EACH(entry, &versions->by_id)
-    {
-        free(entry->value);
-    }
-    map_free(&versions->by_id);
+    map_free_with_values(&versions->by_id);
 }
 
 const char *member_versions_find(const struct member_versions *versions, node_id id)

@@ -32,11 +32,7 @@ static struct slice file_key(char text[OP_TEXT_SIZE + 1], const struct op_id *fi
 
 static void command_free(struct command *command)
 {
-    MAP_EACH(entry, &command->unpublished)
-    {
-        free(entry->value);
-    }
-    map_free(&command->unpublished);
+    map_free_with_values(&command->unpublished);
     free(command);
 }
 

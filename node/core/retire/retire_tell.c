@@ -35,9 +35,7 @@ void retire_tell_free(struct retire *retire)
     POOL_EACH(serving, &retire->served)
     free(serving->sessions);
     pool_free(&retire->served);
-    MAP_EACH(entry, &retire->tellers)
-    free(entry->value);
-    map_free(&retire->tellers);
+    map_free_with_values(&retire->tellers);
 }
 
 static struct teller *teller_of(struct core *core, node_id id)

@@ -275,9 +275,7 @@ int update_commit(struct index_update *update, int status, const struct toystore
         packs->host.want_sync(packs->host.arg);
     if (newly_missing)
         packs->host.changed(packs->host.arg);
-    MAP_EACH(entry, &update->latest)
-    free(entry->value);
-    map_free(&update->latest);
+    map_free_with_values(&update->latest);
     batch_free(&update->rows);
     free(update->steps);
     *update = (struct index_update){.packs = packs};

@@ -386,9 +386,7 @@ static void packs_free(struct bodies *bodies)
 {
     struct packs *packs = packs_of(bodies);
     assert(packs->state == PACKS_CLOSED);
-    MAP_EACH(entry, &packs->tickets)
-    free(entry->value);
-    map_free(&packs->tickets);
+    map_free_with_values(&packs->tickets);
     while (packs->disk_count > 0)
         disk_destroy(packs->disks[--packs->disk_count]);
     free(packs);

@@ -40,9 +40,7 @@ void record_cache_init(struct record_cache *cache, size_t limit)
 
 void record_cache_clear(struct record_cache *cache)
 {
-    MAP_EACH(entry, &cache->entries)
-    free(entry->value);
-    map_free(&cache->entries);
+    map_free_with_values(&cache->entries);
     cache->entries = (struct map){0};
     cache->size = 0;
     list_init(&cache->order);

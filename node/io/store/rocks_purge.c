@@ -253,12 +253,6 @@ static int list_files(const struct rocks *rocks, const char *suffix, struct numb
     return 0;
 }
 
-static int compare_numbers(const void *a, const void *b)
-{
-    const uint64_t *x = a, *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
 static void drop_live_tables(struct rocks *rocks, struct numbers *files)
 {
     struct numbers live = {0};
@@ -268,10 +262,10 @@ static void drop_live_tables(struct rocks *rocks, struct numbers *files)
     rocksdb_livefiles_destroy(tables);
     if (live.count == 0)
         return;
-    qsort(live.items, live.count, sizeof *live.items, compare_numbers);
+    qsort(live.items, live.count, sizeof *live.items, numbers_compare);
     size_t kept = 0;
     for (size_t i = 0; i < files->count; i++)
-        if (!bsearch(&files->items[i], live.items, live.count, sizeof *live.items, compare_numbers))
+        if (!bsearch(&files->items[i], live.items, live.count, sizeof *live.items, numbers_compare))
             files->items[kept++] = files->items[i];
     files->count = kept;
     numbers_free(&live);

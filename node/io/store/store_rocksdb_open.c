@@ -110,12 +110,6 @@ static bool was_complete(const char *directory)
     return any || database_has_data(path);
 }
 
-static int compare_numbers(const void *a, const void *b)
-{
-    const uint64_t *x = a, *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
 int rocksdb_sweep_files(struct rocksdb_store *self, const char *aside)
 {
     struct numbers live = {0};
@@ -139,7 +133,7 @@ int rocksdb_sweep_files(struct rocksdb_store *self, const char *aside)
     rocksdb_iter_destroy(at);
     rocksdb_readoptions_destroy(read);
     if (live.count > 0)
-        qsort(live.items, live.count, sizeof *live.items, compare_numbers);
+        qsort(live.items, live.count, sizeof *live.items, numbers_compare);
     if (status == 0)
         status = value_files_sweep(&self->files, &live, aside);
     self->is_mark_due = live.count > 0;

@@ -24,6 +24,12 @@ void numbers_add(struct numbers *numbers, uint64_t number)
     numbers->items[numbers->count++] = number;
 }
 
+int numbers_compare(const void *a, const void *b)
+{
+    const uint64_t *x = a, *y = b;
+    return (*x > *y) - (*x < *y);
+}
+
 void numbers_free(struct numbers *numbers)
 {
     free(numbers->items);

@@ -78,5 +78,6 @@ int value_files_sweep(struct value_files *files, const struct numbers *live, con
 
 void numbers_add(struct numbers *numbers, uint64_t number);
 void numbers_free(struct numbers *numbers);
+int numbers_compare(const void *a, const void *b); /* two items, for qsort() and bsearch() */
 
 #endif

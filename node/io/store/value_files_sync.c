@@ -146,16 +146,10 @@ void value_files_sync_end(struct value_files *files, struct value_sync *sync, in
     pthread_mutex_unlock(&files->mutex);
 }
 
-static int compare_numbers(const void *a, const void *b)
-{
-    const uint64_t *x = a, *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
 static bool is_live(const struct numbers *live, uint64_t number)
 {
     return live->count > 0 &&
-           bsearch(&number, live->items, live->count, sizeof number, compare_numbers) != NULL;
+           bsearch(&number, live->items, live->count, sizeof number, numbers_compare) != NULL;
 }
 
 static bool parse_name(const char *name, uint64_t *ret_number)

@@ -67,7 +67,5 @@ uint64_t read_load_latency_us(const struct core *core, node_id id)
 
 void read_load_free(struct map *loads)
 {
-    MAP_EACH(entry, loads)
-    free(entry->value);
-    map_free(loads);
+    map_free_with_values(loads);
 }

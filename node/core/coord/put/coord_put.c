@@ -582,9 +582,7 @@ void coord_put_free_all(struct coord *coord)
     for (size_t i = 0; i < coord->puts.capacity; i++)
         if (coord->puts.objects[i])
             put_release(coord->puts.objects[i]);
-    MAP_EACH(entry, &coord->keys)
-    free(entry->value);
-    map_free(&coord->keys);
+    map_free_with_values(&coord->keys);
     quorum_free_all(&coord->puts);
     witness_space_free(coord);
 }

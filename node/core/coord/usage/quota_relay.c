@@ -29,9 +29,7 @@ struct quota_relay {
 
 static void clear_changes(struct map *changes)
 {
-    MAP_EACH(entry, changes)
-    free(entry->value);
-    map_free(changes);
+    map_free_with_values(changes);
 }
 
 static void report_on_reply(struct core *core, uint64_t handle,
