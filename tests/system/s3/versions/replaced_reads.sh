@@ -9,6 +9,7 @@ has_versions() { [ "$(ts "$1" status --json | json_number protocol)" -ge 7 ]; }
 
 need_slow_link
 start_s3_cluster 5
+keep_no_snapshots "$(host 1)"
 start_mount m --seed "$(host 1)"
 for i in 1 2 3; do wait_for 60 has_versions "$i" || die "node $i does not speak protocol 7"; done
 ts 1 config stripe 2 >/dev/null || die "no stripe"
