@@ -3,8 +3,8 @@
 
 #include "base/sorter.h"
 
-/* Adds a record for each row that takes part, and returns true if there is one. The value of an
- * offer is empty, and that of a seeker is its position. */
+/* Adds one side of the join to `files`, keyed by file, and returns true if that side has a row. The
+ * value is the row's position for join->seeks, and empty for join->offers. */
 static bool add_side(struct row_table *rows, const struct row_join *join, bool is_seeker,
                      struct sorter *files)
 {
@@ -22,7 +22,8 @@ static bool add_side(struct row_table *rows, const struct row_join *join, bool i
     return has_any;
 }
 
-/* The offers of a file were added first, so they precede its seekers. */
+/* Adds to `positions` each row of join->seeks whose file also has a row of join->offers. Those rows
+ * were added to `files` first, so they sort first. */
 static void find_matches(struct sorter *files, struct sorter *positions)
 {
     struct buf offered = {0};

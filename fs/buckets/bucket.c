@@ -64,7 +64,8 @@ void bucket_report(const struct bucket *bucket, const char *key, const struct ve
     free(message);
 }
 
-/* The result fits the 63 characters of Amazon's bucket names. */
+/* Returns a unique name of the form NAME-locked-ID, within the 63 characters that Amazon allows for
+ * a bucket. The caller frees it. */
 char *bucket_name_aside(const struct store_io *io, const char *name)
 {
     enum { KEPT_MAX = 47 };

@@ -42,8 +42,8 @@ static void call_run(struct record_call *call, struct toystore_request request)
         call->status = TOYSTORE_STOPPING;
 }
 
-/* If the only copy of the record is corrupt, its version is still known, but not its value. It then
- * reads as one loss, whose acknowledgement replaces it. */
+/* Reads the record into call->list, and returns true on success. If its only copy is corrupt, the
+ * version is still known. The record then reads as one loss, whose acknowledgement replaces it. */
 static bool call_read(struct record_call *call)
 {
     call_run(call, (struct toystore_request){.type = TOYSTORE_GET, .strict = 1});
@@ -111,7 +111,8 @@ enum toystore_status loss_record_read_acknowledged(struct remote *remote, unsign
     return read_list(remote, KEY_ACKNOWLEDGED, deadline_ms, list);
 }
 
-/* Mirrors and incremental backups must find a loss in one of the two lists at any time. */
+/* Adds the losses up to `number` to the list of acknowledged losses. This precedes their removal,
+ * because mirrors and incremental backups must always find a loss in one of the two lists. */
 static enum toystore_status copy_to_acknowledged(struct remote *remote, uint64_t number,
                                                  const struct loss_list *record)
 {

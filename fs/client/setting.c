@@ -15,7 +15,8 @@ struct setting_call {
     bool is_finished;
 };
 
-/* Never runs inside the callback of a reply, so the edit may wait for requests of its own. */
+/* Calls the edit function, and submits the put. Never runs inside the callback of a reply, so the
+ * edit may wait for requests of its own. */
 static void setting_attempt(void *arg)
 {
     struct setting_call *call = arg;

@@ -168,7 +168,7 @@ static size_t merge_begin(struct scratch *scratch, struct sorter_run *runs, size
     return kept;
 }
 
-/* Passes the least record, which is heap[0].head. Returns the new size of the heap. */
+/* Drops the smallest record, which is heap[0].head. Returns the new size of the heap. */
 static size_t merge_advance(struct scratch *scratch, struct sorter_run *heap, size_t count)
 {
     if (!run_advance(scratch, &heap[0]))

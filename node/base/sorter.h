@@ -44,7 +44,7 @@ void sorter_add(struct sorter *sorter, struct slice key, const struct slice *par
     sorter_add(sorter, key, (const struct slice[]){__VA_ARGS__},                                   \
                ARRAY_COUNT(((const struct slice[]){__VA_ARGS__})))
 #define BYTES_OF(object) slice_of(&(object), sizeof(object))
-/* Ends the adding. */
+/* Ends the input. Afterwards, records can be read but not added. */
 void sorter_seal(struct sorter *sorter);
 /* Returns the next record of a sealed sorter, or false at the end. The record stays valid until a
  * sorter_peek() or sorter_do_io() that follows sorter_pop(). */

@@ -28,7 +28,8 @@ static struct access_entry *rights_find(const struct rights *rights, bool is_gro
     return NULL;
 }
 
-/* Returns what the user, or each member of the group who has no own entry, is sure to have. */
+/* Returns the permissions that the user certainly has, or that each member of the group has who
+ * lacks a user entry. */
 static uint8_t rights_sure(const struct rights *rights, bool is_group, uint32_t id)
 {
     const struct access_entry *entry = rights_find(rights, is_group, id);
@@ -40,7 +41,7 @@ static uint8_t rights_sure(const struct rights *rights, bool is_group, uint32_t 
     return common;
 }
 
-/* Returns all that some user without an own entry may have. */
+/* Returns every permission that a user without a user entry may have. */
 static uint8_t rights_of_unnamed(const struct rights *rights)
 {
     uint8_t any = rights->other;
@@ -82,7 +83,8 @@ static void rights_add(struct rights *rights, bool is_group, uint32_t id, unsign
     rights->entries[rights->count++] = (struct access_entry){is_group, (uint8_t)permissions, id};
 }
 
-/* Keeps only the permissions in `kept`. The caller frees the entries. */
+/* Returns the permissions that a file's mode and ACL grant, masked with `kept`. The caller frees
+ * the entries. */
 static struct rights rights_of_file(const struct stat *attr, struct slice acl, unsigned kept)
 {
     struct rights rights = {.other = (uint8_t)(attr->st_mode & kept)};
@@ -136,8 +138,8 @@ static int compare_ids(const void *left, const void *right)
     return (a->id > b->id) - (a->id < b->id);
 }
 
-/* A mount without ACLs gives the whole mask to the owning group, so that must be a group that has
- * those permissions anyway, or else root's. */
+/* Sets attr->st_gid to a group that has all permissions of `mask`, or else to root's, because a
+ * mount without ACLs gives the whole mask to the owning group. */
 static void choose_group(const struct rights *rights, uint8_t mask, struct stat *attr)
 {
     uint32_t group = ROOT;
@@ -151,7 +153,8 @@ static void choose_group(const struct rights *rights, uint8_t mask, struct stat 
     attr->st_gid = group;
 }
 
-/* `rights` gives nothing to others, and has an entry for attr->st_uid. */
+/* Converts `rights` to a file's mode and ACL. `rights` must give nothing to others, and have an
+ * entry for attr->st_uid. */
 static void rights_to_file(struct rights *rights, struct stat *attr, struct buf *ret_acl)
 {
     uint8_t mask = 0;
@@ -181,7 +184,8 @@ static void rights_to_file(struct rights *rights, struct stat *attr, struct buf 
 
 /* ---- narrowing ---- */
 
-/* Others get nothing: an entry that denies is not enforced in a mount without ACLs. */
+/* Computes the permissions that both arguments grant. Others get none, because a mount without ACLs
+ * does not enforce an entry that denies. */
 static struct rights rights_intersect(const struct rights *file, const struct rights *barrier)
 {
     struct rights both = {0};

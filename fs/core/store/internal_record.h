@@ -17,7 +17,7 @@ typedef int internal_record_edit_fn(void *arg, struct slice value, struct buf *o
 
 enum internal_record_sync { INTERNAL_RECORD_DURABLE, INTERNAL_RECORD_UNSYNCED };
 
-/* The face is copied. A snapshot's face reads the record as it was then. */
+/* Reads the record at `key`, from a snapshot if `face` is that of a snapshot. Copies *face. */
 void internal_record_read(const struct store_face *face, const char *key,
                           internal_record_done_fn *done, void *arg);
 /* Reads the record, calls `edit`, and puts its result by compare-and-swap. Repeats all of it after

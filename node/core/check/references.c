@@ -53,7 +53,8 @@ struct reference reference_of(struct slice value)
     return reference;
 }
 
-/* A directory that is adrift may be in the scope, and only have been renamed during the pass. */
+/* Sorts the references by file, and marks those in the scope of the check. A directory with
+ * `is_adrift` counts as in the scope, because it may only have been renamed during the pass. */
 void references_sort(struct check *check)
 {
     struct directory_table *table = &check->directories.table;

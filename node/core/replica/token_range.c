@@ -1,3 +1,4 @@
+/* token_range: see token_range.h. */
 #include "core/replica/token_range.h"
 
 #include "base/byte_order.h"

@@ -83,7 +83,7 @@ static bool hex_bytes(const uint8_t *text, uint8_t *ret, size_t count)
     return true;
 }
 
-/* SESSION, `gap` other bytes, SEQUENCE. */
+/* Parses an op id: the session in hex, `gap` other bytes, and the sequence number in hex. */
 static bool read_op(const uint8_t *text, size_t gap, struct op_id *ret)
 {
     uint8_t sequence[8];
@@ -94,7 +94,7 @@ static bool read_op(const uint8_t *text, size_t gap, struct op_id *ret)
     return true;
 }
 
-/* .toystore/chunks/FILEID/SESSION-SEQUENCE, and pages likewise. */
+/* Parses the key of a chunk, .toystore/chunks/FILEID/SESSION-SEQUENCE, or that of a page. */
 static bool read_piece(struct slice key, struct sweep_piece *ret)
 {
     *ret = (struct sweep_piece){.page = key_has_prefix(key, KEY_PAGES)};
@@ -200,7 +200,8 @@ static int by_file(const void *a, const void *b)
     return op_id_compare(&x->file, &y->file);
 }
 
-/* Each batch reads the pages of its files, so a large file must take few batches. */
+/* Returns true if the scan has more keys, and is still in the batch's first file. Each batch reads
+ * the pages of its files, so a large file must take few batches. */
 static bool is_within_one_file(const struct sweep *sweep, const struct core_event *scan)
 {
     if (sweep->failed || !scan->more || sweep->count == 0)
@@ -248,7 +249,8 @@ static void scan_on_turn(struct core *core, struct pace_step *step)
 
 /* ---- the position, and the end ---- */
 
-/* Only between two batches has every key before `after` been judged. */
+/* Stores the position at which the pass resumes after a restart, at most every SAVE_MS. Call it
+ * only between batches, when every key before `after` has been processed. */
 static void save_position(struct core *core)
 {
     struct sweep *sweep = &core->retire->sweep;
@@ -282,7 +284,8 @@ static bool mark_sessions(struct core *core, struct batch *batch)
     return is_any_left;
 }
 
-/* A chunk may be kept for a long time, because a file has siblings until a user resolves them. */
+/* Schedules another pass with exponential backoff, or cancels it. A chunk may be kept for a long
+ * time, because a file has siblings until a user resolves them. */
 static void schedule_retry(struct core *core, bool is_needed)
 {
     struct sweep *sweep = &core->retire->sweep;
@@ -340,7 +343,8 @@ bool sweep_reaches_all(const struct core *core)
     return reached;
 }
 
-/* A repair that is wanted replaces the pass, because it covers all sessions. */
+/* Returns true if the pass must be abandoned: the layout has changed, a partition is being
+ * recovered, or a repair is requested, which covers all sessions. */
 static bool is_useless(const struct core *core)
 {
     const struct sweep *sweep = &core->retire->sweep;

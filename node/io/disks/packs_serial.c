@@ -98,7 +98,8 @@ void serial_compare(struct disk *disk, uint64_t on_disk, bool has_packs)
 
 /* ---- commits that wait for the file ---- */
 
-/* The file in the data directory goes back in time with the index, so it is worth no wait. */
+/* Makes the current sync wait for an fsync of the disk's file SERIAL, unless other members can
+ * detect a rollback. The file in the data directory is exempt: it is rolled back with the index. */
 void serial_await(struct disk *disk)
 {
     struct disk_serial *serial = &disk->serial;

@@ -114,7 +114,8 @@ struct limit_search {
     uint64_t limit;
 };
 
-/* The v1 hierarchies of other controllers have no file with a memory limit. */
+/* Lowers search->limit to the memory limit in this mount, if it is a cgroup hierarchy. The v1
+ * hierarchies of other controllers have no file with such a limit. */
 static void search_on_mount(void *arg, const struct mount_entry *mount)
 {
     struct limit_search *search = arg;
