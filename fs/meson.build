@@ -95,6 +95,7 @@ fs_names = [
   'core/store/leftovers.c',
   'core/store/prefetch.c',
   'core/store/record_update.c',
+  'core/store/report_decode.c',
   'core/store/siblings.c',
   'core/store/snapshot.c',
   'core/store/state_io.c',

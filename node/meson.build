@@ -46,6 +46,8 @@ wire_sources = files(
   'wire/pack.c',
   'wire/page_cursor.c',
   'wire/record.c',
+  'wire/report_codec.c',
+  'wire/reports.c',
   'wire/status.c',
   'wire/values.c',
   )

@@ -14,6 +14,7 @@
 #include "client/overlay/overlay.h"
 
 #include "base/quote.h"
+#include "fs/core/store/report_decode.h"
 #include "rules/key.h"
 #include "vfs/pax.h"
 #include "verdict/job_failures.h"
@@ -64,14 +65,11 @@ static bool snapshot_was_kept(struct store_client *client, const struct copier *
     if (!remote_is_past(client->remote) ||
         (cluster_allows(client, PROTOCOL_SEALS) && copier->vanished == 0))
         return true;
-    json_t *report = snapshots_fetch(client);
-    const json_t *snapshots = json_object_get(report, "moments");
+    struct snapshots_report *report = snapshots_fetch(client);
     bool listed = false;
-    for (size_t i = 0; i < json_array_size(snapshots); i++)
-        listed |=
-            (uint64_t)json_integer_value(json_object_get(json_array_get(snapshots, i), "us")) ==
-            remote_at_us(client->remote);
-    json_decref(report);
+    for (size_t i = 0; report != NULL && i < report->moments.count; i++)
+        listed |= report->moments.items[i].us == remote_at_us(client->remote);
+    report_free(report);
     if (!listed)
         io->state = *remote_error(client->remote) ? STORE_IO_DISCONNECTED : STORE_IO_EXPIRED;
     return listed;

@@ -3,6 +3,7 @@
 
 #include "backup/row_join.h"
 #include "client/snapshots.h"
+#include "fs/core/store/report_decode.h"
 
 #include <stdlib.h>
 
@@ -55,16 +56,13 @@ static void clear_by_snapshots(struct copier *copier, struct row_table *rows)
     if (!has_candidates)
         return;
     remote_be_at(remote, 0);
-    json_t *report = snapshots_fetch(copier->client);
-    const json_t *snapshots = json_object_get(report, "moments"); /* the oldest first */
-    while (next < json_array_size(snapshots) &&
-           json_integer_value(json_object_get(json_array_get(snapshots, next), "us")) < latest_us)
+    struct snapshots_report *report = snapshots_fetch(copier->client); /* the oldest first */
+    size_t count = report != NULL ? report->moments.count : 0;
+    while (next < count && report->moments.items[next].us < (uint64_t)latest_us)
         next++;
-    for (size_t i = next - (next > 0); i < min_size(next + 2, json_array_size(snapshots)); i++) {
-        const json_t *time = json_object_get(json_array_get(snapshots, i), "us");
-        clear_by_snapshot(copier, rows, (uint64_t)json_integer_value(time));
-    }
-    json_decref(report);
+    for (size_t i = next - (next > 0); i < min_size(next + 2, count); i++)
+        clear_by_snapshot(copier, rows, report->moments.items[i].us);
+    report_free(report);
     remote_be_at(remote, at_us);
 }
 

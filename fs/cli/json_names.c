@@ -62,14 +62,6 @@ struct slice json_names_get(const json_t *object, const char *key)
     return name_of(json_object_get(object, key), json_object_get(object, hex_key(key, hex)));
 }
 
-const char *json_names_get_at(const json_t *object, const char *key, size_t index)
-{
-    char hex[KEY_SIZE];
-    struct slice name = name_of(json_array_get(json_object_get(object, key), index),
-                                json_array_get(json_object_get(object, hex_key(key, hex)), index));
-    return (const char *)name.data;
-}
-
 void json_names_print(const json_t *value, size_t flags)
 {
     char *text = json_dumps(value, flags | JSON_ENCODE_ANY);

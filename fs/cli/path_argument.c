@@ -8,8 +8,8 @@
 #include "rules/key.h"
 #include "secret/secrets.h"
 #include "tree/paths.h"
+#include "fs/core/store/report_decode.h"
 
-#include <jansson.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -313,13 +313,11 @@ bool path_argument_check_cluster(struct cli *cli, const struct path_argument *pa
 {
     if (path->local.mount == NULL)
         return true;
-    json_t *report = client_report(&cli->client, "status", "");
+    struct status_report *report = CLIENT_FETCH(status_report, &cli->client, "status", "");
     if (report == NULL)
         return false;
-    const char *cluster = json_string_value(json_object_get(report, "cluster"));
-    bool same = cluster != NULL && strcmp(cluster, path->identity.cluster) == 0;
-    bool ready = !json_is_false(json_object_get(report, "ready"));
-    json_decref(report);
+    bool same = field_is(report->cluster, path->identity.cluster), ready = report->ready;
+    report_free(report);
     if (!same && !ready)
         return refuse(cli, path, EXIT_NO_QUORUM, "the node %s is not in a cluster yet",
                       cli->client.node);

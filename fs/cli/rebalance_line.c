@@ -2,7 +2,6 @@
 #include "cli/rebalance_line.h"
 
 #include "client/size.h"
-#include "verdict/fields.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,60 +18,59 @@ __attribute__((format(printf, 2, 3))) static void append(char line[REBALANCE_LIN
     va_end(args);
 }
 
-static void append_count(char line[REBALANCE_LINE_SIZE], long long count, const char *noun,
+static void append_count(char line[REBALANCE_LINE_SIZE], unsigned long long count, const char *noun,
                          const char *rest)
 {
-    append(line, "%lld %s%s %s", count, noun, count == 1 ? "" : "s", rest);
+    append(line, "%llu %s%s %s", count, noun, count == 1 ? "" : "s", rest);
 }
 
-static void append_remainder(char line[REBALANCE_LINE_SIZE], const json_t *rebalance)
+static void append_remainder(char line[REBALANCE_LINE_SIZE], const struct rebalance_info *rebalance)
 {
     char size[SIZE_TEXT_SIZE], rate[SIZE_TEXT_SIZE];
-    long long records = field_number(rebalance, "records_left");
-    long long partitions = field_number(rebalance, "partitions_left");
-    long long to_give = field_number(rebalance, "records_to_hand_over");
-    size_t bytes = field_count(rebalance, "bytes_left");
+    unsigned long long records = field_or(rebalance->records_left, 0);
+    unsigned long long partitions = field_or(rebalance->partitions_left, 0);
+    unsigned long long to_give = field_or(rebalance->records_to_hand_over, 0);
+    size_t bytes = field_or(rebalance->bytes_left, 0);
     if (records > 0) {
         append_count(line, records, "record", "left");
-        if (field_number(rebalance, "records_per_s") > 0) /* else they wait for a later step */
-            append(line, " at %lld/s", field_number(rebalance, "records_per_s"));
+        if (field_or(rebalance->records_per_s, 0) > 0) /* else they wait for a later step */
+            append(line, " at %llu/s", rebalance->records_per_s.value);
         append(line, "; ");
     } else if (partitions > 0) {
         append_count(line, partitions, "partition", "to compare; ");
     }
     if (bytes > 0)
         append(line, "%s left at %s/s; ", size_format(bytes, size),
-               size_format(field_count(rebalance, "bytes_per_s"), rate));
-    if (records <= 0 && bytes == 0 && to_give > 0)
+               size_format(field_or(rebalance->bytes_per_s, 0), rate));
+    if (records == 0 && bytes == 0 && to_give > 0)
         append_count(line, to_give, "record", "to hand over; ");
 }
 
-static void append_duration(char line[REBALANCE_LINE_SIZE], long long seconds)
+static void append_duration(char line[REBALANCE_LINE_SIZE], unsigned long long seconds)
 {
-    if (seconds >= 2LL * DAY_S)
-        append(line, "%lld days %lld h", seconds / DAY_S, seconds % DAY_S / HOUR_S);
+    if (seconds >= 2ULL * DAY_S)
+        append(line, "%llu days %llu h", seconds / DAY_S, seconds % DAY_S / HOUR_S);
     else if (seconds >= HOUR_S)
-        append(line, "%lld h %lld min", seconds / HOUR_S, seconds % HOUR_S / MINUTE_S);
-    else if (seconds >= 2LL * MINUTE_S)
-        append(line, "%lld min", seconds / MINUTE_S);
+        append(line, "%llu h %llu min", seconds / HOUR_S, seconds % HOUR_S / MINUTE_S);
+    else if (seconds >= 2ULL * MINUTE_S)
+        append(line, "%llu min", seconds / MINUTE_S);
     else
-        append(line, "%lld s", seconds);
+        append(line, "%llu s", seconds);
 }
 
-bool rebalance_line_format(const json_t *verdict, char ret[REBALANCE_LINE_SIZE])
+bool rebalance_line_format(const struct rebalance_info *rebalance, char ret[REBALANCE_LINE_SIZE])
 {
-    const json_t *rebalance = json_object_get(verdict, "rebalance");
     if (rebalance == NULL)
         return false;
     snprintf(ret, REBALANCE_LINE_SIZE, "rebalance: ");
-    if (json_is_integer(json_object_get(rebalance, "percent_done")))
-        append(ret, "%lld %% done; ", field_number(rebalance, "percent_done"));
+    if (rebalance->percent_done.is_known)
+        append(ret, "%llu %% done; ", rebalance->percent_done.value);
     append_remainder(ret, rebalance);
-    if (!json_is_integer(json_object_get(rebalance, "seconds_left"))) {
-        append(ret, "end unknown: %s", field_text(rebalance, "unknown_because"));
+    if (!rebalance->seconds_left.is_known) {
+        append(ret, "end unknown: %s", field_or(rebalance->unknown_because, ""));
         return true;
     }
     append(ret, "ends in about ");
-    append_duration(ret, field_number(rebalance, "seconds_left"));
+    append_duration(ret, rebalance->seconds_left.value);
     return true;
 }

@@ -2,12 +2,11 @@
 #ifndef TOYSTORE_CLI_REBALANCE_LINE_H
 #define TOYSTORE_CLI_REBALANCE_LINE_H
 
-#include <jansson.h>
-#include <stdbool.h>
+#include "verdict/verdict.h"
 
 enum { REBALANCE_LINE_SIZE = 1000 };
 
-/* Formats the field "rebalance" of a verdict's JSON. Returns false if there is none. */
-bool rebalance_line_format(const json_t *verdict, char ret[REBALANCE_LINE_SIZE]);
+/* Returns false if `rebalance` is NULL. */
+bool rebalance_line_format(const struct rebalance_info *rebalance, char ret[REBALANCE_LINE_SIZE]);
 
 #endif

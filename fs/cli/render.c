@@ -197,12 +197,8 @@ static void object(json_t *value, int indent)
     }
 }
 
-bool render(const char *json)
+void render_value(json_t *root)
 {
-    json_error_t error;
-    json_t *root = json_loads(json, JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
-    if (root == NULL)
-        return false;
     if (is_table(root)) {
         rows(root, 0);
     } else if (json_is_object(root)) {
@@ -212,6 +208,14 @@ bool render(const char *json)
         puts(text);
         free(text);
     }
+}
+
+bool render(const char *json)
+{
+    json_t *root = json_loads(json, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    if (root == NULL)
+        return false;
+    render_value(root);
     json_decref(root);
     return true;
 }

@@ -6,5 +6,8 @@
 
 /* Objects as `name: value` lines, lists of objects as tables. False: not JSON. */
 bool render(const char *json);
+/* Like render() for a parsed value. */
+struct json_t;
+void render_value(struct json_t *root);
 
 #endif

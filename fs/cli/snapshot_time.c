@@ -3,8 +3,8 @@
 
 #include "base/utf8.h"
 #include "client/snapshot_settings.h"
-#include "cli/json_names.h"
 #include "cli/parse/when.h"
+#include "fs/core/store/report_decode.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -16,74 +16,56 @@ void snapshots_print_none(void)
           stderr);
 }
 
-static int64_t us_of(const json_t *snapshot)
-{
-    return json_integer_value(json_object_get(snapshot, "us"));
-}
-
-static const char *time_of(const json_t *snapshot)
-{
-    const char *time = json_string_value(json_object_get(snapshot, "time"));
-    return time ? time : "";
-}
-
 /* Returns the snapshot whose name or printed time equals `word`, or NULL. */
-static const json_t *find_listed(const json_t *snapshots, const char *word)
+static const struct snapshot_info *find_listed(const struct snapshots_report *report,
+                                               const char *word)
 {
-    const json_t *snapshot, *name;
-    size_t i, j;
-    json_array_foreach(snapshots, i, snapshot)
-    {
-        if (strcmp(time_of(snapshot), word) == 0)
+    FOR_ITEMS (snapshot, report->moments) {
+        if (field_is(snapshot->time, word))
             return snapshot;
-        json_array_foreach(json_object_get(snapshot, "names"), j, name)
-        {
-            if (json_is_string(name) && strcmp(json_names_get_at(snapshot, "names", j), word) == 0)
+        FOR_ITEMS (name, snapshot->names)
+            if (slice_equal(*name, slice_str(word)))
                 return snapshot;
-        }
     }
     return NULL;
 }
 
 /* Returns the newest snapshot at or before the time or age `when`; WHEN_EXACT needs an exact match.
  * If there is none, prints why and returns NULL. */
-static const json_t *find_by_time(const json_t *report, const char *word, struct when when)
+static const struct snapshot_info *find_by_time(const struct snapshots_report *report,
+                                                const char *word, struct when when)
 {
-    const json_t *snapshots = json_object_get(report, "moments");
-    int64_t us = when.kind == WHEN_AGE
-                     ? json_integer_value(json_object_get(report, "now_us")) - when.us
-                     : when.us;
-    const json_t *before = NULL, *after = NULL, *snapshot;
-    size_t i;
-    json_array_foreach(snapshots, i, snapshot) /* after a wrong clock, times are out of order */
-    {
-        if (us_of(snapshot) <= us && (before == NULL || us_of(snapshot) > us_of(before)))
+    int64_t us = when.kind == WHEN_AGE ? (int64_t)report->now_us - when.us : when.us;
+    const struct snapshot_info *before = NULL, *after = NULL;
+    FOR_ITEMS (snapshot, report->moments) { /* after a wrong clock, times are out of order */
+        if ((int64_t)snapshot->us <= us && (before == NULL || snapshot->us > before->us))
             before = snapshot;
-        if (us_of(snapshot) > us && (after == NULL || us_of(snapshot) < us_of(after)))
+        if ((int64_t)snapshot->us > us && (after == NULL || snapshot->us < after->us))
             after = snapshot;
     }
     if (before != NULL && when.kind != WHEN_EXACT)
-        client_say("as of %s UTC", time_of(before));
-    if (before != NULL && (when.kind != WHEN_EXACT || us_of(before) == us))
+        client_say("as of %s UTC", before->time);
+    if (before != NULL && (when.kind != WHEN_EXACT || (int64_t)before->us == us))
         return before;
 
     if (before == NULL && after == NULL)
         snapshots_print_none();
     else if (before == NULL)
-        client_say("%s: no snapshot is that old; the oldest is %s UTC", word, time_of(after));
+        client_say("%s: no snapshot is that old; the oldest is %s UTC", word, after->time);
     else
         client_say("%s: no snapshot has exactly this time; the nearest %s %s%s%s UTC. "
                    "Append Z or another zone to select the last one before it",
-                   word, after ? "are" : "is", time_of(before), after ? " and " : "",
-                   after ? time_of(after) : "");
+                   word, after ? "are" : "is", before->time, after ? " and " : "",
+                   after ? after->time : "");
     return NULL;
 }
 
 /* Returns the snapshot that `word` selects, or prints why there is none and returns NULL. */
-static const json_t *moment_select(const json_t *report, const char *word)
+static const struct snapshot_info *moment_select(const struct snapshots_report *report,
+                                                 const char *word)
 {
     struct when when;
-    const json_t *listed = find_listed(json_object_get(report, "moments"), word);
+    const struct snapshot_info *listed = find_listed(report, word);
     if (listed != NULL)
         return listed;
     const char *why = when_parse(word, &when);
@@ -115,9 +97,9 @@ bool snapshot_may_be_meant(struct cli *cli, const char *word)
     struct when when;
     if (when_parse(word, &when) == NULL)
         return true;
-    json_t *report = snapshots_fetch(&cli->client);
-    bool is_listed = find_listed(json_object_get(report, "moments"), word) != NULL;
-    json_decref(report);
+    struct snapshots_report *report = snapshots_fetch(&cli->client);
+    bool is_listed = report != NULL && find_listed(report, word) != NULL;
+    report_free(report);
     return is_listed;
 }
 
@@ -126,12 +108,12 @@ bool snapshot_switch_to(struct cli *cli, const char *word)
     uint64_t stored_us = utf8_is_valid(slice_str(word)) ? 0 : find_stored(cli, word);
     if (stored_us != 0)
         return snapshot_hold_and_switch(&cli->client, stored_us);
-    json_t *report = snapshots_fetch(&cli->client);
+    struct snapshots_report *report = snapshots_fetch(&cli->client);
     if (report == NULL)
         return false;
-    const json_t *found = moment_select(report, word);
-    uint64_t time_us = (uint64_t)us_of(found);
+    const struct snapshot_info *found = moment_select(report, word);
+    uint64_t time_us = found ? found->us : 0;
     cli->client.exit_status = found ? EXIT_DONE : EXIT_NO;
-    json_decref(report);
+    report_free(report);
     return time_us != 0 && snapshot_hold_and_switch(&cli->client, time_us);
 }

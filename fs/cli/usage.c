@@ -1,11 +1,10 @@
 /* usage: see usage.h. */
 #include "cli/usage.h"
 
-#include "cli/json_names.h"
-
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+REPORT_DEFINE(uncounted_quota)
 
 enum { PROBE_MS = 2000, LIST_DEADLINE_MS = 1000 };
 
@@ -121,23 +120,21 @@ static bool survey_run(struct remote *remote, struct survey *survey)
     return survey->open == 0 || remote_run(remote, &survey->is_over);
 }
 
-json_t *usage_first_counts(struct remote *remote)
+struct uncounted_quota_list usage_first_counts(struct remote *remote, struct arena *arena)
 {
     struct survey survey = {0};
     struct toystore_request get = list_request();
     bool is_read = *remote_error(remote) == '\0' &&
                    remote_call(remote, &get, survey_on_list, &survey) && survey.items != NULL &&
                    survey_run(remote, &survey);
-    json_t *uncounted = is_read ? json_array() : NULL;
+    struct uncounted_quota_list uncounted = {.is_known = is_read};
     for (uint32_t i = 0; is_read && i < survey.count; i++) {
         const struct quota_usage *usage = &survey.quotas[i].usage;
         bool is_older = usage->state == USAGE_UNKNOWN && usage->problem[0] == '\0';
         if (usage->state == USAGE_KNOWN || is_older)
             continue;
-        json_t *one = json_object();
-        json_names_set(one, "path", survey.quotas[i].path);
-        json_object_set_new(one, "counting", json_boolean(usage->state == USAGE_FIRST_COUNT));
-        json_array_append_new(uncounted, one);
+        *REPORT_APPEND(arena, &uncounted) = (struct uncounted_quota){
+            arena_copy(arena, survey.quotas[i].path), usage->state == USAGE_FIRST_COUNT};
     }
     free(survey.quotas);
     blob_unref(&survey.items);

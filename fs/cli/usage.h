@@ -4,16 +4,17 @@
 #define TOYSTORE_FS_CLI_USAGE_H
 
 #include "client/quota_usage.h"
+#include "wire/report_codec.h"
 
-struct json_t;
+/* A quota without a usage: its first count has not ended, or else its counter does not answer. */
+#define FIELDS_uncounted_quota(F) F(REQUIRED, BYTES, path) F(REQUIRED, BOOL, counting)
+REPORT_DECLARE(uncounted_quota)
 
 /* Counts the directory with this prefix, and passes the result to `done`. Waits for as long as the
  * node answers, which ends a count that makes no progress. */
 bool usage_count(struct remote *remote, struct slice prefix, unsigned lines, toystore_done_fn *done,
                  void *arg);
-/* Returns [{"path", "counting"}] for the quotas that have no usage: with "counting" because their
- * first count has not ended, and otherwise because their counter does not answer. Returns NULL if
- * the quotas cannot be read. Prints nothing. */
-struct json_t *usage_first_counts(struct remote *remote);
+/* The list belongs to `arena`, and is unknown if the quotas cannot be read. Prints nothing. */
+struct uncounted_quota_list usage_first_counts(struct remote *remote, struct arena *arena);
 
 #endif

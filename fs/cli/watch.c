@@ -6,7 +6,6 @@
 #include "client/waiting.h"
 #include "cli/columns.h"
 #include "cli/rebalance_line.h"
-#include "verdict/fields.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,8 +36,8 @@ static void add(char out[TEXT_MAX], const char *line)
 
 /* A new replica copies all its partitions at once, and completes none until the end. The bar
  * therefore shows at least `least_percent`. */
-static void add_bar(char out[TEXT_MAX], bool terminal, const char *name, long long done,
-                    long long all, size_t least_percent)
+static void add_bar(char out[TEXT_MAX], bool terminal, const char *name, unsigned long long done,
+                    unsigned long long all, size_t least_percent)
 {
     char line[256], bar[BAR_WIDTH + 1];
     size_t full = max_size(all > 0 ? (size_t)(done * BAR_WIDTH / all) : 0, least_percent * BAR_WIDTH / 100);
@@ -47,65 +46,47 @@ static void add_bar(char out[TEXT_MAX], bool terminal, const char *name, long lo
     bar[BAR_WIDTH] = 0;
     name = quote_name(name);
     if (terminal)
-        snprintf(line, sizeof line, "%s%*s [%s] %lld of %lld partitions", name,
+        snprintf(line, sizeof line, "%s%*s [%s] %llu of %llu partitions", name,
                  (int)(NAME_WIDTH - min_size(columns_width(name), NAME_WIDTH)), "", bar, done, all);
     else
-        snprintf(line, sizeof line, "%s has taken %lld of %lld partitions", name, done, all);
+        snprintf(line, sizeof line, "%s has taken %llu of %llu partitions", name, done, all);
     add(out, line);
 }
 
-/* Adds a line if the node that is to receive partitions is down, which can stall a rebalance. */
-static void add_absence(char out[TEXT_MAX], const json_t *own, const char *name)
+static void draw(char out[TEXT_MAX], bool terminal, const struct status_report *own,
+                 const struct rebalance_info *rebalance)
 {
-    const json_t *absent = json_object_get(own, "absent");
-    char line[256];
-    for (size_t i = 0; i < json_array_size(absent); i++) {
-        const char *other = json_string_value(json_array_get(absent, i));
-        if (other == NULL || strcmp(other, name) != 0)
-            continue;
-        snprintf(line, sizeof line,
-                 "%s does not answer; start it, or if it is lost, see toystore-trouble(7)", name);
-        add(out, line);
-        return;
-    }
-}
-
-static void draw(char out[TEXT_MAX], bool terminal, const struct health *health)
-{
-    const json_t *own = health->status, *absent = json_object_get(own, "absent");
-    size_t percent = field_count(json_object_get(health->verdict.json, "rebalance"), "percent_done");
-    size_t index;
-    json_t *item;
-    char line[256 + VERDICT_WAIT_SIZE], wait[VERDICT_WAIT_SIZE];
-    json_array_foreach(json_object_get(own, "leaving"), index, item)
-    {
-        const char *name = field_text(item, "name"); /* none of one that was removed for good */
+    size_t percent = rebalance != NULL ? field_or(rebalance->percent_done, 0) : 0;
+    char line[256 + VERDICT_WAIT_SIZE];
+    FOR_ITEMS (item, own->leaving) {
         snprintf(line, sizeof line,
                  terminal ? "copying the data of %s (%s) to other nodes" : "%s (%s) is leaving",
-                 name[0] ? name : "a removed member", field_text(item, "id"));
+                 item->name[0] ? item->name : "a removed member", item->id);
         add(out, line);
     }
-    json_array_foreach(json_object_get(own, "movements"), index, item)
-    {
-        if (field_text(item, "name")[0] == 0) /* it was removed, and takes nothing */
+    FOR_ITEMS (item, own->movements) {
+        if (item->name[0] == 0) /* it was removed, and takes nothing */
             continue;
-        add_bar(out, terminal, field_text(item, "name"), field_number(item, "partitions_taken"),
-                field_number(item, "partitions_owned"),
-                list_has_text(absent, field_text(item, "name")) ? 0 : percent);
-        add_absence(out, own, field_text(item, "name"));
+        bool is_absent = list_has_text(own->absent, item->name); /* which can stall a rebalance */
+        add_bar(out, terminal, item->name, item->partitions_taken, item->partitions_owned,
+                is_absent ? 0 : percent);
+        if (!is_absent)
+            continue;
+        snprintf(line, sizeof line,
+                 "%s does not answer; start it, or if it is lost, see toystore-trouble(7)",
+                 item->name);
+        add(out, line);
     }
     if (verdict_node_fetches_chunks(own)) {
-        snprintf(line, sizeof line, "%s has %lld chunks to fetch%s", field_text(own, "name"),
-                 field_number(own, "chunks_to_fetch"),
-                 verdict_node_wait(own, "chunks_to_fetch", wait));
+        snprintf(line, sizeof line, "%s has %llu chunks to fetch%s", own->name,
+                 field_or(own->storage.chunks_to_fetch, 0), verdict_fetch_wait(own));
         add(out, line);
     }
-    if (field_number(own, "keys_to_give") != 0 || field_number(own, "hints") != 0) {
+    if (own->keys_to_give != 0 || own->hints != 0) {
         snprintf(line, sizeof line,
-                 terminal ? "%s has %lld keys to hand over and %lld hints to deliver%s"
-                          : "%s has %lld keys to give up and %lld hints to deliver%s",
-                 field_text(own, "name"), field_number(own, "keys_to_give"),
-                 field_number(own, "hints"), verdict_node_wait(own, "keys_to_give", wait));
+                 terminal ? "%s has %llu keys to hand over and %llu hints to deliver%s"
+                          : "%s has %llu keys to give up and %llu hints to deliver%s",
+                 own->name, own->keys_to_give, own->hints, verdict_give_wait(own));
         add(out, line);
     }
 }
@@ -136,10 +117,13 @@ void watch_show(struct watch *watch, const struct health *health)
     pause_s = min_u64(max_u64(pause_s, PAUSE_MIN_S), PAUSE_MAX_S);
     if (!watch->terminal && watch->said && (uint64_t)(now.tv_sec - watch->said_at_s) < pause_s)
         return;
-    draw(out, watch->terminal, health);
+    const struct verdict_report *verdict = health->verdict.report;
+    const struct rebalance_info *rebalance = verdict != NULL ? verdict->rebalance : NULL;
+    if (health->status != NULL)
+        draw(out, watch->terminal, health->status, rebalance);
     if (out[0] == 0 && health->verdict.moves && *health_condition(health) != '\0')
         add(out, health_condition(health)); /* the node that was asked takes no part in it */
-    if (rebalance_line_format(health->verdict.json, progress))
+    if (rebalance_line_format(rebalance, progress))
         add(out, progress);
     if (watch->said && strcmp(watch->said, out) == 0)
         return;

@@ -1,7 +1,8 @@
 /* client: see client.h. */
 #include "client/client.h"
 
-#include <jansson.h>
+#include "fs/core/store/report_decode.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -113,12 +114,13 @@ int client_finish_put(struct store_client *client, bool alive)
     return alive ? client->exit_status : EXIT_INDETERMINATE;
 }
 
-json_t *client_report(struct store_client *client, const char *what, const char *argument)
+void *client_fetch(const struct report_type *type, struct store_client *client, const char *what,
+                   const char *argument)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *text = NULL;
     bool alive = remote_report(client->remote, what, slice_str(argument), &status, &text);
-    json_t *report = alive && status == TOYSTORE_OK ? json_loads(text, 0, NULL) : NULL;
+    void *report = alive && status == TOYSTORE_OK ? report_decode(type, slice_str(text)) : NULL;
     if (report == NULL) {
         fprintf(stderr, "toystore: cannot get the %s report from %s: %s\n", what, client->node,
                 !alive                  ? remote_error(client->remote)
@@ -126,10 +128,11 @@ json_t *client_report(struct store_client *client, const char *what, const char 
                 : text[0] != '\0'       ? text
                                         : toystore_status_meaning(status));
         client->exit_status = EXIT_NO_QUORUM;
-    } else if (strcmp(what, "status") == 0) {
+    } else if (type == &status_report_type) {
         /* The node may have joined its cluster since it has answered the Hello. */
-        json_int_t version = json_integer_value(json_object_get(report, "protocol"));
-        remote_hear_protocol(client->remote, (unsigned)version);
+        const struct status_report *node = report;
+        if (node->protocol.is_known)
+            remote_hear_protocol(client->remote, (unsigned)node->protocol.value);
     }
     free(text);
     return report;
@@ -137,19 +140,18 @@ json_t *client_report(struct store_client *client, const char *what, const char 
 
 bool client_cluster_id(struct store_client *client, char *ret, size_t size)
 {
-    json_t *report = client_report(client, "status", "");
-    const char *id = json_string_value(json_object_get(report, "cluster"));
-    snprintf(ret, size, "%s", id ? id : "");
-    json_decref(report);
+    struct status_report *report = CLIENT_FETCH(status_report, client, "status", "");
+    snprintf(ret, size, "%s", report ? report->cluster : "");
+    report_free(report);
     return report != NULL;
 }
 
 bool client_is_ready(struct store_client *client)
 {
-    json_t *report = client_report(client, "status", "");
-    bool ready = json_is_true(json_object_get(report, "ready"));
+    struct status_report *report = CLIENT_FETCH(status_report, client, "status", "");
+    bool ready = report != NULL && report->ready;
     if (report != NULL && !ready)
         client->exit_status = client_complain(client->command, "this node is not in a cluster yet");
-    json_decref(report);
+    report_free(report);
     return ready;
 }

@@ -5,8 +5,6 @@
 #include "base/quote.h"
 #include "client/remote.h"
 
-struct json_t; /* jansson.h conflicts with base/json.h */
-
 enum {
     EXIT_DONE = 0,
     EXIT_NO = 1, /* not found, or a condition failed */
@@ -63,10 +61,12 @@ int client_finish(struct store_client *client, bool alive);
 int client_finish_put(struct store_client *client, bool alive);
 /* Returns false, after printing the cause, if the node is not known to be in a cluster. */
 bool client_is_ready(struct store_client *client);
-/* Writes the id of the node's cluster to `ret`. Returns false like client_report(). */
+/* Writes the id of the node's cluster to `ret`. Returns false like CLIENT_FETCH(). */
 bool client_cluster_id(struct store_client *client, char *ret, size_t size);
-/* One of the node's reports. Returns NULL after printing the cause and setting client->exit_status.
- */
-struct json_t *client_report(struct store_client *client, const char *what, const char *argument);
+/* Like REMOTE_FETCH(), but prints the cause of a failure, and sets client->exit_status. */
+#define CLIENT_FETCH(T, client, what, argument)                                                    \
+    ((struct T *)client_fetch(&T##_type, client, what, argument))
+void *client_fetch(const struct report_type *type, struct store_client *client, const char *what,
+                   const char *argument);
 
 #endif

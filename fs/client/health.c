@@ -6,8 +6,8 @@
 #include "client/client.h"
 #include "client/loss_record.h"
 #include "client/waiting.h"
-#include "verdict/fields.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -21,48 +21,43 @@ static unsigned patience_ms(void)
     return left_ms == 0 ? PATIENCE_MS : (unsigned)min_u64(left_ms / 3 + 1, PATIENCE_MS);
 }
 
-static json_t *ask_report(struct remote *remote, const char *what, const char *argument)
+/* Returns a report as JSON text, which the caller frees, or NULL. */
+static char *ask_text(struct remote *remote, const char *what)
 {
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *text = NULL;
-    bool is_alive = *remote_error(remote) == '\0' &&
-                    remote_report(remote, what, slice_str(argument), &status, &text);
-    json_t *report =
-        is_alive && status == TOYSTORE_OK && text ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL;
+    enum toystore_status status;
+    char *text;
+    if (remote_report(remote, what, slice_str(""), &status, &text) && status == TOYSTORE_OK)
+        return text;
     free(text);
-    return report;
+    return NULL;
 }
 
-/* Returns the member's status report, or NULL if it does not answer. */
-static json_t *ask_member(const json_t *member)
+/* Adds the member's status report to `cluster`, if the member answers. */
+static void ask_member(struct cluster_report *cluster, const struct member_info *member)
 {
-    char address[300], error[300];
-    const char *host = field_text(member, "host");
-    unsigned limit_ms = field_is_true(member, "storing") ? PATIENCE_MS : CLIENT_PATIENCE_MS;
-    snprintf(address, sizeof address, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
-             field_number(member, "rpc_port"));
-    struct remote *remote = remote_open_within(address, (unsigned)min_u64(patience_ms(), limit_ms),
-                                               error, sizeof error);
+    char address[MEMBER_ADDRESS_SIZE], error[300];
+    struct arena *arena = report_arena(cluster);
+    uint64_t limit_ms = min_u64(patience_ms(), member->storing ? PATIENCE_MS : CLIENT_PATIENCE_MS);
+    struct remote *remote = remote_open_within(member_info_address(member, address),
+                                               (unsigned)limit_ms, error, sizeof error);
     if (remote == NULL)
-        return NULL;
-    json_t *report = ask_report(remote, "status", "");
+        return;
+    char *status = ask_text(remote, "status");
+    if (status != NULL)
+        *REPORT_APPEND(arena, &cluster->reports) =
+            (struct member_status_info){member->id, slice_str(report_copy(arena, status))};
+    free(status);
     remote_close(remote);
-    return report;
 }
 
-static json_t *ask_each_member(struct remote *remote, json_t *status)
+static struct cluster_report *ask_each_member(struct remote *remote, struct status_report *status)
 {
-    json_t *members = ask_report(remote, "members", ""), *ring = ask_report(remote, "ring", "");
-    json_t *cluster = verdict_local_evidence(status, members, ring, time(NULL));
-    json_t *reports = json_object_get(cluster, "reports");
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        const char *id = field_text(member, "id");
-        if (verdict_member_is_up(member) && json_object_get(reports, id) == NULL)
-            json_object_set_new(reports, id, ask_member(member));
-    }
-    json_decref(members);
-    json_decref(ring);
+    char *members = ask_text(remote, "members"), *ring = ask_text(remote, "ring");
+    struct cluster_report *cluster =
+        verdict_local_evidence(json_dumps(report_source(status), 0), members, ring, time(NULL));
+    FOR_ITEMS (member, cluster->members)
+        if (member_info_is_up(member) && !field_is(member->id, status->id))
+            ask_member(cluster, member);
     return cluster;
 }
 
@@ -83,55 +78,66 @@ static bool read_records(struct remote *remote, struct verdict_records *records)
 }
 
 /* Leaves out the counters that the writes of clients change. */
-static uint64_t mark_work(json_t *reports)
+static uint64_t mark_work(const struct cluster_report *cluster)
 {
     uint64_t mark = 0;
-    for (void *at = json_object_iter(reports); at != NULL;
-         at = json_object_iter_next(reports, at)) {
-        json_t *report = json_object_iter_value(at);
-        json_t *status = json_is_string(report) ? json_loads(text_of(report), JSON_ALLOW_NUL, NULL)
-                                                : json_incref(report);
-        long long unheld = field_number(status, "partitions_unheld");
-        const json_t *transfer = json_object_get(status, "transfer"); /* an older node has none */
-        long long records = transfer != NULL ? field_number(transfer, "done_records")
-                                             : field_number(status, "keys");
-        const long long counters[] = {unheld,
-                                      unheld != 0 ? records : 0,
-                                      field_number(status, "chunks_fetched"),
-                                      field_number(status, "keys_to_give"),
-                                      field_number(status, "live_layouts"),
-                                      field_number(status, "partitions_uncounted")};
-        if (field_number(status, "keys") != 0 || unheld != 0) /* clients come and go */
+    FOR_ITEMS (member, cluster->reports) {
+        struct status_report *status = cluster_decode_status(cluster, member->id);
+        if (status == NULL)
+            continue;
+        const struct transfer_info *transfer = status->transfer; /* an older node has none */
+        uint64_t records = transfer != NULL ? field_or(transfer->done_records, 0) : status->keys;
+        const uint64_t counters[] = {status->partitions_unheld,
+                                     status->partitions_unheld != 0 ? records : 0,
+                                     field_or(status->storage.chunks_fetched, 0),
+                                     status->keys_to_give,
+                                     status->live_layouts,
+                                     field_or(status->partitions_uncounted, 0)};
+        if (status->keys != 0 || status->partitions_unheld != 0) /* clients come and go */
             mark += hash64(slice_of(counters, sizeof counters));
-        json_decref(status);
+        report_free(status);
     }
     return mark;
+}
+
+/* Copies the survey of the fault tolerance, which `cluster` must have, to `status` and its JSON. */
+static void copy_survey(struct status_report *status, struct cluster_report *cluster)
+{
+    json_t *survey = json_object_get(report_source(cluster), FIELD_KEY(cluster_report, tolerance));
+    json_object_update(report_source(status), survey);
+    status->survey = *REPORT_READ(survey_info, report_arena(status), survey);
 }
 
 static void judge(struct remote *remote, struct health *health, struct verdict_evidence evidence)
 {
     char patience[16];
     snprintf(patience, sizeof patience, "%u", patience_ms());
-    evidence.cluster = ask_report(remote, "cluster", patience);
-    if (evidence.cluster == NULL)
-        evidence.cluster = ask_each_member(remote, health->status);
+    struct cluster_report *cluster = REMOTE_FETCH(cluster_report, remote, "cluster", patience);
+    if (cluster == NULL)
+        cluster = ask_each_member(remote, health->status);
+    evidence.cluster = cluster;
     verdict_make(&evidence, &health->verdict);
-    health->work_mark = mark_work(json_object_get(evidence.cluster, "reports"));
-    if (json_is_integer(
-            json_object_get(json_object_get(health->verdict.json, "tolerance"), "can_fail")))
-        json_object_update(health->status, json_object_get(evidence.cluster, "tolerance"));
-    json_decref(evidence.cluster);
+    health->work_mark = mark_work(cluster);
+    if (health->verdict.report->tolerance.can_fail.is_known)
+        copy_survey(health->status, cluster);
+    report_free(cluster);
+}
+
+static struct warning_info_list warnings_of(const struct health *health)
+{
+    const struct verdict_report *verdict = health->verdict.report;
+    return verdict != NULL ? verdict->warnings : (struct warning_info_list){0};
 }
 
 static const char *cause_of_wait(const struct health *health)
 {
-    const json_t *obstacle = health_obstacle(health, OBSTACLE_ANY);
-    const json_t *first = json_array_get(json_object_get(health->verdict.json, "warnings"), 0);
+    const struct warning_info *obstacle = health_obstacle(health, OBSTACLE_ANY);
+    struct warning_info_list warnings = warnings_of(health);
     if (obstacle != NULL)
-        return field_text(obstacle, "line");
+        return obstacle->line;
     if (*health_condition(health) != '\0')
         return health_condition(health);
-    return field_is_true(first, "advisory") ? "" : field_text(first, "line");
+    return warnings.count > 0 && !warnings.items[0].advisory ? warnings.items[0].line : "";
 }
 
 /* A node accepts a Hello before it has started, and refuses all other requests until then. */
@@ -153,9 +159,9 @@ void health_ask(struct remote *remote, struct health *ret)
     struct loss_list *undelivered = base_alloc(sizeof *undelivered);
     *ret = (struct health){0};
     if (is_serving(remote, ret) && read_records(remote, &records))
-        ret->status = ask_report(remote, "status", "");
+        ret->status = REMOTE_FETCH(status_report, remote, "status", "");
     if (ret->status != NULL &&
-        loss_record_deliver(remote, patience_ms(), field_text(ret->status, "cluster"), undelivered))
+        loss_record_deliver(remote, patience_ms(), ret->status->cluster, undelivered))
         read_records(remote, &records);
     if (ret->status != NULL)
         judge(remote, ret, (struct verdict_evidence){NULL, &records, undelivered});
@@ -171,45 +177,35 @@ void health_ask(struct remote *remote, struct health *ret)
 
 void health_free(struct health *health)
 {
-    json_decref(health->status);
+    report_free(health->status);
     health->status = NULL;
     verdict_clear(&health->verdict);
-}
-
-static bool is_condition(const struct verdict *verdict, const json_t *warning)
-{
-    for (size_t i = 0; i < json_array_size(verdict->conditions); i++)
-        if (json_array_get(verdict->conditions, i) == warning)
-            return true;
-    return false;
 }
 
 void health_print_warnings(const struct health *health, enum health_warnings which)
 {
     static const bool advisory_in_pass[] = {true, false};
-    const json_t *warnings = json_object_get(health->verdict.json, "warnings");
+    struct warning_info_list warnings = warnings_of(health);
     for (size_t pass = 0; pass < ARRAY_COUNT(advisory_in_pass); pass++)
-        for (size_t i = 0; i < json_array_size(warnings); i++) {
-            const json_t *warning = json_array_get(warnings, i);
-            bool repeats = i > 0 && field_is(json_array_get(warnings, i - 1), "line",
-                                             field_text(warning, "line"));
-            if (!repeats && field_is_true(warning, "advisory") == advisory_in_pass[pass] &&
-                (which == ALL_WARNINGS || !is_condition(&health->verdict, warning)))
-                client_say("%s", field_text(warning, "line"));
+        FOR_ITEMS (warning, warnings) {
+            bool repeats = warning > warnings.items && field_is(warning[-1].line, warning->line);
+            if (!repeats && warning->advisory == advisory_in_pass[pass] &&
+                (which == ALL_WARNINGS ||
+                 !list_has_text(health->verdict.conditions, warning->line)))
+                client_say("%s", warning->line);
         }
 }
 
 const char *health_condition(const struct health *health)
 {
-    return field_text(json_array_get(health->verdict.conditions, 0), "line");
+    return health->verdict.conditions.count > 0 ? health->verdict.conditions.items[0] : "";
 }
 
-const json_t *health_find(const struct health *health, const char *id)
+const struct warning_info *health_find(const struct health *health, const char *id)
 {
-    const json_t *warnings = json_object_get(health->verdict.json, "warnings");
-    for (size_t at = 0; at < json_array_size(warnings); at++)
-        if (field_is(json_array_get(warnings, at), "id", id))
-            return json_array_get(warnings, at);
+    FOR_ITEMS (warning, warnings_of(health))
+        if (field_is(warning->id, id))
+            return warning;
     return NULL;
 }
 
@@ -219,7 +215,7 @@ static bool is_of_removed(const struct health *health, const char *id)
     return strcmp(id, "member_absent") == 0 && health->verdict.down[0] == '\0';
 }
 
-const json_t *health_obstacle(const struct health *health, enum obstacle kind)
+const struct warning_info *health_obstacle(const struct health *health, enum obstacle kind)
 {
     static const struct {
         const char *id;

@@ -8,7 +8,7 @@
 struct health {
     /* The status report of the connected node, with the fault tolerance. NULL: the node has not
      * answered, and the verdict is empty. */
-    json_t *status;
+    struct status_report *status;
     char why[300]; /* the cause, if `status` is NULL */
     struct verdict verdict;
     uint64_t work_mark; /* changes while any node makes progress with a rebalance */
@@ -26,7 +26,7 @@ void health_print_warnings(const struct health *health, enum health_warnings whi
 const char *health_condition(const struct health *health);
 
 /* Returns the first warning with this identifier, or NULL. */
-const json_t *health_find(const struct health *health, const char *id);
+const struct warning_info *health_find(const struct health *health, const char *id);
 
 /* Each kind includes those before it. */
 enum obstacle {
@@ -35,6 +35,6 @@ enum obstacle {
     OBSTACLE_ANY /* also a node that is down or refused, and a change that is held back */
 };
 /* Returns a warning of this kind, which can stop work until an administrator acts, or NULL. */
-const json_t *health_obstacle(const struct health *health, enum obstacle kind);
+const struct warning_info *health_obstacle(const struct health *health, enum obstacle kind);
 
 #endif

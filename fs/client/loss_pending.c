@@ -2,46 +2,30 @@
  * as the report "cluster". A node of an earlier release can only give its own. */
 #include "client/loss_pending.h"
 
-#include "verdict/fields.h"
-#include "verdict/verdict.h"
+#include "fs/core/store/report_decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define PATIENCE_MS_TEXT "2000"
 
-static json_t *fetch_report(struct remote *remote, const char *what, const char *argument,
-                            enum toystore_status *ret_status)
-{
-    char *text = NULL;
-    if (!remote_report(remote, what, slice_str(argument), ret_status, &text))
-        *ret_status = TOYSTORE_STOPPING;
-    json_t *report =
-        *ret_status == TOYSTORE_OK && text != NULL ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL;
-    free(text);
-    return report;
-}
-
 /* `status` is the member's status report, or NULL. The warning about a member's pending losses has
  * that member's id, unlike the one about the record. */
-static enum pending_state judge_member(const json_t *status, const char *name,
+static enum pending_state judge_member(const struct status_report *status, const char *name,
                                        char ret_cause[PENDING_TEXT_SIZE])
 {
-    const json_t *warnings = json_object_get(status, "troubles");
-    for (size_t i = 0; i < json_array_size(warnings); i++) {
-        const json_t *warning = json_array_get(warnings, i);
-        if (field_is(warning, "what", "data_lost") &&
-            field_is(warning, "member", field_text(status, "id"))) {
+    for (size_t i = 0; status != NULL && i < status->troubles.count; i++) {
+        const struct trouble_info *warning = &status->troubles.items[i];
+        if (field_is(warning->what, "data_lost") && field_is(warning->member, status->id)) {
             snprintf(ret_cause, PENDING_TEXT_SIZE, "%.64s has not recorded a loss yet", name);
             return PENDING_CERTAIN;
         }
     }
-    for (size_t i = 0; i < json_array_size(warnings); i++)
-        if (field_is(json_array_get(warnings, i), "what", "merge_unfinished")) {
-            snprintf(ret_cause, PENDING_TEXT_SIZE, "%.64s has not finished a merge yet", name);
-            return PENDING_CERTAIN;
-        }
-    if (status != NULL && !field_is_true(status, "lost_files_checking"))
+    if (status_trouble(status, "merge_unfinished") != NULL) {
+        snprintf(ret_cause, PENDING_TEXT_SIZE, "%.64s has not finished a merge yet", name);
+        return PENDING_CERTAIN;
+    }
+    if (status != NULL && !field_or(status->lost_files_checking, false))
         return PENDING_NONE;
     snprintf(ret_cause, PENDING_TEXT_SIZE, "%.64s %s", name,
              status == NULL ? "does not say whether it has lost data"
@@ -49,54 +33,52 @@ static enum pending_state judge_member(const json_t *status, const char *name,
     return PENDING_POSSIBLE;
 }
 
-static enum pending_state judge_cluster(const json_t *cluster, char ret_cause[PENDING_TEXT_SIZE])
+static enum pending_state judge_cluster(const struct cluster_report *cluster,
+                                        char ret_cause[PENDING_TEXT_SIZE])
 {
-    const json_t *members = json_object_get(cluster, "members");
-    const json_t *reports = json_object_get(cluster, "reports");
     enum pending_state worst = PENDING_NONE;
-    for (size_t i = 0; i < json_array_size(members) && worst != PENDING_CERTAIN; i++) {
-        const json_t *member = json_array_get(members, i);
-        json_t *status =
-            json_loads(field_text(reports, field_text(member, "id")), JSON_ALLOW_NUL, NULL);
-        if (status == NULL && !(field_is_true(member, "storing") && verdict_member_is_up(member)))
+    for (size_t i = 0; i < cluster->members.count && worst != PENDING_CERTAIN; i++) {
+        const struct member_info *member = &cluster->members.items[i];
+        struct status_report *status = cluster_decode_status(cluster, member->id);
+        if (status == NULL && !(member->storing && member_info_is_up(member)))
             continue;
-        enum pending_state state = judge_member(status, field_text(member, "name"), ret_cause);
+        enum pending_state state = judge_member(status, member->name, ret_cause);
         worst = state > worst ? state : worst;
-        json_decref(status);
+        report_free(status);
     }
     return worst;
 }
 
 enum pending_state loss_pending_ask(struct remote *remote, char ret_cause[PENDING_TEXT_SIZE])
 {
+    struct cluster_report *cluster = NULL;
+    struct status_report *own = NULL;
     enum toystore_status status;
-    enum pending_state state;
-    json_t *report = fetch_report(remote, "cluster", PATIENCE_MS_TEXT, &status);
-    if (report != NULL) {
-        state = judge_cluster(report, ret_cause);
-    } else {
-        if (status != TOYSTORE_BUSY && status != TOYSTORE_STOPPING)
-            report = fetch_report(remote, "status", "", &status);
-        state = judge_member(report, "the connected node", ret_cause);
-    }
-    json_decref(report);
+    char *text;
+    bool is_alive = remote_report(remote, "cluster", slice_str(PATIENCE_MS_TEXT), &status, &text);
+    if (is_alive && status == TOYSTORE_OK)
+        cluster = REPORT_DECODE(cluster_report, slice_str(text));
+    else if (is_alive && status != TOYSTORE_BUSY && status != TOYSTORE_STOPPING)
+        own = REMOTE_FETCH(status_report, remote, "status", "");
+    enum pending_state state = cluster != NULL ? judge_cluster(cluster, ret_cause)
+                                               : judge_member(own, "the connected node", ret_cause);
+    report_free(cluster);
+    report_free(own);
+    free(text);
     return state;
 }
 
 bool loss_pending_is_unsettled(struct remote *remote)
 {
-    enum toystore_status fetched;
     bool is_unsettled = false;
-    json_t *cluster = fetch_report(remote, "cluster", PATIENCE_MS_TEXT, &fetched);
-    const json_t *members = json_object_get(cluster, "members");
-    const json_t *reports = json_object_get(cluster, "reports");
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const char *text = field_text(reports, field_text(json_array_get(members, i), "id"));
-        json_t *status = json_loads(text, JSON_ALLOW_NUL, NULL);
-        is_unsettled |= field_is_true(status, "lost_files_checking") ||
-                        field_is_true(status, "lost_files_unsettled");
-        json_decref(status);
+    struct cluster_report *cluster =
+        REMOTE_FETCH(cluster_report, remote, "cluster", PATIENCE_MS_TEXT);
+    for (size_t i = 0; cluster != NULL && i < cluster->members.count; i++) {
+        struct status_report *status = cluster_decode_status(cluster, cluster->members.items[i].id);
+        is_unsettled |= status != NULL && (field_or(status->lost_files_checking, false) ||
+                                           field_or(status->lost_files_unsettled, false));
+        report_free(status);
     }
-    json_decref(cluster);
+    report_free(cluster);
     return is_unsettled;
 }

@@ -52,6 +52,14 @@ bool remote_call(struct remote *remote, const struct toystore_request *request,
 /* A report as JSON text, malloc()ed. */
 bool remote_report(struct remote *remote, const char *what, struct slice argument,
                    enum toystore_status *ret_status, char **ret_text);
+/* Returns the report `what` as a struct T of reports.def, which the caller frees with
+ * report_free(). Returns NULL if the node refuses, the report is malformed, or the connection is
+ * lost. */
+#define REMOTE_FETCH(T, remote, what, argument)                                                    \
+    ((struct T *)remote_fetch(&T##_type, remote, what, argument))
+struct report_type;
+void *remote_fetch(const struct report_type *type, struct remote *remote, const char *what,
+                   const char *argument);
 /* Appends the node's gossip about all members to *ret, and sends none. Returns false on failure. */
 struct buf;
 bool remote_gossip(struct remote *remote, const char *cluster_name, struct buf *ret);

@@ -2,6 +2,7 @@
 #include "client/remote_priv.h"
 
 #include "client/results.h"
+#include "fs/core/store/report_decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,6 +65,17 @@ bool remote_report(struct remote *remote, const char *what, struct slice argumen
     report_request_encode(&params,
                           &(struct report_request){.what = slice_str(what), .argument = argument});
     return call_and_wait(remote, METHOD_REPORT, &params, report_on_reply, ret_status, ret_text);
+}
+
+void *remote_fetch(const struct report_type *type, struct remote *remote, const char *what,
+                   const char *argument)
+{
+    enum toystore_status status;
+    char *text;
+    if (remote_report(remote, what, slice_str(argument), &status, &text) && status == TOYSTORE_OK)
+        return report_take(type, text);
+    free(text);
+    return NULL;
 }
 
 struct gossip_call {

@@ -2,23 +2,24 @@
 #include "client/roster.h"
 
 #include "core/swim/news.h"
-#include "verdict/fields.h"
+#include "fs/core/store/report_decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { PATIENCE_MS = 5000 };
 
-/* `members` is the report of that name. */
-static bool is_outside_ring(const json_t *members, const char *id)
+/* Returns false if the node is too old to say. */
+static bool is_outside_ring(const struct member_info_list *members, const char *id)
 {
-    for (size_t i = 0; i < json_array_size(members); i++)
-        if (field_is(json_array_get(members, i), "id", id))
-            return json_is_false(json_object_get(json_array_get(members, i), "in_ring"));
+    FOR_ITEMS (member, *members)
+        if (field_is(member->id, id))
+            return member->in_ring.is_known && !member->in_ring.value;
     return false;
 }
 
-static void add_member(struct roster *roster, const struct member *member, const json_t *members)
+static void add_member(struct roster *roster, const struct member *member,
+                       const struct member_info_list *members)
 {
     roster->members = base_realloc(roster->members, (roster->count + 1) * sizeof *roster->members);
     struct roster_member *added = &roster->members[roster->count++];
@@ -40,22 +41,21 @@ bool roster_read(struct store_client *client, struct roster *ret)
     struct buf gossip = {0};
     struct news news;
     *ret = (struct roster){0};
-    json_t *status = client_report(client, "status", "");
+    struct status_report *status = CLIENT_FETCH(status_report, client, "status", "");
     if (status == NULL)
         return false;
-    if (field_is_true(status, "ready"))
-        snprintf(ret->cluster, sizeof ret->cluster, "%s", field_text(status, "cluster"));
-    json_t *members = client_report(client, "members", "");
-    bool is_read = members != NULL &&
-                   remote_gossip(client->remote, field_text(status, "cluster_name"), &gossip);
+    if (status->ready)
+        snprintf(ret->cluster, sizeof ret->cluster, "%s", status->cluster);
+    struct member_info_list *members = CLIENT_FETCH(member_info_list, client, "members", "");
+    bool is_read = members != NULL && remote_gossip(client->remote, status->cluster_name, &gossip);
     struct cursor cursor = cursor_of(buf_slice(&gossip));
     while (is_read && cursor.at < cursor.end && (is_read = news_read(&cursor, &news)))
         add_member(ret, &news.member, members);
     if (!is_read)
         client->exit_status = client_complain(client->node, "the node does not list its members");
     buf_free(&gossip);
-    json_decref(members);
-    json_decref(status);
+    report_free(members);
+    report_free(status);
     return is_read;
 }
 
@@ -69,12 +69,12 @@ bool roster_connect(const struct roster_member *member, struct store_client *ret
     return ret->remote != NULL;
 }
 
-json_t *roster_status(const struct roster_member *member, struct store_client *client)
+struct status_report *roster_status(const struct roster_member *member, struct store_client *client)
 {
-    json_t *status = client_report(client, "status", "");
-    if (status == NULL || field_is(status, "id", member->id))
+    struct status_report *status = CLIENT_FETCH(status_report, client, "status", "");
+    if (status == NULL || field_is(status->id, member->id))
         return status;
     client_complain(member->address, "another member has this address now");
-    json_decref(status);
+    report_free(status);
     return NULL;
 }

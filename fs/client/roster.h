@@ -25,6 +25,7 @@ bool roster_read(struct store_client *client, struct roster *ret);
 bool roster_connect(const struct roster_member *member, struct store_client *ret);
 /* Returns the member's status report. Returns NULL, after printing the cause, if there is none, or
  * if another member has taken over the address. */
-struct json_t *roster_status(const struct roster_member *member, struct store_client *client);
+struct status_report *roster_status(const struct roster_member *member,
+                                    struct store_client *client);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "client/snapshots.h"
 #include "rules/key.h"
+#include "fs/core/store/report_decode.h"
 #include "fs/core/store/snapshot.h"
 
 #include <stdio.h>
@@ -37,21 +38,22 @@ static bool fetch_clocks(struct store_client *client, struct stored_settings *st
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *text = NULL;
     bool alive = remote_report(client->remote, "moments", slice_str(""), &status, &text);
-    json_t *report = alive && status == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
-    const json_t *clock = json_object_get(report, "clock_us");
-    stored->wall_us = (uint64_t)json_integer_value(json_object_get(report, "now_us"));
-    stored->clock_us = clock != NULL ? (uint64_t)json_integer_value(clock) : stored->wall_us;
-    const char *delay = json_string_value(json_object_get(report, "delay"));
-    const char *remedy = json_string_value(json_object_get(report, "delay_remedy"));
-    if (delay != NULL && remedy != NULL)
-        snprintf(stored->delay, sizeof stored->delay, "%s; %s", delay, remedy);
+    struct snapshots_report *report =
+        alive && status == TOYSTORE_OK ? REPORT_DECODE(snapshots_report, slice_str(text)) : NULL;
+    if (report != NULL) {
+        stored->wall_us = report->now_us;
+        stored->clock_us = field_or(report->clock_us, report->now_us);
+        if (report->delay.is_known && report->delay_remedy.is_known)
+            snprintf(stored->delay, sizeof stored->delay, "%s; %s", report->delay.value,
+                     report->delay_remedy.value);
+    }
     bool too_old = alive && status == TOYSTORE_INVALID; /* such a node keeps no history */
     if (!alive)
         client->exit_status = client_finish(client, false);
     else if (report == NULL && !too_old)
         client->exit_status = snapshots_print_failure(status, text);
     free(text);
-    json_decref(report);
+    report_free(report);
     return report != NULL || too_old;
 }
 
@@ -87,14 +89,14 @@ struct stored_settings *settings_fetch(struct store_client *client)
 static void announce_on_result(void *arg, const struct toystore_result *result)
 {
     if (result->status == TOYSTORE_OK && result->version_count > 0)
-        *(json_t **)arg =
-            json_loadb(result->versions[0].value.data, result->versions[0].value.size, 0, NULL);
+        *(struct purge_info_list **)arg =
+            REPORT_DECODE(purge_info_list, slice_public(result->versions[0].value));
 }
 
-json_t *settings_announce(struct store_client *client)
+struct purge_info_list *settings_announce(struct store_client *client)
 {
     struct buf value = {0};
-    json_t *nodes = NULL;
+    struct purge_info_list *nodes = NULL;
     struct toystore_request request =
         snapshot_request_of(&(struct snapshot_request){.action = SNAPSHOT_ANNOUNCE}, &value);
     remote_call(client->remote, &request, announce_on_result, &nodes);
@@ -138,6 +140,6 @@ int settings_change_logged(struct store_client *client, struct logged_change *lo
         return client->exit_status;
     struct settings_edit edit = {change, arg, cluster_allows(client, PROTOCOL_SEALS)};
     if (setting_update_logged(client, logged, KEY_HISTORY, edit_settings, &edit) && edit.sealed)
-        json_decref(settings_announce(client)); /* a node that misses this reads them within 10 s */
+        report_free(settings_announce(client)); /* a node that misses this reads them within 10 s */
     return client->exit_status;
 }

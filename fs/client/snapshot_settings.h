@@ -8,7 +8,7 @@
 #include "client/cluster_version.h"
 #include "rules/history_edit.h"
 
-#include <jansson.h>
+struct purge_info_list;
 
 struct stored_settings {
     struct history_settings settings; /* with their snapshots, also under protocol version 4 */
@@ -30,8 +30,8 @@ int settings_change(struct store_client *client, settings_change_fn *change, voi
 /* Like settings_change(), and adds `logged` to the log of administrative changes. */
 int settings_change_logged(struct store_client *client, struct logged_change *logged,
                            settings_change_fn *change, void *arg);
-/* Makes all storage nodes read the history settings again. Returns an array with an object for each
- * node: name, answered, purged_serial and remains; or NULL, without a message. */
-json_t *settings_announce(struct store_client *client);
+/* Makes all storage nodes read the history settings again. Returns an entry for each node, or NULL
+ * without a message. The caller frees the list with report_free(). */
+struct purge_info_list *settings_announce(struct store_client *client);
 
 #endif

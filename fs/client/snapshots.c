@@ -6,6 +6,7 @@
 
 #include "client/snapshot_settings.h"
 #include "client/waiting.h"
+#include "fs/core/store/report_decode.h"
 #include "fs/core/store/snapshot.h"
 #include "rules/delegation.h"
 
@@ -21,12 +22,13 @@ int snapshots_print_failure(enum toystore_status status, const char *text)
     return EXIT_NO_QUORUM;
 }
 
-json_t *snapshots_fetch(struct store_client *client)
+struct snapshots_report *snapshots_fetch(struct store_client *client)
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *text = NULL;
     bool alive = remote_report(client->remote, "moments", slice_str(""), &status, &text);
-    json_t *report = alive && status == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
+    struct snapshots_report *report =
+        alive && status == TOYSTORE_OK ? REPORT_DECODE(snapshots_report, slice_str(text)) : NULL;
     if (!alive) {
         client->exit_status = client_finish(client, false);
     } else if (status == TOYSTORE_INVALID || status == TOYSTORE_NOT_FOUND ||
@@ -35,11 +37,11 @@ json_t *snapshots_fetch(struct store_client *client)
             client->node, "this node does not support snapshots; it may need an upgrade");
     } else if (report == NULL) {
         client->exit_status = snapshots_print_failure(status, text);
-    } else if (!json_is_true(json_object_get(report, "history"))) {
+    } else if (!report->history) {
         fputs("toystore: snapshots are off; turn them on with toystore config history on\n",
               stderr);
         client->exit_status = EXIT_NO;
-        json_decref(report);
+        report_free(report);
         report = NULL;
     }
     free(text);

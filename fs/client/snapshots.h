@@ -5,12 +5,11 @@
 #include "client/client.h"
 #include "rules/history_edit.h"
 
-#include <jansson.h>
+struct snapshots_report;
 
-/* Fetches the list of snapshots from the node: {"history", "now_us", "moments": [{"time", "us",
- * "names"}]}, oldest snapshot first. On failure, or if history is off, returns NULL after printing
- * the cause and setting client->exit_status. */
-json_t *snapshots_fetch(struct store_client *client);
+/* Fetches the list of snapshots from the node; the caller frees it with report_free(). On failure,
+ * or if history is off, returns NULL after printing the cause and setting client->exit_status. */
+struct snapshots_report *snapshots_fetch(struct store_client *client);
 /* Prints why the list of snapshots (the report "moments") could not be fetched, and returns the
  * exit status. */
 int snapshots_print_failure(enum toystore_status status, const char *text);

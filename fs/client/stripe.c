@@ -1,38 +1,32 @@
 /* Reads the stripe from the report "ring"; see stripe.h. */
 #include "client/stripe.h"
 
-#include <jansson.h>
+#include "fs/core/store/report_decode.h"
 
-static unsigned number_in(const json_t *object, const char *name)
+static struct stripe stripe_of(const struct layout_info *layout)
 {
-    return (unsigned)json_integer_value(json_object_get(object, name));
+    struct stripe stripe = {.data = (unsigned)field_or(layout->stripe, 0),
+                            .copies = (unsigned)layout->replicas,
+                            .write_quorum = (unsigned)layout->write_quorum,
+                            .members = (unsigned)layout->members.count};
+    size_t data_nodes = 0;
+    bool has_witness = false;
+    FOR_ITEMS (member, layout->members) {
+        data_nodes += !member->role.is_known || field_is(member->role, "data");
+        has_witness |= field_is(member->role, "witness");
+        stripe.has_zones |= !field_is(member->zone, layout->members.items[0].zone);
+    }
+    stripe.places = (unsigned)min_size(stripe.copies, data_nodes + has_witness);
+    return stripe;
 }
 
 bool stripe_read(struct store_client *client, struct stripe *ret)
 {
-    json_t *ring = client_report(client, "ring", "");
+    struct ring_report *ring = CLIENT_FETCH(ring_report, client, "ring", "");
     if (ring == NULL)
         return false;
-    const json_t *layouts = json_object_get(ring, "layouts");
-    const json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
-    const json_t *members = json_object_get(newest, "members");
-    *ret = (struct stripe){.data = number_in(newest, "stripe"),
-                           .copies = number_in(newest, "replicas"),
-                           .write_quorum = number_in(newest, "write_quorum"),
-                           .members = (unsigned)json_array_size(members)};
-    size_t data_nodes = 0;
-    bool has_witness = false;
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const char *role = json_string_value(json_object_get(json_array_get(members, i), "role"));
-        data_nodes += role == NULL || strcmp(role, "data") == 0;
-        has_witness = has_witness || (role != NULL && strcmp(role, "witness") == 0);
-    }
-    ret->places = (unsigned)min_size(ret->copies, data_nodes + has_witness);
-    for (size_t i = 1; i < json_array_size(members); i++)
-        if (!json_equal(json_object_get(json_array_get(members, 0), "zone"),
-                        json_object_get(json_array_get(members, i), "zone")))
-            ret->has_zones = true;
-    json_decref(ring);
+    *ret = ring_newest(ring) != NULL ? stripe_of(ring_newest(ring)) : (struct stripe){0};
+    report_free(ring);
     if (ret->copies == 0)
         client->exit_status = client_complain(client->node, "this node is not in a cluster yet");
     return ret->copies != 0;

@@ -9,6 +9,7 @@
 #include "rules/key.h"
 #include "fs/core/store/backend_node.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 
 enum {
@@ -32,9 +33,9 @@ struct waiter {
 struct cluster_cache {
     struct toystore **node;
     struct list waiters;
-    unsigned open_steps; /* of the running refresh; 0: there is none */
-    uint64_t began_ms;   /* of the latest refresh */
-    json_t *evidence;    /* of the running refresh */
+    unsigned open_steps;             /* of the running refresh; 0: there is none */
+    uint64_t began_ms;               /* of the latest refresh */
+    struct cluster_report *evidence; /* of the running refresh */
     struct verdict_records records;
     uint64_t records_ms; /* the start of the refresh that has read them */
     struct verdict verdict;
@@ -59,7 +60,7 @@ struct cluster_cache *cluster_cache_new(struct toystore **node)
 /* The node has ended all requests, and with them all waits. */
 void cluster_cache_free(struct cluster_cache *cache)
 {
-    json_decref(cache->evidence);
+    report_free(cache->evidence);
     verdict_records_clear(&cache->records);
     verdict_clear(&cache->verdict);
     free(cache);
@@ -71,7 +72,7 @@ static struct cluster_view current_view(const struct cluster_cache *cache)
 {
     static const struct verdict_records unknown;
     uint64_t now = now_ms(), age_ms = now - cache->verdict_ms;
-    return (struct cluster_view){.verdict = age_ms <= CURRENT_MS ? cache->verdict.json : NULL,
+    return (struct cluster_view){.verdict = age_ms <= CURRENT_MS ? cache->verdict.report : NULL,
                                  .age_s = (double)age_ms / 1000,
                                  .records = now - cache->records_ms <= CURRENT_MS ? &cache->records
                                                                                   : &unknown};
@@ -109,25 +110,11 @@ static void background_on_timer(void *arg)
     refresh_start(cache);
 }
 
-static json_t *load_report(struct toystore *node, const char *what)
-{
-    char *text = toystore_report(node, what);
-    json_t *report = text ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL;
-    free(text);
-    return report;
-}
-
 /* For a node that cannot ask the others, as before it has joined. They then count as unknown. */
-static json_t *load_local_evidence(struct toystore *node)
+static struct cluster_report *load_local_evidence(struct toystore *node)
 {
-    json_t *status = load_report(node, "status"), *members = load_report(node, "members");
-    json_t *ring = load_report(node, "ring");
-    json_t *evidence =
-        verdict_local_evidence(status, members, ring, toystore_wall_ns() / 1000000000);
-    json_decref(status);
-    json_decref(members);
-    json_decref(ring);
-    return evidence;
+    return verdict_local_evidence(toystore_report(node, "status"), toystore_report(node, "members"),
+                                  toystore_report(node, "ring"), toystore_wall_ns() / 1000000000);
 }
 
 static void refresh_end_step(struct cluster_cache *cache)
@@ -139,7 +126,7 @@ static void refresh_end_step(struct cluster_cache *cache)
     verdict_clear(&cache->verdict);
     verdict_make(&(struct verdict_evidence){cache->evidence, &cache->records, NULL},
                  &cache->verdict);
-    json_decref(cache->evidence);
+    report_free(cache->evidence);
     cache->evidence = NULL;
     cache->verdict_ms = cache->began_ms;
     cache->was_slow = now_ms() - cache->began_ms > GRACE_MS;
@@ -168,8 +155,7 @@ static void refresh_on_evidence(void *arg, const struct toystore_result *result)
 {
     struct cluster_cache *cache = arg;
     if (result->status == TOYSTORE_OK && result->version_count > 0)
-        cache->evidence = json_loadb(result->versions[0].value.data, result->versions[0].value.size,
-                                     JSON_ALLOW_NUL, NULL);
+        cache->evidence = REPORT_DECODE(cluster_report, slice_public(result->versions[0].value));
     refresh_end_step(cache);
 }
 
@@ -194,7 +180,7 @@ static void refresh_start(struct cluster_cache *cache)
  * asks all members, so this grows with the square: 4 ms for 3 members, and 5 s for 100. */
 static uint64_t reuse_ms(const struct cluster_cache *cache)
 {
-    size_t members = json_array_size(json_object_get(cache->verdict.json, "members"));
+    size_t members = cache->verdict.report ? cache->verdict.report->members.count : 0;
     return min_u64(members * members / 2, REUSE_MAX_MS);
 }
 
@@ -208,7 +194,7 @@ static void await_verdict(struct exchange *exchange, cluster_reply_fn *reply, bo
     list_push_back(&cache->waiters, &waiter->link);
     exchange->asked++;
     exchange->waits = true;
-    bool is_recent = cache->verdict.json != NULL && cache->verdict_ms >= since_ms;
+    bool is_recent = cache->verdict.report != NULL && cache->verdict_ms >= since_ms;
     bool is_slow = cache->was_slow || (cache->open_steps > 0 && now - cache->began_ms > GRACE_MS);
     if (is_recent || (is_scrape && is_slow))
         waiter_end(waiter);
@@ -226,8 +212,9 @@ void cluster_peek(struct exchange *exchange, cluster_reply_fn *reply)
 
 static void reply_verdict(struct exchange *exchange, const struct cluster_view *view)
 {
-    json_t *verdict = json_deep_copy(view->verdict);
-    json_object_set_new(verdict, "age_seconds", json_integer((json_int_t)view->age_s));
+    json_t *verdict = view->verdict ? json_deep_copy(report_source(view->verdict)) : NULL;
+    json_object_set_new(verdict, FIELD_KEY(verdict_report, age_seconds),
+                        json_integer((json_int_t)view->age_s));
     char *text = verdict ? json_dumps(verdict, 0) : NULL;
     if (text != NULL)
         reply_text(exchange, 200, "application/json", slice_str(quote_json(text)));

@@ -8,8 +8,8 @@
 
 /* What is known now. Whatever is too old to count as current is left out. */
 struct cluster_view {
-    const json_t *verdict; /* NULL: unknown */
-    double age_s;          /* of its evidence */
+    struct verdict_report *verdict; /* NULL: unknown */
+    double age_s;                   /* of its evidence */
     const struct verdict_records *records;
 };
 

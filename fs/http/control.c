@@ -13,23 +13,18 @@
 /* Replies "well", followed by one line for each health warning. */
 static void reply_well(struct exchange *exchange)
 {
-    char *text = toystore_report(http_node(exchange->http), "status");
-    json_t *status = text ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL, *trouble;
+    struct status_report *status =
+        REPORT_TAKE(status_report, toystore_report(http_node(exchange->http), "status"));
     struct buf out = {0};
-    size_t index;
     buf_append(&out, "well\n", 5);
-    json_array_foreach(json_object_get(status, "troubles"), index, trouble)
-    {
-        const json_t *sentence = json_object_get(trouble, "text");
-        const char *line =
-            quote_text_bytes(slice_of(json_string_value(sentence), json_string_length(sentence)));
+    for (size_t i = 0; status != NULL && i < status->troubles.count; i++) {
+        const char *line = quote_text(status->troubles.items[i].text);
         buf_append(&out, line, strlen(line));
         buf_append(&out, "\n", 1);
     }
     reply_text(exchange, 200, "text/plain; charset=utf-8", buf_slice(&out));
     buf_free(&out);
-    json_decref(status);
-    free(text);
+    report_free(status);
 }
 
 static void reply_report(struct exchange *exchange)
@@ -48,7 +43,8 @@ static void reply_status(struct exchange *exchange, const struct cluster_view *c
     char *local = toystore_report(http_node(exchange->http), "status");
     json_t *status = local ? json_loads(local, JSON_ALLOW_NUL, NULL) : NULL;
     json_t *health = verdict_for_status(cluster->verdict);
-    json_object_set_new(health, "age_seconds", json_integer((json_int_t)cluster->age_s));
+    json_object_set_new(health, FIELD_KEY(verdict_report, age_seconds),
+                        json_integer((json_int_t)cluster->age_s));
     json_object_set_new(status, "health", health);
     char *text = status ? json_dumps(status, 0) : NULL;
     struct buf out = {0};

@@ -2,16 +2,22 @@
  * the older text format, which differs in the names of counters. */
 #include "http/metrics.h"
 #include "base/quote.h"
+#include "base/utf8.h"
 #include "node_load.h"
 
 #include "http/cluster.h"
 #include "http/headers.h"
 
-#include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 static const char *const kind_words[] = {"gauge", "counter", "histogram"};
+
+/* REPORTED_KEY() compiles only for a field of the reports "metrics" and "status". */
+#define DECLARE_REPORTED(presence, type, name) typedef char reported_##name;
+#define REPORTED_FIELDS(F)                                                                         \
+    FIELDS_metrics_report(F) FIELDS_status_report(F) FIELDS_storage_info(F) FIELDS_retire_info(F)
+#define REPORTED_KEY(name) (&#name[0 * sizeof(reported_##name)])
+REPORTED_FIELDS(DECLARE_REPORTED)
 
 static const struct metric {
     const char *field, *name; /* NULL: as the field */
@@ -19,8 +25,8 @@ static const struct metric {
     unsigned unit;
     const char *help;
 } metrics[] = {
-#define METRIC(field, kind, help)         {#field, NULL, kind, 1, help},
-#define IN_UNITS(field, name, unit, help) {#field, name, GAUGE, unit, help},
+#define METRIC(field, kind, help)         {REPORTED_KEY(field), NULL, kind, 1, help},
+#define IN_UNITS(field, name, unit, help) {REPORTED_KEY(field), name, GAUGE, unit, help},
 #include "http/metrics.def"
 #undef METRIC
 #undef IN_UNITS
@@ -128,149 +134,156 @@ static void add_http_times(struct metrics_page *page)
                        method_names[m], (unsigned long long)times[m].failed);
 }
 
-static uint64_t number(const json_t *object, const char *name)
-{
-    return (uint64_t)json_integer_value(json_object_get(object, name));
-}
-
 /* Appends the durations of all requests to the cluster: from mounts, programs and HTTP. */
-static void add_request_times(struct metrics_page *page, json_t *kinds)
+static void add_request_times(struct metrics_page *page, const struct request_kind_info_list *kinds)
 {
     static const char name[] = "request_seconds";
-    const char *kind;
-    json_t *counts, *bound;
-    size_t i;
     metrics_describe(page, name, HISTOGRAM, "Duration of this process's requests to the cluster.");
-    json_object_foreach(kinds, kind, counts)
-    {
-        json_array_foreach(json_object_get(counts, "within"), i, bound) metrics_printf(
-            page, "toystore_%s_bucket{request=\"%s\",le=\"%g\"} %llu\n", name, kind,
-            (double)number(bound, "us") / 1e6, (unsigned long long)number(bound, "count"));
-        metrics_printf(page, "toystore_%s_bucket{request=\"%s\",le=\"+Inf\"} %llu\n", name, kind,
-                       (unsigned long long)number(counts, "count"));
-        metrics_printf(page, "toystore_%s_count{request=\"%s\"} %llu\n", name, kind,
-                       (unsigned long long)number(counts, "count"));
-        add_sum(page, name, "request", kind, number(counts, "sum_us"));
+    FOR_ITEMS (request, *kinds) {
+        FOR_ITEMS (bound, request->times.within)
+            metrics_printf(page, "toystore_%s_bucket{request=\"%s\",le=\"%g\"} %llu\n", name,
+                           request->kind, (double)bound->us / 1e6, bound->count);
+        metrics_printf(page, "toystore_%s_bucket{request=\"%s\",le=\"+Inf\"} %llu\n", name,
+                       request->kind, request->times.count);
+        metrics_printf(page, "toystore_%s_count{request=\"%s\"} %llu\n", name, request->kind,
+                       request->times.count);
+        add_sum(page, name, "request", request->kind, request->times.sum_us);
     }
     metrics_describe(
         page, "request_failures", COUNTER,
         "Requests that the cluster could not serve: too few replicas answered, or their disks "
         "failed or were full.");
-    json_object_foreach(kinds, kind, counts)
-        metrics_printf(page, "toystore_request_failures_total{request=\"%s\"} %llu\n", kind,
-                       (unsigned long long)number(counts, "failed"));
+    FOR_ITEMS (request, *kinds)
+        if (request->times.failed.is_known)
+            metrics_printf(page, "toystore_request_failures_total{request=\"%s\"} %llu\n",
+                           request->kind, request->times.failed.value);
 }
 
 /* ---- named problems: one sample each, for alerts to report; none while all is well ---- */
 
-static void add_troubles(struct metrics_page *page, const json_t *troubles)
+static void add_troubles(struct metrics_page *page, const struct trouble_info_list *troubles)
 {
-    size_t index;
-    json_t *trouble;
     metrics_describe(page, "trouble", GAUGE,
                      "A health warning that needs an administrator's action.");
-    json_array_foreach(troubles, index, trouble)
-    {
-        metrics_printf(page, "toystore_trouble{what=\"%s\",text=\"",
-                       json_string_value(json_object_get(trouble, "what")));
-        metrics_add_label(page, json_string_value(json_object_get(trouble, "text")));
+    FOR_ITEMS (trouble, *troubles) {
+        metrics_printf(page, "toystore_trouble{what=\"%s\",text=\"", trouble->what);
+        metrics_add_label(page, trouble->text);
         metrics_printf(page, "\"} 1\n");
     }
 }
 
-static void add_absent(struct metrics_page *page, const json_t *absent)
+static void add_absent(struct metrics_page *page, const struct text_list *absent)
 {
-    size_t index;
-    json_t *name;
     metrics_describe(page, "member_absent", GAUGE,
                      "A storage node in the layout that does not answer.");
-    json_array_foreach(absent, index, name)
-    {
+    FOR_ITEMS (name, *absent) {
         metrics_printf(page, "toystore_member_absent{member=\"");
-        metrics_add_label(page, json_string_value(name));
+        metrics_add_label(page, *name);
         metrics_printf(page, "\"} 1\n");
     }
 }
 
+#define DISK(field) FIELD_KEY(disk_info, field)
 static const struct metric disk_metrics[] = {
-    {"state", "store_disk_state", GAUGE, 1,
+    {DISK(state), "store_disk_state", GAUGE, 1,
      "1 for each disk and the data directory, with its state."},
-    {"role", "store_disk_role", GAUGE, 1, "1, with the contents: metadata, chunks or both."},
-    {"file_system", "store_disk_file_system", GAUGE, 1,
+    {DISK(role), "store_disk_role", GAUGE, 1, "1, with the contents: metadata, chunks or both."},
+    {DISK(file_system), "store_disk_file_system", GAUGE, 1,
      "1, with the first disk on the same file system."},
-    {"failing", "store_disk_failing", GAUGE, 1, "1 while writes or fsyncs fail on the disk."},
-    {"write_errors", "store_disk_write_errors", COUNTER, 1, "Failed writes and fsyncs."},
-    {"size_bytes", "store_disk_size_bytes", GAUGE, 1, "Size of the disk's file system."},
-    {"free_bytes", "store_disk_free_bytes", GAUGE, 1, "Space on the disk that is free for chunks."},
-    {"chunks", "store_disk_chunks", GAUGE, 1, "Chunks on the disk."},
-    {"missing_chunks", "store_disk_missing_chunks", GAUGE, 1, "Chunks of a disk that is absent."},
-    {"corrupt_chunks", "store_disk_corrupt_chunks", COUNTER, 1,
+    {DISK(failing), "store_disk_failing", GAUGE, 1, "1 while writes or fsyncs fail on the disk."},
+    {DISK(write_errors), "store_disk_write_errors", COUNTER, 1, "Failed writes and fsyncs."},
+    {DISK(size_bytes), "store_disk_size_bytes", GAUGE, 1, "Size of the disk's file system."},
+    {DISK(free_bytes), "store_disk_free_bytes", GAUGE, 1,
+     "Space on the disk that is free for chunks."},
+    {DISK(chunks), "store_disk_chunks", GAUGE, 1, "Chunks on the disk."},
+    {DISK(missing_chunks), "store_disk_missing_chunks", GAUGE, 1,
+     "Chunks of a disk that is absent."},
+    {DISK(corrupt_chunks), "store_disk_corrupt_chunks", COUNTER, 1,
      "Chunks on the disk that were found corrupt or unreadable."},
-    {"last_scrub_s", "store_disk_last_scrub_timestamp_seconds", GAUGE, 1,
+    {DISK(last_scrub_s), "store_disk_last_scrub_timestamp_seconds", GAUGE, 1,
      "End of the disk's last scrub, as Unix time; 0 if there was none."},
 };
 
-/* Returns true if a later disk in the array has the same path as disk `index`, as the replacement
- * of a failed disk can. Samples must differ in their labels, so only the last disk of a path gets
- * samples. */
-static bool is_superseded(const json_t *disks, size_t index)
+/* Returns true if a later disk in the list has the same path, as the replacement of a failed disk
+ * can. Samples must differ in their labels, so only the last disk of a path gets samples. */
+static bool is_superseded(const struct disk_info_list *disks, const struct disk_info *disk)
 {
-    const json_t *path = json_object_get(json_array_get(disks, index), "path");
-    for (size_t i = index + 1; i < json_array_size(disks); i++)
-        if (json_equal(path, json_object_get(json_array_get(disks, i), "path")))
+    FOR_ITEMS (other, *disks)
+        if (other > disk && slice_equal(other->path, disk->path))
             return true;
     return false;
 }
 
-static void add_disk_metric(struct metrics_page *page, const struct metric *metric,
-                            const json_t *disks)
+/* Returns the description of a struct's field, or NULL. */
+static const struct report_field *find_field(const struct report_type *type, const char *name)
 {
+    for (const struct report_field *field = type->fields(); field->name != NULL; field++)
+        if (strcmp(field->name, name) == 0)
+            return field;
+    return NULL;
+}
+
+/* Sets *ret if `value` is a number or a flag, and otherwise returns false. */
+static bool read_sample(const struct report_type *type, const void *value, long long *ret)
+{
+    if (type != &BOOL_type && type != &U64_type && type != &I64_type)
+        return false;
+    *ret = type == &BOOL_type ? *(const bool *)value : *(const long long *)value;
+    return true;
+}
+
+/* Returns a decoded path as the JSON of a report spells it. */
+static const char *path_label(const struct slice *path)
+{
+    return utf8_is_valid(*path) ? (const char *)path->data : quote_escaped(*path);
+}
+
+static void add_disk_metric(struct metrics_page *page, const struct metric *metric,
+                            const struct disk_info_list *disks)
+{
+    const struct report_field *field = find_field(&disk_info_type, metric->field);
     metrics_describe(page, metric->name, metric->kind, metric->help);
-    for (size_t i = 0; i < json_array_size(disks); i++) {
-        const json_t *disk = json_array_get(disks, i);
-        const json_t *value = json_object_get(disk, metric->field);
-        if (is_superseded(disks, i) || json_is_null(value))
+    FOR_ITEMS (disk, *disks) {
+        const void *value = report_field_value(field, disk);
+        long long sample = 1;
+        if (is_superseded(disks, disk) || value == NULL)
             continue;
         metrics_printf(page, "toystore_%s%s{path=\"", metric->name,
                        metric->kind == COUNTER ? "_total" : "");
-        metrics_add_label(page, json_string_value(json_object_get(disk, "path")));
-        if (json_is_string(value)) {
+        metrics_add_label(page, path_label(&disk->path));
+        if (!read_sample(field->type, value, &sample)) {
             metrics_printf(page, "\",%s=\"", metric->field);
-            metrics_add_label(page, json_string_value(value));
+            metrics_add_label(page, field->type == &BYTES_type ? path_label(value)
+                                                               : *(const char *const *)value);
         }
-        metrics_printf(page, "\"} %lld\n",
-                       json_is_integer(value) ? json_integer_value(value) : !json_is_false(value));
+        metrics_printf(page, "\"} %lld\n", sample);
     }
 }
 
 /* A fullness that is unknown, as on a mount, has its metrics but no samples. */
-static void describe_unknown_fullness(struct metrics_page *page, const json_t *known)
+static void describe_unknown_fullness(struct metrics_page *page)
 {
-    for (size_t i = 0; i < ARRAY_COUNT(metrics); i++) {
-        const struct metric *metric = &metrics[i];
-        if (strncmp(metric->field, "full", strlen("full")) == 0 &&
-            json_object_get(known, metric->field) == NULL)
-            metrics_describe(page, metric->field, metric->kind, metric->help);
-    }
+    for (size_t i = 0; i < ARRAY_COUNT(metrics); i++)
+        if (strncmp(metrics[i].field, "full", strlen("full")) == 0)
+            metrics_describe(page, metrics[i].field, metrics[i].kind, metrics[i].help);
 }
 
-static void add_oldest_hint(struct metrics_page *page, const json_t *hints_for)
+static void add_oldest_hint(struct metrics_page *page, const struct hint_queue_info_list *queues)
 {
-    size_t index;
-    json_t *replica;
-    uint64_t oldest_s = 0;
-    json_array_foreach(hints_for, index, replica) oldest_s =
-        max_u64(oldest_s, number(replica, "oldest_s"));
+    long long oldest_s = 0;
+    FOR_ITEMS (queue, *queues)
+        if (queue->oldest_s.is_known && queue->oldest_s.value > oldest_s)
+            oldest_s = queue->oldest_s.value;
     metrics_describe(page, "hints_oldest_seconds", GAUGE,
                      "Age of the oldest write that waits for hinted handoff; 0 if there is none.");
-    metrics_printf(page, "toystore_hints_oldest_seconds %llu\n", (unsigned long long)oldest_s);
+    metrics_printf(page, "toystore_hints_oldest_seconds %lld\n", oldest_s);
 }
 
-static void add_version(struct metrics_page *page, const json_t *version)
+static void add_version(struct metrics_page *page, const char *version)
 {
     metrics_describe(page, "build_info", GAUGE, "The version of this program.");
     metrics_printf(page, "toystore_build_info{version=\"");
-    metrics_add_label(page, json_string_value(version));
+    metrics_add_label(page, version);
     metrics_printf(page, "\"} 1\n");
 }
 
@@ -296,40 +309,41 @@ static void add_number(struct metrics_page *page, const char *field, long long v
         metrics_printf(page, "# TYPE toystore_%s gauge\ntoystore_%s %lld\n", field, field, value);
 }
 
-static void add_field(struct metrics_page *page, const char *name, json_t *value)
+static void add_field(struct metrics_page *page, const struct report_field *field,
+                      const void *value)
 {
-    if (strcmp(name, "request_times") == 0)
+    long long sample;
+    if (field->type == &request_kind_info_map_type)
         add_request_times(page, value);
-    else if (strcmp(name, "troubles") == 0)
+    else if (field->type == &trouble_info_list_type)
         add_troubles(page, value);
-    else if (strcmp(name, "absent") == 0)
-        add_absent(page, value);
-    else if (strcmp(name, "disks") == 0)
+    else if (field->type == &disk_info_list_type)
         for (size_t i = 0; i < ARRAY_COUNT(disk_metrics); i++)
             add_disk_metric(page, &disk_metrics[i], value);
-    else if (strcmp(name, "hints_for") == 0)
+    else if (field->type == &hint_queue_info_list_type)
         add_oldest_hint(page, value);
-    else if (strcmp(name, "version") == 0)
-        add_version(page, value);
-    else if (json_is_integer(value) || json_is_boolean(value))
-        add_number(page, name,
-                   json_is_boolean(value) ? json_is_true(value) : json_integer_value(value));
+    else if (strcmp(field->name, FIELD_KEY(status_report, absent)) == 0)
+        add_absent(page, value);
+    else if (strcmp(field->name, FIELD_KEY(status_report, version)) == 0)
+        add_version(page, *(const char *const *)value);
+    else if (read_sample(field->type, value, &sample))
+        add_number(page, field->name, sample);
 }
 
-static void add_report(struct metrics_page *page, struct toystore *node, const char *report_name,
-                       json_t *known)
+/* Appends the known fields of `report`, which may be NULL. A field that both reports have is taken
+ * from "metrics". */
+static void add_report(struct metrics_page *page, const struct report_type *type,
+                       const void *report)
 {
-    char *text = toystore_report(node, report_name);
-    json_t *report = text ? json_loads(text, 0, NULL) : NULL, *value;
-    const char *name;
-    json_object_foreach(report, name, value)
-    {
-        if (json_object_get(known, name) == NULL)
-            add_field(page, name, value);
-        json_object_set(known, name, value);
+    for (const struct report_field *field = type->fields(); report && field->name; field++) {
+        const void *value = report_field_value(field, report);
+        if (type == &status_report_type && find_field(&metrics_report_type, field->name) != NULL)
+            continue;
+        if (field->presence == FIELD_INLINE)
+            add_report(page, field->type, value);
+        else if (value != NULL)
+            add_field(page, field, value);
     }
-    json_decref(report);
-    free(text);
 }
 
 /* Replies with the page of all metrics, as OpenMetrics if the client accepts that format. */
@@ -338,11 +352,15 @@ static void reply_metrics(struct exchange *exchange, const struct cluster_view *
     const char *accept = exchange_header(exchange, "Accept");
     struct metrics_page page = {.open_metrics =
                                     accept && strstr(accept, "application/openmetrics-text")};
-    json_t *known = json_object();
-    add_report(&page, http_node(exchange->http), "metrics", known);
-    add_report(&page, http_node(exchange->http), "status", known);
-    describe_unknown_fullness(&page, known);
-    json_decref(known);
+    struct toystore *node = http_node(exchange->http);
+    struct metrics_report *counters = REPORT_TAKE(metrics_report, toystore_report(node, "metrics"));
+    struct status_report *status = REPORT_TAKE(status_report, toystore_report(node, "status"));
+    add_report(&page, &metrics_report_type, counters);
+    add_report(&page, &status_report_type, status);
+    if (status == NULL || !status->storage.full_percent.is_known)
+        describe_unknown_fullness(&page);
+    report_free(counters);
+    report_free(status);
     add_http_times(&page);
     if (add_extension)
         add_extension(&page);

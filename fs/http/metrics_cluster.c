@@ -2,109 +2,112 @@
  * value that is unknown has no sample. */
 #include "http/cluster.h"
 #include "http/metrics.h"
-#include "verdict/fields.h"
 
-static void add_gauge(struct metrics_page *page, const char *name, const json_t *value,
-                      const char *help)
+static void add_gauge(struct metrics_page *page, const char *name, bool is_known,
+                      unsigned long long value, const char *help)
 {
     metrics_describe(page, name, GAUGE, help);
-    if (json_is_integer(value) || json_is_boolean(value))
-        metrics_printf(page, "toystore_%s %lld\n", name,
-                       json_is_integer(value) ? json_integer_value(value) : json_is_true(value));
+    if (is_known)
+        metrics_printf(page, "toystore_%s %llu\n", name, value);
 }
 
-static bool has_same_labels(const json_t *one, const json_t *other)
+#define ADD_OPTIONAL_GAUGE(page, name, field, help)                                                \
+    add_gauge(page, name, (field).is_known, (field).value, help)
+
+static bool has_same_labels(const struct warning_info *one, const struct warning_info *other)
 {
-    return field_is(one, "id", field_text(other, "id")) &&
-           field_is(one, "node", field_text(other, "node")) &&
-           field_is_true(one, "advisory") == field_is_true(other, "advisory");
+    return field_is(one->id, other->id) && one->advisory == other->advisory &&
+           strcmp(field_or(one->node, ""), field_or(other->node, "")) == 0;
 }
 
-static void add_warnings(struct metrics_page *page, const json_t *warnings)
+static void add_warnings(struct metrics_page *page, struct warning_info_list warnings)
 {
     metrics_describe(page, "cluster_warning", GAUGE,
                      "Warnings of toystore status with this id, about this member.");
-    for (size_t i = 0; i < json_array_size(warnings); i++) {
-        const json_t *warning = json_array_get(warnings, i);
-        size_t count = 0, last = 0;
-        for (size_t other = 0; other < json_array_size(warnings); other++)
-            if (has_same_labels(warning, json_array_get(warnings, other))) {
+    FOR_ITEMS (warning, warnings) {
+        const struct warning_info *last = NULL;
+        size_t count = 0;
+        FOR_ITEMS (other, warnings)
+            if (has_same_labels(warning, other)) {
                 count++;
                 last = other;
             }
-        if (last != i)
+        if (last != warning)
             continue;
         metrics_printf(page, "toystore_cluster_warning{id=\"");
-        metrics_add_label(page, field_text(warning, "id"));
+        metrics_add_label(page, warning->id);
         metrics_printf(page, "\",node=\"");
-        metrics_add_label(page, field_text(warning, "node"));
-        metrics_printf(page, "\",advisory=\"%s\"} %zu\n",
-                       field_is_true(warning, "advisory") ? "true" : "false", count);
+        metrics_add_label(page, field_or(warning->node, ""));
+        metrics_printf(page, "\",advisory=\"%s\"} %zu\n", warning->advisory ? "true" : "false",
+                       count);
     }
 }
 
 static void add_verdict(struct metrics_page *page, const struct cluster_view *view)
 {
-    const json_t *verdict = view->verdict;
-    add_gauge(page, "cluster_verdict_known", json_boolean(verdict != NULL),
+    static const struct verdict_report unknown;
+    bool is_known = view->verdict != NULL;
+    const struct verdict_report *verdict = is_known ? view->verdict : &unknown;
+    struct optional_bool advancing =
+        verdict->rebalance ? verdict->rebalance->advancing : (struct optional_bool){0};
+    add_gauge(page, "cluster_verdict_known", true, is_known,
               "1 if this member has a verdict about the cluster that is at most 20 s old.");
     metrics_describe(page, "cluster_verdict_age_seconds", GAUGE, "Age of that verdict.");
-    if (verdict != NULL)
+    if (is_known)
         metrics_printf(page, "toystore_cluster_verdict_age_seconds %.3f\n", view->age_s);
-    add_gauge(page, "cluster_healthy", json_object_get(verdict, "healthy"),
+    add_gauge(page, "cluster_healthy", is_known, verdict->healthy,
               "1 if toystore status exits with 0.");
-    add_gauge(page, "cluster_can_stop_nodes",
-              json_object_get(json_object_get(verdict, "tolerance"), "can_stop"),
-              "Storage nodes that can still fail while reads and writes go on.");
-    add_gauge(page, "cluster_can_fail_nodes",
-              json_object_get(json_object_get(verdict, "tolerance"), "can_fail"),
-              "Storage nodes that can still be lost without a loss of data.");
-    add_gauge(page, "cluster_nodes", json_object_get(verdict, "nodes"),
+    ADD_OPTIONAL_GAUGE(page, "cluster_can_stop_nodes", verdict->tolerance.can_stop,
+                       "Storage nodes that can still fail while reads and writes go on.");
+    ADD_OPTIONAL_GAUGE(page, "cluster_can_fail_nodes", verdict->tolerance.can_fail,
+                       "Storage nodes that can still be lost without a loss of data.");
+    add_gauge(page, "cluster_nodes", is_known, verdict->nodes,
               "Storage nodes in the cluster's newest layout.");
-    add_gauge(page, "cluster_nodes_up", json_object_get(verdict, "nodes_up"),
+    add_gauge(page, "cluster_nodes_up", is_known, verdict->nodes_up,
               "Storage nodes in that layout that answer.");
-    add_gauge(page, "cluster_copies", json_object_get(verdict, "copies"),
+    add_gauge(page, "cluster_copies", is_known, verdict->copies,
               "Copies that the cluster keeps of each key.");
-    add_gauge(page, "cluster_full_percent", json_object_get(verdict, "percent_full"),
-              "Usage of the device in the cluster that will stop writes first.");
-    add_gauge(page, "cluster_rebalance_advancing",
-              json_object_get(json_object_get(verdict, "rebalance"), "advancing"),
-              "During a rebalance or recovery, 1 if it has advanced within the last minute.");
-    add_warnings(page, json_object_get(verdict, "warnings"));
+    ADD_OPTIONAL_GAUGE(page, "cluster_full_percent", verdict->percent_full,
+                       "Usage of the device in the cluster that will stop writes first.");
+    ADD_OPTIONAL_GAUGE(
+        page, "cluster_rebalance_advancing", advancing,
+        "During a rebalance or recovery, 1 if it has advanced within the last minute.");
+    add_warnings(page, verdict->warnings);
 }
 
-static void add_mirrors(struct metrics_page *page, const json_t *mirrors, const char *name,
-                        const char *field, const char *help)
+enum mirror_metric { MIRROR_AGE, MIRROR_INTERVAL };
+
+static void add_mirrors(struct metrics_page *page, struct mirror_info_list mirrors,
+                        const char *name, enum mirror_metric metric, const char *help)
 {
-    bool is_described = false;
-    for (size_t i = 0; i < json_array_size(mirrors); i++) {
-        const json_t *mirror = json_array_get(mirrors, i);
-        if (!json_is_integer(json_object_get(mirror, field)))
+    bool is_described = false, is_age = metric == MIRROR_AGE;
+    FOR_ITEMS (mirror, mirrors) {
+        if (!(is_age ? mirror->age_seconds.is_known : mirror->job.interval_s.is_known))
             continue;
         if (!is_described)
             metrics_describe(page, name, GAUGE, help);
         is_described = true;
-        metrics_printf(page, "toystore_%s{mirror=\"%s\",role=\"%s\"} %lld\n", name,
-                       field_text(mirror, "name"), field_text(mirror, "role"),
-                       field_number(mirror, field));
+        metrics_printf(
+            page, "toystore_%s{mirror=\"%s\",role=\"%s\"} %lld\n", name, mirror->name, mirror->role,
+            is_age ? mirror->age_seconds.value : (long long)mirror->job.interval_s.value);
     }
 }
 
 void metrics_add_cluster(struct metrics_page *page, const struct cluster_view *view)
 {
     int64_t now_s = toystore_wall_ns() / 1000000000;
-    json_t *backup = verdict_backup(view->records, now_s);
-    json_t *mirrors = verdict_mirrors(view->records, now_s);
+    struct arena arena = {0};
+    struct backup_info backup = verdict_backup(&arena, view->records, now_s);
+    struct mirror_info_list mirrors = verdict_mirrors(&arena, view->records, now_s);
     add_verdict(page, view);
-    if (field_number(backup, "time_s") > 0)
-        add_gauge(page, "last_backup_timestamp_seconds", json_object_get(backup, "time_s"),
-                  "Start of the latest backup of the whole store, as Unix time.");
-    add_gauge(page, "backup_interval_seconds", json_object_get(backup, "interval_s"),
-              "How often a backup should succeed; 0 if none is expected.");
-    add_mirrors(page, mirrors, "mirror_age_seconds", "age_seconds",
+    if (field_or(backup.time_s, 0) > 0)
+        ADD_OPTIONAL_GAUGE(page, "last_backup_timestamp_seconds", backup.time_s,
+                           "Start of the latest backup of the whole store, as Unix time.");
+    ADD_OPTIONAL_GAUGE(page, "backup_interval_seconds", backup.job.interval_s,
+                       "How often a backup should succeed; 0 if none is expected.");
+    add_mirrors(page, mirrors, "mirror_age_seconds", MIRROR_AGE,
                 "Age of a mirror's last confirmed cut.");
-    add_mirrors(page, mirrors, "mirror_interval_seconds", "interval_s",
+    add_mirrors(page, mirrors, "mirror_interval_seconds", MIRROR_INTERVAL,
                 "How often a mirror should confirm a cut; 0 if none is expected.");
-    json_decref(backup);
-    json_decref(mirrors);
+    arena_free(&arena);
 }

@@ -6,6 +6,7 @@
  * request, because a partial list would look complete. */
 #include "base/quote.h"
 #include "http/html.h"
+#include "fs/core/store/report_decode.h"
 #include "fs/core/store/snapshot.h"
 #include "vfs/vfs_fingerprint.h"
 
@@ -22,7 +23,7 @@ struct file_version {
 };
 
 struct versions {
-    json_t *report;       /* "moments" */
+    struct snapshots_report *report;
     size_t unread;        /* snapshots, at the start of the report's list */
     uint64_t snapshot_us; /* that is being read; 0: the present */
     struct file_version *found;
@@ -36,13 +37,8 @@ void versions_free(struct versions *versions)
     for (size_t i = 0; i < versions->count; i++)
         free(versions->found[i].error);
     free(versions->found);
-    json_decref(versions->report);
+    report_free(versions->report);
     free(versions);
-}
-
-static bool snapshots_are_on(const struct versions *versions)
-{
-    return json_is_true(json_object_get(versions->report, "history"));
 }
 
 /* ---- the response ---- */
@@ -62,7 +58,7 @@ static void reply_json(struct exchange *exchange, const struct versions *version
     json_t *list = json_array();
     for (size_t i = 0; i < versions->count; i++)
         json_array_append_new(list, version_json(&versions->found[i]));
-    json_t *body = json_pack("{s:b, s:o}", "history", snapshots_are_on(versions), "versions", list);
+    json_t *body = json_pack("{s:b, s:o}", "history", versions->report->history, "versions", list);
     char *text = json_dumps(body, 0);
     reply_text(exchange, 200, "application/json", slice_str(text));
     free(text);
@@ -95,7 +91,7 @@ static void add_row(struct buf *out, const char *name, const struct file_version
 static const char *note_for(const struct versions *versions)
 {
     bool exists = versions->count > 0 && versions->found[0].snapshot_us == 0;
-    if (!snapshots_are_on(versions))
+    if (!versions->report->history)
         return "Snapshots are off, so no earlier versions are kept. To turn them on, run "
                "<code>toystore config history on</code>.";
     if (!exists)
@@ -188,9 +184,7 @@ static void versions_on_inspected(void *arg, const struct vfs_result *result)
     } else if (versions->unread == 0) {
         reply_versions(exchange, versions);
     } else {
-        const json_t *snapshot =
-            json_array_get(json_object_get(versions->report, "moments"), --versions->unread);
-        versions->snapshot_us = (uint64_t)json_integer_value(json_object_get(snapshot, "us"));
+        versions->snapshot_us = versions->report->moments.items[--versions->unread].us;
         exchange_read_snapshot(exchange, versions->snapshot_us);
         inspect_path(exchange);
         return;
@@ -201,11 +195,10 @@ static void versions_on_inspected(void *arg, const struct vfs_result *result)
 static void versions_on_snapshots_listed(void *arg, const struct toystore_result *result)
 {
     struct exchange *exchange = arg;
-    json_t *report = NULL;
+    struct snapshots_report *report = NULL;
     exchange_submit_done(exchange);
     if (!exchange->gone && result->status == TOYSTORE_OK && result->version_count > 0)
-        report =
-            json_loadb(result->versions[0].value.data, result->versions[0].value.size, 0, NULL);
+        report = REPORT_DECODE(snapshots_report, slice_public(result->versions[0].value));
     if (report == NULL) {
         if (!exchange->gone)
             reply_problem(exchange, 503,
@@ -216,7 +209,7 @@ static void versions_on_snapshots_listed(void *arg, const struct toystore_result
     }
     struct versions *versions = exchange->versions = base_alloc(sizeof *versions);
     versions->report = report;
-    versions->unread = json_array_size(json_object_get(report, "moments"));
+    versions->unread = report->moments.count;
     versions->found = base_alloc((versions->unread + 1) * sizeof *versions->found);
     inspect_path(exchange);
 }

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "client/job_record.h"
 #include "client/snapshot_settings.h"
+#include "fs/core/store/report_decode.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -54,14 +55,13 @@ void run_begin(struct run *run, struct store_client *client, const char *directo
     run_watch_spill(client);
     /* A fallback node that has never seen a file would report it as deleted. */
     remote_be_strict(client->remote);
-    json_t *report = client_report(client, "status", "");
+    struct status_report *report = CLIENT_FETCH(status_report, client, "status", "");
     if (report == NULL)
         run_exit(client->exit_status);
-    const char *cluster = json_string_value(json_object_get(report, "cluster"));
-    if (!json_is_true(json_object_get(report, "ready")) || cluster == NULL)
+    if (!report->ready)
         run_stop(EXIT_NO_QUORUM, client->command, "this node is not in a cluster yet");
-    snprintf(run->cluster, sizeof run->cluster, "%s", cluster);
-    json_decref(report);
+    snprintf(run->cluster, sizeof run->cluster, "%s", report->cluster);
+    report_free(report);
     struct stored_settings *stored =
         cluster_must_allow(client, PROTOCOL_SEALS, client->command) ? settings_fetch(client) : NULL;
     if (stored == NULL)

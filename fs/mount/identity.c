@@ -1,6 +1,8 @@
 /* The value of the attribute toystore.mount; see identity.h. */
 #include "mount/identity.h"
 
+#include "fs/core/store/report_decode.h"
+
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -8,19 +10,19 @@
 
 char *identity_json(struct toystore *node, const char *secret_file, uint64_t ino)
 {
-    char *report = toystore_report(node, "status"), *result = NULL;
-    json_t *status = report ? json_loads(report, 0, NULL) : NULL;
+    struct status_report *status = REPORT_TAKE(status_report, toystore_report(node, "status"));
+    char *result = NULL;
+    if (status == NULL)
+        return NULL;
     json_t *path = secret_file ? json_string(secret_file) : NULL; /* NULL if not UTF-8 */
-    json_t *identity = json_pack("{sOsOso}", "cluster", json_object_get(status, "cluster"),
-                                 "rpc_address", json_object_get(status, "rpc_address"),
-                                 "secret_file", path ? path : json_string(""));
+    json_t *identity = json_pack("{ssssso}", "cluster", status->cluster, "rpc_address",
+                                 status->rpc_address, "secret_file", path ? path : json_string(""));
     /* Jansson has no unsigned 64-bit integers, so the inode number is added as text. */
     char *members = identity ? json_dumps(identity, JSON_EMBED) : NULL;
     if (members && asprintf(&result, "{%s, \"ino\": %" PRIu64 "}", members, ino) < 0)
         result = NULL;
     free(members);
     json_decref(identity);
-    json_decref(status);
-    free(report);
+    report_free(status);
     return result;
 }

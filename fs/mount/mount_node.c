@@ -3,6 +3,7 @@
 #include "mount/mount_priv.h"
 
 #include "fs/core/store/backend_node.h"
+#include "fs/core/store/report_decode.h"
 #include "http/http.h"
 #include "mount/point.h"
 #include "s3/server.h"
@@ -14,7 +15,6 @@
 #include "node_load.h"
 #include "secret/secrets.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -32,12 +32,10 @@ static bool is_called_off(struct mount *mount, const sigset_t *signals)
 /* Who refuses the node, and why; "": nobody. */
 static void find_refusal(struct mount *mount, char *ret, size_t size)
 {
-    char *report = toystore_report(mount->node, "status");
-    json_t *status = report ? json_loads(report, 0, NULL) : NULL;
-    const char *by = json_string_value(json_object_get(status, "refused_by"));
-    snprintf(ret, size, "%s", by ? by : "");
-    json_decref(status);
-    free(report);
+    struct status_report *status =
+        REPORT_TAKE(status_report, toystore_report(mount->node, "status"));
+    snprintf(ret, size, "%s", status ? field_or(status->refused_by, "") : "");
+    report_free(status);
 }
 
 /* Another seed may take in whom the first has refused: it gets a moment to do so. */

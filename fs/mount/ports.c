@@ -3,7 +3,6 @@
 #include "mount/ports.h"
 
 #include <inttypes.h>
-#include <jansson.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "fs/core/store/report_decode.h"
 #include "state_directory.h"
 
 #define SERVICE_CONFIG "/etc/toystore/toystored.conf"
@@ -86,31 +86,28 @@ static bool is_seed(const struct toystore_config *config, const struct host_foun
 
 bool mount_ports_must_yield(struct mount_ports *ports, struct toystore *node)
 {
-    char *members_text = toystore_report(node, "members");
-    char *status_text = toystore_report(node, "status");
-    json_t *members = members_text ? json_loads(members_text, 0, NULL) : NULL;
-    json_t *status = status_text ? json_loads(status_text, 0, NULL) : NULL;
+    struct member_info_list *members =
+        REPORT_TAKE(member_info_list, toystore_report(node, "members"));
+    struct status_report *status = REPORT_TAKE(status_report, toystore_report(node, "status"));
+    bool must_yield = false;
     /* A mount with --data may be the successor of a dead node at the same address. */
-    bool is_client = json_is_false(json_object_get(status, "storing")), must_yield = false;
-    for (size_t i = 0; is_client && i < json_array_size(members); i++) {
-        const char *host = "";
-        int is_storing = 0, rpc_port = 0, gossip_port = 0;
-        if (json_unpack(json_array_get(members, i), "{sbsssisi}", "storing", &is_storing, "host",
-                        &host, "rpc_port", &rpc_port, "gossip_port", &gossip_port) == 0 &&
-            is_storing && strcmp(host, ports->host) == 0 &&
-            ((unsigned)rpc_port == ports->chosen[PORT_RPC] ||
-             (unsigned)gossip_port == ports->chosen[PORT_GOSSIP]))
-            must_yield = true;
-    }
-    json_decref(members);
-    json_decref(status);
-    free(members_text);
-    free(status_text);
+    if (members != NULL && status != NULL && !status->storing)
+        FOR_ITEMS (member, *members)
+            must_yield |= member->storing && field_is(member->host, ports->host) &&
+                          (member->rpc_port == ports->chosen[PORT_RPC] ||
+                           member->gossip_port == ports->chosen[PORT_GOSSIP]);
+    report_free(members);
+    report_free(status);
     ports->avoids_defaults = ports->avoids_defaults || must_yield;
     return must_yield;
 }
 
 /* ---- the record of the ports of a running mount ---- */
+
+#define FIELDS_ports_note(F)                                                                       \
+    F(REQUIRED, TEXT, host) F(REQUIRED, U64, rpc_port) F(REQUIRED, U64, gossip_port)
+REPORT_DECLARE(ports_note)
+REPORT_DEFINE(ports_note)
 
 /* Root's record is in /run, because ports are free again after a reboot. */
 static void name_note(struct mount_ports *ports, const char *mountpoint)
@@ -125,29 +122,27 @@ static void name_note(struct mount_ports *ports, const char *mountpoint)
 static void read_note(const struct mount_ports *ports, unsigned ret[PORT_KINDS])
 {
     char text[NOTE_SIZE_MAX];
-    json_t *note =
-        state_note_read(ports->note, text, sizeof text) ? json_loads(text, 0, NULL) : NULL;
-    const char *host = "";
-    int rpc_port = 0, gossip_port = 0;
-    if (json_unpack(note, "{sssisi}", "host", &host, "rpc_port", &rpc_port, "gossip_port",
-                    &gossip_port) == 0 &&
-        strcmp(host, ports->host) == 0) {
-        ret[PORT_RPC] = (uint16_t)rpc_port;
-        ret[PORT_GOSSIP] = (uint16_t)gossip_port;
+    if (!state_note_read(ports->note, text, sizeof text))
+        return;
+    struct ports_note *note = REPORT_DECODE(ports_note, slice_str(text));
+    if (note != NULL && field_is(note->host, ports->host)) {
+        ret[PORT_RPC] = (uint16_t)note->rpc_port;
+        ret[PORT_GOSSIP] = (uint16_t)note->gossip_port;
     }
-    json_decref(note);
+    report_free(note);
 }
 
 void mount_ports_remember(struct mount_ports *ports)
 {
     if (ports->note[0] == '\0')
         return;
-    json_t *note = json_pack("{sssisi}", "host", ports->host, "rpc_port", ports->chosen[PORT_RPC],
-                             "gossip_port", ports->chosen[PORT_GOSSIP]);
-    char *text = json_dumps(note, 0);
-    ports->has_written_note = text != NULL && state_note_write(ports->note, text) == 0;
-    free(text);
-    json_decref(note);
+    struct ports_note note = {ports->host, ports->chosen[PORT_RPC], ports->chosen[PORT_GOSSIP]};
+    struct buf text = {0};
+    REPORT_ENCODE(ports_note, &text, &note);
+    buf_append(&text, "", 1);
+    ports->has_written_note =
+        state_note_write(ports->note, (const char *)buf_slice(&text).data) == 0;
+    buf_free(&text);
 }
 
 void mount_ports_forget(struct mount_ports *ports)

@@ -9,42 +9,27 @@
 
 enum { COMMAND_SIZE = WARNING_LINE_SIZE };
 
-/* Returns true if a storage node, or the collector, cannot reach a node with this name. */
-static bool reports_absent(const struct judgement *judgement, const struct judged_member *reporter,
-                           const char *name)
-{
-    return (reporter->is_storing || reporter->status == judgement->own) &&
-           list_has_text(json_object_get(reporter->status, "absent"), name);
-}
-
 /* A member that was removed for good stays absent until the rebalance has replaced its copies.
  * Reports list it by its id. */
 static bool is_removed(const struct judgement *judgement, const char *name)
 {
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const json_t *leaving = json_object_get(judgement->members[i].status, "leaving");
-        for (size_t at = 0; at < json_array_size(leaving); at++)
-            if (field_is(json_array_get(leaving, at), "id", name) &&
-                field_is_true(json_array_get(leaving, at), "removed"))
+    FOR_ANSWERED (member, judgement)
+        FOR_ITEMS (leaver, member->status->leaving)
+            if (field_is(leaver->id, name) && field_or(leaver->removed, false))
                 return true;
-    }
     return false;
 }
 
-/* Returns the absent members that were removed for good, or the others. */
-static json_t *list_absent_names(const struct judgement *judgement, bool are_removed)
+/* Returns the nodes that a storage node or the collector cannot reach: those that were removed for
+ * good, or the others. */
+static struct text_list list_absent_names(const struct judgement *judgement, bool are_removed)
 {
-    json_t *names = json_array();
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *reporter = &judgement->members[i];
-        const json_t *absent = json_object_get(reporter->status, "absent");
-        for (size_t at = 0; at < json_array_size(absent); at++) {
-            const char *name = text_of(json_array_get(absent, at));
-            if (reports_absent(judgement, reporter, name) &&
-                is_removed(judgement, name) == are_removed)
-                names_insert(names, json_array_get(absent, at));
-        }
-    }
+    struct text_list names = {0};
+    FOR_ANSWERED (reporter, judgement)
+        FOR_ITEMS (name, reporter->status->absent)
+            if ((reporter->is_storing || reporter->status == judgement->own) &&
+                is_removed(judgement, *name) == are_removed)
+                names_insert(judgement->arena, &names, *name);
     return names;
 }
 
@@ -54,13 +39,13 @@ static bool needs_absent_nodes(const struct judgement *judgement)
 {
     return any_member_reports(judgement, "chunks_missing") ||
            any_member_reports(judgement, "recovery_waits") ||
-           field_is_true(judgement_survey(judgement), "needs_absent_nodes");
+           field_or(judgement_survey(judgement)->needs_absent_nodes, false);
 }
 
 /* Returns the value of --node for a change of members: the collector has just answered. */
 static const char *collector_word(const struct judgement *judgement)
 {
-    const char *address = field_text(judgement->own, "rpc_address");
+    const char *address = judgement->own != NULL ? judgement->own->rpc_address : "";
     return address[0] != '\0' ? quote_shell(address) : "HOST";
 }
 
@@ -71,15 +56,13 @@ static const char *collector_word(const struct judgement *judgement)
 static bool has_come_after(const struct judgement *judgement, const struct judged_member *member,
                            const struct judged_member *old)
 {
-    const json_t *before = json_object_get(judgement->evidence->cluster, "joined_after");
-    long long last_layout = field_number(old->entry, "layout");
-    if (field_is(member->status, "place", "joining"))
+    if (member_has_place(member, "joining"))
         return true;
-    if (!field_is(member->status, "place", "in"))
+    if (!member_has_place(member, "in"))
         return false;
-    if (before == NULL)
+    if (!judgement->evidence->cluster->joined_after.is_known)
         return strcmp(member->name, old->name) == 0 && members_share_address(member, old);
-    return last_layout > 0 && field_number(before, member->id) >= last_layout;
+    return old->entry->layout > 0 && member_joined_after(judgement, member, old->entry->layout);
 }
 
 /* A node that restarts without its data directory is a new member with the old name or address. A
@@ -89,8 +72,7 @@ static struct judged_member *find_successor(const struct judgement *judgement,
 {
     struct judged_member *best = NULL;
     int best_score = 0;
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members) {
         int score = 2 * (strcmp(member->name, old->name) == 0) + members_share_address(member, old);
         if (score < best_score || score == 0 || !has_come_after(judgement, member, old))
             continue;
@@ -168,14 +150,14 @@ static void warn_of_one(struct judgement *judgement, struct judged_member *old, 
 
 /* The absent nodes that nothing shows to be running. */
 struct lost_nodes {
-    json_t *names;              /* with one entry for each node */
+    struct text_list names;     /* with one entry for each node */
     struct judged_member *last; /* NULL: gossip does not know it */
 };
 
 static void warn_of_lost(struct judgement *judgement, const struct lost_nodes *lost)
 {
     char names[NAMES_SIZE];
-    size_t count = json_array_size(lost->names);
+    size_t count = lost->names.count;
     format_names(lost->names, names);
     if (count > 0 && histories_differ(judgement))
         warning_add(judgement, KIND_member_absent, WARNING_CONDITION,
@@ -187,14 +169,14 @@ static void warn_of_lost(struct judgement *judgement, const struct lost_nodes *l
                     "start them again; if they will never come back, see toystore-trouble(7)",
                     names);
     else if (count == 1)
-        warn_of_one(judgement, lost->last, text_of(json_array_get(lost->names, 0)));
+        warn_of_one(judgement, lost->last, lost->names.items[0]);
 }
 
 static void warn_of_removed(struct judgement *judgement)
 {
     char names[NAMES_SIZE];
-    json_t *removed = list_absent_names(judgement, true);
-    size_t count = json_array_size(removed);
+    struct text_list removed = list_absent_names(judgement, true);
+    size_t count = removed.count;
     format_names(removed, names);
     if (count > 0)
         warning_add(judgement, KIND_member_absent, WARNING_CONDITION, NULL,
@@ -202,30 +184,27 @@ static void warn_of_removed(struct judgement *judgement)
                     "finished" REMEDY
                     "this ends by itself, unless another warning names an obstacle",
                     names, count == 1 ? "was" : "were");
-    json_decref(removed);
 }
 
 /* Adds the nodes that `name` stands for to `lost`. If they have all answered the collector, marks
  * them instead. A node that refuses the others has a warning already. */
-static void resolve_name(struct judgement *judgement, json_t *name, struct lost_nodes *lost)
+static void resolve_name(struct judgement *judgement, const char *name, struct lost_nodes *lost)
 {
     size_t silent = 0, answering = 0;
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
-        if (!member_is_placed_as(member, text_of(name)))
+    FOR_ITEMS (member, judgement->members) {
+        if (!member_is_placed_as(member, name))
             continue;
         answering += member->status != NULL;
         silent += member->status == NULL;
         if (member->status != NULL || member_refuses(judgement, member))
             continue;
-        json_array_append(lost->names, name);
+        *REPORT_APPEND(judgement->arena, &lost->names) = name;
         lost->last = member;
     }
-    for (size_t i = 0; silent == 0 && i < judgement->member_count; i++)
-        judgement->members[i].is_marked |=
-            member_is_placed_as(&judgement->members[i], text_of(name));
+    FOR_ITEMS (member, judgement->members)
+        member->is_marked |= silent == 0 && member_is_placed_as(member, name);
     if (silent + answering == 0) {
-        json_array_append(lost->names, name);
+        *REPORT_APPEND(judgement->arena, &lost->names) = name;
         lost->last = NULL;
     }
 }
@@ -235,39 +214,34 @@ static void resolve_name(struct judgement *judgement, json_t *name, struct lost_
 static bool is_decommissioned(const struct judgement *judgement, const struct judged_member *node)
 {
     bool is_reported = false;
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const json_t *status = judgement->members[i].status;
-        const json_t *awaited = json_object_get(status, "former_members");
-        if (list_has_text(awaited, node->id))
+    FOR_ANSWERED (member, judgement) {
+        if (list_has_text(member->status->former_members, node->id))
             return false;
-        is_reported = is_reported || json_is_array(awaited);
+        is_reported |= member->status->former_members.is_known;
     }
-    return is_reported && !field_is_true(node->entry, "in_ring");
+    return is_reported && !node->is_in_ring;
 }
 
 void judge_absent_nodes(struct judgement *judgement)
 {
-    json_t *absent = list_absent_names(judgement, false);
-    struct lost_nodes lost = {.names = json_array()};
+    struct text_list absent = list_absent_names(judgement, false);
+    struct lost_nodes lost = {0};
     snprintf(judgement->verdict->down, sizeof judgement->verdict->down, "%s",
-             text_of(json_array_get(absent, 0)));
-    for (size_t i = 0; i < json_array_size(absent); i++)
-        resolve_name(judgement, json_array_get(absent, i), &lost);
+             absent.count > 0 ? absent.items[0] : "");
+    FOR_ITEMS (name, absent)
+        resolve_name(judgement, *name, &lost);
     warn_of_lost(judgement, &lost);
     warn_of_removed(judgement);
     warning_add_for_marked(judgement, KIND_member_absent, WARNING_CONDITION, "runs, but does",
                            "run, but do", " not answer all other nodes" REMEDY NETWORK_ADVICE);
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members) {
         bool is_silent = member->is_storing && member->status == NULL;
         bool has_departed = is_silent && is_decommissioned(judgement, member);
         if (has_departed)
-            json_array_append_new(judgement->verdict->departed, json_string(member->id));
+            text_list_add(judgement->arena, &judgement->verdict->departed, "%s", member->id);
         member->is_marked =
             is_silent && member->is_up && !has_departed && !list_has_text(absent, member->name);
     }
     warning_add_for_marked(judgement, KIND_member_unknown, WARNING_CONDITION, "does", "do",
                            " not answer" REMEDY "check the process, its machine and the network");
-    json_decref(lost.names);
-    json_decref(absent);
 }

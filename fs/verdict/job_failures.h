@@ -1,7 +1,7 @@
 /* job_failures: the cluster's record of the backups and mirrors whose last run has failed. Pure.
  *
- * The record is a JSON object with one entry per job: {"subject", "host", "reason", "time_s",
- * "runs"}. A successful run removes the job's entry, and so does the interval "none". */
+ * The record is a JSON object with one failure_info of verdict.def per job.
+ * A successful run removes the job's entry, and so does the interval "none". */
 #ifndef TOYSTORE_FS_VERDICT_JOB_FAILURES_H
 #define TOYSTORE_FS_VERDICT_JOB_FAILURES_H
 

@@ -1,17 +1,23 @@
 /* job_intervals: see job_intervals.h. */
 #include "verdict/job_intervals.h"
 
-#include "verdict/fields.h"
 #include "verdict/job_failures.h"
+#include "verdict/verdict.h"
 
 #include <stdio.h>
 
 enum { MINUTE_S = 60, HOUR_S = 3600, DAY_S = 86400, WEEK_S = 7 * DAY_S };
 
-static bool is_within(const json_t *entry, const char *field, long long max)
+/* Returns false if the job has no entry, or an invalid one. */
+static bool read_entry(const json_t *intervals, const char *job, struct interval_info *ret)
 {
-    return json_is_integer(json_object_get(entry, field)) && field_number(entry, field) >= 0 &&
-           field_number(entry, field) <= max;
+    struct arena arena = {0};
+    const struct interval_info *entry =
+        REPORT_READ(interval_info, &arena, json_object_get(intervals, job));
+    *ret = entry != NULL ? *entry : (struct interval_info){.interval_s = -1};
+    arena_free(&arena);
+    return ret->interval_s >= 0 && ret->interval_s <= JOB_INTERVAL_MAX_S && ret->since_s >= 0 &&
+           ret->since_s <= INT64_MAX / 2;
 }
 
 json_t *job_intervals_decode(struct slice value)
@@ -20,9 +26,7 @@ json_t *job_intervals_decode(struct slice value)
     bool is_valid = json_is_object(intervals);
     for (void *at = json_object_iter(intervals); at != NULL;
          at = json_object_iter_next(intervals, at))
-        is_valid = is_valid &&
-                   is_within(json_object_iter_value(at), "interval_s", JOB_INTERVAL_MAX_S) &&
-                   is_within(json_object_iter_value(at), "since_s", INT64_MAX / 2);
+        is_valid &= read_entry(intervals, json_object_iter_key(at), &(struct interval_info){0});
     if (is_valid)
         return intervals;
     json_decref(intervals);
@@ -36,24 +40,23 @@ bool job_is_one_mirror(const char *job)
 
 int64_t job_interval_s(const json_t *intervals, const char *job)
 {
-    const json_t *entry = json_object_get(intervals, job);
-    if (entry == NULL && job_is_one_mirror(job))
-        entry = json_object_get(intervals, JOB_MIRRORS);
-    if (entry != NULL)
-        return field_number(entry, "interval_s");
+    struct interval_info entry;
+    if (read_entry(intervals, job, &entry) ||
+        (job_is_one_mirror(job) && read_entry(intervals, JOB_MIRRORS, &entry)))
+        return entry.interval_s;
     return strcmp(job, JOB_BACKUP) == 0 ? DAY_S : HOUR_S;
 }
 
 int64_t job_interval_since_s(const json_t *intervals, const char *job)
 {
-    return field_number(json_object_get(intervals, job), "since_s");
+    struct interval_info entry;
+    return read_entry(intervals, job, &entry) ? entry.since_s : 0;
 }
 
 void job_interval_set(json_t *intervals, const char *job, int64_t interval_s, int64_t now_s)
 {
-    json_object_set_new(intervals, job,
-                        json_pack("{s:I, s:I}", "interval_s", (json_int_t)interval_s, "since_s",
-                                  (json_int_t)(now_s > 0 ? now_s : 0)));
+    struct interval_info entry = {.interval_s = interval_s, .since_s = now_s > 0 ? now_s : 0};
+    json_object_set_new(intervals, job, REPORT_TO_JSON(interval_info, &entry));
 }
 
 const char *job_interval_format(int64_t interval_s, char ret[INTERVAL_TEXT_SIZE])

@@ -1,6 +1,6 @@
 /* job_intervals: the cluster's record of how often its backups and mirrors should succeed. Pure.
  *
- * The record is a JSON object with one entry per job: {"interval_s", "since_s"}. A job without an
+ * The record is a JSON object with one interval_info of verdict.def per job. A job without an
  * entry has the default. No node interprets the record, so it needs no protocol version. */
 #ifndef TOYSTORE_FS_VERDICT_JOB_INTERVALS_H
 #define TOYSTORE_FS_VERDICT_JOB_INTERVALS_H

@@ -46,25 +46,19 @@ static json_t *load_failures(const struct verdict_records *records, const json_t
     return failures;
 }
 
-/* Sets the job's "interval_s", and its state if it is overdue at this age. An age below zero is
+/* Sets the job's interval, and *state if the job is overdue at this age. An age below zero is
  * from a wrong clock. If the intervals are unknown, the default applies, so that no job that has
  * stopped goes unnoticed. */
-static void set_interval(json_t *job, const json_t *intervals, const char *name, int64_t age_s)
+static void set_interval(struct arena *arena, struct job_info *job, const char **state,
+                         const json_t *intervals, const char *name, int64_t age_s)
 {
     int64_t interval_s = job_interval_s(intervals, name);
-    json_object_set_new(job, "interval_s",
-                        intervals != NULL ? json_integer(interval_s) : null_value());
+    job->interval_s = intervals != NULL ? known_u64((uint64_t)interval_s)
+                                        : (struct optional_u64){.is_null = true};
     if (interval_s != 0 && llabs(age_s) > JOB_OVERDUE_INTERVALS * interval_s)
-        json_object_set_new(job, "state", json_string("overdue"));
+        *state = "overdue";
     if (interval_s == 0)
-        json_object_set_new(job, "text",
-                            json_sprintf("%s (no interval is set)", field_text(job, "text")));
-}
-
-static void set_failure(json_t *job, json_t *failure)
-{
-    json_object_set_new(job, "state", json_string("failing"));
-    json_object_set(job, "failure", failure);
+        job->text = arena_format(arena, "%s (no interval is set)", job->text);
 }
 
 /* ---- backups ---- */
@@ -82,29 +76,27 @@ static int64_t backup_time_s(const struct verdict_record *record)
 }
 
 /* Without any backup, one is expected only from the time when an interval was set. */
-json_t *verdict_backup(const struct verdict_records *records, int64_t now_s)
+struct backup_info verdict_backup(struct arena *arena, const struct verdict_records *records,
+                                  int64_t now_s)
 {
     const struct verdict_record *record = &records->items[RECORD_BACKUP];
-    json_t *intervals = load_intervals(records), *backup;
-    int64_t time_s = backup_time_s(record), age_s = 0;
-    int64_t since_s = job_interval_since_s(intervals, JOB_BACKUP);
+    struct backup_info backup = {.state = record->state == RECORD_ABSENT ? "none" : "unknown"};
+    json_t *intervals = load_intervals(records);
+    int64_t time_s = backup_time_s(record), since_s = job_interval_since_s(intervals, JOB_BACKUP);
+    int64_t age_s = record->state == RECORD_ABSENT && since_s != 0 ? now_s - since_s : 0;
     char age[AGE_TEXT_SIZE];
     if (time_s > 0) {
         age_s = now_s - time_s;
         format_age(age_s, age);
-        backup =
-            json_pack("{s:s, s:I, s:I, s:o}", "state", "ok", "age_seconds", (json_int_t)age_s,
-                      "time_s", (json_int_t)time_s, "text", json_sprintf("last backup: %s", age));
-    } else {
-        const char *state = record->state == RECORD_ABSENT ? "none" : "unknown";
-        age_s = record->state == RECORD_ABSENT && since_s != 0 ? now_s - since_s : 0;
-        backup = json_pack("{s:s, s:n, s:n, s:o}", "state", state, "age_seconds", "time_s", "text",
-                           json_sprintf("last backup: %s", state));
+        backup = (struct backup_info){
+            .state = "ok", .age_seconds = known_i64(age_s), .time_s = known_u64((uint64_t)time_s)};
     }
-    set_interval(backup, intervals, JOB_BACKUP, age_s);
+    backup.job.text = arena_format(arena, "last backup: %s", time_s > 0 ? age : backup.state);
+    set_interval(arena, &backup.job, &backup.state, intervals, JOB_BACKUP, age_s);
     json_t *failures = load_failures(records, intervals, now_s);
-    if (json_object_get(failures, JOB_BACKUP) != NULL)
-        set_failure(backup, json_object_get(failures, JOB_BACKUP));
+    backup.job.failure = REPORT_READ(failure_info, arena, json_object_get(failures, JOB_BACKUP));
+    if (backup.job.failure != NULL)
+        backup.state = "failing";
     json_decref(failures);
     json_decref(intervals);
     return backup;
@@ -124,58 +116,66 @@ static bool gives_age(const struct history_settings *settings, const struct mirr
     return name->state != CUT_RECEIVING;
 }
 
-static json_t *describe_cut(const struct mirror_name *cut, const json_t *intervals, int64_t age_s)
+static struct mirror_info describe_cut(struct arena *arena, const struct mirror_name *cut,
+                                       const json_t *intervals, int64_t age_s)
 {
     char name[MIRROR_TITLE_SIZE], age[AGE_TEXT_SIZE];
     const char *role = cut->state == CUT_RECEIVED ? "receiver" : "source";
     bool is_first = cut->state == CUT_SENDING;
     mirror_name_title(cut, name);
     format_age(age_s, age);
-    json_t *mirror =
-        json_pack("{s:s, s:s, s:s, s:I, s:o}", "name", name, "role", role, "state",
-                  is_first ? "first_run" : "ok", "age_seconds", (json_int_t)age_s, "text",
-                  json_sprintf("mirror %s (%s): %s %s", quote_name(name), role,
-                               is_first ? "no cut yet, first run began" : "last cut", age));
-    set_interval(mirror, intervals, name, age_s);
+    struct mirror_info mirror = {
+        .name = report_copy(arena, name),
+        .role = role,
+        .state = is_first ? "first_run" : "ok",
+        .age_seconds = known_i64(age_s),
+        .job.text = arena_format(arena, "mirror %s (%s): %s %s", quote_name(name), role,
+                                 is_first ? "no cut yet, first run began" : "last cut", age)};
+    set_interval(arena, &mirror.job, &mirror.state, intervals, name, age_s);
     return mirror;
 }
 
 /* Returns the entry for the source of this mirror, which is added if it has no snapshot. */
-static json_t *find_source(json_t *mirrors, const char *name)
+static struct mirror_info *find_source(struct arena *arena, struct mirror_info_list *mirrors,
+                                       const char *name)
 {
-    for (size_t i = 0; i < json_array_size(mirrors); i++) {
-        json_t *mirror = json_array_get(mirrors, i);
-        if (field_is(mirror, "name", name) && field_is(mirror, "role", "source"))
+    FOR_ITEMS (mirror, *mirrors)
+        if (field_is(mirror->name, name) && field_is(mirror->role, "source"))
             return mirror;
-    }
-    json_t *mirror = json_pack("{s:s, s:s, s:n, s:n, s:o}", "name", name, "role", "source", "state",
-                               "age_seconds", "text",
-                               json_sprintf("mirror %s (source): no cut", quote_name(name)));
-    json_array_append_new(mirrors, mirror);
-    return mirror;
+    struct mirror_info *added = REPORT_APPEND(arena, mirrors);
+    *added = (struct mirror_info){
+        .name = name,
+        .role = "source",
+        .job.text = arena_format(arena, "mirror %s (source): no cut", quote_name(name))};
+    return added;
 }
 
-json_t *verdict_mirrors(const struct verdict_records *records, int64_t now_s)
+struct mirror_info_list verdict_mirrors(struct arena *arena, const struct verdict_records *records,
+                                        int64_t now_s)
 {
     struct history_settings *settings = load_settings(records);
+    struct mirror_info_list mirrors = {.is_known = settings != NULL};
     if (settings == NULL)
-        return null_value();
-    json_t *mirrors = json_array(), *intervals = load_intervals(records);
-    json_t *failures = load_failures(records, intervals, now_s), *failure;
+        return mirrors;
+    json_t *intervals = load_intervals(records);
+    json_t *failures = load_failures(records, intervals, now_s), *entry;
     const char *job;
     for (size_t i = 0; i < settings->name_count; i++) {
         const struct snapshot *snapshot = history_find_at(settings, settings->names[i].at_us);
         struct mirror_name cut;
         if (snapshot != NULL && mirror_name_parse(settings->names[i].text, &cut) &&
             gives_age(settings, &cut))
-            json_array_append_new(
-                mirrors,
-                describe_cut(&cut, intervals, now_s - (int64_t)(snapshot->time_us / 1000000)));
+            *REPORT_APPEND(arena, &mirrors) = describe_cut(
+                arena, &cut, intervals, now_s - (int64_t)(snapshot->time_us / 1000000));
     }
-    json_object_foreach(failures, job, failure)
+    json_object_foreach(failures, job, entry)
     {
-        if (strcmp(job, JOB_BACKUP) != 0)
-            set_failure(find_source(mirrors, field_text(failure, "subject")), failure);
+        if (strcmp(job, JOB_BACKUP) == 0)
+            continue;
+        struct failure_info *failure = REPORT_READ(failure_info, arena, entry);
+        struct mirror_info *mirror = find_source(arena, &mirrors, failure->subject);
+        mirror->state = "failing";
+        mirror->job.failure = failure;
     }
     json_decref(failures);
     json_decref(intervals);
@@ -185,9 +185,10 @@ json_t *verdict_mirrors(const struct verdict_records *records, int64_t now_s)
 
 /* ---- snapshots ---- */
 
-static json_t *list_named(const struct history_settings *settings)
+static struct named_snapshot_info_list list_named(struct arena *arena,
+                                                  const struct history_settings *settings)
 {
-    json_t *named = json_array();
+    struct named_snapshot_info_list named = {0};
     for (size_t i = 0; i < settings->name_count; i++) {
         const char *name = settings->names[i].text;
         const struct snapshot *snapshot = history_find_at(settings, settings->names[i].at_us);
@@ -195,19 +196,19 @@ static json_t *list_named(const struct history_settings *settings)
         uint32_t receiver;
         if (snapshot != NULL && !mirror_name_parse(name, &cut) &&
             !mirror_part_parse(name, &cut, &receiver))
-            json_array_append_new(named,
-                                  json_pack("{s:o, s:I}", "name", string_of_bytes(name), "time_s",
-                                            (json_int_t)(snapshot->time_us / 1000000)));
+            *REPORT_APPEND(arena, &named) = (struct named_snapshot_info){
+                .name = string_of_bytes(arena, name), .time_s = snapshot->time_us / 1000000};
     }
     return named;
 }
 
-static json_t *describe_snapshots(const struct verdict_records *records)
+static struct history_info *describe_snapshots(struct arena *arena,
+                                               const struct verdict_records *records)
 {
     struct history_settings *settings = load_settings(records);
     uint64_t count = 0, oldest_s = UINT64_MAX, newest_s = 0;
     if (settings == NULL)
-        return null_value();
+        return NULL;
     for (size_t i = 0; i < settings->snapshot_count; i++) {
         if (settings->snapshots[i].state != SNAPSHOT_SEALED)
             continue;
@@ -215,11 +216,12 @@ static json_t *describe_snapshots(const struct verdict_records *records)
         oldest_s = min_u64(oldest_s, settings->snapshots[i].time_us / 1000000);
         newest_s = max_u64(newest_s, settings->snapshots[i].time_us / 1000000);
     }
-    json_t *snapshots = json_pack(
-        "{s:b, s:I, s:o, s:o, s:o}", "enabled", settings->minute_us != 0, "count",
-        (json_int_t)count, "oldest_s", count ? json_integer((json_int_t)oldest_s) : null_value(),
-        "newest_s", count ? json_integer((json_int_t)newest_s) : null_value(), "named",
-        list_named(settings));
+    struct history_info *snapshots = arena_alloc(arena, sizeof *snapshots);
+    *snapshots = (struct history_info){.enabled = settings->minute_us != 0,
+                                       .count = count,
+                                       .oldest_s = {.value = oldest_s, .is_known = count > 0},
+                                       .newest_s = {.value = newest_s, .is_known = count > 0},
+                                       .named = list_named(arena, settings)};
     free(settings);
     return snapshots;
 }
@@ -244,28 +246,29 @@ static const char *format_limit(const json_t *intervals, const char *job, char r
 
 /* `setting` is the part of the command `toystore config` that ends the expectation of the job. */
 static void warn_of_failure(struct judgement *judgement, enum warning_kind kind,
-                            const char *subject, const json_t *job, const char *setting)
+                            const char *subject, const char *name,
+                            const struct failure_info *failure, const char *setting)
 {
-    const json_t *failure = json_object_get(job, "failure");
-    long long runs = field_number(failure, "runs");
     char times[60] = "";
-    if (runs > 1)
-        snprintf(times, sizeof times, " %lld times in a row", runs);
+    if (failure->runs > 1)
+        snprintf(times, sizeof times, " %llu times in a row", failure->runs);
     warning_add(judgement, kind, WARNING_ADVISORY, NULL,
                 "%s%s has failed%s on %s (%s)" REMEDY
                 "remove the cause and run it again, or if it is not a regular job, end this "
                 "warning (toystore config %s)",
-                subject, quote_name(field_text(job, "name")), times,
-                quote_name(field_text(failure, "host")), field_text(failure, "reason"), setting);
+                subject, quote_name(name), times, quote_name(failure->host), failure->reason,
+                setting);
 }
 
-static void judge_backup(struct judgement *judgement, const json_t *backup, const json_t *intervals)
+static void judge_backup(struct judgement *judgement, const struct backup_info *backup,
+                         const json_t *intervals)
 {
     static const char setting[] = "backup-interval none";
     char limit[AGE_TEXT_SIZE];
-    if (field_is(backup, "state", "failing"))
-        warn_of_failure(judgement, KIND_backup_failing, "the backup", backup, setting);
-    else if (field_is(backup, "state", "overdue"))
+    if (field_is(backup->state, "failing"))
+        warn_of_failure(judgement, KIND_backup_failing, "the backup", "", backup->job.failure,
+                        setting);
+    else if (field_is(backup->state, "overdue"))
         warning_add(judgement, KIND_backup_overdue, WARNING_ADVISORY, NULL,
                     "no backup of the whole store has succeeded in the last %s" REMEDY
                     "check its timer and its log (journalctl -u toystore-backup), or if backups "
@@ -273,44 +276,44 @@ static void judge_backup(struct judgement *judgement, const json_t *backup, cons
                     format_limit(intervals, JOB_BACKUP, limit), setting);
 }
 
-static void judge_mirror(struct judgement *judgement, const json_t *mirror, const json_t *intervals)
+static void judge_mirror(struct judgement *judgement, const struct mirror_info *mirror,
+                         const json_t *intervals)
 {
-    const char *name = field_text(mirror, "name");
+    const char *name = mirror->name;
     char setting[WARNING_OPERAND_MAX], limit[AGE_TEXT_SIZE];
     snprintf(setting, sizeof setting, "mirror-interval %s=none",
              quote_shell_operand(slice_str(name)));
-    if (field_is(mirror, "state", "failing"))
-        warn_of_failure(judgement, KIND_mirror_failing, "the mirror ", mirror, setting);
-    else if (field_is(mirror, "state", "overdue"))
+    if (field_is(mirror->state, "failing"))
+        warn_of_failure(judgement, KIND_mirror_failing, "the mirror ", name, mirror->job.failure,
+                        setting);
+    else if (field_is(mirror->state, "overdue"))
         warning_add(judgement, KIND_mirror_overdue, WARNING_ADVISORY, NULL,
                     "the mirror %s has no confirmed cut of the last %s at its %s" REMEDY
                     "check the timer and the log of its source (journalctl -u "
                     "'toystore-mirror@*'), end it as toystore-mirror(7) describes, or if its runs "
                     "are not regular, end this warning (toystore config %s)",
-                    quote_name(name), format_limit(intervals, name, limit),
-                    field_text(mirror, "role"), setting);
+                    quote_name(name), format_limit(intervals, name, limit), mirror->role, setting);
 }
 
 void judge_jobs(struct judgement *judgement)
 {
     const struct verdict_records *records = judgement->evidence->records;
-    json_t *backup = verdict_backup(records, judgement->now_s);
-    json_t *mirrors = verdict_mirrors(records, judgement->now_s);
+    struct verdict_report *report = &judgement->report;
+    report->snapshots = describe_snapshots(judgement->arena, records);
+    report->backup = verdict_backup(judgement->arena, records, judgement->now_s);
+    report->mirrors = verdict_mirrors(judgement->arena, records, judgement->now_s);
     json_t *intervals = load_intervals(records);
     json_t *failures = load_failures(records, intervals, judgement->now_s);
-    judge_backup(judgement, backup, intervals);
-    for (size_t i = 0; i < json_array_size(mirrors); i++)
-        judge_mirror(judgement, json_array_get(mirrors, i), intervals);
+    judge_backup(judgement, &report->backup, intervals);
+    FOR_ITEMS (mirror, report->mirrors)
+        judge_mirror(judgement, mirror, intervals);
     if (records->items[RECORD_LOSSES].state != RECORD_UNKNOWN &&
-        (field_is(backup, "state", "unknown") || json_is_null(mirrors) || failures == NULL ||
-         intervals == NULL))
+        (field_is(report->backup.state, "unknown") || !report->mirrors.is_known ||
+         failures == NULL || intervals == NULL))
         warning_add(judgement, KIND_jobs_unknown, WARNING_ADVISORY, NULL,
                     "cannot read the records of backups and mirrors, so their state is "
                     "unknown" REMEDY "%s",
                     advise_on_unread_record(judgement));
     json_decref(failures);
     json_decref(intervals);
-    json_object_set_new(judgement->verdict->json, "snapshots", describe_snapshots(records));
-    json_object_set_new(judgement->verdict->json, "backup", backup);
-    json_object_set_new(judgement->verdict->json, "mirrors", mirrors);
 }

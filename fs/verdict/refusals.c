@@ -16,8 +16,8 @@ enum { ADDRESS_SIZE = 300 };
 
 static const char *refusal_of(const struct judged_member *member)
 {
-    bool has_left = field_is(member->status, "place", "left");
-    return has_left ? "" : field_text(member->status, "refused_by");
+    bool has_left = member_has_place(member, "left");
+    return has_left || member->status == NULL ? "" : field_or(member->status->refused_by, "");
 }
 
 static size_t address_size(const char *refusal)
@@ -28,11 +28,10 @@ static size_t address_size(const char *refusal)
 
 static bool comes_from(const char *refusal, const struct judged_member *member)
 {
-    static const char *const ports[] = {"rpc_port", "gossip_port"};
+    const unsigned long long ports[] = {member->entry->rpc_port, member->entry->gossip_port};
     for (size_t i = 0; i < ARRAY_COUNT(ports); i++) {
         char prefix[ADDRESS_SIZE];
-        snprintf(prefix, sizeof prefix, "%s:%lld: ", field_text(member->entry, "host"),
-                 field_number(member->entry, ports[i]));
+        snprintf(prefix, sizeof prefix, "%s:%llu: ", member->entry->host, ports[i]);
         if (strncmp(refusal, prefix, strlen(prefix)) == 0)
             return true;
     }
@@ -44,8 +43,7 @@ static bool comes_from(const char *refusal, const struct judged_member *member)
 static struct judged_member *find_refuser(const struct judgement *judgement, const char *refusal)
 {
     struct judged_member *found = NULL;
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members) {
         if (!comes_from(refusal, member))
             continue;
         if (member->status != NULL)
@@ -59,10 +57,9 @@ static struct judged_member *find_refuser(const struct judgement *judgement, con
 static bool has_majority_answered(const struct judgement *judgement)
 {
     size_t in_ring = 0, answered = 0;
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
-        in_ring += field_is_true(member->entry, "in_ring");
-        answered += field_is_true(member->entry, "in_ring") && member->status != NULL;
+    FOR_ITEMS (member, judgement->members) {
+        in_ring += member->is_in_ring;
+        answered += member->is_in_ring && member->status != NULL;
     }
     return 2 * answered > in_ring;
 }
@@ -87,8 +84,7 @@ static void warn_of_refuser(struct judgement *judgement, struct judged_member *r
     bool is_needed = refuser != NULL && refuser->is_placed;
     size_t size = address_size(refusal);
     if (refuser != NULL)
-        snprintf(who, sizeof who, "%s (%s)", quote_name(refuser->name),
-                 field_text(refuser->entry, "host"));
+        snprintf(who, sizeof who, "%s (%s)", quote_name(refuser->name), refuser->entry->host);
     else
         snprintf(who, sizeof who, "the process at %.*s", (int)size, refusal);
     enum warning_effect effect = is_needed ? WARNING_CONDITION : WARNING_ADVISORY;
@@ -106,49 +102,49 @@ static void warn_of_refuser(struct judgement *judgement, struct judged_member *r
 
 /* Returns true if the warning is about `member`, which reports the refusal. `seen` has a key for
  * each refusing process that has a warning already. */
-static bool judge_refusal(struct judgement *judgement, struct judged_member *member, json_t *seen)
+static bool judge_refusal(struct judgement *judgement, struct judged_member *member,
+                          struct text_list *seen)
 {
     const char *refusal = refusal_of(member);
     struct judged_member *refuser = find_refuser(judgement, refusal);
     bool has_answered = refuser != NULL && refuser->status != NULL;
     bool is_outdated = strstr(refusal, REASON_OUTDATED) != NULL;
-    bool is_ready = field_is_true(member->status, "ready");
+    bool is_ready = member->status->ready;
     if (is_outdated && has_answered)
         return false; /* it has been upgraded since */
     if (has_answered || !((is_outdated && is_ready) || has_majority_answered(judgement))) {
         warn_of_refused(judgement, member, is_ready && has_answered);
         return true;
     }
-    const char *key = refuser != NULL ? refuser->id : refusal;
-    size_t key_size = refuser != NULL ? strlen(key) : address_size(refusal);
-    if (json_object_getn(seen, key, key_size) == NULL)
+    const char *key =
+        refuser != NULL ? refuser->id
+                        : arena_string(judgement->arena, slice_of(refusal, address_size(refusal)));
+    if (!list_has_text(*seen, key))
         warn_of_refuser(judgement, refuser, refusal);
-    json_object_setn_new_nocheck(seen, key, key_size, json_true());
+    names_insert(judgement->arena, seen, key);
     return false;
 }
 
 bool member_refuses(const struct judgement *judgement, const struct judged_member *member)
 {
-    for (size_t i = 0; member->status == NULL && i < judgement->member_count; i++)
-        if (find_refuser(judgement, refusal_of(&judgement->members[i])) == member)
+    for (size_t i = 0; member->status == NULL && i < judgement->members.count; i++)
+        if (find_refuser(judgement, refusal_of(&judgement->members.items[i])) == member)
             return true;
     return false;
 }
 
 void judge_admissions(struct judgement *judgement)
 {
-    json_t *seen = json_object();
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
+    struct text_list seen = {0};
+    FOR_ITEMS (member, judgement->members) {
         bool counts = member->is_storing || member->status == judgement->own;
-        if (member->status == NULL || field_is(member->status, "place", "left"))
+        if (member->status == NULL || member_has_place(member, "left"))
             continue;
-        bool is_refused = refusal_of(member)[0] != '\0' && judge_refusal(judgement, member, seen);
-        if (!is_refused && counts && !field_is_true(member->status, "ready"))
+        bool is_refused = refusal_of(member)[0] != '\0' && judge_refusal(judgement, member, &seen);
+        if (!is_refused && counts && !member->status->ready)
             warning_add(judgement, KIND_member_not_ready, WARNING_WORK, member,
                         "%s is not ready" REMEDY
                         "this ends once it has started and joined; if it lasts, its log says why",
                         quote_name(member->name));
     }
-    json_decref(seen);
 }

@@ -9,8 +9,8 @@ enum { COMMAND_SIZE = 100 };
 
 bool any_member_reports(const struct judgement *judgement, const char *what)
 {
-    for (size_t i = 0; i < judgement->member_count; i++)
-        if (verdict_node_trouble(judgement->members[i].status, what) != NULL)
+    FOR_ITEMS (member, judgement->members)
+        if (status_trouble(member->status, what) != NULL)
             return true;
     return false;
 }
@@ -24,11 +24,9 @@ bool histories_differ(const struct judgement *judgement)
 static bool is_another_node_down(const struct judgement *judgement,
                                  const struct judged_member *node)
 {
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members)
         if (member != node && member->is_placed && member->status == NULL)
             return true;
-    }
     return false;
 }
 
@@ -56,32 +54,30 @@ static bool is_about_space(const char *what)
 
 static bool has_trouble(const struct judged_member *member, bool (*is_meant)(const char *what))
 {
-    const json_t *troubles = json_object_get(member->status, "troubles");
-    for (size_t i = 0; i < json_array_size(troubles); i++) {
-        const json_t *trouble = json_array_get(troubles, i);
-        if (field_is(trouble, "member", member->id) && is_meant(field_text(trouble, "what")))
+    if (member->status == NULL)
+        return false;
+    FOR_ITEMS (trouble, member->status->troubles)
+        if (field_is(trouble->member, member->id) && is_meant(trouble->what))
             return true;
-    }
     return false;
 }
 
 /* A node that cannot store a layout still reports its place in an older one. */
 static bool lacks_layout(const struct judgement *judgement, const struct judged_member *member)
 {
-    return field_number(member->status, "layout") < field_number(judgement->layout, "layout");
+    return member->status != NULL && member->status->layout < judgement->layout->layout;
 }
 
 static bool is_emptied(const struct judged_member *member)
 {
-    return field_is(member->status, "place", "left") ||
-           field_is(member->status, "place", "removed");
+    return member_has_place(member, "left") || member_has_place(member, "removed");
 }
 
 static bool has_left_ring(const struct judgement *judgement, const struct judged_member *member)
 {
     return member->is_storing && !member->is_placed &&
-           (is_emptied(member) || field_is(member->status, "place", "leaving") ||
-            (field_is(member->status, "place", "in") && lacks_layout(judgement, member)));
+           (is_emptied(member) || member_has_place(member, "leaving") ||
+            (member_has_place(member, "in") && lacks_layout(judgement, member)));
 }
 
 bool member_is_stranded(const struct judgement *judgement, const struct judged_member *member)
@@ -113,26 +109,23 @@ bool trouble_is_superseded(const struct judgement *judgement, const struct judge
 
 static bool ring_has_all_data(const struct judgement *judgement)
 {
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
-        if (member->is_placed && (field_number(member->status, "partitions_unheld") != 0 ||
-                                  field_number(member->status, "chunks_missing") >
-                                      field_number(member->status, "chunks_lost")))
+    FOR_ANSWERED (member, judgement)
+        if (member->is_placed && (member->status->partitions_unheld != 0 ||
+                                  field_or(member->status->storage.chunks_missing, 0) >
+                                      field_or(member->status->storage.chunks_lost, 0)))
             return false;
-    }
     return !is_another_node_down(judgement, NULL) && ring_roles_of(judgement).data > 0;
 }
 
 void judge_former_nodes(struct judgement *judgement)
 {
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members) {
         bool is_stranded = member_is_stranded(judgement, member);
         struct warning_line line;
         if (!is_stranded && !is_emptied_with_bad_disk(judgement, member))
             continue;
         warning_line_format(&line, "%s (%s) has left the ring%s" REMEDY "%s",
-                            quote_name(member->name), field_text(member->entry, "host"),
+                            quote_name(member->name), member->entry->host,
                             is_stranded ? ", but its disk is full or failing, so it cannot confirm "
                                           "that it has handed everything over"
                                         : " and stores nothing, and its disk is full or failing",
@@ -149,8 +142,7 @@ void judge_former_nodes(struct judgement *judgement)
 
 static const char *advise_instead_of_force(const struct judgement *judgement, const char *remedy)
 {
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members) {
         char command[COMMAND_SIZE];
         snprintf(command, sizeof command, " remove %s --force", member->id);
         if (strstr(remedy, command) == NULL)
@@ -169,14 +161,12 @@ static const char *advise_instead_of_force(const struct judgement *judgement, co
  * that a replacement has yet to fetch need no repair. */
 static bool repair_would_fail(const struct judgement *judgement)
 {
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members)
         if (has_trouble(member, is_about_broken_store) ||
-            (member->is_storing && member->is_up && member->status == NULL) ||
-            field_number(member->status, "partitions_unheld") != 0 ||
-            verdict_node_fetches_chunks(member->status))
+            (member->status == NULL ? member->is_storing && member->is_up
+                                    : member->status->partitions_unheld != 0 ||
+                                          verdict_node_fetches_chunks(member->status)))
             return true;
-    }
     return is_another_node_down(judgement, NULL) || routine_has_planned_work(judgement);
 }
 

@@ -7,46 +7,41 @@
 
 #include <stdio.h>
 
-static const json_t *secrets_of(const struct judged_member *member)
+static struct text_list secrets_of(const struct judged_member *member)
 {
-    return json_object_get(member->status, "secrets");
+    return member->status != NULL ? member->status->secrets : (struct text_list){0};
 }
 
 static size_t count_secrets(const struct judged_member *member)
 {
-    return json_array_size(secrets_of(member)) - list_has_text(secrets_of(member), "open");
+    return secrets_of(member).count - list_has_text(secrets_of(member), "open");
 }
 
 static const char *secret_in_use(const struct judged_member *member)
 {
-    return text_of(json_array_get(secrets_of(member), 0));
+    return secrets_of(member).count > 0 ? secrets_of(member).items[0] : "";
 }
 
 /* Returns the ids of all secrets that any member accepts. */
-static json_t *list_all_secrets(const struct judgement *judgement)
+static struct text_list list_all_secrets(const struct judgement *judgement)
 {
-    json_t *all = json_array();
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const json_t *secrets = secrets_of(&judgement->members[i]);
-        for (size_t at = 0; at < json_array_size(secrets); at++) {
-            const char *id = text_of(json_array_get(secrets, at));
-            if (strcmp(id, "open") != 0 && !list_has_text(all, id))
-                json_array_append(all, json_array_get(secrets, at));
-        }
-    }
+    struct text_list all = {0};
+    FOR_ANSWERED (member, judgement)
+        FOR_ITEMS (id, member->status->secrets)
+            if (strcmp(*id, "open") != 0 && !list_has_text(all, *id))
+                *REPORT_APPEND(judgement->arena, &all) = *id;
     return all;
 }
 
-static const char *most_used_secret(const struct judgement *judgement, const json_t *all)
+static const char *most_used_secret(const struct judgement *judgement, struct text_list all)
 {
     const char *best = "";
     size_t most = 0;
-    for (size_t at = 0; at < json_array_size(all); at++) {
-        const char *id = text_of(json_array_get(all, at));
+    FOR_ITEMS (id, all) {
         size_t users = 0;
-        for (size_t i = 0; i < judgement->member_count; i++)
-            users += strcmp(secret_in_use(&judgement->members[i]), id) == 0;
-        best = users > most ? id : best;
+        FOR_ITEMS (member, judgement->members)
+            users += strcmp(secret_in_use(member), *id) == 0;
+        best = users > most ? *id : best;
         most = max_size(most, users);
     }
     return best;
@@ -57,9 +52,8 @@ static const char *most_used_secret(const struct judgement *judgement, const jso
 static void judge_first_secret(struct judgement *judgement)
 {
     enum warning_effect effect = WARNING_ENDS;
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
-        member->is_marked = secrets_of(member) != NULL && count_secrets(member) == 0;
+    FOR_ITEMS (member, judgement->members) {
+        member->is_marked = secrets_of(member).is_known && count_secrets(member) == 0;
         if (member->is_marked && member->is_storing)
             effect = WARNING_ADVISORY;
     }
@@ -73,8 +67,7 @@ static void judge_first_secret(struct judgement *judgement)
 static bool judge_accepted(struct judgement *judgement, size_t all_count)
 {
     bool differs = false;
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members) {
         member->is_marked = count_secrets(member) > 0 && count_secrets(member) < all_count;
         differs |= member->is_marked;
     }
@@ -88,11 +81,9 @@ static bool judge_accepted(struct judgement *judgement, size_t all_count)
 
 static void judge_used(struct judgement *judgement, const char *most_used)
 {
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members)
         member->is_marked =
             count_secrets(member) > 0 && strcmp(secret_in_use(member), most_used) != 0;
-    }
     warning_add_for_marked(judgement, KIND_secret_order, WARNING_ENDS, "has", "have",
                            " another secret in the first line than the other members" REMEDY
                            "move the new "
@@ -102,15 +93,14 @@ static void judge_used(struct judgement *judgement, const char *most_used)
 
 static void judge_unknown(struct judgement *judgement)
 {
-    for (size_t i = 0; i < judgement->member_count; i++)
-        judgement->members[i].is_marked =
-            member_is_silent_client(judgement, &judgement->members[i]);
+    FOR_ITEMS (member, judgement->members)
+        member->is_marked = member_is_silent_client(judgement, member);
     warning_add_for_marked(judgement, KIND_secret_unknown, WARNING_ENDS, "does", "do",
                            " not answer during a rotation, and may lack the new secret" REMEDY
                            "check the "
                            "secret file there before the next round");
-    for (size_t i = 0; i < judgement->member_count; i++)
-        judgement->members[i].is_marked = member_is_too_old(&judgement->members[i]);
+    FOR_ITEMS (member, judgement->members)
+        member->is_marked = member_is_too_old(member);
     warning_add_for_marked(judgement, KIND_secret_unknown, WARNING_PLAIN, "is", "are",
                            " too old to report secrets, and may lack the new one" REMEDY
                            "check the secret file there before each round, until the last one ends "
@@ -119,13 +109,12 @@ static void judge_unknown(struct judgement *judgement)
 
 void judge_secrets(struct judgement *judgement)
 {
-    json_t *all = list_all_secrets(judgement);
-    if (json_array_size(all) > 0)
+    struct text_list all = list_all_secrets(judgement);
+    if (all.count > 0)
         judge_first_secret(judgement);
-    if (json_array_size(all) > 1) {
-        if (!judge_accepted(judgement, json_array_size(all)))
+    if (all.count > 1) {
+        if (!judge_accepted(judgement, all.count))
             judge_used(judgement, most_used_secret(judgement, all));
         judge_unknown(judgement);
     }
-    json_decref(all);
 }

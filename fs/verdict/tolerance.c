@@ -9,13 +9,13 @@
 
 #include <stdint.h>
 
-struct layout_quorums layout_quorums_of(const json_t *layout)
+struct layout_quorums layout_quorums_of(const struct layout_info *layout)
 {
-    size_t wanted = field_count(layout, "replicas");
-    size_t replicas = min_size(wanted, json_array_size(json_object_get(layout, "members")));
-    size_t writes = min_size(field_count(layout, "write_quorum"), replicas);
+    size_t wanted = layout->replicas;
+    size_t replicas = min_size(wanted, layout->members.count);
+    size_t writes = min_size(layout->write_quorum, replicas);
     size_t reads = replicas < wanted ? replicas + 1 - writes /* they need only meet every write */
-                                     : field_count(layout, "read_quorum");
+                                     : layout->read_quorum;
     size_t put = min_size(max_size(writes, replicas / 2 + 1), replicas);
     return (struct layout_quorums){
         .replicas = replicas, .put = put, .service = min_size(max_size(put, reads), replicas)};
@@ -30,43 +30,32 @@ static size_t minus(size_t a, size_t b)
  * the n - q + 1 replicas that meet every put, which gives a lower bound of those that serve. */
 static size_t estimate_writable(const struct judgement *judgement, size_t can_lose)
 {
-    const json_t *ring = json_object_get(judgement->evidence->cluster, "ring");
-    const json_t *layouts = json_object_get(ring, "layouts");
     size_t least = can_lose;
-    for (size_t i = 0; i < json_array_size(layouts); i++) {
-        struct layout_quorums quorums = layout_quorums_of(json_array_get(layouts, i));
+    FOR_ITEMS (layout, judgement->evidence->cluster->ring.layouts) {
+        struct layout_quorums quorums = layout_quorums_of(layout);
         size_t serving = can_lose + quorums.replicas - quorums.put + 1;
         least = min_size(least, minus(serving, quorums.service));
     }
     return minus(least, warning_count(judgement, "disk_full"));
 }
 
-static size_t count_writable(const struct judgement *judgement, const json_t *survey)
+struct tolerance_info describe_tolerance(const struct judgement *judgement)
 {
-    size_t writable =
-        json_object_get(survey, "can_lose_writable") != NULL
-            ? field_count(survey, "can_lose_writable")
-            : estimate_writable(judgement, field_count(survey, "can_lose_replicated"));
-    return minus(writable, warning_count(judgement, "disk_failing"));
-}
-
-json_t *describe_tolerance(const struct judgement *judgement)
-{
-    const json_t *survey = judgement_survey(judgement);
-    if (json_object_get(survey, "can_lose_replicated") == NULL)
-        return json_pack("{s:n, s:n, s:n, s:s}", "can_stop", "can_fail", "replicated", "text",
-                         "fault tolerance unknown");
-    json_t *coded = json_object_get(survey, "can_lose_coded");
-    size_t replicated = field_count(survey, "can_lose_replicated");
-    size_t can_lose =
-        min_size(replicated, coded != NULL ? field_count(survey, "can_lose_coded") : SIZE_MAX);
-    size_t can_stop = min_size(can_lose, count_writable(judgement, survey));
-    const char *plural = can_stop == 1 ? "" : "s";
-    json_t *text = can_stop == can_lose
-                       ? json_sprintf("%zu more node%s can fail", can_stop, plural)
-                       : json_sprintf("%zu more node%s can fail, but data survives the loss of %zu",
-                                      can_stop, plural, can_lose);
-    return json_pack("{s:I, s:I, s:I, s:O*, s:o}", "can_stop", (json_int_t)can_stop, "can_fail",
-                     (json_int_t)can_lose, "replicated", (json_int_t)replicated, "coded", coded,
-                     "text", text);
+    const struct survey_info *survey = judgement_survey(judgement);
+    if (!survey->can_lose_replicated.is_known)
+        return (struct tolerance_info){.text = "fault tolerance unknown"};
+    size_t replicated = survey->can_lose_replicated.value;
+    size_t can_lose = min_size(replicated, field_or(survey->can_lose_coded, SIZE_MAX));
+    size_t writable = field_or(survey->can_lose_writable, estimate_writable(judgement, replicated));
+    size_t can_stop = min_size(can_lose, minus(writable, warning_count(judgement, "disk_failing")));
+    const char *text = arena_format(judgement->arena, "%zu more node%s can fail", can_stop,
+                                    can_stop == 1 ? "" : "s");
+    if (can_stop < can_lose)
+        text =
+            arena_format(judgement->arena, "%s, but data survives the loss of %zu", text, can_lose);
+    return (struct tolerance_info){.can_stop = known_u64(can_stop),
+                                   .can_fail = known_u64(can_lose),
+                                   .replicated = survey->can_lose_replicated,
+                                   .coded = survey->can_lose_coded,
+                                   .text = text};
 }

@@ -20,14 +20,6 @@ static void warn_of(struct judgement *judgement, const struct trash_entry *entry
     free(failure);
 }
 
-static json_t *describe(const struct trash_entry *entry, const char *path, const char *name)
-{
-    return json_pack("{s:o, s:I, s:o}", "path",
-                     *path != '\0' ? string_of_bytes(path) : null_value(), "freed",
-                     (json_int_t)entry->removed, "text",
-                     json_sprintf("freeing %s: %" PRIu64 " names so far", name, entry->removed));
-}
-
 /* A record that cannot be read gives null. Another warning says so if no record can. */
 void judge_trash(struct judgement *judgement)
 {
@@ -36,21 +28,24 @@ void judge_trash(struct judgement *judgement)
     bool is_known =
         stored->state == RECORD_ABSENT ||
         (stored->state == RECORD_FOUND && trash_list_decode(buf_slice(&stored->value), list));
-    json_t *trees = is_known ? json_array() : null_value();
+    struct arena *arena = judgement->arena;
+    judgement->report.trash.is_known = is_known;
     for (size_t i = 0; is_known && i < list->count; i++) {
         const struct trash_entry *entry = &list->entries[i];
         if (entry->kind != TRASH_TREE)
             continue;
-        char *path = base_string(entry->path);
-        char *name = base_string(slice_str(*path != '\0' ? warning_path(path) : "a removed tree"));
-        json_array_append_new(trees, describe(entry, path, name));
+        char *path = arena_string(arena, entry->path);
+        char *name =
+            arena_string(arena, slice_str(*path != '\0' ? warning_path(path) : "a removed tree"));
+        *REPORT_APPEND(arena, &judgement->report.trash) = (struct trash_info){
+            .path = {.value = string_of_bytes(arena, path), .is_known = *path != '\0'},
+            .freed = min_u64(entry->removed, INT64_MAX),
+            .text =
+                arena_format(arena, "freeing %s: %" PRIu64 " names so far", name, entry->removed)};
         if (judgement->now_s > STUCK_S &&
             entry->progress_s < (uint64_t)judgement->now_s - STUCK_S &&
             warning_count(judgement, "removal_stuck") < WARNINGS_MAX)
             warn_of(judgement, entry, name);
-        free(name);
-        free(path);
     }
-    json_object_set_new(judgement->verdict->json, "trash", trees);
     free(list);
 }

@@ -7,35 +7,33 @@
 
 static bool holds_upgrade(const struct judged_member *member)
 {
-    return field_is_true(member->status, "upgrade_held");
+    return member->status != NULL && field_or(member->status->upgrade_held, false);
 }
 
 void judge_upgrade_hold(struct judgement *judgement)
 {
-    for (size_t i = 0; i < judgement->member_count; i++)
-        judgement->members[i].is_marked = holds_upgrade(&judgement->members[i]);
+    FOR_ITEMS (member, judgement->members)
+        member->is_marked = holds_upgrade(member);
     warning_add_for_marked(judgement, KIND_upgrade_held, WARNING_ADVISORY, "holds", "hold",
                            " the upgrade, so the newest protocol version is not active" REMEDY
                            "finish it once you no longer need a rollback (toystore upgrade "
                            "--finish)");
 }
 
-static unsigned highest(const struct judgement *judgement, const char *field)
+static void raise_to(unsigned *highest, struct optional_u64 field)
 {
-    uint64_t value = 0;
-    for (size_t i = 0; i < judgement->member_count; i++)
-        value = max_u64(value, field_count(judgement->members[i].status, field));
-    return (unsigned)min_u64(value, UINT32_MAX);
+    if (field.is_known && field.value > *highest)
+        *highest = (unsigned)min_u64(field.value, UINT32_MAX);
 }
 
 static void add_blocker(struct upgrade *upgrade, const char *name, const char *why,
                         const char *remedy)
 {
-    for (size_t i = 0; i < json_array_size(upgrade->waits_for); i++)
-        if (field_is(json_array_get(upgrade->waits_for, i), "name", name))
+    FOR_ITEMS (blocker, upgrade->waits_for)
+        if (field_is(blocker->name, name))
             return;
-    json_array_append_new(upgrade->waits_for,
-                          json_pack("{ssssss}", "name", name, "why", why, "remedy", remedy));
+    *REPORT_APPEND(&upgrade->arena, &upgrade->waits_for) = (struct upgrade_blocker_info){
+        .name = report_copy(&upgrade->arena, name), .why = why, .remedy = remedy};
 }
 
 static void add_older(struct upgrade *upgrade, const char *name)
@@ -54,27 +52,24 @@ static void add_silent(struct upgrade *upgrade, const char *name, bool is_storin
 static void add_reported_blockers(struct upgrade *upgrade, const struct judgement *judgement,
                                   const struct judged_member *node)
 {
-    const json_t *blockers = json_object_get(node->status, "protocol_waits_for");
-    for (size_t i = 0; i < json_array_size(blockers); i++) {
-        const json_t *blocker = json_array_get(blockers, i);
-        const char *name = field_text(blocker, "name");
-        const struct judged_member *member = member_with(judgement, "name", name);
+    FOR_ITEMS (blocker, node->status->protocol_waits_for) {
+        const char *name = blocker->name;
+        const struct judged_member *member = member_by_name(judgement, name);
         /* A member's own report is more recent, and list_blockers() uses that. */
         if (blocker_is_older(blocker) && (member == NULL || member->status == NULL))
             add_older(upgrade, name);
-        else if (field_is(blocker, "why", BLOCKER_SILENT))
+        else if (field_is(blocker->why, BLOCKER_SILENT))
             add_silent(upgrade, name, member == NULL || member->is_storing);
     }
 }
 
 static void list_blockers(struct upgrade *upgrade, const struct judgement *judgement)
 {
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members) {
         if (member->status == NULL) {
             if (member->is_placed || member->is_up)
                 add_silent(upgrade, member->name, member->is_storing);
-        } else if (field_count(member->status, "protocol_supported") < upgrade->newest) {
+        } else if (field_or(member->status->protocol_supported, 0) < upgrade->newest) {
             add_older(upgrade, member->name);
         } else if (member->is_storing) {
             add_reported_blockers(upgrade, judgement, member);
@@ -82,43 +77,49 @@ static void list_blockers(struct upgrade *upgrade, const struct judgement *judge
     }
 }
 
-static json_t *describe_member(const struct judged_member *member)
+static void add_member(struct upgrade *upgrade, const struct judged_member *member)
 {
-    return json_pack("{sssbsO?sO?sO?}", "name", member->name, "storing", member->is_storing,
-                     "version", json_object_get(member->status, "version"), "supports",
-                     json_object_get(member->status, "protocol_supported"), "hold",
-                     json_object_get(member->status, "upgrade_hold"));
+    struct upgrade_member_info *info = REPORT_APPEND(&upgrade->arena, &upgrade->members);
+    info->name = report_copy(&upgrade->arena, member->name);
+    info->storing = member->is_storing;
+    if (member->status == NULL)
+        return;
+    info->version = known_text(report_copy(&upgrade->arena, member->status->version));
+    info->supports = member->status->protocol_supported;
+    if (member->status->upgrade_hold.is_known)
+        info->hold = known_text(report_copy(&upgrade->arena, member->status->upgrade_hold.value));
 }
 
-struct upgrade upgrade_evaluate(json_t *cluster)
+struct upgrade upgrade_evaluate(const struct cluster_report *cluster)
 {
     struct judgement judgement = {.evidence = &(struct verdict_evidence){.cluster = cluster}};
     members_load(&judgement);
     struct upgrade upgrade = {.state = UPGRADE_AUTOMATIC,
-                              .active = highest(&judgement, "protocol"),
-                              .newest = (unsigned)max_u64(highest(&judgement, "protocol_supported"),
-                                                          PROTOCOL_VERSION_HIGH),
-                              .probe_interval_ms = highest(&judgement, "probe_interval_ms"),
-                              .has_silent_node = judgement.own == NULL,
-                              .members = json_array(),
-                              .waits_for = json_array()};
-    for (size_t i = 0; i < judgement.member_count; i++) {
-        const struct judged_member *member = &judgement.members[i];
+                              .newest = PROTOCOL_VERSION_HIGH,
+                              .has_silent_node = judgement.own == NULL};
+    unsigned minimum = 0;
+    FOR_ANSWERED (member, &judgement) {
+        raise_to(&upgrade.active, member->status->protocol);
+        raise_to(&upgrade.newest, member->status->protocol_supported);
+        raise_to(&upgrade.probe_interval_ms, member->status->probe_interval_ms);
+        raise_to(&minimum, member->status->protocol_minimum);
+    }
+    FOR_ITEMS (member, judgement.members) {
         if (!member->is_placed && !member->is_up)
             continue;
-        json_array_append_new(upgrade.members, describe_member(member));
+        add_member(&upgrade, member);
         upgrade.has_silent_node |= member->is_storing && member->status == NULL;
         upgrade.has_lagging_member |=
-            member->status != NULL && field_count(member->status, "protocol") < upgrade.active;
+            member->status != NULL && field_or(member->status->protocol, 0) < upgrade.active;
         if (holds_upgrade(member))
             upgrade.state = UPGRADE_HELD;
         else if (upgrade.state == UPGRADE_AUTOMATIC && member->is_storing &&
-                 json_object_get(member->status, "upgrade_hold") == NULL)
+                 (member->status == NULL || !member->status->upgrade_hold.is_known))
             upgrade.state = UPGRADE_UNKNOWN;
     }
     if (upgrade.active >= upgrade.newest)
         upgrade.state = UPGRADE_COMPLETE;
-    else if (highest(&judgement, "protocol_minimum") >= upgrade.newest)
+    else if (minimum >= upgrade.newest)
         upgrade.state = UPGRADE_ACTIVATING;
     if (upgrade.state != UPGRADE_COMPLETE)
         list_blockers(&upgrade, &judgement);
@@ -128,7 +129,6 @@ struct upgrade upgrade_evaluate(json_t *cluster)
 
 void upgrade_free(struct upgrade *upgrade)
 {
-    json_decref(upgrade->members);
-    json_decref(upgrade->waits_for);
+    arena_free(&upgrade->arena);
     *upgrade = (struct upgrade){0};
 }

@@ -2,8 +2,7 @@
 #ifndef TOYSTORE_FS_VERDICT_UPGRADE_H
 #define TOYSTORE_FS_VERDICT_UPGRADE_H
 
-#include <jansson.h>
-#include <stdbool.h>
+#include "verdict/verdict.h"
 
 enum upgrade_state {
     UPGRADE_COMPLETE,  /* the newest version is active */
@@ -20,14 +19,14 @@ struct upgrade {
     unsigned probe_interval_ms; /* the longest of any member */
     bool has_silent_node;       /* a storage node does not answer, and may be activating */
     bool has_lagging_member;    /* a member that answers has not learned the active version yet */
-    /* {name, storing, version, supports, hold}. `hold` is a path or "". Unknown values are null. */
-    json_t *members;
-    /* {name, why, remedy}: the processes that delay the newest version, apart from their holds. */
-    json_t *waits_for;
+    struct upgrade_member_info_list members;
+    /* The processes that delay the newest version, apart from their holds. */
+    struct upgrade_blocker_info_list waits_for;
+    struct arena arena; /* of both lists */
 };
 
-/* Evaluates the report "cluster", which may be incomplete or malformed. */
-struct upgrade upgrade_evaluate(json_t *cluster);
+/* The result does not refer to `cluster`. */
+struct upgrade upgrade_evaluate(const struct cluster_report *cluster);
 void upgrade_free(struct upgrade *upgrade);
 
 #endif

@@ -1,22 +1,24 @@
 /* verdict: the steps of a judgement; see verdict.h. */
 #include "verdict/verdict_priv.h"
 
-#include <limits.h>
+#include <jansson.h>
+#include <stdlib.h>
+
+VERDICT_STRUCTS(REPORT_DEFINE)
 
 /* A node learns of a check with a delay. Lower ranks are more recent. */
-static long long check_rank(const json_t *status)
+static uint64_t check_rank(const struct status_report *status)
 {
-    if (json_object_get(status, "check_age_seconds") != NULL)
-        return field_number(status, "check_age_seconds");
-    return field_is(status, "check_result", "unknown") ? LLONG_MAX : LLONG_MAX - 1;
+    return field_or(status->check_age_seconds,
+                    field_is(status->check_result, "unknown") ? UINT64_MAX : UINT64_MAX - 1);
 }
 
-static const json_t *find_latest_check(const struct judgement *judgement)
+static const struct status_report *find_latest_check(const struct judgement *judgement)
 {
-    const json_t *latest = NULL;
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const json_t *status = judgement->members[i].status;
-        if (json_object_get(status, "check_result") != NULL &&
+    const struct status_report *latest = NULL;
+    FOR_ANSWERED (member, judgement) {
+        const struct status_report *status = member->status;
+        if (status->check_result.is_known &&
             (latest == NULL || check_rank(status) < check_rank(latest)))
             latest = status;
     }
@@ -28,13 +30,12 @@ static const json_t *find_latest_check(const struct judgement *judgement)
 static void assert_invariants(const struct judgement *judgement)
 {
     const struct verdict *verdict = judgement->verdict;
-    size_t warnings = json_array_size(judgement->warnings);
+    size_t warnings = judgement->warnings.count;
     assert(!verdict->healthy || warnings == 0);
     assert(!verdict->has_routine_work || warnings == 0);
     assert(!verdict->may_recover || warnings > 0 || verdict->has_routine_work);
-    assert(json_array_size(verdict->conditions) <= warnings || verdict->has_routine_work);
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
+    assert(verdict->conditions.count <= warnings || verdict->has_routine_work);
+    FOR_ITEMS (member, judgement->members) {
         bool is_unknown = member->is_storing && member->is_up && member->status == NULL &&
                           !list_has_text(verdict->departed, member->id);
         assert(!member->is_marked); /* else its warning was never added */
@@ -44,15 +45,14 @@ static void assert_invariants(const struct judgement *judgement)
 
 void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
 {
-    const json_t *layouts = json_object_get(json_object_get(evidence->cluster, "ring"), "layouts");
+    static const struct layout_info no_layout;
+    const struct layout_info *newest = ring_newest(&evidence->cluster->ring);
     struct judgement judgement = {.evidence = evidence,
                                   .verdict = ret,
-                                  .layout = json_array_get(layouts, json_array_size(layouts) - 1),
-                                  .now_s = field_number(evidence->cluster, "now_s"),
-                                  .warnings = json_array(),
-                                  .advisories = json_array()};
-    *ret = (struct verdict){
-        .json = json_object(), .conditions = json_array(), .departed = json_array()};
+                                  .arena = &ret->arena,
+                                  .layout = newest != NULL ? newest : &no_layout,
+                                  .now_s = (int64_t)evidence->cluster->now_s};
+    *ret = (struct verdict){0};
     members_load(&judgement);
     judgement.checked = find_latest_check(&judgement);
 
@@ -67,7 +67,7 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
     judge_buckets(&judgement);
     judge_trash(&judgement);
     if (evidence->records->items[RECORD_LOSSES].state == RECORD_UNKNOWN &&
-        json_array_size(ret->conditions) == 0)
+        ret->conditions.count == 0)
         warning_add(
             &judgement, KIND_losses_unknown, WARNING_CONDITION, NULL,
             "cannot read the record of losses: too few of its replicas answered in time" REMEDY
@@ -77,37 +77,52 @@ void verdict_make(const struct verdict_evidence *evidence, struct verdict *ret)
     warnings_demote_routine(&judgement);
 
     /* A rebalance needs no attention, but scripts take `healthy` as leave to stop a node. */
-    ret->healthy = json_array_size(judgement.warnings) == 0 &&
+    ret->healthy = judgement.warnings.count == 0 &&
                    !(ret->has_routine_work && routine_has_planned_work(&judgement));
     ret->may_recover = judgement.ends && !judgement.holds;
     assert_invariants(&judgement);
     write_summary(&judgement);
-    json_array_extend(judgement.warnings, judgement.advisories);
-    json_decref(judgement.advisories);
-    json_object_set_new(ret->json, "warnings", judgement.warnings);
-    json_object_set_new(ret->json, "members", describe_members(&judgement));
+    judgement.report.warnings = judgement.warnings;
+    FOR_ITEMS (advisory, judgement.advisories)
+        *REPORT_APPEND(&ret->arena, &judgement.report.warnings) = *advisory;
+    describe_members(&judgement);
+    ret->report = REPORT_CLONE(verdict_report, &judgement.report);
     members_release(&judgement);
 }
 
 void verdict_clear(struct verdict *verdict)
 {
-    json_decref(verdict->json);
-    json_decref(verdict->conditions);
-    json_decref(verdict->departed);
+    report_free(verdict->report);
+    arena_free(&verdict->arena);
     *verdict = (struct verdict){0};
 }
 
-json_t *verdict_for_status(const json_t *verdict)
+json_t *verdict_for_status(struct verdict_report *verdict)
 {
-    json_t *health = verdict != NULL ? json_deep_copy(verdict) : null_value();
-    json_object_del(health, "members");
-    json_object_del(health, "snapshots");
+    json_t *health = verdict != NULL ? json_deep_copy(report_source(verdict)) : json_pack("n");
+    json_object_del(health, FIELD_KEY(verdict_report, members));
+    json_object_del(health, FIELD_KEY(verdict_report, snapshots));
     return health;
 }
 
-json_t *verdict_local_evidence(json_t *status, json_t *members, json_t *ring, int64_t now_s)
+struct cluster_report *verdict_local_evidence(char *status, char *members, char *ring,
+                                              int64_t now_s)
 {
-    const char *id = field_text(status, "id");
-    return json_pack("{s:s, s:I, s:O?, s:O?, s:{s:O?}}", "id", id, "now_s", (json_int_t)now_s,
-                     "members", members, "ring", ring, "reports", id, status);
+    struct member_status_info entry = {.status = slice_str(status != NULL ? status : "")};
+    struct status_report *own = REPORT_DECODE(status_report, entry.status);
+    struct member_info_list *listed = REPORT_TAKE(member_info_list, members);
+    struct ring_report *layouts = REPORT_TAKE(ring_report, ring);
+    entry.id = own != NULL ? own->id : "";
+    struct cluster_report evidence = {
+        .id = entry.id,
+        .now_s = now_s > 0 ? (uint64_t)now_s : 0,
+        .members = listed != NULL ? *listed : (struct member_info_list){0},
+        .ring = layouts != NULL ? *layouts : (struct ring_report){.layouts.count = 0},
+        .reports = {.items = &entry, .count = own != NULL}};
+    struct cluster_report *result = REPORT_CLONE(cluster_report, &evidence);
+    report_free(layouts);
+    report_free(listed);
+    report_free(own);
+    free(status);
+    return result;
 }

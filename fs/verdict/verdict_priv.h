@@ -4,7 +4,6 @@
 
 #include "base/quote.h"
 #include "rules/warning_line.h"
-#include "verdict/fields.h"
 #include "verdict/verdict.h"
 
 enum { NAMES_SIZE = 400, AGE_TEXT_SIZE = 40, STALL_TEXT_SIZE = 700 };
@@ -30,11 +29,12 @@ enum warning_effect {
 };
 
 struct judged_member {
-    const json_t *entry; /* of the report "members" */
-    json_t *status;      /* NULL: the member has not answered */
+    const struct member_info *entry; /* of the report "members" */
+    struct status_report *status;    /* NULL: the member has not answered */
     const char *id, *name;
     bool is_storing, is_up;
-    bool is_placed; /* it is in a live layout */
+    bool is_in_ring; /* it is in the newest layout */
+    bool is_placed;  /* it is in a live layout */
     bool has_warning, has_advisory, has_work_warning;
     bool is_marked; /* for the next warning_add_for_marked() */
 };
@@ -42,16 +42,25 @@ struct judged_member {
 struct judgement {
     const struct verdict_evidence *evidence;
     struct verdict *verdict;
-    struct judged_member *members; /* by name, so that every node comes to the same result */
-    size_t member_count;
-    const json_t *own;     /* the status of the member that has collected the evidence */
-    const json_t *layout;  /* the newest */
-    const json_t *checked; /* the status that has the latest check of the store */
+    struct arena *arena; /* lasts as long as the result */
+    struct verdict_report report;
+    struct {
+        struct judged_member *items;
+        size_t count;
+    } members;                        /* by name, so that every node comes to the same result */
+    const struct status_report *own;  /* of the member that has collected the evidence, or NULL */
+    const struct layout_info *layout; /* the newest; it has no members if none is known */
+    const struct status_report *checked; /* has the latest check of the store, or is NULL */
     int64_t now_s;
-    json_t *warnings, *advisories;
+    struct warning_info_list warnings, advisories;
     size_t work_warnings; /* of `warnings` */
     bool ends, holds;
 };
+
+/* Points `member` at each member whose `status` is known. */
+#define FOR_ANSWERED(member, judgement)                                                            \
+    FOR_ITEMS (member, (judgement)->members)                                                       \
+        if ((member)->status != NULL)
 
 /* ---- warnings.c ---- */
 
@@ -74,18 +83,24 @@ void warnings_demote_routine(struct judgement *judgement);
 /* Returns the number of warnings with this id that are not advisory. */
 size_t warning_count(const struct judgement *judgement, const char *id);
 /* Formats a list of names as "a, b and 7 others". */
-void format_names(const json_t *names, char ret[NAMES_SIZE]);
+void format_names(struct text_list names, char ret[NAMES_SIZE]);
 /* Formats an age as "3 hours ago". */
 void format_age(int64_t age_s, char ret[AGE_TEXT_SIZE]);
-/* Returns a JSON string. If `text` is not UTF-8, as a path may be, it has the escapes of C. */
-json_t *string_of_bytes(const char *text);
+/* Returns a copy for JSON. If `text` is not UTF-8, as a path may be, it has the escapes of C. */
+const char *string_of_bytes(struct arena *arena, const char *text);
 
 /* ---- members.c ---- */
 
 void members_load(struct judgement *judgement);
 void members_release(struct judgement *judgement);
-struct judged_member *member_with(const struct judgement *judgement, const char *field,
-                                  const char *value);
+/* Return the first such member, or NULL. */
+struct judged_member *member_by_id(const struct judgement *judgement, const char *id);
+struct judged_member *member_by_name(const struct judgement *judgement, const char *name);
+/* Returns true if the member has answered, and its `place` is this word, such as "joining". */
+bool member_has_place(const struct judged_member *member, const char *place);
+/* Returns true if `member` is known to have joined the ring after the layout with this number. */
+bool member_joined_after(const struct judgement *judgement, const struct judged_member *member,
+                         uint64_t layout);
 /* Returns the word by which a suggested command names the member: its name, or its id if the name
  * also fits another member. The result is one of quote.h. */
 const char *member_word(const struct judgement *judgement, const struct judged_member *member);
@@ -93,16 +108,16 @@ const char *member_word(const struct judgement *judgement, const struct judged_m
 bool member_is_placed_as(const struct judged_member *member, const char *word);
 bool members_share_address(const struct judged_member *one, const struct judged_member *other);
 /* Adds a name to a list, which stays sorted and without duplicates. */
-void names_insert(json_t *names, json_t *name);
+void names_insert(struct arena *arena, struct text_list *names, const char *name);
 /* Returns true if the member's report is of a release that lacks some of the evidence. */
 bool member_is_too_old(const struct judged_member *member);
 /* Returns true if this entry of `protocol_waits_for` names a process of an older release. */
-bool blocker_is_older(const json_t *blocker);
+bool blocker_is_older(const struct blocker_info *blocker);
 /* Returns true if the member is a client that has neither answered, stopped nor restarted. */
 bool member_is_silent_client(const struct judgement *judgement, const struct judged_member *member);
 /* Warns about storage nodes and clients that do not answer, are refused, or are too old. */
 void judge_members(struct judgement *judgement);
-json_t *describe_members(const struct judgement *judgement);
+void describe_members(struct judgement *judgement); /* sets "members" */
 
 /* ---- absent.c and refusals.c, the first steps of judge_members() ---- */
 
@@ -137,11 +152,12 @@ void remedy_make_safe(const struct judgement *judgement, const struct judged_mem
 /* ---- routine.c ---- */
 
 /* Returns for how long a rebalance or a fetch has made no progress, or 0 if it is not stuck. */
-long long routine_stuck_s(const struct judgement *judgement);
+uint64_t routine_stuck_s(const struct judgement *judgement);
 /* Returns the node that has waited longest for its records or chunks, if that is too long. */
 const struct judged_member *routine_stuck_receiver(const struct judgement *judgement);
 /* Returns true if the node's hints, if it has any, are few and recent, and their targets run. */
-bool routine_has_only_fresh_hints(const struct judgement *judgement, const json_t *status);
+bool routine_has_only_fresh_hints(const struct judgement *judgement,
+                                  const struct status_report *status);
 /* Returns true if the member has chunks to fetch, or another member has hints for it. */
 bool member_lacks_writes(const struct judgement *judgement, const struct judged_member *member);
 /* Returns true if all data can be read, and each node's work is planned or minor, and advances.
@@ -176,9 +192,9 @@ struct layout_quorums {
     size_t service; /* are needed for both reads and writes */
 };
 
-struct layout_quorums layout_quorums_of(const json_t *layout);
+struct layout_quorums layout_quorums_of(const struct layout_info *layout);
 /* Returns the verdict's "tolerance". Call this after all warnings have been added. */
-json_t *describe_tolerance(const struct judgement *judgement);
+struct tolerance_info describe_tolerance(const struct judgement *judgement);
 
 /* ---- the other steps ---- */
 
@@ -190,18 +206,21 @@ void judge_upgrade_hold(struct judgement *judgement);
 void judge_clock(struct judgement *judgement);
 void judge_buckets(struct judgement *judgement);
 void judge_trash(struct judgement *judgement); /* also sets "trash" */
-/* summary.c: the survey of the fault tolerance, or NULL if there is none */
-const json_t *judgement_survey(const struct judgement *judgement);
+/* summary.c: the survey of the fault tolerance; all its fields are unknown if there is none */
+const struct survey_info *judgement_survey(const struct judgement *judgement);
 /* summary.c: true if the survey has found that all data survives the loss of any one node */
 bool survey_proves_second_copy(const struct judgement *judgement);
-/* nodes.c: the remedy of a warning about the work of the node with this report */
-const char *advise_on_work(const struct judgement *judgement, const json_t *status);
+/* nodes.c: the remedy of a warning about the work of the node with this report, or of any for NULL
+ */
+const char *advise_on_work(const struct judgement *judgement, const struct status_report *status);
 /* nodes.c: a warning so far about a device that can hold up the work of any node, or NULL */
-const json_t *work_obstacle(const struct judgement *judgement);
+const struct warning_info *work_obstacle(const struct judgement *judgement);
+/* nodes.c: 0 for a release without pack files, whose chunks arrive with their records */
+unsigned long long node_chunks_to_fetch(const struct status_report *status);
 /* nodes.c: true if the report shows data that moves, and does not wait for a node that is down */
-bool node_moves_data(const json_t *status);
+bool node_moves_data(const struct status_report *status);
 /* Returns the number of its partitions in the newest layout on which the node has not caught up. */
-long long node_partitions_awaited(const json_t *status);
+uint64_t node_partitions_awaited(const struct status_report *status);
 /* stall.c: true, with a sentence that has the measured cause, if routine_stuck_s() is not 0 */
 bool stall_describe(const struct judgement *judgement, char ret[STALL_TEXT_SIZE]);
 void judge_rebalance(struct judgement *judgement); /* sets "rebalance" while one is running */

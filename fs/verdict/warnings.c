@@ -15,9 +15,10 @@ static const char *const identifiers[] = {
 #undef WARNING
 };
 
-json_t *string_of_bytes(const char *text)
+const char *string_of_bytes(struct arena *arena, const char *text)
 {
-    return json_string(utf8_is_valid(slice_str(text)) ? text : quote_escaped(slice_str(text)));
+    return report_copy(arena,
+                       utf8_is_valid(slice_str(text)) ? text : quote_escaped(slice_str(text)));
 }
 
 static void note_effect(struct judged_member *member, enum warning_effect effect)
@@ -28,35 +29,38 @@ static void note_effect(struct judged_member *member, enum warning_effect effect
 }
 
 /* Returns the names of the marked members, which the next warning is about, and unmarks them. */
-static json_t *take_marked(struct judgement *judgement, enum warning_effect effect)
+static struct text_list take_marked(struct judgement *judgement, enum warning_effect effect)
 {
-    json_t *names = json_array();
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
+    struct text_list names = {0};
+    FOR_ITEMS (member, judgement->members) {
         if (!member->is_marked)
             continue;
         member->is_marked = false;
-        json_array_append_new(names, json_string(member->name));
+        *REPORT_APPEND(judgement->arena, &names) = member->name;
         note_effect(member, effect);
     }
     return names;
 }
 
-/* Takes over `names`, the members that the warning is about. */
+/* `names` are the members that the warning is about. */
 static void append_warning(struct judgement *judgement, const char *id, enum warning_effect effect,
-                           json_t *names, const struct warning_line *line)
+                           struct text_list names, const struct warning_line *line)
 {
     bool is_condition = effect == WARNING_CONDITION || effect == WARNING_WORK;
-    json_t *warning =
-        json_pack("{s:s, s:O?, s:o, s:s%, s:s, s:b, s:s}", "id", id, "node",
-                  json_array_size(names) == 1 ? json_array_get(names, 0) : NULL, "nodes", names,
-                  "text", line->text, line->problem_size, "remedy", warning_line_remedy(line),
-                  "advisory", effect == WARNING_ADVISORY, "line", line->text);
-    assert(warning != NULL); /* a warning that is dropped would leave the cluster healthy */
+    struct arena *arena = judgement->arena;
+    struct warning_info warning = {
+        .id = id,
+        .nodes = names,
+        .text = arena_string(arena, slice_of(line->text, line->problem_size)),
+        .remedy = report_copy(arena, warning_line_remedy(line)),
+        .advisory = effect == WARNING_ADVISORY,
+        .line = report_copy(arena, line->text)};
+    if (names.count == 1)
+        warning.node = known_text(names.items[0]);
     if (is_condition)
-        json_array_append(judgement->verdict->conditions, warning);
-    json_array_append_new(effect == WARNING_ADVISORY ? judgement->advisories : judgement->warnings,
-                          warning);
+        *REPORT_APPEND(arena, &judgement->verdict->conditions) = warning.line;
+    *REPORT_APPEND(arena, warning.advisory ? &judgement->advisories : &judgement->warnings) =
+        warning;
     judgement->work_warnings += effect == WARNING_WORK;
     judgement->ends |= effect == WARNING_ENDS || is_condition;
     judgement->holds |= effect == WARNING_HOLDS;
@@ -66,13 +70,13 @@ void warning_add(struct judgement *judgement, enum warning_kind kind, enum warni
                  struct judged_member *member, const char *format, ...)
 {
     struct warning_line line;
-    json_t *names = json_array();
+    struct text_list names = {0};
     va_list args;
     va_start(args, format);
     warning_line_vformat(&line, format, args);
     va_end(args);
     if (member != NULL) {
-        json_array_append_new(names, json_string(member->name));
+        *REPORT_APPEND(judgement->arena, &names) = member->name;
         note_effect(member, effect);
     }
     append_warning(judgement, identifiers[kind], effect, names, &line);
@@ -84,19 +88,17 @@ void warning_add_for_marked(struct judgement *judgement, enum warning_kind kind,
 {
     struct warning_line rest, line;
     char shown[NAMES_SIZE];
-    json_t *names = take_marked(judgement, effect);
-    if (json_array_size(names) == 0) {
-        json_decref(names);
+    struct text_list names = take_marked(judgement, effect);
+    if (names.count == 0)
         return;
-    }
     va_list args;
     va_start(args, format);
     warning_line_vformat(&rest, format, args);
     va_end(args);
     format_names(names, shown);
     warning_line_format(&line, "%s %s%.*s" REMEDY "%s", shown,
-                        json_array_size(names) == 1 ? verb_one : verb_many, (int)rest.problem_size,
-                        rest.text, warning_line_remedy(&rest));
+                        names.count == 1 ? verb_one : verb_many, (int)rest.problem_size, rest.text,
+                        warning_line_remedy(&rest));
     append_warning(judgement, identifiers[kind], effect, names, &line);
 }
 
@@ -108,38 +110,37 @@ void warning_add_reported(struct judgement *judgement, const char *id, enum warn
 
 void warnings_demote_routine(struct judgement *judgement)
 {
-    size_t count = json_array_size(judgement->warnings);
+    size_t count = judgement->warnings.count;
     assert(judgement->work_warnings <= count);
     bool is_routine =
         count > 0 && count == judgement->work_warnings && routine_covers_all_work(judgement);
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members)
         if (member->has_work_warning)
             note_effect(member, is_routine ? WARNING_ADVISORY : WARNING_CONDITION);
-    }
     if (!is_routine)
         return;
-    for (size_t i = 0; i < count; i++)
-        json_object_set_new(json_array_get(judgement->warnings, i), "advisory", json_true());
-    json_array_extend(judgement->advisories, judgement->warnings);
-    json_array_clear(judgement->warnings);
+    FOR_ITEMS (warning, judgement->warnings) {
+        warning->advisory = true;
+        *REPORT_APPEND(judgement->arena, &judgement->advisories) = *warning;
+    }
+    judgement->warnings.count = 0;
     judgement->verdict->has_routine_work = true;
 }
 
 size_t warning_count(const struct judgement *judgement, const char *id)
 {
     size_t count = 0;
-    for (size_t i = 0; i < json_array_size(judgement->warnings); i++)
-        count += field_is(json_array_get(judgement->warnings, i), "id", id);
+    FOR_ITEMS (warning, judgement->warnings)
+        count += field_is(warning->id, id);
     return count;
 }
 
-void format_names(const json_t *names, char ret[NAMES_SIZE])
+void format_names(struct text_list names, char ret[NAMES_SIZE])
 {
-    size_t used = 0, shown = 0, count = json_array_size(names);
+    size_t used = 0, shown = 0, count = names.count;
     ret[0] = '\0';
     for (; shown < min_size(count, NAMES_SHOWN); shown++) {
-        const char *name = quote_name(text_of(json_array_get(names, shown)));
+        const char *name = quote_name(names.items[shown]);
         if (used + strlen(name) + NAMES_TAIL_SIZE > NAMES_SIZE)
             break;
         used += (size_t)snprintf(ret + used, NAMES_SIZE - used, "%s%s", shown ? ", " : "", name);

@@ -13,24 +13,22 @@ static bool is_down(const struct judged_member *member)
 
 static bool is_data_node(const struct judged_member *member)
 {
-    return field_is(member->entry, "role", "data") && field_is_true(member->entry, "in_ring");
+    return field_is(member->entry->role, "data") && member->is_in_ring;
 }
 
 bool member_is_witness(const struct judged_member *member)
 {
-    return field_is(member->entry, "role", "witness") || field_is(member->entry, "role", "standby");
+    return role_is_witness(member->entry->role);
 }
 
 struct ring_roles ring_roles_of(const struct judgement *judgement)
 {
-    const json_t *members = json_object_get(judgement->layout, "members");
     struct ring_roles roles = {0};
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *placed = json_array_get(members, i);
-        bool is_up = !is_down(member_with(judgement, "id", field_text(placed, "id")));
-        if (field_is(placed, "role", "standby")) {
+    FOR_ITEMS (placed, judgement->layout->members) {
+        bool is_up = !is_down(member_by_id(judgement, placed->id));
+        if (field_is(placed->role, "standby")) {
             roles.standby++;
-        } else if (field_is(placed, "role", "witness")) {
+        } else if (field_is(placed->role, "witness")) {
             roles.witnesses++;
             roles.witnesses_up += is_up;
         } else {
@@ -38,7 +36,7 @@ struct ring_roles ring_roles_of(const struct judgement *judgement)
             roles.data_up += is_up;
         }
     }
-    long long places = field_number(judgement->layout, "replicas") - (roles.witnesses > 0);
+    long long places = (long long)judgement->layout->replicas - (roles.witnesses > 0);
     roles.data_copies = min_size(places > 0 ? (size_t)places : 0, roles.data);
     return roles;
 }
@@ -60,14 +58,11 @@ void format_roles(const struct ring_roles *roles, char ret[NAMES_SIZE])
 /* Formats the names of the data nodes that are up, or down, except the marked ones. */
 static void format_data_nodes(const struct judgement *judgement, bool down, char ret[NAMES_SIZE])
 {
-    json_t *names = json_array();
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
+    struct text_list names = {0};
+    FOR_ITEMS (member, judgement->members)
         if (is_data_node(member) && is_down(member) == down && !member->is_marked)
-            json_array_append_new(names, json_string(member->name));
-    }
+            *REPORT_APPEND(judgement->arena, &names) = member->name;
     format_names(names, ret);
-    json_decref(names);
 }
 
 static void judge_down_nodes(struct judgement *judgement, const struct ring_roles *roles)
@@ -75,14 +70,12 @@ static void judge_down_nodes(struct judgement *judgement, const struct ring_role
     char up[NAMES_SIZE];
     size_t down = roles->data - roles->data_up;
     if (down == 0 || roles->data_up == 0 || roles->witnesses_up == 0 ||
-        down + 1 < roles->data_copies ||
-        field_is(judgement_survey(judgement), "reads", "no_quorum"))
+        down + 1 < roles->data_copies || field_is(judgement_survey(judgement)->reads, "no_quorum"))
         return;
     format_data_nodes(judgement, false, up);
     bool is_one = roles->data_up == 1;
-    for (size_t i = 0; i < judgement->member_count; i++)
-        judgement->members[i].is_marked =
-            is_data_node(&judgement->members[i]) && is_down(&judgement->members[i]);
+    FOR_ITEMS (member, judgement->members)
+        member->is_marked = is_data_node(member) && is_down(member);
     warning_add_for_marked(judgement, KIND_single_copy, WARNING_CONDITION, "is", "are",
                            " down: %snew data has only one copy, on %s" REMEDY
                            "%s %s, and start or replace the missing node",
@@ -101,19 +94,20 @@ enum shortfall {
 static enum shortfall shortfall_of(const struct judgement *judgement,
                                    const struct judged_member *member)
 {
-    const json_t *status = member->status;
-    size_t to_fetch = field_count(status, "chunks_to_fetch");
+    const struct status_report *status = member->status;
     if (!is_data_node(member) || status == NULL)
         return SHORTFALL_NONE;
-    if (field_count(status, "chunks_missing") > to_fetch + field_count(status, "chunks_lost") ||
-        verdict_node_trouble(status, "chunks_no_space") != NULL ||
-        verdict_node_trouble(status, "disk_failing") != NULL ||
-        verdict_node_trouble(status, "disk_unmeasured") != NULL)
+    uint64_t to_fetch = node_chunks_to_fetch(status);
+    if (field_or(status->storage.chunks_missing, 0) >
+            to_fetch + field_or(status->storage.chunks_lost, 0) ||
+        status_trouble(status, "chunks_no_space") != NULL ||
+        status_trouble(status, "disk_failing") != NULL ||
+        status_trouble(status, "disk_unmeasured") != NULL)
         return SHORTFALL_DISK;
     if (to_fetch > 0)
         return SHORTFALL_FETCHING;
-    bool is_possible = field_number(status, "partitions_unheld") != 0 ||
-                       field_number(status, "partitions_uncompared") != 0 ||
+    bool is_possible = status->partitions_unheld != 0 ||
+                       field_or(status->partitions_uncompared, 0) != 0 ||
                        member_lacks_writes(judgement, member);
     return is_possible ? SHORTFALL_POSSIBLE : SHORTFALL_NONE;
 }
@@ -126,17 +120,16 @@ static void judge_running_nodes(struct judgement *judgement, const struct ring_r
     char others[NAMES_SIZE];
     enum warning_effect effect = WARNING_WORK;
     enum shortfall worst = SHORTFALL_NONE;
-    for (size_t i = 0; i < judgement->member_count; i++)
-        if (shortfall_of(judgement, &judgement->members[i]) > worst)
-            worst = shortfall_of(judgement, &judgement->members[i]);
+    FOR_ITEMS (member, judgement->members)
+        if (shortfall_of(judgement, member) > worst)
+            worst = shortfall_of(judgement, member);
     if (roles->data_up < 2 || worst == SHORTFALL_NONE ||
         (worst != SHORTFALL_FETCHING && work_obstacle(judgement) != NULL &&
          survey_proves_second_copy(judgement)))
         return;
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        struct judged_member *member = &judgement->members[i];
+    FOR_ITEMS (member, judgement->members) {
         member->is_marked = shortfall_of(judgement, member) == worst;
-        if (member->is_marked && field_is(member->status, "work", "planned") &&
+        if (member->is_marked && field_is(member->status->work, "planned") &&
             roles->data <= roles->data_copies)
             effect = WARNING_CONDITION;
     }
@@ -156,7 +149,7 @@ static void judge_running_nodes(struct judgement *judgement, const struct ring_r
 /* With more data nodes than copies, the administrator has chosen an even number on purpose. */
 static void judge_standby(struct judgement *judgement, const struct ring_roles *roles)
 {
-    long long copies = field_number(judgement->layout, "replicas");
+    long long copies = (long long)judgement->layout->replicas;
     size_t wanted = max_size(roles->data | 1, 3); /* more than the data nodes, or it stays idle */
     if (roles->standby > 0 && copies % 2 == 0 && (long long)roles->data <= copies &&
         wanted > roles->data)
@@ -169,12 +162,10 @@ static void judge_standby(struct judgement *judgement, const struct ring_roles *
 /* A node joins only after the running rebalance. */
 static bool is_data_node_joining(const struct judgement *judgement)
 {
-    for (size_t i = 0; i < judgement->member_count; i++) {
-        const struct judged_member *member = &judgement->members[i];
-        if (!member_is_witness(member) && !field_is_true(member->entry, "in_ring") &&
-            field_is(member->status, "place", "joining"))
+    FOR_ITEMS (member, judgement->members)
+        if (!member_is_witness(member) && !member->is_in_ring &&
+            member_has_place(member, "joining"))
             return true;
-    }
     return false;
 }
 

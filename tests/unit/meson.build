@@ -106,6 +106,9 @@ test('trusted_clock', executable('test_trusted_clock', 'test_trusted_clock.c', i
                                  link_with: [fs_lib, wire_lib], dependencies: cmocka), suite: 'unit')
 test('verdict', executable('test_verdict', 'test_verdict.c', include_directories: include,
                            link_with: verdict_lib, dependencies: [cmocka, jansson]), suite: 'unit')
+test('reports', executable('test_reports', 'test_reports.c', include_directories: include,
+                           link_with: [fs_lib, wire_lib], dependencies: [cmocka, jansson]),
+     args: files('../format-reports/released.jsonl'), suite: 'unit')
 test('estimate', executable('test_estimate', 'test_estimate.c', include_directories: include,
                             link_with: verdict_lib, dependencies: cmocka), suite: 'unit')
 subdir('backup')

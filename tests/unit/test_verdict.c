@@ -3,7 +3,7 @@
 #include "rules/history_settings.h"
 #include "tree/trash_list.h"
 #include "vfs/mirror_name.h"
-#include "verdict/fields.h"
+#include "report_json.h"
 #include "verdict/job_failures.h"
 #include "verdict/job_intervals.h"
 #include "verdict/verdict.h"
@@ -39,10 +39,10 @@ static void add_member(const char *name, bool is_storing)
 static int set_up(void **state)
 {
     (void)state;
-    cluster = json_pack("{s:s, s:i, s:[], s:{}, s:{s:[{s:[iii], s:i, s:i, s:i}]}, s:{s:i, s:s}}",
+    cluster = json_pack("{s:s, s:i, s:[], s:{}, s:{s:[{s:[{}{}{}], s:i, s:i, s:i}]}, s:{s:i, s:s}}",
                         "id", "n1", "now_s", NOW_S, "members", "reports", "ring", "layouts",
-                        "members", 1, 2, 3, "replicas", 3, "write_quorum", 2, "read_quorum", 2,
-                        "tolerance", "can_lose_replicated", 1, "reads", "ok");
+                        "members", "replicas", 3, "write_quorum", 2, "read_quorum", 2, "tolerance",
+                        "can_lose_replicated", 1, "reads", "ok");
     add_member("n1", true);
     add_member("n2", true);
     add_member("n3", true);
@@ -61,14 +61,23 @@ static int tear_down(void **state)
     return 0;
 }
 
+static void judge(void)
+{
+    struct cluster_report *report = cluster_of_sketch(cluster);
+    assert_non_null(report);
+    verdict_clear(&verdict);
+    verdict_make(&(struct verdict_evidence){report, &records, NULL}, &verdict);
+    report_free(report);
+}
+
 /* Expects the state, and then the ids of the warnings. */
 static void expect(const char *expected)
 {
     char got[300];
-    verdict_clear(&verdict);
-    verdict_make(&(struct verdict_evidence){cluster, &records, NULL}, &verdict);
-    const json_t *warnings = json_object_get(verdict.json, "warnings");
-    size_t used = (size_t)snprintf(got, sizeof got, "%s", field_text(verdict.json, "state"));
+    judge();
+    const json_t *warnings = json_object_get(report_source(verdict.report), "warnings");
+    size_t used =
+        (size_t)snprintf(got, sizeof got, "%s", field_text(report_source(verdict.report), "state"));
     for (size_t i = 0; i < json_array_size(warnings); i++)
         used += (size_t)snprintf(got + used, sizeof got - used, " %s",
                                  field_text(json_array_get(warnings, i), "id"));
@@ -79,11 +88,10 @@ static void expect(const char *expected)
 /* Judges anew. Returns the first warning of the kind, or NULL. */
 static const json_t *find_warning(const char *kind)
 {
-    verdict_clear(&verdict);
-    verdict_make(&(struct verdict_evidence){cluster, &records, NULL}, &verdict);
-    const json_t *warnings = json_object_get(verdict.json, "warnings");
+    judge();
+    const json_t *warnings = json_object_get(report_source(verdict.report), "warnings");
     for (size_t i = 0; i < json_array_size(warnings); i++)
-        if (field_is(json_array_get(warnings, i), "id", kind))
+        if (key_is(json_array_get(warnings, i), "id", kind))
             return json_array_get(warnings, i);
     return NULL;
 }
@@ -106,14 +114,21 @@ static void set_record(enum record_name name, json_t *value)
     json_decref(value);
 }
 
+static void fail_backup_at(int64_t time_s)
+{
+    json_t *failures = json_object();
+    job_failures_add(failures, &(struct job_failure){JOB_BACKUP, "", "", "", time_s});
+    set_record(RECORD_FAILURES, failures);
+}
+
 static void an_older_member_is_unknown_and_stops_a_rotation(void **state)
 {
     (void)state;
     expect("well");
     json_object_del(report_of("m"), "secrets");
     expect("advisory member_too_old");
-    assert_true(
-        field_is(json_array_get(json_object_get(verdict.json, "members"), 0), "health", "unknown"));
+    assert_true(key_is(json_array_get(json_object_get(report_source(verdict.report), "members"), 0),
+                       "health", "unknown"));
     static const char *const nodes[] = {"n1", "n2", "n3"};
     for (size_t i = 0; i < ARRAY_COUNT(nodes); i++)
         json_array_append_new(json_object_get(report_of(nodes[i]), "secrets"), json_string("new"));
@@ -126,10 +141,12 @@ static void a_client_cannot_count_older_nodes(void **state)
     json_object_del(report_of("n2"), "secrets");
     json_object_set_new(report_of("n1"), "storing", json_true());
     expect("advisory member_too_old");
-    assert_non_null(strstr(field_text(verdict.json, "summary"), "1 more node can fail"));
+    assert_non_null(
+        strstr(field_text(report_source(verdict.report), "summary"), "1 more node can fail"));
     json_object_set_new(cluster, "id", json_string("m"));
     expect("advisory member_too_old");
-    assert_non_null(strstr(field_text(verdict.json, "summary"), "fault tolerance unknown"));
+    assert_non_null(
+        strstr(field_text(report_source(verdict.report), "summary"), "fault tolerance unknown"));
 }
 
 static void missing_evidence_is_never_well(void **state)
@@ -141,10 +158,11 @@ static void missing_evidence_is_never_well(void **state)
     expect("warning losses_unknown");
     json_object_set_new(report_of("n2"), "id", json_string("another member"));
     expect("warning member_unknown");
-    assert_int_equal(field_number(verdict.json, "nodes_up"), 2);
+    assert_int_equal(field_number(report_source(verdict.report), "nodes_up"), 2);
     json_object_del(cluster, "tolerance");
     expect("warning member_unknown");
-    assert_non_null(strstr(field_text(verdict.json, "summary"), "fault tolerance unknown"));
+    assert_non_null(
+        strstr(field_text(report_source(verdict.report), "summary"), "fault tolerance unknown"));
     json_object_clear(cluster);
     expect("warning member_unknown");
 }
@@ -199,12 +217,12 @@ static void a_removal_without_progress_is_a_warning(void **state)
     assert_non_null(strstr(field_text(find_warning("removal_stuck"), "line"), "a/b: no quorum"));
     set_trash(TRASH_TREE, NOW_S - HOUR_S + 1);
     warning_ended("removal_stuck");
-    assert_int_equal(json_array_size(json_object_get(verdict.json, "trash")), 1);
+    assert_int_equal(json_array_size(json_object_get(report_source(verdict.report), "trash")), 1);
     set_trash(TRASH_COPY, NOW_S - DAY_S);
     warning_ended("removal_stuck");
     records.items[RECORD_TRASH].state = RECORD_UNKNOWN;
     warning_ended("removal_stuck");
-    assert_true(json_is_null(json_object_get(verdict.json, "trash")));
+    assert_true(json_is_null(json_object_get(report_source(verdict.report), "trash")));
 }
 
 static void only_the_older_members_are_to_be_restarted(void **state)
@@ -240,11 +258,11 @@ static void a_rebalance_with_an_older_node_has_no_figures(void **state)
 {
     (void)state;
     expect("well");
-    assert_null(json_object_get(verdict.json, "rebalance"));
+    assert_null(json_object_get(report_source(verdict.report), "rebalance"));
     json_object_set_new(report_of("n1"), "moving", json_true());
     json_object_set_new(report_of("n1"), "transfer", json_object());
     expect("warning rebalance");
-    const json_t *rebalance = json_object_get(verdict.json, "rebalance");
+    const json_t *rebalance = json_object_get(report_source(verdict.report), "rebalance");
     assert_string_equal(field_text(rebalance, "unknown_because"), "n2 runs an older release");
     assert_true(json_is_null(json_object_get(rebalance, "percent_done")));
     assert_true(json_is_null(json_object_get(rebalance, "seconds_left")));
@@ -259,7 +277,7 @@ static void a_stuck_rebalance_names_the_full_disk(void **state)
                                      "work_idle_s", 60, "partitions_unheld", 1, "troubles", "what",
                                      "disk_full", "member", "n2", "text", "n2 is full"));
     warning_raised("catching_up");
-    const json_t *rebalance = json_object_get(verdict.json, "rebalance");
+    const json_t *rebalance = json_object_get(report_source(verdict.report), "rebalance");
     assert_string_equal(field_text(rebalance, "unknown_because"),
                         "n2 has received no records for over a minute, and n2 is full");
     assert_true(json_is_false(json_object_get(rebalance, "advancing")));
@@ -344,9 +362,9 @@ static void a_backup_becomes_overdue_and_its_failure_expires(void **state)
     expect("advisory backup_overdue");
     set_record(RECORD_BACKUP, json_integer(NOW_S - 4 * DAY_S));
     expect("advisory backup_overdue");
-    set_record(RECORD_FAILURES, json_pack("{s:{s:i}}", JOB_BACKUP, "time_s", NOW_S - DAY_S));
+    fail_backup_at(NOW_S - DAY_S);
     expect("advisory backup_failing");
-    set_record(RECORD_FAILURES, json_pack("{s:{s:i}}", JOB_BACKUP, "time_s", NOW_S - 3 * DAY_S));
+    fail_backup_at(NOW_S - 3 * DAY_S);
     expect("advisory backup_overdue");
 }
 
@@ -367,7 +385,7 @@ static void the_interval_decides_when_a_backup_is_overdue(void **state)
     set_record(RECORD_BACKUP, json_integer(NOW_S - 9 * DAY_S));
     set_interval(JOB_BACKUP, 7LL * DAY_S, NOW_S);
     expect("well");
-    set_record(RECORD_FAILURES, json_pack("{s:{s:i}}", JOB_BACKUP, "time_s", NOW_S - 3 * DAY_S));
+    fail_backup_at(NOW_S - 3 * DAY_S);
     expect("advisory backup_failing"); /* it is not overdue yet */
     records.items[RECORD_FAILURES].state = RECORD_ABSENT;
     set_interval(JOB_MIRRORS, 0, NOW_S);
@@ -423,7 +441,7 @@ static void delayed_writes_do_not_prove_a_restart(void **state)
     (void)state;
     json_object_set_new(report_of("n2"), "leases_forgotten_ms", json_integer(900));
     expect("warning leases_expiring");
-    assert_null(strstr(field_text(json_array_get(verdict.conditions, 0), "line"), "restarted"));
+    assert_null(strstr(verdict.conditions.items[0], "restarted"));
 }
 
 static void failing_disks_on_most_nodes_endanger_writes(void **state)
@@ -439,13 +457,13 @@ static void failing_disks_on_most_nodes_endanger_writes(void **state)
 
 static void expect_tolerance(int can_stop, int can_fail, const char *text)
 {
-    verdict_clear(&verdict);
-    verdict_make(&(struct verdict_evidence){cluster, &records, NULL}, &verdict);
-    const json_t *tolerance = json_object_get(verdict.json, "tolerance");
+    judge();
+    const json_t *tolerance = json_object_get(report_source(verdict.report), "tolerance");
     assert_int_equal(field_number(tolerance, "can_stop"), can_stop);
     assert_int_equal(field_number(tolerance, "can_fail"), can_fail);
     if (text != NULL)
-        assert_string_equal(strrchr(field_text(verdict.json, "summary"), ';'), text);
+        assert_string_equal(strrchr(field_text(report_source(verdict.report), "summary"), ';'),
+                            text);
 }
 
 static void a_node_can_fail_only_if_service_goes_on(void **state)
@@ -469,7 +487,7 @@ static json_t *layout_with(int nodes, int copies, int writes, int reads)
 {
     json_t *members = json_array();
     for (int i = 0; i < nodes; i++)
-        json_array_append_new(members, json_integer(i));
+        json_array_append_new(members, json_object());
     return json_pack("{s:o, s:i, s:i, s:i}", "members", members, "replicas", copies, "write_quorum",
                      writes, "read_quorum", reads);
 }
@@ -547,7 +565,7 @@ static json_t *entry_of(const char *id)
 {
     const json_t *members = json_object_get(cluster, "members");
     for (size_t i = 0; i < json_array_size(members); i++)
-        if (field_is(json_array_get(members, i), "id", id))
+        if (key_is(json_array_get(members, i), "id", id))
             return json_array_get(members, i);
     return NULL;
 }
@@ -569,7 +587,7 @@ static void take_down(const char *id)
 static bool is_said(const char *words)
 {
     find_warning("");
-    char *text = json_dumps(json_object_get(verdict.json, "warnings"), 0);
+    char *text = json_dumps(json_object_get(report_source(verdict.report), "warnings"), 0);
     bool is_found = strstr(text, words) != NULL;
     free(text);
     return is_found;
@@ -593,13 +611,13 @@ static void the_process_that_refuses_a_majority_is_blamed(void **state)
     expect("well"); /* it has been upgraded, and answers */
     take_down("n3");
     expect("warning member_refused");
-    assert_true(field_is(find_warning("member_refused"), "node", "n3") && verdict.may_recover);
+    assert_true(key_is(find_warning("member_refused"), "node", "n3") && verdict.may_recover);
     assert_true(is_said("upgrade toystore there") && !is_said("--force"));
 
     for (size_t i = 0; i < ARRAY_COUNT(healthy); i++)
         set_text(report_of(healthy[i]), "refused_by", "n3:0: it has a different secret");
     expect("warning member_refused");
-    assert_true(field_is(find_warning("member_refused"), "node", "n3"));
+    assert_true(key_is(find_warning("member_refused"), "node", "n3"));
     assert_true(is_said("a different secret") && !is_said("--force"));
 
     for (size_t i = 0; i < ARRAY_COUNT(healthy); i++)
@@ -622,7 +640,7 @@ static void a_refused_minority_stops_no_node(void **state)
     take_down("n2");
     take_down("n3");
     set_text(report_of("n1"), "refused_by", "n3:0: it has a different secret");
-    assert_true(field_is(find_warning("member_refused"), "node", "n1"));
+    assert_true(key_is(find_warning("member_refused"), "node", "n1"));
     assert_false(is_said("stop it") || is_said("switch it off") || is_said("--force"));
 }
 

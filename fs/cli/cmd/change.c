@@ -9,9 +9,7 @@
 #include "client/health.h"
 #include "client/waiting.h"
 #include "cli/watch.h"
-#include "verdict/fields.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -124,16 +122,6 @@ static int ask_unlogged(struct remote *remote, const char *node, const char *wha
     return result;
 }
 
-json_t *change_ask_report(struct remote *remote, const char *what)
-{
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *text = NULL;
-    bool alive = remote_report(remote, what, slice_str(""), &status, &text);
-    json_t *root = alive && status == TOYSTORE_OK ? json_loads(text, 0, NULL) : NULL;
-    free(text);
-    return root;
-}
-
 static struct logged_change describe(struct remote *remote, const char *node, const char *what,
                                      const char *member, const struct change_options *options)
 {
@@ -143,11 +131,11 @@ static struct logged_change describe(struct remote *remote, const char *node, co
         return change_describe("membership", "asked to remove %s%s%s", member,
                                options->force ? " with --force" : "",
                                options->accept_loss ? ", accepting loss" : "");
-    json_t *members = change_ask_report(remote, "members"); /* the node itself comes first */
-    const char *name = field_text(json_array_get(members, 0), "name");
+    struct member_info_list *members = REMOTE_FETCH(member_info_list, remote, "members", "");
+    const char *name = members && members->count > 0 ? members->items[0].name : ""; /* itself */
     struct logged_change logged =
         change_describe("membership", "asked %s to %s the ring", name[0] ? name : node, what);
-    json_decref(members);
+    report_free(members);
     return logged;
 }
 
@@ -163,15 +151,15 @@ int change_request(struct remote *remote, const char *node, const char *what, co
  * It is not empty while it keeps copies for a replica that is down. */
 static bool has_left(const struct health *health)
 {
-    const json_t *status = health->status;
-    bool is_empty = field_number(status, "keys") == 0 && field_number(status, "hints") == 0;
-    return (field_is(status, "place", "left") || field_is(status, "place", "removed")) &&
+    const struct status_report *status = health->status;
+    bool is_empty = status->keys == 0 && status->hints == 0;
+    return (field_is(status->place, "left") || field_is(status->place, "removed")) &&
            !(is_empty && health->verdict.is_awaited);
 }
 
 static bool has_joined(const struct health *health)
 {
-    return field_is(health->status, "place", "in") && !health->verdict.moves;
+    return field_is(health->status->place, "in") && !health->verdict.moves;
 }
 
 static bool is_settled(const struct health *health)
@@ -182,14 +170,14 @@ static bool is_settled(const struct health *health)
 /* Returns true, after printing the cause, if the rebalance has made no progress for too long. */
 static bool has_stalled(struct stall *stall, const struct health *health)
 {
-    const json_t *obstacle = health_obstacle(health, OBSTACLE_ANY);
+    const struct warning_info *obstacle = health_obstacle(health, OBSTACLE_ANY);
     unsigned limit_ms = obstacle != NULL ? WAITING_BLOCKED_MS : WAITING_STALLED_MS;
     if (stall_ms(stall, health->work_mark) <= limit_ms)
         return false;
     client_say("the change has made no progress for %u s: %s", limit_ms / 1000,
-            obstacle != NULL                    ? field_text(obstacle, "line")
-            : *health_condition(health) != '\0' ? health_condition(health)
-                                                : "see toystore status");
+               obstacle != NULL                    ? obstacle->line
+               : *health_condition(health) != '\0' ? health_condition(health)
+                                                   : "see toystore status");
     return true;
 }
 
@@ -234,12 +222,10 @@ static int watch_until(struct remote *remote, const char *node, const char *agai
 }
 
 /* Who leaves gives away what it has, which needs the others. */
-static void say_who_is_away(const json_t *status)
+static void say_who_is_away(const struct status_report *status)
 {
-    const json_t *absent = json_object_get(status, "absent");
-    for (size_t i = 0; i < json_array_size(absent); i++)
-        client_say("%s does not answer; the decommission may have to wait for it",
-                json_string_value(json_array_get(absent, i)));
+    FOR_ITEMS (name, status->absent)
+        client_say("%s does not answer; the decommission may have to wait for it", *name);
 }
 
 /* Returns EXIT_DONE to go ahead. Without a terminal, the warning that was printed has to do. */
@@ -263,32 +249,19 @@ int change_cannot_check(const struct remote *remote, const char *node, const cha
     return EXIT_NO_QUORUM;
 }
 
-static const json_t *newest_layout(const json_t *ring)
-{
-    const json_t *layouts = json_object_get(ring, "layouts");
-    return json_array_get(layouts, json_array_size(layouts) - 1);
-}
-
-bool change_is_witness(const json_t *member)
-{
-    return field_is(member, "role", "witness") || field_is(member, "role", "standby");
-}
-
 /* The members of a layout, without one that is about to leave. */
 struct remaining {
     size_t data_nodes, witnesses;
-    const json_t *leaver; /* NULL: it is not in the layout */
+    bool is_leaver_on_standby;
 };
 
-static struct remaining count_remaining(const json_t *layout, const char *leaver_id)
+static struct remaining count_remaining(const struct layout_info *layout, const char *leaver_id)
 {
-    const json_t *members = json_object_get(layout, "members");
     struct remaining remaining = {0};
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        if (field_is(member, "id", leaver_id))
-            remaining.leaver = member;
-        else if (change_is_witness(member))
+    FOR_ITEMS (member, layout->members) {
+        if (field_is(member->id, leaver_id))
+            remaining.is_leaver_on_standby = field_is(member->role, "standby");
+        else if (role_is_witness(member->role))
             remaining.witnesses++;
         else
             remaining.data_nodes++;
@@ -297,13 +270,13 @@ static struct remaining count_remaining(const json_t *layout, const char *leaver
 }
 
 /* Prints what a decommission costs. Returns false if it costs nothing, or will be refused. */
-static bool warn_of_leave(const json_t *layout, const char *id)
+static bool warn_of_leave(const struct layout_info *layout, const char *id)
 {
     struct remaining left = count_remaining(layout, id);
-    size_t copies = (size_t)field_number(layout, "replicas");
+    size_t copies = layout->replicas;
     bool keeps_witness = left.witnesses > 0 && copies >= 3 && copies % 2 == 1;
     size_t places = left.data_nodes + keeps_witness;
-    if (left.data_nodes == 0 || places >= copies || field_is(left.leaver, "role", "standby"))
+    if (left.data_nodes == 0 || places >= copies || left.is_leaver_on_standby)
         return false;
     if (keeps_witness && left.data_nodes == 1)
         fputs(
@@ -323,13 +296,15 @@ static bool warn_of_leave(const json_t *layout, const char *id)
  * of maintenance. Returns EXIT_DONE to go ahead. */
 static int confirm_leave(struct remote *remote, const char *node)
 {
-    json_t *status = change_ask_report(remote, "status"), *ring = change_ask_report(remote, "ring");
+    struct status_report *status = REMOTE_FETCH(status_report, remote, "status", "");
+    struct ring_report *ring = REMOTE_FETCH(ring_report, remote, "ring", "");
     bool known = status != NULL && ring != NULL;
-    say_who_is_away(status);
-    bool few = known && field_is(status, "place", "in") &&
-               warn_of_leave(newest_layout(ring), field_text(status, "id"));
-    json_decref(status);
-    json_decref(ring);
+    if (status != NULL)
+        say_who_is_away(status);
+    bool few = known && field_is(status->place, "in") && ring_newest(ring) != NULL &&
+               warn_of_leave(ring_newest(ring), status->id);
+    report_free(status);
+    report_free(ring);
     if (!known)
         return change_cannot_check(remote, node, "how many storage nodes would remain");
     return few ? confirm("Decommission the node anyway?") : EXIT_DONE;
@@ -406,8 +381,8 @@ static int confirm_copies(struct remote *remote, const char *node, size_t copies
     health_ask(remote, &health);
     size_t now = health.verdict.copies;
     char down[sizeof health.verdict.down];
-    bool has_witness =
-        field_number(json_object_get(health.verdict.json, "witnesses"), "active") > 0;
+    const struct verdict_report *verdict = health.verdict.report;
+    bool has_witness = verdict && verdict->witnesses && verdict->witnesses->active > 0;
     memcpy(down, health.verdict.down, sizeof down);
     health_free(&health);
     if (copies == 0 || copies > 2)

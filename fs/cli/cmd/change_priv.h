@@ -4,19 +4,12 @@
 
 #include "cli/cmd/change.h"
 
-#include <jansson.h>
-
 /* Prints that the connection to `node` has failed. */
 int change_lost_node(const char *node, const struct remote *remote);
 /* Prints that a guard cannot find out `fact`, and therefore refuses. */
 int change_cannot_check(const struct remote *remote, const char *node, const char *fact);
 /* Returns the exit status for a change that was answered with `status`, which is not OK. */
 int change_exit_of(enum toystore_status status);
-
-/* Returns the node's report `what`, which the caller releases, or NULL. */
-json_t *change_ask_report(struct remote *remote, const char *what);
-/* Returns true if this element of a report of members or layouts is a witness, also on standby. */
-bool change_is_witness(const json_t *member);
 
 /* Asks for the change `what`, prints the answer, and adds both to the log of changes. */
 int change_request(struct remote *remote, const char *node, const char *what, const char *member,

@@ -4,9 +4,9 @@
 #include "client/change_log.h"
 
 #include "base/utc.h"
-#include "verdict/fields.h"
 #include "fs/core/store/internal_record.h"
 #include "vfs/trusted_clock.h"
+#include "fs/core/store/report_decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,11 +65,12 @@ static int confirm_edit(void *arg, struct slice value, struct buf *out)
  */
 static bool agrees_with_node(struct clock_command *command)
 {
-    json_t *report = client_report(&command->cli->client, "cluster", "1000");
+    struct cluster_report *report =
+        CLIENT_FETCH(cluster_report, &command->cli->client, "cluster", "1000");
     if (report == NULL)
         return false;
-    int64_t node_s = field_number(report, "now_s");
-    json_decref(report);
+    int64_t node_s = (int64_t)report->now_s;
+    report_free(report);
     if (llabs(node_s - own_wall_ns() / NS_PER_S) <= TRUSTED_CLOCK_GRACE_S)
         return true;
     char own[UTC_TEXT_SIZE], node[UTC_TEXT_SIZE];

@@ -7,8 +7,8 @@
 #include "cli/render.h"
 #include "cli/cmd/repair.h"
 #include "wire/messages.h"
+#include "fs/core/store/report_decode.h"
 
-#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -21,13 +21,12 @@ enum { WORDS_SIZE = 1024 };
  * found. */
 static enum toystore_status status_of_stat(const char *report)
 {
-    json_t *root = json_loads(report, JSON_ALLOW_NUL, NULL);
-    json_t *found = json_object_get(root, "found");
-    enum toystore_status status = json_is_false(found)  ? TOYSTORE_NOT_FOUND
-                                  : json_is_null(found) ? TOYSTORE_UNAVAILABLE
-                                                        : TOYSTORE_OK;
-    json_decref(root);
-    return status;
+    struct stat_report *stat = REPORT_DECODE(stat_report, slice_str(report));
+    struct optional_bool found = stat != NULL ? stat->found : (struct optional_bool){0};
+    report_free(stat);
+    if (found.is_null)
+        return TOYSTORE_UNAVAILABLE;
+    return field_or(found, true) ? TOYSTORE_OK : TOYSTORE_NOT_FOUND;
 }
 
 static int print_report(struct cli *cli, const char *what, const char *argument)
@@ -36,11 +35,9 @@ static int print_report(struct cli *cli, const char *what, const char *argument)
     char *text = NULL;
     bool alive = remote_report(cli->client.remote, what, slice_str(argument), &status, &text);
     bool answered = alive && status == TOYSTORE_OK;
-    if (answered && strcmp(what, "members") == 0)
-        members_add_usage(cli->client.remote, &text);
-    if (answered && !cli->json && strcmp(what, "members") == 0)
-        members_print(text);
-    else if (answered && (cli->json || !render(text)))
+    bool is_printed = answered && strcmp(what, "members") == 0 &&
+                      members_print(cli->client.remote, text, cli->json);
+    if (answered && !is_printed && (cli->json || !render(text)))
         puts(quote_json(text));
     if (alive && status == TOYSTORE_OK && strcmp(what, "stat") == 0) {
         status = status_of_stat(text);
@@ -83,10 +80,9 @@ int run_ring(struct cli *cli)
 /* Returns true only if the node says that its cluster's protocol version has no checks. */
 static bool predates_checks(struct cli *cli)
 {
-    json_t *report = client_report(&cli->client, "status", "");
-    bool predates = json_is_true(json_object_get(report, "ready")) &&
-                    json_integer_value(json_object_get(report, "protocol")) < PROTOCOL_CHECKS;
-    json_decref(report);
+    struct status_report *report = CLIENT_FETCH(status_report, &cli->client, "status", "");
+    bool predates = report && report->ready && field_or(report->protocol, 0) < PROTOCOL_CHECKS;
+    report_free(report);
     return predates;
 }
 

@@ -39,37 +39,32 @@ static json_t *copies_read(struct cli *cli)
     struct toystore_request get = {
         .type = TOYSTORE_GET, .key = client_key(KEY_COPIES), .strict = 1};
     struct wanted_copies stored = {.status = TOYSTORE_UNAVAILABLE};
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *text = NULL;
-    if (!remote_call(cli->client.remote, &get, copies_on_read, &stored) ||
-        !remote_report(cli->client.remote, "ring", slice_str(""), &status, &text)) {
+    struct remote *remote = cli->client.remote;
+    bool is_alive = remote_call(remote, &get, copies_on_read, &stored);
+    struct ring_report *ring = is_alive ? REMOTE_FETCH(ring_report, remote, "ring", "") : NULL;
+    const struct layout_info *newest = ring_newest(ring);
+    size_t now = newest ? newest->replicas : 0, members = newest ? newest->members.count : 0;
+    size_t wanted = stored.setting.copies != 0 ? stored.setting.copies : now;
+    report_free(ring);
+    if (*remote_error(remote) != '\0') {
         cli->client.exit_status = client_finish(&cli->client, false);
         return NULL;
     }
     if (stored.status != TOYSTORE_OK) {
-        free(text);
         cli->client.exit_status = client_complain("copies", toystore_status_meaning(stored.status));
         return NULL;
     }
-    json_t *ring = status == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
-    json_t *layouts = json_object_get(ring, "layouts");
-    json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
-    json_int_t now = json_integer_value(json_object_get(newest, "replicas"));
-    json_int_t members = (json_int_t)json_array_size(json_object_get(newest, "members"));
-    json_int_t wanted = stored.setting.copies != 0 ? (json_int_t)stored.setting.copies : now;
-    json_decref(ring);
-    free(text);
     if (now == 0) {
         cli->client.exit_status =
             client_complain(cli->client.node, "this node is not in a cluster yet");
         return NULL;
     }
     if (wanted != now)
-        fprintf(stderr, "toystore: the layout has %lld copies, and changes soon\n", (long long)now);
+        fprintf(stderr, "toystore: the layout has %zu copies, and changes soon\n", now);
     else if (members < wanted)
-        fprintf(stderr, "toystore: every key has %lld cop%s until more storage nodes join\n",
-                (long long)members, members == 1 ? "y" : "ies");
-    return json_integer(wanted);
+        fprintf(stderr, "toystore: every key has %zu cop%s until more storage nodes join\n",
+                members, members == 1 ? "y" : "ies");
+    return json_integer((json_int_t)wanted);
 }
 
 static int copies_change(struct cli *cli, const char *word)
@@ -88,17 +83,17 @@ static int quotas_change(struct cli *cli, const char *word)
 }
 
 /* Prints one line per quota. */
-static void print_quotas(const json_t *all)
+static void print_quotas(json_t *json)
 {
-    const json_t *one;
-    for (size_t i = 0; (one = json_array_get(all, i)) != NULL; i++) {
-        json_int_t files = json_integer_value(json_object_get(one, "files"));
-        printf("quotas %s %lld", columns_listed_path("", json_names_get(one, "path")),
-               (long long)json_integer_value(json_object_get(one, "bytes")));
-        if (files != 0)
-            printf(" %lld", (long long)files);
+    struct arena arena = {0};
+    const struct quota_setting_list *quotas = REPORT_READ(quota_setting_list, &arena, json);
+    FOR_ITEMS (quota, *quotas) {
+        printf("quotas %s %lld", columns_listed_path("", quota->path), quota->bytes);
+        if (quota->files != 0)
+            printf(" %lld", quota->files);
         puts("");
     }
+    arena_free(&arena);
 }
 
 /* ---- the table of settings ---- */

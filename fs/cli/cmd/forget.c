@@ -10,6 +10,7 @@
 #include "client/snapshot_settings.h"
 #include "client/waiting.h"
 #include "cli/cmd/forget_versions.h"
+#include "fs/core/store/report_decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -241,42 +242,28 @@ static bool enter(struct store_client *client, struct stored_settings *stored, v
 
 /* ---- the disks ---- */
 
-static const char *text_of(const json_t *node, const char *key)
+static bool is_working(const struct purge_info *node, uint64_t serial)
 {
-    const char *text = json_string_value(json_object_get(node, key));
-    return text != NULL ? text : "";
-}
-
-static bool has_purged(const json_t *node, uint64_t serial)
-{
-    return (uint64_t)json_integer_value(json_object_get(node, "purged_serial")) >= serial;
-}
-
-static bool is_working(const json_t *node, uint64_t serial)
-{
-    return json_is_true(json_object_get(node, "answered")) && !has_purged(node, serial) &&
-           text_of(node, "remains")[0] == '\0';
+    return node->answered && node->purged_serial < serial && node->remains[0] == '\0';
 }
 
 /* Prints why old versions remain on the disk of each node that still has some. Returns true if all
  * nodes have erased them. */
-static bool report_remains(const json_t *nodes, uint64_t serial)
+static bool report_remains(const struct purge_info_list *nodes, uint64_t serial)
 {
-    const json_t *node;
-    size_t i;
-    bool clean = nodes != NULL;
-    if (nodes == NULL)
+    if (nodes == NULL) {
         fputs("toystore: no snapshot shows the old versions any more, but the storage nodes cannot "
               "be asked whether they have erased them; see toystore status\n",
               stderr);
-    json_array_foreach(nodes, i, node)
-    {
-        const char *why = !json_is_true(json_object_get(node, "answered"))
-                              ? "it does not answer, and erases them when it is back"
+        return false;
+    }
+    bool clean = true;
+    FOR_ITEMS (node, *nodes) {
+        const char *why = !node->answered ? "it does not answer, and erases them when it is back"
                           : is_working(node, serial) ? "it is still compacting its database"
-                                                     : text_of(node, "remains");
+                                                     : node->remains;
         if (why[0] != '\0')
-            client_say("old versions remain on the disk of %s: %s", text_of(node, "name"), why);
+            client_say("old versions remain on the disk of %s: %s", node->name, why);
         clean = clean && why[0] == '\0';
     }
     return clean;
@@ -286,16 +273,13 @@ static bool wait_for_disks(struct cli *cli, uint64_t serial)
 {
     waiting_for("the storage nodes to erase the old versions");
     for (unsigned polls = 1;; polls++) {
-        json_t *nodes = settings_announce(&cli->client);
-        const json_t *node;
-        size_t i, working = 0;
-        json_array_foreach(nodes, i, node)
-        {
-            if (is_working(node, serial) && working++ == 0)
-                waiting_for("%s to compact its database", text_of(node, "name"));
-        }
+        struct purge_info_list *nodes = settings_announce(&cli->client);
+        size_t working = 0;
+        for (size_t i = 0; nodes != NULL && i < nodes->count; i++)
+            if (is_working(&nodes->items[i], serial) && working++ == 0)
+                waiting_for("%s to compact its database", nodes->items[i].name);
         bool clean = (working == 0 || polls == POLLS_MAX) && report_remains(nodes, serial);
-        json_decref(nodes);
+        report_free(nodes);
         if (working == 0 || polls == POLLS_MAX)
             return clean;
         waiting_sleep(POLL_MS);

@@ -7,20 +7,11 @@
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "rules/content_version.h"
+#include "fs/core/store/report_decode.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <unistd.h>
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
-static uint64_t number_of(const json_t *object, const char *key)
-{
-    return (uint64_t)json_integer_value(json_object_get(object, key));
-}
 
 /* ---- the snapshots ---- */
 
@@ -35,38 +26,30 @@ static const char *size_text(uint64_t bytes, char ret[24])
     return ret;
 }
 
-static void print_space(const json_t *report)
+static void print_space(const struct snapshots_report *report)
 {
-    const json_t *named;
     char all[24], own[24];
-    size_t i;
-    if (json_object_get(report, "bytes") == NULL) /* this member stores nothing, or is older */
+    if (!report->bytes.is_known) /* this member stores nothing, or is older */
         return;
     printf("\nSnapshots keep about %s of deleted and replaced data, before replication.\n",
-           size_text(number_of(report, "bytes"), all));
-    json_array_foreach(json_object_get(report, "named"), i, named)
-    {
-        printf("Releasing %s would free about %s", quote_name_bytes(json_names_get(named, "name")),
-               size_text(number_of(named, "exclusive_bytes"), own));
-        if (number_of(named, "bytes") > number_of(named, "exclusive_bytes"))
+           size_text(report->bytes.value, all));
+    FOR_ITEMS (named, report->named) {
+        printf("Releasing %s would free about %s", quote_name_bytes(named->name),
+               size_text(named->exclusive_bytes, own));
+        if (named->bytes > named->exclusive_bytes)
             printf(", and %s more once other snapshots are gone",
-                   size_text(number_of(named, "bytes") - number_of(named, "exclusive_bytes"), all));
+                   size_text(named->bytes - named->exclusive_bytes, all));
         puts(".");
     }
 }
 
-static void print_snapshots(const json_t *report, bool terminal)
+static void print_snapshots(const struct snapshots_report *report, bool terminal)
 {
-    const json_t *snapshot, *name;
-    size_t i, j;
-    json_array_foreach(json_object_get(report, "moments"), i, snapshot)
-    {
-        printf("%s%s", text_of(snapshot, "time"), terminal ? " UTC" : "");
-        json_array_foreach(json_object_get(snapshot, "names"), j, name)
-        {
-            printf("  %s", columns_listed_name(slice_str(json_names_get_at(snapshot, "names", j))));
-        }
-        puts(json_is_true(json_object_get(snapshot, "gaps")) ? "  (has lost versions)" : "");
+    FOR_ITEMS (snapshot, report->moments) {
+        printf("%s%s", snapshot->time, terminal ? " UTC" : "");
+        FOR_ITEMS (name, snapshot->names)
+            printf("  %s", columns_listed_name(*name));
+        puts(field_or(snapshot->gaps, false) ? "  (has lost versions)" : "");
     }
     if (terminal)
         print_space(report);
@@ -94,20 +77,20 @@ static bool same_version(const struct file_version *a, const struct file_version
              same_contents(a, b)));
 }
 
-static json_t *version_json(const json_t *snapshot, const struct file_version *version)
+static json_t *version_json(const struct snapshot_info *snapshot,
+                            const struct file_version *version)
 {
     const char *kind = version->state == VERSION_ABSENT      ? "nothing"
                        : version->state == VERSION_LOST      ? "lost"
                        : version->kind == TOYSTORE_DIRECTORY ? "directory"
                                                              : "file";
-    return json_pack("{s:O, s:O, s:s, s:I}", "time", json_object_get(snapshot, "time"), "us",
-                     json_object_get(snapshot, "us"), "kind", kind, "size",
-                     (json_int_t)version->attributes.size);
+    return json_pack("{s:s, s:I, s:s, s:I}", "time", snapshot->time, "us", (json_int_t)snapshot->us,
+                     "kind", kind, "size", (json_int_t)version->attributes.size);
 }
 
-static void print_version(const json_t *snapshot, const struct file_version *version)
+static void print_version(const struct snapshot_info *snapshot, const struct file_version *version)
 {
-    printf("%s%s  ", text_of(snapshot, "time"), isatty(STDOUT_FILENO) ? " UTC" : "");
+    printf("%s%s  ", snapshot->time, isatty(STDOUT_FILENO) ? " UTC" : "");
     if (version->state == VERSION_ABSENT)
         puts("nothing");
     else if (version->state == VERSION_LOST)
@@ -118,15 +101,12 @@ static void print_version(const json_t *snapshot, const struct file_version *ver
         printf("%llu bytes\n", (unsigned long long)version->attributes.size);
 }
 
-static int list_versions(struct cli *cli, const json_t *snapshots)
+static int list_versions(struct cli *cli, struct snapshot_info_list snapshots)
 {
     struct file_version before = {.state = VERSION_ABSENT}, version;
     json_t *versions = json_array();
-    const json_t *snapshot;
-    size_t i;
-    json_array_foreach(snapshots, i, snapshot)
-    {
-        if (!file_version_at(&cli->client, cli->argv[1], number_of(snapshot, "us"), &version)) {
+    FOR_ITEMS (snapshot, snapshots) {
+        if (!file_version_at(&cli->client, cli->argv[1], snapshot->us, &version)) {
             json_decref(versions);
             return cli->client.exit_status;
         }
@@ -181,21 +161,21 @@ int run_history(struct cli *cli)
         return cli->client.exit_status;
     if (cli->forget && cluster_allows(&cli->client, PROTOCOL_SEALS)) /* also with history off */
         return run_forget(cli);
-    json_t *report = snapshots_fetch(&cli->client);
+    struct snapshots_report *report = snapshots_fetch(&cli->client);
     if (report == NULL)
         return cli->client.exit_status;
-    const json_t *snapshots = json_object_get(report, "moments");
     int status = EXIT_DONE;
     if (cli->forget)
         status = run_forget(cli);
     else if (cli->argc > 1)
-        status = list_versions(cli, snapshots);
+        status = list_versions(cli, report->moments);
     else if (cli->json)
-        json_names_print(snapshots, 0);
+        json_names_print(
+            json_object_get(report_source(report), FIELD_KEY(snapshots_report, moments)), 0);
     else
         print_snapshots(report, isatty(STDOUT_FILENO));
-    if (cli->argc == 1 && json_array_size(snapshots) == 0)
+    if (cli->argc == 1 && report->moments.count == 0)
         snapshots_print_none();
-    json_decref(report);
+    report_free(report);
     return status;
 }

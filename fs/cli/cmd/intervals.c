@@ -6,7 +6,6 @@
 #include "client/job_record.h"
 #include "client/setting.h"
 #include "cli/parse/when.h"
-#include "verdict/fields.h"
 #include "verdict/job_failures.h"
 #include "verdict/job_intervals.h"
 #include "wire/types.h"
@@ -72,7 +71,7 @@ static json_t *interval_read(struct cli *cli, const char *job)
         if (strcmp(job, JOB_MIRRORS) != 0 || !job_is_one_mirror(mirror))
             continue;
         json_t *longer =
-            json_sprintf("%s,%s=%s", text_of(value), quote_name(mirror),
+            json_sprintf("%s,%s=%s", json_string_value(value), quote_name(mirror),
                          job_interval_format(job_interval_s(stored.intervals, mirror), text));
         json_decref(value);
         value = longer;
@@ -166,10 +165,10 @@ static int check_mirror_exists(struct cli *cli, const char *name)
 {
     struct health health;
     health_ask(cli->client.remote, &health);
-    const json_t *mirrors = json_object_get(health.verdict.json, "mirrors");
-    bool is_known = json_is_array(mirrors), exists = false;
-    for (size_t i = 0; i < json_array_size(mirrors); i++)
-        exists |= field_is(json_array_get(mirrors, i), "name", name);
+    const struct verdict_report *verdict = health.verdict.report;
+    bool is_known = verdict != NULL && verdict->mirrors.is_known, exists = false;
+    for (size_t i = 0; is_known && i < verdict->mirrors.count; i++)
+        exists |= field_is(verdict->mirrors.items[i].name, name);
     health_free(&health);
     if (!is_known)
         return client_complain("the list of mirrors", "it cannot be read; see toystore status");

@@ -5,8 +5,8 @@
 #include "cli/locks/survey.h"
 #include "cli/render.h"
 #include "client/lookup.h"
-#include "verdict/fields.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -69,7 +69,7 @@ static const char *holder_word(const struct holder *holder)
 
 static json_t *number_or_null(bool is_known, uint64_t number)
 {
-    return is_known ? json_integer((json_int_t)number) : null_value();
+    return is_known ? json_integer((json_int_t)number) : json_pack("n");
 }
 
 static void set_name(json_t *object, const char *key, const char *name)
@@ -77,59 +77,64 @@ static void set_name(json_t *object, const char *key, const char *name)
     if (name != NULL && name[0] != '\0')
         json_names_set(object, key, slice_str(name));
     else
-        json_object_set_new(object, key, null_value());
+        json_object_set_new(object, key, json_pack("n"));
 }
 
-static json_t *describe(const struct locked_file *file, const struct lock_row *row)
+/* Adds the kind and range of a lock, which are unknown under a delegation. */
+static void add_lock(json_t *item, const struct lock_row *row)
 {
     static const char *const states[] = {
         [LOCK_HELD] = "held", [LOCK_DELEGATED] = "reserved", [LOCK_WANTED] = "waiting"};
     const struct lock *lock = &row->lock;
-    const struct holder *holder = row->holder;
     bool is_known = row->what != LOCK_DELEGATED;
-    json_t *item = json_object();
-    set_name(item, "path", file->path);
-    json_object_set_new(item, "inode",
-                        json_sprintf("%llu", (unsigned long long)ino_of(&file->file)));
-    json_object_set_new(item, "unlinked",
-                        file->place == PLACE_UNKNOWN ? null_value()
-                                                     : json_boolean(file->place == PLACE_UNLINKED));
     set_name(item, "state", states[row->what]);
     set_name(item, "type", !is_known ? NULL : lock->flock ? "flock" : "fcntl");
     set_name(item, "mode", !is_known ? NULL : lock->exclusive ? "write" : "read");
     json_object_set_new(item, "start", number_or_null(is_known, lock->first));
     json_object_set_new(item, "end",
                         number_or_null(is_known && lock->last < INT64_MAX, lock->last));
-    json_object_set_new(item, "pid", number_or_null(lock->pid != 0, lock->pid));
+}
+
+static void add_mount(json_t *item, const struct holder *holder)
+{
+    bool has_mount = holder != NULL && holder->answer != NULL && holder->answer->mount.is_known;
+    set_name(item, "mount", has_mount ? (const char *)holder->answer->mount.value.data : NULL);
+    set_name(item, "holder", holder_word(holder));
+}
+
+static json_t *describe(const struct locked_file *file, const struct lock_row *row)
+{
+    const struct holder *holder = row->holder;
+    json_t *item = json_object();
+    set_name(item, "path", file->path);
+    json_object_set_new(item, "inode",
+                        json_sprintf("%llu", (unsigned long long)ino_of(&file->file)));
+    json_object_set_new(item, "unlinked",
+                        file->place == PLACE_UNKNOWN ? json_pack("n")
+                                                     : json_boolean(file->place == PLACE_UNLINKED));
+    add_lock(item, row);
+    json_object_set_new(item, "pid", number_or_null(row->lock.pid != 0, row->lock.pid));
     set_name(item, "member", holder ? holder->member->name : NULL);
     set_name(item, "id", holder ? holder->member->id : NULL);
     set_name(item, "address", holder ? holder->member->address : NULL);
-    set_name(item, "mount",
-             holder ? (const char *)json_names_get(holder->answer, "mount").data : NULL);
-    set_name(item, "holder", holder_word(holder));
+    add_mount(item, holder);
     return item;
 }
 
-/* Returns the line of the table for `item`, and frees that. */
-static json_t *shorten(const struct locked_file *file, json_t *item)
+static json_t *table_line(struct arena *arena, const struct locked_file *file,
+                          const struct lock_row *row)
 {
-    static const char *const columns[] = {"member", "mount", "holder", "pid", "state",
-                                          "type",   "mode",  "start",  "end"};
-    const char *suffix = file->place == PLACE_UNLINKED ? " (deleted)" : "";
     json_t *line = json_object();
-    struct buf path = {0};
-    char inode[32];
-    for (size_t i = 0; i < ARRAY_COUNT(columns); i++)
-        json_object_set(line, columns[i], json_object_get(item, columns[i]));
-    if (json_is_string(json_object_get(item, "type")) && json_is_null(json_object_get(item, "end")))
+    set_name(line, "member", row->holder ? row->holder->member->name : NULL);
+    add_mount(line, row->holder);
+    json_object_set_new(line, "pid", number_or_null(row->lock.pid != 0, row->lock.pid));
+    add_lock(line, row);
+    if (row->what != LOCK_DELEGATED && row->lock.last >= INT64_MAX)
         set_name(line, "end", "EOF");
-    snprintf(inode, sizeof inode, "(inode %s)", field_text(item, "inode"));
-    const char *name = file->path != NULL ? file->path : inode;
-    buf_append(&path, name, strlen(name));
-    buf_append(&path, suffix, strlen(suffix));
-    json_names_set(line, "path", buf_slice(&path));
-    buf_free(&path);
-    json_decref(item);
+    unsigned long long inode = ino_of(&file->file);
+    const char *name = file->path ? file->path : arena_format(arena, "(inode %llu)", inode);
+    const char *suffix = file->place == PLACE_UNLINKED ? " (deleted)" : "";
+    json_names_set(line, "path", slice_str(arena_format(arena, "%s%s", name, suffix)));
     return line;
 }
 
@@ -173,8 +178,8 @@ static json_t *list_locks(struct lock_survey *survey, bool as_json)
     for (const struct locked_file *file = files; file < files + count; file++) {
         qsort(file->rows, file->row_count, sizeof *file->rows, compare_rows);
         for (const struct lock_row *row = file->rows; row < file->rows + file->row_count; row++) {
-            json_t *item = describe(file, row);
-            json_array_append_new(list, as_json ? item : shorten(file, item));
+            json_array_append_new(list, as_json ? describe(file, row)
+                                                : table_line(&survey->arena, file, row));
             if (row->holder == NULL)
                 without_holder++;
             else if (row->what == LOCK_DELEGATED)
@@ -193,24 +198,21 @@ static json_t *list_locks(struct lock_survey *survey, bool as_json)
 static int print_locks(struct lock_survey *survey, bool as_json)
 {
     json_t *list = list_locks(survey, as_json);
-    bool is_complete = json_array_size(survey->gaps) == 0;
+    bool is_complete = survey->gaps.count == 0;
     if (as_json) {
-        json_t *all =
-            json_pack("{sbsOsO}", "complete", is_complete, "missing", survey->gaps, "locks", list);
+        json_t *all = json_pack("{sbsosO}", "complete", is_complete, "missing",
+                                REPORT_TO_JSON(TEXT_list, &survey->gaps), "locks", list);
         json_names_print(all, 0);
         json_decref(all);
     } else if (json_array_size(list) > 0) {
-        char *text = json_dumps(list, JSON_COMPACT);
-        json_array_clear(list);
-        render(text);
-        free(text);
+        render_value(list);
     } else if (is_complete) {
         client_say("no locks");
     }
     json_decref(list);
     output_flush();
-    for (size_t i = 0; i < json_array_size(survey->gaps); i++)
-        client_say("the list may be incomplete: %s", text_of(json_array_get(survey->gaps, i)));
+    FOR_ITEMS (gap, survey->gaps)
+        client_say("the list may be incomplete: %s", *gap);
     return is_complete ? EXIT_DONE : EXIT_NO_QUORUM;
 }
 
@@ -221,8 +223,7 @@ int run_locks(struct cli *cli)
         return client->exit_status;
     remote_be_strict(client->remote);
     struct lock_survey survey = {.client = client,
-                                 .io = {.remote = client->remote, .vfs = lookup_vfs_open(client)},
-                                 .gaps = json_array()};
+                                 .io = {.remote = client->remote, .vfs = lookup_vfs_open(client)}};
     int status = run_survey(&survey, cli->argc > 1 ? cli->argv[1] : NULL);
     if (status == EXIT_DONE)
         status = print_locks(&survey, cli->json);

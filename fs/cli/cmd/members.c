@@ -8,7 +8,9 @@
 #include "base/utf8.h"
 #include "client/remote.h"
 #include "client/size.h"
+#include "cli/json_names.h"
 #include "cli/render.h"
+#include "fs/core/store/report_decode.h"
 
 #include <jansson.h>
 #include <stdio.h>
@@ -34,17 +36,6 @@ struct table {
     int widths[COLUMNS]; /* 0: the column is left out */
 };
 
-static const char *text_of(const json_t *member, const char *key)
-{
-    const char *text = json_string_value(json_object_get(member, key));
-    return text != NULL ? text : "";
-}
-
-static long long number_of(const json_t *member, const char *key)
-{
-    return json_integer_value(json_object_get(member, key));
-}
-
 /* A long text loses its middle, because names often differ only at one end. The cuts fall between
  * UTF-8 characters. */
 static void set_cell(struct row *row, enum column column, const char *text)
@@ -59,31 +50,28 @@ static void set_cell(struct row *row, enum column column, const char *text)
     snprintf(row->cells[column], sizeof row->cells[column], "%.*s...%s", (int)head, text, tail);
 }
 
-static void fill_row(struct row *row, const json_t *member)
+static void fill_row(struct row *row, const struct member_info *member,
+                     struct optional_u64 full_percent)
 {
-    char text[300];
-    const char *host = text_of(member, "host");
-    bool storing = json_is_true(json_object_get(member, "storing"));
-    bool in_ring = json_is_true(json_object_get(member, "in_ring"));
-    long long size = number_of(member, "disk_bytes");
-    set_cell(row, NAME, quote_name(text_of(member, "name")));
-    set_cell(row, STATE, text_of(member, "state"));
-    const char *role = text_of(member, "role")[0] != '\0' ? text_of(member, "role") : "storage";
+    char text[MEMBER_ADDRESS_SIZE];
+    uint64_t size = field_or(member->disk_bytes, 0);
+    bool has_free = size > 0 && member->disk_free_bytes.is_known;
+    set_cell(row, NAME, quote_name(member->name));
+    set_cell(row, STATE, member->state);
+    const char *role = *field_or(member->role, "") != '\0' ? member->role.value : "storage";
     const char *outside = strcmp(role, "witness") == 0 ? "witness, not in ring" : "not in ring";
-    set_cell(row, ROLE, in_ring ? role : storing ? outside : "client");
-    snprintf(text, sizeof text, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
-             number_of(member, "rpc_port"));
-    set_cell(row, ADDRESS, text);
-    set_cell(row, SIZE, size > 0 ? size_format((uint64_t)size, text) : "");
-    set_cell(row, FREE,
-             size > 0 ? size_format((uint64_t)number_of(member, "disk_free_bytes"), text) : "");
-    snprintf(text, sizeof text, "%lld%%", number_of(member, "full_percent"));
-    set_cell(row, USE, json_is_integer(json_object_get(member, "full_percent")) ? text : "");
-    set_cell(row, VERSION, quote_name(text_of(member, "version")));
-    set_cell(row, ZONE, quote_name(text_of(member, "zone")));
-    snprintf(text, sizeof text, "%lld", number_of(member, "weight"));
-    set_cell(row, WEIGHT, storing ? text : "");
-    set_cell(row, ID, text_of(member, "id"));
+    bool in_ring = field_or(member->in_ring, member->storing);
+    set_cell(row, ROLE, in_ring ? role : member->storing ? outside : "client");
+    set_cell(row, ADDRESS, member_info_address(member, text));
+    set_cell(row, SIZE, size > 0 ? size_format(size, text) : "");
+    set_cell(row, FREE, has_free ? size_format(member->disk_free_bytes.value, text) : "");
+    snprintf(text, sizeof text, "%llu%%", field_or(full_percent, 0));
+    set_cell(row, USE, full_percent.is_known ? text : "");
+    set_cell(row, VERSION, quote_name(field_or(member->version, "")));
+    set_cell(row, ZONE, quote_name(member->zone));
+    snprintf(text, sizeof text, "%llu", member->weight);
+    set_cell(row, WEIGHT, member->storing ? text : "");
+    set_cell(row, ID, member->id);
 }
 
 /* Returns the value that all members have in this column, or NULL if they differ. A client has no
@@ -165,14 +153,10 @@ static enum column print_part(const struct table *table, enum column first)
     return end;
 }
 
-static void print_for_terminal(const json_t *members)
+static void print_for_terminal(struct table table)
 {
-    struct table table = {.count = json_array_size(members) + 1};
-    table.rows = base_alloc(table.count * sizeof *table.rows);
     for (enum column column = NAME; column < COLUMNS; column++)
         set_cell(&table.rows[0], column, headings[column]);
-    for (size_t i = 1; i < table.count; i++)
-        fill_row(&table.rows[i], json_array_get(members, i - 1));
     for (enum column column = NAME; column < COLUMNS; column++) {
         bool shown = is_shown(&table, column);
         for (size_t i = 0; shown && i < table.count; i++)
@@ -188,59 +172,46 @@ static void print_for_terminal(const json_t *members)
         if (shared != NULL && strcmp(shared, "-") != 0)
             printf("All members have the %s %s.\n", headings[column], shared);
     }
-    free(table.rows);
 }
 
-/* Gossip says "left" after any clean stop, which readers would take for a decommission. */
-static void rename_stopped(json_t *members)
+/* Adds the usage of a member's fullest disk to its `json`, and returns the percentage. Gossip
+ * carries only the total of the disks for chunks, so the figure comes from the member's status. */
+static struct optional_u64 add_usage(json_t *json, const struct cluster_report *cluster,
+                                     const char *id)
 {
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        json_t *member = json_array_get(members, i);
-        if (strcmp(text_of(member, "state"), "left") == 0)
-            json_object_set_new(member, "state", json_string("stopped"));
-    }
+    struct status_report *status = cluster_decode_status(cluster, id);
+    struct storage_info storage = status != NULL ? status->storage : (struct storage_info){0};
+    struct storage_info usage = {.full_percent = storage.full_percent, .fullest = storage.fullest};
+    usage.full_percent.is_null = usage.fullest.is_null = true; /* if they are unknown */
+    json_object_update_new(json, REPORT_TO_JSON(storage_info, &usage));
+    report_free(status);
+    return usage.full_percent;
 }
 
-/* Gossip carries only the total of the disks for chunks, so this takes the figure from each
- * member's status, in the report "cluster". */
-void members_add_usage(struct remote *remote, char **report)
+bool members_print(struct remote *remote, const char *report, bool as_json)
 {
-    static const char *const fields[] = {"full_percent", "fullest"};
-    enum toystore_status result = TOYSTORE_UNAVAILABLE;
-    char *text = NULL;
-    json_t *members = json_loads(*report, 0, NULL);
+    struct member_info_list *members = REPORT_DECODE(member_info_list, slice_str(report));
     if (members == NULL)
-        return;
-    bool is_alive = remote_report(remote, "cluster", slice_str(PATIENCE_MS), &result, &text);
-    json_t *cluster = is_alive && result == TOYSTORE_OK && text ? json_loads(text, 0, NULL) : NULL;
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        json_t *member = json_array_get(members, i);
-        const char *id = text_of(member, "id");
-        json_t *status =
-            json_loads(text_of(json_object_get(cluster, "reports"), id), JSON_ALLOW_NUL, NULL);
-        bool is_known = strcmp(text_of(status, "id"), id) == 0;
-        for (size_t at = 0; at < ARRAY_COUNT(fields); at++) {
-            json_t *value = is_known ? json_object_get(status, fields[at]) : NULL;
-            json_object_set_new(member, fields[at], json_pack("O?", value));
-        }
-        json_decref(status);
+        return false;
+    struct cluster_report *cluster = REMOTE_FETCH(cluster_report, remote, "cluster", PATIENCE_MS);
+    struct table table = {.count = members->count + 1};
+    table.rows = arena_alloc(report_arena(members), table.count * sizeof *table.rows);
+    for (size_t i = 0; i < members->count; i++) {
+        struct member_info *member = &members->items[i];
+        json_t *json = json_array_get(report_source(members), i);
+        /* Gossip says "left" after any clean stop, which readers would take for a decommission. */
+        if (!as_json && field_is(member->state, "left"))
+            member->state = "stopped";
+        json_object_set_new(json, FIELD_KEY(member_info, state), json_string(member->state));
+        fill_row(&table.rows[i + 1], member, add_usage(json, cluster, member->id));
     }
-    free(*report);
-    *report = json_dumps(members, 0);
-    json_decref(members);
-    json_decref(cluster);
-    free(text);
-}
-
-void members_print(const char *report)
-{
-    json_t *members = json_loads(report, 0, NULL);
-    rename_stopped(members);
-    char *text = members != NULL ? json_dumps(members, 0) : NULL;
-    if (json_array_size(members) > 0 && isatty(STDOUT_FILENO))
-        print_for_terminal(members);
-    else if (text == NULL || !render(text))
-        puts(quote_json(report));
-    free(text);
-    json_decref(members);
+    if (as_json)
+        json_names_print(report_source(members), 0);
+    else if (members->count > 0 && isatty(STDOUT_FILENO))
+        print_for_terminal(table);
+    else
+        render_value(report_source(members));
+    report_free(cluster);
+    report_free(members);
+    return true;
 }

@@ -13,6 +13,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+REPORT_DEFINE(quota_setting)
+
 /* ---- showing ---- */
 
 static void use_on_sums(void *arg, const struct toystore_result *result)
@@ -63,11 +65,8 @@ static void print_item(const struct quota_item *item, const struct quota_usage *
 
 static json_t *item_json(const struct quota_item *item)
 {
-    json_t *one = json_object();
-    json_names_set(one, "path", item->path);
-    json_object_set_new(one, "bytes", json_integer((json_int_t)item->bytes));
-    json_object_set_new(one, "files", json_integer((json_int_t)item->files));
-    return one;
+    struct quota_setting setting = {item->path, (long long)item->bytes, (long long)item->files};
+    return REPORT_TO_JSON(quota_setting, &setting);
 }
 
 /* Prints the limits and current usage of all quotas or, if `file` is set, only of that directory's

@@ -10,6 +10,24 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+/* Prints what the node has left undone. Returns true if its repair is complete. */
+static bool conclude(const struct site *site, bool json, bool terminal)
+{
+    if (terminal)
+        repair_print_site(site, json);
+    bool is_swept = repair_print_sweep(site->progress);
+    unsigned long long recovering = field_or(site->progress->recovering, 0);
+    if (recovering > 0)
+        fprintf(stderr,
+                "toystore: %s: %llu partition%s not compared, because a replica is still "
+                "recovering %s; repeat the command later\n",
+                site->progress->name, recovering, recovering == 1 ? " was" : "s were",
+                recovering == 1 ? "it" : "them");
+    FOR_ITEMS (line, site->troubles)
+        fprintf(stderr, "toystore: %s\n", quote_text(*line));
+    return is_swept && site->progress->left == 0 && site->troubles.count == 0;
+}
+
 static int end(struct round *round, bool json, bool terminal)
 {
     int status = round->unreached > 0;
@@ -17,28 +35,15 @@ static int end(struct round *round, bool json, bool terminal)
         fputc('\n', stderr);
     for (size_t i = 0; i < round->count; i++) {
         struct site *site = &round->sites[i];
-        if (terminal && site->progress != NULL)
-            repair_print_site(site, json);
-        status |= field_number(site->progress, "left") > 0 || json_array_size(site->troubles) > 0;
-        status |= !repair_print_sweep(site->progress);
-        long long recovering = field_number(site->progress, "recovering");
-        if (recovering > 0)
-            fprintf(stderr,
-                    "toystore: %s: %lld partition%s not compared, because a replica is still "
-                    "recovering %s; repeat the command later\n",
-                    field_text(site->progress, "name"), recovering,
-                    recovering == 1 ? " was" : "s were", recovering == 1 ? "it" : "them");
-        for (size_t j = 0; j < json_array_size(site->troubles); j++)
-            fprintf(stderr, "toystore: %s\n",
-                    quote_text(json_string_value(json_array_get(site->troubles, j))));
-        json_decref(site->troubles);
-        json_decref(site->progress);
+        if (site->progress != NULL && !conclude(site, json, terminal))
+            status = 1;
+        arena_free(&site->arena);
+        report_free(site->progress);
         if (site->remote != NULL)
             remote_close(site->remote);
     }
     waiting_end();
-    json_decref(round->broken);
-    json_decref(round->unwritable);
+    health_free(&round->health);
     free(round->sites);
     return status;
 }

@@ -4,89 +4,91 @@
 #include "base/quote.h"
 #include "cli/watch.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 void repair_print_site(const struct site *site, bool json)
 {
-    const json_t *p = site->progress;
-    long long read = field_number(p, "read") - site->read_before;
-    long long found = field_number(p, "damaged") - site->corrupt_before;
-    long long still = field_number(p, "damaged_now"), corrupt = found > still ? found : still;
-    long long repaired = field_number(p, "mended") - site->repaired_before;
-    long long left = field_number(p, "left"), compared = field_number(p, "partitions") - left;
-    long long freed = field_number(p, "chunks_swept") - site->swept_before;
-    char *name = json_dumps(json_object_get(p, "name"), JSON_ENCODE_ANY);
+    const struct repair_report *p = site->progress;
+    unsigned long long read = p->read - site->read_before;
+    /* `damaged` is a sum over the node's disks, and can fall. */
+    int64_t found = (int64_t)(p->damaged - site->corrupt_before);
+    unsigned long long corrupt =
+        max_u64(found > 0 ? (uint64_t)found : 0, field_or(p->damaged_now, 0));
+    unsigned long long repaired = p->mended - site->repaired_before;
+    unsigned long long left = p->left, compared = p->partitions - left;
+    unsigned long long freed = field_or(p->chunks_swept, 0) - site->swept_before;
+    char *name =
+        json_dumps(json_object_get(report_source(site->progress), FIELD_KEY(repair_report, name)),
+                   JSON_ENCODE_ANY);
     if (json)
-        printf("{\"name\": %s, \"compared\": %lld, \"left\": %lld, \"read\": %lld, "
-               "\"damaged\": %lld, \"mended\": %lld, \"chunks_missing\": %lld, "
-               "\"chunks_freed\": %lld, \"chunks_in_grace\": %lld}\n",
+        printf("{\"name\": %s, \"compared\": %llu, \"left\": %llu, \"read\": %llu, "
+               "\"damaged\": %llu, \"mended\": %llu, \"chunks_missing\": %llu, "
+               "\"chunks_freed\": %llu, \"chunks_in_grace\": %llu}\n",
                name ? name : "\"\"", compared, left, read, corrupt, repaired,
-               field_number(p, "chunks_missing"), freed, field_number(p, "chunks_in_grace"));
+               field_or(p->chunks_missing, 0), freed, field_or(p->chunks_in_grace, 0));
     else
-        printf(WORDING("%s: %lld partitions compared, %lld waiting for unreachable replicas, %lld "
-                       "values scrubbed, %lld corrupt, %lld repaired\n",
-                       "%s: %lld partitions compared, %lld wait for owners that cannot be reached, "
-                       "%lld copies read, %lld damaged, %lld mended\n"),
-               field_text(p, "name"), compared, left, read, corrupt, repaired);
+        printf(WORDING("%s: %llu partitions compared, %llu waiting for unreachable replicas, %llu "
+                       "values scrubbed, %llu corrupt, %llu repaired\n",
+                       "%s: %llu partitions compared, %llu wait for owners that cannot be reached, "
+                       "%llu copies read, %llu damaged, %llu mended\n"),
+               p->name, compared, left, read, corrupt, repaired);
     free(name);
     fflush(stdout);
     if (!json && freed > 0)
         fprintf(stderr,
-                "toystore: %s: deleted %lld unreferenced chunk%s; snapshots that were taken in the "
+                "toystore: %s: deleted %llu unreferenced chunk%s; snapshots that were taken in the "
                 "meantime keep the space until they expire\n",
-                field_text(p, "name"), freed, freed == 1 ? "" : "s");
+                p->name, freed, freed == 1 ? "" : "s");
 }
 
-bool repair_print_sweep(const json_t *progress)
+bool repair_print_sweep(const struct repair_report *progress)
 {
-    const json_t *p = progress;
-    long long waiting = field_number(p, "chunks_in_grace"),
-              undecided = field_number(p, "chunks_undecided");
-    bool is_done = strcmp(field_text(p, "sweep"), "done") == 0;
-    if (!is_done && strcmp(field_text(p, "sweep"), "blocked") != 0 &&
-        strcmp(field_text(p, "sweep"), "running") != 0)
+    unsigned long long waiting = field_or(progress->chunks_in_grace, 0),
+                       undecided = field_or(progress->chunks_undecided, 0);
+    bool is_done = field_is(progress->sweep, "done");
+    if (!is_done && !field_is(progress->sweep, "blocked") && !field_is(progress->sweep, "running"))
         return true; /* before protocol version 6 */
     if (!is_done)
         fprintf(stderr,
                 "toystore: %s: unreferenced chunks were not freed, because a storage node is down "
                 "or data is being rebalanced; repeat the command after toystore status --wait\n",
-                field_text(p, "name"));
+                progress->name);
     if (is_done && undecided > 0)
         fprintf(stderr,
-                "toystore: %s: %lld chunks may be unreferenced, but a member does not answer or "
+                "toystore: %s: %llu chunks may be unreferenced, but a member does not answer or "
                 "their file records (such as %s) cannot be read; see toystore members, and repeat "
                 "the command\n",
-                field_text(p, "name"), undecided, quote_name(field_text(p, "undecided_record")));
+                progress->name, undecided, quote_name(field_or(progress->undecided_record, "")));
     if (is_done && waiting > 0)
         fprintf(stderr,
-                "toystore: %s: %lld unreferenced chunks are kept for a mount that may still "
-                "return, or that the nodes may have forgotten in a restart; that lasts up to %lld "
+                "toystore: %s: %llu unreferenced chunks are kept for a mount that may still "
+                "return, or that the nodes may have forgotten in a restart; that lasts up to %llu "
                 "s, so repeat the command then\n",
-                field_text(p, "name"), waiting, field_number(p, "grace_seconds"));
+                progress->name, waiting, field_or(progress->grace_seconds, 0));
     return is_done && undecided == 0;
 }
 
 void repair_print_bar(const struct round *round)
 {
-    long long partitions = 0, left = 0, permille = 0, sites = 0;
+    unsigned long long partitions = 0, left = 0, permille = 0, sites = 0;
     for (size_t i = 0; i < round->count; i++) {
-        const json_t *p = round->sites[i].progress;
+        const struct repair_report *p = round->sites[i].progress;
         if (p == NULL)
             continue;
         sites++;
-        partitions += field_number(p, "partitions");
-        left += field_number(p, "left");
-        permille +=
-            json_is_true(json_object_get(p, "reading")) ? field_number(p, "read_permille") : 1000;
+        partitions += p->partitions;
+        left += p->left;
+        permille += p->reading ? p->read_permille : 1000;
     }
     enum { WIDTH = 30 };
-    long long share = sites ? permille / sites : 1000;
+    unsigned long long share = sites ? permille / sites : 1000;
     if (partitions > 0)
         share = (share + (partitions - left) * 1000 / partitions) / 2;
     char bar[WIDTH + 1] = {0};
-    for (int i = 0; i < WIDTH; i++)
+    for (unsigned i = 0; i < WIDTH; i++)
         bar[i] = i < share * WIDTH / 1000 ? '#' : '.';
-    fprintf(stderr, "\r[%s] %lld of %lld partitions compared, %lld %% scrubbed   ", bar,
+    fprintf(stderr, "\r[%s] %llu of %llu partitions compared, %llu %% scrubbed   ", bar,
             partitions - left, partitions, sites ? permille / sites / 10 : 100);
 }

@@ -2,27 +2,28 @@
 #ifndef TOYSTORE_FS_CLI_CMD_REPAIR_PRIV_H
 #define TOYSTORE_FS_CLI_CMD_REPAIR_PRIV_H
 
-#include "client/remote.h"
+#include "client/health.h"
 #include "client/waiting.h"
-#include "verdict/fields.h"
 
 #include <time.h>
 
-enum { POLL_MS = 250, ADDRESS_SIZE = 300 };
+enum { POLL_MS = 250, ERROR_SIZE = 300 };
 
 struct site {
-    char address[ADDRESS_SIZE];
+    char address[MEMBER_ADDRESS_SIZE];
     struct remote *remote;
-    json_t *progress; /* the latest that the node has sent */
-    long long read_before, corrupt_before, repaired_before;
-    long long done_before; /* a measure of the work done, at the last poll */
-    time_t moved_s;        /* when that measure last changed */
-    long long swept_before, missing_before;
-    long long passes_before; /* of the node's fetching of missing chunks */
-    long long others_found;  /* chunks that the other nodes have got back, at the last poll */
-    long long lost_before;   /* files that the node had found lost */
+    struct repair_report *progress; /* the latest that the node has sent; NULL only if `done` */
+    /* The starting points of counters wrap around after a restart; see carry_counters(). */
+    uint64_t read_before, corrupt_before, repaired_before;
+    uint64_t done_before; /* a measure of the work done, at the last poll */
+    time_t moved_s;       /* when that measure last changed */
+    uint64_t swept_before, missing_before;
+    uint64_t passes_before; /* of the node's fetching of missing chunks */
+    long long others_found; /* chunks that the other nodes have got back, at the last poll */
+    uint64_t lost_before;   /* files that the node had found lost */
     struct stall stall;
-    json_t *troubles; /* lines that say what could not be repaired; NULL: nothing */
+    struct text_list troubles; /* lines that say what could not be repaired */
+    struct arena arena;        /* of those lines */
     enum { REPLICA_NOT_MISSED, REPLICA_AWAITED, REPLICA_RETURNED } outage;
     bool done;
 };
@@ -33,7 +34,7 @@ struct round {
     unsigned unreached; /* storage nodes that are dead, or do not answer */
     struct remote *remote;
     uint64_t health_asked_ms;
-    json_t *broken, *unwritable; /* the warning about a node whose store is so, or NULL */
+    struct health health; /* empty until a node stops making progress */
 };
 
 /* ---- repair_members.c ---- */
@@ -48,8 +49,6 @@ void repair_site_begin(struct round *round, struct site *site);
 void repair_site_ask(struct round *round, struct site *site, enum round_step step);
 /* Updates site->progress, and waits for a node that restarts. */
 void repair_site_poll(struct round *round, struct site *site);
-/* Returns the node's status report, which the caller frees, or NULL if it does not answer. */
-json_t *repair_site_status(const struct site *site);
 
 /* ---- repair_poll.c ---- */
 /* Polls each node that is not done. Returns false if nothing is left to wait for. */
@@ -60,7 +59,7 @@ bool repair_poll(struct round *round, bool json, bool terminal);
 void repair_print_site(const struct site *site, bool json);
 /* Explains the unreferenced chunks that remain according to a node's `progress`. Returns false if
  * the node could not check all. */
-bool repair_print_sweep(const json_t *progress);
+bool repair_print_sweep(const struct repair_report *progress);
 /* Redraws the terminal's line with the progress of all nodes. */
 void repair_print_bar(const struct round *round);
 

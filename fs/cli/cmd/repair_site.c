@@ -20,17 +20,18 @@ static void site_lost(struct round *round, struct site *site, const char *why)
 }
 
 /* Updates site->progress. Returns false, with the cause in `why`, if the node has sent none. */
-static bool site_try(struct site *site, enum round_step step, char why[ADDRESS_SIZE])
+static bool site_try(struct site *site, enum round_step step, char why[ERROR_SIZE])
 {
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char *told = NULL;
     bool alive = remote_round(site->remote, step, &status, &told);
-    json_t *progress = alive && status == TOYSTORE_OK ? json_loads(told, 0, NULL) : NULL;
+    struct repair_report *progress =
+        alive && status == TOYSTORE_OK ? REPORT_DECODE(repair_report, slice_str(told)) : NULL;
     if (progress != NULL) {
-        json_decref(site->progress);
+        report_free(site->progress);
         site->progress = progress;
     } else {
-        snprintf(why, ADDRESS_SIZE, "%s",
+        snprintf(why, ERROR_SIZE, "%s",
                  !alive          ? remote_error(site->remote)
                  : told && *told ? told
                                  : toystore_status_meaning(status));
@@ -41,24 +42,14 @@ static bool site_try(struct site *site, enum round_step step, char why[ADDRESS_S
 
 void repair_site_ask(struct round *round, struct site *site, enum round_step step)
 {
-    char why[ADDRESS_SIZE];
+    char why[ERROR_SIZE];
     if (!site_try(site, step, why))
         site_lost(round, site, why);
 }
 
-json_t *repair_site_status(const struct site *site)
-{
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *body = NULL;
-    bool alive = remote_report(site->remote, "status", slice_str(""), &status, &body);
-    json_t *report = alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
-    free(body);
-    return report;
-}
-
 void repair_site_begin(struct round *round, struct site *site)
 {
-    char error[ADDRESS_SIZE];
+    char error[ERROR_SIZE];
     site->remote = remote_open(site->address, error, sizeof error);
     if (site->remote == NULL) {
         fprintf(stderr, "toystore: %s: %s\n", site->address, error);
@@ -66,26 +57,28 @@ void repair_site_begin(struct round *round, struct site *site)
         round->unreached++;
         return;
     }
-    json_t *report = repair_site_status(site);
-    site->lost_before = field_number(report, "lost_files_found");
-    json_decref(report);
+    struct status_report *report = REMOTE_FETCH(status_report, site->remote, "status", "");
+    site->lost_before = report != NULL ? field_or(report->lost_files_found, 0) : 0;
+    report_free(report);
     repair_site_ask(round, site, ROUND_BEGIN);
-    site->read_before = field_number(site->progress, "read");
-    site->corrupt_before = field_number(site->progress, "damaged");
-    site->repaired_before = field_number(site->progress, "mended");
-    site->swept_before = field_number(site->progress, "chunks_swept");
-    site->passes_before = field_number(site->progress, "fetch_passes");
-    site->missing_before = field_number(site->progress, "chunks_missing");
+    if (site->progress == NULL)
+        return;
+    site->read_before = site->progress->read;
+    site->corrupt_before = site->progress->damaged;
+    site->repaired_before = site->progress->mended;
+    site->swept_before = field_or(site->progress->chunks_swept, 0);
+    site->passes_before = field_or(site->progress->fetch_passes, 0);
+    site->missing_before = field_or(site->progress->chunks_missing, 0);
 }
 
 /* ---- a node that restarts ---- */
 
 /* Returns true once the node has sent its progress on a new connection. */
-static bool site_reconnect(struct site *site)
+static bool site_reconnect(struct site *site, const char *name)
 {
-    char why[ADDRESS_SIZE];
+    char why[ERROR_SIZE];
     uint64_t end_ms = watch_now_ms() + WAITING_BLOCKED_MS;
-    waiting_for("%s to return and continue its repair", field_text(site->progress, "name"));
+    waiting_for("%s to return and continue its repair", name);
     do {
         if (site->remote != NULL)
             remote_close(site->remote);
@@ -99,17 +92,17 @@ static bool site_reconnect(struct site *site)
 }
 
 /* A new process counts from 0. Moves the starting points, so that the totals include `last`. */
-static void carry_counters(struct site *site, const json_t *last)
+static void carry_counters(struct site *site, const struct repair_report *last)
 {
-    const json_t *p = site->progress;
-    site->passes_before = field_number(p, "fetch_passes");
-    if (field_is(p, "process", field_text(last, "process")))
+    const struct repair_report *p = site->progress;
+    site->passes_before = field_or(p->fetch_passes, 0);
+    if (field_is(p->process, field_or(last->process, "")))
         return;
     site->lost_before = 0;
-    site->read_before -= field_number(last, "read");
-    site->corrupt_before -= field_number(last, "damaged");
-    site->repaired_before -= field_number(last, "mended");
-    site->swept_before -= field_number(last, "chunks_swept");
+    site->read_before -= last->read;
+    site->corrupt_before -= last->damaged;
+    site->repaired_before -= last->mended;
+    site->swept_before -= field_or(last->chunks_swept, 0);
 }
 
 /* Asks for the progress. If the connection has ended, waits for the node and continues its round;
@@ -117,15 +110,16 @@ static void carry_counters(struct site *site, const json_t *last)
  * and is not any more may have been forgotten, and begins again. */
 void repair_site_poll(struct round *round, struct site *site)
 {
-    char why[ADDRESS_SIZE];
+    char why[ERROR_SIZE];
     if (site_try(site, ROUND_POLL, why))
         return;
-    json_t *last = json_incref(site->progress);
-    bool had_repaired_all = field_number(last, "damaged") - site->corrupt_before <=
-                            field_number(last, "mended") - site->repaired_before;
-    if (*field_text(last, "process") != '\0' && had_repaired_all && site_reconnect(site)) {
-        bool has_stopped =
-            field_is_true(last, "reading") && !field_is_true(site->progress, "reading");
+    struct repair_report *last = site->progress;
+    site->progress = NULL; /* so that site_try() does not free it */
+    bool had_repaired_all = (int64_t)(last->damaged - site->corrupt_before) <=
+                            (int64_t)(last->mended - site->repaired_before);
+    if (*field_or(last->process, "") != '\0' && had_repaired_all &&
+        site_reconnect(site, last->name)) {
+        bool has_stopped = last->reading && !site->progress->reading;
         carry_counters(site, last);
         remote_reopen(round->remote); /* it may lead to the same node */
         repair_site_ask(round, site, has_stopped ? ROUND_BEGIN : ROUND_CONTINUE);
@@ -135,8 +129,9 @@ void repair_site_poll(struct round *round, struct site *site)
             if (&round->sites[i] != site)
                 round->sites[i].outage = REPLICA_AWAITED;
         }
+        report_free(last);
     } else {
+        site->progress = last;
         site_lost(round, site, why);
     }
-    json_decref(last);
 }

@@ -7,69 +7,50 @@
 #include "client/waiting.h"
 #include "cli/cmd/change_priv.h"
 #include "cli/watch.h"
-#include "verdict/fields.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 enum { POLL_MS = 250, JOIN_S = 60 };
 
-static bool is_called(const json_t *member, const char *word)
+static bool is_called(const char *name, const char *id, const char *word)
 {
-    const char *name = json_string_value(json_object_get(member, "name"));
-    const char *id = json_string_value(json_object_get(member, "id"));
-    return (name && strcmp(name, word) == 0) || (id && strcmp(id, word) == 0);
+    return field_is(name, word) || field_is(id, word);
 }
 
-static bool listens_at(const json_t *member, const char *word)
+static bool listens_at(const struct member_info *member, const char *word)
 {
-    const char *host = json_string_value(json_object_get(member, "host"));
-    char address[300];
-    if (host == NULL || !json_is_true(json_object_get(member, "storing")))
-        return false;
-    snprintf(address, sizeof address, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
-             json_integer_value(json_object_get(member, "rpc_port")));
-    return strcmp(word, host) == 0 || strcmp(word, address) == 0;
+    char address[MEMBER_ADDRESS_SIZE];
+    return member->storing && (field_is(member->host, word) ||
+                               strcmp(member_info_address(member, address), word) == 0);
 }
 
 /* A name or an id as it is; of an address, the id of the only member that is alive there. */
 static void name_newcomer(struct remote *remote, const char *word, char *ret, size_t size)
 {
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *body = NULL;
-    size_t index, found = 0;
-    json_t *member;
-    bool known = remote_report(remote, "members", slice_str(""), &status, &body);
-    json_t *root = known && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
+    struct member_info_list *members = REMOTE_FETCH(member_info_list, remote, "members", "");
+    size_t found = 0;
     snprintf(ret, size, "%s", word);
-    json_array_foreach(root, index, member)
-    {
-        const char *state = json_string_value(json_object_get(member, "state"));
-        const char *id = json_string_value(json_object_get(member, "id"));
-        if (listens_at(member, word) && state && strcmp(state, "alive") == 0 && id)
-            snprintf(ret, size, "%s", found++ == 0 ? id : word);
-    }
-    json_decref(root);
-    free(body);
+    if (members == NULL)
+        return;
+    FOR_ITEMS (member, *members)
+        if (listens_at(member, word) && field_is(member->state, "alive"))
+            snprintf(ret, size, "%s", found++ == 0 ? member->id : word);
+    report_free(members);
 }
 
 /* Is it in the newest layout that the node knows? */
-static bool in_ring(struct remote *remote, const char *word, bool *ret_alive)
+static bool in_ring(struct remote *remote, const char *word)
 {
     char newcomer[300];
     name_newcomer(remote, word, newcomer, sizeof newcomer);
-    enum toystore_status status = TOYSTORE_UNAVAILABLE;
-    char *body = NULL;
+    struct ring_report *ring = REMOTE_FETCH(ring_report, remote, "ring", "");
+    const struct layout_info *newest = ring_newest(ring);
     bool found = false;
-    size_t index;
-    *ret_alive = remote_report(remote, "ring", slice_str(""), &status, &body);
-    json_t *root = *ret_alive && status == TOYSTORE_OK ? json_loads(body, 0, NULL) : NULL;
-    json_t *layouts = json_object_get(root, "layouts"), *member;
-    json_t *newest = json_array_get(layouts, json_array_size(layouts) - 1);
-    json_array_foreach(json_object_get(newest, "members"), index, member) found =
-        found || is_called(member, newcomer);
-    json_decref(root);
-    free(body);
+    if (newest != NULL)
+        FOR_ITEMS (member, newest->members)
+            found = found || is_called(member->name, member->id, newcomer);
+    report_free(ring);
     return found;
 }
 
@@ -81,49 +62,47 @@ static int may_replace(struct remote *remote, const char *member, const char *wo
     name_newcomer(remote, word, newcomer, sizeof newcomer);
     enum toystore_status status = TOYSTORE_UNAVAILABLE;
     char change[300], *text = NULL;
-    json_t *root = NULL, *one;
+    struct plan_report *plan = NULL;
     int result = EXIT_DONE;
-    size_t index;
     snprintf(change, sizeof change, "remove %s", member);
     if (remote_report(remote, "plan", slice_str(change), &status, &text) && status == TOYSTORE_OK)
-        root = json_loads(text, 0, NULL);
+        plan = REPORT_DECODE(plan_report, slice_str(text));
     if (status == TOYSTORE_NOT_FOUND) {
         client_say("%s", text && text[0] ? text : "no such member");
         result = EXIT_NO;
-    } else if (root == NULL && joined) {
+    } else if (plan == NULL && joined) {
         client_say("cannot check that %s and %s are different members: %s", member, word,
                    text && text[0]           ? text
                    : remote_error(remote)[0] ? remote_error(remote)
                                              : toystore_status_meaning(status));
         result = change_exit_of(status);
     }
-    json_array_foreach(json_object_get(root, "members"), index, one)
-    {
+    for (size_t i = 0; plan != NULL && i < plan->members.count; i++) {
+        const struct plan_member_info *one = &plan->members.items[i];
         /* A witness also loses its partitions, or has none, when it is on standby. */
-        bool goes = json_object_get(one, "stays") != NULL
-                        ? !field_is_true(one, "stays")
-                        : field_number(one, "will_own") == 0 && field_number(one, "owns") != 0;
-        if (!goes || !is_called(one, newcomer))
+        bool stays = field_or(one->stays, one->will_own != 0 || one->owns == 0);
+        if (stays || !is_called(one->name, one->id, newcomer))
             continue;
         client_say("replace %s %s: both name the same member; use the ids from toystore "
                    "members",
                    member, word);
         result = EXIT_USAGE;
     }
-    json_decref(root);
+    report_free(plan);
     free(text);
     return result;
 }
 
 /* Returns the one storage node in `members` that `word` names, among the running ones or the
- * others, or NULL. */
-static const json_t *find_node(const json_t *members, const char *word, bool is_up)
+ * others, or NULL. `members` may be NULL. */
+static const struct member_info *find_node(const struct member_info_list *members, const char *word,
+                                           bool is_up)
 {
-    const json_t *found = NULL;
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        if (!field_is_true(member, "storing") || verdict_member_is_up(member) != is_up ||
-            !(is_called(member, word) || listens_at(member, word)))
+    const struct member_info *found = NULL;
+    for (size_t i = 0; members != NULL && i < members->count; i++) {
+        const struct member_info *member = &members->items[i];
+        if (!member->storing || member_info_is_up(member) != is_up ||
+            !(is_called(member->name, member->id, word) || listens_at(member, word)))
             continue;
         if (found != NULL)
             return NULL;
@@ -137,19 +116,20 @@ static const json_t *find_node(const json_t *members, const char *word, bool is_
 static int check_roles(struct remote *remote, const char *node, const char *member,
                        const char *newcomer)
 {
-    json_t *members = change_ask_report(remote, "members");
+    struct member_info_list *members = REMOTE_FETCH(member_info_list, remote, "members", "");
     if (members == NULL)
         return change_cannot_check(remote, node, "the roles of the members");
-    const json_t *old = find_node(members, member, false);
+    const struct member_info *old = find_node(members, member, false);
     if (old == NULL)
         old = find_node(members, member, true);
-    const json_t *fresh = find_node(members, newcomer, true);
-    bool loses_copy = change_is_witness(fresh) && !change_is_witness(old);
-    if (change_is_witness(old) && field_is(fresh, "role", "data"))
+    const struct member_info *fresh = find_node(members, newcomer, true);
+    bool was_witness = old != NULL && role_is_witness(old->role);
+    bool loses_copy = fresh != NULL && role_is_witness(fresh->role) && !was_witness;
+    if (was_witness && fresh != NULL && field_is(fresh->role, "data"))
         client_say("warning: the role changes: %s is a witness, but %s is a data node, and stores "
                    "large files",
                    quote_name(member), quote_name(newcomer));
-    json_decref(members);
+    report_free(members);
     if (!loses_copy)
         return EXIT_DONE;
     client_say("%s is a witness, and cannot replace the data node %s; start a node without "
@@ -171,12 +151,12 @@ static bool recovery_waits(struct remote *remote)
  * one of two is dead, or one of three is dead and another cannot recover without it. */
 static bool waits_for_removal(struct remote *remote, const char *member, const char *newcomer)
 {
-    json_t *members = change_ask_report(remote, "members");
-    const json_t *waiting = find_node(members, newcomer, true);
-    bool waits = waiting != NULL && !field_is_true(waiting, "in_ring") &&
+    struct member_info_list *members = REMOTE_FETCH(member_info_list, remote, "members", "");
+    const struct member_info *waiting = find_node(members, newcomer, true);
+    bool waits = waiting != NULL && !field_or(waiting->in_ring, false) &&
                  find_node(members, member, false) != NULL &&
                  (verdict_ring_lacks_majority(members) || recovery_waits(remote));
-    json_decref(members);
+    report_free(members);
     return waits;
 }
 
@@ -184,18 +164,18 @@ static bool waits_for_removal(struct remote *remote, const char *member, const c
 static void say_not_joined(struct remote *remote, const char *newcomer, bool needs_force)
 {
     struct health health;
-    json_t *members = change_ask_report(remote, "members");
+    struct member_info_list *members = REMOTE_FETCH(member_info_list, remote, "members", "");
     bool runs = find_node(members, newcomer, true) != NULL;
-    json_decref(members);
+    report_free(members);
     health_ask(remote, &health);
-    const json_t *obstacle = health_obstacle(&health, OBSTACLE_ANY);
+    const struct warning_info *obstacle = health_obstacle(&health, OBSTACLE_ANY);
     if (needs_force || !runs)
         client_say("%s has not joined the ring; %s", quote_name(newcomer),
                    needs_force ? "nothing was changed"
                                : "start it with --seed and an empty data directory");
     else
         client_say("%s is running, but has not joined the ring: %s", quote_name(newcomer),
-                   obstacle != NULL ? field_text(obstacle, "line")
+                   obstacle != NULL ? obstacle->line
                                     : "see toystore status, and the log of that node");
     health_free(&health);
 }
@@ -207,14 +187,14 @@ static uint64_t follow_other_rebalance(struct remote *remote, const char *newcom
 {
     struct health health;
     uint64_t mark = stall->mark;
-    json_t *members = change_ask_report(remote, "members");
+    struct member_info_list *members = REMOTE_FETCH(member_info_list, remote, "members", "");
     health_ask(remote, &health);
-    if (find_node(members, newcomer, true) != NULL && field_is_true(health.status, "moving")) {
+    if (find_node(members, newcomer, true) != NULL && health.status && health.status->moving) {
         watch_show(watch, &health);
         mark = health.work_mark;
     }
     health_free(&health);
-    json_decref(members);
+    report_free(members);
     return stall_ms(stall, mark);
 }
 
@@ -227,11 +207,11 @@ static int wait_for(struct remote *remote, const char *node, const char *member,
     struct watch watch = {.terminal = isatty(STDOUT_FILENO) != 0};
     struct stall stall = {0};
     uint64_t stalled_ms = 0;
-    bool alive = true, said = false, needs_force = false;
+    bool said = false, needs_force = false;
     int status = EXIT_DONE;
     *ret_removed = false;
-    while (status == EXIT_DONE && !in_ring(remote, newcomer, &alive)) {
-        if (!alive) {
+    while (status == EXIT_DONE && !in_ring(remote, newcomer)) {
+        if (*remote_error(remote) != '\0') {
             status = change_lost_node(node, remote);
             break;
         }

@@ -28,10 +28,9 @@ static int request_resume(struct cli *cli)
 /* Returns the number of partitions that are recovering, or -1 after an error message. */
 static long long count_recovering(struct cli *cli)
 {
-    json_t *report = client_report(&cli->client, "status", "");
-    const json_t *count = json_object_get(report, "partitions_recovering");
-    long long recovering = json_is_integer(count) ? json_integer_value(count) : -1;
-    json_decref(report);
+    struct status_report *report = CLIENT_FETCH(status_report, &cli->client, "status", "");
+    long long recovering = report != NULL ? (long long)report->partitions_recovering : -1;
+    report_free(report);
     return recovering;
 }
 

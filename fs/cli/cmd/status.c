@@ -2,64 +2,58 @@
  * a rebalance, or when the cluster is healthy. */
 #include "base/output.h"
 #include "cli/cli.h"
+#include "cli/json_names.h"
 #include "cli/usage.h"
 #include "cli/rebalance_line.h"
 #include "cli/render.h"
 #include "cli/watch.h"
 #include "client/waiting.h"
-#include "verdict/fields.h"
+#include "base/utf8.h"
 
+#include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { POLL_MS = 250, LAST_ASK_MS = 2000 };
 
 /* The table of warnings keeps its released columns, whose text includes the remedy. */
-static void print_report(const struct health *health, bool as_json)
+static void print_report(const struct health *health)
 {
-    json_t *report = json_deep_copy(health->status);
-    const json_t *troubles = json_object_get(report, "troubles");
-    for (size_t i = 0; !as_json && i < json_array_size(troubles); i++)
-        json_object_del(json_array_get(troubles, i), "remedy");
-    if (as_json)
-        json_object_set_new(report, "health", verdict_for_status(health->verdict.json));
-    else
-        json_object_del(report, "transfer"); /* print_progress() shows the result */
-    char *text = json_dumps(report, 0);      /* with the spaces of the node's own text */
-    if (text != NULL && (as_json || !render(text)))
-        puts(quote_json(text));
-    free(text);
-    json_decref(report);
-    output_flush();
+    json_t *report = report_source(health->status);
+    const json_t *troubles = json_object_get(report, FIELD_KEY(status_report, troubles));
+    for (size_t i = 0; i < json_array_size(troubles); i++)
+        json_object_del(json_array_get(troubles, i), FIELD_KEY(trouble_info, remedy));
+    json_object_del(report, FIELD_KEY(status_report, transfer)); /* see print_progress() */
+    render_value(report);
 }
 
 /* Adds the quotas that do not hold yet to the report's JSON, or else prints a line for each. */
 static void show_first_counts(const struct health *health, const struct cli *cli)
 {
-    json_t *quotas = usage_first_counts(cli->client.remote);
-    if (cli->json)
-        json_object_set_new(health->status, "quotas_uncounted", json_pack("O?", quotas));
-    for (size_t i = 0; !cli->json && i < json_array_size(quotas); i++) {
-        const json_t *quota = json_array_get(quotas, i);
-        printf("quota of %s/: %s\n", quote_text(field_text(quota, "path")),
-               field_is_true(quota, "counting") ? FIRST_COUNT_TEXT
-                                                : "its usage is unknown; see toystore quota");
+    struct uncounted_quota_list quotas =
+        usage_first_counts(cli->client.remote, report_arena(health->status));
+    if (cli->json) {
+        json_object_set_new(report_source(health->status), "quotas_uncounted",
+                            quotas.is_known ? REPORT_TO_JSON(uncounted_quota_list, &quotas)
+                                            : json_pack("n"));
+        return;
     }
-    json_decref(quotas);
+    FOR_ITEMS (quota, quotas)
+        printf("quota of %s/: %s\n",
+               utf8_is_valid(quota->path) ? quote_text_bytes(quota->path)
+                                          : quote_escaped(quota->path),
+               quota->counting ? FIRST_COUNT_TEXT : "its usage is unknown; see toystore quota");
 }
 
-static void print_ages(const json_t *verdict)
+static void print_ages(const struct verdict_report *verdict)
 {
-    const json_t *mirrors = json_object_get(verdict, "mirrors");
-    const json_t *trash = json_object_get(verdict, "trash");
-    puts(quote_text(field_text(json_object_get(verdict, "last_check"), "text")));
-    puts(quote_text(field_text(json_object_get(verdict, "backup"), "text")));
-    if (!json_is_array(mirrors))
+    puts(quote_text(verdict->last_check.text));
+    puts(quote_text(verdict->backup.job.text));
+    if (!verdict->mirrors.is_known)
         puts("mirrors: unknown");
-    for (size_t i = 0; i < json_array_size(mirrors); i++)
-        puts(quote_text(field_text(json_array_get(mirrors, i), "text")));
-    for (size_t i = 0; i < json_array_size(trash); i++)
-        puts(quote_text(field_text(json_array_get(trash, i), "text")));
+    FOR_ITEMS (mirror, verdict->mirrors)
+        puts(quote_text(mirror->job.text));
+    FOR_ITEMS (trash, verdict->trash)
+        puts(quote_text(trash->text));
     output_flush();
 }
 
@@ -67,19 +61,20 @@ static void print_ages(const json_t *verdict)
  * where scripts expect it in its released wording, which lacks the fault tolerance. */
 static void print_status(const struct health *health, const struct cli *cli)
 {
-    const json_t *verdict = health->verdict.json;
+    struct verdict_report *verdict = health->verdict.report;
     if (cli->json) {
-        print_report(health, true);
+        json_object_set_new(report_source(health->status), "health", verdict_for_status(verdict));
+        json_names_print(report_source(health->status), 0);
     } else if (!isatty(STDOUT_FILENO)) {
-        print_report(health, false);
+        print_report(health);
         print_ages(verdict);
         fprintf(stderr, "toystore: %s\n", health->verdict.brief);
     } else if (cli->change.verbose) {
-        print_report(health, false);
+        print_report(health);
         print_ages(verdict);
-        puts(quote_text(field_text(verdict, "summary")));
+        puts(quote_text(verdict->summary));
     } else {
-        puts(quote_text(field_text(verdict, "summary")));
+        puts(quote_text(verdict->summary));
         print_ages(verdict);
     }
 }
@@ -87,20 +82,20 @@ static void print_status(const struct health *health, const struct cli *cli)
 static void print_progress(const struct health *health, const struct cli *cli)
 {
     char line[REBALANCE_LINE_SIZE];
-    if (!cli->json && rebalance_line_format(health->verdict.json, line))
+    if (!cli->json && rebalance_line_format(health->verdict.report->rebalance, line))
         puts(quote_text(line));
 }
 
-static void print_tolerance(const json_t *tolerance)
+static void print_tolerance(const struct tolerance_info *tolerance)
 {
-    long long replicated = field_number(tolerance, "replicated");
-    if (!json_is_integer(json_object_get(tolerance, "replicated")))
+    if (!tolerance->replicated.is_known)
         return;
-    fprintf(stderr, "toystore: replicated data can lose %lld more node%s", replicated,
-            replicated == 1 ? "" : "s");
-    if (json_object_get(tolerance, "coded") != NULL)
-        fprintf(stderr, ", and coded data %lld", field_number(tolerance, "coded"));
-    if (field_number(tolerance, "can_stop") < field_number(tolerance, "can_fail"))
+    fprintf(stderr, "toystore: replicated data can lose %llu more node%s",
+            tolerance->replicated.value, tolerance->replicated.value == 1 ? "" : "s");
+    if (tolerance->coded.is_known)
+        fprintf(stderr, ", and coded data %llu", tolerance->coded.value);
+    if (tolerance->can_stop.is_known &&
+        tolerance->can_stop.value < field_or(tolerance->can_fail, 0))
         fputs(", but reads or writes then stop", stderr);
     fputc('\n', stderr);
 }
@@ -143,7 +138,7 @@ int run_status(struct cli *cli)
         bool waits = options->wait && health.verdict.may_recover && watch_now_ms() < end_ms;
         if (!waits && !(follows && health.verdict.moves))
             break;
-        if (follows && !is_printed) {
+        if (follows && !is_printed && health.verdict.report != NULL) {
             print_status(&health, cli);
             output_flush();
             if (health.verdict.down[0] != '\0') /* the rebalance may wait for that node for ever */
@@ -156,12 +151,14 @@ int run_status(struct cli *cli)
         nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
     }
     watch_end(&watch);
-    if (health.status == NULL)
+    if (health.verdict.report == NULL) {
+        health_free(&health);
         return client_complain(cli->client.node, health.why);
+    }
     if (cli->json)
         show_first_counts(&health, cli);
     if (is_printed)
-        puts(quote_text(field_text(health.verdict.json, "summary")));
+        puts(quote_text(health.verdict.report->summary));
     else
         print_status(&health, cli);
     if (!cli->json)
@@ -171,7 +168,7 @@ int run_status(struct cli *cli)
     health_print_warnings(&health, ALL_WARNINGS);
     bool is_healthy = health.verdict.healthy;
     if (!is_healthy)
-        print_tolerance(json_object_get(health.verdict.json, "tolerance"));
+        print_tolerance(&health.verdict.report->tolerance);
     bool is_unfinished = options->wait && health.verdict.has_routine_work;
     if (is_unfinished)
         fputs("toystore: the time of --wait is up, and that work continues\n", stderr);

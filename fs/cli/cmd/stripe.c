@@ -71,7 +71,7 @@ static void follow_rebalance(struct cli *cli, struct watch *watch, uint64_t *mar
 {
     struct health health;
     health_ask(cli->client.remote, &health);
-    if (json_object_get(health.verdict.json, "rebalance") != NULL) {
+    if (health.verdict.report != NULL && health.verdict.report->rebalance != NULL) {
         *mark = health.work_mark;
         if (!cli->json)
             watch_show(watch, &health);

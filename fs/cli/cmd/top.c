@@ -8,8 +8,8 @@
 #include "cli/columns.h"
 #include "cli/json_names.h"
 #include "client/size.h"
-#include "verdict/fields.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
@@ -44,31 +44,29 @@ const char *top_usage_problem(const struct cli *cli)
 /* ---- samples ---- */
 
 /* Returns NULL, with the cause in *ret_status, if the node gives no sample. */
-static json_t *ask_sample(struct remote *remote, enum toystore_status *ret_status)
+static struct member_load_info_list *ask_sample(struct remote *remote,
+                                                enum toystore_status *ret_status)
 {
     char *text = NULL;
     if (!remote_report(remote, "top", slice_str(""), ret_status, &text))
         *ret_status = TOYSTORE_UNAVAILABLE;
-    json_t *sample = *ret_status == TOYSTORE_OK ? top_sample_parse(text) : NULL;
-    free(text);
-    return sample;
+    return REPORT_TAKE(member_load_info_list, text);
 }
 
 /* An older node has no report "top", and a mount may be unable to reach other mounts. In both cases
  * this replaces cli->client.remote by the first storage node that gives a sample. */
-static json_t *switch_to_storage_node(struct cli *cli)
+static struct member_load_info_list *switch_to_storage_node(struct cli *cli)
 {
-    static char address[300];
+    static char address[MEMBER_ADDRESS_SIZE];
     char error[300];
-    json_t *members = client_report(&cli->client, "members", ""), *sample = NULL;
-    for (size_t i = 1; sample == NULL && i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        const char *host = field_text(member, "host");
+    struct member_info_list *members = CLIENT_FETCH(member_info_list, &cli->client, "members", "");
+    struct member_load_info_list *sample = NULL;
+    for (size_t i = 1; members != NULL && sample == NULL && i < members->count; i++) {
+        const struct member_info *member = &members->items[i];
         enum toystore_status status;
-        if (!field_is_true(member, "storing") || !field_is(member, "state", "alive"))
+        if (!member->storing || !field_is(member->state, "alive"))
             continue;
-        snprintf(address, sizeof address, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host,
-                 field_number(member, "rpc_port"));
+        member_info_address(member, address);
         struct remote *remote =
             remote_open_within(address, OTHER_NODE_PATIENCE_MS, error, sizeof error);
         sample = remote != NULL ? ask_sample(remote, &status) : NULL;
@@ -80,7 +78,7 @@ static json_t *switch_to_storage_node(struct cli *cli)
             remote_close(remote);
         }
     }
-    json_decref(members);
+    report_free(members);
     return sample;
 }
 
@@ -95,29 +93,24 @@ static int explain_no_sample(struct cli *cli, enum toystore_status status)
                                : toystore_status_meaning(status));
 }
 
-static json_t *first_sample(struct cli *cli, enum toystore_status *ret_status)
+static struct member_load_info_list *first_sample(struct cli *cli, enum toystore_status *ret_status)
 {
-    json_t *sample = ask_sample(cli->client.remote, ret_status);
-    bool is_client = sample != NULL && !field_is_true(json_array_get(sample, 0), "storing");
-    json_t *better =
+    struct member_load_info_list *sample = ask_sample(cli->client.remote, ret_status);
+    bool is_client = sample != NULL && (sample->count == 0 || !sample->items[0].storing);
+    struct member_load_info_list *better =
         is_client || *ret_status == TOYSTORE_INVALID ? switch_to_storage_node(cli) : NULL;
     if (better == NULL)
         return sample;
-    json_decref(sample);
+    report_free(sample);
     return better;
 }
 
 /* ---- the table ---- */
 
-static double field_real(const json_t *row, const char *name)
+static const char *latency_text(struct optional_i64 us, char ret[CELL_SIZE])
 {
-    return json_number_value(json_object_get(row, name));
-}
-
-static const char *latency_text(const json_t *row, const char *name, char ret[CELL_SIZE])
-{
-    double ms = field_real(row, name) / 1000;
-    if (!json_is_integer(json_object_get(row, name)))
+    double ms = (double)field_or(us, 0) / 1000;
+    if (!us.is_known)
         snprintf(ret, CELL_SIZE, "-");
     else
         snprintf(ret, CELL_SIZE, "%.*f", ms < 10 ? 2 : ms < 100, ms);
@@ -145,60 +138,55 @@ static void print_heading(const char *title, size_t width)
 }
 
 /* A mount is named by its member and its mount point. */
-static const char *row_name(const json_t *row, char *ret, size_t size)
+static const char *row_name(const struct top_row *row, char *ret, size_t size)
 {
-    bool is_mount = field_is(row, "kind", "mount");
-    snprintf(ret, size, "%s%s%s",
-             is_mount ? text_of(json_array_get(json_object_get(row, "members"), 0)) : "",
-             is_mount ? " " : "", quote_name_bytes(json_names_get(row, "name")));
+    bool is_mount = field_is(row->kind, "mount");
+    snprintf(ret, size, "%s%s%s", is_mount ? row->members.items[0] : "", is_mount ? " " : "",
+             quote_name(row->name));
     return quote_text(ret);
 }
 
-static void print_row(const json_t *row, size_t width)
+static void print_row(const struct top_row *row, size_t width)
 {
     char name[TOYSTORE_KEY_SIZE_MAX], cells[4][CELL_SIZE];
-    double rate = field_real(row, "operations_per_s");
-    print_label(field_text(row, "kind"), row_name(row, name, sizeof name), width);
+    double rate = row->rates[OPERATIONS];
+    print_label(row->kind, row_name(row, name, sizeof name), width);
     printf(" %7.*f %10s %10s %8s %7s %6lld\n", rate > 0 && rate < 10, rate,
-           size_format((uint64_t)field_real(row, "read_bytes_per_s"), cells[0]),
-           size_format((uint64_t)field_real(row, "written_bytes_per_s"), cells[1]),
-           latency_text(row, "latency_mean_us", cells[2]),
-           latency_text(row, "latency_p99_us", cells[3]), field_number(row, "failures"));
+           size_format((uint64_t)row->rates[READ_BYTES], cells[0]),
+           size_format((uint64_t)row->rates[WRITTEN_BYTES], cells[1]),
+           latency_text(row->mean_us, cells[2]), latency_text(row->p99_us, cells[3]),
+           row->counts[FAILURES]);
 }
 
-static void print_unknown(const json_t *member, size_t width)
+static void print_unknown(const struct top_row *row, size_t width)
 {
-    print_label(field_is_true(member, "storing") ? "node" : "client", field_text(member, "name"),
-                width);
-    printf(" unknown: %s\n", quote_text(field_text(member, "reason")));
+    print_label(row->kind, row->name, width);
+    printf(" unknown: %s\n", quote_text(row->reason));
 }
 
 /* Prints at most `lines` lines, at least one. */
-static void print_rows(const json_t *rows, size_t lines, size_t width,
-                       void (*print)(const json_t *row, size_t width))
+static void print_rows(struct top_row_list rows, size_t lines, size_t width,
+                       void (*print)(const struct top_row *row, size_t width))
 {
-    size_t count = json_array_size(rows), shown = count <= lines ? count : max_size(lines, 1) - 1;
+    size_t count = rows.count, shown = count <= lines ? count : max_size(lines, 1) - 1;
     for (size_t i = 0; i < shown; i++)
-        print(json_array_get(rows, i), width);
+        print(&rows.items[i], width);
     if (shown < count)
         printf("(%zu more)\n", count - shown);
 }
 
-static size_t longest_name(const json_t *rows, size_t longest)
+static size_t longest_name(struct top_row_list rows, size_t longest)
 {
     char name[TOYSTORE_KEY_SIZE_MAX];
-    for (size_t i = 0; i < json_array_size(rows); i++)
-        longest =
-            max_size(longest, columns_width(row_name(json_array_get(rows, i), name, sizeof name)));
+    for (size_t i = 0; i < rows.count; i++)
+        longest = max_size(longest, columns_width(row_name(&rows.items[i], name, sizeof name)));
     return longest;
 }
 
 /* A size of 0 in `screen` is no limit. */
-static void print_table(const json_t *rates, struct winsize screen)
+static void print_table(const struct top_rates *rates, struct winsize screen)
 {
-    const json_t *clients = json_object_get(rates, "clients");
-    const json_t *nodes = json_object_get(rates, "nodes");
-    const json_t *unknown = json_object_get(rates, "unknown");
+    struct top_row_list clients = rates->clients, nodes = rates->nodes, unknown = rates->unknown;
     size_t width =
         longest_name(clients, longest_name(nodes, longest_name(unknown, NAME_WIDTH_MIN)));
     size_t others = strlen("command ") + NUMBERS_WIDTH + 1;
@@ -206,10 +194,9 @@ static void print_table(const json_t *rates, struct winsize screen)
         width = min_size(width, max_size(screen.ws_col, others + NAME_WIDTH_MIN) - others);
     size_t lines = screen.ws_row > 0 ? max_size(screen.ws_row, 8) - HEADING_LINES : SIZE_MAX;
     /* Each part may take what the others leave of their shares. */
-    size_t unknown_lines = min_size(json_array_size(unknown), lines / 4);
+    size_t unknown_lines = min_size(unknown.count, lines / 4);
     lines -= unknown_lines;
-    size_t node_lines =
-        min_size(json_array_size(nodes), lines - min_size(json_array_size(clients), lines / 2));
+    size_t node_lines = min_size(nodes.count, lines - min_size(clients.count, lines / 2));
     print_heading("CLIENTS", width);
     print_rows(clients, lines - node_lines, width, print_row);
     putchar('\n');
@@ -218,11 +205,13 @@ static void print_table(const json_t *rates, struct winsize screen)
     print_rows(unknown, unknown_lines, width, print_unknown);
 }
 
-static void show(const struct cli *cli, const json_t *rates, bool is_live)
+static void show(const struct cli *cli, const struct top_rates *rates, bool is_live)
 {
     struct winsize screen = {0};
     if (cli->json) {
-        json_names_print(rates, JSON_REAL_PRECISION(12));
+        json_t *json = top_rates_json(rates);
+        json_names_print(json, JSON_REAL_PRECISION(12));
+        json_decref(json);
         return;
     }
     if (is_live) {
@@ -238,22 +227,22 @@ int run_top(struct cli *cli)
     enum toystore_status status;
     setvbuf(stdout, NULL, _IOFBF, 0); /* one write for each screen */
     remote_be_patient(cli->client.remote, PATIENCE_MS);
-    json_t *before = first_sample(cli, &status);
+    struct member_load_info_list *before = first_sample(cli, &status);
     remote_be_patient(cli->client.remote, PATIENCE_MS);
     while (before != NULL) {
         if (!is_live)
             waiting_for("the end of the measurement, which takes %u s", (unsigned)interval_s(cli));
         waiting_sleep((unsigned)interval_s(cli) * 1000);
-        json_t *after = ask_sample(cli->client.remote, &status);
-        json_t *rates = after != NULL ? top_rates(before, after) : NULL;
-        json_decref(before);
+        struct member_load_info_list *after = ask_sample(cli->client.remote, &status);
+        if (after != NULL) {
+            struct top_rates rates = top_rates(before, after);
+            show(cli, &rates, is_live);
+            arena_free(&rates.arena);
+        }
+        report_free(before);
         before = after;
-        if (rates == NULL)
-            break;
-        show(cli, rates, is_live);
-        json_decref(rates);
-        if (!is_live || !output_flush()) {
-            json_decref(before);
+        if (after != NULL && (!is_live || !output_flush())) {
+            report_free(before);
             return EXIT_DONE;
         }
     }

@@ -2,14 +2,33 @@
 #ifndef TOYSTORE_CLI_CMD_TOP_RATES_H
 #define TOYSTORE_CLI_CMD_TOP_RATES_H
 
-#include <jansson.h>
+#include "fs/core/store/report_decode.h"
 
-/* Parses the text of a report "top", and the members' reports in it. Returns NULL if it is
- * malformed. */
-json_t *top_sample_parse(const char *text);
+enum { TOP_BUCKETS = 32 };
+enum top_counter { OPERATIONS, FAILURES, READ_BYTES, WRITTEN_BYTES, TOOK_US, COUNTERS };
 
-/* Returns the object that `toystore top --json` prints: "clients" and "nodes", each the busiest
- * first, and the members whose load is "unknown". A client of several members has one row. */
-json_t *top_rates(const json_t *before, const json_t *after);
+struct top_row {
+    const char *kind, *name;
+    struct text_list members; /* the names of those that have counted it */
+    long long counts[COUNTERS], latencies[TOP_BUCKETS];
+    double rates[COUNTERS];
+    struct optional_i64 mean_us, p99_us;   /* unknown without an operation */
+    const struct member_load_info *silent; /* only in `unknown`, like `reason` */
+    const char *reason;
+};
+REPORT_LIST(top_row_list, top_row_list, struct top_row)
+
+struct top_rates {
+    struct top_row_list clients, nodes; /* the busiest first */
+    struct top_row_list unknown;        /* the members whose load is unknown */
+    struct arena arena;
+};
+
+/* A client of several members has one row. The result borrows from `after`, and the caller frees
+ * its arena. */
+struct top_rates top_rates(const struct member_load_info_list *before,
+                           const struct member_load_info_list *after);
+/* Returns the object that `toystore top --json` prints. */
+struct json_t *top_rates_json(const struct top_rates *rates);
 
 #endif

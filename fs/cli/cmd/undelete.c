@@ -6,6 +6,7 @@
 #include "cli/snapshot_time.h"
 #include "client/store_io.h"
 #include "client/trees/undelete.h"
+#include "fs/core/store/report_decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,23 +33,21 @@ static int require_absent(struct cli *cli, const char *path)
 }
 
 /* The caller releases *ret_report, the list of snapshots, whatever the result. */
-static int go_to_last_complete(struct cli *cli, const char *path, json_t **ret_report)
+static int go_to_last_complete(struct cli *cli, const char *path,
+                               struct snapshots_report **ret_report)
 {
-    const json_t *snapshot;
-    const json_t *report = *ret_report = snapshots_fetch(&cli->client);
+    const struct snapshot_info *snapshot;
+    const struct snapshots_report *report = *ret_report = snapshots_fetch(&cli->client);
     if (report == NULL)
         return cli->client.exit_status;
     int status = undelete_choose_snapshot(&cli->client, report, path, &snapshot);
     if (status == EXIT_DONE && snapshot == NULL) {
         report_path(path, "not found in any snapshot; for backups, see toystore-backup(7)");
         status = EXIT_NO;
-    } else if (status == EXIT_DONE &&
-               !snapshot_hold_and_switch(
-                   &cli->client, (uint64_t)json_integer_value(json_object_get(snapshot, "us")))) {
+    } else if (status == EXIT_DONE && !snapshot_hold_and_switch(&cli->client, snapshot->us)) {
         status = cli->client.exit_status;
     } else if (status == EXIT_DONE) {
-        fprintf(stderr, "toystore: %s comes back as of %s\n", quote_name(path),
-                json_string_value(json_object_get(snapshot, "time")));
+        fprintf(stderr, "toystore: %s comes back as of %s\n", quote_name(path), snapshot->time);
     }
     return status;
 }
@@ -60,7 +59,7 @@ int run_undelete(struct cli *cli)
         report_path(cli->argv[1], "a path in the store cannot contain \"..\"");
         return EXIT_USAGE;
     }
-    json_t *report = NULL;
+    struct snapshots_report *report = NULL;
     remote_be_strict(cli->client.remote);
     uint64_t chosen_us = remote_at_us(cli->client.remote); /* by --at, and held already */
     remote_be_at(cli->client.remote, 0);
@@ -73,7 +72,7 @@ int run_undelete(struct cli *cli)
     remote_be_at(cli->client.remote, 0);
     if (status == EXIT_DONE) {
         struct undeletion undeletion = {
-            .path = path, .at_us = chosen_us, .snapshots = json_object_get(report, "moments")};
+            .path = path, .at_us = chosen_us, .snapshots = report ? &report->moments : NULL};
         status = undelete_tree(&cli->client, &undeletion);
         char *top = base_string(slice_of(path, strcspn(path, "/")));
         if (undeletion.has_made_top)
@@ -83,7 +82,7 @@ int run_undelete(struct cli *cli)
             report_path(path, "if the data of this snapshot is lost, find an earlier one with "
                               "toystore history, and repeat the command with --at TIME");
     }
-    json_decref(report);
+    report_free(report);
     free(path);
     return status;
 }

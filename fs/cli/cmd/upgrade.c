@@ -7,7 +7,6 @@
 #include "cli/cmd/upgrade_print.h"
 #include "client/change_log.h"
 #include "client/waiting.h"
-#include "verdict/fields.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,12 +22,12 @@ enum {
 /* Replaces *upgrade. Returns false after an error message. */
 static bool refresh(struct cli *cli, struct upgrade *upgrade)
 {
-    json_t *cluster = client_report(&cli->client, "cluster", "");
+    struct cluster_report *cluster = CLIENT_FETCH(cluster_report, &cli->client, "cluster", "");
     if (cluster == NULL)
         return false;
     upgrade_free(upgrade);
     *upgrade = upgrade_evaluate(cluster);
-    json_decref(cluster);
+    report_free(cluster);
     return true;
 }
 
@@ -39,11 +38,8 @@ static uint64_t activation_limit_ms(const struct upgrade *upgrade)
 
 static void explain_blockers(const struct upgrade *upgrade)
 {
-    for (size_t i = 0; i < json_array_size(upgrade->waits_for); i++) {
-        const json_t *blocker = json_array_get(upgrade->waits_for, i);
-        client_say("%s %s; %s", quote_name(field_text(blocker, "name")), field_text(blocker, "why"),
-                   field_text(blocker, "remedy"));
-    }
+    FOR_ITEMS (blocker, upgrade->waits_for)
+        client_say("%s %s; %s", quote_name(blocker->name), blocker->why, blocker->remedy);
 }
 
 enum { REQUEST_AGAIN = -1 };
@@ -73,7 +69,7 @@ static int begin_activation(struct cli *cli, struct upgrade *upgrade, struct log
     struct stall stall = {0};
     while (upgrade->state != UPGRADE_COMPLETE && upgrade->state != UPGRADE_ACTIVATING) {
         uint64_t waited_ms = stall_ms(&stall, 1);
-        if (json_array_size(upgrade->waits_for) == 0) {
+        if (upgrade->waits_for.count == 0) {
             change_log_begin(cli->client.remote, logged);
             int status = send_request(cli, waited_ms < activation_limit_ms(upgrade));
             if (status != REQUEST_AGAIN)

@@ -3,13 +3,12 @@
 
 #include "base/quote.h"
 #include "cli/render.h"
-#include "verdict/fields.h"
 
+#include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 /* Returns the descriptions of the features that need a later version than the active one. */
-static json_t *list_waiting_features(const struct upgrade *upgrade)
+static struct text_list list_waiting_features(struct arena *arena, const struct upgrade *upgrade)
 {
     static const struct {
         unsigned version;
@@ -19,12 +18,12 @@ static json_t *list_waiting_features(const struct upgrade *upgrade)
 #include "wire/allows.def"
 #undef ALLOWS
     };
-    json_t *list = json_array();
+    struct text_list list = {0};
     for (size_t i = 0; i < ARRAY_COUNT(features); i++) {
         const char *text = features[i].text, *citation = strstr(text, " (section ");
         size_t size = citation != NULL ? (size_t)(citation - text) : strlen(text);
         if (features[i].version > upgrade->active)
-            json_array_append_new(list, json_stringn(text, size));
+            *REPORT_APPEND(arena, &list) = arena_format(arena, "%.*s", (int)size, text);
     }
     return list;
 }
@@ -41,15 +40,20 @@ void upgrade_print_json(const struct upgrade *upgrade)
                                          [UPGRADE_UNKNOWN] = "unknown",
                                          [UPGRADE_AUTOMATIC] = "automatic",
                                          [UPGRADE_ACTIVATING] = "activating"};
-    bool is_unknown = upgrade->has_silent_node && !is_irreversible(upgrade);
-    json_t *report = json_pack(
-        "{sssIsIso?sOsOso}", "state", states[upgrade->state], "active", (json_int_t)upgrade->active,
-        "newest", (json_int_t)upgrade->newest, "can_roll_back",
-        is_unknown ? NULL : json_boolean(!is_irreversible(upgrade)), "members", upgrade->members,
-        "waits_for", upgrade->waits_for, "features", list_waiting_features(upgrade));
-    json_dumpf(report, stdout, 0);
+    struct arena arena = {0};
+    struct upgrade_report report = {.state = states[upgrade->state],
+                                    .active = upgrade->active,
+                                    .newest = upgrade->newest,
+                                    .members = upgrade->members,
+                                    .waits_for = upgrade->waits_for,
+                                    .features = list_waiting_features(&arena, upgrade)};
+    if (!upgrade->has_silent_node || is_irreversible(upgrade))
+        report.can_roll_back = known_bool(!is_irreversible(upgrade));
+    json_t *json = REPORT_TO_JSON(upgrade_report, &report);
+    json_dumpf(json, stdout, 0);
     putchar('\n');
-    json_decref(report);
+    json_decref(json);
+    arena_free(&arena);
 }
 
 static void print_summary(const struct upgrade *upgrade)
@@ -74,10 +78,9 @@ static void print_summary(const struct upgrade *upgrade)
         puts("Every machine can still be rolled back.");
 }
 
-static const char *text_or_unknown(const json_t *member, const char *field)
+static const char *text_or_unknown(struct optional_text text)
 {
-    const json_t *value = json_object_get(member, field);
-    return !json_is_string(value) ? "unknown" : text_of(value)[0] != '\0' ? text_of(value) : "none";
+    return field_is(text, "") ? "none" : field_or(text, "unknown");
 }
 
 /* Returns true if a member has a hold file. */
@@ -85,19 +88,16 @@ static bool print_members(const struct upgrade *upgrade)
 {
     json_t *rows = json_array();
     bool has_hold = false;
-    for (size_t i = 0; i < json_array_size(upgrade->members); i++) {
-        const json_t *member = json_array_get(upgrade->members, i);
-        bool is_storing = field_is_true(member, "storing");
-        has_hold |= field_text(member, "hold")[0] != '\0';
-        json_array_append_new(rows, json_pack("{ssssssss}", "name", field_text(member, "name"),
-                                              "kind", is_storing ? "node" : "client", "version",
-                                              text_or_unknown(member, "version"), "hold",
-                                              is_storing ? text_or_unknown(member, "hold") : "-"));
+    FOR_ITEMS (member, upgrade->members) {
+        bool is_storing = member->storing;
+        has_hold |= field_or(member->hold, "")[0] != '\0';
+        json_array_append_new(rows, json_pack("{ssssssss}", "name", member->name, "kind",
+                                              is_storing ? "node" : "client", "version",
+                                              text_or_unknown(member->version), "hold",
+                                              is_storing ? text_or_unknown(member->hold) : "-"));
     }
-    char *text = json_dumps(rows, 0);
     putchar('\n');
-    render(text);
-    free(text);
+    render_value(rows);
     json_decref(rows);
     return has_hold;
 }
@@ -107,17 +107,15 @@ void upgrade_print_text(const struct upgrade *upgrade)
     print_summary(upgrade);
     if (print_members(upgrade) && upgrade->state == UPGRADE_COMPLETE)
         puts("\nA hold file that you keep will hold the next upgrade.");
-    if (json_array_size(upgrade->waits_for) > 0)
+    if (upgrade->waits_for.count > 0)
         printf("\nVersion %u waits for:\n", upgrade->newest);
-    for (size_t i = 0; i < json_array_size(upgrade->waits_for); i++) {
-        const json_t *blocker = json_array_get(upgrade->waits_for, i);
-        printf("  %s, which %s: %s\n", quote_name(field_text(blocker, "name")),
-               field_text(blocker, "why"), field_text(blocker, "remedy"));
-    }
-    json_t *features = list_waiting_features(upgrade);
-    if (json_array_size(features) > 0)
+    FOR_ITEMS (blocker, upgrade->waits_for)
+        printf("  %s, which %s: %s\n", quote_name(blocker->name), blocker->why, blocker->remedy);
+    struct arena arena = {0};
+    struct text_list features = list_waiting_features(&arena, upgrade);
+    if (features.count > 0)
         printf("\nThese features wait for version %u:\n", upgrade->newest);
-    for (size_t i = 0; i < json_array_size(features); i++)
-        printf("  %s\n", text_of(json_array_get(features, i)));
-    json_decref(features);
+    FOR_ITEMS (feature, features)
+        printf("  %s\n", *feature);
+    arena_free(&arena);
 }

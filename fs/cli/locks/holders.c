@@ -4,12 +4,12 @@
  * the mount, which may have lost its locks without knowing it yet. The entries of a mount that
  * gives no list become rows as they are. */
 #include "cli/jobs.h"
-#include "cli/json_names.h"
 #include "cli/locks/survey.h"
-#include "verdict/fields.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+
+REPORT_DEFINE(holder_answer)
 
 enum { ASK_MS = 30000 };
 
@@ -18,32 +18,28 @@ struct question {
     const char *only;
 };
 
-/* ---- in a child process ---- */
+/* ---- in a child process, whose exit frees the reports ---- */
 
-static void add_mount_point(struct store_client *client, json_t *answer)
+static void add_mount_point(struct store_client *client, struct holder_answer *answer)
 {
-    json_t *load = client_report(client, "load", "");
-    const json_t *sources = json_object_get(load, "sources");
-    for (size_t i = 0; i < json_array_size(sources); i++)
-        if (field_is(json_array_get(sources, i), "kind", "mount"))
-            json_names_set(answer, "mount", json_names_get(json_array_get(sources, i), "name"));
-    json_decref(load);
+    const struct load_report *load = CLIENT_FETCH(load_report, client, "load", "");
+    for (size_t i = 0; load != NULL && i < load->sources.count; i++)
+        if (field_is(load->sources.items[i].kind, "mount"))
+            answer->mount = known_bytes(load->sources.items[i].name);
 }
 
-static int add_files(struct store_client *client, const char *only, json_t *answer)
+static int add_files(struct store_client *client, const char *only, struct holder_answer *answer)
 {
-    char from[OP_TEXT_SIZE + 1];
-    json_object_set_new(answer, "files", json_array());
-    snprintf(from, sizeof from, "%s", only);
+    const char *from = only;
     do {
-        json_t *page = client_report(client, "locks", from);
+        struct locks_report *page = CLIENT_FETCH(locks_report, client, "locks", from);
         if (page == NULL && *remote_error(client->remote) == '\0')
             return job_fail("it runs an older release, or is starting or stopping");
         if (page == NULL)
             return client->exit_status;
-        json_array_extend(json_object_get(answer, "files"), json_object_get(page, "files"));
-        snprintf(from, sizeof from, "%s", field_text(page, "next"));
-        json_decref(page);
+        FOR_ITEMS (file, page->files)
+            *REPORT_APPEND(report_arena(page), &answer->files) = *file;
+        from = page->next;
     } while (from[0] != '\0' && only[0] == '\0');
     return EXIT_DONE;
 }
@@ -55,10 +51,12 @@ static int ask_holder(const void *arg)
     struct store_client client;
     if (!roster_connect(member, &client) || roster_status(member, &client) == NULL)
         return EXIT_NO_QUORUM;
-    json_t *answer = json_object();
-    add_mount_point(&client, answer);
-    int status = add_files(&client, question->only, answer);
-    json_dumpf(answer, stdout, JSON_COMPACT);
+    struct holder_answer answer = {0};
+    struct buf text = {0};
+    add_mount_point(&client, &answer);
+    int status = add_files(&client, question->only, &answer);
+    REPORT_ENCODE(holder_answer, &text, &answer);
+    fwrite(buf_slice(&text).data, 1, text.size, stdout);
     return status;
 }
 
@@ -102,8 +100,7 @@ static void ask_holders(struct lock_survey *survey, bool asks_all)
     for (size_t i = 0; i < jobs.count; i++) {
         const struct job *job = &jobs.items[i];
         struct holder *holder = ((const struct question *)job->arg)->holder;
-        holder->answer =
-            json_loadb((const char *)buf_slice(&job->output).data, job->output.size, 0, NULL);
+        holder->answer = REPORT_DECODE(holder_answer, buf_slice(&job->output));
         holder->state = holder->answer == NULL     ? HOLDER_SILENT
                         : job->status == EXIT_DONE ? HOLDER_LISTED
                                                    : HOLDER_ANSWERED;
@@ -122,7 +119,7 @@ static void add_row(struct locked_file *file, struct lock_row row)
 }
 
 /* Returns true if the record had an entry of one of the sessions. */
-static bool remove_entries(struct lock_record *record, const json_t *sessions)
+static bool remove_entries(struct lock_record *record, struct text_list sessions)
 {
     size_t before = record->count;
     record->count = 0;
@@ -133,30 +130,24 @@ static bool remove_entries(struct lock_record *record, const json_t *sessions)
 }
 
 static void take_listed_file(struct lock_survey *survey, struct holder *holder,
-                             const json_t *listed)
+                             const struct locked_file_info *listed)
 {
-    const json_t *directories = json_object_get(listed, "directories");
-    const json_t *locks = json_object_get(listed, "locks");
-    for (size_t i = 0; i < json_array_size(directories); i++) {
-        json_t *directory = json_array_get(directories, i);
-        map_put(&survey->directories, json_names_get(directory, "prefix"), directory);
-    }
-    struct locked_file *file = survey_file(survey, slice_str(field_text(listed, "id")));
+    FOR_ITEMS (directory, listed->directories)
+        map_put(&survey->directories, directory->prefix, directory);
+    struct locked_file *file = survey_file(survey, slice_str(listed->id));
     if (file == NULL)
         return;
     file->hint = listed;
-    bool holds = remove_entries(&file->record, json_object_get(listed, "sessions")) ||
+    bool holds = remove_entries(&file->record, listed->sessions) ||
                  (!file->has_record && !survey->has_all_records);
-    for (size_t i = 0; i < json_array_size(locks); i++) {
-        const json_t *item = json_array_get(locks, i);
-        struct lock lock = {.flock = field_is_true(item, "flock"),
-                            .exclusive = field_is_true(item, "exclusive"),
-                            .first = (uint64_t)field_number(item, "first"),
-                            .last = (uint64_t)field_number(item, "last"),
-                            .pid = (uint32_t)field_number(item, "pid")};
-        bool waits = field_is_true(item, "waits");
-        if (waits || holds)
-            add_row(file, (struct lock_row){waits ? LOCK_WANTED : LOCK_HELD, lock, holder});
+    FOR_ITEMS (item, listed->locks) {
+        struct lock lock = {.flock = item->flock,
+                            .exclusive = item->exclusive,
+                            .first = item->first,
+                            .last = item->last,
+                            .pid = (uint32_t)item->pid};
+        if (item->waits || holds)
+            add_row(file, (struct lock_row){item->waits ? LOCK_WANTED : LOCK_HELD, lock, holder});
     }
 }
 
@@ -185,9 +176,9 @@ void survey_ask_holders(struct lock_survey *survey)
     }
     ask_holders(survey, !mark_holders(survey, &by_session));
     for (size_t i = 0; i < survey->roster.count; i++) {
-        const json_t *files = json_object_get(survey->holders[i].answer, "files");
-        for (size_t k = 0; k < json_array_size(files); k++)
-            take_listed_file(survey, &survey->holders[i], json_array_get(files, k));
+        const struct holder_answer *answer = survey->holders[i].answer;
+        for (size_t k = 0; answer != NULL && k < answer->files.count; k++)
+            take_listed_file(survey, &survey->holders[i], &answer->files.items[k]);
     }
     MAP_EACH(entry, &survey->files)
     {

@@ -4,11 +4,9 @@
  * directories above them, and the store leads from an outdated key to the current one. That costs a
  * few reads for each file. Only a file without such a hint needs a search of the tree, which is
  * short unless the user has named a directory. Without a quorum, the hints are used unchecked. */
-#include "cli/json_names.h"
 #include "cli/locks/survey.h"
 #include "client/waiting.h"
 #include "client/walk.h"
-#include "verdict/fields.h"
 #include "vfs/vfs_handle.h"
 
 #include <stdlib.h>
@@ -31,16 +29,16 @@ struct location {
 
 static char *path_of_key(struct finder *finder, struct slice key);
 
+/* `key` is the hint, which may be empty, and is followed by a NUL. */
 static struct location locate(struct finder *finder, const struct toystore_op *id, mode_t kind,
-                              const json_t *hint)
+                              struct slice key)
 {
     struct store_io *io = &finder->survey->io;
     struct reply reply = {0};
-    char *key = base_string(json_names_get(hint, "key"));
     /* The directories come first: reading one makes the holder of its delegation publish it. */
-    struct location found = {.path = path_of_key(finder, slice_str(key))};
+    struct location found = {.path = path_of_key(finder, key)};
     if (!store_io_failed(io)) {
-        vfs_locate(io->vfs, id, kind, slice_str(key), reply_store, &reply);
+        vfs_locate(io->vfs, id, kind, key, reply_store, &reply);
         found.error = store_io_wait(io, &reply);
         found.has_other_names = reply.attr.st_nlink > 1;
         if (found.error != -ENOENT) {
@@ -49,23 +47,22 @@ static struct location locate(struct finder *finder, const struct toystore_op *i
         }
     }
     reply_clear(&reply);
-    free(key);
     return found;
 }
 
 static const char *path_of_prefix(struct finder *finder, struct slice prefix)
 {
-    const json_t *hint = map_get(&finder->survey->directories, prefix);
+    const struct lock_directory_info *hint = map_get(&finder->survey->directories, prefix);
     const char *known = map_get(&finder->paths, prefix);
     struct toystore_op id;
     if (known != NULL)
         return known;
     if (finder->depth == DEPTH_MAX ||
-        (!dirs_file(prefix, &id) && !survey_parse_id(slice_str(field_text(hint, "id")), &id)))
+        (!dirs_file(prefix, &id) && !survey_parse_id(slice_str(hint ? hint->id : ""), &id)))
         return "";
     map_put(&finder->paths, prefix, base_alloc(1)); /* outdated hints can form a cycle */
     finder->depth++;
-    struct location found = locate(finder, &id, S_IFDIR, hint);
+    struct location found = locate(finder, &id, S_IFDIR, hint ? hint->key : slice_str(""));
     finder->depth--;
     if (found.path == NULL)
         return "";
@@ -86,7 +83,8 @@ static char *path_of_key(struct finder *finder, struct slice key)
 
 static void place_file(struct finder *finder, struct locked_file *file, const char *top)
 {
-    struct location found = locate(finder, &file->file, S_IFREG, file->hint);
+    struct location found =
+        locate(finder, &file->file, S_IFREG, file->hint ? file->hint->key : slice_str(""));
     bool is_within = found.path != NULL && path_is_within(found.path, top);
     if (found.error == -ENOENT && file->hint != NULL)
         file->place = PLACE_UNLINKED;

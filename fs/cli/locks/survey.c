@@ -12,7 +12,7 @@ void survey_note_gap(struct lock_survey *survey, const char *format, ...)
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    json_array_append_new(survey->gaps, json_string(quote_text(text)));
+    *REPORT_APPEND(&survey->arena, &survey->gaps) = report_copy(&survey->arena, quote_text(text));
 }
 
 bool survey_parse_id(struct slice id, struct toystore_op *ret)
@@ -58,12 +58,12 @@ void survey_free(struct lock_survey *survey)
         free(file);
     }
     for (size_t i = 0; i < survey->roster.count; i++) {
-        json_decref(survey->holders[i].answer);
+        report_free(survey->holders[i].answer);
         free(survey->holders[i].failure);
     }
     map_free(&survey->files);
     map_free(&survey->directories);
     free(survey->holders);
     free(survey->roster.members);
-    json_decref(survey->gaps);
+    arena_free(&survey->arena);
 }

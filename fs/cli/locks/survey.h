@@ -15,8 +15,11 @@
 #include "client/store_io.h"
 #include "fs/core/locks/table.h"
 #include "rules/key.h"
+#include "fs/core/store/report_decode.h"
 
-#include <jansson.h>
+/* What the child process that has asked a mount sends to the command. */
+#define FIELDS_holder_answer(F) F(OPTIONAL, BYTES, mount) F(REQUIRED, locked_file_info_list, files)
+REPORT_DECLARE(holder_answer)
 
 struct holder {
     const struct roster_member *member;
@@ -26,8 +29,8 @@ struct holder {
         HOLDER_ANSWERED, /* but without a list of its locks */
         HOLDER_LISTED
     } state;
-    json_t *answer; /* {mount, files}; may be NULL */
-    char *failure;  /* why it has not listed its locks */
+    struct holder_answer *answer; /* may be NULL */
+    char *failure;                /* why it has not listed its locks */
     bool is_gap_noted;
 };
 
@@ -40,9 +43,9 @@ struct lock_row {
 struct locked_file {
     char id[OP_TEXT_SIZE + 1];
     struct toystore_op file;
-    bool has_record;           /* `record` was read */
-    struct lock_record record; /* the entries that have no row yet */
-    const json_t *hint;        /* a mount's report of it; may be NULL */
+    bool has_record;                     /* `record` was read */
+    struct lock_record record;           /* the entries that have no row yet */
+    const struct locked_file_info *hint; /* a mount's report of it; may be NULL */
     struct lock_row *rows;
     size_t row_count;
     enum {
@@ -63,7 +66,8 @@ struct lock_survey {
     struct roster roster;
     struct holder *holders; /* in the order of the roster */
     struct map directories; /* the mounts' reports of directories, by key prefix */
-    json_t *gaps;           /* sentences */
+    struct text_list gaps;  /* sentences */
+    struct arena arena;     /* of the gaps and the listing */
 };
 
 /* ---- survey.c ---- */

@@ -6,6 +6,7 @@
 #include "cli/report/collect.h"
 #include "client/roster.h"
 #include "secret/guard.h"
+#include "fs/core/store/report_decode.h"
 
 #include <ctype.h>
 #include <jansson.h>
@@ -95,11 +96,11 @@ static int collect_command(const void *arg)
 }
 
 /* Takes ownership of the report. Returns false if that is NULL. */
-static bool send_report(const struct roster_member *member, const char *what, json_t *report)
+static bool send_report(const struct roster_member *member, const char *what, void *report)
 {
     if (report == NULL)
         return false;
-    json_dumpf(report, stdout, JSON_INDENT(1));
+    json_dumpf(report_source(report), stdout, JSON_INDENT(1));
     putchar('\n');
     char *name = base_string(slice_str(member->name));
     for (char *at = name; *at != '\0'; at++)
@@ -107,14 +108,21 @@ static bool send_report(const struct roster_member *member, const char *what, js
             *at = '_';
     part_send("members/%s.%s/%s.json", name, member->id, what);
     free(name);
-    json_decref(report);
+    report_free(report);
     return true;
 }
 
 static int collect_member(const void *arg)
 {
     /* A list of the members from each client would grow with the square of their number. */
-    static const char *const reports[] = {"metrics", "load", "members", "ring", "disks"};
+    static const struct {
+        const char *what;
+        const struct report_type *type;
+    } reports[] = {{"metrics", &metrics_report_type},
+                   {"load", &load_report_type},
+                   {"members", &member_info_list_type},
+                   {"ring", &ring_report_type},
+                   {"disks", &disks_report_type}};
     enum { CLIENT_REPORTS = 2 };
     const struct task *task = arg;
     const struct roster_member *member = task->member;
@@ -123,7 +131,8 @@ static int collect_member(const void *arg)
         !send_report(member, "status", roster_status(member, &client)))
         return EXIT_NO_QUORUM;
     for (size_t i = 0; i < (member->is_storing ? ARRAY_COUNT(reports) : CLIENT_REPORTS); i++)
-        send_report(member, reports[i], client_report(&client, reports[i], ""));
+        send_report(member, reports[i].what,
+                    client_fetch(reports[i].type, &client, reports[i].what, ""));
     return client.exit_status;
 }
 

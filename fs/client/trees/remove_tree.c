@@ -9,9 +9,9 @@
 #include "client/snapshots.h"
 #include "client/waiting.h"
 #include "core/state/body_types.h"
+#include "fs/core/store/report_decode.h"
 #include "tree/reap.h"
 #include "tree/trash_job.h"
-#include "verdict/fields.h"
 #include "vfs/vfs_install.h"
 #include "vfs/vfs_trash.h"
 
@@ -204,25 +204,18 @@ static int free_in_place(struct remover *remover)
  * caller frees it. */
 static char *find_short_node(struct remote *remote)
 {
-    enum toystore_status result = TOYSTORE_UNAVAILABLE;
-    char *text = NULL, *name = NULL;
-    bool is_alive = remote_report(remote, "cluster", slice_str("1000"), &result, &text);
-    json_t *cluster =
-        is_alive && result == TOYSTORE_OK && text ? json_loads(text, JSON_ALLOW_NUL, NULL) : NULL;
-    const json_t *members = json_object_get(cluster, "members");
-    for (size_t i = 0; i < json_array_size(members) && name == NULL; i++) {
-        const json_t *member = json_array_get(members, i);
-        json_t *status =
-            json_loads(field_text(json_object_get(cluster, "reports"), field_text(member, "id")),
-                       JSON_ALLOW_NUL, NULL);
-        if (field_is_true(member, "storing") && !field_is(member, "role", "witness") &&
-            json_number_value(json_object_get(status, "full_percent")) >=
-                100 - 100.0 / SPACE_SHORT_SHARE)
-            name = base_string(slice_str(field_text(member, "name")));
-        json_decref(status);
+    struct cluster_report *cluster = REMOTE_FETCH(cluster_report, remote, "cluster", "1000");
+    char *name = NULL;
+    for (size_t i = 0; cluster != NULL && i < cluster->members.count && name == NULL; i++) {
+        const struct member_info *member = &cluster->members.items[i];
+        struct status_report *status = cluster_decode_status(cluster, member->id);
+        if (member->storing && !field_is(member->role, "witness") && status != NULL &&
+            status->storage.full_percent.is_known &&
+            (double)status->storage.full_percent.value >= 100 - 100.0 / SPACE_SHORT_SHARE)
+            name = base_string(slice_str(member->name));
+        report_free(status);
     }
-    json_decref(cluster);
-    free(text);
+    report_free(cluster);
     return name;
 }
 

@@ -216,22 +216,21 @@ static bool try_version(struct revival *revival, struct store_io *io, const char
 
 /* Moves the casualties that need an earlier snapshot from `now` to `later`. Returns true if there
  * are any. */
-static bool try_snapshot(struct revival *revival, const json_t *snapshot, struct sorter *now,
-                         struct sorter *later)
+static bool try_snapshot(struct revival *revival, const struct snapshot_info *snapshot,
+                         struct sorter *now, struct sorter *later)
 {
-    const char *time = json_string_value(json_object_get(snapshot, "time"));
     struct sorter_record record;
     struct store_io io;
     bool goes_on = false;
-    store_io_open_at(&io, revival->past.remote,
-                     (uint64_t)json_integer_value(json_object_get(snapshot, "us")));
+    store_io_open_at(&io, revival->past.remote, snapshot->us);
     sorter_seal(now);
     while ((!store_io_failed(&io) || io.state == STORE_IO_EXPIRED) && !has_failed(revival) &&
            sorter_next(now, &record)) {
         struct toystore_op lost_version;
         char *below = base_string(record.key);
         sorter_value_take(record.value, &lost_version, sizeof lost_version);
-        if (io.state == STORE_IO_EXPIRED || try_version(revival, &io, time, below, &lost_version)) {
+        if (io.state == STORE_IO_EXPIRED ||
+            try_version(revival, &io, snapshot->time, below, &lost_version)) {
             SORTER_ADD(later, slice_str(below), BYTES_OF(lost_version));
             goes_on = true;
         }
@@ -246,13 +245,13 @@ static bool try_snapshot(struct revival *revival, const json_t *snapshot, struct
 
 static void revive_lost_files(struct revival *revival)
 {
-    const json_t *snapshots = revival->wanted->snapshots;
+    const struct snapshot_info_list *snapshots = revival->wanted->snapshots;
     bool goes_on = revival->failures > 0;
     unsigned turn = 0;
     revival->is_retry = true;
-    for (size_t i = json_array_size(snapshots); i-- > 0 && goes_on && !has_failed(revival);) {
-        const json_t *snapshot = json_array_get(snapshots, i);
-        if ((uint64_t)json_integer_value(json_object_get(snapshot, "us")) > revival->wanted->at_us)
+    for (size_t i = snapshots ? snapshots->count : 0; i-- > 0 && goes_on && !has_failed(revival);) {
+        const struct snapshot_info *snapshot = &snapshots->items[i];
+        if (snapshot->us > revival->wanted->at_us)
             continue;
         goes_on = try_snapshot(revival, snapshot, &revival->casualties[turn],
                                &revival->casualties[1 - turn]);

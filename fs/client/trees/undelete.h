@@ -3,20 +3,19 @@
 #define TOYSTORE_FS_CLIENT_TREES_UNDELETE_H
 
 #include "client/client.h"
-
-#include <jansson.h>
+#include "wire/reports.h"
 
 /* Finds the newest snapshot in `report`, from snapshots_fetch(), that has all of `path`. Sets *ret
  * to it, or to NULL if none has the path. Returns an exit status. */
-int undelete_choose_snapshot(struct store_client *client, const json_t *report, const char *path,
-                             const json_t **ret);
+int undelete_choose_snapshot(struct store_client *client, const struct snapshots_report *report,
+                             const char *path, const struct snapshot_info **ret);
 
 struct undeletion {
     const char *path; /* clean */
     uint64_t at_us;   /* of the snapshot, which must be held */
     /* The "moments" of snapshots_fetch(), or NULL. A file whose data is lost is taken from the
      * newest earlier one that can read it. */
-    const json_t *snapshots;
+    const struct snapshot_info_list *snapshots;
     bool has_made_top; /* the result: the first component of the path was missing too */
 };
 

@@ -14,18 +14,14 @@
 /* A snapshot this many minutes older than another one may show the start of the same deletion. */
 enum { DELETION_MINUTES = 5 };
 
-static uint64_t us_of(const json_t *snapshot)
-{
-    return (uint64_t)json_integer_value(json_object_get(snapshot, "us"));
-}
-
 /* Returns an exit status. An error must not pass for "not in this snapshot", which would select an
  * older one. A snapshot that has just expired has nothing. */
-static int has_path(struct remote *remote, const json_t *snapshot, const char *path, bool *ret)
+static int has_path(struct remote *remote, const struct snapshot_info *snapshot, const char *path,
+                    bool *ret)
 {
     struct store_io io;
     struct reply reply = {0};
-    store_io_open_at(&io, remote, us_of(snapshot));
+    store_io_open_at(&io, remote, snapshot->us);
     vfs_stat(io.vfs, (struct vfs_path){.text = path}, reply_store, &reply);
     int error = store_io_wait(&io, &reply);
     bool is_known =
@@ -54,10 +50,10 @@ static void side_advance(struct side *side)
              side->step->event != WALK_ENTER);
 }
 
-static void side_open(struct side *side, struct remote *remote, const json_t *snapshot,
-                      const char *path)
+static void side_open(struct side *side, struct remote *remote,
+                      const struct snapshot_info *snapshot, const char *path)
 {
-    store_io_open_at(&side->io, remote, us_of(snapshot));
+    store_io_open_at(&side->io, remote, snapshot->us);
     walk_begin(&side->walk, &side->io, (struct vfs_path){.text = path},
                (struct walk_options){.detail = VFS_LIST_NAMES, .sort_space = spill_space()});
     side_advance(side);
@@ -74,8 +70,8 @@ static int side_close(struct side *side, const char *path, int status)
 
 /* Sets *ret to whether `older` has all names that `newer` has below `path`, and more. A name that
  * `newer` cannot read is not taken for a deleted one. Returns an exit status. */
-static int has_more_names(struct remote *remote, const json_t *older, const json_t *newer,
-                          const char *path, bool *ret)
+static int has_more_names(struct remote *remote, const struct snapshot_info *older,
+                          const struct snapshot_info *newer, const char *path, bool *ret)
 {
     struct side whole = {0}, part = {0};
     bool has_more = false;
@@ -96,10 +92,10 @@ static int has_more_names(struct remote *remote, const json_t *older, const json
     return status == EXIT_DONE && spill_has_failed() ? EXIT_NO : status;
 }
 
-static bool is_undo_of(const struct history_settings *settings, const json_t *snapshot,
-                       const char *path)
+static bool is_undo_of(const struct history_settings *settings,
+                       const struct snapshot_info *snapshot, const char *path)
 {
-    const struct snapshot *found = history_find_time(settings, us_of(snapshot));
+    const struct snapshot *found = history_find_time(settings, snapshot->us);
     struct slice above = slice_str(path);
     while (found != NULL && above.size > 0 && !history_is_undo_of(settings, found->at_us, above)) {
         const uint8_t *slash = memrchr(above.data, '/', above.size);
@@ -108,20 +104,18 @@ static bool is_undo_of(const struct history_settings *settings, const json_t *sn
     return found != NULL && above.size > 0;
 }
 
-int undelete_choose_snapshot(struct store_client *client, const json_t *report, const char *path,
-                             const json_t **ret)
+int undelete_choose_snapshot(struct store_client *client, const struct snapshots_report *report,
+                             const char *path, const struct snapshot_info **ret)
 {
-    const json_t *snapshots = json_object_get(report, "moments");
-    uint64_t minute_us = (uint64_t)json_integer_value(json_object_get(report, "minute_us"));
     struct stored_settings *stored = settings_fetch(client);
     int status = stored != NULL ? EXIT_DONE : client->exit_status;
     *ret = NULL;
-    for (size_t i = json_array_size(snapshots); i-- > 0 && status == EXIT_DONE;) {
-        const json_t *snapshot = json_array_get(snapshots, i);
+    for (size_t i = report->moments.count; i-- > 0 && status == EXIT_DONE;) {
+        const struct snapshot_info *snapshot = &report->moments.items[i];
         bool is_better = false;
         if (*ret == NULL)
             status = has_path(client->remote, snapshot, path, &is_better);
-        else if (us_of(snapshot) + DELETION_MINUTES * minute_us >= us_of(*ret) &&
+        else if (snapshot->us + DELETION_MINUTES * report->minute_us >= (*ret)->us &&
                  !is_undo_of(&stored->settings, *ret, path))
             status = has_more_names(client->remote, snapshot, *ret, path, &is_better);
         if (is_better)

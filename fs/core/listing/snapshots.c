@@ -3,11 +3,10 @@
  *
  * The list is the JSON of the "moments" report, which nodes of every release send. */
 #include "fs/core/listing/snapshots.h"
-#include "base/quote.h"
 #include "fs/core/listing/control.h"
+#include "fs/core/store/report_decode.h"
 #include "fs/core/store/snapshot.h"
 
-#include <jansson.h>
 #include <stdlib.h>
 
 enum { DOTS = 2 };
@@ -17,31 +16,17 @@ enum { DOTS = 2 };
 static int each_name(const char *list, bool (*each)(void *arg, const char *name, uint64_t us),
                      void *arg)
 {
-    json_t *report = json_loads(list, 0, NULL);
-    const json_t *snapshots = json_object_get(report, "moments");
-    int error = json_is_array(snapshots) ? 0 : -EIO;
+    struct snapshots_report *report = REPORT_DECODE(snapshots_report, slice_str(list));
     bool more = true;
-    for (size_t i = 0; more && error == 0 && i < json_array_size(snapshots); i++) {
-        const char *time;
-        json_int_t us;
-        json_t *names;
-        if (json_unpack(json_array_get(snapshots, i), "{s:s, s:I, s:o}", "time", &time, "us", &us,
-                        "names", &names) != 0) {
-            error = -EIO;
-            break;
-        }
-        more = each(arg, time, (uint64_t)us);
-        /* Earlier releases accepted names that are not UTF-8. */
-        const json_t *names_hex = json_object_get(json_array_get(snapshots, i), "names_hex");
-        for (size_t n = 0; more && n < json_array_size(names); n++) {
-            const char *hex = json_string_value(json_array_get(names_hex, n));
-            const char *name = hex != NULL ? (const char *)quote_unhex(hex).data
-                                           : json_string_value(json_array_get(names, n));
-            more = name == NULL || each(arg, name, (uint64_t)us);
-        }
+    if (report == NULL)
+        return -EIO;
+    FOR_ITEMS (snapshot, report->moments) {
+        more = more && each(arg, snapshot->time, snapshot->us);
+        FOR_ITEMS (name, snapshot->names)
+            more = more && each(arg, (const char *)name->data, snapshot->us);
     }
-    json_decref(report);
-    return error;
+    report_free(report);
+    return 0;
 }
 
 /* ---- reading the list ---- */

@@ -3,9 +3,9 @@
 
 #include "fs/core/locks/locks_priv.h"
 
-#include "base/json.h"
 #include "base/quote.h"
 #include "rules/key.h"
+#include "wire/reports.h"
 
 #include <stdlib.h>
 
@@ -22,64 +22,58 @@ static void format_id(char ret[OP_TEXT_SIZE + 1], const struct toystore_op *file
     op_text(ret, &id);
 }
 
-static void put_lock(struct json *json, const struct lock *lock, bool waits)
+static void put_lock(struct arena *arena, struct locked_file_info *ret, const struct lock *lock,
+                     bool waits)
 {
-    json_open(json, NULL, '{');
-    json_bool(json, "waits", waits);
-    json_bool(json, "flock", lock->flock);
-    json_bool(json, "exclusive", lock->exclusive);
-    json_u64(json, "first", min_u64(lock->first, INT64_MAX));
-    json_u64(json, "last", min_u64(lock->last, INT64_MAX));
-    json_u64(json, "pid", lock->pid);
-    json_close(json, '}');
+    struct lock_info *info = REPORT_APPEND(arena, &ret->locks);
+    info->waits = waits;
+    info->flock = lock->flock;
+    info->exclusive = lock->exclusive;
+    info->first = min_u64(lock->first, INT64_MAX);
+    info->last = min_u64(lock->last, INT64_MAX);
+    info->pid = lock->pid;
 }
 
 /* Lists the directories above `key`, up to the first one that the page already has. */
-static void put_directories(struct json *json, struct fs *fs, struct slice key, struct map *listed)
+static void put_directories(struct arena *arena, struct locked_file_info *ret, struct fs *fs,
+                            struct slice key, struct map *listed)
 {
     char id[OP_TEXT_SIZE + 1];
-    json_open(json, "directories", '[');
     for (struct slice prefix = key_parent_of(key); prefix.size > 0 && !map_get(listed, prefix);) {
         struct inode *directory = directory_at(fs, prefix);
         if (directory == NULL)
             break;
         map_put(listed, prefix, directory);
         format_id(id, &directory->seen.file);
-        json_open(json, NULL, '{');
-        json_text(json, "id", id);
-        json_bytes(json, "key", inode_key(directory));
-        json_bytes(json, "prefix", prefix);
-        json_close(json, '}');
+        struct lock_directory_info *info = REPORT_APPEND(arena, &ret->directories);
+        info->id = report_copy(arena, id);
+        info->key = inode_key(directory);
+        info->prefix = prefix;
         prefix = key_parent_of(inode_key(directory));
     }
-    json_close(json, ']');
 }
 
-static void put_file(struct json *json, const struct listed_file *file, struct map *directories)
+static void put_file(struct arena *arena, struct locked_file_info *ret,
+                     const struct listed_file *file, struct map *directories)
 {
     const struct file_locks *locked = file->locked;
     const struct toystore_op sessions[] = {locked->session, locked->put_session,
                                            locked->placeholder};
-    json_open(json, NULL, '{');
-    json_text(json, "id", file->id);
-    json_bytes(json, "key", inode_key(locked->inode));
-    put_directories(json, locked->fs, inode_key(locked->inode), directories);
-    json_open(json, "sessions", '[');
+    ret->id = file->id;
+    ret->key = inode_key(locked->inode);
+    put_directories(arena, ret, locked->fs, inode_key(locked->inode), directories);
     for (size_t i = 0; i < ARRAY_COUNT(sessions); i++)
         if (!session_none(&sessions[i]))
-            json_text(json, NULL, quote_hex(slice_of(sessions[i].session, SESSION_SIZE)));
-    json_close(json, ']');
-    json_open(json, "locks", '[');
+            text_list_add(arena, &ret->sessions, "%s",
+                          quote_hex(slice_of(sessions[i].session, SESSION_SIZE)));
     for (size_t i = 0; i < locked->held.count; i++)
-        put_lock(json, &locked->held.items[i], false);
+        put_lock(arena, ret, &locked->held.items[i], false);
     LIST_EACH(link, &locked->queue)
     {
         const struct lock_request *request = container_of(link, struct lock_request, link);
         if (request->type == LOCK_OP_LOCK && !request->interrupted)
-            put_lock(json, &request->lock, true);
+            put_lock(arena, ret, &request->lock, true);
     }
-    json_close(json, ']');
-    json_close(json, '}');
 }
 
 static int compare_files(const void *left, const void *right)
@@ -89,7 +83,8 @@ static int compare_files(const void *left, const void *right)
 
 void locks_report(struct fs *fs, struct slice from, struct buf *out)
 {
-    struct json json = {.out = out};
+    struct arena arena = {0};
+    struct locks_report page = {0};
     struct map directories = {0};
     size_t capacity = 1, count = 0, at = 0;
     for (const struct list *link = fs->locks->files.next; link != &fs->locks->files;
@@ -103,13 +98,13 @@ void locks_report(struct fs *fs, struct slice from, struct buf *out)
         count += slice_compare(slice_str(files[count].id), from) >= 0;
     }
     qsort(files, count, sizeof *files, compare_files);
-    json_open(&json, NULL, '{');
-    json_open(&json, "files", '[');
-    while (at < count && out->size < PAGE_BYTES)
-        put_file(&json, &files[at++], &directories);
-    json_close(&json, ']');
-    json_text(&json, "next", at < count ? files[at].id : "");
-    json_close(&json, '}');
+    for (size_t size = 0; at < count && size < PAGE_BYTES; at++) {
+        put_file(&arena, REPORT_APPEND(&arena, &page.files), &files[at], &directories);
+        size += REPORT_SIZE(locked_file_info, &page.files.items[at]);
+    }
+    page.next = at < count ? files[at].id : "";
+    REPORT_ENCODE(locks_report, out, &page);
+    arena_free(&arena);
     map_free(&directories);
     free(files);
 }

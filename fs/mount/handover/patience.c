@@ -2,9 +2,9 @@
 #include "mount/handover/patience.h"
 
 #include "core/retire/retire_delay.h"
+#include "fs/core/store/report_decode.h"
 #include "node_thread.h"
 #include "rules/key.h"
-#include "verdict/fields.h"
 
 #include <semaphore.h>
 #include <stdio.h>
@@ -15,38 +15,33 @@ struct inquiry {
     sem_t done;
 };
 
-static void take_member(struct patience *patience, const json_t *member, json_t *report)
+static void take_member(struct patience *patience, const struct cluster_report *cluster,
+                        const struct member_info *member)
 {
-    json_t *status = json_is_string(report) ? json_loads(text_of(report), JSON_ALLOW_NUL, NULL)
-                                            : json_incref(report);
-    long long probe_ms = field_number(status, "probe_interval_ms");
-    if (probe_ms > 0) {
-        patience->ms = min_u64(patience->ms, retire_delay_ms((uint64_t)probe_ms));
-    } else if (field_is(member, "state", "alive") || field_is(member, "state", "suspect")) {
-        snprintf(patience->unknown, sizeof patience->unknown, "%s", field_text(member, "name"));
-        patience->has_answered = json_object_size(status) > 0;
+    struct status_report *status = cluster_decode_status(cluster, member->id);
+    if (status != NULL && status->probe_interval_ms.is_known &&
+        status->probe_interval_ms.value > 0) {
+        patience->ms = min_u64(patience->ms, retire_delay_ms(status->probe_interval_ms.value));
+    } else if (member_info_is_up(member)) {
+        snprintf(patience->unknown, sizeof patience->unknown, "%s", member->name);
+        patience->has_answered = status != NULL;
     }
-    json_decref(status);
+    report_free(status);
 }
 
 static void inquiry_on_report(void *arg, const struct toystore_result *result)
 {
     struct inquiry *inquiry = arg;
-    struct toystore_bytes text = result->status == TOYSTORE_OK && result->version_count > 0
-                                     ? result->versions[0].value
-                                     : (struct toystore_bytes){"", 0};
-    json_t *cluster = json_loadb(text.data, text.size, JSON_ALLOW_NUL, NULL);
-    const json_t *members = json_object_get(cluster, "members");
-    if (json_array_size(members) > 0)
+    struct cluster_report *cluster = NULL;
+    if (result->status == TOYSTORE_OK && result->version_count > 0)
+        cluster = REPORT_DECODE(cluster_report, slice_public(result->versions[0].value));
+    if (cluster != NULL && cluster->members.count > 0) {
         inquiry->patience.unknown[0] = '\0';
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        if (field_is_true(member, "storing"))
-            take_member(
-                &inquiry->patience, member,
-                json_object_get(json_object_get(cluster, "reports"), field_text(member, "id")));
+        FOR_ITEMS (member, cluster->members)
+            if (member->storing)
+                take_member(&inquiry->patience, cluster, member);
     }
-    json_decref(cluster);
+    report_free(cluster);
     sem_post(&inquiry->done);
 }
 

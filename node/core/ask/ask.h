@@ -2,7 +2,6 @@
 #ifndef TOYSTORE_CORE_ASK_H
 #define TOYSTORE_CORE_ASK_H
 
-#include "base/json.h"
 #include "core/coord/coord.h"
 
 struct asks;
@@ -21,7 +20,8 @@ void ask_any(struct core *core, const struct toystore_request *request,
 /* TOLD: an owner has accepted a put that was asked for here. */
 void ask_handle_told(struct core *core, const struct rpc_request *request);
 
-void times_report(const struct core *core, struct json *json);
+struct metrics_report;
+void times_report(const struct core *core, struct arena *arena, struct metrics_report *metrics);
 
 /* CoordinateGet, CoordinatePut, CoordinateDelete, CoordinateList, Call. */
 void client_handle(struct core *core, const struct rpc_request *request);

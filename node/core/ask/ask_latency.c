@@ -2,6 +2,7 @@
  * since it started. */
 #include "core/ask/ask_priv.h"
 #include "core/state/load.h"
+#include "wire/reports.h"
 
 static const char *const kind_names[ASK_KINDS] = {"get", "put", "list", "sync"};
 static const uint64_t bounds_us[ASK_BOUNDS] = {250,     1000,    2500,    5000,   10000,
@@ -83,24 +84,16 @@ void ask_any(struct core *core, const struct toystore_request *request,
         ask(core, request, session, done_fn, handle);
 }
 
-void times_report(const struct core *core, struct json *json)
+void times_report(const struct core *core, struct arena *arena, struct metrics_report *metrics)
 {
-    json_open(json, "request_times", '{');
     for (size_t kind = 0; kind < ASK_KINDS; kind++) {
         const struct ask_times *times = &core->asks->times[kind];
-        json_open(json, kind_names[kind], '{');
-        json_u64(json, "count", times->count);
-        json_u64(json, "failed", times->failed);
-        json_u64(json, "sum_us", times->sum_us);
-        json_open(json, "within", '[');
-        for (size_t i = 0; i < ASK_BOUNDS; i++) {
-            json_open(json, NULL, '{');
-            json_u64(json, "us", bounds_us[i]);
-            json_u64(json, "count", times->within[i]);
-            json_close(json, '}');
-        }
-        json_close(json, ']');
-        json_close(json, '}');
+        struct latency_info latency = {
+            .count = times->count, .failed = known_u64(times->failed), .sum_us = times->sum_us};
+        for (size_t i = 0; i < ASK_BOUNDS; i++)
+            *REPORT_APPEND(arena, &latency.within) =
+                (struct latency_bucket_info){.us = bounds_us[i], .count = times->within[i]};
+        *REPORT_APPEND(arena, &metrics->request_times) =
+            (struct request_kind_info){kind_names[kind], latency};
     }
-    json_close(json, '}');
 }

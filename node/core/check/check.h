@@ -4,7 +4,6 @@
 #ifndef TOYSTORE_CORE_CHECK_H
 #define TOYSTORE_CORE_CHECK_H
 
-#include "base/json.h"
 #include "core/rpc/rpc.h"
 
 struct checker *checker_new(void);
@@ -39,8 +38,9 @@ struct last_check {
     char problem[300];
 };
 const struct last_check *last_check(const struct core *core);
+struct status_report;
 /* Writes the fields of the report "status" about the last check. */
-void last_check_report(const struct core *core, struct json *json);
+void last_check_report(const struct core *core, struct status_report *status);
 /* Returns true if an automatic check should have been completed by now. */
 bool check_is_overdue(const struct core *core);
 

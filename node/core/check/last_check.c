@@ -6,6 +6,7 @@
 #include "core/ask/ask.h"
 #include "core/members/members.h"
 #include "core/view/view.h"
+#include "wire/reports.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -190,25 +191,25 @@ static const char *result_word(const struct last_check *last)
     return summary->time_s != 0 ? "clean" : "never";
 }
 
-void last_check_report(const struct core *core, struct json *json)
+void last_check_report(const struct core *core, struct status_report *status)
 {
     const struct last_check *last = last_check(core);
     const struct check_summary *summary = &last->summary;
     uint64_t now_s = core_cluster_us(core) / 1000000;
     if (!core->config.storing)
         return;
-    json_text(json, "check_result", result_word(last));
-    json_bool(json, "check_incomplete", last->failed_s != 0);
+    status->check_result = known_text(result_word(last));
+    status->check_incomplete = known_bool(last->failed_s != 0);
     if (last->failed_s != 0)
-        json_text(json, "check_problem", last->problem);
+        status->check_problem = known_text(last->problem);
     if (summary->time_s == 0)
         return;
-    json_u64(json, "check_age_seconds", now_s - min_u64(summary->time_s, now_s));
-    json_u64(json, "check_lost", summary->lost);
-    json_u64(json, "check_unavailable", summary->unavailable);
-    json_u64(json, "check_degraded", summary->degraded);
-    json_u64(json, "check_wrong_links", summary->wrong_links);
-    json_u64(json, "check_unreachable", summary->unreachable);
-    json_u64(json, "check_unreferenced_chunks", summary->unreferenced_chunks);
-    json_u64(json, "check_unreferenced_bytes", summary->unreferenced_bytes);
+    status->check_age_seconds = known_u64(now_s - min_u64(summary->time_s, now_s));
+    status->check_lost = known_u64(summary->lost);
+    status->check_unavailable = known_u64(summary->unavailable);
+    status->check_degraded = known_u64(summary->degraded);
+    status->check_wrong_links = known_u64(summary->wrong_links);
+    status->check_unreachable = known_u64(summary->unreachable);
+    status->check_unreferenced_chunks = known_u64(summary->unreferenced_chunks);
+    status->check_unreferenced_bytes = known_u64(summary->unreferenced_bytes);
 }

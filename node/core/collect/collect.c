@@ -11,6 +11,7 @@
 #include "core/replica/tree.h"
 #include "core/swim/swim.h"
 #include "core/view/view.h"
+#include "wire/reports.h"
 
 struct collect *collect_new(void)
 {
@@ -214,7 +215,7 @@ static bool blocks(const struct core *core, node_id id)
     return !rpc_reachable(core, id) && id != core->id;
 }
 
-void collect_report(struct core *core, struct json *json)
+void collect_report(struct core *core, struct arena *arena, struct status_report *status)
 {
     const struct layout *newest = view_newest(core);
     uint64_t waiting = 0;
@@ -223,17 +224,16 @@ void collect_report(struct core *core, struct json *json)
         waiting += counts.old + counts.fresh;
     }
     waiting = max_u64(waiting, !graves_are_counted(core)); /* 0 would say that none is left */
-    json_u64(json, "tombstones", waiting);
-    json_u64(json, "tombstones_collected", core->collect->collected);
-    json_open(json, "tombstones_wait_for", '[');
+    status->tombstones = waiting;
+    status->tombstones_collected = core->collect->collected;
     /* Also where another member collects: who is silent keeps everybody waiting. */
     size_t count = 0;
     node_id *members = waiting != 0 && newest ? view_everybody(core, &count) : NULL;
     for (size_t i = 0; i < count; i++) {
         const struct member *member = members_find(core, members[i]);
         if (blocks(core, members[i]))
-            json_text(json, NULL, member ? member->name : "a member that was never seen");
+            *REPORT_APPEND(arena, &status->tombstones_wait_for) =
+                member ? member->name : "a member that was never seen";
     }
     free(members);
-    json_close(json, ']');
 }

@@ -3,7 +3,6 @@
 #ifndef TOYSTORE_CORE_COLLECT_H
 #define TOYSTORE_CORE_COLLECT_H
 
-#include "base/json.h"
 #include "core/rpc/rpc.h"
 
 struct collect;
@@ -20,7 +19,8 @@ void collect_handle(struct core *core, const struct rpc_request *request);
 void collect_heard(struct core *core, uint32_t partition, struct era era);
 /* A person asked for it: every partition of the cluster that has anything to collect. */
 void collect_asked(struct core *core);
+struct status_report;
 /* For "status": how many tombstones this node keeps, and whom their collection waits for. */
-void collect_report(struct core *core, struct json *json);
+void collect_report(struct core *core, struct arena *arena, struct status_report *status);
 
 #endif

@@ -6,6 +6,7 @@
 #include "core/delegate/delegate_priv.h"
 #include "core/lease/key_cache.h"
 #include "core/rpc/rpc.h"
+#include "wire/reports.h"
 
 #include <stdlib.h>
 
@@ -190,11 +191,11 @@ bool delegate_has_backlog(const struct core *core)
     return backlog->names + backlog->publications.count > 0;
 }
 
-void delegate_report(const struct core *core, struct json *json)
+void delegate_report(const struct core *core, struct status_report *status)
 {
     const struct delegations *all = core->delegations;
-    json_u64(json, "delegations", all->trees.count);
-    json_u64(json, "delegation_backlog", all->backlog.names + all->backlog.publications.count);
+    status->delegations = known_u64(all->trees.count);
+    status->delegation_backlog = known_u64(all->backlog.names + all->backlog.publications.count);
 }
 
 struct delegations *delegations_new(void)

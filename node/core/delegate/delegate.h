@@ -36,9 +36,9 @@ bool delegate_has_backlog(const struct core *core);
  * delegation begins during that wait, so the progress ends. */
 uint64_t delegate_unmount_progress_us(const struct core *core);
 
+struct status_report;
 /* Adds the number of delegations and of unpublished changes to the status report. */
-struct json;
-void delegate_report(const struct core *core, struct json *json);
+void delegate_report(const struct core *core, struct status_report *status);
 /* Describes this mount's conflict files in `text`, and returns true, if any still exists. */
 bool delegate_describe_conflicts(const struct core *core, char *text, size_t size);
 /* Writes a health warning and returns true if this mount cannot publish its backlog. */

@@ -3,6 +3,7 @@
 #include "core/history/history_priv.h"
 #include "core/replica/retained.h"
 #include "core/view/view.h"
+#include "wire/reports.h"
 
 #include <stdlib.h>
 
@@ -242,7 +243,7 @@ static void list_on_settings(struct core *core, uint64_t handle, enum toystore_s
     struct history_call *call = history_call_find(core, handle);
     struct buf out = {0};
     if (status == TOYSTORE_OK) {
-        history_moments(core, &(struct json){.out = &out});
+        history_moments(core, &out);
         buf_append(&out, "\n", 1);
     }
     if (call->done != NULL && status == TOYSTORE_OK) {
@@ -274,20 +275,20 @@ static void announce_on_replies(struct core *core, uint64_t handle,
                                 const struct rpc_answer *answers, size_t count)
 {
     struct buf out = {0};
-    struct json json = {.out = &out};
-    json_open(&json, NULL, '[');
+    struct arena arena = {0};
+    struct purge_info_list nodes = {0};
     for (size_t i = 0; i < count; i++) {
         struct seal_reply reply;
         bool answered = answers[i].status == TOYSTORE_OK &&
                         seal_reply_decode(answers[i].result, &reply) && reply.status == TOYSTORE_OK;
-        json_open(&json, NULL, '{');
-        json_text(&json, "name", seal_member_name(core, answers[i].from));
-        json_bool(&json, "answered", answered);
-        json_u64(&json, "purged_serial", answered ? reply.purged_serial : 0);
-        json_bytes(&json, "remains", answered ? reply.remains : slice_str(""));
-        json_close(&json, '}');
+        struct purge_info *node = REPORT_APPEND(&arena, &nodes);
+        node->name = seal_member_name(core, answers[i].from);
+        node->answered = answered;
+        node->purged_serial = answered ? reply.purged_serial : 0;
+        node->remains = arena_string(&arena, answered ? reply.remains : slice_str(""));
     }
-    json_close(&json, ']');
+    REPORT_ENCODE(purge_info_list, &out, &nodes);
+    arena_free(&arena);
     history_call_value(core, history_call_find(core, handle), buf_slice(&out));
     buf_free(&out);
 }

@@ -4,7 +4,6 @@
 #ifndef TOYSTORE_CORE_HISTORY_H
 #define TOYSTORE_CORE_HISTORY_H
 
-#include "base/json.h"
 #include "core/coord/coord.h"
 
 struct history;
@@ -38,10 +37,11 @@ void history_handle_barrier(struct core *core, const struct rpc_request *request
 /* Rereads the settings, then replies with the report "moments", which lists the snapshots. */
 void history_handle_report(struct core *core, const struct rpc_request *request);
 
+struct status_report;
 /* Writes the history fields of the report "status" from cached state. Likewise, history_moments()
  * writes the report "moments", which lists the snapshots. */
-void history_report(const struct core *core, struct json *json);
-void history_moments(struct core *core, struct json *json);
+void history_report(const struct core *core, struct status_report *status);
+void history_moments(struct core *core, struct buf *out);
 /* Writes text for `status` that lists the named snapshots that take much of the disk, or returns
  * false if there are none. Likewise, history_describe_expiry() describes the snapshots that were
  * expired for lack of space. */

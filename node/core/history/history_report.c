@@ -3,19 +3,20 @@
 #include "core/history/history_priv.h"
 #include "core/replica/retained.h"
 #include "rules/warning_line.h"
+#include "wire/reports.h"
 
 #include <stdio.h>
 
 enum { NAMES_SHOWN = 4, NOTABLE_SHARE = 100 /* of the disk */ };
 
-void history_report(const struct core *core, struct json *json)
+void history_report(const struct core *core, struct status_report *status)
 {
     const struct settings_cache *cache = &core->history->cache;
-    json_bool(json, "history", cache->settings.minute_us != 0);
-    json_bool(json, "history_known", cache->loaded_by != 0);
-    json_u64(json, "deleted_chunks_kept", retained_chunk_count(core));
-    json_u64(json, "deleted_bytes_kept", retained_bytes(core));
-    json_u64(json, "snapshots_expired_early", cache->settings.expired_early.count);
+    status->history = known_bool(cache->settings.minute_us != 0);
+    status->history_known = known_bool(cache->loaded_by != 0);
+    status->deleted_chunks_kept = known_u64(retained_chunk_count(core));
+    status->deleted_bytes_kept = known_u64(retained_bytes(core));
+    status->snapshots_expired_early = known_u64(cache->settings.expired_early.count);
 }
 
 /* Returns the bytes that this node would free if the snapshot name were released now. */
@@ -44,79 +45,73 @@ static uint64_t shown_bytes(const struct core *core, uint64_t at_us)
     return retained_bytes_for(core, &plan);
 }
 
-/* Writes to `json` the estimated cluster-wide space of all snapshots, and of each named one. Writes
+/* Reports the estimated cluster-wide space of all snapshots, and of each named one. Reports
  * nothing unless this is a storage node in a layout, since the estimate starts from its share. */
 static void put_space(const struct core *core, const struct history_settings *settings,
-                      struct json *json)
+                      struct arena *arena, struct snapshots_report *report)
 {
     if (!core->config.storing || !core->history->in_layout)
         return;
-    json_u64(json, "bytes", space_cluster_bytes(core, space_kept_bytes(core, settings)));
-    json_open(json, "named", '[');
+    report->bytes = known_u64(space_cluster_bytes(core, space_kept_bytes(core, settings)));
+    report->named.is_known = true;
     for (size_t i = 0; i < settings->name_count; i++) {
         const struct snapshot_name *name = &settings->names[i];
-        json_open(json, NULL, '{');
-        json_text(json, "name", name->text);
-        json_u64(json, "bytes", space_cluster_bytes(core, shown_bytes(core, name->at_us)));
-        json_u64(json, "exclusive_bytes",
-                 space_cluster_bytes(core, exclusive_bytes(core, settings, name)));
-        json_close(json, '}');
+        struct snapshot_space_info *space = REPORT_APPEND(arena, &report->named);
+        space->name = slice_str(name->text);
+        space->bytes = space_cluster_bytes(core, shown_bytes(core, name->at_us));
+        space->exclusive_bytes = space_cluster_bytes(core, exclusive_bytes(core, settings, name));
     }
-    json_close(json, ']');
 }
 
 static void put_snapshot(const struct history_settings *settings, const struct snapshot *snapshot,
-                         struct json *json)
+                         struct arena *arena, struct snapshot_info *ret)
 {
-    char text[SNAPSHOT_TEXT_SIZE];
+    char *text = arena_alloc(arena, SNAPSHOT_TEXT_SIZE);
     history_time_text(settings->minute_us, snapshot->time_us, text);
-    json_open(json, NULL, '{');
-    json_text(json, "time", text);
-    json_u64(json, "us", snapshot->time_us);
-    json_u64(json, "id", snapshot->at_us); /* a time can be used again after a clock was set back */
-    json_bool(json, "complete", snapshot->complete);
-    json_bool(json, "gaps", snapshot->gaps != GAPS_NONE);
-    struct slice names[SNAPSHOT_NAMES_MAX];
-    size_t count = 0;
+    ret->time = text;
+    ret->us = snapshot->time_us;
+    ret->id = known_u64(snapshot->at_us);
+    ret->complete = known_bool(snapshot->complete);
+    ret->gaps = known_bool(snapshot->gaps != GAPS_NONE);
     for (size_t i = 0; i < settings->name_count; i++)
         if (settings->names[i].at_us == snapshot->at_us)
-            names[count++] = slice_str(settings->names[i].text);
-    json_names(json, "names", names, count);
-    json_close(json, '}');
+            *REPORT_APPEND(arena, &ret->names) = slice_str(settings->names[i].text);
 }
 
 /* A command that waits for a minute to be listed names this cause when it gives up. */
-static void put_stoppage(const struct core *core, struct json *json)
+static void put_stoppage(const struct core *core, struct arena *arena,
+                         struct snapshots_report *report)
 {
     struct stoppage stoppage = overdue_stoppage(core);
     struct stoppage_text text;
     if (!core->config.storing || stoppage.step == STEP_NONE)
         return;
     stoppage_describe(core, stoppage, &text);
-    json_text(json, "delay", text.problem);
-    json_text(json, "delay_remedy", text.remedy);
+    report->delay = known_text(report_copy(arena, text.problem));
+    report->delay_remedy = known_text(report_copy(arena, text.remedy));
 }
 
-void history_moments(struct core *core, struct json *json)
+void history_moments(struct core *core, struct buf *out)
 {
     const struct history_settings *known = settings_current(core);
     const struct history_settings *settings = &core->history->cache.settings;
-    json_open(json, NULL, '{');
-    json_bool(json, "history", settings->minute_us != 0);
-    json_bool(json, "known", known != NULL);
-    json_u64(json, "minute_us", settings->minute_us);
-    json_u64(json, "now_us", core_cluster_us(core));
-    json_u64(json, "clock_us",
-             max_u64(snapshot_clock_now_us(core), core->snapshot_clock.marks.clock_us));
-    json_u64(json, "forget_serial", settings->forget_serial);
-    put_space(core, settings, json);
-    put_stoppage(core, json);
-    json_open(json, "moments", '[');
+    struct arena arena = {0};
+    struct snapshots_report report = {0};
+    report.history = settings->minute_us != 0;
+    report.known = known_bool(known != NULL);
+    report.minute_us = settings->minute_us;
+    report.now_us = core_cluster_us(core);
+    report.clock_us =
+        known_u64(max_u64(snapshot_clock_now_us(core), core->snapshot_clock.marks.clock_us));
+    report.forget_serial = known_u64(settings->forget_serial);
+    put_space(core, settings, &arena, &report);
+    put_stoppage(core, &arena, &report);
     for (size_t i = 0; i < settings->snapshot_count; i++)
         if (settings->snapshots[i].state == SNAPSHOT_SEALED)
-            put_snapshot(settings, &settings->snapshots[i], json);
-    json_close(json, ']');
-    json_close(json, '}');
+            put_snapshot(settings, &settings->snapshots[i], &arena,
+                         REPORT_APPEND(&arena, &report.moments));
+    REPORT_ENCODE(snapshots_report, out, &report);
+    arena_free(&arena);
 }
 
 bool history_describe_named_space(const struct core *core, char *ret, size_t size)

@@ -9,7 +9,6 @@
 #include "core/lease/lease_report.h"
 
 #include "base/hash.h"
-#include "base/json.h"
 #include "base/map.h"
 #include "core/members/members.h"
 #include "core/members/protocol.h"
@@ -18,6 +17,7 @@
 #include "rules/key.h"
 #include "rules/listing.h"
 #include "wire/record.h"
+#include "wire/reports.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -453,10 +453,10 @@ bool key_cache_is_returning(const struct core *core)
 
 /* ---- metrics ---- */
 
-void key_cache_report(const struct core *core, struct json *json)
+void key_cache_report(const struct core *core, struct metrics_report *metrics)
 {
     const struct key_cache *memory = core->memory;
-    json_u64(json, "leases_held", memory->cached.count);
-    json_u64(json, "lease_answers", memory->hits);
-    json_u64(json, "lease_recalls", memory->recalls);
+    metrics->leases_held = known_u64(memory->cached.count);
+    metrics->lease_answers = known_u64(memory->hits);
+    metrics->lease_recalls = known_u64(memory->recalls);
 }

@@ -94,8 +94,8 @@ void key_cache_return_leases(struct core *core);
 /* Whether a replica has yet to answer that request, or to time out. */
 bool key_cache_is_returning(const struct core *core);
 
-struct json;
-void key_cache_report(const struct core *core, struct json *json); /* for "metrics" */
+struct metrics_report;
+void key_cache_report(const struct core *core, struct metrics_report *metrics); /* for "metrics" */
 void key_cache_handle_recall(struct core *core, const struct rpc_request *request);
 
 #endif

@@ -4,12 +4,12 @@
  * Nothing is sent while there is no loss, and no report is requested. */
 #include "core/losses/losses.h"
 
-#include "base/json.h"
 #include "core/ask/ask_priv.h"
 #include "core/losses/acknowledged.h"
 #include "core/members/members.h"
 #include "core/outbox/outbox.h"
 #include "core/view/view.h"
+#include "wire/reports.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -158,11 +158,11 @@ static void refresh_soon(struct core *core)
         timer_set(core, &losses->refresh, core->now_us, refresh_on_timer);
 }
 
-void losses_report(struct core *core, struct json *json)
+void losses_report(struct core *core, struct status_report *status)
 {
     const struct losses *losses = core->losses;
-    json_u64(json, "losses", losses->recorded.count + losses->pending.count);
-    json_bool(json, "losses_known", losses->recorded_serial != 0);
+    status->losses = known_u64(losses->recorded.count + losses->pending.count);
+    status->losses_known = known_bool(losses->recorded_serial != 0);
     refresh_soon(core);
 }
 

@@ -42,10 +42,10 @@ void losses_read(struct core *core, const struct toystore_request *request, ask_
 void losses_keep(struct core *core, enum loss_cause cause, struct slice path, const char *reason);
 /* Takes over the pending losses of an earlier process. */
 void losses_adopt(struct core *core, const struct loss_list *list);
+struct status_report;
 /* Adds the numbers of losses to the status report. Has the record read again for the next report,
  * unless that was done within the last second. */
-struct json;
-void losses_report(struct core *core, struct json *json);
+void losses_report(struct core *core, struct status_report *status);
 
 /* Returns true if a loss of this cause is pending or on record, or if the record is unknown. Has
  * the record read again, like losses_report(). */

@@ -1,7 +1,6 @@
 /* entropy_round: a round that a person asks for (`toystore repair`): every partition is compared
  * with every other owner, and every own copy is read again; then how far it is. Enters from
  * dispatch.c and report.c; leaves to entropy.c, entropy_scrub.c and back to who asked. */
-#include "base/json.h"
 #include "core/repair/body_status.h"
 #include "core/repair/chunk_use.h"
 #include "core/repair/entropy_priv.h"
@@ -13,6 +12,7 @@
 #include "core/sweep/sweep_repair.h"
 #include "core/view/view.h"
 #include "rules/key.h"
+#include "wire/reports.h"
 
 static void begin_comparing(struct core *core)
 {
@@ -105,32 +105,33 @@ static void reply(struct core *core, const struct rpc_origin *origin, bool outda
     struct entropy_progress progress;
     entropy_progress(core, &progress);
     struct buf out = {0};
-    struct json json = {.out = &out};
-    json_open(&json, NULL, '{');
-    json_text(&json, "name", core->self.name);
-    json_u64(&json, "partitions", progress.partitions);
-    json_u64(&json, "left", progress.left);
-    json_u64(&json, "absent", progress.absent);
-    json_u64(&json, "recovering", progress.recovering);
-    json_bool(&json, "reading", progress.reading || report->scrub_asked || outdated ||
-                                    recount_is_running(core, RECOUNT_TREES));
-    json_u64(&json, "read_permille",
-             min_u64(report->scrub_asked && !progress.reading ? 1000 : progress.permille,
-                     body_scrub_permille(report)));
+    struct arena arena = {0};
+    struct repair_report repair = {0};
+    repair.name = core->self.name;
+    repair.partitions = progress.partitions;
+    repair.left = progress.left;
+    repair.absent = progress.absent;
+    repair.recovering = known_u64(progress.recovering);
+    repair.reading = progress.reading || report->scrub_asked || outdated ||
+                     recount_is_running(core, RECOUNT_TREES);
+    repair.read_permille =
+        min_u64(report->scrub_asked && !progress.reading ? 1000 : progress.permille,
+                body_scrub_permille(report));
     char process[OP_TEXT_SIZE + 1]; /* the counters are this process's */
     op_text(process, &(struct op_id){.sequence = core->self.nonces[0]});
-    json_text(&json, "process", process + 2 * SESSION_SIZE);
-    json_u64(&json, "read", progress.read);
-    json_u64(&json, "chunks_scrubbed", report->scrubbed);
-    json_u64(&json, "damaged", core->replica->damaged + bodies.corrupt + report->adopted);
-    json_u64(&json, "mended", core->replica->mended + bodies.repaired + report->adopted);
-    json_u64(&json, "damaged_now", tree_marked_count(core) + bodies.lost);
-    json_u64(&json, "chunks_missing", bodies.missing);
-    json_u64(&json, "chunks_to_fetch", bodies.to_fetch);
-    json_u64(&json, "chunks_blocked", bodies.blocked);
-    json_u64(&json, "fetch_passes", filler_status(core).passes);
-    sweep_repair_report(core, filler_pages_read(core), &json);
-    json_close(&json, '}');
+    repair.process = known_text(process + 2 * SESSION_SIZE);
+    repair.read = progress.read;
+    repair.chunks_scrubbed = known_u64(report->scrubbed);
+    repair.damaged = core->replica->damaged + bodies.corrupt + report->adopted;
+    repair.mended = core->replica->mended + bodies.repaired + report->adopted;
+    repair.damaged_now = known_u64(tree_marked_count(core) + bodies.lost);
+    repair.chunks_missing = known_u64(bodies.missing);
+    repair.chunks_to_fetch = known_u64(bodies.to_fetch);
+    repair.chunks_blocked = known_u64(bodies.blocked);
+    repair.fetch_passes = known_u64(filler_status(core).passes);
+    sweep_repair_report(core, filler_pages_read(core), &arena, &repair);
+    REPORT_ENCODE(repair_report, &out, &repair);
+    arena_free(&arena);
     RPC_REPLY(core, origin, report_reply, {.status = TOYSTORE_OK, .json = buf_slice(&out)});
     buf_free(&out);
 }

@@ -24,9 +24,9 @@ bool hints_travel(const struct core *core, node_id id, uint64_t least);
 void hints_view_changed(struct core *core); /* entries of former owners die or move on */
 /* Whom a hint is kept for under this key; returns how many. */
 size_t hints_of_key(const struct core *core, struct slice key, node_id *ret_owners, size_t max);
+struct status_report;
 /* "hints_for" of status: whom they wait for, how many, and since when. */
-struct json;
-void hints_report(const struct core *core, struct json *json);
+void hints_report(const struct core *core, struct arena *arena, struct status_report *status);
 uint64_t hints_count(const struct core *core, node_id owner); /* 0: all owners together */
 
 #endif

@@ -3,7 +3,6 @@
 #include "core/report/health_priv.h"
 #include "core/report/merge_tasks.h"
 
-#include "base/json.h"
 #include "base/quote.h"
 #include "core/delegate/delegate.h"
 #include "core/history/history.h"
@@ -69,6 +68,7 @@ void health_emit_line(const struct health_sink *sink, enum health_kind kind,
     } kinds[] = {
 #define HEALTH(identifier, effect) {#identifier, effect},
 #include "core/report/health.def"
+#include "wire/reports.h"
 #undef HEALTH
     };
     struct health_warning trouble = {.what = kinds[kind].what,
@@ -374,25 +374,29 @@ void health_for_each_warning(struct core *core, health_warning_fn *callback, voi
 
 /* ---- reports ---- */
 
+struct reported_warnings {
+    struct arena *arena;
+    struct trouble_info_list *list;
+};
+
 static void report_warning(void *arg, const struct health_warning *trouble)
 {
-    struct json *json = arg;
-    json_open(json, NULL, '{');
-    json_text(json, "what", trouble->what);
-    json_hex64(json, "member", trouble->member);
-    json_bool(json, "holds", trouble->holds);
-    json_bool(json, "ends", trouble->ends);
-    json_bool(json, "advisory", trouble->advisory);
-    json_text(json, "text", trouble->line.text);
-    json_text(json, "remedy", warning_line_remedy(&trouble->line));
-    json_close(json, '}');
+    const struct reported_warnings *to = arg;
+    *REPORT_APPEND(to->arena, to->list) = (struct trouble_info){
+        .what = report_copy(to->arena, trouble->what),
+        .member = report_id(to->arena, trouble->member),
+        .holds = trouble->holds,
+        .ends = trouble->ends,
+        .advisory = known_bool(trouble->advisory),
+        .text = report_copy(to->arena, trouble->line.text),
+        .remedy = known_text(report_copy(to->arena, warning_line_remedy(&trouble->line)))};
 }
 
-void health_report(struct core *core, struct json *json)
+void health_report(struct core *core, struct arena *arena, struct status_report *status)
 {
-    json_open(json, "troubles", '[');
-    health_for_each_warning(core, report_warning, json);
-    json_close(json, ']');
+    status->troubles.is_known = true;
+    health_for_each_warning(core, report_warning,
+                            &(struct reported_warnings){arena, &status->troubles});
 }
 
 /* ---- logging ---- */

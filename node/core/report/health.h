@@ -24,8 +24,8 @@ void health_check_soon(struct core *core); /* checks early, after a corrupt copy
 /* Records the state of this node's disk from an EVENT_ROOM, and logs new warnings. */
 void health_on_disk_measured(struct core *core, const struct core_event *event);
 
-struct json;
-void health_report(struct core *core, struct json *json);
+struct status_report;
+void health_report(struct core *core, struct arena *arena, struct status_report *status);
 
 struct health_checks;
 struct health_checks *health_checks_new(void);

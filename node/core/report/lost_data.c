@@ -11,7 +11,6 @@
  * only after a read of that list. */
 #include "core/report/lost_data.h"
 
-#include "base/json.h"
 #include "base/quote.h"
 #include "core/check/reported_files.h"
 #include "core/losses/acknowledged.h"
@@ -27,6 +26,7 @@
 #include "rules/admin_list.h"
 #include "rules/delegation.h"
 #include "rules/key.h"
+#include "wire/reports.h"
 
 #include <stdlib.h>
 
@@ -101,16 +101,16 @@ void lost_data_free(struct lost_data *lost)
     free(lost);
 }
 
-void lost_data_report(const struct core *core, struct json *json)
+void lost_data_report(const struct core *core, struct status_report *status)
 {
     const struct lost_data *lost = core->reports->lost;
-    json_u64(json, "lost_files_found", lost->files);
-    json_bool(json, "lost_files_checking",
-              lost->is_running || lost->has_unexamined || lost->dropped.count > 0);
+    status->lost_files_found = known_u64(lost->files);
+    status->lost_files_checking =
+        known_bool(lost->is_running || lost->has_unexamined || lost->dropped.count > 0);
     if (lost_upkeep_is_waiting(core, &lost->upkeep) || lost_sharing_is_waiting(core) ||
         (acknowledged_list(core).size > 0 && body_status_report(core)->missing > 0 &&
          filler_status(core).is_outdated))
-        json_bool(json, "lost_files_unsettled", true);
+        status->lost_files_unsettled = known_bool(true);
 }
 
 /* ---- what has been reported ---- */

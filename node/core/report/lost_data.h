@@ -20,7 +20,8 @@ void lost_data_update(struct core *core);
 /* Notes a finding that will not be made again: `key` was corrupt, and no replica has it. Call
  * this before the key is dropped, so that the note is durable first. */
 void lost_data_add(struct core *core, struct slice key);
+struct status_report;
 /* Adds to the status report how many files were found lost, and whether more are being examined. */
-void lost_data_report(const struct core *core, struct json *json);
+void lost_data_report(const struct core *core, struct status_report *status);
 
 #endif

@@ -2,7 +2,6 @@
  * A member that is down, or does not answer in time, has no version. */
 #include "core/report/member_versions.h"
 
-#include "base/json.h"
 #include "base/map.h"
 #include "core/members/members.h"
 #include "core/report/report.h"
@@ -34,11 +33,6 @@ void member_versions_clear(void *object)
     map_free_with_values(&versions->by_id);
 }
 
-const char *member_versions_find(const struct member_versions *versions, node_id id)
-{
-    return map_get(&versions->by_id, slice_of(&id, sizeof id));
-}
-
 /* Returns an empty slice if the answer has no version. Versions contain nothing that JSON escapes.
  */
 static struct slice version_of(const struct rpc_answer *answer)
@@ -64,12 +58,16 @@ static void query_on_answer(struct core *core, uint64_t handle, uint64_t id,
         map_put(&versions->by_id, slice_of(&id, sizeof id), base_string(version));
     if (--versions->open_calls > 0)
         return;
-    struct buf out = {0};
-    report_members(core, &(struct json){.out = &out}, versions);
-    buf_append(&out, "\n", 1);
-    RPC_REPLY(core, &versions->origin, report_reply,
-              {.status = TOYSTORE_OK, .json = buf_slice(&out)});
-    buf_free(&out);
+    struct arena arena = {0};
+    struct member_info_list members = {0};
+    report_members(core, &arena, &members);
+    for (size_t i = 0; i < members.count; i++) {
+        const char *text = map_get(&versions->by_id, slice_of(&members_at(core, i)->id, sizeof id));
+        members.items[i].version =
+            text != NULL ? known_text(text) : (struct optional_text){.is_null = true};
+    }
+    REPORT_REPLY(member_info_list, core, &versions->origin, &members);
+    arena_free(&arena);
     member_versions_clear(versions);
     pool_delete(&core->reports->version_queries, handle);
 }

@@ -6,14 +6,10 @@
 #include "base/pool.h"
 #include "core/rpc/rpc.h"
 
-struct member_versions;
-
 void member_versions_init(struct pool *queries);
 void member_versions_clear(void *object); /* of that pool; may be NULL */
 
 /* Serves the report, within a second. */
 void member_versions_handle(struct core *core, const struct rpc_origin *origin);
-/* Returns the version that a member has reported, or NULL if it has not answered. */
-const char *member_versions_find(const struct member_versions *versions, node_id id);
 
 #endif

@@ -35,7 +35,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/json.h"
+#include "base/quote.h"
 #include "core/replica/replica_priv.h"
 #include "core/rpc/rpc_priv.h"
 #include "core/swim/swim_priv.h"
@@ -96,22 +96,12 @@ static const char *state_word(enum toystore_member_state state)
     return words[state];
 }
 
-void report_cluster(struct json *json, const char *name, const uint8_t *id)
+const char *report_cluster_id(struct arena *arena, const uint8_t *id)
 {
-    char text[2 * CLUSTER_ID_SIZE + 1];
-    for (size_t i = 0; i < CLUSTER_ID_SIZE; i++)
-        snprintf(text + 2 * i, 3, "%02x", id[i]);
-    json_text(json, name, text);
+    return report_copy(arena, quote_hex(slice_of(id, CLUSTER_ID_SIZE)));
 }
 
 /* ---- members ---- */
-
-/* 0 bytes: it has none, or has not said. */
-static void put_disk(struct json *json, const struct condition *condition)
-{
-    json_u64(json, "disk_bytes", condition->disk_size);
-    json_u64(json, "disk_free_bytes", condition->disk_free);
-}
 
 const char *report_role(const struct layout *layout, const struct layout_member *member)
 {
@@ -135,39 +125,31 @@ static bool knows_a_witness(const struct core *core)
     return false;
 }
 
-void report_members(const struct core *core, struct json *json,
-                    const struct member_versions *versions)
+void report_members(const struct core *core, struct arena *arena, struct member_info_list *ret)
 {
     const struct layout *newest = view_newest(core);
     bool shows_roles = knows_a_witness(core);
-    json_open(json, NULL, '[');
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
-        json_open(json, NULL, '{');
-        json_text(json, "name", member->name);
-        json_hex64(json, "id", member->id);
-        json_text(json, "state", state_word(member->state));
-        json_bool(json, "storing", member->storing);
-        json_text(json, "host", member->rpc.host);
-        json_u64(json, "rpc_port", member->rpc.port);
-        json_u64(json, "gossip_port", member->gossip.port);
-        json_text(json, "zone", member->zone);
-        json_u64(json, "weight", member->weight);
-        json_u64(json, "layout", member->layout_newest);
-        json_u64(json, "incarnation", member->incarnation);
-        json_i64(json, "clock_ahead_ms", swim_clock_ahead_us(core, i) / 1000);
-        put_disk(json, members_condition(core, member->id));
-        json_bool(json, "in_ring", newest != NULL && layout_find(newest, member->id) != NULL);
+        struct member_info *info = REPORT_APPEND(arena, ret);
+        info->name = report_copy(arena, member->name);
+        info->id = report_id(arena, member->id);
+        info->state = state_word(member->state);
+        info->storing = member->storing;
+        info->host = report_copy(arena, member->rpc.host);
+        info->rpc_port = member->rpc.port;
+        info->gossip_port = member->gossip.port;
+        info->zone = report_copy(arena, member->zone);
+        info->weight = member->weight;
+        info->layout = member->layout_newest;
+        info->incarnation = member->incarnation;
+        info->clock_ahead_ms = swim_clock_ahead_us(core, i) / 1000;
+        info->disk_bytes = known_u64(members_condition(core, member->id)->disk_size);
+        info->disk_free_bytes = known_u64(members_condition(core, member->id)->disk_free);
+        info->in_ring = known_bool(newest != NULL && layout_find(newest, member->id) != NULL);
         if (shows_roles)
-            json_text(json, "role", role_of(core, member));
-        const char *version = versions != NULL ? member_versions_find(versions, member->id) : NULL;
-        if (version != NULL)
-            json_text(json, "version", version);
-        else if (versions != NULL)
-            json_null(json, "version");
-        json_close(json, '}');
+            info->role = known_text(role_of(core, member));
     }
-    json_close(json, ']');
 }
 
 /* ---- status ---- */
@@ -215,13 +197,11 @@ static struct partition_counts count_partitions(struct core *core)
 }
 
 /* Members whose wall clocks are far ahead of this node's. */
-static void put_clocks(const struct core *core, struct json *json)
+static void put_clocks(const struct core *core, struct arena *arena, struct status_report *status)
 {
-    json_open(json, "clocks_ahead", '[');
     for (size_t i = 1; i < members_count(core); i++)
         if (swim_clock_wrong(core, i) && members_alive(core, members_at(core, i)->id))
-            json_text(json, NULL, members_at(core, i)->name);
-    json_close(json, ']');
+            *REPORT_APPEND(arena, &status->clocks_ahead) = members_at(core, i)->name;
 }
 
 static int64_t clock_ahead_max(const struct core *core)
@@ -233,174 +213,161 @@ static int64_t clock_ahead_max(const struct core *core)
     return ahead_us;
 }
 
-static void put_address(struct json *json, const char *name, const struct address *address)
+static void put_secrets(const struct secret_ids *secrets, struct arena *arena,
+                        struct status_report *status)
 {
-    char text[HOST_SIZE_MAX + 10];
-    snprintf(text, sizeof text, strchr(address->host, ':') ? "[%s]:%u" : "%s:%u", address->host,
-             address->port);
-    json_text(json, name, text);
-}
-
-static void put_secrets(const struct secret_ids *secrets, struct json *json)
-{
-    json_open(json, "secrets", '[');
+    status->secrets.is_known = true;
     for (unsigned i = 0; i < secrets->count; i++)
-        json_format(json, NULL, "%08x", secrets->ids[i]);
+        text_list_add(arena, &status->secrets, "%08x", secrets->ids[i]);
     if (secrets->open)
-        json_text(json, NULL, "open");
-    json_close(json, ']');
+        text_list_add(arena, &status->secrets, "open");
 }
 
-static void report_status(struct core *core, struct json *json, const struct survey_result *survey)
+static void report_status(struct core *core, struct arena *arena, struct status_report *status)
 {
     const struct layout *oldest = view_oldest(core), *newest = view_newest(core);
     struct partition_counts counts = count_partitions(core);
     char refusal[400];
-    json_open(json, NULL, '{');
-    json_text(json, "name", core->self.name);
-    json_hex64(json, "id", core->id);
-    put_address(json, "rpc_address", &core->self.rpc);
-    json_text(json, "version", core->config.release);
-    json_text(json, "cluster_name", core->config.cluster_name);
-    report_cluster(json, "cluster", core->self.cluster);
-    json_u64(json, "probe_interval_ms", core->config.probe_interval_ms);
-    negotiate_report(core, json);
-    history_report(core, json);
-    last_check_report(core, json);
-    json_bool(json, "ready", core->ready);
-    json_bool(json, "storing", core->config.storing);
-    json_text(json, "place", core->config.storing ? move_place(core) : "client");
-    json_u64(json, "layout", newest ? newest->number : 0);
-    json_u64(json, "layout_members", newest ? newest->member_count : 0);
-    json_u64(json, "live_layouts", newest ? newest->number - oldest->number + 1 : 0);
-    json_bool(json, "moving", newest != oldest);
-    json_u64(json, "members_alive", members_alive_count(core));
-    json_u64(json, "members", members_count(core));
-    report_absent(core, json);
-    if (survey != NULL)
-        report_tolerance_fields(core, json, survey);
+    status->name = core->self.name;
+    status->id = report_id(arena, core->id);
+    status->rpc_address =
+        arena_format(arena, strchr(core->self.rpc.host, ':') ? "[%s]:%u" : "%s:%u",
+                     core->self.rpc.host, core->self.rpc.port);
+    status->version = core->config.release;
+    status->cluster_name = core->config.cluster_name;
+    status->cluster = report_cluster_id(arena, core->self.cluster);
+    status->probe_interval_ms = known_u64(core->config.probe_interval_ms);
+    negotiate_report(core, arena, status);
+    history_report(core, status);
+    last_check_report(core, status);
+    status->ready = core->ready;
+    status->storing = core->config.storing;
+    status->place = core->config.storing ? move_place(core) : "client";
+    status->layout = newest ? newest->number : 0;
+    status->layout_members = newest ? newest->member_count : 0;
+    status->live_layouts = newest ? newest->number - oldest->number + 1 : 0;
+    status->moving = newest != oldest;
+    status->members_alive = members_alive_count(core);
+    status->members = members_count(core);
+    report_absent(core, arena, status);
     rpc_refusal(core, refusal, sizeof refusal);
-    json_text(json, "refused_by", refusal);
-    put_secrets(&core->reports->secrets, json);
-    put_clocks(core, json);
-    put_disk(json, &core->condition);
-    json_u64(json, "partitions_owned", counts.owned);
-    json_u64(json, "partitions_held", counts.held);
-    json_u64(json, "partitions_unheld", counts.owned - counts.held);
-    json_u64(json, "partitions_recovering", counts.mute);
-    json_u64(json, "partitions_uncounted", count_uncounted(core));
-    json_u64(json, "write_counter", progress_own(core).writes);
+    status->refused_by = known_text(report_copy(arena, refusal));
+    put_secrets(&core->reports->secrets, arena, status);
+    put_clocks(core, arena, status);
+    status->disk_bytes = known_u64(core->condition.disk_size);
+    status->disk_free_bytes = known_u64(core->condition.disk_free);
+    status->partitions_owned = counts.owned;
+    status->partitions_held = counts.held;
+    status->partitions_unheld = counts.owned - counts.held;
+    status->partitions_recovering = counts.mute;
+    status->partitions_uncounted = known_u64(count_uncounted(core));
+    status->write_counter = known_u64(progress_own(core).writes);
     if (newest != NULL && newest->witnessed)
-        json_u64(json, "partitions_uncompared", counts.uncompared);
+        status->partitions_uncompared = known_u64(counts.uncompared);
     uint64_t bars_us = core->config.storing ? grants_barred_until(core) : 0;
-    json_u64(json, "leases_forgotten_ms",
-             bars_us > core->now_us ? (bars_us - core->now_us) / 1000 + 1 : 0);
-    json_u64(json, "partitions_led", counts.led);
-    json_u64(json, "keys", counts.keys);
-    json_u64(json, "coded_chunks", counts.coded_chunks);
-    json_u64(json, "requests_served", core->rpc->served);
-    json_u64(json, "copies_damaged_now", tree_marked_count(core) + body_status_counts(core).lost);
-    json_u64(json, "conflicts_stored", core->replica->conflicts);
-    json_u64(json, "hints", hints_count(core, 0));
-    hints_report(core, json);
+    status->leases_forgotten_ms =
+        known_u64(bars_us > core->now_us ? (bars_us - core->now_us) / 1000 + 1 : 0);
+    status->partitions_led = counts.led;
+    status->keys = counts.keys;
+    status->coded_chunks = known_u64(counts.coded_chunks);
+    status->requests_served = known_u64(core->rpc->served);
+    status->copies_damaged_now = known_u64(tree_marked_count(core) + body_status_counts(core).lost);
+    status->conflicts_stored = known_u64(core->replica->conflicts);
+    status->hints = hints_count(core, 0);
+    hints_report(core, arena, status);
     struct entropy_progress repair;
     entropy_progress(core, &repair);
-    json_u64(json, "repair_left", repair.left);
-    json_u64(json, "repair_lag_ms", repair.lag_us / 1000);
-    json_u64(json, "scrub_permille", repair.permille);
-    report_movements(core, json);
-    report_disk_fields(core, json);
-    collect_report(core, json);
-    retire_report(core, json);
-    delegate_report(core, json);
-    losses_report(core, json);
-    lost_data_report(core, json);
-    workload_report(core, json);
-    health_report(core, json);
-    json_close(json, '}');
+    status->repair_left = repair.left;
+    status->repair_lag_ms = repair.lag_us / 1000;
+    status->scrub_permille = repair.permille;
+    report_movements(core, arena, status);
+    report_disk_fields(core, arena, &status->storage);
+    collect_report(core, arena, status);
+    retire_report(core, &status->retire);
+    delegate_report(core, status);
+    losses_report(core, status);
+    lost_data_report(core, status);
+    workload_report(core, arena, status);
+    health_report(core, arena, status);
 }
 
 /* ---- metrics ---- */
 
-static void report_metrics(struct core *core, struct json *json)
+static void report_metrics(struct core *core, struct arena *arena, struct metrics_report *metrics)
 {
     struct entropy_progress repair;
     entropy_progress(core, &repair);
     const struct rpc *rpc = core->rpc;
     const struct swim *swim = core->swim;
-    json_open(json, NULL, '{');
-    json_u64(json, "uptime_ms", (core->now_us - swim->started_us) / 1000);
-    json_u64(json, "operations", core->sequence);
-    json_u64(json, "calls_open", core->calls_open);
-    json_u64(json, "rpc_calls", rpc->calls);
-    json_u64(json, "rpc_answers", rpc->answers);
-    json_u64(json, "rpc_timeouts", rpc->timeouts);
-    json_u64(json, "rpc_refused", rpc->refused);
-    json_u64(json, "rpc_open", rpc->open_count);
-    json_u64(json, "rpc_served", rpc->served);
-    json_u64(json, "rpc_serving", rpc->inbound_open);
-    json_u64(json, "rpc_p95_us", rpc->p95_us);
-    json_u64(json, "connections_in", rpc->inbounds.count);
-    json_u64(json, "connections_out", rpc->peers_by_conn.count);
-    json_u64(json, "probes", swim->probes);
-    json_u64(json, "probes_failed", swim->probes_failed);
-    json_u64(json, "suspicions_refuted", swim->refutes);
-    json_u64(json, "awareness", swim->awareness);
-    json_i64(json, "clock_ahead_ms_max", clock_ahead_max(core) / 1000);
-    json_u64(json, "datagrams_in", swim->datagrams_in);
-    json_u64(json, "datagrams_out", swim->datagrams_out);
-    json_u64(json, "datagrams_bad", swim->datagrams_bad);
-    json_u64(json, "hints", hints_count(core, 0));
-    json_u64(json, "repair_lag_ms", repair.lag_us / 1000);
-    json_u64(json, "scrub_passes", repair.passes);
-    json_u64(json, "scrub_read", repair.read);
-    json_u64(json, "copies_damaged", core->replica->damaged + body_status_counts(core).corrupt);
-    json_u64(json, "copies_mended", core->replica->mended + body_status_counts(core).repaired);
-    json_u64(json, "chunks_scrubbed", body_status_report(core)->scrubbed);
-    retire_report(core, json);
-    key_cache_report(core, json);
-    times_report(core, json);
-    json_close(json, '}');
+    metrics->uptime_ms = (core->now_us - swim->started_us) / 1000;
+    metrics->operations = core->sequence;
+    metrics->calls_open = core->calls_open;
+    metrics->rpc_calls = rpc->calls;
+    metrics->rpc_answers = rpc->answers;
+    metrics->rpc_timeouts = rpc->timeouts;
+    metrics->rpc_refused = rpc->refused;
+    metrics->rpc_open = rpc->open_count;
+    metrics->rpc_served = rpc->served;
+    metrics->rpc_serving = rpc->inbound_open;
+    metrics->rpc_p95_us = rpc->p95_us;
+    metrics->connections_in = rpc->inbounds.count;
+    metrics->connections_out = rpc->peers_by_conn.count;
+    metrics->probes = swim->probes;
+    metrics->probes_failed = swim->probes_failed;
+    metrics->suspicions_refuted = swim->refutes;
+    metrics->awareness = swim->awareness;
+    metrics->clock_ahead_ms_max = clock_ahead_max(core) / 1000;
+    metrics->datagrams_in = swim->datagrams_in;
+    metrics->datagrams_out = swim->datagrams_out;
+    metrics->datagrams_bad = swim->datagrams_bad;
+    metrics->hints = hints_count(core, 0);
+    metrics->repair_lag_ms = repair.lag_us / 1000;
+    metrics->scrub_passes = repair.passes;
+    metrics->scrub_read = repair.read;
+    metrics->copies_damaged = core->replica->damaged + body_status_counts(core).corrupt;
+    metrics->copies_mended = core->replica->mended + body_status_counts(core).repaired;
+    metrics->chunks_scrubbed = known_u64(body_status_report(core)->scrubbed);
+    retire_report(core, &metrics->retire);
+    key_cache_report(core, metrics);
+    times_report(core, arena, metrics);
 }
 
 /* ---- locate ---- */
 
-static void put_place(const struct core *core, struct json *json, node_id id, const char *role)
+static void put_place(const struct core *core, struct arena *arena, struct locate_report *report,
+                      node_id id, const char *role)
 {
     const struct member *member = members_find(core, id);
-    json_open(json, NULL, '{');
-    json_text(json, "role", role);
-    json_hex64(json, "id", id);
-    json_text(json, "name", member ? member->name : "");
-    json_text(json, "host", member ? member->rpc.host : "");
-    json_u64(json, "rpc_port", member ? member->rpc.port : 0);
-    json_text(json, "state", member ? state_word(member->state) : "unknown");
-    json_close(json, '}');
+    struct placement_info *place = REPORT_APPEND(arena, &report->replicas);
+    place->role = role;
+    place->id = report_id(arena, id);
+    place->name = member ? member->name : "";
+    place->host = member ? member->rpc.host : "";
+    place->rpc_port = member ? member->rpc.port : 0;
+    place->state = member ? state_word(member->state) : "unknown";
 }
 
-static void report_locate(struct core *core, struct json *json, struct slice key)
+static void report_locate(struct core *core, struct arena *arena, struct locate_report *report,
+                          struct slice key)
 {
     const struct layout *layout = view_newest(core);
-    json_open(json, NULL, '{');
-    json_bytes(json, "key", key);
+    report->key = key;
     if (layout != NULL) {
         uint32_t partition = view_partition_of(core, key);
         node_id ranked[REPLICAS_MAX];
         struct electorate electorate;
         view_electorate_key(core, key, 0, 0, &electorate);
-        json_u64(json, "partition", partition);
-        json_u64(json, "layout", layout->number);
-        json_open(json, "replicas", '[');
+        report->partition = known_u64(partition);
+        report->layout = known_u64(layout->number);
+        report->replicas.is_known = true;
         for (unsigned i = 0; i < electorate.member_count; i++)
-            put_place(core, json, electorate.members[i],
+            put_place(core, arena, report, electorate.members[i],
                       electorate.witnesses >> i & 1 ? "witness" : "owner");
         size_t count = layout_rank_storing(layout, partition, ranked, REPLICAS_MAX);
         for (size_t i = 0; i < count; i++)
             if (electorate_index(&electorate, ranked[i]) < 0)
-                put_place(core, json, ranked[i], "fallback");
-        json_close(json, ']');
+                put_place(core, arena, report, ranked[i], "fallback");
     }
-    json_close(json, '}');
 }
 
 /* ---- the doors ---- */
@@ -418,35 +385,66 @@ void report_set_locks(struct core *core,
     core->reports->locks_arg = arg;
 }
 
-bool report_make(struct core *core, struct slice what, struct slice argument, struct buf *out)
+static bool write_report(struct core *core, struct arena *arena, struct slice what,
+                         struct slice argument, struct buf *out)
 {
-    struct json json = {.out = out};
-    if (!core->started)
-        return false;
-    if (slice_equal(what, slice_str("members")))
-        report_members(core, &json, NULL);
-    else if (slice_equal(what, slice_str("version")))
-        json_text(&json, NULL, core->config.release);
-    else if (slice_equal(what, slice_str("ring")))
-        report_ring(core, &json);
-    else if (slice_equal(what, slice_str("status")))
-        report_status(core, &json, NULL);
-    else if (slice_equal(what, slice_str("metrics")))
-        report_metrics(core, &json);
-    else if (slice_equal(what, slice_str("load")) && counts_load(core))
-        load_report(core, &json);
-    else if (slice_equal(what, slice_str("disks")))
-        report_disks(core, &json);
-    else if (slice_equal(what, slice_str("moments")))
-        history_moments(core, &json);
-    else if (slice_equal(what, slice_str("locate")))
-        report_locate(core, &json, argument);
-    else if (slice_equal(what, slice_str("locks")) && core->reports->locks != NULL)
+    if (slice_equal(what, slice_str("members"))) {
+        struct member_info_list members = {0};
+        report_members(core, arena, &members);
+        REPORT_ENCODE(member_info_list, out, &members);
+    } else if (slice_equal(what, slice_str("version"))) {
+        REPORT_ENCODE(TEXT, out, &(const char *){core->config.release});
+    } else if (slice_equal(what, slice_str("ring"))) {
+        struct ring_report ring = {0};
+        report_ring(core, arena, &ring);
+        REPORT_ENCODE(ring_report, out, &ring);
+    } else if (slice_equal(what, slice_str("status"))) {
+        struct status_report status = {0};
+        report_status(core, arena, &status);
+        REPORT_ENCODE(status_report, out, &status);
+    } else if (slice_equal(what, slice_str("metrics"))) {
+        struct metrics_report metrics = {0};
+        report_metrics(core, arena, &metrics);
+        REPORT_ENCODE(metrics_report, out, &metrics);
+    } else if (slice_equal(what, slice_str("load")) && counts_load(core)) {
+        struct load_report load = {0};
+        load_report(core, arena, &load);
+        REPORT_ENCODE(load_report, out, &load);
+    } else if (slice_equal(what, slice_str("disks"))) {
+        struct disks_report disks = {.name = core->self.name, .id = report_id(arena, core->id)};
+        report_disk_fields(core, arena, &disks.storage);
+        REPORT_ENCODE(disks_report, out, &disks);
+    } else if (slice_equal(what, slice_str("moments"))) {
+        history_moments(core, out);
+    } else if (slice_equal(what, slice_str("locate"))) {
+        struct locate_report locate = {0};
+        report_locate(core, arena, &locate, argument);
+        REPORT_ENCODE(locate_report, out, &locate);
+    } else if (slice_equal(what, slice_str("locks")) && core->reports->locks != NULL) {
         core->reports->locks(core->reports->locks_arg, argument, out);
-    else
+    } else {
         return false;
+    }
     buf_append(out, "\n", 1);
     return true;
+}
+
+bool report_make(struct core *core, struct slice what, struct slice argument, struct buf *out)
+{
+    struct arena arena = {0};
+    bool exists = core->started && write_report(core, &arena, what, argument, out);
+    arena_free(&arena);
+    return exists;
+}
+
+void report_send(const struct report_type *type, struct core *core, const struct rpc_origin *origin,
+                 const void *value)
+{
+    struct buf out = {0};
+    report_encode(type, &out, value);
+    buf_append(&out, "\n", 1);
+    RPC_REPLY(core, origin, report_reply, {.status = TOYSTORE_OK, .json = buf_slice(&out)});
+    buf_free(&out);
 }
 
 static void reply(struct core *core, const struct rpc_origin *origin, struct slice what,
@@ -471,15 +469,16 @@ static void status_on_measured(struct core *core, const struct rpc_origin *origi
 void report_reply_status(struct core *core, const struct rpc_origin *origin,
                          const struct survey_result *result)
 {
-    struct buf out = {0};
+    struct arena arena = {0};
+    struct status_report status = {0};
     if (result == NULL) {
         reply(core, origin, slice_str("status"), slice_of(NULL, 0));
         return;
     }
-    report_status(core, &(struct json){.out = &out}, result);
-    buf_append(&out, "\n", 1);
-    RPC_REPLY(core, origin, report_reply, {.status = TOYSTORE_OK, .json = buf_slice(&out)});
-    buf_free(&out);
+    report_status(core, &arena, &status);
+    report_tolerance_fields(core, &status.survey, result);
+    REPORT_REPLY(status_report, core, origin, &status);
+    arena_free(&arena);
 }
 
 static void tolerance_on_measured(struct core *core, const struct rpc_origin *origin,

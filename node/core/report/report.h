@@ -6,6 +6,7 @@
 #include "core/report/lost_sharing.h"
 #include "core/rpc/rpc.h"
 #include "rules/secret_ids.h"
+#include "wire/reports.h"
 
 struct reports;
 struct corrupt_files;
@@ -54,32 +55,34 @@ void report_plan(struct core *core, const struct rpc_request *request, struct sl
 void report_look_handle(struct core *core, const struct rpc_request *request);
 void report_sizes_handle(struct core *core, const struct rpc_request *request);
 
-struct json;
+/* Answers a Report request with `*value`, a struct T of reports.def. */
+#define REPORT_REPLY(T, core, origin, value)                                                       \
+    report_send(&T##_type, core, origin, (const struct T *){value})
+void report_send(const struct report_type *type, struct core *core, const struct rpc_origin *origin,
+                 const void *value);
+
 struct layout;
-void report_cluster(struct json *json, const char *name, const uint8_t *id);
-/* The report "members"; with the key "version" unless `versions` is NULL. */
-struct member_versions;
-void report_members(const struct core *core, struct json *json,
-                    const struct member_versions *versions);
-/* The layouts that are live (report_ring.c). */
+const char *report_cluster_id(struct arena *arena, const uint8_t *id);
+/* Fill the reports "members" and "ring". The results refer only to `arena`, and not to the core. */
+void report_members(const struct core *core, struct arena *arena, struct member_info_list *ret);
+void report_ring(const struct core *core, struct arena *arena, struct ring_report *ret);
 /* Returns "data", "witness" or "standby". */
 const char *report_role(const struct layout *layout, const struct layout_member *member);
-void report_ring(const struct core *core, struct json *json);
-/* What keeps a layout from standing as it should: "why", a list of sentences. */
-void report_why(const struct core *core, struct json *json, const struct layout *layout);
-/* Parts of "status" (report_move.c): who does not answer; what moves, and who leaves. */
-void report_absent(const struct core *core, struct json *json);
-void report_movements(struct core *core, struct json *json);
+/* Adds a sentence to `why` for each weakness of the layout, such as too few zones. */
+void report_why(const struct core *core, struct arena *arena, struct text_list *why,
+                const struct layout *layout);
+/* Fill the fields of "status" about nodes that do not answer, and about a rebalance. */
+void report_absent(const struct core *core, struct arena *arena, struct status_report *status);
+void report_movements(struct core *core, struct arena *arena, struct status_report *status);
 /* Answers with "status", which has the fields of a survey's result unless that is NULL. */
 struct survey_result;
 void report_reply_status(struct core *core, const struct rpc_origin *origin,
                          const struct survey_result *result);
 /* report_tolerance.c: makes a survey and then calls report_reply_status(); and those fields. */
 void report_tolerance(struct core *core, const struct rpc_origin *origin);
-void report_tolerance_fields(const struct core *core, struct json *json,
+void report_tolerance_fields(const struct core *core, struct survey_info *ret,
                              const struct survey_result *result);
-/* The report "disks", and its fields without the node's name, for "status". */
-void report_disks(const struct core *core, struct json *json);
-void report_disk_fields(const struct core *core, struct json *json);
+/* Fills the fields that the reports "disks" and "status" share. */
+void report_disk_fields(const struct core *core, struct arena *arena, struct storage_info *ret);
 
 #endif

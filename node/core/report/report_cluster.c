@@ -11,7 +11,6 @@
  * the question to a storage node, and collects the reports itself only if that fails. */
 #include "core/report/report_cluster.h"
 
-#include "base/json.h"
 #include "core/members/members.h"
 #include "core/move/survey.h"
 #include "core/report/report.h"
@@ -38,8 +37,9 @@ struct collection {
     uint64_t done_handle;
     unsigned patience_ms, open_calls, surveys;
     enum { REPEAT_UNDECIDED, REPEAT_DUE, REPEAT_BEGUN } repeat; /* of the survey */
-    struct buf evidence, tolerance;
-    struct json reports; /* writes the object "reports" into `evidence` */
+    struct arena arena;                                         /* of `report` */
+    struct cluster_report report;
+    size_t encoded_size;
 };
 
 void report_cluster_init(struct pool *collections)
@@ -50,10 +50,8 @@ void report_cluster_init(struct pool *collections)
 void report_cluster_clear(void *object)
 {
     struct collection *collection = object;
-    if (collection == NULL)
-        return;
-    buf_free(&collection->evidence);
-    buf_free(&collection->tolerance);
+    if (collection != NULL)
+        arena_free(&collection->arena);
 }
 
 static void collection_reply(struct core *core, uint64_t handle, struct slice evidence)
@@ -71,30 +69,25 @@ static void collection_reply(struct core *core, uint64_t handle, struct slice ev
     pool_delete(&core->reports->collections, handle);
 }
 
-static void append_text(struct buf *out, const char *text)
-{
-    buf_append(out, text, strlen(text));
-}
-
 static survey_done_fn collection_on_survey;
 
 static void collection_end_call(struct core *core, uint64_t handle)
 {
     struct collection *collection = pool_get(&core->reports->collections, handle);
-    struct buf *out = &collection->evidence;
+    struct buf out = {0};
     if (--collection->open_calls > 0)
         return;
     if (collection->repeat == REPEAT_DUE) {
         collection->repeat = REPEAT_BEGUN;
-        collection->tolerance.size = 0;
+        *collection->report.tolerance = (struct survey_info){0};
         collection->open_calls += survey_start(core, SURVEY_QUICK, 0, collection_on_survey, handle);
         if (collection->open_calls > 0)
             return;
     }
-    append_text(out, "},\"tolerance\":{");
-    buf_append(out, buf_slice(&collection->tolerance).data, collection->tolerance.size);
-    append_text(out, "}}\n");
-    collection_reply(core, handle, buf_slice(out));
+    REPORT_ENCODE(cluster_report, &out, &collection->report);
+    buf_append(&out, "\n", 1);
+    collection_reply(core, handle, buf_slice(&out));
+    buf_free(&out);
 }
 
 static bool decode_report(const struct rpc_answer *answer, struct report_reply *ret)
@@ -103,17 +96,19 @@ static bool decode_report(const struct rpc_answer *answer, struct report_reply *
            ret->status == TOYSTORE_OK;
 }
 
-/* A report is embedded as a string, so that a malformed one cannot affect the others. */
 static void collection_on_status(struct core *core, uint64_t handle, uint64_t member,
                                  const struct rpc_answer *answer)
 {
     struct collection *collection = pool_get(&core->reports->collections, handle);
     struct report_reply reply;
-    char id[17];
-    snprintf(id, sizeof id, "%016llx", (unsigned long long)member);
+    struct arena *arena = &collection->arena;
     if (decode_report(answer, &reply) &&
-        collection->evidence.size + ESCAPED_SIZE_FACTOR * reply.json.size <= EVIDENCE_SIZE_MAX)
-        json_bytes(&collection->reports, id, reply.json);
+        collection->encoded_size + ESCAPED_SIZE_FACTOR * reply.json.size <= EVIDENCE_SIZE_MAX) {
+        struct member_status_info *entry = REPORT_APPEND(arena, &collection->report.reports);
+        *entry =
+            (struct member_status_info){report_id(arena, member), arena_copy(arena, reply.json)};
+        collection->encoded_size += REPORT_SIZE(member_status_info, entry);
+    }
     collection_end_call(core, handle);
 }
 
@@ -125,7 +120,7 @@ static void collection_on_survey(struct core *core, uint64_t handle,
         survey_start(core, SURVEY_QUICK, 0, collection_on_survey, handle))
         return;
     if (result->other_view.node != core->id)
-        report_tolerance_fields(core, &(struct json){.out = &collection->tolerance}, result);
+        report_tolerance_fields(core, collection->report.tolerance, result);
     if (collection->repeat == REPEAT_UNDECIDED && view_newest(core)->witnessed &&
         result->now.replicated > 0 && result->silent.node == 0)
         collection->repeat = REPEAT_DUE;
@@ -133,37 +128,33 @@ static void collection_on_survey(struct core *core, uint64_t handle,
 }
 
 /* Gives each member of the newest layout the number of the last known layout that lacked it. */
-static void put_joined_after(const struct core *core, struct json *json)
+static void put_joined_after(const struct core *core, struct arena *arena,
+                             struct admission_info_list *ret)
 {
     const struct layout *newest = view_newest(core);
-    json_open(json, "joined_after", '{');
+    ret->is_known = true;
     for (size_t i = 0; newest != NULL && i < newest->member_count; i++) {
         const struct layout *before = newest;
-        char id[17];
         while (before != NULL && layout_find(before, newest->members[i].id) != NULL)
             before = view_layout(core, before->number - 1);
-        snprintf(id, sizeof id, "%016llx", (unsigned long long)newest->members[i].id);
         if (before != NULL)
-            json_u64(json, id, before->number);
+            *REPORT_APPEND(arena, ret) =
+                (struct admission_info){report_id(arena, newest->members[i].id), before->number};
     }
-    json_close(json, '}');
 }
 
 static void collect(struct core *core, uint64_t handle)
 {
     struct collection *collection = pool_get(&core->reports->collections, handle);
-    struct buf *out = &collection->evidence;
-    struct json json = {.out = out};
-    json_open(&json, NULL, '{');
-    json_hex64(&json, "id", core->id);
-    json_u64(&json, "now_s", core_cluster_us(core) / 1000000);
-    put_joined_after(core, &json);
-    append_text(out, ",\"members\":");
-    report_make(core, slice_str("members"), slice_str(""), out);
-    append_text(out, ",\"ring\":");
-    report_make(core, slice_str("ring"), slice_str(""), out);
-    append_text(out, ",\"reports\":{");
-    collection->reports = (struct json){.out = out};
+    struct cluster_report *report = &collection->report;
+    struct arena *arena = &collection->arena;
+    report->id = report_id(arena, core->id);
+    report->now_s = core_cluster_us(core) / 1000000;
+    put_joined_after(core, arena, &report->joined_after);
+    report_members(core, arena, &report->members);
+    report_ring(core, arena, &report->ring);
+    report->tolerance = arena_alloc(arena, sizeof *report->tolerance);
+    collection->encoded_size = REPORT_SIZE(cluster_report, report);
 
     struct blob *params = RPC_PARAMS(report_request, {.what = slice_str("status")});
     for (size_t i = 0; i < members_count(core); i++) {

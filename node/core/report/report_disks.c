@@ -1,6 +1,5 @@
 /* report_disks: this node's disks and missing chunks, as the report "disks" and as a part of
  * "status"; and the RPC method Drain, which answers with that report. */
-#include "base/json.h"
 #include "base/quote.h"
 #include "core/repair/body_status.h"
 #include "core/repair/convert.h"
@@ -30,82 +29,78 @@ static const char *state_word(const struct body_report *report, size_t index)
 }
 
 /* Names a disk's file system after the first disk in the list that is on it. */
-static void put_file_system(struct json *json, const struct body_report *report, size_t index)
+static void put_file_system(struct disk_info *ret, const struct body_report *report, size_t index)
 {
     size_t first = 0;
     if (report->disks[index].file_system == 0) {
-        json_null(json, "file_system");
+        ret->file_system.is_null = true;
         return;
     }
     while (report->disks[first].file_system != report->disks[index].file_system)
         first++;
-    json_text(json, "file_system", report->disks[first].path);
+    ret->file_system = known_bytes(slice_str(report->disks[first].path));
 }
 
-static void put_disk(struct json *json, const struct body_report *report, size_t index)
+static void put_disk(struct disk_info *ret, const struct body_report *report, size_t index)
 {
     static const char *const roles[] = {
         [ROLE_CHUNKS] = "chunks", [ROLE_METADATA] = "metadata", [ROLE_BOTH] = "both"};
     const struct disk_report *disk = &report->disks[index];
     bool is_readable = disk->state != DISK_ABSENT && disk->state != DISK_FAILED;
-    json_open(json, NULL, '{');
-    json_text(json, "path", disk->path);
-    json_text(json, "state", state_word(report, index));
-    json_u64(json, "size_bytes", disk->size);
-    json_u64(json, "free_bytes", disk->free);
-    json_u64(json, "chunks", disk->bodies);
-    json_u64(json, "chunk_bytes", disk->body_bytes);
-    json_u64(json, "missing_chunks", is_readable ? 0 : disk->bodies);
-    json_u64(json, "corrupt_chunks", disk->corrupt);
-    json_u64(json, "unverified_chunks", disk->unverified);
-    json_i64(json, "last_scrub_s", disk->scrubbed_s);
-    json_u64(json, "scrub_permille", disk->scrub_permille);
-    json_text(json, "problem", disk->problem);
-    json_text(json, "role", roles[disk->role]);
-    put_file_system(json, report, index);
+    ret->path = slice_str(disk->path);
+    ret->state = state_word(report, index);
+    ret->size_bytes = disk->size;
+    ret->free_bytes = disk->free;
+    ret->chunks = disk->bodies;
+    ret->chunk_bytes = disk->body_bytes;
+    ret->missing_chunks = is_readable ? 0 : disk->bodies;
+    ret->corrupt_chunks = disk->corrupt;
+    ret->unverified_chunks = known_u64(disk->unverified);
+    ret->last_scrub_s = disk->scrubbed_s;
+    ret->scrub_permille = disk->scrub_permille;
+    ret->problem = disk->problem;
+    ret->role = known_text(roles[disk->role]);
+    put_file_system(ret, report, index);
     if (disk->size != 0)
-        json_u64(json, "full_percent",
-                 space_full_percent((struct pool_space){disk->size, disk->free}));
+        ret->full_percent =
+            known_u64(space_full_percent((struct pool_space){disk->size, disk->free}));
     else
-        json_null(json, "full_percent");
-    json_bool(json, "failing", disk->write_error != 0);
-    json_u64(json, "write_errors", disk->write_errors);
-    json_close(json, '}');
+        ret->full_percent.is_null = true;
+    ret->failing = known_bool(disk->write_error != 0);
+    ret->write_errors = known_u64(disk->write_errors);
 }
 
-static void put_fullest(struct json *json, const struct body_report *report)
+static void put_fullest(struct storage_info *ret, const struct body_report *report)
 {
     struct fullest fullest = devices_fullest(report);
     if (fullest.space.size == 0)
         return;
-    json_u64(json, "full_percent", space_full_percent(fullest.space));
-    json_text(json, "fullest", fullest.path);
-    json_u64(json, "fullest_bytes", fullest.space.size);
-    json_u64(json, "fullest_free_bytes", min_u64(fullest.space.free, fullest.space.size));
+    ret->full_percent = known_u64(space_full_percent(fullest.space));
+    ret->fullest = known_text(fullest.path);
+    ret->fullest_bytes = known_u64(fullest.space.size);
+    ret->fullest_free_bytes = known_u64(min_u64(fullest.space.free, fullest.space.size));
 }
 
 /* Adds "lost_files" to the report: the names of the files with a chunk that no node can supply. The
  * list is null while the names are being looked up. */
-static void put_lost_files(const struct core *core, struct json *json)
+static void put_lost_files(const struct core *core, struct arena *arena, struct storage_info *ret)
 {
     const struct corrupt_file_list *files = corrupt_files_get(core);
     bool any = body_status_counts(core).lost > 0;
     if (any && !corrupt_files_are_current(core)) {
-        json_null(json, "lost_files");
+        ret->lost_files.is_null = true;
         return;
     }
-    json_open(json, "lost_files", '[');
-    for (size_t i = 0; any && i < files->count; i++)
-        json_text(json, NULL, files->names[i]);
-    json_close(json, ']');
-    json_open(json, "lost_files_quoted", '[');
-    for (size_t i = 0; any && i < files->count; i++)
-        json_text(json, NULL, quote_name(files->names[i]));
-    json_close(json, ']');
-    json_text(json, "lost_files_listed", any && files->is_partial ? "some" : "all");
+    ret->lost_files.is_known = ret->lost_files_quoted.is_known = true;
+    for (size_t i = 0; any && i < files->count; i++) {
+        *REPORT_APPEND(arena, &ret->lost_files) = report_copy(arena, files->names[i]);
+        *REPORT_APPEND(arena, &ret->lost_files_quoted) =
+            report_copy(arena, quote_name(files->names[i]));
+    }
+    ret->lost_files_listed = known_text(any && files->is_partial ? "some" : "all");
 }
 
-void report_disk_fields(const struct core *core, struct json *json)
+void report_disk_fields(const struct core *core, struct arena *arena, struct storage_info *ret)
 {
     static const char *const conversions[] = {[CONVERT_WAITING] = "waiting",
                                               [CONVERT_RUNNING] = "running",
@@ -114,31 +109,21 @@ void report_disk_fields(const struct core *core, struct json *json)
     const struct body_report *report = body_status_report(core);
     struct body_counts counts = body_status_counts(core);
     struct convert_status conversion = convert_status(core);
-    put_fullest(json, report);
-    json_open(json, "disks", '[');
+    put_fullest(ret, report);
+    ret->disks.is_known = true;
     for (size_t i = 0; i < body_report_devices(report); i++)
-        put_disk(json, report, i);
-    json_close(json, ']');
-    json_u64(json, "chunks_missing", counts.missing);
-    json_u64(json, "chunks_to_fetch", counts.to_fetch);
-    json_u64(json, "chunks_blocked", counts.blocked);
-    json_u64(json, "chunks_lost", counts.lost);
-    json_u64(json, "chunks_unneeded", counts.unneeded);
+        put_disk(REPORT_APPEND(arena, &ret->disks), report, i);
+    ret->chunks_missing = known_u64(counts.missing);
+    ret->chunks_to_fetch = known_u64(counts.to_fetch);
+    ret->chunks_blocked = known_u64(counts.blocked);
+    ret->chunks_lost = known_u64(counts.lost);
+    ret->chunks_unneeded = known_u64(counts.unneeded);
     if (counts.blocked + counts.lost > 0 && filler_waiting_key(core).size > 0)
-        json_bytes(json, "fetch_waits_for", filler_waiting_key(core));
-    json_u64(json, "chunks_fetched", filler_status(core).filled);
-    put_lost_files(core, json);
-    json_text(json, "conversion", conversions[conversion.state]);
-    json_u64(json, "conversion_permille", conversion.permille);
-}
-
-void report_disks(const struct core *core, struct json *json)
-{
-    json_open(json, NULL, '{');
-    json_text(json, "name", core->self.name);
-    json_hex64(json, "id", core->id);
-    report_disk_fields(core, json);
-    json_close(json, '}');
+        ret->fetch_waits_for = known_text(arena_string(arena, filler_waiting_key(core)));
+    ret->chunks_fetched = known_u64(filler_status(core).filled);
+    put_lost_files(core, arena, ret);
+    ret->conversion = known_text(conversions[conversion.state]);
+    ret->conversion_permille = known_u64(conversion.permille);
 }
 
 /* ---- Drain ---- */

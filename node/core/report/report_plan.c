@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/json.h"
 #include "core/state/state.h"
 
 enum { WORDS_MAX = 3, WORD_SIZE_MAX = 300, WEIGHT_USUAL = 100 };
@@ -193,49 +192,39 @@ static struct plan_size gains(const struct plan *plan, node_id id, bool gives,
     return sum;
 }
 
-static struct plan_size put_member(const struct core *core, struct json *json,
-                                   const struct plan *plan, node_id id)
+static void put_member(const struct core *core, struct arena *arena, struct plan_report *report,
+                       const struct plan *plan, node_id id)
 {
     uint32_t taken, given;
     struct plan_size takes = gains(plan, id, false, &taken), gives = gains(plan, id, true, &given);
-    json_open(json, NULL, '{');
-    json_text(json, "name", name_of(core, id));
-    if (id != NEWCOMER_ID)
-        json_hex64(json, "id", id);
-    else
-        json_text(json, "id", "-");
-    json_u64(json, "owns", layout_gains(NULL, plan->now, id, NULL));
-    json_u64(json, "will_own", layout_gains(NULL, plan->then, id, NULL));
+    struct plan_member_info *member = REPORT_APPEND(arena, &report->members);
+    member->name = name_of(core, id);
+    member->id = id != NEWCOMER_ID ? report_id(arena, id) : "-";
+    member->owns = layout_gains(NULL, plan->now, id, NULL);
+    member->will_own = layout_gains(NULL, plan->then, id, NULL);
     if (layout_has_witnesses(plan->now))
-        json_bool(json, "stays", layout_find(plan->then, id) != NULL);
-    json_u64(json, "takes", taken);
-    json_u64(json, "takes_keys", takes.keys);
-    json_u64(json, "takes_bytes", takes.bytes);
-    json_u64(json, "gives", given);
-    json_u64(json, "gives_keys", gives.keys);
-    json_u64(json, "gives_bytes", gives.bytes);
-    json_close(json, '}');
-    return takes;
+        member->stays = known_bool(layout_find(plan->then, id) != NULL);
+    member->takes = taken;
+    member->takes_keys = takes.keys;
+    member->takes_bytes = takes.bytes;
+    member->gives = given;
+    member->gives_keys = gives.keys;
+    member->gives_bytes = gives.bytes;
+    report->keys_moving += takes.keys;
+    report->bytes_moving += takes.bytes;
 }
 
 /* Everybody of the present layout, and whom the next one has besides. */
-static struct plan_size put_members(const struct core *core, struct json *json,
-                                    const struct plan *plan)
+static void put_members(const struct core *core, struct arena *arena, struct plan_report *report,
+                        const struct plan *plan)
 {
-    struct plan_size all = {0};
-    json_open(json, "members", '[');
     for (size_t i = 0; i < plan->now->member_count + plan->then->member_count; i++) {
         bool old = i < plan->now->member_count;
         node_id id =
             old ? plan->now->members[i].id : plan->then->members[i - plan->now->member_count].id;
-        if (!old && layout_find(plan->now, id))
-            continue;
-        struct plan_size takes = put_member(core, json, plan, id);
-        all.keys += takes.keys;
-        all.bytes += takes.bytes;
+        if (old || !layout_find(plan->now, id))
+            put_member(core, arena, report, plan, id);
     }
-    json_close(json, ']');
-    return all;
 }
 
 /* Counts the partitions whose replicas would change, among the Q from `first` on. */
@@ -264,28 +253,23 @@ static void plan_drop(struct plan *plan)
 static void plan_finish(struct core *core, struct plan *plan, pool_handle handle, size_t asked,
                         size_t silent)
 {
-    struct buf out = {0};
-    struct json json = {.out = &out};
-    json_open(&json, NULL, '{');
-    json_bytes(&json, "change", blob_slice(plan->change));
-    json_u64(&json, "layout", plan->now->number);
-    json_u64(&json, "replicas", plan->now->n);
-    json_u64(&json, "will_have_replicas", plan->then->n);
-    json_bool(&json, "moving", view_oldest(core) != view_newest(core));
-    json_u64(&json, "partitions", plan->now->partitions);
-    json_u64(&json, "partitions_moving", partitions_moving(plan, 0));
+    struct arena arena = {0};
+    struct plan_report report = {0};
+    report.change = blob_slice(plan->change);
+    report.layout = plan->now->number;
+    report.replicas = known_u64(plan->now->n);
+    report.will_have_replicas = known_u64(plan->then->n);
+    report.moving = view_oldest(core) != view_newest(core);
+    report.partitions = plan->now->partitions;
+    report.partitions_moving = partitions_moving(plan, 0);
     if (plan->now->stripe != 0)
-        json_u64(&json, "coded_partitions_moving", partitions_moving(plan, plan->now->partitions));
-    struct plan_size all = put_members(core, &json, plan);
-    json_u64(&json, "keys_moving", all.keys);
-    json_u64(&json, "bytes_moving", all.bytes);
-    json_u64(&json, "members_asked", asked);
-    json_u64(&json, "members_silent", silent);
-    report_why(core, &json, plan->then);
-    json_close(&json, '}');
-    buf_append(&out, "\n", 1);
-    RPC_REPLY(core, &plan->origin, report_reply, {.status = TOYSTORE_OK, .json = buf_slice(&out)});
-    buf_free(&out);
+        report.coded_partitions_moving = known_u64(partitions_moving(plan, plan->now->partitions));
+    put_members(core, &arena, &report, plan);
+    report.members_asked = asked;
+    report.members_silent = silent;
+    report_why(core, &arena, &report.why, plan->then);
+    REPORT_REPLY(plan_report, core, &plan->origin, &report);
+    arena_free(&arena);
     plan_drop(plan);
     pool_delete(&core->reports->plans, handle);
 }

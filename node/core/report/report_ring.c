@@ -1,6 +1,5 @@
 /* report_ring: who owns what in the layouts that are live, and why they are not as one might wish:
  * zones are respected as far as the members allow. From memory alone. */
-#include "base/json.h"
 #include "base/quote.h"
 #include "core/members/members.h"
 #include "core/report/report.h"
@@ -81,7 +80,8 @@ static const char *called(const struct zone_facts *zone)
 }
 
 /* A member may own more or less than its weight says only because of the zones. */
-static void why_uneven(const struct core *core, struct json *json, const struct layout *layout)
+static void why_uneven(const struct core *core, struct arena *arena, struct text_list *why,
+                       const struct layout *layout)
 {
     uint64_t weights = 0, copies = (uint64_t)layout->partitions * layout_data_owner_count(layout);
     for (size_t i = 0; i < layout->member_count; i++)
@@ -94,124 +94,114 @@ static void why_uneven(const struct core *core, struct json *json, const struct 
         uint64_t worth = min_u64(copies * member->weight / weights, layout->partitions);
         if (owns * 100 <= worth * UNEVEN_PERCENT)
             continue;
-        json_format(json, NULL,
-                    "%s owns %llu partitions where its weight is worth %llu: few other members "
-                    "stand in zone %s, and each zone takes a copy first",
-                    members_find(core, member->id) ? quote_name(name_of(core, member->id))
-                                                   : "a newcomer",
-                    (unsigned long long)owns, (unsigned long long)worth,
-                    member->zone[0] ? quote_name(member->zone) : "(none)");
+        text_list_add(arena, why,
+                      "%s owns %llu partitions where its weight is worth %llu: few other members "
+                      "stand in zone %s, and each zone takes a copy first",
+                      members_find(core, member->id) ? quote_name(name_of(core, member->id))
+                                                     : "a newcomer",
+                      (unsigned long long)owns, (unsigned long long)worth,
+                      member->zone[0] ? quote_name(member->zone) : "(none)");
     }
 }
 
-static void why_zones(const struct core *core, struct json *json, const struct layout *layout,
-                      const struct zones *zones)
+static void why_zones(const struct core *core, struct arena *arena, struct text_list *why,
+                      const struct layout *layout, const struct zones *zones)
 {
     size_t n = layout_owner_count(layout);
     if (zones->count < n)
-        json_format(json, NULL,
-                    "%zu copies in %zu zones: some zones hold more than one copy of a key, until "
-                    "members join in %zu more",
-                    n, zones->count, n - zones->count);
+        text_list_add(arena, why,
+                      "%zu copies in %zu zones: some zones hold more than one copy of a key, until "
+                      "members join in %zu more",
+                      n, zones->count, n - zones->count);
     for (size_t i = 0; i < zones->count; i++) {
         const struct zone_facts *zone = &zones->zones[i];
         if (zone->majorities != 0)
-            json_format(json, NULL,
-                        "without zone %s, %u of %u partitions would be without a majority",
-                        called(zone), zone->majorities, layout->partitions);
+            text_list_add(arena, why,
+                          "without zone %s, %u of %u partitions would be without a majority",
+                          called(zone), zone->majorities, layout->partitions);
         if (zone->name[0] == 0)
-            json_format(json, NULL, "%zu member%s no zone: taken together as one", zone->members,
-                        zone->members == 1 ? " has" : "s have");
+            text_list_add(arena, why, "%zu member%s no zone: taken together as one", zone->members,
+                          zone->members == 1 ? " has" : "s have");
         if (zone->alive == 0 && zone->dead != 0)
-            json_format(json, NULL, "no member of zone %s is alive", called(zone));
+            text_list_add(arena, why, "no member of zone %s is alive", called(zone));
     }
-    why_uneven(core, json, layout);
+    why_uneven(core, arena, why, layout);
 }
 
-void report_why(const struct core *core, struct json *json, const struct layout *layout)
+void report_why(const struct core *core, struct arena *arena, struct text_list *why,
+                const struct layout *layout)
 {
     struct zones zones = count_zones(core, layout);
-    json_open(json, "why", '[');
     size_t places = layout_owner_count(layout);
     if (places < layout->n)
-        json_format(json, NULL,
-                    "%zu storing members for %u copies: every key has %zu until more "
-                    "join",
-                    places, layout->n, places);
+        text_list_add(arena, why,
+                      "%zu storing members for %u copies: every key has %zu until more "
+                      "join",
+                      places, layout->n, places);
     if (layout_has_witnesses(layout) && !layout->witnessed)
-        json_text(json, NULL,
-                  layout->n >= 3 && layout->n % 2 == 1
-                      ? "witnesses are on standby: the data nodes take all copies"
-                      : "witnesses are on standby: they need an odd number of copies, at least 3");
+        text_list_add(
+            arena, why, "%s",
+            layout->n >= 3 && layout->n % 2 == 1
+                ? "witnesses are on standby: the data nodes take all copies"
+                : "witnesses are on standby: they need an odd number of copies, at least 3");
     if (zones.count > 1)
-        why_zones(core, json, layout, &zones);
+        why_zones(core, arena, why, layout, &zones);
     char reason[200];
     if (layout->stripe != 0 && !stripe_fits_layout(layout, reason, sizeof reason))
-        json_format(json, NULL, "only a forced removal may weaken erasure coding like this: %s",
-                    reason);
-    json_close(json, ']');
+        text_list_add(arena, why, "only a forced removal may weaken erasure coding like this: %s",
+                      reason);
     free(zones.zones);
 }
 
 /* ---- the report ---- */
 
-static void put_zones(const struct core *core, struct json *json, const struct layout *layout)
+static void put_zones(const struct core *core, struct arena *arena, struct layout_info *ret,
+                      const struct layout *layout)
 {
     struct zones zones = count_zones(core, layout);
-    json_open(json, "zones", '[');
     for (size_t i = 0; i < zones.count; i++) {
         const struct zone_facts *zone = &zones.zones[i];
-        json_open(json, NULL, '{');
-        json_text(json, "zone", zone->name);
-        json_u64(json, "members", zone->members);
-        json_u64(json, "alive", zone->alive);
-        json_u64(json, "copies", zone->copies);
-        json_close(json, '}');
+        struct zone_info *info = REPORT_APPEND(arena, &ret->zones);
+        info->zone = report_copy(arena, zone->name);
+        info->members = zone->members;
+        info->alive = zone->alive;
+        info->copies = zone->copies;
     }
-    json_close(json, ']');
     free(zones.zones);
 }
 
-static void put_layout(const struct core *core, struct json *json, const struct layout *layout)
+static void put_layout(const struct core *core, struct arena *arena, struct layout_info *ret,
+                       const struct layout *layout)
 {
-    json_open(json, NULL, '{');
-    json_u64(json, "layout", layout->number);
-    report_cluster(json, "cluster", layout->cluster);
-    json_u64(json, "partitions", layout->partitions);
-    json_u64(json, "replicas", layout->n);
+    ret->layout = layout->number;
+    ret->cluster = report_cluster_id(arena, layout->cluster);
+    ret->partitions = layout->partitions;
+    ret->replicas = layout->n;
     if (layout->stripe != 0)
-        json_u64(json, "stripe", layout->stripe);
-    json_u64(json, "write_quorum", layout->w);
-    json_u64(json, "read_quorum", layout->r);
-    json_open(json, "members", '[');
+        ret->stripe = known_u64(layout->stripe);
+    ret->write_quorum = layout->w;
+    ret->read_quorum = layout->r;
     for (size_t i = 0; i < layout->member_count; i++) {
         const struct layout_member *member = &layout->members[i];
-        json_open(json, NULL, '{');
-        json_text(json, "name", name_of(core, member->id));
-        json_hex64(json, "id", member->id);
-        json_u64(json, "weight", member->weight);
-        json_text(json, "zone", member->zone);
-        json_u64(json, "owns", layout_gains(NULL, layout, member->id, NULL));
-        json_bool(json, "alive", members_alive(core, member->id));
+        struct ring_member_info *info = REPORT_APPEND(arena, &ret->members);
+        info->name = report_copy(arena, name_of(core, member->id));
+        info->id = report_id(arena, member->id);
+        info->weight = member->weight;
+        info->zone = report_copy(arena, member->zone);
+        info->owns = layout_gains(NULL, layout, member->id, NULL);
+        info->alive = members_alive(core, member->id);
         if (layout_has_witnesses(layout))
-            json_text(json, "role", report_role(layout, member));
-        json_close(json, '}');
+            info->role = known_text(report_role(layout, member));
     }
-    json_close(json, ']');
-    put_zones(core, json, layout);
-    report_why(core, json, layout);
-    json_close(json, '}');
+    put_zones(core, arena, ret, layout);
+    report_why(core, arena, &ret->why, layout);
 }
 
-void report_ring(const struct core *core, struct json *json)
+void report_ring(const struct core *core, struct arena *arena, struct ring_report *ret)
 {
     const struct layout *oldest = view_oldest(core), *newest = view_newest(core);
-    json_open(json, NULL, '{');
-    json_open(json, "layouts", '[');
     if (oldest != NULL && newest != NULL && oldest->number != newest->number)
-        put_layout(core, json, oldest);
+        put_layout(core, arena, REPORT_APPEND(arena, &ret->layouts), oldest);
     if (newest != NULL)
-        put_layout(core, json, newest);
-    json_close(json, ']');
-    json_close(json, '}');
+        put_layout(core, arena, REPORT_APPEND(arena, &ret->layouts), newest);
 }

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 
 #include "base/hash.h"
-#include "base/json.h"
 #include "core/state/state.h"
 #include "rules/key.h"
 
@@ -55,11 +54,11 @@ void report_stat_clear(void *stat)
 
 /* ---- as JSON ---- */
 
-static void put_ballot(struct json *json, const char *name, const struct ballot *b)
+static const char *ballot_text(struct arena *arena, const struct ballot *b)
 {
-    json_format(json, name, "%u.%u/%llu/%016llx/%llu", b->era.layout, b->era.epoch,
-                (unsigned long long)b->counter, (unsigned long long)b->node,
-                (unsigned long long)b->turn);
+    return arena_format(arena, "%u.%u/%llu/%016llx/%llu", b->era.layout, b->era.epoch,
+                        (unsigned long long)b->counter, (unsigned long long)b->node,
+                        (unsigned long long)b->turn);
 }
 
 static const char *kind_word(uint8_t kind)
@@ -69,63 +68,59 @@ static const char *kind_word(uint8_t kind)
     return kind < ARRAY_COUNT(words) ? words[kind] : "unknown";
 }
 
-static void put_version(struct json *json, const struct version *version, const char *place)
+static void put_version(struct arena *arena, struct replica_info *replica,
+                        const struct version *version, const char *place)
 {
-    char op[OP_TEXT_SIZE + 1];
+    char *op = arena_alloc(arena, OP_TEXT_SIZE + 1);
     op_text(op, &version->op);
-    json_open(json, NULL, '{');
-    json_text(json, "place", place);
-    json_text(json, "op", op);
-    json_text(json, "kind", kind_word(version->kind));
-    json_u64(json, "value_size", version->value.size);
-    json_hex64(json, "value_hash", hash64(version->value)); /* of the bytes that it has read */
-    json_u64(json, "size", version->attributes.size);
-    json_format(json, "mode", "%o", version->attributes.mode);
-    json_u64(json, "time_us", version->time_us);
-    json_hex64(json, "made_by", version->node);
-    json_close(json, '}');
+    struct version_info *info = REPORT_APPEND(arena, &replica->versions);
+    info->place = place;
+    info->op = op;
+    info->kind = kind_word(version->kind);
+    info->value_size = version->value.size;
+    info->value_hash = report_id(arena, hash64(version->value)); /* of the bytes that it has read */
+    info->size = version->attributes.size;
+    info->mode = arena_format(arena, "%o", version->attributes.mode);
+    info->time_us = version->time_us;
+    info->made_by = report_id(arena, version->node);
 }
 
-static void put_record(struct json *json, const struct replica_reply *reply)
+static void put_record(struct arena *arena, struct replica_info *replica,
+                       const struct replica_reply *reply)
 {
-    struct arena arena = {0};
     struct record record;
-    int error = record_decode(&arena, reply->record, &record);
-    json_bool(json, "found", error == 0 && !record_absent(&record));
-    put_ballot(json, "promised", &reply->promised);
+    int error = record_decode(arena, reply->record, &record);
+    replica->found = known_bool(error == 0 && !record_absent(&record));
+    replica->promised = known_text(ballot_text(arena, &reply->promised));
     if (error == 0 && record.has_register) {
-        put_ballot(json, "ballot", &record.reg.ballot);
-        json_bool(json, "settled", reply->settled);
+        replica->ballot = known_text(ballot_text(arena, &record.reg.ballot));
+        replica->settled = known_bool(reply->settled);
     }
     size_t siblings = 0;
     for (size_t i = 0; error == 0 && i < record.sloppy_count; i++)
         siblings += sloppy_visible(&record, i);
-    json_u64(json, "siblings", siblings);
-    json_open(json, "versions", '[');
+    replica->siblings = known_u64(siblings);
+    replica->versions.is_known = true;
     if (error == 0 && record.has_register)
-        put_version(json, &record.reg.version, "register");
+        put_version(arena, replica, &record.reg.version, "register");
     for (size_t i = 0; error == 0 && i < record.sloppy_count; i++)
-        put_version(json, &record.sloppy[i].version,
+        put_version(arena, replica, &record.sloppy[i].version,
                     sloppy_visible(&record, i) ? "sibling" : "covered");
-    json_close(json, ']');
-    arena_free(&arena);
 }
 
 /* Whom this member keeps a hint for. */
-static void put_hints(const struct core *core, struct json *json, const struct stat *stat,
-                      node_id keeper)
+static void put_hints(const struct core *core, struct arena *arena, struct text_list *hints,
+                      const struct stat *stat, node_id keeper)
 {
-    json_open(json, "hints", '[');
     for (size_t i = 0; i < stat->hint_count; i++) {
         const struct member *member = members_find(core, stat->hints[i].owner);
         if (stat->hints[i].keeper == keeper)
-            json_text(json, NULL, member ? member->name : "a member that was never seen");
+            *REPORT_APPEND(arena, hints) = member ? member->name : "a member that was never seen";
     }
-    json_close(json, ']');
 }
 
-static void put_answer(const struct core *core, struct json *json, const struct stat *stat,
-                       unsigned index)
+static void put_answer(const struct core *core, struct arena *arena, struct replica_info *replica,
+                       const struct stat *stat, unsigned index)
 {
     const struct stat_answer *answer = &stat->answers[index];
     node_id id = stat->electorate.members[index];
@@ -133,20 +128,18 @@ static void put_answer(const struct core *core, struct json *json, const struct 
     enum toystore_status status = answer->status;
     if (status == TOYSTORE_OK)
         status = (enum toystore_status)answer->reply.status;
-    json_open(json, NULL, '{');
-    json_text(json, "node", member ? member->name : "");
-    json_hex64(json, "id", id);
-    json_text(json, "status", toystore_status_word(status));
+    replica->node = member ? member->name : "";
+    replica->id = report_id(arena, id);
+    replica->status = toystore_status_word(status);
     if (answer->status == TOYSTORE_OK)
-        put_record(json, &answer->reply);
-    put_hints(core, json, stat, id);
-    json_close(json, '}');
+        put_record(arena, replica, &answer->reply);
+    put_hints(core, arena, &replica->hints, stat, id);
 }
 
 /* Fallbacks, and members that were owners, that keep something for an owner. */
-static void put_keepers(const struct core *core, struct json *json, const struct stat *stat)
+static void put_keepers(const struct core *core, struct arena *arena, struct stat_report *report,
+                        const struct stat *stat)
 {
-    json_open(json, "fallbacks", '[');
     for (size_t i = 0; i < stat->keeper_count; i++) {
         const struct member *member = members_find(core, stat->keepers[i]);
         bool keeps = false;
@@ -154,55 +147,46 @@ static void put_keepers(const struct core *core, struct json *json, const struct
             keeps = keeps || stat->hints[j].keeper == stat->keepers[i];
         if (!keeps || electorate_index(&stat->electorate, stat->keepers[i]) >= 0)
             continue;
-        json_open(json, NULL, '{');
-        json_text(json, "node", member ? member->name : "");
-        json_hex64(json, "id", stat->keepers[i]);
-        put_hints(core, json, stat, stat->keepers[i]);
-        json_close(json, '}');
+        struct fallback_info *fallback = REPORT_APPEND(arena, &report->fallbacks);
+        fallback->node = member ? member->name : "";
+        fallback->id = report_id(arena, stat->keepers[i]);
+        put_hints(core, arena, &fallback->hints, stat, stat->keepers[i]);
     }
-    json_close(json, ']');
 }
 
 /* Does the key exist, as the owners that answered have it together? null: they show nothing, and
  * are too few to be sure. The root directory needs no record. */
-static void put_exists(struct json *json, const struct stat *stat)
+static void put_exists(struct arena *arena, struct stat_report *report, const struct stat *stat)
 {
-    struct arena arena = {0};
     struct record all = {0}, record;
     uint32_t answered = 0;
     for (unsigned i = 0; i < stat->electorate.member_count; i++) {
         const struct stat_answer *answer = &stat->answers[i];
         if (answer->status != TOYSTORE_OK || answer->reply.status != TOYSTORE_OK ||
-            record_decode(&arena, answer->reply.record, &record) < 0)
+            record_decode(arena, answer->reply.record, &record) < 0)
             continue;
-        record_merge(&arena, &all, &record, &all);
+        record_merge(arena, &all, &record, &all);
         answered |= 1u << i;
     }
     bool exists = blob_slice(stat->key).size == 0 || !record_absent(&all);
     if (exists || electorate_has(&stat->electorate, answered, QUORUM_READ))
-        json_bool(json, "found", exists);
+        report->found = known_bool(exists);
     else
-        json_null(json, "found");
-    arena_free(&arena);
+        report->found.is_null = true;
 }
 
 static void stat_finish(struct core *core, struct stat *stat, pool_handle handle)
 {
-    struct buf out = {0};
-    struct json json = {.out = &out};
-    json_open(&json, NULL, '{');
-    json_bytes(&json, "key", blob_slice(stat->key));
-    json_u64(&json, "partition", view_partition_of(core, blob_slice(stat->key)));
-    json_open(&json, "replicas", '[');
+    struct arena arena = {0};
+    struct stat_report report = {0};
+    report.key = blob_slice(stat->key);
+    report.partition = view_partition_of(core, blob_slice(stat->key));
     for (unsigned i = 0; i < stat->electorate.member_count; i++)
-        put_answer(core, &json, stat, i);
-    json_close(&json, ']');
-    put_keepers(core, &json, stat);
-    put_exists(&json, stat);
-    json_close(&json, '}');
-    buf_append(&out, "\n", 1);
-    RPC_REPLY(core, &stat->origin, report_reply, {.status = TOYSTORE_OK, .json = buf_slice(&out)});
-    buf_free(&out);
+        put_answer(core, &arena, REPORT_APPEND(&arena, &report.replicas), stat, i);
+    put_keepers(core, &arena, &report, stat);
+    put_exists(&arena, &report, stat);
+    REPORT_REPLY(stat_report, core, &stat->origin, &report);
+    arena_free(&arena);
     stat_drop(stat);
     pool_delete(&core->reports->stats, handle);
 }

@@ -3,7 +3,6 @@
  * nodes. If none can be made, the fields are left out. */
 #include "core/report/report.h"
 
-#include "base/json.h"
 #include "core/move/survey.h"
 #include "core/view/view.h"
 
@@ -21,18 +20,18 @@ static const char *describe_reads(const struct survey_result *result, bool is_wi
     return is_certain && result->now.unreadable == 0 ? "ok" : "uncertain";
 }
 
-void report_tolerance_fields(const struct core *core, struct json *json,
+void report_tolerance_fields(const struct core *core, struct survey_info *ret,
                              const struct survey_result *result)
 {
     const struct tolerance *now = &result->now;
-    json_i64(json, "can_lose_replicated", now->replicated > 0 ? now->replicated : 0);
+    ret->can_lose_replicated = known_u64((unsigned)(now->replicated > 0 ? now->replicated : 0));
     if (view_oldest(core)->stripe != 0)
-        json_i64(json, "can_lose_coded", now->coded > 0 ? now->coded : 0);
-    json_i64(json, "can_lose_writable", now->writable > 0 ? now->writable : 0);
+        ret->can_lose_coded = known_u64((unsigned)(now->coded > 0 ? now->coded : 0));
+    ret->can_lose_writable = known_u64((unsigned)(now->writable > 0 ? now->writable : 0));
     if (!tolerance_keeps_all(&result->at_best))
-        json_bool(json, "needs_absent_nodes", true);
+        ret->needs_absent_nodes = known_bool(true);
     bool is_witnessed = view_newest(core)->witnessed && result->other_view.node == 0;
-    json_text(json, "reads", describe_reads(result, is_witnessed));
+    ret->reads = known_text(describe_reads(result, is_witnessed));
 }
 
 static void tolerance_on_surveyed(struct core *core, uint64_t handle,

@@ -2,7 +2,6 @@
  * the reason. */
 #include "core/report/report_top.h"
 
-#include "base/json.h"
 #include "core/members/members.h"
 #include "core/report/report.h"
 #include "core/state/state.h"
@@ -22,29 +21,29 @@ void report_top_init(struct pool *tops)
     pool_init(tops, sizeof(struct rpc_origin), TOPS_MAX);
 }
 
-/* A report is embedded as a string, so that a malformed one cannot affect the others. */
-static void add_load(struct json *json, const struct rpc_answer *answer)
+/* `used` is the encoded size of the members before this one. */
+static void add_load(struct member_load_info *info, size_t used, const struct rpc_answer *answer)
 {
     struct report_reply reply;
     if (answer == NULL)
-        json_text(json, "unknown", "it is down");
+        info->unknown = known_text("it is down");
     else if (answer->status == TOYSTORE_INVALID || answer->status == TOYSTORE_NO_METHOD)
-        json_text(json, "unknown", "it runs an older release");
+        info->unknown = known_text("it runs an older release");
     else if (answer->status != TOYSTORE_OK || !report_reply_decode(answer->result, &reply) ||
              reply.status != TOYSTORE_OK)
-        json_text(json, "unknown", "it does not answer");
-    else if (json->out->size + ESCAPED_SIZE_FACTOR * reply.json.size > LOADS_SIZE_MAX)
-        json_text(json, "unknown", "the cluster has too many clients for one report");
+        info->unknown = known_text("it does not answer");
+    else if (used + ESCAPED_SIZE_FACTOR * reply.json.size > LOADS_SIZE_MAX)
+        info->unknown = known_text("the cluster has too many clients for one report");
     else
-        json_bytes(json, "load", reply.json);
+        info->load = known_bytes(reply.json);
 }
 
 static void top_on_answers(struct core *core, uint64_t handle, const struct rpc_answer *answers,
                            size_t count)
 {
-    struct buf out = {0};
-    struct json json = {.out = &out};
-    json_open(&json, NULL, '[');
+    struct arena arena = {0};
+    struct member_load_info_list members = {0};
+    size_t used = 0;
     for (size_t i = 0; i < members_count(core); i++) {
         const struct member *member = members_at(core, i);
         const struct rpc_answer *answer = NULL;
@@ -55,20 +54,17 @@ static void top_on_answers(struct core *core, uint64_t handle, const struct rpc_
             continue;
         if (answer == NULL && gone_is(core, member->id))
             continue;
-        json_open(&json, NULL, '{');
-        json_text(&json, "name", member->name);
-        json_hex64(&json, "id", member->id);
-        json_text(&json, "host", member->rpc.host);
-        json_bool(&json, "storing", member->storing);
-        add_load(&json, answer);
-        json_close(&json, '}');
+        struct member_load_info *info = REPORT_APPEND(&arena, &members);
+        info->name = member->name;
+        info->id = report_id(&arena, member->id);
+        info->host = member->rpc.host;
+        info->storing = member->storing;
+        add_load(info, used, answer);
+        used += REPORT_SIZE(member_load_info, info);
     }
-    json_close(&json, ']');
-    buf_append(&out, "\n", 1);
-    RPC_REPLY(core, pool_get(&core->reports->tops, handle), report_reply,
-              {.status = TOYSTORE_OK, .json = buf_slice(&out)});
+    REPORT_REPLY(member_load_info_list, core, pool_get(&core->reports->tops, handle), &members);
     pool_delete(&core->reports->tops, handle);
-    buf_free(&out);
+    arena_free(&arena);
 }
 
 void report_top_handle(struct core *core, const struct rpc_origin *origin)

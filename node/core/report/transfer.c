@@ -1,12 +1,12 @@
 /* transfer: see transfer.h. */
 #include "core/report/transfer.h"
 
-#include "base/json.h"
 #include "core/move/move.h"
 #include "core/repair/body_status.h"
 #include "core/repair/filler.h"
 #include "core/replica/tree.h"
 #include "core/view/view.h"
+#include "wire/reports.h"
 
 enum {
     SAMPLE_INTERVAL_S = 10, /* so that the samples span two minutes */
@@ -141,63 +141,57 @@ static bool is_complete(struct core *core, uint32_t partition)
 }
 
 /* Sums up this node's partitions in the newest layout, from `first` to before `end`. */
-static void put_share(struct core *core, struct json *json, const char *name, uint32_t first,
-                      uint32_t end)
+static struct share_info count_share(struct core *core, uint32_t first, uint32_t end)
 {
-    uint64_t owned = 0, records = 0, complete = 0, complete_records = 0;
+    struct share_info share = {0};
     for (uint32_t partition = first; partition < end; partition++) {
         if (!layout_owns(view_newest(core), partition, core->id))
             continue;
-        owned++;
-        records += tree_key_count(core, partition);
+        share.owned++;
+        share.owned_records += tree_key_count(core, partition);
         if (!is_complete(core, partition))
             continue;
-        complete++;
-        complete_records += tree_key_count(core, partition);
+        share.complete++;
+        share.complete_records += tree_key_count(core, partition);
     }
-    json_open(json, name, '{');
-    json_u64(json, "owned", owned);
-    json_u64(json, "owned_records", records);
-    json_u64(json, "complete", complete);
-    json_u64(json, "complete_records", complete_records);
-    json_close(json, '}');
+    return share;
 }
 
-/* Reports how far a counter has advanced since the oldest sample or its onset, whichever is later.
- */
-static void put_recent(struct json *json, const char *name, const struct transfer_onset *onset,
-                       uint64_t oldest_us, uint64_t oldest_count, uint64_t last_us, uint64_t count)
+/* Returns how far a counter has advanced since the oldest sample, or since it began to advance if
+ * that is later. */
+static struct rate_info *measure_rate(struct arena *arena, const struct transfer_onset *onset,
+                                      uint64_t oldest_us, uint64_t oldest_count, uint64_t last_us,
+                                      uint64_t count)
 {
-    json_open(json, name, '{');
-    json_u64(json, "count", count - max_u64(onset->count, oldest_count));
-    json_u64(json, "ms", (last_us - max_u64(onset->at_us, oldest_us)) / 1000);
-    json_close(json, '}');
+    struct rate_info *rate = arena_alloc(arena, sizeof *rate);
+    rate->count = count - max_u64(onset->count, oldest_count);
+    rate->ms = (last_us - max_u64(onset->at_us, oldest_us)) / 1000;
+    return rate;
 }
 
-void transfer_report(struct core *core, const struct transfer *transfer, struct json *json)
+void transfer_report(struct core *core, const struct transfer *transfer, struct arena *arena,
+                     struct transfer_info *ret)
 {
     const struct transfer_sample *first = &transfer->first, *last = &transfer->last;
     const struct transfer_sample *oldest = &transfer->samples[0];
-    json_open(json, "transfer", '{');
-    put_share(core, json, "replicated_share", 0, view_ring_size(core));
-    put_share(core, json, "coded_share", view_ring_size(core), view_partition_count(core));
+    ret->replicated_share = count_share(core, 0, view_ring_size(core));
+    ret->coded_share = count_share(core, view_ring_size(core), view_partition_count(core));
     if (transfer->state == TRANSFER_RUNNING || transfer->state == TRANSFER_ENDED) {
-        json_u64(json, "began_ago_ms", (core->now_us - first->at_us) / 1000);
-        json_u64(json, "done_records", transfer->earlier_records + last->records - first->records);
-        json_u64(json, "done_chunks", transfer->earlier_chunks + last->chunks - first->chunks);
+        ret->began_ago_ms = known_u64((core->now_us - first->at_us) / 1000);
+        ret->done_records = known_u64(transfer->earlier_records + last->records - first->records);
+        ret->done_chunks = known_u64(transfer->earlier_chunks + last->chunks - first->chunks);
     }
     if (transfer->state == TRANSFER_ENDED)
-        json_u64(json, "ended_ago_ms", (core->now_us - last->at_us) / 1000);
+        ret->ended_ago_ms = known_u64((core->now_us - last->at_us) / 1000);
     if (transfer->state == TRANSFER_RUNNING) {
-        json_u64(json, "copying_ms", (last->copying_us - first->copying_us) / 1000);
-        json_u64(json, "copying_records", last->records - first->records);
-        json_u64(json, "recent_ms", (last->at_us - oldest->at_us) / 1000);
-        json_u64(json, "recent_records", last->records - oldest->records);
-        json_u64(json, "recent_chunks", last->chunks - oldest->chunks);
-        put_recent(json, "recent_partitions", &transfer->catching_up, oldest->at_us,
-                   oldest->partitions, last->at_us, last->partitions);
-        put_recent(json, "recent_given", &transfer->giving, oldest->at_us, oldest->given,
-                   last->at_us, last->given);
+        ret->copying_ms = known_u64((last->copying_us - first->copying_us) / 1000);
+        ret->copying_records = known_u64(last->records - first->records);
+        ret->recent_ms = known_u64((last->at_us - oldest->at_us) / 1000);
+        ret->recent_records = known_u64(last->records - oldest->records);
+        ret->recent_chunks = known_u64(last->chunks - oldest->chunks);
+        ret->recent_partitions = measure_rate(arena, &transfer->catching_up, oldest->at_us,
+                                              oldest->partitions, last->at_us, last->partitions);
+        ret->recent_given = measure_rate(arena, &transfer->giving, oldest->at_us, oldest->given,
+                                         last->at_us, last->given);
     }
-    json_close(json, '}');
 }

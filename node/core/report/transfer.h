@@ -43,7 +43,9 @@ struct transfer {
 
 void transfer_observe(struct core *core, struct transfer *transfer, bool is_running,
                       struct transfer_backlog backlog);
+struct transfer_info;
 /* Adds the field "transfer" to a storage node's status. */
-void transfer_report(struct core *core, const struct transfer *transfer, struct json *json);
+void transfer_report(struct core *core, const struct transfer *transfer, struct arena *arena,
+                     struct transfer_info *ret);
 
 #endif

@@ -3,7 +3,6 @@
 #include "core/report/workload.h"
 
 #include "base/hash.h"
-#include "base/json.h"
 #include "core/lease/grant.h"
 #include "core/members/members.h"
 #include "core/move/move.h"
@@ -12,6 +11,7 @@
 #include "core/replica/tree.h"
 #include "core/report/transfer.h"
 #include "core/view/view.h"
+#include "wire/reports.h"
 
 enum {
     FEW_CHUNKS = 256,
@@ -129,7 +129,7 @@ void workload_observe(struct core *core)
                      (struct transfer_backlog){backlog.unheld, backlog.keys_to_give});
 }
 
-void workload_report(struct core *core, struct json *json)
+void workload_report(struct core *core, struct arena *arena, struct status_report *status)
 {
     static const char *const words[] = {[WORK_NONE] = "none",
                                         [WORK_MINOR] = "minor",
@@ -139,8 +139,9 @@ void workload_report(struct core *core, struct json *json)
     if (!core->config.storing)
         return;
     workload_observe(core);
-    json_text(json, "work", words[workload->work]);
-    json_u64(json, "work_idle_s", (core->now_us - workload->advanced_us) / 1000000);
-    json_u64(json, "uptime_s", (core->now_us - workload->started_us) / 1000000);
-    transfer_report(core, &workload->transfer, json);
+    status->work = known_text(words[workload->work]);
+    status->work_idle_s = known_u64((core->now_us - workload->advanced_us) / 1000000);
+    status->uptime_s = known_u64((core->now_us - workload->started_us) / 1000000);
+    status->transfer = arena_alloc(arena, sizeof *status->transfer);
+    transfer_report(core, &workload->transfer, arena, status->transfer);
 }

@@ -9,7 +9,8 @@
 struct workload *workload_new(void); /* free() releases it */
 /* Compares the work with that of the last call. Call it periodically, on a storage node. */
 void workload_observe(struct core *core);
+struct status_report;
 /* Observes the work, and adds "work", "work_idle_s" and "transfer" to a storage node's status. */
-void workload_report(struct core *core, struct json *json);
+void workload_report(struct core *core, struct arena *arena, struct status_report *status);
 
 #endif

@@ -4,7 +4,6 @@
 #ifndef TOYSTORE_CORE_RETIRE_H
 #define TOYSTORE_CORE_RETIRE_H
 
-#include "base/json.h"
 #include "core/rpc/rpc.h"
 #include "core/state/state.h"
 #include "wire/record.h"
@@ -57,7 +56,8 @@ void retire_due(struct core *core, const struct session *session, const char *na
 /* Like retire_due() for a process that has ended, and of which only this member may know. */
 void retire_now(struct core *core, const struct session *session, const char *name,
                 enum session_end end);
-void retire_report(struct core *core, struct json *json);
+struct retire_info;
+void retire_report(struct core *core, struct retire_info *ret);
 
 /* Reads back "swept" of TOYSTORE_META: the layout in which the marks of the sessions hold, and the
  * position of the sweep. */

@@ -2,8 +2,8 @@
  * forgotten and returns has a new serial number, so the reader knows that it began at zero. */
 #include "core/state/load.h"
 
-#include "base/json.h"
 #include "core/state/state.h"
+#include "wire/reports.h"
 
 #include <stdlib.h>
 
@@ -152,49 +152,43 @@ struct load_sample load_sample_of_result(const struct core *core, uint64_t began
     return sample;
 }
 
-static void report_source(struct json *json, enum load_kind kind, struct slice name,
-                          const struct source *source)
+static void put_source(struct arena *arena, struct load_report *report, enum load_kind kind,
+                       struct slice name, const struct source *source)
 {
     size_t buckets = LATENCY_BUCKETS;
     while (buckets > 0 && source->latencies[buckets - 1] == 0)
         buckets--;
-    json_open(json, NULL, '{');
-    json_text(json, "kind", kind_words[kind]);
-    json_bytes(json, "name", name);
-    json_u64(json, "serial", source->serial);
-    json_u64(json, "operations", source->operations);
-    json_u64(json, "failures", source->failures);
-    json_u64(json, "read_bytes", source->read_bytes);
-    json_u64(json, "written_bytes", source->written_bytes);
-    json_u64(json, "took_us", source->took_us);
-    json_open(json, "latencies", '[');
+    struct load_source_info *info = REPORT_APPEND(arena, &report->sources);
+    info->kind = kind_words[kind];
+    info->name = name;
+    info->serial = source->serial;
+    info->operations = source->operations;
+    info->failures = source->failures;
+    info->read_bytes = source->read_bytes;
+    info->written_bytes = source->written_bytes;
+    info->took_us = source->took_us;
     for (size_t i = 0; i < buckets; i++)
-        json_u64(json, NULL, source->latencies[i]);
-    json_close(json, ']');
-    json_close(json, '}');
+        *REPORT_APPEND(arena, &info->latencies) = source->latencies[i];
 }
 
-void load_report(struct core *core, struct json *json)
+void load_report(struct core *core, struct arena *arena, struct load_report *report)
 {
     struct load *load = core->load;
     struct slice self = slice_str(core->self.name);
     forget_idle(load, core->now_us);
-    json_open(json, NULL, '{');
-    json_u64(json, "now_us", core->now_us);
-    json_hex64(json, "start", core->nonce_count > 0 ? core->nonces[0] : 0);
-    json_open(json, "sources", '[');
+    report->now_us = core->now_us;
+    report->start = report_id(arena, core->nonce_count > 0 ? core->nonces[0] : 0);
     if (core->config.storing)
-        report_source(json, LOAD_NODE, self, &load->fixed[LOAD_NODE]);
+        put_source(arena, report, LOAD_NODE, self, &load->fixed[LOAD_NODE]);
     if (load->mount_point != NULL)
-        report_source(json, LOAD_MOUNT, slice_str(load->mount_point), &load->fixed[LOAD_MOUNT]);
+        put_source(arena, report, LOAD_MOUNT, slice_str(load->mount_point),
+                   &load->fixed[LOAD_MOUNT]);
     if (!load->is_server)
-        report_source(json, LOAD_PROGRAM, self, &load->fixed[LOAD_PROGRAM]);
+        put_source(arena, report, LOAD_PROGRAM, self, &load->fixed[LOAD_PROGRAM]);
     LIST_EACH(link, &load->named)
     {
         const struct source *source = container_of(link, struct source, link);
-        report_source(json, source->key[0], slice_of(source->key + 1, source->key_size - 1),
-                      source);
+        put_source(arena, report, source->key[0], slice_of(source->key + 1, source->key_size - 1),
+                   source);
     }
-    json_close(json, ']');
-    json_close(json, '}');
 }

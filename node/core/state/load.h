@@ -6,8 +6,8 @@
 
 #include "base/base.h"
 
+struct arena;
 struct core;
-struct json;
 struct toystore_result;
 
 enum load_kind {
@@ -49,7 +49,8 @@ struct load_sample load_sample_of_result(const struct core *core, uint64_t began
  * them twice. `mount_point` is copied, and is NULL unless the process is a mount. */
 void load_set_server(struct core *core, const char *mount_point);
 
+struct load_report;
 /* Writes the report "load". */
-void load_report(struct core *core, struct json *json);
+void load_report(struct core *core, struct arena *arena, struct load_report *report);
 
 #endif

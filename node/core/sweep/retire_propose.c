@@ -12,6 +12,7 @@
 #include "core/retire/retire_priv.h"
 #include "core/view/view.h"
 #include "rules/key.h"
+#include "wire/reports.h"
 
 void retire_key(char name[SESSION_KEY_SIZE], const struct session *session)
 {
@@ -179,10 +180,10 @@ void retire_propose(struct core *core)
 
 /* ---- status ---- */
 
-void retire_report(struct core *core, struct json *json)
+void retire_report(struct core *core, struct retire_info *ret)
 {
     const struct retire *retire = core->retire;
-    json_u64(json, "sessions_retired", retire->in_force);
-    json_u64(json, "sessions_retiring", retire->count - retire->in_force + retire->due_count);
-    json_u64(json, "chunks_swept", retire->sweep.deleted);
+    ret->sessions_retired = retire->in_force;
+    ret->sessions_retiring = retire->count - retire->in_force + retire->due_count;
+    ret->chunks_swept = retire->sweep.deleted;
 }

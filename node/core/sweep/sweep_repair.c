@@ -10,6 +10,7 @@
 #include "core/retire/retire_priv.h"
 #include "core/sweep/grace.h"
 #include "core/view/view.h"
+#include "wire/reports.h"
 
 enum {
     REPAIR_PASSES_MAX = 3,
@@ -124,7 +125,8 @@ void sweep_repair_on_pass(struct core *core, bool complete)
         set_state(core, complete ? REPAIR_DONE : REPAIR_BLOCKED, 0);
 }
 
-void sweep_repair_report(struct core *core, uint64_t other_pages, struct json *json)
+void sweep_repair_report(struct core *core, uint64_t other_pages, struct arena *arena,
+                         struct repair_report *ret)
 {
     static const char *const words[] = {[REPAIR_NONE] = "unsupported",
                                         [REPAIR_WANTED] = "running",
@@ -133,15 +135,15 @@ void sweep_repair_report(struct core *core, uint64_t other_pages, struct json *j
                                         [REPAIR_DONE] = "done"};
     const struct sweep *sweep = &core->retire->sweep;
     const uint64_t *kept = sweep->repair.kept;
-    json_text(json, "sweep", words[sweep->repair.state]);
-    json_u64(json, "sweep_read",
-             sweep->keys_read + sweep->files_read + sweep->pages_read + other_pages);
-    json_u64(json, "chunks_swept", sweep->deleted);
-    json_u64(json, "chunks_in_grace", kept[KEPT_FOR_RETURN]);
-    json_u64(json, "chunks_undecided", kept[KEPT_UNKNOWN] + kept[KEPT_UNTIL_FENCED]);
-    char key[PART_KEY_SIZE_MAX];
+    ret->sweep = known_text(words[sweep->repair.state]);
+    ret->sweep_read =
+        known_u64(sweep->keys_read + sweep->files_read + sweep->pages_read + other_pages);
+    ret->chunks_swept = known_u64(sweep->deleted);
+    ret->chunks_in_grace = known_u64(kept[KEPT_FOR_RETURN]);
+    ret->chunks_undecided = known_u64(kept[KEPT_UNKNOWN] + kept[KEPT_UNTIL_FENCED]);
+    char *key = arena_alloc(arena, PART_KEY_SIZE_MAX);
     if (kept[KEPT_UNKNOWN] + kept[KEPT_UNTIL_FENCED] > 0)
-        json_text(json, "undecided_record",
-                  key_part(key, KEY_FILES, &sweep->repair.undecided, NULL).data);
-    json_u64(json, "grace_seconds", grace_max_us(core) / 1000000);
+        ret->undecided_record =
+            known_text(key_part(key, KEY_FILES, &sweep->repair.undecided, NULL).data);
+    ret->grace_seconds = known_u64(grace_max_us(core) / 1000000);
 }

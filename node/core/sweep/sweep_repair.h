@@ -5,15 +5,15 @@
 
 #include "core/state/state.h"
 
-struct json;
-
 /* Starts a repair's passes, or starts them anew. Does nothing before protocol version 6. */
 void sweep_repair_request(struct core *core);
 /* Returns true if a repair's pass is running, or its last one is done. */
 bool sweep_repair_has_begun(const struct core *core);
+struct repair_report;
 /* Adds the progress and the result of the last request to the reply to Round. The progress includes
  * `other_pages`, which other jobs have read for the repair. */
-void sweep_repair_report(struct core *core, uint64_t other_pages, struct json *json);
+void sweep_repair_report(struct core *core, uint64_t other_pages, struct arena *arena,
+                         struct repair_report *ret);
 
 /* Advances the repair between two passes. `can_run` says that every storage node answers and no
  * layout changes. Returns true if a pass over all sessions must begin now. */

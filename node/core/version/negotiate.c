@@ -5,6 +5,7 @@
 #include "core/members/protocol.h"
 #include "core/view/view.h"
 #include "wire/blockers.h"
+#include "wire/reports.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -329,22 +330,21 @@ void negotiate_handle(struct core *core, const struct rpc_request *request)
 
 /* ---- status ---- */
 
-static void report_blocker(struct json *json, const char *name, const char *why)
+static void report_blocker(struct arena *arena, struct status_report *status, const char *name,
+                           const char *why)
 {
-    json_open(json, NULL, '{');
-    json_text(json, "name", name);
-    json_text(json, "why", why);
-    json_close(json, '}');
+    *REPORT_APPEND(arena, &status->protocol_waits_for) =
+        (struct blocker_info){.name = report_copy(arena, name), .why = why};
 }
 
-static void report_older(struct json *json, const char *name, uint32_t speaks)
+static void report_older(struct arena *arena, struct status_report *status, const char *name,
+                         uint32_t speaks)
 {
-    char why[80];
-    snprintf(why, sizeof why, BLOCKER_OLDER " than %u", speaks);
-    report_blocker(json, name, why);
+    report_blocker(arena, status, name, arena_format(arena, BLOCKER_OLDER " than %u", speaks));
 }
 
-static void report_member(const struct core *core, struct json *json, node_id id)
+static void report_member(const struct core *core, struct arena *arena,
+                          struct status_report *status, node_id id)
 {
     const struct member *member = members_find(core, id);
     const char *name = member ? member->name : "a member that was never seen";
@@ -353,13 +353,13 @@ static void report_member(const struct core *core, struct json *json, node_id id
     if (spoken.lets_in >= wanted)
         return;
     if (!spoken.answers) {
-        report_blocker(json, name, BLOCKER_SILENT);
+        report_blocker(arena, status, name, BLOCKER_SILENT);
     } else if (spoken.speaks_unheld < wanted) {
-        report_older(json, name, spoken.speaks_unheld);
+        report_older(arena, status, name, spoken.speaks_unheld);
     } else if (spoken.speaks < wanted) {
-        report_blocker(json, name, BLOCKER_HOLDS);
+        report_blocker(arena, status, name, BLOCKER_HOLDS);
     } else if (core->protocol.lets_in >= wanted) {
-        report_blocker(json, name, BLOCKER_ACCEPTS);
+        report_blocker(arena, status, name, BLOCKER_ACCEPTS);
     }
 }
 
@@ -378,31 +378,30 @@ static bool is_reported(const struct core *core, const node_id *ids, size_t coun
     return false;
 }
 
-void negotiate_report(const struct core *core, struct json *json)
+void negotiate_report(const struct core *core, struct arena *arena, struct status_report *status)
 {
     const struct protocol *protocol = &core->protocol;
     char guest[GUEST_SIZE];
     size_t count = 0;
     bool done = is_newest_active(core) || !view_newest(core);
     bool holds = !done && offered_version(core) < unheld_version(core);
-    json_u64(json, "protocol", protocol->agreed);
-    json_u64(json, "protocol_minimum", protocol->lets_in);
-    json_u64(json, "protocol_supported", protocol->speaks);
-    json_text(json, "upgrade_hold", core->levels->hold_file ? core->levels->hold_file : "");
-    json_bool(json, "upgrade_held", holds);
-    json_open(json, "protocol_waits_for", '[');
+    status->protocol = known_u64(protocol->agreed);
+    status->protocol_minimum = known_u64(protocol->lets_in);
+    status->protocol_supported = known_u64(protocol->speaks);
+    status->upgrade_hold = known_text(core->levels->hold_file ? core->levels->hold_file : "");
+    status->upgrade_held = known_bool(holds);
+    status->protocol_waits_for.is_known = true;
     if (holds)
-        report_blocker(json, core->self.name, BLOCKER_HOLDS);
+        report_blocker(arena, status, core->self.name, BLOCKER_HOLDS);
     node_id *ids = done ? NULL : members_to_consult(core, &count);
     for (size_t i = 0; i < count; i++) {
         struct spoken spoken = versions_of(core, ids[i]);
-        report_member(core, json, ids[i]);
+        report_member(core, arena, status, ids[i]);
         if (spoken.answers && spoken.guest[0] && !is_reported(core, ids, count, i, spoken.guest))
-            report_older(json, spoken.guest, spoken.guest_speaks);
+            report_older(arena, status, spoken.guest, spoken.guest_speaks);
     }
     uint32_t guest_speaks = rpc_guest(core, guest, sizeof guest);
     if (!done && guest[0] && !is_reported(core, ids, count, count, guest))
-        report_older(json, guest, guest_speaks);
+        report_older(arena, status, guest, guest_speaks);
     free(ids);
-    json_close(json, ']');
 }

@@ -22,7 +22,6 @@
 #ifndef TOYSTORE_CORE_VERSION_NEGOTIATE_H
 #define TOYSTORE_CORE_VERSION_NEGOTIATE_H
 
-#include "base/json.h"
 #include "core/rpc/rpc.h"
 
 struct negotiation;
@@ -42,7 +41,8 @@ const char *negotiate_finish(struct core *core);
 void negotiate_handle(struct core *core, const struct rpc_request *request);
 /* Serves METHOD_WANT. It only replies, because no version waits for a member's request. */
 void negotiate_handle_want(struct core *core, const struct rpc_request *request);
+struct status_report;
 /* Adds the active version, and the processes that block the next one, to "status". */
-void negotiate_report(const struct core *core, struct json *json);
+void negotiate_report(const struct core *core, struct arena *arena, struct status_report *status);
 
 #endif

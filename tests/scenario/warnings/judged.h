@@ -8,12 +8,7 @@
 #include "../../sim/body_model.h"
 #include "rules/loss_list.h"
 
-/* The core's headers declare the json_null() of base/json.h. */
-#define json_null jansson_null
-#include <jansson.h>
-#undef json_null
-
-#include "verdict/fields.h"
+#include "../../unit/report_json.h"
 #include "verdict/verdict.h"
 
 enum { JUDGE_EVERY_MS = 100, JUDGE_PATIENCE_MS = 120000, DEAD_MS = 12000 };
@@ -41,24 +36,24 @@ static inline void judge(void)
     judged_read(KEY_LOSSES, &records.items[RECORD_LOSSES]);
     const struct toystore_result *result = cluster_get(0, KEY_CLUSTER_REPORT);
     assert_int_equal(result->status, TOYSTORE_OK);
-    json_t *cluster =
-        json_loadb(result->versions[0].value.data, result->versions[0].value.size, 0, NULL);
+    struct cluster_report *cluster =
+        REPORT_DECODE(cluster_report, slice_public(result->versions[0].value));
     assert_non_null(cluster);
     verdict_clear(&verdict);
     verdict_make(&(struct verdict_evidence){cluster, &records, NULL}, &verdict);
-    json_decref(cluster);
+    report_free(cluster);
     verdict_records_clear(&records);
-    const json_t *warnings = json_object_get(verdict.json, "warnings");
+    const json_t *warnings = json_object_get(report_source(verdict.report), "warnings");
     for (size_t i = 0; i < json_array_size(warnings); i++)
         assert_string_not_equal(field_text(json_array_get(warnings, i), "remedy"), "");
 }
 
 static inline size_t count_warnings(const char *kind, const json_t **ret_last)
 {
-    const json_t *warnings = json_object_get(verdict.json, "warnings");
+    const json_t *warnings = json_object_get(report_source(verdict.report), "warnings");
     size_t count = 0;
     for (size_t i = 0; i < json_array_size(warnings); i++) {
-        if (kind != NULL && !field_is(json_array_get(warnings, i), "id", kind))
+        if (kind != NULL && !key_is(json_array_get(warnings, i), "id", kind))
             continue;
         count++;
         *ret_last = json_array_get(warnings, i);
@@ -68,8 +63,8 @@ static inline size_t count_warnings(const char *kind, const json_t **ret_last)
 
 static inline void print_warnings(void)
 {
-    const json_t *warnings = json_object_get(verdict.json, "warnings");
-    print_error("%s\n", field_text(verdict.json, "summary"));
+    const json_t *warnings = json_object_get(report_source(verdict.report), "warnings");
+    print_error("%s\n", field_text(report_source(verdict.report), "summary"));
     for (size_t i = 0; i < json_array_size(warnings); i++)
         print_error("%s\n", field_text(json_array_get(warnings, i), "line"));
 }

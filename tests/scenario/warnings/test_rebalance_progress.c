@@ -16,7 +16,7 @@ static node_id to_remove; /* by force, as soon as the cluster accepts that */
 
 static const json_t *rebalance(void)
 {
-    return json_object_get(verdict.json, "rebalance");
+    return json_object_get(report_source(verdict.report), "rebalance");
 }
 
 static bool has_end(void)

@@ -59,7 +59,8 @@ static void a_removed_node_is_not_to_be_replaced_again(void **state)
     cluster_run_ms(4 * MINUTE_MS);
     warning_raised("member_absent", "this ends by itself");
     assert_int_equal(count_warnings("member_absent", &warning), 1);
-    const char *stall = field_text(json_object_get(verdict.json, "rebalance"), "unknown_because");
+    const char *stall =
+        field_text(json_object_get(report_source(verdict.report), "rebalance"), "unknown_because");
     assert_non_null(strstr(stall, "although all nodes answer"));
     cluster_lose_copying(false);
     becomes_well();
@@ -336,7 +337,7 @@ static void a_disk_beside_a_witness_is_reconnected(void **state)
     unsigned disk = cluster_body(1, first_chunk())->disk;
     set_disk(disk, DISK_ABSENT);
     const json_t *warning = warning_raised("single_copy", "do not stop n0");
-    assert_true(field_is(warning, "node", "n1"));
+    assert_true(key_is(warning, "node", "n1"));
     assert_non_null(strstr(field_text(warning, "text"), "only one copy, on n0"));
     set_disk(disk, DISK_OK);
     becomes_well();

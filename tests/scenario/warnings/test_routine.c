@@ -8,7 +8,7 @@ enum { CHUNKS = 300, STUCK_MS = 90000 };
 
 static bool needs_attention(void)
 {
-    return field_is(verdict.json, "state", "warning");
+    return key_is(report_source(verdict.report), "state", "warning");
 }
 
 static void start_with_data(unsigned count)
