@@ -34,7 +34,7 @@ bool page_cursor_next(struct page_cursor *cursor);
  * Returns 0, or -EBADMSG unless page_is_intact(). */
 int page_cursor_enter(struct page_cursor *cursor, struct slice value, struct slice *ret_extents);
 
-/* Returns true if `value` has the checksum in the row `page`, and fits that row. */
+/* Returns true if `value` is a well-formed page that matches `page`, including its checksum. */
 bool page_is_intact(const struct file_page *page, struct slice value);
 
 #endif
