@@ -8,7 +8,7 @@
 #include "rules/delegation.h"
 #include "rules/key.h"
 
-/* The numbers are stored, as the sequence of the FILEID. */
+/* The kinds of hidden directory (annex). The numbers are stored, as the sequence of the FILEID. */
 enum annex_kind {
     ANNEX_VERSIONS = 1, /* the data files of object versions */
     ANNEX_UPLOADS = 2,  /* unfinished multipart uploads */
@@ -16,20 +16,20 @@ enum annex_kind {
 };
 
 struct op_id annex_id(struct slice owner_prefix, enum annex_kind kind);
-/* Appends the prefix of the annex's entries. */
+/* Appends the key prefix of the hidden directory (annex) of the directory `owner_prefix`. */
 void annex_prefix(struct buf *out, struct slice owner_prefix, enum annex_kind kind);
-/* Appends the key of the annex's own entry. That is in the directory with the prefix `outer`, or if
- * that is empty, in the hidden root. */
+/* Appends the key of the entry that names the hidden directory (annex) of `owner_prefix`. The entry
+ * is in the directory with the prefix `outer`, or if that is empty, in HIDDEN_ROOT. */
 void annex_key(struct buf *out, struct slice outer, struct slice owner_prefix,
                enum annex_kind kind);
 
-/* The list of "a" must not have the name of the directory for "a/b", and a name may have no byte to
- * spare. So its last byte changes in a way that leaves no valid UTF-8: an ASCII byte gets the high
- * bit, and the last byte of a longer character becomes a lead byte. */
+/* Turns an S3 object's key into the name of its version list, in place. The list of "a" must not
+ * collide with the directory for "a/b", and the name cannot grow, so its last byte becomes invalid
+ * UTF-8: an ASCII byte gets the high bit, and a continuation byte becomes a lead byte. */
 void annex_list_name_encode(char *key);
-/* Undoes that. A name that is valid UTF-8 stays as it is. */
+/* Reverses annex_list_name_encode(), in place. A name that is valid UTF-8 stays as it is. */
 void annex_list_name_decode(char *name);
-/* Returns the last byte that `name`, which is not empty, has once it is decoded. */
+/* Returns the last byte that the non-empty `name` would have after annex_list_name_decode(). */
 uint8_t annex_list_name_last_byte(struct slice name);
 
 /* The parent of the hidden directories. */

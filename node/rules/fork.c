@@ -24,7 +24,7 @@ bool fork_is_obsolete(const struct fork_facts *facts, const struct reg *own)
            !is_since_rollback(facts, own);
 }
 
-/* A register without an op has only remembered a refusal. */
+/* Returns true if the history of `reg` includes the put of `ancestor`, or `ancestor` has no put. */
 static bool descends_from(const struct reg *reg, const struct reg *ancestor)
 {
     return ancestor->version.op.sequence == 0 || register_has(reg, &ancestor->version.op);
@@ -32,9 +32,9 @@ static bool descends_from(const struct reg *reg, const struct reg *ancestor)
 
 /* ---- two versions of which neither writer has seen the other ---- */
 
-/* A write beats a deletion. A directory does not, because its removal may be half of a rename, and
- * it would then have two names. A directory beats a file, so that its entries stay reachable. A
- * write beats a later change of the same file's attributes. */
+/* Returns true if `one` wins over the concurrent version `other`. A write beats a deletion. A
+ * directory does not: its removal may be half of a rename, and it would get two names. A directory
+ * beats a file, so that its entries stay reachable. A write beats a later change of attributes. */
 static bool beats(const struct version *one, const struct version *other)
 {
     bool deletes = one->kind == TOYSTORE_TOMBSTONE, is_directory = one->kind == TOYSTORE_DIRECTORY;
@@ -111,7 +111,7 @@ static bool is_plain_name(const struct version *version)
            (version->attributes.flags & FLAG_VERSIONED) == 0;
 }
 
-/* Only the names of files have siblings. Returns false if the loser cannot be one. */
+/* Adds `loser` to `record` as a sibling. Returns false if it is too large, or not of a file. */
 static bool add_sibling(struct arena *arena, struct slice key, const struct fork_facts *facts,
                         const struct version *loser, struct record *record)
 {
@@ -135,14 +135,14 @@ static bool add_sibling(struct arena *arena, struct slice key, const struct fork
 
 /* ---- the ballot of the result ---- */
 
-/* A put that was made after the merge had begun. Replicas may serve it already. */
+/* Returns true if `reg` was written after the merge had begun. Replicas may serve it already. */
 static bool is_after_merge(const struct fork_facts *facts, const struct reg *reg)
 {
     return era_compare(reg->ballot.era, facts->era) >= 0 && reg->ballot.node != 0;
 }
 
-/* The ballot is above those of both histories, and below every later round. No node leads under it,
- * and replicas that merge at the same time give one ballot only to equal registers. */
+/* Gives a merged register a Paxos ballot above those of both histories, and below every later
+ * round. It has no leader, and includes a hash, so that only equal registers get equal ballots. */
 static void assign_ballot(const struct fork_facts *facts, struct reg *reg)
 {
     struct buf bytes = {0};

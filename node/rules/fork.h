@@ -26,16 +26,17 @@ enum fork_outcome {
     FORK_DISPLACED  /* the result lacks a version that cannot be a sibling as it is */
 };
 
-/* Sets *ret unless the outcome is FORK_BY_BALLOT. It borrows from the inputs and the arena. */
+/* Merges two replicas' records of `key`, whose histories may have diverged. Sets *ret, which
+ * borrows from the inputs and the arena, unless the outcome is FORK_BY_BALLOT. */
 enum fork_outcome fork_merge(struct arena *arena, struct slice key, const struct fork_facts *facts,
                              const struct record *own, const struct record *theirs,
                              struct record *ret);
 
-/* Returns true if the register of a replica that was set back is from its old image, and from
- * before a collection. A current replica that lacks the key has then deleted it. */
+/* Returns true if a rolled-back replica's version `own` predates both the rollback and a collection
+ * of tombstones. A current replica that lacks the key has then deleted it. */
 bool fork_is_obsolete(const struct fork_facts *facts, const struct reg *own);
 
-/* Returns true for the cluster's own bookkeeping, which either history's version continues. */
+/* Returns true for internal keys, such as locks, of which a merge may keep either version. */
 bool fork_is_bookkeeping(struct slice key);
 /* Returns true for the key of a directory's location record (PROTOCOL 11). */
 bool fork_is_location(struct slice key);

@@ -98,7 +98,7 @@ bool fork_file_includes(const struct version *one, const struct version *other)
            (one->attributes.size == other->attributes.size || has_more_writes(one, other));
 }
 
-/* A chmod, link or rename leaves the mtime behind. A touch does not, so only an append beats it. */
+/* A chmod, link or rename keeps the old mtime. A touch does not, so only an append wins over it. */
 bool fork_file_has_last_write(const struct version *one, const struct version *other)
 {
     struct op_id file = op_from_public(one->attributes.file);

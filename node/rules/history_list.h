@@ -12,13 +12,13 @@ static inline uint64_t minus(uint64_t a, uint64_t b)
 }
 
 struct snapshot *history_list_find(struct history_settings *settings, uint64_t at_us);
-/* Returns the first wall-clock label from `time_us` on that no snapshot has. */
+/* Returns the first wall-clock time from `time_us` on that is not yet the label of a snapshot. */
 uint64_t history_list_free_label(const struct history_settings *settings, uint64_t time_us);
 /* Adds the snapshot in order, with a label that no other has. The list must have room. */
 struct snapshot *history_list_insert(struct history_settings *settings, struct snapshot snapshot);
 /* Removes the snapshots that are neither automatic, named nor held. */
 void history_list_prune(struct history_settings *settings);
-/* Removes the holds of `holder` on the snapshot, or all of its holds if that is NULL. */
+/* Removes the holds of `holder` on the snapshot `at_us`, or all holds on it if `holder` is NULL. */
 void history_list_remove_holds(struct history_settings *settings, const struct session *holder,
                                uint64_t at_us);
 /* Returns the number of snapshots that are named or held, which the schedule alone might not

@@ -4,8 +4,8 @@
 #include "base/hash.h"
 #include "wire/pack.h"
 
-/* In ordinary operation, changes come from a known member that remembers nothing unexpected. A peer
- * keeps no memory of a member that it has removed, so such a removal is always in doubt. */
+/* Returns true if other members must confirm the peer's cluster history before it is adopted. This
+ * member's own removal always needs that, because the peer has then forgotten its state. */
 static bool is_in_doubt(const struct lineage_case *facts)
 {
     if (facts->memory == MEMORY_LATER || facts->relation == LINEAGE_REMOVES)
@@ -25,7 +25,7 @@ static bool is_majority(unsigned count, unsigned size)
     return 2 * count > size;
 }
 
-/* Too few members of this member's own layout confirm the peer, so the peer's layout must. */
+/* Returns true if enough nodes of the peer's own layout run to confirm its cluster history. */
 static bool is_confirmed_by_its_own(const struct lineage_case *facts)
 {
     unsigned running = facts->peer.running, size = facts->peer.size;

@@ -23,7 +23,7 @@ enum lineage_memory {
 
 enum lineage_acquaintance { PEER_IS_STRANGER, PEER_IS_KNOWN, PEER_IS_ALIVE };
 
-/* The counts leave out permanently removed members. */
+/* The inputs of lineage_judge(). The counts leave out permanently removed members. */
 struct lineage_case {
     enum lineage_relation relation;
     enum lineage_memory memory;

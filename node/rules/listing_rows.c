@@ -29,7 +29,7 @@ static uint8_t tag_of_range(enum listing_range range)
     return range == LISTING_DELETED ? TAG_DELETED : TAG_SORTED;
 }
 
-/* Returns 0 for a row of the main range. */
+/* Returns the byte that identifies the range of a listing row, or 0 for LISTING_MAIN. */
 static uint8_t tag_of_row(struct slice row)
 {
     return row.size > TAG_AT && row.data[HASH_SIZE] == UINT8_MAX ? row.data[TAG_AT] : 0;
@@ -137,8 +137,8 @@ struct listing_state listing_state_of(const struct listing *listing)
                                    (uint8_t)((listing->attributes.mode & S_IFMT) >> TYPE_SHIFT)}};
 }
 
-/* A name with siblings, or one that is being renamed, may turn out to be a directory or not, so it
- * has both positions. */
+/* Returns true if the name has a sorted row as a directory (`is_directory`), or else as a file. A
+ * name with siblings, or one that is being renamed, may turn out to be either, so it has both. */
 static bool has_position(const struct listing_state *state, bool is_directory)
 {
     uint8_t first = state->sorted_value[0];

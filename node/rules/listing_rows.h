@@ -23,14 +23,15 @@ enum listing_range { LISTING_MAIN, LISTING_DELETED, LISTING_SORTED };
 #define META_LISTING_BUILD "listing-build"
 #define LISTING_BUILT      "/"
 
-/* Appends the name of a row. In the sorted range, `name` is a position, and `cookie` is ignored. */
+/* Appends the key of a listing row. In LISTING_SORTED, `name` is from listing_position(), and
+ * `cookie` is ignored. */
 void listing_row(struct buf *out, enum listing_range range, struct slice directory, uint64_t cookie,
                  struct slice name);
 /* Appends the name of the key's row in LISTING_MAIN or LISTING_DELETED. */
 void listing_row_of_key(struct buf *out, enum listing_range range, struct slice key);
-/* Appends a name that is above all rows of the directory's range, and not above its other rows. */
+/* Appends the exclusive upper bound for a scan of the directory's rows in `range`. */
 void listing_range_end(struct buf *out, enum listing_range range, struct slice directory);
-/* Appends the name that the row would have in the main range. Returns false for a sorted row. */
+/* Appends the key that `row` would have in LISTING_MAIN. Returns false for a LISTING_SORTED row. */
 bool listing_main_row(struct buf *out, struct slice row);
 /* Like listing_decode(), for a row of any range. From a sorted row, `name` is the position, and
  * only `kind`, `sloppy`, the file type and TOYSTORE_FLAG_MOVING are set. */
@@ -38,7 +39,7 @@ bool listing_row_decode(struct slice row, struct slice value, struct listing *re
 
 void listing_position(struct buf *out, struct slice name, bool is_directory);
 bool listing_position_is_directory(struct slice position);
-/* Appends the name that has this position. */
+/* Appends the file name whose S3 sort key is `position`; the reverse of listing_position(). */
 void listing_position_name(struct buf *out, struct slice position);
 
 /* All that decides which rows a key has, and the value of its sorted rows. */
@@ -47,16 +48,16 @@ struct listing_state {
     uint8_t sorted_value[2];
 };
 
-/* `listing` is NULL if the key has no record. */
+/* Returns the state that decides a key's listing rows. `listing` is NULL if it has no record. */
 struct listing_state listing_state_of(const struct listing *listing);
 
-/* Takes the contents of `value`. If that is NULL, the row is to be removed. */
+/* Writes one listing row, and takes over the contents of `value`. NULL removes the row. */
 typedef void listing_write_fn(void *arg, struct slice row, struct buf *value);
 
 /* Calls `write` for each row that changes when the key's entry becomes `after`, or NULL. */
 void listing_write_rows(struct slice key, const struct listing_state *before,
                         const struct listing *after, listing_write_fn *write, void *arg);
-/* The same for the sorted rows alone. */
+/* Like listing_write_rows(), but only for the rows in LISTING_SORTED. */
 void listing_write_sorted_rows(struct slice key, const struct listing_state *before,
                                const struct listing_state *after, listing_write_fn *write,
                                void *arg);

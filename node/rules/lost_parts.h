@@ -14,7 +14,7 @@
 
 enum { LOST_PART_SIZE = 8, LOST_PARTS_MAX = TOYSTORE_VALUE_SIZE_MAX / LOST_PART_SIZE };
 
-/* For a body that clones share, `key` is its origin. */
+/* Returns the id of a lost chunk, page or record. For a cloned chunk, pass the original's key. */
 uint64_t lost_part_id(struct slice key);
 uint64_t lost_part_of_token(const struct hash128 *token);
 uint32_t lost_part_partition(uint64_t id, uint32_t ring_size);

@@ -6,13 +6,13 @@ static unsigned count(uint32_t mask)
     return (unsigned)__builtin_popcount(mask);
 }
 
-/* In an older layout, a copy of the source's registers would count as an acceptance. */
+/* Requires the newest layout: in an older one, copied records would count as Paxos accepts. */
 bool recovery_is_ahead(struct era caught_up, struct era voted, uint32_t newest)
 {
     return caught_up.layout == newest && era_compare(caught_up, voted) > 0;
 }
 
-/* The plan for one layout in which too few replicas are sound. `older_is_joint`: a majority of the
+/* Plans a recovery in a layout with too few healthy replicas. `older_is_joint`: a majority of the
  * older live layout has crashed. Every write since has needed that layout too, and a replica that
  * is new in this one may have lost power before it learned of it, and so is not recovering. */
 static struct recovery_plan plan_without_quorum(uint32_t replicas, bool older_is_joint,
@@ -38,8 +38,8 @@ static struct recovery_plan plan_without_quorum(uint32_t replicas, bool older_is
     return (struct recovery_plan){.kind = RECOVERY_JOINT, .sources = synced};
 }
 
-/* Each history's writes are on a majority, and so also on a replica other than the culprit. Any
- * other absent replica may have a higher ballot for a version that the merge would not see. */
+/* Plans the merge of a partition's diverged histories. Only the rolled-back replica may be absent:
+ * each write is on a majority. Any other may have a higher ballot that the merge must see. */
 static struct recovery_plan plan_merge(uint32_t replicas, const struct recovery_answers *answers)
 {
     const struct recovery_plan waits = {.kind = RECOVERY_WAITS};

@@ -13,7 +13,7 @@ static inline bool era_is_unknown(struct era era)
     return era.layout == UINT32_MAX;
 }
 
-/* From the best case to the worst. */
+/* How a replica recovers a partition, from the best case to the worst. */
 enum recovery_kind {
     RECOVERY_FROM_QUORUM, /* F sound replicas have every chosen write */
     RECOVERY_FROM_ONE,    /* one sound replica has caught up since this one last voted */
@@ -48,8 +48,8 @@ static inline bool recovery_merges(enum recovery_kind kind)
     return kind == RECOVERY_MERGE || kind == RECOVERY_FORKED;
 }
 
-/* Returns true if a sound replica that has caught up in `caught_up` has every write for which a
- * replica voted whose last era was `voted`. `newest` is the number of the newest layout. */
+/* Returns true if a healthy replica that caught up in the era (layout and epoch) `caught_up` has
+ * all writes that another accepted up to the era `voted`. `newest` is the newest layout. */
 bool recovery_is_ahead(struct era caught_up, struct era voted, uint32_t newest);
 
 struct recovery_plan recovery_plan(const struct electorate *electorate,

@@ -14,7 +14,7 @@ struct reported_id {
     uint8_t bytes[REPORTED_ID_SIZE]; /* the lowest bit: it is lost in the live tree too */
 };
 
-/* `key` is that of what is lost: a record, a chunk or an extent page. */
+/* Returns the id of the file to which the lost record, chunk or extent page `key` belongs. */
 struct reported_id reported_id_of(struct slice key, bool is_live);
 /* Returns true if the list has the id, or for a loss in snapshots, the id of the live file. */
 bool reported_files_cover(struct slice list, struct reported_id id);

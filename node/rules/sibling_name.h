@@ -9,9 +9,9 @@
 
 enum { SIBLING_TAG_SIZE = 48, SIBLING_SUFFIX_SIZE = sizeof SIBLING_MARK + SIBLING_TAG_SIZE };
 
-/* Formats TAG from the time and the node of the version's put. */
+/* Formats the TAG of NAME.conflict-TAG from the time and the node of the version's put. */
 void sibling_name_tag(char ret[SIBLING_TAG_SIZE], uint64_t time_us, uint64_t node);
-/* Formats what follows NAME. */
+/* Formats ".conflict-TAG" from the time and the node of the version's put. */
 void sibling_name_suffix(char ret[SIBLING_SUFFIX_SIZE], uint64_t time_us, uint64_t node);
 
 #endif

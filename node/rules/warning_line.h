@@ -26,13 +26,13 @@ struct warning_line {
     size_t problem_size; /* if the text is longer, a separator of two bytes and the remedy follow */
 };
 
-/* A line that is too long loses the end of its problem, so that its commands stay whole. */
+/* Formats a health warning. If it is too long, shortens the problem and keeps the remedy whole. */
 __attribute__((format(printf, 2, 3))) void warning_line_format(struct warning_line *ret,
                                                                const char *format, ...);
 __attribute__((format(printf, 2, 0))) void warning_line_vformat(struct warning_line *ret,
                                                                 const char *format, va_list args);
-/* Splits a whole line, of which `remedy` is the end. A member of an earlier release reports no
- * remedy (NULL), which then follows the first "; " outside parentheses. */
+/* Splits a warning into its problem and its `remedy`, with which `line` ends. An earlier release
+ * reports no remedy (NULL); the line is then split at the first "; " outside parentheses. */
 void warning_line_parse(struct warning_line *ret, struct slice line, const char *remedy);
 /* Returns the remedy, which is empty if the line has none. */
 const char *warning_line_remedy(const struct warning_line *line);
