@@ -23,8 +23,8 @@ enum {
 
 static atomic_ullong override_bytes;
 
-/* Tables can be closed and opened again, whereas a socket or a pack that gets no descriptor fails a
- * request. */
+/* Returns the share of `descriptors` for RocksDB's tables. Sockets and pack files go first: without
+ * a descriptor they fail a request, whereas tables can be closed and opened again. */
 static uint64_t descriptors_for_tables(uint64_t descriptors)
 {
     if (descriptors >= 2 * (uint64_t)OTHER_DESCRIPTORS)

@@ -18,16 +18,16 @@ struct cache_budget {
     unsigned open_tables;
 };
 
-/* `given_bytes` is the value of --cache-size, or 0 to derive it from the memory. */
+/* Returns the cache budget: `given_bytes` (--cache-size), or if 0, a share of the memory. */
 struct cache_budget cache_budget_derive(struct machine_limits limits, uint64_t given_bytes);
-/* Returns the sizes for a database whose tables take `table_bytes`. A small database gets less than
- * the budget, unless that was given. */
+/* Divides the budget among the caches of a database whose tables take `table_bytes`. A small
+ * database gets less than the budget, unless --cache-size has set it. */
 struct cache_sizes cache_budget_split(const struct cache_budget *budget, uint64_t table_bytes);
-/* Writes the largest sizes and their origin as a line for the log. */
+/* Writes a log line with the maximum cache sizes, and the limit or option that they come from. */
 void cache_budget_describe(const struct cache_budget *budget, char *text, size_t text_size);
 
-/* The limits belong to the process, and so does their override. It applies to the databases that
- * are opened from now on; 0 removes it. Any thread. */
+/* Sets the cache budget of all databases that this process opens from now on; 0 restores the
+ * default. Thread-safe. */
 void cache_budget_override(uint64_t given_bytes);
 /* Reads the process's limits, and derives the budget. */
 struct cache_budget cache_budget_of_process(void);

@@ -155,7 +155,7 @@ int fetch_range(struct rocksdb_store *self, const struct store_page *page)
     return submit(fetch);
 }
 
-/* The reads before a commit do not count: a load has just brought their rows into the caches. */
+/* Returns true for a request's first record read, unless it precedes a commit and so is cached. */
 static bool begins_record_read(const struct fetch_table *table, size_t family)
 {
     return family == TOYSTORE_RECORDS && table->set != NULL && table->set->fetches == NULL &&

@@ -78,7 +78,7 @@ struct fetch_table {
 
 void rocksdb_fetch_begin(struct toystore_store *store, struct fetch_set *set);
 void rocksdb_fetch_end(struct toystore_store *store);
-/* Reads from the disk, on any thread. */
+/* Reads the fetch's row, range or value file from the disk. Blocks, and may run on any thread. */
 void rocksdb_fetch_run(struct fetch *fetch);
 /* Makes the result available, or discards the fetch if it has not run. Returns its set, or NULL if
  * that has been released. */
@@ -92,20 +92,20 @@ enum { FAMILY_OF_VALUE_FILES = 0xff }; /* in the name of a FETCH_FILE */
 
 /* Returns a finished fetch of the row or file, from any set, or NULL. */
 const struct fetch *fetch_find(struct rocksdb_store *self, size_t family, struct slice key);
-/* Returns the running set's finished fetch of a range with these bounds, or NULL. */
+/* Returns the current fetch_set's finished read of a range with the bounds of `page`, or NULL. */
 struct fetch *fetch_find_range(struct rocksdb_store *self, const struct store_page *page);
-/* Add a fetch to the running set, and return -EWOULDBLOCK. */
+/* Both queue a read for a worker thread in the current fetch_set, and return -EWOULDBLOCK. */
 int fetch_row(struct rocksdb_store *self, size_t family, struct slice key);
 int fetch_range(struct rocksdb_store *self, const struct store_page *page);
-/* A look-up that misses the caches costs half as much as the fetch that follows it. While reads of
- * records keep missing, most of them therefore go straight to a thread: this returns true for
- * those. The caller reports the outcome of every other look-up. */
+/* Returns true if a record read should go straight to a thread, because recent ones have missed the
+ * caches, and a miss costs half as much as the fetch. Otherwise the caller tries the caches, and
+ * reports the outcome to fetch_note_look_up(). */
 bool fetch_skips_caches(struct fetch_table *table, size_t family);
 void fetch_note_look_up(struct fetch_table *table, size_t family, bool has_missed);
-/* Keeps a row that was cached, if the running set wants that. `status` is 0 or -ENOENT. */
+/* Saves a cache hit in the current fetch_set, if it has `keeps_hits`. `status` is 0 or -ENOENT. */
 void fetch_keep_hit(struct rocksdb_store *self, size_t family, struct slice key, int status,
                     struct slice value);
-/* Call it after each write of the row, even a failed one. */
+/* Invalidates the fetched copies of a row. Call it after each write of it, even a failed one. */
 void fetch_note_write(struct rocksdb_store *self, size_t family, struct slice key);
 void fetch_table_free(struct fetch_table *table);
 

@@ -45,7 +45,7 @@ static uint64_t now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* Sets `*ret_size` to the number of bytes that are synced at least. */
+/* Fsyncs one write-ahead log, of at least `*ret_size` bytes. Returns 0 or a negative errno. */
 static int sync_log(const char *database, uint64_t number, uint64_t *ret_size)
 {
     struct stat log;
@@ -114,8 +114,8 @@ static int list_and_sync(struct log_sync *sync, const char *database)
     return status;
 }
 
-/* A change in the same tick as the one before leaves the ctime as it is. A listing therefore counts
- * only if it began after that tick. */
+/* Returns true if the directory's ctime shows no change since its logs were listed. Two changes in
+ * one clock tick have the same ctime, so the listing must have begun after that tick. */
 static bool listing_is_current(struct log_sync *sync, const struct stat *directory)
 {
     const struct stat *known = &sync->directory;

@@ -9,9 +9,9 @@ struct machine_limits {
     uint64_t descriptors;
 };
 
-/* The memory is the least of the machine's and the limits of the process's cgroup and all its
- * visible ancestors: memory.max and memory.high, or memory.limit_in_bytes with cgroup v1. Files
- * that are missing or malformed set no limit. `root` precedes each path; it is "" but in tests. */
+/* Returns this process's limits. The memory is the least of the machine's and the limits of the
+ * process's cgroup and its visible ancestors: memory.max and memory.high, or memory.limit_in_bytes
+ * with cgroup v1. Missing or malformed files set no limit. Tests prefix each path with `root`. */
 struct machine_limits machine_limits_read(const char *root);
 
 #endif

@@ -27,10 +27,10 @@ struct markers {
 void markers_init(struct markers *markers);
 void markers_free(struct markers *markers);
 
-/* Returns how many markers the iterators of the calling thread have skipped so far. They count only
- * from this call until the next rocks_read_begin(). */
+/* Returns how many RocksDB deletion markers this thread's iterators have skipped so far. They are
+ * counted only from this call until the next rocks_read_begin(). */
 uint64_t markers_skipped_by_thread(void);
-/* Notes a scan of the rows from `first` to `last`. May be called on any thread. */
+/* Records that a scan from `first` to `last` has skipped so many deletion markers. Thread-safe. */
 void markers_note_scan(struct markers *markers, uint64_t skipped, struct slice first,
                        struct slice last);
 /* Returns true if a range is worth a compaction, and then forgets all scans. The caller releases

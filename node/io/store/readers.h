@@ -19,7 +19,7 @@
 
 struct readers;
 
-/* Zero-initialized before its first use. Only attempt_move() may move it. */
+/* A repeatable group of non-blocking reads. Starts zeroed. Only attempt_move() may move it. */
 struct attempt {
     struct fetch_set rows;
     struct readers *readers;
@@ -28,12 +28,13 @@ struct attempt {
     unsigned failures; /* in a row */
 };
 
-/* Returns NULL, which attempts accept, unless the store is store_rocksdb. */
+/* Creates the readers of `store`. Returns NULL, which attempts accept, unless it uses RocksDB. */
 struct readers *readers_new(struct workers *workers, struct toystore_store *store);
 /* Waits for the threads that still use the store. Call it after workers_stop(). */
 void readers_free(struct readers *readers);
 
-/* Attempts do not nest, so call neither the core nor a callback inside one. */
+/* Makes reads of the store non-blocking until attempt_end(). Attempts do not nest, so call neither
+ * the core nor a callback inside one. */
 void attempt_begin(struct attempt *attempt, struct readers *readers, enum job_priority priority,
                    void (*retry)(struct attempt *attempt));
 /* Returns true if every read was answered. Otherwise the results are void, and `retry` is called

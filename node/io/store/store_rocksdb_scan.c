@@ -77,7 +77,7 @@ struct collector {
     size_t count, bytes;
 };
 
-/* Takes one row more than the page has, which tells the scan that more follow. */
+/* Adds a scanned row to the fetch. Stops one row past the page, to show that more rows follow. */
 static int collect_row(void *arg, struct slice key, struct slice stored)
 {
     struct collector *collector = arg;
