@@ -31,7 +31,7 @@ static bool checksum_of(const char *directory, const struct clean_stop *note, ui
     return true;
 }
 
-/* The sweep, which the next start skips, would remove them. */
+/* Removes the empty folders of value files, because a start after a clean stop does not. */
 static void remove_empty_folders(const char *directory)
 {
     char path[PATH_MAX];

@@ -14,10 +14,10 @@ struct clean_stop {
     uint64_t table_format;    /* no table has a later one */
 };
 
-/* Call it once the store in `directory` is closed, and has no unreferenced value files. Errors are
- * ignored. */
+/* Writes the file that lets the next start skip its checks of the database in `directory`. The
+ * database must be closed, and have no unreferenced value files. Errors are ignored. */
 void clean_stop_write(const char *directory, const struct clean_stop *note);
-/* Returns true if there is a note, and the files are as it describes them. */
+/* Reads the record of a clean stop. Returns false if it is absent, or the database has changed. */
 bool clean_stop_read(const char *directory, struct clean_stop *ret_note);
 
 #endif

@@ -7,7 +7,7 @@
 
 #define REPAIR_PROGRESS_PREFIX "repairing the database: " /* of each reported line */
 
-/* A zeroed one reports nothing, but is due as often. */
+/* Schedules a database repair's progress reports and checkpoints. Zeroed, it reports nothing. */
 struct repair_progress {
     void (*report)(void *arg, const char *line);
     void *arg;
@@ -15,7 +15,7 @@ struct repair_progress {
     uint64_t due_ms, rows;  /* `rows`: since it was last due */
 };
 
-/* Call it with the number of rows since the last call. Returns true every 10 s. */
+/* Counts `rows` more processed rows. Returns true every 10 s: a report and checkpoint are due. */
 bool progress_is_due(struct repair_progress *progress, uint64_t rows);
 __attribute__((format(printf, 2, 3))) void progress_report(const struct repair_progress *progress,
                                                            const char *format, ...);

@@ -20,7 +20,7 @@ enum { BUCKETS = 1 << 18, PAGE_ROWS = 1024, CURSOR_SIZE_MAX = 8192 };
 
 enum pass { SUM_RECORDS, SUM_TOKENS, SUM_LISTING, FIX_TOKENS, FIX_RECORDS, PASSES };
 
-/* Saved as a checkpoint, so the sums must cover exactly the rows below the cursor. */
+/* The checkpoint of the scans. Its sums must cover exactly the rows below the cursor. */
 struct balance {
     uint64_t pass, rows, cursor_size;
     uint8_t cursor[CURSOR_SIZE_MAX];
@@ -36,7 +36,7 @@ struct scan {
     struct buf listing_key;
 };
 
-/* A term of a sum. */
+/* The hash that one row contributes to the sum of its bucket. */
 struct term {
     uint64_t *bucket, hash;
 };

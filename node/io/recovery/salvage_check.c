@@ -55,8 +55,8 @@ static int drop_table(struct salvage_plan *plan, struct rocks *rocks, uint64_t n
     return status == 0 && find_table(rocks, number, &range) ? -EUCLEAN : status;
 }
 
-/* Reads the plan's family from the cursor on. Returns true if it stops at damage, with the cursor
- * before that. */
+/* Reads the current column family from the plan's cursor on. Returns true if it meets corruption;
+ * the cursor is then before it, and *ret_table is the corrupt table, or 0. */
 static bool find_damage(struct salvage *salvage, struct rocks *rocks, uint64_t *ret_table)
 {
     struct salvage_plan *plan = &salvage->plan;
@@ -79,8 +79,8 @@ static bool find_damage(struct salvage *salvage, struct rocks *rocks, uint64_t *
     return has_failed;
 }
 
-/* A walk reads no filter, so the table in which damage was met counts as damaged anyway. If neither
- * finds a table, the damage is elsewhere, and a repair that kept all tables would be in vain. */
+/* Drops the tables in which a scan finds corruption, and the one that the original error names,
+ * since scans read no filter blocks. Returns -EUCLEAN if no table explains that error. */
 static int drop_damaged(struct salvage *salvage, struct rocks *rocks)
 {
     struct salvage_plan *plan = &salvage->plan;

@@ -25,7 +25,7 @@ struct copy {
 
 /* ---- writing ---- */
 
-/* Never reopens the database after an error, because that would free an iterator over it. */
+/* Commits the batch. Never reopens the database on an error: that would free an open iterator. */
 static void flush(struct copy *copy)
 {
     if (copy->status == 0)
@@ -44,7 +44,7 @@ static void put(struct copy *copy, struct slice key, struct slice value)
         flush(copy);
 }
 
-/* Call it when all keys below that of the walk are done. */
+/* Syncs the copy and saves a checkpoint, if due. All keys before the iterator must be done. */
 static void checkpoint_if_due(struct copy *copy, const char *activity)
 {
     struct salvage *salvage = copy->salvage;
@@ -69,7 +69,7 @@ static void remember_last(struct copy *copy, struct slice key)
     buf_append(&copy->last, key.data, key.size);
 }
 
-/* The hole reaches from `last` to `behind`, or if that is empty, to the end of the family. */
+/* Records the unreadable key range from copy->last to `behind`, or to the end if that is empty. */
 static void note_hole(struct copy *copy, struct slice behind)
 {
     struct salvage_plan *plan = &copy->salvage->plan;
@@ -82,8 +82,7 @@ static void note_hole(struct copy *copy, struct slice behind)
         plan->holes[0] = (struct key_range){.family = TOYSTORE_RECORDS};
 }
 
-/* Seeks to the first key behind the hole that it finds by raising the bytes of `last` from its
- * end. */
+/* Seeks past a corrupt block, by trying ever higher keys. Returns true if a key is readable. */
 static bool seek_beyond(struct copy *copy)
 {
     struct slice last = buf_slice(&copy->last);
@@ -104,8 +103,8 @@ static bool seek_beyond(struct copy *copy)
     return found;
 }
 
-/* Walks back to the hole, or to what was copied before it, and notes the hole. `behind` is a key
- * above it, or empty. */
+/* Copies keys backwards from the iterator until the corrupt block or copy->last, and records the
+ * unreadable range. `behind` is a key above that range, or empty. */
 static void copy_back(struct copy *copy, struct slice behind)
 {
     struct buf lowest = {0};
@@ -125,7 +124,7 @@ static void copy_back(struct copy *copy, struct slice behind)
     buf_free(&lowest);
 }
 
-/* Returns true if the walk can go on behind the hole. */
+/* Moves the copy past a corrupt block. Returns true if readable keys follow in `range`. */
 static bool cross_hole(struct copy *copy, const struct key_range *range)
 {
     if (!seek_beyond(copy)) {
@@ -182,7 +181,8 @@ static void rescue_record(struct copy *copy, struct slice key)
     rocksdb_free(text);
 }
 
-/* The tokens are those of the new database, which has no holes that would end the walk. */
+/* Copies by point lookups the records in the ranges that scans could not read. Their keys come from
+ * the token index of the new database, which has no corrupt blocks. */
 static void rescue_records(struct copy *copy)
 {
     const struct salvage_plan *plan = &copy->salvage->plan;

@@ -8,7 +8,7 @@
 
 enum { BOUND_SIZE_MAX = 255, RANGES_MAX = 256 };
 
-/* A key, or one that lies beyond it if that is too long. */
+/* One end of a key range. A key that is too long is rounded outwards. */
 struct bound {
     uint8_t size, bytes[BOUND_SIZE_MAX];
 };
@@ -79,11 +79,11 @@ struct slice range_walk_value(const struct range_walk *walk);
 bool range_walk_failed(const struct range_walk *walk, uint64_t *ret_table);
 void range_walk_end(struct range_walk *walk);
 
-/* salvage_check.c: makes `made` from the tables of `work` that are intact, without any key in the
- * ranges of the others, and lists those ranges in the plan. -EUCLEAN: the damage cannot be confined
- * to ranges. */
+/* Builds the database salvage->made from the intact tables of salvage->work. Leaves out the key
+ * ranges of corrupt tables, and lists them in the plan. Returns -EUCLEAN if the corruption cannot
+ * be confined to ranges. */
 int salvage_check(struct salvage *salvage);
-/* salvage_copy.c: copies what is readable of the plan's ranges, and syncs `to`. */
+/* Copies the readable keys of the plan's ranges, and syncs `to`. Returns 0 or a negative errno. */
 int salvage_copy(struct salvage *salvage, struct rocks *from, struct rocks *to);
 
 #endif
