@@ -66,7 +66,7 @@ static void keep(struct stream *stream, struct slice bytes)
     buf_append(in, bytes.data, bytes.size);
 }
 
-/* Returns where the next bytes belong: behind the start of a large frame, or else in `other`. */
+/* Returns where to receive the next bytes: in a partial large frame's buffer, or in `other`. */
 static uint8_t *destination(struct stream *stream, uint8_t *other, size_t *size)
 {
     struct buf *in = &stream->in;
