@@ -58,7 +58,7 @@ static void set_state(struct packs *packs, enum rollback_state state)
     packs->host.changed(packs->host.arg);
 }
 
-/* Only a pack that the index does not know as complete can have bodies that it lacks. */
+/* Schedules a search for unindexed chunks in each pack file that the index may not fully cover. */
 static void search_all(struct packs *packs)
 {
     for (size_t i = 0; i < packs->disk_count; i++) {
@@ -134,7 +134,7 @@ static void removal_on_rows_read(struct attempt *reads)
     rollback_advance(container_of(reads, struct packs, rollback.reads));
 }
 
-/* Removes some of the rows. Returns true once none is left. */
+/* Removes a batch of the ROW_UNKNOWN rows of unindexed chunks. Returns true once none is left. */
 static bool remove_unknown_rows(struct packs *packs)
 {
     const uint8_t first = ROW_UNKNOWN, end = ROW_UNKNOWN + 1;
@@ -182,7 +182,7 @@ static bool create_keep_file(const struct disk *data)
     return is_durable;
 }
 
-/* A data directory that has been deleted as a whole is no decision. */
+/* Returns true if the administrator has removed KEEP_FILE, but not the whole data directory. */
 static bool keep_file_is_removed(const struct disk *data)
 {
     return disk_is_online(data) && faccessat(data->dir->fd, KEEP_FILE, F_OK, 0) < 0 &&
@@ -208,7 +208,8 @@ void rollback_end_notice(struct packs *packs)
     packs->rollback.unsaved = true;
 }
 
-/* A repair records its own loss, and removing aside-DATE is then the decision. */
+/* Creates KEEP_FILE, whose removal lets unindexed chunks be freed, and has a data loss recorded.
+ * After a database repair, which records its own loss, aside-DATE takes the file's place. */
 static void ask_administrator(struct packs *packs)
 {
     bool has_aside = packs->was_repaired && packs->quarantine;
@@ -268,7 +269,8 @@ static bool may_end(const struct packs *packs)
     }
 }
 
-/* Members that confirm an index which a disk has shown to be old were rolled back with it. */
+/* Returns true if no member can restore the rolled-back index: this node is alone, or the members
+ * confirm an index that a disk proves old, and so were rolled back too. */
 static bool needs_administrator(const struct packs *packs)
 {
     switch (packs->rollback.state) {

@@ -40,7 +40,7 @@ enum {
 
 #define DISK_WAS_REPLACED "another disk has taken its path"
 
-/* The state and location of one body. */
+/* The state and location of one body, which is the data of a chunk in a pack file. */
 struct place {
     enum { PLACE_NONE, PLACE_MISSING, PLACE_BAD, PLACE_GOOD } state; /* BAD: missing, but located */
     uint32_t disk, pack, offset, size;
@@ -86,7 +86,7 @@ enum pack_doubt {
     DOUBT_REPLACED   /* it is gone, shorter or another file, or changed while the disk was away */
 };
 
-/* What a job knew and saw of a pack's file. */
+/* The expected and the observed stamps of a pack file, by which a job detects outside changes. */
 struct pack_watch {
     struct pack_stamp known;
     struct pack_stamp before, after; /* the job fills these in; `after` only if it changes it */
@@ -160,7 +160,7 @@ struct disk_serial {
     bool has_grown; /* since the disk came online */
 };
 
-/* See packs_rollback.c. These numbers are stored. */
+/* The handling of an index that is older than the disks (packs_rollback.c). These are stored. */
 enum rollback_state {
     ROLLBACK_NONE,
     ROLLBACK_POSSIBLE,
@@ -262,7 +262,7 @@ static inline bool disk_runs(const struct disk *disk, enum disk_work work)
     return (disk->work & 1U << work) != 0;
 }
 
-/* A stage, load or check, of the core or of a drain. */
+/* A request to write (stage), read (load) or check a chunk's data, from the core or a drain. */
 struct request {
     struct list link;
     struct packs *packs;
@@ -329,7 +329,7 @@ struct packs {
     char refusal_text[700];
 };
 
-/* Whether the index may be old, and may still get the heads of bodies that it does not know. */
+/* Returns true if the index may have been rolled back, so unindexed chunks may still be needed. */
 static inline bool rollback_is_open(const struct packs *packs)
 {
     return packs->rollback.state != ROLLBACK_NONE && packs->rollback.state != ROLLBACK_ENDING;
