@@ -19,15 +19,15 @@ struct offload {
 };
 
 void offload_init(struct offload *offload, uv_loop_t *loop);
-/* Runs the core's work, and answers with EVENT_WORKED. */
+/* Runs `work` on a worker thread, and then sends EVENT_WORKED to the core. */
 void offload_work(struct driver *driver, struct work *work);
-/* Runs a job of the program, which must not block. Call it on the loop's thread. */
+/* Runs `job`, which must not block, on a worker thread. Call it on the event loop's thread. */
 void offload_job(struct driver *driver, struct job *job);
 /* Like offload_job(), for a job that may wait for a descriptor for a few milliseconds. */
 void offload_io(struct driver *driver, struct job *job);
 /* Like offload_io(), for a job that reads the program's next request, which may be a small one. */
 void offload_request(struct driver *driver, struct job *job);
-/* Call it in each turn of the loop. It frees unused bulk buffers now and then. */
+/* Frees unused bulk buffers now and then. Call it in each iteration of the event loop. */
 void offload_trim(struct offload *offload, uint64_t now_ms);
 
 #endif

@@ -16,7 +16,7 @@ struct scratch_jobs {
 };
 
 void scratch_jobs_act(struct driver *driver, const struct action *action);
-/* Returns the bytes that the files take in the data directory. */
+/* Returns the bytes that the jobs' temporary files take in the data directory. */
 uint64_t scratch_jobs_disk_bytes(const struct driver *driver);
 /* Makes the running jobs fail, so that they end soon. Call it before workers_stop(). */
 void scratch_jobs_cancel(struct scratch_jobs *jobs);

@@ -23,7 +23,7 @@ static int create(struct temporary_file *file)
     return file->fd >= 0 && unlink(path) == 0 ? 0 : -errno;
 }
 
-/* Clients' writes fail at the reserve, so the file stops a second reserve before that. */
+/* Returns -ENOSPC if free space is near twice the reserve at which clients' writes would fail. */
 static int check_free_space(struct temporary_file *file)
 {
     struct statvfs now;

@@ -20,9 +20,9 @@ struct temporary_file {
     atomic_uint_fast64_t transfers, size;
 };
 
-/* Copies `directory`. NULL stands for $TMPDIR, or else /var/tmp. */
+/* Prepares a temporary file in `directory`, which is copied. NULL: $TMPDIR, or else /var/tmp. */
 void temporary_file_init(struct temporary_file *file, const char *directory);
-/* May block while the file system frees the space. */
+/* Closes and so deletes the file. May block while the file system frees the space. */
 void temporary_file_close(struct temporary_file *file);
 
 #endif
