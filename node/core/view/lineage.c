@@ -57,7 +57,7 @@ static bool has_passed(const struct core *core, uint64_t since_us, uint64_t ms)
 
 /* ---- the facts ---- */
 
-/* Returns true if the member has lately shown this member's history, and can serve in it. */
+/* Returns true if the peer's recent Hello matches our cluster history, and shows no rollback. */
 static bool is_agreeing(const struct core *core, const struct lineage_peer *peer)
 {
     return peer != NULL && peer->relation == LINEAGE_WITHIN && peer->refusal == 0 &&
@@ -65,7 +65,7 @@ static bool is_agreeing(const struct core *core, const struct lineage_peer *peer
            !has_passed(core, peer->heard_us, RECENT_MS);
 }
 
-/* Returns a case that has only the counts of this member's newest layout. */
+/* Counts the newest layout's nodes, and those that share or are ahead of our cluster history. */
 static struct lineage_case count_own_layout(const struct core *core)
 {
     const struct layout *newest = view_newest(core);
@@ -84,16 +84,17 @@ static struct lineage_case count_own_layout(const struct core *core)
     return facts;
 }
 
-/* Returns true if this member's history runs now. A sole node has no member to meet, and its
- * history goes on with the first write of a user. */
+/* Returns true if a majority of the layout runs with this member's cluster history. A single-node
+ * cluster counts only after the first write of a user. */
 static bool is_running(const struct core *core, const struct lineage_case *facts)
 {
     return 2 * facts->own.agreeing > facts->own.size &&
            (!facts->own.is_sole || core->has_user_writes);
 }
 
-/* The peer's memory descends from the restored image, so its `syncs` is at least that of any
- * resumption in the image. A higher one has therefore come after the restore. */
+/* Returns true if this member's cluster has run on since the restore that separated it from `peer`.
+ * The `syncs` that the peer remembers is at least any META_RESUMED in the restored image, so a
+ * higher META_RESUMED was written after the restore. */
 static bool has_resumed(const struct core *core, const struct lineage_peer *peer,
                         const struct lineage_case *facts)
 {
@@ -122,7 +123,8 @@ static enum lineage_verdict judge_difference(const struct core *core,
     return lineage_judge(&facts);
 }
 
-/* A decision to follow stands, because the counts change while this member learns the layouts. */
+/* Decides whether to admit the peer, by its cluster history. LINEAGE_FOLLOWS is kept, because the
+ * counts behind it change while this member learns the peer's layouts. */
 static void judge(const struct core *core, struct lineage_peer *peer)
 {
     peer->relation = lineage_compare(core, peer);
@@ -363,7 +365,8 @@ static bool has_lasting_rift(const struct lineage_peer *peer)
            peer->heard_us >= peer->differs_since_us + WARN_MS * 1000ULL;
 }
 
-/* The loss precedes the administrator's decision, which may be to switch the peer off for good. */
+/* Records a data loss if an abandoned peer remembers writes that this node lacks. It does not wait
+ * for the administrator, who may switch the peer off for good. */
 static void note_abandoned_writes(struct core *core, const struct lineage_peer *peer)
 {
     if (!has_lasting_rift(peer) || !abandons(core, peer))
@@ -372,7 +375,7 @@ static void note_abandoned_writes(struct core *core, const struct lineage_peer *
     lineage_record_unmerged(core, member.name, peer->remembered);
 }
 
-/* If both histories have gone on, a member advises against its own only if that has no majority. */
+/* If both cluster histories have continued, ours counts as abandoned only without a majority. */
 void lineage_for_each_rift(const struct core *core, lineage_rift_fn *each, const void *arg)
 {
     struct lineage_case facts = count_own_layout(core);

@@ -16,22 +16,23 @@
 
 struct lineage *lineage_new(void);
 void lineage_free(struct lineage *lineage);
-/* Restores META_RESUMED. What cannot be decoded is left out. */
+/* Loads the stored value of META_RESUMED at startup. Ignores a malformed value. */
 void lineage_restore(struct core *core, struct slice value);
-/* The same for META_UNMERGED. */
+/* Loads the stored value of META_UNMERGED at startup. Ignores a malformed value. */
 void lineage_restore_unmerged(struct core *core, struct slice value);
-/* Runs after the greeting of a start. */
+/* Starts the periodic comparison of cluster histories. Call it after the Hellos at startup. */
 void lineage_start(struct core *core);
 
-/* Appends the lineage_item for a Hello to `receiver`, which may be 0, or for a reply to it. */
+/* Appends this member's cluster history, for a Hello or its reply to `receiver` (0: unknown). */
 void lineage_describe(const struct core *core, node_id receiver, struct buf *out);
-/* Judges the sender of a Hello or of its reply. Returns false if it is kept out. */
+/* Compares the cluster history in a Hello or its reply with this member's. Returns false if the
+ * sender must be ignored, because a restore may have abandoned its history. */
 bool lineage_hear(struct core *core, const struct rpc_greeting *greeting);
 bool lineage_keeps_out(const struct core *core, node_id id);
-/* Takes the Hello of a permanently removed member. Its only possible effect is a recorded loss. */
+/* Records a data loss if the Hello of a permanently removed member shows this node's rollback. */
 void lineage_hear_removed(struct core *core, const struct rpc_greeting *greeting);
 
-/* A running peer with which this member cannot work. */
+/* A *rift*: a running peer and this member cannot cooperate, because their histories differ. */
 struct lineage_rift {
     enum {
         RIFT_PEER_ABANDONED, /* this member's history runs, or has gone on, without the peer */
@@ -44,9 +45,9 @@ struct lineage_rift {
 
 typedef void lineage_rift_fn(const struct core *core, const struct lineage_rift *rift,
                              const void *arg);
-/* Calls `each` for the rifts that have lasted for some seconds. */
+/* Calls `each` for the peers whose cluster history has conflicted with ours for some seconds. */
 void lineage_for_each_rift(const struct core *core, lineage_rift_fn *each, const void *arg);
-/* Returns true if the member runs, although it counts as dead because of a rift. */
+/* Returns true if the member runs, but counts as dead because its cluster history conflicts. */
 bool lineage_has_rift(const struct core *core, node_id id);
 bool lineage_has_any_rift(const struct core *core);
 

@@ -54,7 +54,7 @@ void lineage_describe(const struct core *core, node_id receiver, struct buf *out
     buf_free(&removed);
 }
 
-/* An older member cannot say how many nodes share its history, and counts as confirmed by them. */
+/* An older release does not report how many nodes share its history, so it counts as confirmed. */
 struct blob *lineage_item_of(const struct core *core, const struct rpc_greeting *greeting)
 {
     struct lineage_item item;
@@ -76,7 +76,8 @@ struct blob *lineage_item_of(const struct core *core, const struct rpc_greeting 
     return buf_take(&out);
 }
 
-/* This member keeps only its last layouts. Without the peer's, it takes other signs of a fork. */
+/* Returns true if the peer's newest layout differs from this member's layout of that number. If
+ * this member no longer has that layout, uses other signs of diverged histories. */
 static bool has_other_layout(const struct core *core, const struct lineage_peer *peer)
 {
     const struct lineage_item *said = &peer->said;
@@ -90,7 +91,7 @@ static bool has_other_layout(const struct core *core, const struct lineage_peer 
             !gone_is(core, peer->id) && !view_was_in(core, peer->id));
 }
 
-/* A later protocol version does harm only where it would lock out a running program. */
+/* Returns true if adopting the peer's later protocol version would lock out a running program. */
 static bool has_later_protocol(const struct core *core, const struct lineage_item *said)
 {
     char name[1];

@@ -1,4 +1,4 @@
-/* lineage_priv: what the files of this module share. */
+/* lineage_priv: the state for comparing this member's cluster history with those of its peers. */
 #ifndef TOYSTORE_CORE_VIEW_LINEAGE_PRIV_H
 #define TOYSTORE_CORE_VIEW_LINEAGE_PRIV_H
 
@@ -47,13 +47,13 @@ static inline bool lineage_verdict_keeps_out(enum lineage_verdict verdict)
 
 /* ---- lineage.c ---- */
 
-/* Returns the flags that say how this member treats `receiver`, and how others treat it. */
+/* Returns the LINEAGE_* flags for: this member rejects `receiver`; a peer disputes its history. */
 uint32_t lineage_rift_flags(const struct core *core, node_id receiver);
 
 /* ---- lineage_loss.c ---- */
 
-/* The peer `name`, whose data will not be merged, remembers this state of this node. Records a loss
- * if the node has lost that state, unless a recovery or an earlier loss covers it. */
+/* Records a data loss if this node has lost the state `remembered`, which the peer `name` knows and
+ * will never merge back. Does nothing if a recovery or an earlier loss report covers it. */
 void lineage_record_unmerged(struct core *core, const char *name, struct node_progress remembered);
 
 /* ---- lineage_compare.c ---- */
