@@ -9,7 +9,7 @@
 
 #define META_CLIENTS "clients"
 
-/* Adds the write of META_CLIENTS to `batch`. */
+/* Adds the addresses of the running clients to `batch`, as the row META_CLIENTS. */
 void known_clients_put(const struct core *core, struct batch *batch);
 /* Reads the next address from the value of META_CLIENTS. Returns false at its end, and where it
  * cannot be decoded. */

@@ -3,7 +3,7 @@
 
 #include "wire/messages.h"
 
-/* Printable, so that logs and reports can show it. */
+/* Decodes a string for logs and reports. Returns false if it is too long or has control bytes. */
 static bool read_text(struct cursor *cursor, char *ret, size_t ret_size)
 {
     struct slice text;

@@ -16,7 +16,7 @@ struct news {
     node_id from; /* the member that has observed this state */
 };
 
-/* Decodes the next piece. Returns false if it is malformed. */
+/* Decodes the next gossip item about a member. Returns false if it is malformed. */
 bool news_read(struct cursor *cursor, struct news *ret);
 
 #endif
