@@ -6,7 +6,8 @@
 #include "core/ask/ask.h"
 #include "core/retire/retire_priv.h"
 
-/* Returns the longest grace. The sweep ages sessions in groups, and gives some only half of it. */
+/* Returns the longest grace period before the chunks of a silent mount's retired session are freed.
+ * The sweep ages sessions in groups, and gives some only half of it. */
 static inline uint64_t grace_max_us(const struct core *core)
 {
     return retire_probes_us(core, 2 * SWEEP_PROBES);

@@ -95,7 +95,8 @@ static bool decode_progress(struct cursor *cursor, struct sweep *sweep)
     return true;
 }
 
-/* A salvaged database gets keys back from the other replicas, also before the position. */
+/* Loads the sweep's stored state, or returns false. Drops its position after a database repair,
+ * because other replicas may then send back keys that lie before it. */
 bool retire_sweep_restore(struct core *core, struct slice value)
 {
     struct sweep *sweep = &core->retire->sweep;

@@ -7,14 +7,14 @@
 
 #include "core/retire/retire_priv.h"
 
-/* Returns true if unfinished passes are stored. Before protocol version 6, a stored MARK_SWEPT must
- * stay: see sweep_was_swept(). */
+/* Returns true if the sweep stores its position, so that it can resume after a restart. Before
+ * protocol version 6 it does not, because a stored MARK_SWEPT must stay: see sweep_was_swept(). */
 bool sweep_is_resumable(const struct core *core);
-/* Changes the mark of the session with this index in the list. */
+/* Sets the sweep state of the retired session with this index, and adds the change to `batch`. */
 void sweep_mark(struct core *core, struct batch *batch, size_t index, enum retire_mark mark);
-/* Returns the index of the first due session with this mark, or SIZE_MAX. */
+/* Returns the index of the first retired session that is due and in state `mark`, or SIZE_MAX. */
 size_t sweep_find_mark(const struct core *core, enum retire_mark mark);
-/* Commits the batch, with the record if `with_record`. */
+/* Commits `batch`. If `with_record`, first adds the sweep's position (META_SWEPT) to it. */
 void sweep_commit(struct core *core, struct batch *batch, bool with_record);
 
 void file_list_add(struct file_list *list, const struct op_id *file);

@@ -5,10 +5,10 @@
 
 #include "core/retire/retire_priv.h"
 
-/* Starts a pass; none may be running. It ends by itself, and then marks its sessions. */
+/* Starts a pass that frees the orphaned chunks of retired sessions. No other may be running. */
 void sweep_pass_begin(struct core *core, enum sweep_kind kind);
-/* Call this periodically while a pass runs. It continues one that has waited for a storage node,
- * and ends one that has become useless. */
+/* Resumes a sweep pass that has waited for a storage node, or ends one that has become obsolete.
+ * Call it periodically while a pass runs. */
 void sweep_pass_check(struct core *core);
 /* Returns true if this node can reach every storage node. */
 bool sweep_reaches_all(const struct core *core);
