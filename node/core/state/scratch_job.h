@@ -25,7 +25,7 @@ static inline void scratch_job_start(struct core *core, uint64_t file, struct sc
     action->resume = resume;
 }
 
-/* Deletes a file that has had a job. If that is still running, its I/O fails with -ECANCELED. */
+/* Deletes the temporary file of scratch jobs. The I/O of a running job fails with -ECANCELED. */
 static inline void scratch_file_delete(struct core *core, uint64_t file)
 {
     core_act(core, ACTION_SCRATCH)->conn = file;
