@@ -31,7 +31,8 @@ static void forget_extents(struct core *core, struct slice extents, size_t patch
         forget_piece(core, &extent.chunk);
 }
 
-/* A leaf of the usage tree is no reference: only an extent publishes a chunk. */
+/* Stops tracking as unpublished the chunks or child pages that the page `value` refers to. A leaf
+ * of the usage tree does not count, because only an extent publishes a chunk. */
 static void forget_children(struct core *core, struct slice value)
 {
     struct file_page page;
@@ -67,8 +68,8 @@ void clean_end_doubt(struct core *core)
     end->unpublished = (struct map){0};
 }
 
-/* A page stands for the chunks or pages that it refers to, which must have been stored before it.
- * If the page is given up, the file layer frees or publishes them. */
+/* An extent page is tracked in place of the chunks or pages that it refers to, which must have been
+ * stored before it. If the file layer abandons the page, it frees or publishes them. */
 void clean_end_on_store(struct core *core, struct slice key, struct slice value)
 {
     struct clean_end *end = &core->retire->end;
@@ -94,7 +95,7 @@ void clean_end_on_stored(struct core *core, struct slice key, bool deletes,
     }
 }
 
-/* After a sloppy put, or one with an unknown outcome, the file layer frees neither version. */
+/* A sloppy or indeterminate put needs a sweep: the file layer frees neither version's chunks. */
 void clean_end_on_put(struct core *core, const struct toystore_request *put,
                       const struct toystore_result *result)
 {

@@ -10,15 +10,16 @@
 
 #include "core/state/state.h"
 
-/* Call this before a chunk or page is stored or linked. */
+/* Tracks a chunk or extent page as unpublished. Call it before the key is stored or cloned. */
 void clean_end_on_store(struct core *core, struct slice key, struct slice value);
-/* Call this with the result of such a store, or of a deletion. */
+/* Records the result of storing or deleting a chunk or page. A failure makes a sweep necessary. */
 void clean_end_on_stored(struct core *core, struct slice key, bool deletes,
                          enum toystore_status status);
-/* Call this with the result of every put that has entered at this node. */
+/* Marks the chunks and pages of a stored file record as published. Call it with the result of every
+ * put that has entered the cluster at this node. */
 void clean_end_on_put(struct core *core, const struct toystore_request *put,
                       const struct toystore_result *result);
-/* Gives the proof up. */
+/* Records that this session may leave orphaned chunks, so that its retirement needs a sweep. */
 void clean_end_doubt(struct core *core);
 
 /* Sets the function that says whether the file layer still owes the store a cleanup. It runs inside
@@ -26,7 +27,7 @@ void clean_end_doubt(struct core *core);
  * unfinished cleanup. */
 void clean_end_set_cleanups(struct core *core, bool (*has_cleanups)(void *arg), void *arg);
 
-/* Returns true if the session would end cleanly now. */
+/* Returns true if this session would leave no orphaned chunk or page if it ended now. */
 bool clean_end_is_proven(const struct core *core);
 
 #endif

@@ -4,7 +4,7 @@
 
 #include <stdint.h>
 
-/* Returns that time for a node with this probe interval, from the first request on. */
+/* Returns the delay from the first request to retire an ownerless session until it is retired. */
 uint64_t retire_delay_ms(uint64_t probe_interval_ms);
 
 #endif
