@@ -41,7 +41,7 @@ bool displaced_is_searching(const struct core *core)
     return core->displaced->count > 0;
 }
 
-/* Only the log gets the key of a file or name that has no known path. */
+/* Records a data loss at `path`. If that is an internal key, it appears only in the log. */
 static void record_loss(struct core *core, struct slice path)
 {
     if (key_has_prefix(path, KEY_DIRS) || key_has_prefix(path, KEY_FILES) ||

@@ -8,10 +8,10 @@
 struct displaced *displaced_new(void);
 void displaced_free(struct displaced *displaced);
 
-/* Commits a loss at once, and adds the path of `key` to it later, since finding that can take a
- * walk of the whole tree. Call this before the version is replaced. */
+/* Records as a data loss that a merge discards a version of `key`; call it before that happens. The
+ * key's path is added later, because finding it can take a walk of the whole tree. */
 void displaced_add(struct core *core, struct slice key);
-/* Returns true while the node's pending losses are held for that search. */
+/* Returns true while loss reports are delayed by the search for the paths of discarded versions. */
 bool displaced_is_searching(const struct core *core);
 
 #endif

@@ -48,7 +48,7 @@ static bool may_succeed_later(enum toystore_status status)
            status == TOYSTORE_BUSY || status == TOYSTORE_STOPPING;
 }
 
-/* After a lasting failure the ids are dropped, and a check only reports the files again. */
+/* Dequeues the sent file ids, unless a retry may succeed. At worst, a check repeats a report. */
 static void share_end(struct core *core, uint64_t handle, const struct toystore_result *result)
 {
     struct lost_sharing *sharing = &core->reports->sharing;
@@ -86,7 +86,7 @@ static void share_on_get(struct core *core, uint64_t handle, const struct toysto
     buf_free(&list);
 }
 
-/* A file is listed only once its loss is in the cluster's record, or nothing might report it. */
+/* Lists a file as reported only once the cluster has stored its loss, or no report might appear. */
 void lost_sharing_update(struct core *core)
 {
     struct lost_sharing *sharing = &core->reports->sharing;

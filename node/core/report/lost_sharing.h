@@ -9,7 +9,7 @@
 
 #define META_LOST_UNSHARED "lost_unshared"
 
-/* Starts zeroed. */
+/* The ids of lost files that wait to be added to the cluster's list. Starts zeroed. */
 struct lost_sharing {
     struct buf ids;   /* that the cluster's list may lack */
     size_t sent_size; /* of the first of them, which are being added to it */
@@ -18,9 +18,10 @@ struct lost_sharing {
 void lost_sharing_clear(struct lost_sharing *sharing);
 /* Restores the waiting ids from the value of META_LOST_UNSHARED. */
 void lost_sharing_restore(struct core *core, struct slice value);
-/* Call it after losses_save(), so that a crash cannot keep the ids without the loss. */
+/* Queues the ids of lost files for the cluster's list of reported files. Call it after
+ * losses_save(), so that a crash cannot keep the ids without the loss report. */
 void lost_sharing_add(struct core *core, const struct reported_id *ids, size_t count);
-/* Starts to add the waiting ids to the list, unless a loss has yet to be recorded. */
+/* Starts to add the queued ids to the cluster's list of reported files, if no loss is pending. */
 void lost_sharing_update(struct core *core);
 bool lost_sharing_is_waiting(const struct core *core);
 

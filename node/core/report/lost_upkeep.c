@@ -18,8 +18,8 @@ void lost_upkeep_clear(struct lost_upkeep *upkeep)
     buf_free(&upkeep->present);
 }
 
-/* Replaces `own` with `found`, or adds that if there may be more. Keeps only the parts that the
- * cluster's list has, or only those that it lacks. */
+/* Adds the ids `found` to `own`, or replaces `own` if `is_complete`. Keeps only acknowledged losses
+ * if `is_listed`, and otherwise only unacknowledged ones. */
 static void renew(const struct core *core, struct buf *own, struct slice found, bool is_complete,
                   bool is_listed)
 {
@@ -34,8 +34,8 @@ static void renew(const struct core *core, struct buf *own, struct slice found, 
     *own = next;
 }
 
-/* A data replica that has caught up and does not miss a part has it, or the part is deleted. A
- * coded chunk can be lost although this node has its shard. */
+/* Returns true if the part `id`, which is not missing here, is no longer lost: an up-to-date
+ * replica has it, or it is deleted. But a coded chunk can be lost although its shard is here. */
 static bool has_ended(struct core *core, const struct lost_upkeep *upkeep, uint64_t id)
 {
     uint32_t partition = lost_part_partition(id, view_ring_size(core));

@@ -6,13 +6,13 @@
 
 #include "core/state/state.h"
 
-/* Starts zeroed. The buffers are sorted lists of ids (rules/lost_parts.h). */
+/* The lost parts that this node tracks, as sorted ids (rules/lost_parts.h). Starts zeroed. */
 struct lost_upkeep {
     struct buf reported; /* findings that are reported, and that the list lacks */
     struct buf present;  /* parts of the list that this node has found to be lost */
 };
 
-/* What a node has found now. The lists are sorted. */
+/* The chunks, pages and records that a node currently finds lost, as sorted lists of ids. */
 struct lost_findings {
     struct slice reported; /* but not acknowledged */
     struct slice acknowledged;
@@ -21,8 +21,8 @@ struct lost_findings {
 };
 
 void lost_upkeep_clear(struct lost_upkeep *upkeep);
-/* Starts an exchange with the cluster (core/losses/acknowledged.h) if one is due. With new
- * findings, one is due unless the list has just been read. */
+/* Updates the cluster's list of acknowledged losses from `findings`, if that is due, and then calls
+ * `done`. With new findings, an update is due unless the list has just been read. */
 void lost_upkeep_update(struct core *core, struct lost_upkeep *upkeep,
                         const struct lost_findings *findings,
                         void (*done)(struct core *core, bool has_changed));

@@ -77,7 +77,7 @@ static struct toystore_bytes source_key(char text[PART_KEY_SIZE_MAX], const stru
     return key_part(text, KEY_CHUNKS, &copy->source, &copy->extent.chunk);
 }
 
-/* Makes a page of `rows`, and empties them. */
+/* Starts to store `rows` as a new page of the extent tree, and empties `rows`. */
 static void begin_store(struct core *core, unsigned height, struct buf *rows)
 {
     file_page_encode(&current(core)->new_page, FILE_TREE_EXTENTS, height, buf_slice(rows));
@@ -94,8 +94,8 @@ static unsigned top_height(const struct copy_task *copy)
     return height;
 }
 
-/* Gives a parent to the lowest level that needs one. Returns false if none does. Once the tree
- * `is_complete`, only a few roots of one height may remain. */
+/* Starts to store an index page above the lowest tree level that has too many parentless pages.
+ * Returns false if there is none. Once `is_complete`, only a few roots of one height may remain. */
 static bool begin_index_page(struct core *core, bool is_complete)
 {
     struct copy_task *copy = current(core);
@@ -120,7 +120,8 @@ static void next_page(struct core *core)
         go_on(core, COPY_RECORD);
 }
 
-/* Leaves out the extents of a page that the record's own hide, since their chunks may be gone. */
+/* Copies extents until one needs its chunk cloned. Skips overwritten extents, because their chunks
+ * may have been deleted. */
 static void next_piece(struct core *core)
 {
     struct copy_task *copy = current(core);
@@ -306,7 +307,7 @@ static void next_name(struct core *core)
     go_on(core, COPY_NAME);
 }
 
-/* Returns false if it has ended the task. */
+/* Reads the file's names from its record. If it has none, records a data loss and returns false. */
 static bool take_names(struct core *core, const struct toystore_result *result)
 {
     struct merge_task *task = merge_task_current(core);
@@ -395,7 +396,8 @@ static void record_on_put(struct core *core, uint64_t handle, const struct toyst
         merge_task_end(core, TASK_REPEAT);
 }
 
-/* The put is tied to the session of the pieces, which the sweep deletes once that is retired. */
+/* Stores the conflict file's record, under its chunks' session: once that is retired, the sweep
+ * deletes the chunks, and the put must fail. */
 static void put_record(struct core *core, struct operation *operation)
 {
     (void)operation;

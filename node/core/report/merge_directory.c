@@ -69,7 +69,8 @@ static const struct toystore_version *directory_in(const struct toystore_result 
     return has_one ? &result->versions[0] : NULL;
 }
 
-/* The renaming mount ends the rename within seconds. If it has died, the task ends as a loss. */
+/* Returns true, and schedules a retry of the merge task, if `entry` is being renamed. If the
+ * renaming mount has died, the retries end with a data loss report. */
 static bool waits_for_rename(struct core *core, const struct toystore_version *entry)
 {
     if (entry == NULL || (entry->attributes.flags & TOYSTORE_FLAG_MOVING) == 0)
@@ -181,7 +182,8 @@ static void delete_name(struct core *core, struct operation *operation)
                    directory->name_op, merge_task_on_last_put);
 }
 
-/* The parent of a removed directory may be gone too. Only a check finds the topmost one. */
+/* Ends the task if the losing directory is empty. Otherwise gives a replaced one a new name, and
+ * reports a removed one as lost, because its parent may be gone too. */
 static void entries_on_listed(struct core *core, uint64_t handle,
                               const struct toystore_result *result)
 {

@@ -13,7 +13,8 @@ enum { RECORD_STATES(OPERATION_ENUM) };
 static operation_enter_fn record_read;
 OPERATION_TABLE(record_table, "merge of a file record", RECORD_STATES)
 
-/* All names are then in doubt, so readers verify them. Returns false if they do not fit. */
+/* Appends the file record `record` with the names of `loser` added, all flagged for readers to
+ * verify. Returns false if a record is malformed, or the names do not fit. */
 static bool unite_names(struct arena *arena, struct slice record, struct slice loser,
                         struct buf *out)
 {
@@ -35,7 +36,7 @@ static bool unite_names(struct arena *arena, struct slice record, struct slice l
     return true;
 }
 
-/* Returns false if there is nothing to change, or the file has been changed since the merge. */
+/* If `loser` has a newer, different mode or owner, copies both to `file` and returns true. */
 static bool take_mode(struct toystore_attributes *file, const struct toystore_attributes *loser)
 {
     if (file->ctime_ns >= loser->ctime_ns ||

@@ -55,7 +55,7 @@ static void sibling_on_stored(struct core *core, uint64_t handle, const struct r
     merge_task_end(core, TASK_DONE);
 }
 
-/* The sloppy put has seen nothing, and its session has no other put, so it hides no version. */
+/* Uses a sloppy put with an empty causal context and its own session, so it replaces no version. */
 void merge_sibling_put(struct core *core, struct slice key,
                        const struct toystore_attributes *attributes)
 {

@@ -1,5 +1,6 @@
-/* merge_task: what the queue of merge tasks (merge_tasks.c) shares with the files that carry them
- * out. One task runs at a time, and has one request in progress. */
+/* merge_task: the interface between the queue of merge tasks (merge_tasks.h) and their
+ * implementations. One task runs at a time, and has one request in progress. The *loser* is the
+ * version that the merge has replaced. */
 #ifndef TOYSTORE_CORE_REPORT_MERGE_TASK_H
 #define TOYSTORE_CORE_REPORT_MERGE_TASK_H
 
@@ -37,13 +38,13 @@ enum merge_task_result { TASK_DONE, TASK_LOST, TASK_REPEAT };
 struct merge_task *merge_task_current(const struct core *core);
 /* Ends the current task. TASK_LOST records a loss at its key; TASK_REPEAT begins it again. */
 void merge_task_end(struct core *core, enum merge_task_result result);
-/* Enters the task's state again after a pause. Gives the task up as a loss if it keeps failing
- * although all storage nodes run. */
+/* Retries the current merge task's step after a pause. Ends the task, and records a data loss, if
+ * the step keeps failing although all storage nodes run. */
 void merge_task_retry(struct core *core);
-/* Like merge_task_retry(), for data that the replicas lack. The other partitions get some seconds
- * to finish their merges, but all tasks share those. */
+/* Like merge_task_retry(), for data that the replicas lack, perhaps because its partition is still
+ * merging. All tasks share one budget of such retries, which lasts some seconds. */
 void merge_task_on_missing(struct core *core);
-/* Forgets the failures so far, in a task whose number of requests has no bound. */
+/* Resets the current merge task's failure count, so that a long task keeps its retries. */
 void merge_task_note_progress(struct core *core);
 /* Calls merge_task_retry() and returns true, unless the status is OK, NOT_FOUND or CONFLICT. */
 bool merge_task_has_failed(struct core *core, const struct toystore_result *result);
@@ -56,16 +57,16 @@ void merge_task_put(struct core *core, struct slice key, const struct version *v
 void merge_task_on_last_put(struct core *core, uint64_t handle,
                             const struct toystore_result *result);
 
-/* Returns false for the record of an object version or an upload, whose names have no siblings. */
+/* Returns true if the file may get a conflict sibling. S3 object versions and uploads may not. */
 bool merge_sibling_is_possible(const struct toystore_attributes *attributes, struct slice record);
-/* Returns an op id that follows from the loser's, and is the only one of its session. */
+/* Returns the conflict sibling's op id. Its session is a hash of the losing version's op id. */
 struct op_id merge_sibling_op(const struct merge_task *task);
-/* Adds a reference with these attributes to the name `key`, which must be in the task's arena, and
- * then ends the task. */
+/* Stores a reference to a file record as a sibling of the directory entry `key`, and then ends the
+ * current merge task. `key` must be in the task's arena. */
 void merge_sibling_put(struct core *core, struct slice key,
                        const struct toystore_attributes *attributes);
 
-/* Each begins the current task, which has one of its kinds. */
+/* The entry points of the kinds of merge task. Each starts `task`, which is the current one. */
 void merge_directory_begin(struct core *core, struct merge_task *task);
 void merge_cycle_begin(struct core *core, struct merge_task *task);
 void merge_record_begin(struct core *core, struct merge_task *task);

@@ -75,7 +75,7 @@ static void queue_continue(struct core *core, unsigned after_ms)
         timer_set_after_ms(core, &core->merge_tasks->timer, after_ms, queue_on_timer);
 }
 
-/* A task must see the result of the merge in every key that it reads. */
+/* Returns true if no partition here is recovering, so that a task reads only merged keys. */
 static bool is_serving(struct core *core)
 {
     for (uint32_t i = 0; core->ready && i < view_partition_count(core); i++)
@@ -176,7 +176,7 @@ static bool all_nodes_run(struct core *core)
     return all_run;
 }
 
-/* Returns true if the task must be given up. */
+/* Counts a failure of the task if all storage nodes run. Returns true if it must be given up. */
 static bool count_failure(struct core *core)
 {
     core->merge_tasks->failures += all_nodes_run(core);
@@ -275,7 +275,7 @@ void merge_task_on_last_put(struct core *core, uint64_t handle,
 
 /* ---- new tasks ---- */
 
-/* The commit precedes that of the merged record, so no crash leaves the merge without its task. */
+/* Commits a merge task before the merged record, so no crash keeps the record without the task. */
 static void add(struct core *core, enum merge_task_kind kind, struct slice key,
                 const struct version *loser)
 {
@@ -301,7 +301,8 @@ static void add(struct core *core, enum merge_task_kind kind, struct slice key,
     tasks->misses = 0;
 }
 
-/* Returns false if the loser is no file record or link bucket. */
+/* Stores the tasks that preserve the names, data and mode of the file version `loser`. Returns
+ * false unless both versions are file records or hard link buckets. */
 static bool add_for_file(struct core *core, struct slice key, const struct version *winner,
                          const struct version *loser)
 {

@@ -15,11 +15,12 @@ void merge_tasks_free(struct merge_tasks *tasks);
 void merge_tasks_start(struct core *core);
 bool merge_tasks_are_pending(const struct core *core);
 
-/* Commits the tasks that keep what `loser` has, or else a loss. Call this before `winner` replaces
- * it at `key`. */
+/* Stores the tasks that preserve the data and names of the version `loser`, or else records a data
+ * loss. Call it before a merge replaces `loser` with `winner` at `key`. */
 void merge_tasks_on_displaced(struct core *core, struct slice key, const struct version *winner,
                               const struct version *loser);
-/* Commits the search for a cycle above the directory whose location record has this key. */
+/* Stores a task that checks whether a merge has made a directory its own ancestor. `key` is that of
+ * the directory's location record. */
 void merge_tasks_on_relocated(struct core *core, struct slice key);
 
 #endif

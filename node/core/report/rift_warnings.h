@@ -4,7 +4,7 @@
 
 #include "core/report/health_priv.h"
 
-/* Reports to `sink` each running peer that this member keeps out, or that keeps this member out. */
+/* Warns `sink` of each running peer that rejects this member's cluster history, or vice versa. */
 void rift_warnings_find(const struct core *core, const struct health_sink *sink);
 
 #endif

@@ -21,7 +21,7 @@ static uint64_t saturating_sub(uint64_t from, uint64_t amount)
     return from - min_u64(from, amount);
 }
 
-/* Returns the layout from which the partitions move, or have moved last, or NULL. */
+/* Returns the layout before the current or last rebalance, or NULL. */
 static const struct layout *layout_before(const struct core *core)
 {
     const struct layout *newest = view_newest(core);
@@ -39,7 +39,7 @@ static bool is_newcomer(const struct core *core)
     return false;
 }
 
-/* Estimates what an earlier process has copied. Chunks are spread evenly over the keys. */
+/* Estimates the records and chunks copied before a restart, assuming evenly spread chunks. */
 static void note_earlier_work(struct core *core, struct transfer *transfer)
 {
     if (view_newest(core) == NULL || layout_before(core) == NULL)
@@ -128,7 +128,7 @@ void transfer_observe(struct core *core, struct transfer *transfer, bool is_runn
         add_sample(transfer, &now);
 }
 
-/* Each change of the layout makes a replica catch up again, also where it has all records. */
+/* Returns true if this node has caught up on the partition, in this layout or the previous one. */
 static bool is_complete(struct core *core, uint32_t partition)
 {
     const struct partition *state = view_partition(core, partition);

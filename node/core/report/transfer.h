@@ -10,7 +10,7 @@
 
 enum { TRANSFER_SAMPLES = 13 };
 
-/* Counters that never decrease, at one time. */
+/* A sample of the cumulative counters of a rebalance or recovery. */
 struct transfer_sample {
     uint64_t at_us;
     uint64_t records, chunks; /* received */
@@ -30,7 +30,7 @@ struct transfer_onset {
     bool has_advanced;
 };
 
-/* Starts out zeroed. */
+/* This node's progress in a rebalance or recovery. Starts zeroed. */
 struct transfer {
     enum { TRANSFER_UNOBSERVED, TRANSFER_NONE, TRANSFER_RUNNING, TRANSFER_ENDED } state;
     struct transfer_backlog backlog;            /* as of `latest` */

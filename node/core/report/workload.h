@@ -7,7 +7,7 @@
 #include "core/report/report.h"
 
 struct workload *workload_new(void); /* free() releases it */
-/* Compares the work with that of the last call. Call it periodically, on a storage node. */
+/* Samples a storage node's rebalance and repair backlog, to detect stalls. Call it periodically. */
 void workload_observe(struct core *core);
 struct status_report;
 /* Observes the work, and adds "work", "work_idle_s" and "transfer" to a storage node's status. */
