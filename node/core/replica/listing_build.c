@@ -90,7 +90,7 @@ static void key_on_done(struct core *core, struct replica_work *work)
     page_continue(core, work->index);
 }
 
-/* Returns the least key behind `key` that may need rows. Chunks and extent pages have none. */
+/* Returns the least key after `key` that may need listing rows. Chunks and pages have none. */
 static struct blob *key_behind(struct slice key)
 {
     struct buf next = {0};

@@ -7,7 +7,7 @@
 #include "core/state/state.h"
 #include "rules/listing_rows.h"
 
-/* These values are sent in requests. */
+/* The order and contents of a directory listing. These values are sent in requests. */
 enum listing_view {
     LISTING_WITH_DELETED,     /* in cookie order, with all tombstones */
     LISTING_MAY_OMIT_DELETED, /* the same, but without tombstones if the page would have many */
@@ -36,16 +36,15 @@ struct listing_page {
 
 typedef void listing_page_fn(struct core *core, uint64_t handle, const struct listing_page *page);
 
-/* Reads a page that has every commit that was called before. Calls `done` once, possibly before it
- * returns. */
+/* Reads one page of a directory listing, which reflects all commits submitted before this call.
+ * Calls `done` once, possibly before it returns. */
 void listing_read(struct core *core, const struct listing_query *query, listing_page_fn *done,
                   uint64_t handle);
 
-/* The background job. At a start, call the first for the row META_LISTING_BUILD, then the second.
- */
+/* Restores the index build's position from META_LISTING_BUILD, before listing_build_start(). */
 void listing_build_restore(struct core *core, struct slice value);
 void listing_build_start(struct core *core);
-/* The driver has dropped the index, or has refilled its main range. */
+/* Rebuilds the listing index from the first key, after the driver has dropped or refilled it. */
 void listing_build_restart(struct core *core);
 bool listing_is_built(const struct core *core);
 
@@ -66,14 +65,14 @@ struct listing_index {
 struct replica_op;
 void listing_index_init(struct listing_index *index);
 void listing_index_free(struct listing_index *index);
-/* Tells the reads in progress that the key's row is about to leave the deleted range. */
+/* Adds a deleted key that is being recreated to the running listings, which could miss it. */
 void listing_reads_on_revival(struct core *core, struct slice key);
 
-/* Notes the state of the key's rows, before the operation changes its record. */
+/* Remembers which listing rows the key has, before the operation changes its record. */
 void listing_before_work(struct replica_op *op);
-/* Adds the changes of the rows to the operation's batch. */
+/* Adds the changes of the key's listing rows to the operation's batch. */
 void listing_on_write(struct core *core, struct replica_op *op);
-/* Adds the rows that a key of an earlier release lacks, and removes those that it must not have. */
+/* Adds the missing listing rows of a key that an earlier release wrote, and removes stale ones. */
 void listing_complete_key(struct replica_op *op);
 
 #endif

@@ -79,7 +79,7 @@ static void add_entry(struct listing_read *read, struct listing entry)
     buf_append(&read->entries, &entry, sizeof entry);
 }
 
-/* Returns false if a row is malformed, because the page would then lack a name. */
+/* Adds the scanned rows to the listing. Returns false at a malformed row, to omit no name. */
 static bool add_rows(struct core *core, struct listing_read *read, const struct core_event *scan)
 {
     size_t tombstones = 0;
@@ -152,7 +152,7 @@ static void read_finish(struct core *core, struct listing_read *read, enum toyst
     read_release(&ended);
 }
 
-/* Appends the least row that is behind this cookie and name. */
+/* Appends the least row key that sorts after this cookie and name. */
 static void append_row_behind(struct buf *out, enum listing_range range, struct slice directory,
                               uint64_t cookie, struct slice name)
 {

@@ -25,7 +25,7 @@ void listing_before_work(struct replica_op *op)
     }
 }
 
-/* An earlier release, to which the node may still return, knows only the main range. */
+/* Writes or removes only the key's LISTING_MAIN row, so that the node can still be downgraded. */
 static void write_main_row(struct replica_work *work, const struct listing *listing)
 {
     struct buf row = {0}, value = {0};

@@ -6,19 +6,20 @@
 
 #include "core/state/state.h"
 
-/* A *mark* stands for everything that was received up to some point. */
+/* Tracks which data from other replicas is durable. A *mark* is a sequence number of that data. */
 struct received {
     uint64_t latest, durable; /* marks */
     struct timer timer;
     bool is_flushing;
 };
 
-/* Notes data that is committed in this step or has been, and returns its mark. A flush follows
- * within a second. */
+/* Schedules a flush, within a second, of data from another replica that is committed in this step
+ * or earlier. Returns a sequence number for received_is_durable(). */
 uint64_t received_note(struct core *core);
 uint64_t received_latest(const struct core *core);
 bool received_is_durable(const struct core *core, uint64_t mark);
-/* Call this when a body_flush() and then a durable commit have followed `mark`. */
+/* Records that the data received up to the sequence number `mark` is durable. Call it after a
+ * body_flush() and then a durable commit. */
 void received_on_flushed(struct core *core, uint64_t mark);
 
 #endif

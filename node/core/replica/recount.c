@@ -71,8 +71,8 @@ bool recount_note(struct recount *recount, struct slice key, struct slice row,
     return slice_compare(row, blob_slice(recount->next)) < 0;
 }
 
-/* Once a key has no operation left, the store has the outcome of its writes, and a new scan sees
- * that. This keeps the notes as few as the writes during one page. */
+/* Forgets the tracked writes of keys with no operation in progress, because the next scan sees them
+ * in the store. Memory is thus bounded by the writes during one page. */
 static void drop_finished_notes(const struct core *core, struct recount *recount)
 {
     struct map kept = {0};

@@ -22,7 +22,7 @@ struct recount_index {
     void (*on_page)(struct core *core);
 };
 
-/* A zeroed recount is not running. */
+/* A background scan that rebuilds the in-memory counts of an index. Zeroed, it is not running. */
 struct recount {
     const struct recount_index *index;
     struct blob *next, *end; /* the rows that are left; both are NULL after the last page */
@@ -34,24 +34,24 @@ struct recount {
 
 struct recount *recount_of(const struct core *core, enum recount_id id);
 
-/* `on_first_page` may be NULL. Writes that are under way have no notes, so there must be none, or
- * they must end before the first recount_read(). */
+/* Sets up a background scan of `index`. `on_first_page` may be NULL. Writes that are already in
+ * progress are not tracked, so they must end before the first recount_read(). */
 void recount_begin(struct core *core, const struct recount_index *index,
                    recount_done_fn *on_first_page);
 /* Sets the rows to read, between two pages. An empty `end` is the end of the space. */
 void recount_seek(struct recount *recount, struct slice from, struct slice end);
-/* Reads the next page. A read error stops the node. */
+/* Reads and counts the next page of index rows. A read error stops the node. */
 void recount_read(struct core *core, struct recount *recount, enum pace_priority priority);
 /* Begins a recount of all rows whose names start with `prefix`, and reads its first page. */
 void recount_prefix(struct core *core, const struct recount_index *index, const char *prefix,
                     recount_done_fn *on_first_page);
-/* Also frees a recount whose core is being freed. */
+/* Ends the index scan and frees its memory. May also be called while the core is being freed. */
 void recount_end(struct recount *recount);
 
 bool recount_is_running(const struct core *core, enum recount_id id);
 
-/* Notes that an operation on `key` sets `row` to `value`, or removes it if that is NULL. A failed
- * write is undone by another note. Returns true if the recount has passed the row. */
+/* Records that an operation on `key` sets `row` to `value`, or removes it if `value` is NULL. Call
+ * it again to undo a failed write. Returns true if the scan has already counted the row. */
 bool recount_note(struct recount *recount, struct slice key, struct slice row,
                   const struct buf *value);
 

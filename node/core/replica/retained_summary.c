@@ -9,7 +9,8 @@ bool retained_is_counted(const struct core *core)
     return !recount_is_running(core, RECOUNT_RETAINED);
 }
 
-/* The set of unmarked chunks is not stored. It is empty once an upgrade has marked them. */
+/* Appends the counts of the items retained for snapshots. Appends nothing while they are unknown,
+ * or an upgrade has yet to convert older chunks. */
 void retained_save(const struct core *core, struct buf *out)
 {
     const struct retained *retained = core->retained;

@@ -14,7 +14,7 @@ enum {
     RANGE_LIST_KEYS = 16   /* listing so many keys is cheaper than another level */
 };
 
-/* A token's *position* is the 64 bits that decide its partition. */
+/* A range of tokens (key hashes). A token's *position* is the 64 bits that decide its partition. */
 struct token_range {
     uint32_t partition, bucket;
     uint64_t first, last; /* positions */
@@ -22,7 +22,7 @@ struct token_range {
 };
 
 struct token_range range_of_bucket(const struct core *core, uint32_t partition, uint32_t bucket);
-/* Scans up to `limit` tokens of the range behind `after`, which is zero at first. */
+/* Scans up to `limit` tokens (key hashes) of the range that follow `after`, initially zero. */
 void range_scan(struct core *core, const struct token_range *range, const struct hash128 *after,
                 size_t limit, struct resume resume);
 
@@ -32,7 +32,7 @@ struct range_digests {
     uint32_t keys[RANGE_PARTS];
 };
 
-/* `scan` is the result of range_scan() from the start of the range. */
+/* Computes a digest for each part of `range`, from a range_scan() that began at its start. */
 void range_digest(const struct token_range *range, const struct core_event *scan,
                   struct range_digests *ret);
 

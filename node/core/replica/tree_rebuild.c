@@ -73,8 +73,7 @@ static uint32_t most_urgent(const struct trees *trees)
     return best;
 }
 
-/* Aims the recount at `first` and the partitions behind it that are at least as urgent as `least`.
- */
+/* Sets the range of the tree rebuild: consecutive partitions from `first` in states >= `least`. */
 static void seek_run(struct core *core, uint32_t first, enum tree_state least)
 {
     struct trees *trees = core->trees;
@@ -99,7 +98,7 @@ static void read_page(struct core *core)
                                             : PACE_DEGRADED);
 }
 
-/* Returns the partition in which the recount stands, or the end of its run. */
+/* Returns the partition that the tree rebuild is scanning, or the end of its range. */
 static uint32_t reached_partition(const struct core *core)
 {
     const struct trees *trees = core->trees;

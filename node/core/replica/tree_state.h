@@ -9,7 +9,7 @@ struct tree {
     struct hash128 root, buckets[TREE_BUCKETS];
 };
 
-/* The higher the state, the sooner the tree is rebuilt. */
+/* The state of a partition's Merkle tree. The higher it is, the sooner the tree is rebuilt. */
 enum tree_state {
     TREE_CURRENT,
     TREE_UNVERIFIED, /* it is in use, and is rebuilt only to compare the two */
@@ -36,7 +36,8 @@ struct trees {
     struct hash128 salt;       /* makes unknown roots differ from all others */
 };
 
-/* Takes `before` out of the tree and puts `after` in; either may be NULL. Allocates *tree. */
+/* Replaces a key's digest `before` with `after` in a Merkle tree; either may be NULL. Allocates
+ * *tree if it is NULL. */
 void tree_apply(const struct trees *trees, struct tree **tree, const struct hash128 *token,
                 const struct hash128 *before, const struct hash128 *after);
 void tree_follow_mark(struct core *core, const struct hash128 *token, const struct hash128 *before,
