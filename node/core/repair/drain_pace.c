@@ -22,7 +22,7 @@ static void on_turn(struct core *core, struct pace_step *step)
     body_continue_drains(core, resume_to(on_moved, 0, 0));
 }
 
-/* A disk that has had errors may not last, so its bodies get the share of a lost copy. */
+/* Asks the pacer for the next step of a disk drain, at a higher priority after disk errors. */
 static void ask_for_turn(struct core *core, struct timer *timer)
 {
     struct drain_pace *pace = container_of(timer, struct drain_pace, retry);

@@ -53,7 +53,8 @@ static void fill_on_spare_copies(struct core *core, uint64_t handle,
     ask_next(core, fill);
 }
 
-/* Storing the body would make snapshots expire, so it waits unless it has no spare copy. */
+/* Checks whether the chunk has spare copies elsewhere. If so, it is not stored now, because the
+ * space for it would make snapshots expire. */
 static void fill_pause(struct core *core, struct fill *fill)
 {
     if (!spare_copies_ask(core, blob_slice(fill->key), fill_on_spare_copies, fill->handle))
@@ -79,7 +80,7 @@ static void fill_on_stored(struct core *core, struct replica_work *work)
     fill_end(core, fill);
 }
 
-/* Returns this node's shard once enough others have arrived, and otherwise NULL. */
+/* Collects `shard`. Returns this node's own shard once it can be computed, and otherwise NULL. */
 static struct blob *own_shard(const struct core *core, struct fill *fill, const struct record *head,
                               struct slice shard, struct blob *in)
 {
@@ -98,8 +99,8 @@ static struct blob *own_shard(const struct core *core, struct fill *fill, const 
     return buf_take(&own);
 }
 
-/* Returns true if the reply's `*body` completes the fill. It is then the body to store, and lies in
- * fill->frame. */
+/* Returns true if `*body`, from a reply, is the missing chunk or the last shard needed. `*body` is
+ * then set to the bytes to store, which lie in fill->frame. */
 static bool take_body(const struct core *core, struct fill *fill, struct slice *body,
                       struct blob *in)
 {

@@ -1,4 +1,4 @@
-/* filler_priv: what filler.c and filler_fetch.c share. */
+/* filler_priv: the state of the filler, which fetches missing chunk data from other nodes. */
 #ifndef TOYSTORE_CORE_FILLER_PRIV_H
 #define TOYSTORE_CORE_FILLER_PRIV_H
 
@@ -52,17 +52,17 @@ struct filler {
     struct lost_keys lost, pass_lost;
 };
 
-/* filler_fetch.c. Ends with fill_end() or fill_fail(), but never before it returns. */
+/* Fetches and stores one missing chunk. Calls fill_end() or fill_fail() after it has returned. */
 void fill_fetch(struct core *core, struct fill *fill);
 
-/* filler.c. Both free the fill; fill_fail() is for a body that no node has supplied. */
+/* Both end the fetch of a missing chunk and free `fill`; fill_fail() if no node supplied it. */
 void fill_end(struct core *core, struct fill *fill);
 void fill_fail(struct core *core, struct fill *fill);
-/* These record a body for filler_unreadable_key() and filler_waiting_key(). */
+/* These record a missing chunk, for filler_unreadable_key() and filler_waiting_key() to report. */
 void filler_note_unreadable(struct filler *filler, const struct fill *fill);
 void filler_note_waiting(struct filler *filler, struct blob *key);
-/* Returns true if the loss of the body is acknowledged, and then counts it. Every node was asked
- * for it before that, so a node that is down now has no copy either. */
+/* Returns true, and counts the chunk, if an administrator has acknowledged its loss. Every node was
+ * asked for the chunk before that, so a node that is down now has no copy either. */
 bool filler_note_if_acknowledged(struct core *core, const struct fill *fill);
 
 #endif
