@@ -10,7 +10,7 @@
 #include "core/state/disk.h"
 #include "core/state/state.h"
 
-/* What decides the time of the next count. Its times are the cluster's, because it is stored. */
+/* The inputs for scheduling a quota's next recount. They are stored, so times are cluster time. */
 struct count_history {
     uint64_t counted_us; /* when the last count ended */
     uint64_t cost_us;    /* how long it took */
@@ -72,7 +72,7 @@ struct counters {
     size_t applied_next;
 };
 
-/* A time that lies ahead is from a wrong clock, and counts by its distance. */
+/* Returns the age of `cluster_us`. For a future time, from a wrong clock, returns its distance. */
 static inline uint64_t counter_age_us(const struct core *core, uint64_t cluster_us)
 {
     uint64_t now_us = core_cluster_us(core);
@@ -80,14 +80,14 @@ static inline uint64_t counter_age_us(const struct core *core, uint64_t cluster_
 }
 
 /* ---- counter.c ---- */
-/* Serves the waiting requests, or fails them if the record has never been read. */
+/* Serves the requests that waited for the quota's stored usage, or fails them if it is unknown. */
 void counter_on_read(struct core *core, struct counter *counter);
 
 /* ---- counter_record.c ---- */
 void counter_read(struct core *core, struct counter *counter);
-/* Stores the usage if it has changed, unless the last put was too recent. */
+/* Stores the quota's usage if it has changed, unless the last put was too recent. */
 void counter_store(struct core *core, struct counter *counter);
-/* Deletes the record with this key, and replies to `origin`. */
+/* Deletes the stored quota usage with this key, and replies to `origin`. */
 void counter_delete_record(struct core *core, struct slice key, const struct rpc_origin *origin);
 
 /* ---- counter_schedule.c ---- */

@@ -14,8 +14,8 @@ enum {
     STORE_RETRY_MS = 5000
 };
 
-/* A counter of an older version leaves the record unchanged. While there may be one, the record
- * is marked as outdated, so the next counter that loads it counts again. */
+/* Returns the quota's usage in its stored form. Older releases do not update that record, so while
+ * one may be running, it is marked as outdated, and the next node that loads it counts again. */
 static struct quota_record record_of(const struct core *core, const struct counter *counter)
 {
     const struct quota_bounds *bytes = &counter->use.bounds[QUOTA_BYTES];
@@ -36,7 +36,7 @@ static struct quota_record record_of(const struct core *core, const struct count
 
 /* ---- reading ---- */
 
-/* Continues from a record that another counter has stored, unless this one has a later count. */
+/* Takes over the quota usage that another node has stored, unless this node has a later count. */
 static void adopt(struct core *core, struct counter *counter, const struct quota_record *found)
 {
     const struct quota_record *stored = &counter->record.value;
@@ -59,7 +59,7 @@ static void adopt(struct core *core, struct counter *counter, const struct quota
         counter->count.began_us = ended_us - min_u64(ended_us, found->cost_us);
 }
 
-/* A malformed or corrupt record counts as none, so that a count replaces it. */
+/* Loads the quota's usage from a get. A corrupt record counts as none, so a count replaces it. */
 static void take_record(struct core *core, struct counter *counter,
                         const struct toystore_result *result)
 {
@@ -142,7 +142,7 @@ static bool records_equal(const struct quota_record *a, const struct quota_recor
            a->is_outdated == b->is_outdated && memcmp(of_a, of_b, sizeof of_a) == 0;
 }
 
-/* Only a new count is synced, because most of the reported changes are not synced either. */
+/* Fsyncs the usage only after a new count, because most reported changes are not fsynced either. */
 void counter_store(struct core *core, struct counter *counter)
 {
     struct quota_record record = record_of(core, counter);

@@ -23,7 +23,7 @@ enum {
     COST_PER_FILE_US = 1000
 };
 
-/* Returns the whole eighths of the tighter limit that are certainly free. */
+/* Returns how many whole eighths of the quota's tighter limit (bytes or files) are surely free. */
 static uint64_t free_eighths(const struct counter *counter)
 {
     uint64_t eighths = 8;
@@ -88,7 +88,7 @@ static void count_on_result(struct core *core, uint64_t handle,
     counter_store(core, counter);
 }
 
-/* The quota does not hold until its first count has ended, so that one gets a larger share. */
+/* Starts a usage count if one is due. The first has priority, since enforcement waits for it. */
 void counter_count_if_due(struct core *core, struct counter *counter)
 {
     bool is_first = !counter->use.known;
