@@ -60,7 +60,8 @@ static const struct layout *previous_layout(const struct core *core)
     return view_layout(core, view_newest(core)->number - 1);
 }
 
-/* A catch-up that has begun would not compare what is copied meanwhile. */
+/* Returns true if the partition is new to this node, and still needs its bulk copy. Once its
+ * catch-up has begun it gets none, because the catch-up would not compare the copied records. */
 static bool is_wanted(struct core *core, uint32_t partition)
 {
     const struct initial_copy *copy = core->move->initial_copy;
@@ -92,7 +93,7 @@ bool initial_copy_is_pending(struct core *core, uint32_t partition)
     return false;
 }
 
-/* Sets `*ret_set` to the wanted partitions, and returns true if there are any. */
+/* Finds the partitions of `among` (NULL: all) that need a bulk copy. Returns false if none does. */
 static bool find_wanted(struct core *core, const struct partition_set *among,
                         struct partition_set *ret_set)
 {
@@ -143,7 +144,7 @@ static struct copy_request request_of(const struct core *core, const struct init
         .priority = copy->priority};
 }
 
-/* Commits are applied in order, so no crash keeps a position without the records before it. */
+/* Stores the copy's position. Commits are ordered, so it never gets ahead of the copied records. */
 static void save_position(struct core *core, const struct initial_copy *copy)
 {
     struct batch batch = {0};
@@ -187,7 +188,7 @@ static void interrupt(struct core *core, struct initial_copy *copy, unsigned pau
     move_wake(core);
 }
 
-/* Leaves the partitions to the catch-up, except those in `remaining`. */
+/* Ends the bulk copy of all partitions but `remaining`. The ordinary catch-up completes them. */
 static void end_partitions(struct initial_copy *copy, const struct partition_set *remaining)
 {
     for (size_t i = 0; i < sizeof remaining->bits; i++) {
@@ -288,8 +289,7 @@ static void page_end(struct core *core, struct initial_copy *copy)
     pace_request(core, &copy->step, PACE_NETWORK, copy->priority, request_on_turn);
 }
 
-/* A page that could not be stored is requested again, so a full disk does not end the copy at
- * once. */
+/* Retries the copy's current page after a pause, or ends the copy after FAILURES_MAX failures. */
 static void fail(struct core *core, struct initial_copy *copy)
 {
     copy->failures += rpc_reachable(core, copy->source);

@@ -43,11 +43,11 @@ static inline bool partition_set_decode(struct slice bytes, struct partition_set
 /* initial_copy.c: the receiver */
 struct initial_copy *initial_copy_new(void);
 void initial_copy_free(struct initial_copy *copy);
-/* Reads back META_INITIAL_COPY. */
+/* Restores the position of an interrupted copy from the value of META_INITIAL_COPY. */
 void initial_copy_restore(struct core *core, struct slice value);
-/* Starts or resumes a copy, if one is due. */
+/* Starts or resumes the bulk copy of the partitions that are new to this node, if one is due. */
 void initial_copy_step(struct core *core);
-/* Returns true if the partition's catch-up should wait for its copy. */
+/* Returns true if the partition's bulk copy is unfinished, so that its catch-up should wait. */
 bool initial_copy_is_pending(struct core *core, uint32_t partition);
 
 /* initial_copy_serve.c: the source */

@@ -94,8 +94,8 @@ static struct slice next_row(const struct copy_serve *serve)
     return slice_of(serve->position.blob->data + 1, serve->position.size - 1);
 }
 
-/* A scan also shows writes that are not yet synced, which some keys must not reveal. A recovering
- * replica's records may be outdated, or about to be given up. */
+/* Adds a record of a requested partition to the reply. Skips keys that must not be revealed before
+ * their fsync, and recovering partitions, whose records may be outdated. */
 static void add_record(struct core *core, struct copy_serve *serve, struct slice key,
                        struct slice stored)
 {
@@ -214,8 +214,8 @@ static void read_on_turn(struct core *core, struct pace_step *step)
 
 /* ---- the request ---- */
 
-/* Declines the partitions of which the receiver has half as many keys already, since a comparison
- * is cheaper for those, and chooses the order for the others. */
+/* Chooses whether to read by key or by hash. Drops the partitions of which the receiver has half as
+ * many keys already, because a Merkle tree comparison is cheaper for those. */
 static void plan(struct core *core, struct copy_serve *serve, const struct wire_list *key_counts)
 {
     struct cursor counts = cursor_of(key_counts->items);

@@ -46,7 +46,7 @@ bool move_forgot(struct core *core, enum state_loss loss, struct batch *batch)
 
 /* ---- losses ---- */
 
-/* One loss stands for all partitions, and for all peers that report the same rollback. */
+/* Adds a data loss report to `batch`, once for all partitions and all reports of one rollback. */
 static void record_loss(struct core *core, const char *cause, const char *others,
                         struct batch *batch)
 {
@@ -110,8 +110,9 @@ void move_set_back(struct core *core, uint32_t layout, struct resume resume)
     move_wake(core);
 }
 
-/* The node may have voted in layouts that its copy does not know. No recovery ends before it has
- * learned them: the sources refuse an older view, and a sole replica waits. */
+/* After a rollback, also makes the partitions of each newly learned layout recover, since this node
+ * may have accepted writes in it. No recovery ends earlier: the sources refuse an older view, and a
+ * sole replica waits. */
 void move_forget_on_view_changed(struct core *core)
 {
     struct move *move = core->move;

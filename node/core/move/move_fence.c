@@ -11,7 +11,7 @@
 
 enum { FENCE_POLL_MS = 50, FENCE_MAX_MS = 5000 };
 
-/* A node that has stopped in order has lost nothing. */
+/* Returns true if the node is unreachable, and dead or suspect. A clean shutdown does not count. */
 static bool has_died(const struct core *core, node_id id)
 {
     const struct member *member = members_find(core, id);

@@ -20,7 +20,7 @@ static bool is_forked(struct core *core, uint32_t partition)
     return view_partition(core, partition)->fork.epoch != 0;
 }
 
-/* One loss stands for all partitions of a merge, but a later merge needs its own. */
+/* Stops serving a partition with diverged histories. Each merge may record one new data loss. */
 static void begin_fork(struct core *core, uint32_t partition, struct batch *batch)
 {
     if (!core->move->is_merging) {
@@ -83,8 +83,8 @@ bool move_fork_join(struct core *core, uint32_t partition, struct partition_fork
     return is_new;
 }
 
-/* The others need not wait for the culprit, but one that has served alone has writes that no other
- * replica has. A restart before its next commit only repeats this. */
+/* Returns true, and schedules another merge, if this node is the one that served after a rollback:
+ * it may have writes that no other replica has. A restart before the next commit repeats this. */
 bool move_fork_needs_own_merge(struct core *core, uint32_t partition)
 {
     struct partition_fork *fork = &view_partition(core, partition)->fork;
