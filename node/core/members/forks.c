@@ -8,7 +8,7 @@
 
 enum { ANCESTRY_STARTS_MAX = 16, WRITTEN_MAX = 16 };
 
-/* The starts of a node that came before `start`. */
+/* The process starts of a node that have led to its run `start`. */
 struct ancestry {
     uint64_t start;
     uint64_t forgotten; /* the highest `syncs` of the starts that are not listed */
@@ -17,7 +17,7 @@ struct ancestry {
     struct node_progress reported; /* the latest state in which it was found to have forked */
 };
 
-/* A start in which this node has stored user data. */
+/* A run of this node in which it has stored user data. */
 struct written {
     struct node_progress progress; /* at the first such write */
     uint64_t since_us;             /* the earliest time of a put */
@@ -57,7 +57,7 @@ static struct ancestry *ancestry_add(struct forks *forks, node_id id)
     return ancestry;
 }
 
-/* Returns the ancestry of the state that this member remembers of the node, or NULL. */
+/* Returns the process starts that led to the last known state of node `id`, or NULL. */
 static struct ancestry *ancestry_find(const struct core *core, node_id id)
 {
     struct ancestry *ancestry = map_get(&core->forks->ancestries, slice_of(&id, sizeof id));
@@ -77,7 +77,7 @@ static bool ancestry_decode(const struct ancestry_item *item, struct ancestry *r
     return true;
 }
 
-/* Appends `item`, completed by the ancestry. */
+/* Appends the encoding of `item`, with the list of process starts from `ancestry`. */
 static void ancestry_encode(struct buf *out, struct ancestry_item item,
                             const struct ancestry *ancestry)
 {
@@ -90,7 +90,7 @@ static void ancestry_encode(struct buf *out, struct ancestry_item item,
     buf_free(&earlier);
 }
 
-/* Returns true if the node has passed through `state`, as far as the ancestry can tell. */
+/* Returns true if a node has passed through `state`, as far as its list of process starts shows. */
 static bool leads_through(const struct ancestry *ancestry, struct node_progress state)
 {
     if (state.start == ancestry->start)
@@ -112,7 +112,7 @@ static struct ancestry own_ancestry(const struct core *core)
     return own;
 }
 
-/* Appends the ancestries of `only`, or of all nodes if that is 0. Returns their number. */
+/* Appends the list of process starts of node `only`, or of each node if 0. Returns their number. */
 static uint32_t encode_ancestries(const struct core *core, node_id only, struct buf *out)
 {
     uint32_t count = 0;
@@ -208,7 +208,7 @@ void forks_restore(struct core *core, struct slice key, struct slice value)
 
 /* ---- this node's own writes ---- */
 
-/* The note is committed before the write, so the fsync of any write covers it. */
+/* META_WRITTEN is committed before the user data, so any fsync of that data covers it. */
 void forks_on_write(struct core *core, uint64_t time_us)
 {
     struct forks *forks = core->forks;
@@ -231,8 +231,9 @@ uint64_t forks_served_since_us(const struct core *core)
     return core->forks->served_since_us;
 }
 
-/* This process always counts, since the machine's memory may have been restored with its disk. The
- * exception is a process that has learned of the rollback before, and has recovered since. */
+/* Returns true if this node's run `written` is missing from the history `known` that a member
+ * remembers. The current process counts as missing, since the machine's memory may have been
+ * restored with its disk, unless it has already detected the rollback and recovered. */
 static bool is_unseen(const struct core *core, const struct ancestry *known,
                       const struct written *written)
 {
@@ -241,7 +242,7 @@ static bool is_unseen(const struct core *core, const struct ancestry *known,
     return !progress_is_behind(core) || known->start == written->progress.start;
 }
 
-/* Returns true if this node has written in a start that is not among a member's `known` ones. */
+/* Returns true if this node has stored user data in a run that a member's list `known` lacks. */
 static bool has_written_unseen(const struct core *core, const struct ancestry *known,
                                uint64_t *ret_since_us)
 {
@@ -292,8 +293,8 @@ static bool has_self_forked(struct core *core, const struct fork_greeting *greet
     return true;
 }
 
-/* The sender's word concerns the members that remember another start than its current one. The
- * others have been in its history, and its `Raise` tells them. */
+/* Returns true if the sender reports that it has served after a rollback, and this member remembers
+ * another run of it. Members that know its current run learn of the fork from its Raise request. */
 static bool has_sender_forked(const struct core *core, const struct ancestry_item *item)
 {
     uint64_t remembered = progress_of(core, item->node).start;
@@ -308,7 +309,7 @@ static bool has_third_forked(const struct core *core, const struct ancestry_item
            !leads_through(theirs, progress_of(core, item->node));
 }
 
-/* Each Hello repeats the evidence until the node has recovered, which it may never do. */
+/* Runs the hook `forked` once for a node's fork, although each Hello repeats the evidence. */
 static void report_once(struct core *core, const struct ancestry_item *item)
 {
     struct ancestry *ancestry = ancestry_add(core->forks, item->node);

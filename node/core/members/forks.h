@@ -23,32 +23,32 @@ void forks_free(struct forks *forks);
 /* Restores META_ANCESTRIES or META_WRITTEN. What cannot be decoded is left out. */
 void forks_restore(struct core *core, struct slice key, struct slice value);
 
-/* Adds the ancestries to `batch`, which stores the counters that they lead to, if they have
- * changed. */
+/* Adds the other nodes' lists of process starts (META_ANCESTRIES) to `batch`, if they have changed.
+ * The same batch must store those nodes' progress counters. */
 void forks_put(const struct core *core, struct batch *batch);
 
-/* This node, which is not recovering, is about to store user data. `time_us` is the time of a new
- * version of a register, or UINT64_MAX. */
+/* Records that this run of the node has stored user data. Call it before each such write, except in
+ * a recovery. `time_us` is the time of a mutable key's new version, or UINT64_MAX. */
 void forks_on_write(struct core *core, uint64_t time_us);
-/* Returns the earliest time of a put that this node has accepted between its last rollback and the
- * news of that, or 0 if it has never found that it has forked. */
+/* Returns the time of the earliest put that this node accepted after its data directory was rolled
+ * back and before it detected that. Returns 0 if it has detected no such fork. */
 uint64_t forks_served_since_us(const struct core *core);
 
-/* Returns the ancestry_items for a Hello to `receiver`, which may be 0, or for a reply to it. They
- * are appended to `items`, from which the result borrows. */
+/* Returns the storage nodes' lists of process starts, for a Hello or Hello reply to `receiver`,
+ * which may be 0. Appends them to `items`, from which the result borrows. */
 struct wire_list forks_describe(const struct core *core, node_id receiver, struct buf *items);
 
-/* What a member's Hello, or its reply, says. An older member sends no `ancestries`. */
+/* The fields of a Hello or its reply that reveal forks. An older member sends no `ancestries`. */
 struct fork_greeting {
     node_id from;
     struct node_progress remembered; /* of this node */
     struct wire_list ancestries;
 };
 
-/* Runs the hook `forked` for each fork that the greeting shows. Call it before the greeting changes
- * any counters. */
+/* Runs the hook `forked` for each node that, according to this Hello, has served from a rolled-back
+ * data directory. Call it before the Hello updates any progress counters. */
 void forks_hear(struct core *core, const struct fork_greeting *greeting);
-/* Keeps the sender's own ancestry. Call it after progress_hear(). */
+/* Saves the list of the sender's process starts from its Hello. Call it after progress_hear(). */
 void forks_remember(struct core *core, const struct fork_greeting *greeting);
 
 #endif

@@ -24,10 +24,10 @@ enum {
     PROCESS_SHIFT = 32      /* the starts of one process share the bits from here up */
 };
 
-/* What the next advance must cover. */
+/* The kind of write that the progress counters have yet to reflect. */
 enum due { DUE_NOTHING, DUE_WRITE, DUE_SYNC };
 
-/* An advance that was committed just before another module's durable commit. */
+/* An update of the progress counters that shares the fsync of another module's commit. */
 struct shared_sync {
     enum { SHARED_IDLE, SHARED_COMMITTING, SHARED_COMMITTED } state;
     struct node_progress counters;
@@ -97,7 +97,7 @@ static void starts_add(struct progress_state *state, struct node_progress end)
     state->starts[state->start_count++] = end;
 }
 
-/* Returns true if this directory has reached `progress`, or has recovered from its loss. */
+/* Returns true if the data directory has reached `progress`, or has recovered from losing it. */
 static bool has_reached(const struct progress_state *state, struct node_progress progress)
 {
     if (progress.start == state->stored.start)
@@ -158,7 +158,7 @@ void progress_restore(struct core *core, struct slice key, struct slice value)
             members_get(core, id)->progress = progress;
 }
 
-/* The clock orders starts that do not descend from each other, as before and after a restore. */
+/* Sets this run's id, and raises `syncs` to the wall clock, which orders runs across a restore. */
 static void begin_start(struct core *core, uint64_t start)
 {
     struct node_progress *stored = &core->progress->stored;
@@ -203,7 +203,7 @@ static void announce(struct core *core, struct node_progress counters)
         core->hooks->advanced(core);
 }
 
-/* The handle has the `syncs`, or 0 without an fsync, and the index the `writes` of the commit. */
+/* Announces committed counters. resume.handle is `syncs` (0: no fsync), and .index `writes`. */
 static void advance_on_committed(struct core *core, const struct core_event *event,
                                  struct resume resume)
 {
@@ -232,9 +232,9 @@ static void advance(struct core *core, bool durable)
          resume_to(advance_on_committed, durable ? state->stored.syncs : 0, state->stored.writes));
 }
 
-/* A process that was restored with the machine's memory would repeat the counters that its peers
- * remember. It sees only a gap in its clock, and its random numbers repeat too, so the clock also
- * names the new start. */
+/* Takes a new start id if the wall clock has jumped ahead. The process may have been restored with
+ * the machine's memory, and would repeat counters that its peers remember. Its random numbers would
+ * repeat too, so the id is derived from the clock. */
 static void begin_start_after_gap(struct core *core)
 {
     struct progress_state *state = core->progress;
@@ -276,7 +276,7 @@ static void shared_on_committed(struct core *core, const struct core_event *even
         shared->state = SHARED_COMMITTED;
 }
 
-/* The peers get the counters before the writer gets its reply, and so before it acts on that. */
+/* Announces the fsynced counters to the peers, and only then runs the writer's callback. */
 static void shared_on_synced(struct core *core, const struct core_event *event,
                              struct resume resume)
 {
@@ -363,7 +363,7 @@ bool progress_hear(struct core *core, node_id from, struct node_progress theirs,
 
 /* ---- what peers remember of this node ---- */
 
-/* The node has durably recorded that it must recover. The handle is the member that told it. */
+/* Adopts the counters that the member in resume.handle remembers, once the rollback is recorded. */
 static void setback_on_recorded(struct core *core, const struct core_event *event,
                                 struct resume resume)
 {

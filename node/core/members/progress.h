@@ -22,47 +22,47 @@ void progress_restore(struct core *core, struct slice key, struct slice value);
 /* Adds the start that identity_new_start() has drawn to `batch`, which must be durable before any
  * message is sent. `lost_unsynced`: the last start may have lost commits that were not fsynced. */
 void progress_new_start(struct core *core, bool lost_unsynced, struct batch *batch);
-/* Begins to advance the counters. */
+/* Starts the periodic advance of the counters by which peers detect a rollback of this node. */
 void progress_start(struct core *core);
-/* Adds what this node knows now to `batch`. */
+/* Adds the progress counters of this node and of its peers to `batch`. */
 void progress_put(const struct core *core, struct batch *batch);
-/* Data is about to be committed, or `durable`, fsynced. Returns what that commit must resume in
- * place of `resume`, which then runs in turn. */
+/* Schedules an advance of the progress counters. Call it before each commit of data; `durable`
+ * means with an fsync. Returns the callback for that commit, which in turn runs `resume`. */
 struct resume progress_on_write(struct core *core, bool durable, struct resume resume);
 
-/* Returns true if both starts are of one process, which begins another after a gap in its clock. */
+/* Returns true if both start ids are of one process, which takes a new id after a clock jump. */
 bool progress_is_one_process(uint64_t start, uint64_t other);
 
 /* Returns this node's counters as far as they are stored; all zero for a client. */
 struct node_progress progress_own(const struct core *core);
-/* Returns what this node remembers of a member; all zero if nothing. */
+/* Returns the progress counters that this node remembers of a member; all zero if it has none. */
 struct node_progress progress_of(const struct core *core, node_id id);
 
-/* A member has sent its counters. `confirmed` is what it has confirmed in the same message, or all
- * zero. Returns true if the counters do not continue those that this node remembers, and the
- * caller should send the member a Hello to settle that. */
+/* Records the progress counters `theirs` that a member has sent. `confirmed` has the earlier
+ * counters that the same message confirms, or zeros. Returns true if `theirs` do not continue the
+ * remembered ones, and the caller should send the member a Hello to check for a rollback. */
 bool progress_hear(struct core *core, node_id from, struct node_progress theirs,
                    struct node_progress confirmed);
-/* A member, whose newest layout is `layout`, remembers these counters of this node. Returns true to
- * confirm them: the directory has them, or has durably recorded that it was set back. */
+/* Checks the counters that the member `from`, whose newest layout is `layout`, remembers of this
+ * node. Returns true if the data directory has reached them, or has durably recorded its rollback.
+ * Otherwise runs the hook `outdated`. */
 bool progress_hear_of_self(struct core *core, node_id from, struct node_progress remembered,
                            uint32_t layout);
 /* Returns true if progress_hear_of_self() would confirm these counters. Has no effect. */
 bool progress_has_reached(const struct core *core, struct node_progress progress);
-/* Returns true if this directory lacks that state, and no member has shown it a later lost one. */
+/* Returns true if a rollback has lost the state `progress`, and no later lost state is known. */
 bool progress_is_unrecovered(const struct core *core, struct node_progress progress);
 /* Copies the final counters of at most `max` of this node's last starts, and returns their number.
  * *ret_forgotten_syncs is the highest `syncs` of the starts before them. */
 size_t progress_last_starts(const struct core *core, struct node_progress *ret, size_t max,
                             uint64_t *ret_forgotten_syncs);
-/* Returns true if members remember this node, and none has shown this process to be behind. */
+/* Returns true if a member has confirmed this node's counters, and none has shown a rollback. */
 bool progress_is_confirmed(const struct core *core);
-/* Returns true if a member has shown this process that it started from an older copy. */
+/* Returns true if a member has shown that this process started on a rolled-back data directory. */
 bool progress_is_behind(const struct core *core);
 /* Returns true if this process has compared its counters with those that the member remembers. */
 bool progress_is_compared(const struct core *core, node_id id);
-/* Returns true if a member has shown that this start of the node went further than this directory.
- */
+/* Returns true if a member has shown that a rollback lost state of the node's run `start`. */
 bool progress_was_behind(const struct core *core, uint64_t start);
 
 #endif
