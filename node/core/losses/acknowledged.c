@@ -103,7 +103,7 @@ static void edit_list(struct acknowledged *acknowledged)
     lost_parts_sort(next);
 }
 
-/* If the only copy of the list is corrupt, it counts as empty, and is replaced. */
+/* Edits and stores the list of acknowledged losses. An unreadable list counts as empty. */
 static void exchange_on_list(struct core *core, uint64_t handle,
                              const struct toystore_result *result)
 {

@@ -9,13 +9,13 @@
 struct acknowledged *acknowledged_new(void);
 void acknowledged_free(struct acknowledged *acknowledged);
 
-/* The list as it was last read; empty before that. It is valid until the next event. */
+/* Returns the cached ids of acknowledged losses, valid until the next event. Initially empty. */
 struct slice acknowledged_list(const struct core *core);
 static inline bool acknowledged_has(const struct core *core, uint64_t id)
 {
     return lost_parts_have(acknowledged_list(core), id);
 }
-/* Returns the time since the last exchange has ended, or UINT64_MAX before the first. */
+/* Returns the time since acknowledged_exchange() last ended, or UINT64_MAX if it never has. */
 uint64_t acknowledged_age_ms(const struct core *core);
 bool acknowledged_is_busy(const struct core *core);
 
