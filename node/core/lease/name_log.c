@@ -84,7 +84,7 @@ void name_log_note(struct core *core, struct slice key)
         log_free(logs, log);
 }
 
-/* Returns the directory's log, which is new if there was none, and extends its term. */
+/* Finds or creates the directory's log of changed names, and delays its expiry. */
 static struct name_log *log_open(struct core *core, struct slice directory)
 {
     struct name_logs *logs = core->name_logs;

@@ -16,7 +16,7 @@ void name_logs_free(struct name_logs *logs);
  * changes the key's record, before the change is acknowledged. */
 void name_log_note(struct core *core, struct slice key);
 
-/* Serves NameLog. */
+/* Serves a NameLog request: replies with the names that have changed in a directory. */
 void name_log_handle(struct core *core, const struct rpc_request *request);
 
 #endif
