@@ -46,7 +46,7 @@ static const struct cause_text causes[CAUSE_COUNT] = {
     [CAUSE_RETURNED] = {"has only just returned", WAIT},
     [CAUSE_MALFORMED] = {"cannot decode it", "upgrade toystore on that node"}};
 
-/* The causes are numbered from the most important one. */
+/* A lower number is a more important cause, except for CAUSE_UNKNOWN. */
 void obstacle_prefer(struct obstacle *kept, struct obstacle other)
 {
     if (kept->cause == CAUSE_UNKNOWN ? other.cause != CAUSE_UNKNOWN || kept->member == 0
@@ -88,7 +88,7 @@ struct obstacle obstacle_of_status(const struct core *core, node_id member,
                              member};
 }
 
-/* A replica that is down is the cause only if the others are no quorum. */
+/* Blames an unreachable replica of the snapshot settings only if the others are no quorum. */
 struct obstacle obstacle_of_settings(const struct core *core, enum toystore_status status)
 {
     struct obstacle found = {0};

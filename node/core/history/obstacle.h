@@ -50,12 +50,12 @@ struct stoppage {
 
 /* Replaces *kept if `other` is more specific, or more likely to need an administrator. */
 void obstacle_prefer(struct obstacle *kept, struct obstacle other);
-/* Returns the obstacle that another node has sent. A cause of a later release is unknown. */
+/* Decodes another node's reason for a delayed snapshot. An unknown number gives CAUSE_UNKNOWN. */
 struct obstacle obstacle_from_wire(uint32_t cause, node_id member);
-/* Interprets the status, other than OK, of a request to `member` or of its reply. */
+/* Returns the reason why `member` delays a snapshot, given the status of a failed request to it. */
 struct obstacle obstacle_of_status(const struct core *core, node_id member,
                                    enum toystore_status status);
-/* Interprets the status of a failed read or put of the history settings. */
+/* Returns the reason why a read or put of the snapshot settings has failed with `status`. */
 struct obstacle obstacle_of_settings(const struct core *core, enum toystore_status status);
 
 enum { STOPPAGE_TEXT_SIZE = 400 };

@@ -14,8 +14,8 @@ enum {
     UNREAD_S = 30  /* the settings are normally read every 10 s */
 };
 
-/* Returns the time between automatic snapshots, or 0 if none are to be taken. Settings that were
- * never read do not count as "off". Those of protocol version 4 list each minute unasked. */
+/* Returns the time between automatic snapshots, or 0 if they are off. Settings that were never read
+ * give one minute. Those of protocol version 4 give 0: they list every minute implicitly. */
 static uint64_t step_of(const struct settings_cache *cache)
 {
     const struct history_settings *settings = &cache->settings;

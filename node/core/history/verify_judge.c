@@ -7,11 +7,11 @@
 #include "core/view/view.h"
 #include "rules/key.h"
 
-/* For a node that is short of space to take a repair all the same. */
+/* How long a node that is short of space gets to accept a repair. */
 enum { SPACE_PATIENCE_MS = 3000 };
 
-/* A tombstone may have overtaken a chunk that a snapshot needs. It counts once the replica has been
- * offered the chunk. A ballot says nothing about sloppy puts, so they are sent too. */
+/* A tombstone may have overtaken a chunk that a snapshot needs, and a ballot does not cover sloppy
+ * puts. In both cases, a replica's copy counts only after this node has sent it the record. */
 bool verify_copy_counts(const struct page_key *key, const struct copy *copy)
 {
     return copy->result == DURABLE_HAS
@@ -27,9 +27,9 @@ unsigned verify_count_sources(const struct verify_page *page, const struct page_
     return count;
 }
 
-/* Returns true if too few bodies exist to read the chunk: it is lost, or its writer has not
- * finished. A silent node or an absent disk may have one, and is waited for until the entry is old.
- * By then the node has synced the body unasked, unless it has stopped. */
+/* Returns true if too few copies or shards exist to read the chunk: it is lost, or its writer has
+ * not finished. A silent node or absent disk counts as a copy until the journal entry is old. By
+ * then that node has fsynced its copy by itself, unless it has stopped. */
 static bool is_lost(const struct core *core, const struct verify_page *page,
                     const struct page_key *key)
 {
@@ -44,17 +44,17 @@ static bool is_lost(const struct core *core, const struct verify_page *page,
     return possible < key->sources;
 }
 
-/* Returns true if a key that a full replica refuses need not wait for a silent one. A read could
- * miss a register that only a minority has, so it waits until that node has synced it unasked. A
- * chunk is read from any body, and further writes would keep such entries young for ever. */
+/* Returns true if a key that a full replica refuses need not wait for an unresponsive replica. A
+ * read could miss a mutable key that only a minority has, so it waits until that node must have
+ * fsynced it. A readable chunk does not wait: further writes could delay it for ever. */
 static bool can_skip_silent(const struct verify_page *page, const struct page_key *key)
 {
     return key->entry.is_old || (key_is_immutable(key->entry.key) &&
                                  verify_count_sources(page, key) >= max_u64(key->sources, 1));
 }
 
-/* Returns true if no replica outside `good` can take the key: each is short of space, gone, silent,
- * or a witness that has the head. */
+/* Returns true if no replica outside the mask `good` can store the key: each is short of space,
+ * removed, unresponsive, or a witness that already has the metadata. */
 static bool is_beyond_repair(const struct core *core, const struct verify_page *page,
                              const struct page_key *key, const struct electorate *replicas,
                              uint32_t good)
@@ -81,7 +81,7 @@ static bool is_beyond_repair(const struct core *core, const struct verify_page *
                max_u64(verify->began_us, verify->squeezed_us) + SPACE_PATIENCE_MS * 1000ULL;
 }
 
-/* Applies the rule of a Sync to a chunk of which witnesses have only the head (PROTOCOL 25). */
+/* Returns true if the chunk has a quorum when witnesses count for data replicas that are down. */
 static bool has_bodies(const struct core *core, const struct verify_page *page,
                        const struct page_key *key, const struct electorate *replicas, uint32_t good)
 {
@@ -127,10 +127,9 @@ static bool have_all_answered(const struct verify_page *page, const struct page_
     return answered == replicas->member_count;
 }
 
-/* Returns true if the key was written before the newest layout, and is as durable as a Sync at that
- * time would have made it. The entry of a copy does not say in which layout that was. It passes
- * over each layout of which all replicas answer: any that has acknowledged the put has its own
- * entry. */
+/* Returns true if the key was written before the newest layout, and is durable on a quorum of its
+ * own layout. For a copied key that layout is unknown, so older ones are tried as long as all their
+ * replicas answer: any that has acknowledged the put has its own journal entry. */
 static bool was_durable(const struct core *core, const struct verify_page *page,
                         const struct page_key *key)
 {
@@ -179,7 +178,7 @@ static struct obstacle obstacle_of_copy(const struct core *core, const struct pa
     return (struct obstacle){cause, node->id};
 }
 
-/* A node that is down, and that the repair can do without, is not what the key waits for. */
+/* Returns the reason why `key` is not durable yet. Blames a dead node only if it is needed. */
 static struct obstacle obstacle_of_key(const struct core *core, const struct verify_page *page,
                                        const struct page_key *key)
 {
@@ -204,7 +203,7 @@ static struct obstacle obstacle_of_key(const struct core *core, const struct ver
     return has_no_source || !electorate_has(&replicas, running, QUORUM_BODIES) ? all : of_running;
 }
 
-/* A page that has only just asked is not waiting for anything. */
+/* Returns the main reason why the page's keys are not durable yet; none in the first passes. */
 struct obstacle verify_page_obstacle(const struct core *core, const struct verify_page *page)
 {
     struct obstacle found = {0};

@@ -5,10 +5,10 @@
 #include "core/history/verify.h"
 #include "core/rpc/rpc.h"
 
-/* Until then, the replicas that have a body may make up the quorum. */
+/* Missing chunk data is fetched only after this many passes: a quorum may form without it. */
 enum { FETCH_AFTER_PASSES = 8 };
 
-/* What one node has of one key. */
+/* The state of one node's copy of one key. */
 struct copy {
     enum durable_result result;
     enum { NOT_SENT, SENDING, SENT } record; /* this node's record, as a repair */
@@ -48,9 +48,9 @@ struct verify_page {
 
 /* Returns true if the copy counts towards the key's quorum. */
 bool verify_copy_counts(const struct page_key *key, const struct copy *copy);
-/* Returns the number of nodes that have the key, with its body. */
+/* Returns the number of nodes that have the key's data, and not only its metadata. */
 unsigned verify_count_sources(const struct verify_page *page, const struct page_key *key);
-/* Moves an open key to KEY_VERIFIED or KEY_GIVEN_UP, if the answers allow that. */
+/* Marks an undecided key as durable (KEY_VERIFIED) or KEY_GIVEN_UP, if the replies suffice. */
 void verify_judge_key(const struct core *core, const struct verify_page *page,
                       struct page_key *key);
 
