@@ -25,7 +25,7 @@ static struct cause *cause_find(struct causes *causes, node_id member, enum wire
     return NULL;
 }
 
-/* Returns NULL if the note is new and the table is full. */
+/* Finds or adds the entry for `member` and `method`. Returns NULL if there is no space for it. */
 static struct cause *cause_get(struct causes *causes, node_id member, enum wire_method method)
 {
     struct cause *cause = cause_find(causes, member, method);
@@ -161,7 +161,7 @@ static void append_silence(const struct core *core, char text[CAUSES_TEXT_SIZE],
                members_alive(core, member) ? "" : " and is down");
 }
 
-/* Appends nothing for a request that has only just been sent. */
+/* Appends a member's error or silence to `text`, but nothing for a request that was just sent. */
 static void append_cause(const struct core *core, const struct cause *cause,
                          char text[CAUSES_TEXT_SIZE])
 {

@@ -1,9 +1,9 @@
-/* causes: what the members have done with the requests of one operation, so that its failure can
- * name them.
+/* causes: records how each member has answered the requests of one operation, so that an error
+ * message can name the members at fault.
  *
- * An operation notes each request and each reply. A successful reply deletes the note of its member
- * and method, so the notes that remain are the obstacles of all attempts. When the operation fails,
- * they become this node's *last failure*, which ask/failed_calls.c logs. */
+ * An operation records each request and each reply. A successful reply deletes the entry for its
+ * member and method, so the remaining entries are the obstacles of all attempts. When the operation
+ * fails, they become this node's *last failure*, which ask/failed_calls.c logs. */
 #ifndef TOYSTORE_CORE_COORD_CAUSES_H
 #define TOYSTORE_CORE_COORD_CAUSES_H
 
@@ -60,10 +60,10 @@ void causes_describe(const struct core *core, const struct causes *causes, const
  * node now, and the last failure if it came after `since_us`. The text is never empty. */
 void causes_describe_node(const struct core *core, uint64_t since_us, char ret[CAUSES_TEXT_SIZE]);
 
-/* Returns true for a status with which an operation gives up on the members. */
+/* Returns true if `status` is a failure that members cause: they are down, slow, busy or full. */
 bool causes_apply_to(enum toystore_status status);
-/* Makes this node's last failure that of `key`. Call this just before the operation's callback.
- * `has_replicas` is false for a directory listing, which asks the replicas of other keys. */
+/* Stores `causes` and `key` as this node's last failure, for the log. Call it just before the
+ * operation's callback. `has_replicas` is false for a listing, which asks other keys' replicas. */
 void causes_publish(struct core *core, const struct causes *causes, struct slice key,
                     bool has_replicas);
 const struct failure *causes_last_failure(const struct core *core);

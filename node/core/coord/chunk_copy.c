@@ -47,7 +47,7 @@ static void copy_end(struct core *core, struct chunk_copy *copy)
     done(core, handle);
 }
 
-/* The index of a Transfer: what follows it. */
+/* The step that follows a Transfer, passed as the `index` of its callback. */
 enum { THEN_END, THEN_BODY };
 
 static void copy_on_read(struct core *core, uint64_t handle, uint64_t method,
@@ -60,7 +60,8 @@ static void copy_read(struct core *core, struct chunk_copy *copy, enum wire_meth
              FETCH_TIMEOUT_MS, copy_on_read, copy->handle, method);
 }
 
-/* Without the method Head there are no clones, and anti-entropy supplies the time of a deletion. */
+/* Requests the chunk's metadata from the current source, or else its whole record. A protocol
+ * version without the method Head has no clones, and anti-entropy supplies deletion times. */
 static void copy_ask_source(struct core *core, struct chunk_copy *copy)
 {
     bool has_head = protocol_allows(core, PROTOCOL_FRAMES) && key_is_chunk(blob_slice(copy->key));
@@ -89,7 +90,7 @@ static void copy_store(struct core *core, struct chunk_copy *copy, struct slice 
              copy_on_stored, copy->handle, next);
 }
 
-/* Goes on with the record that a source has returned. Returns false if the record is corrupt. */
+/* Sends a record to the target, or first reads its chunk data. Returns false if it is corrupt. */
 static bool copy_take(struct core *core, struct chunk_copy *copy, enum wire_method method,
                       struct slice bytes)
 {

@@ -1,26 +1,26 @@
-/* coord_sync_priv: what coord_sync.c and coord_sync_repair.c share. */
+/* coord_sync_priv: the state of a Sync, the request that makes keys durable on their replicas. */
 #ifndef TOYSTORE_CORE_COORD_SYNC_PRIV_H
 #define TOYSTORE_CORE_COORD_SYNC_PRIV_H
 
 #include "core/coord/causes.h"
 #include "core/coord/coord_priv.h"
 
-/* An owner of any of the keys, and what it is asked to make durable. */
+/* A replica of one or more of the Sync's keys, and the writes that it must make durable. */
 struct sync_member {
     node_id id;
     struct buf keys, ops;
     uint32_t count;
     uint32_t question; /* its number */
-    bool open, synced; /* it is still to answer; it has it */
-    bool down;         /* its last answer showed that */
+    bool open, synced; /* its reply is pending; it has made the writes durable */
+    bool down;         /* its last answer showed that it is down */
     bool lacks;        /* its last answer showed that it lacks one of the keys */
     bool full;         /* its last answer showed that it has no space for the keys */
 };
 
-/* What must be at the owners of a key. */
+/* The write that must become durable on the replicas of a key. */
 struct sync_key {
     struct op_id op; /* sequence 0: nothing */
-    bool known;      /* else a get tells */
+    bool known;      /* `op` is set; otherwise a get finds it */
     bool lost;       /* a get did not find it, and nobody can have forgotten it */
     enum { KEY_UNCONFIRMED, KEY_IN_PART, KEY_DURABLE } state;
 };
@@ -34,7 +34,7 @@ struct coord_sync {
     struct toystore_request request;
     struct sync_key *keys;
     size_t read;                 /* the key that a get is under way for */
-    bool missed;                 /* an owner has not what it should have */
+    bool missed;                 /* a replica lacks one of the writes */
     struct sync_member *members; /* at most one for each member of the live layouts */
     size_t member_count;
     uint32_t questions;
@@ -64,7 +64,8 @@ void coord_sync_set_durable(struct coord_sync *sync, struct sync_key *key);
 /* Answers the caller, and frees the Sync. */
 void coord_sync_finish(struct core *core, struct coord_sync *sync, enum toystore_status status);
 
-/* coord_sync_repair.c. Starts parts for a Sync of several keys, and a repair for one of one key. */
+/* Helps a Sync whose replicas lack keys. With several keys, starts a separate Sync for each
+ * unconfirmed one. With one key, copies that key to the replicas that lack it. */
 void coord_sync_repair(struct core *core, struct coord_sync *sync);
 void coord_sync_part_on_end(struct core *core, const struct coord_sync *part,
                             enum toystore_status status);

@@ -76,7 +76,8 @@ static void repair_chunk(struct core *core, struct coord_sync *sync, struct slic
     }
 }
 
-/* A get repairs only the r replicas that it reads, and q may be larger. */
+/* Asks an up-to-date replica to send `key` to the others. Read repair would reach only the read
+ * quorum, and the Sync may need more replicas. */
 static void repair_record(struct core *core, struct coord_sync *sync, struct slice key)
 {
     struct view view = view_of(core, view_partition_of(core, key));

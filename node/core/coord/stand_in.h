@@ -1,9 +1,9 @@
 /* stand_in: decides when a data replica counts as down, so that the partition's witness stands in
- * for it and a file chunk is acknowledged with fewer bodies (PROTOCOL 25).
+ * for it and a file chunk is acknowledged with fewer copies of its data (PROTOCOL 25).
  *
  * That costs redundancy, so a replica that is merely slow or briefly silent is waited for. It is
  * down if gossip has declared it dead, if it is recovering, if a request to it has failed, or if it
- * has not confirmed within the caller's patience. */
+ * has not confirmed the write by stand_in_due_us(). */
 #ifndef TOYSTORE_CORE_COORD_STAND_IN_H
 #define TOYSTORE_CORE_COORD_STAND_IN_H
 
@@ -12,8 +12,8 @@
 
 enum { STAND_IN_PATIENCE_MS = 10000 };
 
-/* Returns the witnesses of `electorate` that store no body of `key`. If there are none, the
- * ordinary quorums apply. */
+/* Returns a mask of the witnesses among the replicas that store only the metadata of `key`. If
+ * there are none, the ordinary quorums apply. */
 uint32_t stand_in_witnesses(const struct electorate *electorate, struct slice key);
 
 /* Returns the time at which a request stops waiting for data replicas: after STAND_IN_PATIENCE_MS,
@@ -48,9 +48,9 @@ enum witness_need stand_in_needs_full_witness(const struct core *core, struct sl
                                               enum toystore_kind kind, size_t value_size,
                                               const struct electorate *electorate);
 
-/* Returns true if a put that the function above lets pass still needs a full witness, which may
- * have no space left even for a deletion. That witness should coordinate the put: it commits its
- * own copy first, so its NO-SPACE leaves the put not applied, instead of in doubt. */
+/* Returns true if a put of `key` needs a full witness for its quorum. That witness may have no
+ * space even for a deletion, and should coordinate the put: it commits its own copy first, so its
+ * NO-SPACE leaves the put not applied, instead of in doubt. */
 bool stand_in_must_coordinate(const struct core *core, struct slice key,
                               const struct electorate *electorate);
 

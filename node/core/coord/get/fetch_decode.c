@@ -64,7 +64,7 @@ static bool needs_work(const struct record *record)
            (record->chunk.body_size == 0 && whole.stored_size != whole.size);
 }
 
-/* Returns true if the decoding has k shards after it has taken those of `earlier` and its own. */
+/* Collects the `earlier` shards and the reply's. Returns true if they suffice for decoding. */
 static bool gather_shards(struct decoding *decoding, const struct shard_set *earlier)
 {
     decoding->shards = *earlier;

@@ -1,5 +1,5 @@
-/* fetch_decode: decodes the shards of a large chunk, and decompresses it, as work (state/work.h).
- * The reply that makes this possible is held back meanwhile, as if the network had delayed it. */
+/* fetch_decode: decodes the shards of a large chunk, and decompresses it, on a worker thread. The
+ * reply that completes the chunk is held back meanwhile, as if the network had delayed it. */
 #ifndef TOYSTORE_CORE_FETCH_DECODE_H
 #define TOYSTORE_CORE_FETCH_DECODE_H
 

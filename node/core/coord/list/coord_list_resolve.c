@@ -82,8 +82,8 @@ static void lookup_start(struct core *core, struct coord_list *list, size_t inde
 
 /* ---- the page ---- */
 
-/* Turns an entry whose name is a position into that of the caller. Returns false if the entry
- * belongs at the other position of its name. */
+/* Replaces the S3 sort key in entry->name with the file name. Returns false if the entry must be
+ * dropped, because it is a file at a directory's sort key, or the reverse. */
 static bool finish_sorted_entry(struct coord_list *list, struct toystore_entry *entry)
 {
     struct slice position = slice_public(entry->name);

@@ -42,7 +42,7 @@ static struct blob *pack_position(const struct log_reading *reading)
     return packed;
 }
 
-/* Returns true if the logs have every change between the earlier position and the new one. */
+/* Returns true if the nodes' logs of changed names have no gap since the caller's last request. */
 static bool continues_earlier(const struct log_reading *reading)
 {
     struct name_log_request earlier;
@@ -62,8 +62,8 @@ static bool continues_earlier(const struct log_reading *reading)
     return true;
 }
 
-/* Takes the mark of a live node from its answer, and adds its names to the set `names`. Returns
- * false if the node has failed, or knows other layouts. */
+/* Records a node's log position from its answer, and adds the changed names to the set `names`.
+ * Returns false if the node has failed, or knows other layouts. */
 static bool take_answer(struct log_reading *reading, size_t index, const struct rpc_answer *answer,
                         struct map *names)
 {
@@ -124,8 +124,8 @@ static void reading_on_replies(struct core *core, uint64_t handle, const struct 
     pool_delete(&core->coord->log_readings, handle);
 }
 
-/* Adds a mark for each node of the live layouts that is alive, or for each that is dead. A dead
- * node's mark has its incarnation, which rises if the node was back in between. */
+/* Adds a log position for each storage node that is `alive`, or else for each dead one. A dead
+ * node's position is its incarnation, which rises if the node was back in between. */
 static void add_marks(const struct core *core, struct log_reading *reading, bool alive)
 {
     const struct layout *layouts[] = {view_oldest(core), view_newest(core)};

@@ -48,7 +48,7 @@ static void encode_frames(struct arena *arena, const struct toystore_request *re
         value->stored = frames_encode(arena, value->stored, compress, &value->table);
 }
 
-/* Leaves the checksums in the buffers, where the writer and the core find them (base/bulk.h). */
+/* Compresses, checksums and erasure-codes a value. Its bulk buffers cache the checksums. */
 static void encoding_run(struct work *work)
 {
     struct encoding *encoding = container_of(work, struct encoding, work);

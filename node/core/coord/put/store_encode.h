@@ -13,7 +13,7 @@ struct encoded_value {
     struct blob *shards[ELECTORATE_MAX];
 };
 
-/* `request` and `value` are borrowed until it returns. */
+/* Receives the result of store_encode(). `request` and `value` are valid only during the call. */
 typedef void store_encoded_fn(struct core *core, const struct toystore_request *request,
                               struct op_id op, const struct encoded_value *value, ask_done_fn *done,
                               uint64_t handle);

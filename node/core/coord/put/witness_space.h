@@ -8,8 +8,8 @@
 
 struct electorate;
 
-/* Returns true if the Forward `request` has to wait for a measurement. It is then passed to
- * coord_put_handle() again, once the witnesses have answered or timed out. */
+/* Returns true if the forwarded put `request` must wait until the witnesses have reported their
+ * free space. It is passed to coord_put_handle() again once they have answered or timed out. */
 bool witness_space_park(struct core *core, const struct rpc_request *request, uint32_t partition,
                         const struct electorate *electorate);
 

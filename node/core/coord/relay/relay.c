@@ -59,7 +59,7 @@ static bool is_overdue(const struct core *core, const struct relay *relay)
     return core->now_us - relay->begun_us >= patience_us && !are_all_slow(relays, relay);
 }
 
-/* The patience changes with each chunk that finishes meanwhile, so the timer repeats. */
+/* Checks whether the relay is overdue. Repeats, since each finished chunk changes the timeout. */
 static void relay_on_timer(struct core *core, struct timer *timer)
 {
     struct relay *relay = container_of(timer, struct relay, timer);

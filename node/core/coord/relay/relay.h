@@ -61,9 +61,9 @@ enum relay_outcome relay_on_reply(struct core *core, struct relay *relay, unsign
 /* Stops relying on the relay. Returns the replicas that the caller must send the Transfer to; they
  * count as not asked. */
 uint32_t relay_take_back(struct core *core, struct relay *relay);
-/* Call this when the chunk has its quorum. Records how well the relay has served. */
+/* Records the relay node's speed, for later choices. Call it when the chunk has its quorum. */
 void relay_on_quorum(struct core *core, struct relay *relay);
-/* Call this when the attempt ends. Does nothing if the relay is unused. */
+/* Stops tracking the relayed chunk when a write attempt ends. Does nothing without a relay. */
 void relay_end(struct core *core, struct relay *relay);
 
 /* Like rpc_call() for a Sync, but first lets the relayed copies of its chunks arrive at `to`. A

@@ -48,7 +48,7 @@ bool relay_is_avoided(const struct core *core, node_id node)
     return entry != NULL && core->now_us < entry->relay.avoided_until_us;
 }
 
-/* Gossip covers a node that this writer has not pinged yet, or that is far from the others only. */
+/* Returns the latency of `node`: the greater of this writer's measurement and that in gossip. */
 static uint64_t distance_us(const struct core *core, node_id node)
 {
     return max_u64(members_distance_us(core, node), members_far_us(core, node));

@@ -1,4 +1,4 @@
-/* relay_priv: what the files of the writer's side of relays share. */
+/* relay_priv: a writer's state for the chunks that it sends through relays (relay.h). */
 #ifndef TOYSTORE_CORE_COORD_RELAY_PRIV_H
 #define TOYSTORE_CORE_COORD_RELAY_PRIV_H
 
@@ -29,7 +29,7 @@ static inline uint64_t relay_recent_peak(uint64_t peak_us, uint64_t sample_us)
 int relay_choose(struct core *core, const struct electorate *electorate, uint32_t candidates);
 /* Notes how long a chunk that `node` has relayed took to get its quorum. */
 void relay_note_duration(struct core *core, node_id node, uint64_t took_us);
-/* Keeps `node` from being chosen for a while. */
+/* Keeps `node` from being chosen as a relay for a while. */
 void relay_avoid(struct core *core, node_id node);
 bool relay_is_avoided(const struct core *core, node_id node);
 
@@ -37,7 +37,7 @@ bool relay_is_avoided(const struct core *core, node_id node);
 
 void relay_syncs_init(struct relays *relays);
 void relay_syncs_free(struct relays *relays);
-/* Sends the held Syncs that waited for `relay`, unless they must wait for another copy. */
+/* Sends the Sync requests that waited for this relayed chunk, unless another chunk delays them. */
 void relay_syncs_resume(struct core *core, const struct relay *relay);
 
 #endif

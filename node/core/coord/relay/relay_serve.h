@@ -4,10 +4,10 @@
 
 #include "core/rpc/rpc.h"
 
-/* Handles a Relay request, which then waits for its Transfer. */
+/* Serves a Relay request, which asks this node to forward the chunk of a following Transfer. */
 void relay_handle(struct core *core, const struct rpc_request *request);
-/* Passes a Transfer on for the Relay requests that wait for it, if any. Call this once, when the
- * Transfer arrives; it is then served as usual. */
+/* Forwards the chunk of a Transfer to each replica that a waiting Relay request names. Call it
+ * once, when the Transfer arrives; the Transfer is then served as usual. */
 void relay_on_transfer(struct core *core, const struct rpc_request *request);
 
 #endif

@@ -54,7 +54,7 @@ struct sum_place sum_task_place(const struct sum_task *task, size_t index, struc
 
 /* ---- phases ---- */
 
-/* Returns the number of tasks that are left. */
+/* Counts the tasks' replies, frees the finished tasks, and returns the number of the others. */
 static size_t take_replies(struct census *census)
 {
     size_t left = 0;

@@ -38,7 +38,7 @@ struct sum_file {
     uint32_t line;
 };
 
-/* What a lookup has found. The task's reply has the prefix of a directory. */
+/* The directory entry that a TASK_LOOKUP has read. For a directory, `reply` has its prefix. */
 struct sum_entry {
     uint32_t kind, flags;
     struct op_id file;
@@ -114,7 +114,7 @@ struct sum_task *census_add_task(struct census *census, enum sum_task_kind kind,
 void sum_task_free(struct sum_task *task);
 size_t sum_task_count(const struct sum_task *task); /* of its items */
 struct sum_file sum_task_file(const struct sum_task *task, size_t index);
-/* Returns the place, and in `ret_text` its prefix or key. */
+/* Returns the task's directory or entry with this index, and in `ret_text` its prefix or key. */
 struct sum_place sum_task_place(const struct sum_task *task, size_t index, struct slice *ret_text);
 
 static inline struct sum_task *sum_task_of(struct list *link)
@@ -133,7 +133,7 @@ bool census_next_directories(struct census *census);
 bool census_take_directories(struct census *census, struct sum_task *task);
 bool census_next_entry(struct census *census);
 void census_take_entry(struct census *census, struct sum_task *task);
-/* Begins the next level. If there is none, counts each directory once and returns false. */
+/* Begins the next level of the tree. After the last, adds up the directories and returns false. */
 bool census_descend(struct census *census);
 
 /* ---- census_files.c ---- */
@@ -145,7 +145,7 @@ void census_count_twins(struct census *census);
 
 /* ---- census_lines.c ---- */
 
-/* Returns the number of a new line, or 0 if the result is to have no lines. */
+/* Adds a result line for the subdirectory `name`. Returns its number, or 0 if none are wanted. */
 uint32_t census_new_line(struct census *census, struct slice name);
 void census_count(struct census *census, uint32_t line, struct sum_amount amount);
 void census_encode_result(struct census *census);

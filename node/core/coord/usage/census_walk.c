@@ -29,8 +29,8 @@ static void queue_place(struct census *census, struct queued queued, struct slic
     SORTER_ADD(&census->next_level, BYTES_OF(token), BYTES_OF(queued), name, prefix);
 }
 
-/* The annex of a directory below the top level is inside that of its bucket. But a restore or a
- * mirror can put a bucket below the top level. */
+/* Queues a subdirectory for the next level. Hidden directories (annexes) are counted only for
+ * possible buckets: top-level directories, and flagged ones that a restore or mirror put deeper. */
 static void queue_subdirectory(struct census *census, const struct sum_place *parent,
                                struct slice name, struct slice prefix, uint32_t flags)
 {
@@ -102,8 +102,8 @@ static void count_directories(struct census *census)
 
 /* ---- levels ---- */
 
-/* Each level follows from the one before. If directories form a cycle, a level therefore returns,
- * and nothing new is below it. Brent's method finds that without remembering all levels. */
+/* Returns true if this level of the tree equals an earlier one, so that its directories form a
+ * cycle. Brent's algorithm detects that without remembering all levels. */
 static bool level_repeats(struct census *census)
 {
     bool repeats = census->depth > 1 && census->level_digest == census->earlier_digest;

@@ -93,7 +93,7 @@ static void select_on_all_replies(struct core *core, uint64_t handle,
     sum_move(core, sum, is_covered ? SUM_ASK : SUM_PAUSE);
 }
 
-/* Asks witnesses only when the data nodes have not sufficed. */
+/* Asks the reachable nodes which partitions they can count; witnesses only after failures. */
 static void query_all_members(struct core *core, struct coord_sum *sum)
 {
     size_t count, kept = 0;
@@ -131,7 +131,7 @@ void sum_select_members(struct core *core, struct operation *operation)
 
 /* ---- dividing the tasks ---- */
 
-/* Each member continues at the task's position, for its share of the task's partitions. */
+/* Splits `task` into one task per member, for that member's partitions, at the same position. */
 static void divide_directories(struct coord_sum *sum, const struct sum_task *task)
 {
     for (size_t m = 0; m < sum->member_count; m++) {

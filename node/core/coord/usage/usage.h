@@ -1,5 +1,5 @@
-/* usage: what other modules need of usage counts and quota reports, beside coord_sum() and
- * coord_use() in coord.h. */
+/* usage: background counts of directory usage, and reports of changes to quota counters. See also
+ * coord_sum() and coord_use() in coord.h. */
 #ifndef TOYSTORE_CORE_COORD_USAGE_USAGE_H
 #define TOYSTORE_CORE_COORD_USAGE_USAGE_H
 
@@ -11,7 +11,7 @@
  * will get a refusal. */
 uint64_t coord_sum_paced(struct core *core, const struct toystore_request *request,
                          enum pace_priority priority, ask_done_fn *done, uint64_t handle);
-/* Ends a count without calling its `done`. Does nothing if it has ended. */
+/* Cancels a usage count without calling its `done`. Does nothing if the count has ended. */
 void coord_sum_cancel(struct core *core, uint64_t count);
 
 /* Returns the first reachable replica of the key, or 0 if there is none. */
@@ -25,7 +25,7 @@ void coord_use_of(struct core *core, const struct quota_item *item, struct use_a
 void quota_relay_add(struct core *core, struct slice prefix, const struct quota_report *change);
 /* Returns true if the directory had a quota when this node last read their list. */
 bool quota_relay_knows(const struct core *core, struct slice prefix);
-/* Reads that list again soon. */
+/* Makes this node read the list of quotas again soon. */
 void quota_relay_refresh(struct core *core);
 
 #endif
