@@ -132,7 +132,8 @@ void directory_table_free(struct directory_table *table)
     buf_free(&table->probe);
 }
 
-/* These facts come last, so the build has seen a directory's present names before them. */
+/* Adds the live directory names of the old table to `facts`. Call it last, so that the build sees a
+ * directory's present names first. */
 static void add_earlier_names(struct directory_table *table, struct sorter *facts)
 {
     struct buf prefix = {0}, key = {0};
@@ -164,7 +165,7 @@ static void take_entries(struct directory_table *table, struct directory_node *n
                    version_entries.size);
 }
 
-/* Returns the views of the name. */
+/* Adds the directory name in `fact` as an edge. Returns the set of views that show the name. */
 static view_set take_name(struct directory_table *table, struct directory_node *node,
                           struct slice fact, struct sorter *by_parent)
 {

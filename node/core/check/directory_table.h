@@ -71,10 +71,12 @@ struct directory_table {
 
 /* ---- facts; each adds the directory with this prefix if it is new ---- */
 
-/* Counts add up. `version_entries` is an array of struct version_entry. */
+/* Records the entry counts of the directory `prefix`; those of several calls add up.
+ * `version_entries` is an array of struct version_entry. */
 void directory_fact_entries(struct sorter *facts, struct slice prefix, struct entry_counts counts,
                             struct slice version_entries);
-/* The directory of `key` needs a fact too. */
+/* Records that the entry `key` names the directory `prefix` in `views` (snapshots or the live
+ * tree). The caller must also add a fact for the parent directory of `key`. */
 void directory_fact_name(struct sorter *facts, struct slice prefix, struct slice key,
                          view_set views, enum edge_role role);
 void directory_fact_location(struct sorter *facts, struct slice prefix,
@@ -83,7 +85,7 @@ void directory_fact_location(struct sorter *facts, struct slice prefix,
 /* Replaces the table with one made of `facts`, and clears those. A pass can miss a directory that
  * is being renamed, so a directory keeps its live names unless the facts give it another. */
 void directory_table_build(struct directory_table *table, struct sorter *facts);
-/* Does not block. The table can be built again. */
+/* Frees the table's rows without blocking. The table can be built again. */
 void directory_table_free(struct directory_table *table);
 
 /* ---- rows; each bool is false if there is no such row, or the scratch space has failed ---- */
@@ -91,7 +93,7 @@ void directory_table_free(struct directory_table *table);
 bool directory_get(struct directory_table *table, uint64_t index, struct directory_node *ret);
 bool directory_find(struct directory_table *table, struct slice prefix, struct directory_node *ret);
 void directory_put(struct directory_table *table, const struct directory_node *node);
-/* Replaces the contents of `out`, as edge_key() does. */
+/* Reads the directory's key prefix into `out`, replacing its contents, and returns the prefix. */
 struct slice directory_prefix(struct directory_table *table, const struct directory_node *node,
                               struct buf *out);
 bool directory_name_at(struct directory_table *table, const struct directory_node *node, uint64_t i,

@@ -9,7 +9,7 @@
 #include "core/ask/ask.h"
 #include "rules/reported_ids.h"
 
-/* Each calls `done` exactly once, never before it returns. */
+/* Read and write the cluster's list of reported files. Each calls `done` once, after it returns. */
 void reported_files_get(struct core *core, ask_done_fn *done);
 void reported_files_put(struct core *core, struct slice list, ask_done_fn *done);
 /* Returns the list in the result of a get, which is empty if the get has failed. */

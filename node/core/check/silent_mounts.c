@@ -41,7 +41,8 @@ static void silent_on_retry(struct core *core, struct timer *timer)
     read_next(core, check_find(core, timer->handle));
 }
 
-/* A retirement that a wrong clock has dated in the future counts from its date too. */
+/* Returns the rest of the grace period of a session retired at `retired_us`, or 0. A wrong clock
+ * may have put that time in the future. */
 static uint64_t grace_left_us(const struct core *core, uint64_t retired_us)
 {
     uint64_t now_us = core_cluster_us(core), grace_us = grace_max_us(core);

@@ -58,7 +58,7 @@ static bool is_in_hidden_root(struct directory_table *table, const struct direct
     return is_in;
 }
 
-/* The annex of a directory with a quota is inside that of its bucket, and counts there. */
+/* Counts into `slots` the version entries at any depth in the bucket's hidden directory `kind`. */
 static void count_annex(struct directory_table *table, struct slice bucket, enum annex_kind kind,
                         struct map *slots)
 {
