@@ -69,8 +69,8 @@ static void summary_on_timer(struct core *core, struct timer *timer)
     failed_calls_flush(core);
 }
 
-/* An operation publishes its failure in the step in which the call ends. Its key is the one that
- * failed, which may be a parent directory, or one of a Sync's many keys. */
+/* Logs a failed call with its causes. A failure that was published in this step is the call's own,
+ * but its key may differ: it may be a parent directory, or one of a Sync's many keys. */
 static void log_failure(struct core *core, const struct open_call *open,
                         enum toystore_status status)
 {

@@ -7,8 +7,8 @@
 
 #include "core/coord/coord.h"
 
-/* Begins to watch the call with the number `call`. Returns a handle for failed_calls_end(). At most
- * CALLS_MAX calls may be open. */
+/* Records the start of the API call with the number `call`, so that a failure can be logged.
+ * Returns a handle for failed_calls_end(). At most CALLS_MAX calls may be open. */
 uint64_t failed_calls_begin(struct core *core, const struct toystore_request *request,
                             uint64_t call);
 /* Logs the call if it has failed, and returns its number. */
