@@ -15,8 +15,8 @@ static bool is_recovering(const struct core *core)
     return false;
 }
 
-/* This outlasts a restart, after which the members confirm the counters that they have corrected.
- */
+/* Returns true if a partition is recovering from a rollback. Unlike progress_is_behind(), this
+ * stays true after a restart. */
 static bool recovers_from_rollback(struct core *core)
 {
     for (uint32_t i = 0; i < view_partition_count(core); i++)

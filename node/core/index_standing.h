@@ -7,7 +7,8 @@
 
 struct core;
 
-/* For drivers; the core does not change. Its cost grows with the number of partitions. */
+/* Returns whether the other members have confirmed that this node's data directory is current, or
+ * shown that it was rolled back. Changes nothing. Its cost grows with the number of partitions. */
 enum index_standing index_standing(struct core *core);
 
 #endif

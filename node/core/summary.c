@@ -93,8 +93,8 @@ void summary_store_and_stop(struct core *core)
 
 /* ---- at a start ---- */
 
-/* Every release records a new nonce at each start, before it writes anything else. A summary with
- * the newest nonce has therefore seen every write. */
+/* Reads a stored summary's header, and returns true if the previous run wrote it. Every release
+ * records a new nonce at each start before any other write, so such a summary misses no write. */
 static bool is_current(const struct core *core, struct cursor *cursor)
 {
     uint32_t format;

@@ -12,14 +12,14 @@
 /* The rows of TOYSTORE_META whose values, in order, make up the stored summary. */
 #define META_SUMMARY "summary/"
 
-/* Reads all rows of TOYSTORE_META with this prefix, which view.c writes. */
+/* The prefix of the rows of TOYSTORE_META with the partitions' states, and a scan of those rows. */
 #define META_PARTITION "partition/"
 void summary_scan_partitions(struct core *core, struct resume resume);
 
-/* Stores the summary if it can, and stops the node. The directory must be marked clean, and all
- * commits must have ended. */
+/* Saves the in-memory Merkle trees and counts for the next start, if possible, and stops the node.
+ * The data directory must be marked clean, and all commits must have ended. */
 void summary_store_and_stop(struct core *core);
-/* Adds the rows to the batch. `partitions` is the result of summary_scan_partitions(). */
+/* Adds the META_SUMMARY rows to `batch`. `partitions` is from summary_scan_partitions(). */
 void summary_put(const struct core *core, const struct core_event *partitions, struct batch *batch);
 
 /* The parts of a stored summary, which they borrow from. A zeroed one supplies nothing. */
@@ -29,11 +29,11 @@ struct summary {
     struct slice sections[RECOUNT_IDS];
 };
 
-/* Returns false, and a zeroed summary, unless the last start has written `stored`. Must be called
- * before this start has its nonce. */
+/* Decodes the summary that a clean stop has stored. Returns false, and zeroes *ret, if it is
+ * corrupt or not from the previous run. Call it before this start records its nonce. */
 bool summary_open(const struct core *core, struct slice stored, struct summary *ret);
-/* Loads what the summary has, and begins to recount the rest. Calls `on_first_page` RECOUNT_IDS
- * times: for each index, once it is known or one page of it is read. */
+/* Loads the Merkle trees and counts from `summary`, and starts index scans for the missing ones.
+ * Calls `on_first_page` once per index (RECOUNT_IDS), when it is loaded or one page is read. */
 void summary_load(struct core *core, const struct summary *summary, recount_done_fn *on_first_page);
 
 #endif
