@@ -46,7 +46,7 @@ static void cache_on_thread_exit(void *unused)
     cache_drain();
 }
 
-/* A thread may outlive the shared library. */
+/* Unregisters the thread-exit destructor, because a thread may outlive the shared library. */
 __attribute__((destructor)) static void delete_exit_key(void)
 {
     if (has_exit_key)
@@ -58,7 +58,7 @@ static void create_exit_key(void)
     has_exit_key = pthread_key_create(&exit_key, cache_on_thread_exit) == 0;
 }
 
-/* Like a pool, the cache keeps nothing under AddressSanitizer. */
+/* Enables this thread's cache, except under AddressSanitizer, where it would hide bugs. */
 static void cache_open(void)
 {
     pthread_once(&exit_key_once, create_exit_key);

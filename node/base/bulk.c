@@ -122,7 +122,7 @@ static bool suits(const struct bulk *bulk, size_t capacity)
     return bulk->capacity >= capacity && bulk->capacity <= capacity + capacity / 4;
 }
 
-/* Returns a spare buffer that suits, or else a new one. */
+/* Returns a spare buffer of about `capacity` bytes, or else a new one. */
 static struct bulk *take_buffer(size_t capacity)
 {
     LIST_EACH(link, &buffers.spare)
@@ -293,8 +293,7 @@ struct blob *bulk_extend(struct slice bytes, size_t size)
     return blob;
 }
 
-/* Returns a blob of `inner` and the given numbers of bytes around it, or NULL if those are taken.
- */
+/* Returns a blob of `inner` extended into its buffer's padding, or NULL if that is not free. */
 static struct blob *claim_padding(struct slice inner, size_t before, size_t after)
 {
     struct blob *blob = NULL;

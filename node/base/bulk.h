@@ -18,19 +18,18 @@ static inline bool is_bulk(size_t size)
     return size > SMALL_VALUE_MAX;
 }
 
-/* Returns true if so many bytes are handled on a thread. With fewer, the two wake-ups cost more
- * than they spare the event loop. */
+/* Returns true if a value of `size` bytes is processed on a worker thread. For a smaller one, the
+ * two wake-ups would cost the event loop more than the work itself. */
 static inline bool is_offloaded(size_t size)
 {
     return size > LOOP_VALUE_MAX;
 }
 
-/* Like blob_new() and blob_copy(), but in a bulk buffer if the size calls for one. */
+/* Like blob_new() and blob_copy(), but use a shareable bulk buffer if is_bulk() of the size. */
 struct blob *bulk_new(size_t size);
 struct blob *bulk_copy(struct slice bytes);
 
-/* Returns a blob that refers to `bytes` where they are, or NULL unless they are in a bulk buffer.
- */
+/* Returns a blob that shares `bytes` without a copy, or NULL if they are in no bulk buffer. */
 struct blob *bulk_find(struct slice bytes);
 /* Like bulk_find(), but returns NULL unless `bytes` are all that is used of their buffer, and
  * nearly fill it. */
@@ -49,10 +48,10 @@ bool bulk_has_padding(struct slice inner);
 
 /* Declares that `inner` is all that is still used of its bulk buffer. The rest becomes padding. */
 void bulk_narrow(struct slice inner);
-/* Like bulk_narrow(), for all that is used from `first` on. */
+/* Declares that the bytes before `first` in its bulk buffer are unused. They become padding. */
 void bulk_drop_before(const uint8_t *first);
-/* Returns a blob of `size` bytes that begins with `bytes`, in their buffer, for the caller to fill.
- * Returns NULL unless `bytes` end what is used of a bulk buffer that has the space. */
+/* Extends `bytes` in place to a blob of `size` bytes, and returns it for the caller to fill.
+ * Returns NULL unless `bytes` are the last used bytes of a bulk buffer with enough space. */
 struct blob *bulk_extend(struct slice bytes, size_t size);
 
 /* Returns true if no other blob refers to the bulk buffer of `blob`, which may then be rewritten.
@@ -63,7 +62,7 @@ bool bulk_reuse(struct blob *blob);
  * those that have not been needed since its last call. */
 void bulk_trim(void);
 
-/* For blob_unref(). */
+/* Drops a reference to the buffer. After the last one, the buffer is kept for reuse. */
 void bulk_release(struct bulk *bulk);
 
 #endif

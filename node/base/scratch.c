@@ -141,7 +141,7 @@ static void add_extent(struct scratch *scratch, struct scratch_array *array)
     buf_append(&array->extents, &extent, sizeof extent);
 }
 
-/* Writes the bytes that belong into the first page, and returns their number. */
+/* Writes `data` at offset `at`, up to the end of that page. Returns the number of bytes written. */
 static size_t write_to_page(struct scratch *scratch, const struct scratch_array *array, uint64_t at,
                             const uint8_t *data, size_t size)
 {

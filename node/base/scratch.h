@@ -42,12 +42,12 @@ struct scratch_array {
     uint64_t size;
 };
 
-/* Each sorter (sorter.h) takes about `buffer_size` bytes of memory, and the cache four times that.
- */
+/* Initializes a scratch space. Each of its sorters (sorter.h) takes about `buffer_size` bytes of
+ * memory, and its page cache four times that. */
 void scratch_init(struct scratch *scratch, size_t buffer_size);
-/* Free the arrays first. Does nothing if `scratch` is zeroed. */
+/* Frees the scratch space, whose arrays must be freed first. Accepts a zeroed one. */
 void scratch_free(struct scratch *scratch);
-/* Writes the cause of `error` and its remedy. Requires `file`. */
+/* Writes a message with the cause and remedy of scratch->error. scratch->file must be set. */
 void scratch_explain(const struct scratch *scratch, char *text, size_t size);
 
 void scratch_append(struct scratch *scratch, struct scratch_array *array, const void *data,
@@ -60,8 +60,8 @@ struct slice scratch_read_buf(struct scratch *scratch, const struct scratch_arra
 /* Overwrites bytes that have been appended. */
 void scratch_write(struct scratch *scratch, const struct scratch_array *array, uint64_t at,
                    const void *data, size_t size);
-/* Lets other arrays use the space of the bytes before `end`, which must not be used again. Neither
- * this function nor the next one blocks. */
+/* Lets other arrays reuse the space of the bytes before `end`, which must not be accessed again.
+ * Like scratch_array_free(), it never blocks. */
 void scratch_discard(struct scratch *scratch, struct scratch_array *array, uint64_t end);
 void scratch_array_free(struct scratch *scratch, struct scratch_array *array);
 

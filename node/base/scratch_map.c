@@ -6,7 +6,7 @@
 
 enum { SLOTS_MIN = 64 };
 
-/* The record is the key, followed by the value. */
+/* A slot of the hash table. It points to a record, which is the key followed by the value. */
 struct slot {
     uint64_t hash; /* 0: the slot is free */
     uint64_t offset;

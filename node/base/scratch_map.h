@@ -22,7 +22,7 @@ bool scratch_map_get(struct scratch_map *map, struct slice key, struct slice *re
 /* Sets the value of `key`, which is not empty. Neither may be borrowed from the map. The space of a
  * replaced value is reused only by one of equal size. */
 void scratch_map_put(struct scratch_map *map, struct slice key, struct slice value);
-/* Leaves the map empty and usable. */
+/* Frees all entries. The map can be used again. */
 void scratch_map_free(struct scratch_map *map);
 
 #endif

@@ -19,7 +19,7 @@ struct block {
     alignas(SLAB_SIZE_STEP) uint8_t objects[];
 };
 
-/* Like a pool's spare objects, blocks would hide a use after free from AddressSanitizer. */
+/* Returns false if objects of `size` come from malloc, as all do under AddressSanitizer. */
 static bool uses_blocks(const struct slab *slab, size_t size)
 {
     return POOL_SPARES_MAX > 0 && slab != NULL && size > 0 &&
