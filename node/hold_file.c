@@ -18,7 +18,7 @@ struct hold_watch {
     size_t path_count;
 };
 
-/* `prefix` is a directory with its final slash, or empty for the working directory. */
+/* Returns the absolute path of HOLD_FILE_NAME in `prefix`, a directory with its slash, or "". */
 static char *hold_file_at(struct slice prefix)
 {
     char path[PATH_MAX + sizeof HOLD_FILE_NAME];

@@ -6,8 +6,8 @@
 #ifndef TOYSTORE_MEMORY_TRIM_H
 #define TOYSTORE_MEMORY_TRIM_H
 
-/* Trims if it is time to. Call it about once a second, always from the same thread, and not from
- * the event loop. */
+/* Returns free heap pages to the system, if that is due. Call it about once a second, always from
+ * the same thread, and not from the event loop. */
 void memory_trim_if_due(void);
 
 #endif

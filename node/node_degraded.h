@@ -1,4 +1,4 @@
-/* node_degraded: tells the file layer when new chunks get fewer bodies than usual. */
+/* node_degraded: reports to the file layer when new chunks get fewer copies than usual. */
 #ifndef TOYSTORE_NODE_DEGRADED_H
 #define TOYSTORE_NODE_DEGRADED_H
 
@@ -6,7 +6,7 @@
 
 struct toystore;
 
-/* See core_is_degraded(). May be called on any thread. */
+/* Returns true if the cluster uses witnesses, and a data node is unreachable. Thread-safe. */
 bool node_is_degraded(struct toystore *node);
 
 #endif

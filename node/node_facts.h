@@ -14,11 +14,12 @@ struct node_facts {
 };
 
 struct node_facts node_facts(struct toystore *node);
-/* See client_refuse_simple(). */
+/* Sets whether the node refuses the path-based RPC requests, such as CoordinateDelete. */
 void node_refuse_simple(struct toystore *node, bool refuses);
-/* See clean_end_set_cleanups(). This one may be called before the node runs. */
+/* Sets the callback that returns true while the file layer has chunks left to free; see
+ * clean_end_set_cleanups(). May be called before the node runs. */
 void node_set_cleanups(struct toystore *node, bool (*has_cleanups)(void *arg), void *arg);
-/* See report_set_locks(). */
+/* Sets the callback that reports this process's file locks; see report_set_locks(). */
 void node_set_lock_report(struct toystore *node,
                           void (*write)(void *arg, struct slice from, struct buf *out), void *arg);
 

@@ -85,8 +85,8 @@ static void run_all(void *arg)
         leftover_sweep_run_all(node->sweep);
 }
 
-/* A storage node retires its earlier sessions itself. The cluster forgets a client when all storage
- * nodes restart, and would then never free its unpublished chunks. */
+/* Adds the retirement of a client's session to its unfinished cleanups. The cluster forgets a
+ * client when all storage nodes restart, and would then never free its unpublished chunks. */
 static void note_session(void *arg)
 {
     struct toystore *node = arg;
@@ -111,7 +111,7 @@ static int write_spool(struct visit *visit)
     return error;
 }
 
-/* A file that cannot be read, or is of a later release, stays. */
+/* Adopts the cleanups in a spool file. Returns false if it is unreadable, or of a later release. */
 static bool take_over(void *arg, struct slice bytes)
 {
     struct visit *visit = arg;
@@ -164,7 +164,7 @@ static enum sweep_progress wait_for_rest(struct toystore *node, uint64_t until_n
     }
 }
 
-/* In a handover the mount still serves, and the notes of its calls are not the sweep's yet. */
+/* In a handover the mount still serves, so the cleanups of its running calls are not started. */
 void node_leftovers_finish(struct toystore *node, enum node_ending ending, unsigned limit_ms)
 {
     uint64_t until_ns = toystore_now_ns() + limit_ms * UINT64_C(1000000);

@@ -16,10 +16,10 @@ static inline struct spool_place leftovers_spool_place(const char *cluster, cons
     return (struct spool_place){".leftovers", cluster, data, (size_t)1 << 30};
 }
 
-/* Returns the notes of the node, for a store_face. */
+/* Returns the node's list of unfinished cleanups, which its file systems share. */
 struct leftovers *node_leftovers(struct toystore *node);
 
-/* Takes over the spools of processes that have ended. Call it every second or so. */
+/* Adopts the unfinished cleanups that ended processes have saved. Call it about once a second. */
 void node_leftovers_update(struct toystore *node);
 
 enum node_ending { NODE_STOPS, NODE_HANDS_OVER };
@@ -28,7 +28,7 @@ enum node_ending { NODE_STOPS, NODE_HANDS_OVER };
 void node_leftovers_finish(struct toystore *node, enum node_ending ending, unsigned limit_ms);
 /* Undoes node_leftovers_finish(), after a handover has failed. */
 void node_leftovers_resume(struct toystore *node);
-/* Writes what remains into the spool, and leaves that to later processes. */
+/* Saves the unfinished cleanups in a local file, for a later process to finish. */
 void node_leftovers_save(struct toystore *node);
 
 #endif

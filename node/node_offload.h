@@ -6,8 +6,8 @@
 
 struct toystore;
 
-/* Call it on the node's thread. The job must not block. Its `done` is called before the node's
- * loop ends, if need be with `cancelled` set. */
+/* Runs `job`, which must not block, on a worker thread. Call it on the node's thread. The job's
+ * `done` is called before the node's loop ends, if need be with `cancelled` set. */
 void node_offload(struct toystore *node, struct job *job);
 /* Like node_offload(), for a job that may wait for a descriptor for a few milliseconds. */
 void node_offload_io(struct toystore *node, struct job *job);

@@ -7,7 +7,7 @@
 
 struct toystore;
 
-/* See core_describe_waits(). May be called on any thread. */
+/* Describes the unresponsive storage nodes, and the last failure in `waited_ms`. Thread-safe. */
 void node_describe_waits(struct toystore *node, uint64_t waited_ms, char *ret, size_t size);
 
 #endif

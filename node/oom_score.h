@@ -14,7 +14,7 @@ enum { OOM_SCORE_PROTECTED = -900 };
 /* These read and write oom_score_adj, and return false if they cannot. */
 bool oom_score_read(const char *process, int *ret_score);
 bool oom_score_write(const char *process, int score);
-/* If the caller is root, lowers the score of a process for which nobody has set one. */
+/* Lowers the process's oom_score_adj, if the caller is root and the value is still the default. */
 void oom_score_protect(const char *process);
 
 #endif

@@ -113,7 +113,7 @@ void spool_release(struct spool *spool)
     spool->path[0] = '\0';
 }
 
-/* A file of another user cannot be opened, and stays for that user. */
+/* Passes an unlocked, accessible spool file to `take`, and removes it if that returns true. */
 static void take_file(int directory, const char *name, size_t size_max, spool_take_fn *take,
                       void *arg)
 {

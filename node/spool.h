@@ -28,7 +28,7 @@ struct spool {
 /* Replaces the file with one that has `bytes`, durably, or removes it if `bytes` is empty. Returns
  * 0 or a negative errno; the old file then stays. */
 int spool_write(struct spool *spool, const struct spool_place *place, struct slice bytes);
-/* Leaves the file to other processes. */
+/* Unlocks and closes the spool file, so that another process can take it over. */
 void spool_release(struct spool *spool);
 
 /* Calls `take` with the bytes of each file that is not locked, and removes the file if that returns

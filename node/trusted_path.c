@@ -26,14 +26,15 @@ struct walk {
 
 static int walk_path(struct walk *walk, int base, const char *path, mode_t create_mode);
 
-/* In a user namespace, the host's root has another number, and it owns "/". */
+/* Returns true if the caller is root and `user` is not. The owner of "/" counts as root, because
+ * the host's root has another uid in a user namespace. */
 static bool is_foreign(uid_t user)
 {
     struct stat top;
     return geteuid() == 0 && user != 0 && (stat("/", &top) != 0 || top.st_uid != user);
 }
 
-/* An ACL that lets a user write shows in the group's bits, so those count for any group. */
+/* Returns true if root must expect other users to write here. ACLs show in the group's bits. */
 static bool others_may_write(const struct stat *directory)
 {
     return geteuid() == 0 && (directory->st_mode & (S_IWGRP | S_IWOTH)) != 0;
@@ -45,7 +46,7 @@ static bool is_own(int directory)
     return fstat(directory, &attr) == 0 && !is_foreign(attr.st_uid) && !others_may_write(&attr);
 }
 
-/* In a sticky directory, others can replace only their own entries. */
+/* Returns true if root must expect another user to replace `entry`, given the sticky bit. */
 static bool others_may_replace(const struct stat *directory, const struct stat *entry)
 {
     return is_foreign(directory->st_uid) ||
@@ -59,14 +60,15 @@ static int open_or_errno(int base, const char *name, int flags)
     return fd >= 0 ? fd : -errno;
 }
 
-/* Only the kernel can follow the links of /proc, and no user can create one. */
+/* Returns true if `fd` is in /proc, whose links only the kernel can follow or create. */
 static bool is_in_proc(int fd)
 {
     struct statfs fs;
     return fstatfs(fd, &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC;
 }
 
-/* `link` is a descriptor of the symbolic link `name` in `directory`, and `owner` is its owner. */
+/* Opens the directory to which the symlink `name` in `directory` leads, or returns a negative
+ * errno. `link` is a descriptor of the symlink, and `owner` is its owner. */
 // NOLINTNEXTLINE(misc-no-recursion): bounded by LINKS_MAX
 static int follow_link(struct walk *walk, int directory, const char *name, int link, uid_t owner)
 {

@@ -41,15 +41,15 @@ enum trusted_last { TRUSTED_FOLLOW_LAST, TRUSTED_KEEP_LAST }; /* a link as the l
  */
 int trusted_resolve(const char *path, enum trusted_last last, struct trusted_entry *ret);
 void trusted_entry_close(struct trusted_entry *entry); /* accepts a zeroed one */
-/* Returns true if the caller is root, and another user may have put the file `attr` there. */
+/* Returns true if the caller is root, and another user may have put the file `attr` at `entry`. */
 bool trusted_may_be_planted(const struct trusted_entry *entry, const struct stat *attr);
 
-/* For a directory that is used by its path, as a data directory is. Returns TRUSTED_FOREIGN_LINK,
+/* Checks whether root can safely use a directory by its path. Returns TRUSTED_FOREIGN_LINK,
  * TRUSTED_FOREIGN_DIRECTORY if another user can replace the directory, one above it or a file in
- * it, or else 0. Of a path that cannot be opened to its end, only the beginning is judged. */
+ * it, or else 0. Of a path that cannot be opened to its end, only the beginning is checked. */
 int trusted_inspect(const char *path);
 
-/* Like strerror(-error), with texts for the errors above. */
+/* Like strerror(-error), but also knows the TRUSTED_FOREIGN_* errors. */
 const char *trusted_strerror(int error);
 
 #endif
