@@ -100,8 +100,8 @@ static int compare(const void *a, const void *b)
                                  : (left_id > right_id) - (left_id < right_id);
 }
 
-/* The users of an entry that was left out now match a group entry or the one for others. That
- * entry may have denied them access, so these get no more than it `allowed`. */
+/* Limits the ACL's entries for groups and others to `allowed`, the rights of an entry that was left
+ * out. Its users now match these entries, and must gain no access by that. */
 static void limit_fallbacks(struct buf *acl, unsigned allowed)
 {
     item *items = (item *)(acl->blob->data + HEAD_SIZE);

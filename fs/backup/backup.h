@@ -17,11 +17,12 @@ struct backup_options {
 /* Archives the snapshot that the client's connection shows. If it shows none, takes one if
  * possible, and otherwise archives the current files. */
 int backup_run(struct store_client *client, const struct backup_options *options);
-/* Checks that the file `index` is missing, or can be continued in this cluster. Sets `ret_cluster`
- * to the cluster's id whatever the index has, or to "" if the id is unknown. */
+/* Checks that the backup index file `index` is missing or is from this cluster; returns an exit
+ * status. Sets `ret_cluster` to the connected cluster's id, or to "" if that is unknown. */
 int backup_check_index(struct store_client *client, const char *index,
                        char ret_cluster[BACKUP_CLUSTER_SIZE]);
-/* Advances the index `name` after a backup into a pipe. The client is not connected yet. */
+/* Commits the pending backup index `name` after a backup into a pipe, so that the next backup
+ * builds on that one. The client must not be connected yet. Returns an exit status. */
 int backup_confirm(struct store_client *client, const char *name);
 
 #endif

@@ -35,7 +35,7 @@ static void bucket_store(struct extraction *extraction, const char *name,
     buf_free(&record);
 }
 
-/* The result borrows from `record`. */
+/* Decodes a value of extraction->buckets. The result borrows from `record`. */
 static struct bucket bucket_of(struct slice record)
 {
     struct bucket bucket;

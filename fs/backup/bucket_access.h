@@ -9,15 +9,15 @@
 
 #include "backup/extract_job.h"
 
-bool bucket_access_applies(const struct job *job); /* its member is a bucket's directory */
-/* Corrects job->attributes before they are set on a bucket. `old` has the extended attributes of
- * the directory, and must last as long as the job; it is NULL for one that has just been created.
- */
+bool bucket_access_applies(const struct job *job); /* true if it restores a bucket's directory */
+/* Chooses the S3 ACL and policy in job->attributes: a bucket that existed before the restore keeps
+ * its own. `old` has the directory's extended attributes, and must last as long as the job; it is
+ * NULL for a new directory. */
 void bucket_access_prepare(struct job *job, const struct reply *old);
-/* At the end of an archive: sets what had to wait, if `all_done`. */
+/* Sets the bucket ACLs and policies that were deferred to the end of the archive, if `all_done`. */
 void bucket_access_finish(struct extraction *extraction, bool all_done);
-/* At the end of the command: says which buckets are public or have kept their settings, and frees
- * the state. */
+/* At the end of a restore, prints which buckets are public or have kept their own ACL and policy,
+ * and frees extraction->buckets. */
 void bucket_access_report(struct extraction *extraction);
 
 #endif

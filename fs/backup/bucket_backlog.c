@@ -4,7 +4,7 @@
 #include "client/spill.h"
 #include "tree/paths.h"
 
-/* The bucket's path with its NUL, and the member's contents follow. */
+/* The header of a queued member. The bucket's path with its NUL, and the contents follow. */
 struct header {
     uint32_t kind; /* BUCKET_MEMBER_UNKNOWN once it is dropped */
     uint32_t path_size;

@@ -1,5 +1,5 @@
-/* Members of buckets (bucket_member.h) that wait for the end of their archive, in the scratch space
- * of the process. They are keys, or lists of removed versions. */
+/* A queue, in the temporary file, of archive members about S3 buckets (bucket_member.h) that a
+ * restore defers to the end of their archive. They are keys, or lists of removed versions. */
 #ifndef TOYSTORE_FS_BACKUP_BUCKET_BACKLOG_H
 #define TOYSTORE_FS_BACKUP_BUCKET_BACKLOG_H
 
@@ -11,15 +11,15 @@ struct bucket_backlog {
     struct scratch_array bytes;
 };
 
-/* Starts zeroed. */
+/* A position in a backlog. A zeroed cursor is before the first member. */
 struct backlog_cursor {
     struct bucket_member member;
     uint64_t position, next;
 };
 
 void bucket_backlog_add(struct bucket_backlog *backlog, const struct bucket_member *member);
-/* Replaces at->member by the next one whose bucket is at or below `top`. Frees it and returns false
- * at the end, and after an error of the space. */
+/* Reads into at->member the next queued member whose bucket is at or below the path `top`. At the
+ * end, or after an error of the temporary file, frees at->member and returns false. */
 bool bucket_backlog_next(const struct bucket_backlog *backlog, const char *top,
                          struct backlog_cursor *at);
 /* Removes the cursor's member from the backlog. */

@@ -25,8 +25,8 @@ struct exporter {
     bool has_settings_member;
 };
 
-/* `inode` tells whether the chain has the data, and `size` whether it has the rest. `mtime_ns` is
- * the time of a version null, whose ID is used again. */
+/* Returns the index entry for saved->versions[at]. Its `inode` identifies the data, and `size` is a
+ * hash of the metadata. `mtime_ns` is the creation time if the ID is the reusable "null". */
 static struct stamp stamp_of_version(const struct saved_key *saved, size_t at)
 {
     const struct object_version *version = &saved->versions[at].version;
@@ -108,8 +108,8 @@ static bool is_present_bucket(const struct row *row)
     return row != NULL && row->is_bucket && row_is_present(row);
 }
 
-/* Lists the versions that still have an old stamp as removed, except in the buckets that the table
- * `spared` has. */
+/* Lists in the archive, as removed, the indexed versions that this backup has not seen. Skips the
+ * buckets that are present in the table `spared`. */
 static void write_removed(struct bucket_export *export, struct row_table *spared)
 {
     struct row_cursor files = {.rows = spared};
@@ -160,8 +160,8 @@ static void need_settings_member(struct exporter *exporter)
     exporter->has_settings_member = true;
 }
 
-/* Returns true if this archive has the visible file exactly as it was when the key was read, so
- * that the data of the newest version need not be in it twice. */
+/* Returns true if this archive has the file at the key's path exactly as it was when the key was
+ * read, so that the data of the newest version need not be in it twice. */
 static bool has_shown_file(struct exporter *exporter, const struct saved_key *saved,
                            struct toystore_op file_version)
 {
@@ -228,8 +228,8 @@ static bool is_lost(struct exporter *exporter, const char *key, const struct sav
     return lacks_data;
 }
 
-/* Unless the chain has the data, the stamp says that it lacks it, in case a restored disk brings it
- * back. */
+/* Leaves the lost saved->versions[at] out of the archive, and reports it. It keeps its `old` index
+ * entry, so a later backup archives the data if a restored disk brings it back. */
 static void leave_out(struct exporter *exporter, struct saved_key *saved, size_t at,
                       struct stamp old)
 {
@@ -241,7 +241,7 @@ static void leave_out(struct exporter *exporter, struct saved_key *saved, size_t
     note_lost_version(exporter->copier, slice_str(path), slice_str(saved->key), id, NULL);
 }
 
-/* Takes the version null out of the key if a loss has set it back to before the chain's. */
+/* Removes the version "null" from `saved` if data loss has made it older than the archived one. */
 static void drop_set_back_null(struct exporter *exporter, struct saved_key *saved)
 {
     struct bucket_export *export = exporter->export;
@@ -266,7 +266,7 @@ static void drop_set_back_null(struct exporter *exporter, struct saved_key *save
             (saved->count - at) * sizeof *saved->versions);
 }
 
-/* Decides where the data of each version is, and returns true if the key must be written. */
+/* Decides which versions need their data archived. Returns true if the key must be archived. */
 static bool plan_key(struct exporter *exporter, struct saved_key *saved, bool has_file)
 {
     bool has_changed = has_file;
@@ -296,7 +296,7 @@ static bool loss_is_acknowledged(const struct exporter *exporter)
     return bucket_call_found_loss(&exporter->bucket) && lost_files_have_all(exporter->copier->lost);
 }
 
-/* `key` is NULL for the settings. */
+/* Reports that the list of versions of `key` is lost, or with NULL the bucket's settings. */
 static void note_lost_record(struct exporter *exporter, const char *key)
 {
     char *name = NULL;
@@ -352,8 +352,8 @@ static bool may_have_loss(const struct copier *copier)
     return loss_guard_last_acknowledged(copier->client, "backup", &id) != EXIT_DONE || id != 0;
 }
 
-/* Returns 0 or an error. Lost settings keep their stamp. The versions of their bucket are written
- * with plain versioning, without which a restore could not import them. */
+/* Archives the bucket's settings if they have changed; returns 0 or a negative errno. Plain
+ * versioning stands in for lost settings, because a restore needs it to import the versions. */
 static int export_settings(struct exporter *exporter)
 {
     struct bucket *bucket = &exporter->bucket;
@@ -381,7 +381,7 @@ static int export_settings(struct exporter *exporter)
     return 0;
 }
 
-/* Exports the keys in the order of their stamps. If their listing fails, exports those so far. */
+/* Archives the bucket's changed keys in path order; if the listing fails, those listed so far. */
 static void export_keys(struct exporter *exporter, bool trusts_files)
 {
     struct bucket *bucket = &exporter->bucket;
@@ -401,8 +401,7 @@ static void export_keys(struct exporter *exporter, bool trusts_files)
     path_sorter_clear(&keys);
 }
 
-/* `at` is at the bucket's row. Among current files, a bucket may have been removed since the scan.
- */
+/* Archives the bucket at the cursor `at`. A live backup skips one removed since the scan. */
 static void export_bucket(struct bucket_export *export, const struct tree_scan *scan,
                           const struct row_cursor *at, bool trusts_files)
 {

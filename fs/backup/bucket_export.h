@@ -14,14 +14,14 @@ struct bucket_export {
     bool may_be_lost; /* the versions that are missing now; they are not listed as removed */
 };
 
-/* `stamps` are those of the index. */
+/* Begins to archive S3 buckets. `stamps` is the backup index's table of archived versions. */
 void bucket_export_begin(struct bucket_export *ret, struct copier *copier,
                          struct row_table *stamps);
-/* Lists the versions of the buckets that the scan lacks as removed. Call this before any file is
- * copied, because a file may have taken the name of such a bucket. */
+/* Records in the archive that all versions of the buckets missing from `scan` were removed. Call
+ * this before any file is copied, because a file may have taken the name of such a bucket. */
 void bucket_export_removed(struct bucket_export *export, const struct tree_scan *scan);
-/* Writes what has changed in the buckets of the last scan, gives the index the new stamps, and
- * frees `export`. */
+/* Archives the changed settings and object versions of the buckets in `scan`, records them in the
+ * backup index, and frees `export`. */
 void bucket_export_finish(struct bucket_export *export, const struct tree_scan *scan);
 
 #endif

@@ -32,7 +32,7 @@ struct removed_version {
     struct version_id id;
 };
 
-/* The zero value can be freed. */
+/* A decoded archive member about an S3 bucket. A zeroed struct can be freed. */
 struct bucket_member {
     enum bucket_member_kind kind;
     const char *path; /* of the bucket in the archive; clean */
@@ -44,16 +44,16 @@ struct bucket_member {
     struct arena arena;
 };
 
-/* `id` is that of a data member, and otherwise NULL. */
+/* Formats a member's name in the archive. `id` is the version of a data member, or else NULL. */
 void bucket_member_name(enum bucket_member_kind kind, uint64_t number, const struct version_id *id,
                         char ret[BUCKET_MEMBER_NAME_SIZE]);
 enum bucket_member_kind bucket_member_kind_of(const char *name);
-/* Returns false if the member is malformed or of an unknown kind. `contents` is not used for data.
- * The caller frees *ret whatever the result. */
+/* Decodes the archive member `name`; a data member needs no `contents`. Returns false if it is
+ * malformed or of an unknown kind. The caller frees *ret whatever the result. */
 bool bucket_member_decode(const char *name, struct slice contents, struct bucket_member *ret);
-/* Appends the contents of a key, or of a list of removed versions. */
+/* Appends the encoding of a BUCKET_MEMBER_KEY or BUCKET_MEMBER_REMOVED member to `out`. */
 void bucket_member_encode(const struct bucket_member *member, struct buf *out);
-/* Decodes contents that this process has encoded from a decoded member, so they are valid. */
+/* Decodes this process's own output of bucket_member_encode(), which must be valid. */
 void bucket_member_decode_own(enum bucket_member_kind kind, struct slice contents,
                               struct bucket_member *ret);
 void bucket_member_free(struct bucket_member *member);

@@ -52,7 +52,8 @@ struct bucket_restore *bucket_restore_new(struct extraction *extraction, bool ac
     return restore;
 }
 
-/* Passes this module's failures on to the extraction, and the state of the store both ways. */
+/* Adds the failures of bucket imports to the extraction's count. If either store_io has failed,
+ * marks both as failed. */
 static void settle(struct bucket_restore *restore)
 {
     struct store_io *files = restore->extraction->io;
@@ -89,8 +90,8 @@ static void close_bucket(struct bucket_restore *restore)
     restore->import = (struct import){0};
 }
 
-/* Returns 0 or a negative errno, with the cause in the bucket's call. Follows no symbolic link, so
- * the bucket is inside the target. */
+/* Opens the bucket at `path`, following no symbolic link, so that it is inside the target. Returns
+ * 0 or a negative errno, with the cause in the bucket's call. */
 static int open_bucket(struct bucket_restore *restore, const char *path)
 {
     struct bucket *bucket = &restore->import.bucket;
@@ -152,7 +153,7 @@ static void restore_settings(struct bucket_restore *restore, const struct bucket
 
 /* ---- keys ---- */
 
-/* Fails the versions whose data should have come before that of versions[at - 1]. */
+/* Reports a failure for each needed version, from index `at` on, whose data the archive lacks. */
 static void pass_over(struct bucket_restore *restore, size_t at)
 {
     const struct saved_key *saved = &restore->current.saved;
@@ -215,7 +216,7 @@ static void discard_data(struct bucket_restore *restore)
     restore->unseen++; /* so that it counts as lacking */
 }
 
-/* The data comes from the oldest version to the newest. */
+/* Stages the data of version `id` from `reader`. An archive has a key's oldest version first. */
 static void stage_data(struct bucket_restore *restore, struct tar_reader *reader,
                        const struct version_id *id)
 {
@@ -282,7 +283,7 @@ void bucket_restore_member(struct bucket_restore *restore, struct tar_reader *re
 
 /* ---- removing ---- */
 
-/* Returns false if a version stays. */
+/* Performs the queued deletions of versions in buckets within `top`. False if a version remains. */
 static bool remove_within(struct bucket_restore *restore, const char *top)
 {
     struct import *import = &restore->import;
@@ -395,7 +396,7 @@ static void finish_rules(struct bucket_restore *restore, const char *path,
                             "objects, restore with --lifecycle, or enable them through S3");
 }
 
-/* Returns true if there is such a bucket. */
+/* Prints each bucket that the cluster is too old to restore. Returns true if there is one. */
 static bool report_skipped(struct bucket_restore *restore)
 {
     struct path_sorter skipped;

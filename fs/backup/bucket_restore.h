@@ -21,21 +21,22 @@ struct bucket_restore *bucket_restore_new(struct extraction *extraction, bool ac
 bool bucket_member_read(struct tar_reader *reader, const struct member *member,
                         struct bucket_member *ret);
 
-/* Reads and restores a MEMBER_BUCKET. Failures are counted in the extraction. */
+/* Reads and restores an archive member about an S3 bucket. Counts failures in the extraction. */
 void bucket_restore_member(struct bucket_restore *restore, struct tar_reader *reader,
                            const struct member *member);
-/* Likewise for a member that has been read, and takes it over. `reader` supplies the data. */
+/* Restores an already decoded bucket member, and takes ownership. `reader` supplies the data. */
 void bucket_restore_decoded(struct bucket_restore *restore, struct tar_reader *reader,
                             struct bucket_member *member);
 /* Returns true if the bucket at `path` exists, and has settings. */
 bool bucket_restore_has_bucket(struct bucket_restore *restore, const char *path);
-/* Removes now what the archive removes in the buckets at and below `path`, which a file replaces.
- * If locked versions stay, renames that directory. */
+/* Prepares for a file to replace the directory `path`: deletes now the object versions that the
+ * archive removes at and below it. If locked versions remain, renames the directory. */
 void bucket_restore_make_way(struct bucket_restore *restore, const char *path);
-/* Completes the last key. If the archive was `complete` and nothing failed, removes versions. */
+/* Finishes importing the archive's last key. If the archive was `complete` and nothing failed,
+ * deletes the object versions that it lists as removed. */
 void bucket_restore_end_archive(struct bucket_restore *restore, bool complete);
-/* Activates or reports lifecycle rules, reports refusals, and frees `restore`. Returns false if
- * something was not done. */
+/* Ends a restore: activates or reports lifecycle rules, prints the changes that object locks have
+ * refused, and frees `restore`. Returns false if a change failed, was refused or was skipped. */
 bool bucket_restore_finish(struct bucket_restore *restore, bool has_succeeded);
 
 #endif

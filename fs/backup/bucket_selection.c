@@ -16,7 +16,7 @@ struct selected_version {
     struct version_lock lock;
 };
 
-/* Returns the key of buckets->versions, which is in `room`. */
+/* Formats "BUCKET/KEY//ID", a key of bucket_selection.versions, in `room`, and returns it. */
 static const char *version_name(const char *bucket, const char *key, const struct version_id *id,
                                 struct buf *room)
 {
@@ -84,7 +84,7 @@ struct replay {
     struct map skipped;      /* a set of the buckets whose versions have no place */
 };
 
-/* Reduces a key to the versions that stay, with their last locks. */
+/* Drops the key's versions that later archives remove, and gives the others their final locks. */
 static void keep_last_state(const struct replay *replay, struct bucket_member *member)
 {
     struct saved_key *saved = &member->saved;
@@ -107,7 +107,7 @@ static void keep_last_state(const struct replay *replay, struct bucket_member *m
     buf_free(&room);
 }
 
-/* Keeps the key with only its newest version, whose data is to follow, for replay_late(). */
+/* Queues the key's newest version for replay_late(), which reads its data from member `path`. */
 static void postpone_newest(struct replay *replay, const char *path,
                             const struct bucket_member *member)
 {
@@ -123,7 +123,8 @@ static void postpone_newest(struct replay *replay, const char *path,
     buf_free(&contents);
 }
 
-/* A path inside a bucket does not make its target a bucket, which could never be undone. */
+/* Returns true if `bucket` is selected whole or exists in the target; otherwise warns once.
+ * Restoring a path inside a bucket must not make its target a bucket, which cannot be undone. */
 static bool has_place(struct replay *replay, const char *bucket)
 {
     if (path_is_within(bucket, replay->selection->path))

@@ -13,10 +13,11 @@ struct bucket_selection {
     struct map archives;      /* a set of the numbers of those that have selected members */
 };
 
-/* Reads a MEMBER_BUCKET of the archive `file` while the selection is being made. */
+/* Updates the selected object versions from a bucket member of the archive with number `file`. */
 void bucket_selection_note(struct selection *selection, size_t file, struct tar_reader *reader,
                            const struct member *member);
-/* Call after the selected files have been restored. Returns false if an archive is broken. */
+/* Restores the selected bucket settings and object versions. Call it after the selected files have
+ * been restored. Returns false if an archive is broken. */
 bool bucket_selection_extract(struct selection *selection, struct extraction *extraction,
                               enum verification verification);
 void bucket_selection_free(struct bucket_selection *buckets);

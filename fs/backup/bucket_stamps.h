@@ -1,4 +1,4 @@
-/* The stamps that the index has for the settings and versions of S3 buckets.
+/* The backup index's entries (stamps; see stamp.h) for the settings and versions of S3 buckets.
  *
  * The name of a stamp is a prefix that begins with "/", as no path does, the bucket's path and
  * "//"; for a version also its key, "//" and its ID. By path_compare(), names thus ascend with the
@@ -20,27 +20,29 @@ struct bucket_stamps {
     struct path_sorter renewed;
 };
 
-/* The parts of a name, which they borrow from. */
+/* The parsed name of an index entry for a bucket or a version. The slices borrow from the name. */
 struct bucket_stamp_name {
     struct slice bucket, key; /* `key` is empty for the settings */
     struct version_id id;
 };
 
-/* Returns false if the name is none that a release writes. */
+/* Splits an index entry's name into bucket, key and version ID. Returns false if malformed. */
 bool bucket_stamp_parse(const char *name, struct bucket_stamp_name *ret);
 
 void bucket_stamps_begin(struct bucket_stamps *stamps, struct row_table *old);
-/* Makes `key` the current one, or with NULL the bucket's settings, whose `id` below is NULL. */
+/* Loads the index entries of the versions of `key`, for bucket_stamps_get() and _renew(). A NULL
+ * `key` loads the entry of the bucket's settings, for which those functions take a NULL `id`. */
 void bucket_stamps_seek(struct bucket_stamps *stamps, const char *bucket, const char *key);
-/* Returns the old stamp of a version of the current key, or NULL if it has none or is renewed. */
+/* Returns the previous backup's index entry for version `id` of the current key. Returns NULL if
+ * there is none, or if bucket_stamps_renew() has replaced it. */
 const struct stamp *bucket_stamps_get(const struct bucket_stamps *stamps,
                                       const struct version_id *id);
-/* Sets the stamp for the next index, and returns the old one, or else zeros. */
+/* Sets the new index entry for version `id` of the current key. Returns the old one, or zeros. */
 struct stamp bucket_stamps_renew(struct bucket_stamps *stamps, const struct version_id *id,
                                  struct stamp stamp);
-/* Notes that the list of the current key's versions is lost. */
+/* Flags the current key's indexed versions as possibly lost, so they are not listed as removed. */
 void bucket_stamps_doubt_key(struct bucket_stamps *stamps);
-/* Replaces the old stamps by the renewed ones, and frees `stamps`. */
+/* Replaces the index's bucket entries by those from bucket_stamps_renew(), and frees `stamps`. */
 void bucket_stamps_finish(struct bucket_stamps *stamps);
 
 #endif

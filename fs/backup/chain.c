@@ -15,7 +15,7 @@ static bool continues(const struct chain_record *record, const struct chain_link
            (link->id == record->id || chain_link_follows(link, record->id));
 }
 
-/* Returns true if the first archive of a chain that this command restores may begin it. */
+/* Returns true if a restore may start with the archive `link`, given the target's state. */
 static bool may_begin(const struct chain_position *position, const struct chain_link *link)
 {
     const struct chain_record *record = &position->record;
@@ -29,7 +29,8 @@ static bool may_begin(const struct chain_position *position, const struct chain_
     return record->chain == 0 && !position->is_directory;
 }
 
-/* A release without labels drops the link from the index, so the next later one starts a chain. */
+/* Returns true if `link` starts a new chain only because an older release, which drops the chain's
+ * id from the index, wrote the preceding archive. */
 static bool resumes_after_rollback(const struct chain_position *position,
                                    const struct chain_link *link)
 {
@@ -135,7 +136,7 @@ void chain_advance(struct chain_position *position, const struct label *label, c
     position->after_unlabelled = false;
 }
 
-/* Returns true for the last archive that the target has, or the full backup that it has begun. */
+/* Returns true if `link` is the last restored archive, or a full backup whose restore has begun. */
 static bool is_recorded(const struct chain_record *record, const struct chain_link *link)
 {
     return link->chain != 0 &&
@@ -143,7 +144,7 @@ static bool is_recorded(const struct chain_record *record, const struct chain_li
             (link->id == record->begun_id && chain_link_follows(link, FOLLOWS_NOTHING)));
 }
 
-/* An archive that cannot be read ends the check, because it also ends the restore. */
+/* Checks the archives only up to the first unreadable one, where the restore would end too. */
 bool chain_admits_all(struct chain_position *position, char *const *files)
 {
     struct label *labels = NULL;
@@ -163,8 +164,9 @@ bool chain_admits_all(struct chain_position *position, char *const *files)
     return admitted;
 }
 
-/* A failed backup has not used up its number. Of the archives that `next` may follow, only the
- * first is needed: the others are unconfirmed or without changes. */
+/* Returns true if restoring the new archive `next` requires the existing archive `link`. Of
+ * next->follows, only the first is required: the others are unconfirmed or without changes. A
+ * failed backup has not used up its number. */
 static bool is_needed(const struct chain_link *next, const struct chain_link *link)
 {
     return link->chain == next->chain && link->number < next->number &&
@@ -177,7 +179,7 @@ static bool is_regular_file(const char *file)
     return strcmp(file, "-") != 0 && stat(file, &st) == 0 && S_ISREG(st.st_mode);
 }
 
-/* Returns why the file must stay, or NULL. */
+/* Returns why the new archive `next` must not overwrite `file`, or NULL if it may. */
 static const char *reason_to_keep(const struct chain_link *next, const char *file)
 {
     struct label label = {0};

@@ -10,7 +10,7 @@
 
 #include "backup/label.h"
 
-/* What a target directory has of a chain. All zeros: nothing is known. */
+/* How far a chain of backups has been restored into a directory. All zeros: unknown. */
 struct chain_record {
     uint64_t chain;
     uint64_t number, id; /* the last archive that was restored completely; 0: none */
@@ -33,16 +33,17 @@ bool chain_starts_over(const struct chain_position *position, const struct chain
 /* Returns false, after printing the reason, if restoring the archive now may lose changes. */
 bool chain_admits(const struct chain_position *position, const struct label *label,
                   const char *file);
-/* Update the position before the first change, and after a complete restore of the archive. */
+/* Records in `position` that the restore of an archive begins. Call it before the first change. */
 void chain_begin(struct chain_position *position, const struct label *label);
+/* Records in `position` that the archive `file` has been restored completely. */
 void chain_advance(struct chain_position *position, const struct label *label, const char *file);
 
-/* Checks all `files`, which ends with NULL, as chain_admits() will when they are restored, and sets
- * position->replays. Prints each gap. */
+/* Returns true if the archives in `files`, which ends with NULL, can be restored in this order.
+ * Prints each gap in the chain, and sets position->replays. */
 bool chain_admits_all(struct chain_position *position, char *const *files);
 
-/* Returns false, after printing the reason, if the chain needs the existing `file`, or may need it,
- * so that its archive `next` must not take that name. `next` is NULL for a backup without an index,
+/* Returns true if the new archive `next` may overwrite `file`. Prints the reason and returns false
+ * if its chain of backups may still need that file. `next` is NULL for a backup without an index,
  * which must replace no archive of any chain. */
 bool chain_may_replace(const struct chain_link *next, const char *file);
 

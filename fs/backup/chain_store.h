@@ -7,8 +7,10 @@
 #include "backup/chain.h"
 #include "client/store_io.h"
 
-/* Both print the cause of a failure, and return an exit status. `directory` need not exist. */
+/* Reads which archive was last restored into `directory`, which need not exist. Prints the cause of
+ * a failure, and returns an exit status. */
 int chain_record_read(struct store_io *io, const char *directory, struct chain_record *ret);
+/* Stores the directory's record. Prints the cause of a failure, and returns an exit status. */
 int chain_record_write(struct store_io *io, const struct vfs_node *directory,
                        const struct chain_record *record);
 

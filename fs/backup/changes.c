@@ -56,7 +56,8 @@ static void mark_with_directories(void *arg, struct row_cursor *at)
         row_cursor_above(at, steps)->mark = ROW_CHANGED;
 }
 
-/* With VFS_LIST_NAMES the link count is 0, so any file may have other names. */
+/* Returns the scanned attributes of a changed file that may have hard links, or else NULL. With
+ * VFS_LIST_NAMES the link count is 0, so any file may have some. */
 static const struct stamp *changed_linked_file(const struct row *row)
 {
     return row->mark == ROW_CHANGED && !row->is_directory && row->seen.links != 1 ? &row->seen

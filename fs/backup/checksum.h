@@ -10,7 +10,7 @@
 
 enum { CHECKSUM_BLOCK = 20 * 512, CHECKSUM_TEXT_SIZE = sizeof CHECKSUM_PREFIX + 16 };
 
-/* For a reader, which gets the bytes in pieces of any size. A zeroed struct is at the beginning. */
+/* A running checksum of an archive that is read in pieces of any size. Starts zeroed. */
 struct checksum {
     uint64_t sum, blocks;
     size_t buffered;
@@ -20,7 +20,7 @@ struct checksum {
 uint64_t checksum_of_block(uint64_t number, struct slice block);
 void checksum_add(struct checksum *checksum, struct slice bytes);
 uint64_t checksum_value(const struct checksum *checksum);
-/* Writes the comment that stands for `value` in an archive. */
+/* Formats the checksum `value` as the pax comment that an archive stores. */
 void checksum_text(uint64_t value, char ret[CHECKSUM_TEXT_SIZE]);
 
 #endif

@@ -26,7 +26,7 @@ struct pass {
     /* Inode number and part -> the stamp and the path of the member that hard links refer to. */
     struct scratch_map links;
     uint8_t *buffer;
-    char *vanished;    /* the last directory that has; or NULL */
+    char *vanished;    /* the last directory that has vanished, or NULL */
     struct reply call; /* the last call, which has the cause of an error */
     bool was_open;     /* the file of the current attempt */
 };
@@ -92,7 +92,8 @@ void copy_contents_as(struct copier *copier, const char *name, struct buf *conte
     *contents = (struct buf){0};
 }
 
-/* If the scratch space fails meanwhile, the archive ends inside the list, so no restore uses it. */
+/* Archives a list of paths. If the temporary file fails meanwhile, the archive ends inside the
+ * list, so no restore uses it. */
 void copy_paths(struct copier *copier, const char *name, struct path_sorter *list)
 {
     if (list->list_size > 0 && !spill_has_failed()) {
@@ -327,7 +328,8 @@ static void copy_failed(struct pass *pass, const char *path, const char *why)
         report_path(path, why);
 }
 
-/* Once the file was open, its record and pages were readable. */
+/* Returns true if the copy of `entry` has failed because of acknowledged data loss. A file that
+ * could be opened has not lost its metadata. */
 static bool is_lost(struct pass *pass, const struct copy_entry *entry, int error,
                     const struct reply *cause)
 {

@@ -30,26 +30,27 @@ struct copier {
     uint64_t vanished; /* entries that were listed, but gone when they were to be read */
 };
 
-/* Returns false once the store, the output or the scratch space has failed, or after a refusal. */
+/* Returns false once the cluster, the output or the temporary file has failed, or once the backup
+ * was refused because of data loss. */
 bool copier_can_continue(const struct copier *copier);
 /* Copies the entries marked ROW_CHANGED into the archive, and marks those that no longer exist
- * ROW_VANISHED, and lost ones ROW_LOST. Makes the stamps of the copies known.
- * Stops early unless copier_can_continue(). */
+ * ROW_VANISHED, and lost ones ROW_LOST. Records the copies in the index. Stops early unless
+ * copier_can_continue(). */
 void copy_changed(struct copier *copier, struct tree_scan *scan);
-/* Notes that the archive lacks `path` because of an acknowledged loss, and prints that once. `why`
- * is NULL for a file that cannot be read. */
+/* Adds `path` to the archive's list of files that are missing because of acknowledged data loss,
+ * and prints that once. `why` is NULL for a file that cannot be read. */
 void copy_note_lost(struct copier *copier, const char *path, const char *why);
-/* Writes the member BACKUP_LOST, unless it is empty. */
+/* Writes the list of lost files into the archive as BACKUP_LOST, unless the list is empty. */
 void copy_lost_list(struct copier *copier);
-/* Writes the member BACKUP_NOTICE (format.h). */
+/* Writes the archive member that makes restores by releases before 0.3.0 fail (format.h). */
 void copy_notice(struct copier *copier);
 /* Writes a list of distinct paths, such as one of deletions (format.h), as the private member
  * `name`, unless it is empty, and clears the list. */
 void copy_paths(struct copier *copier, const char *name, struct path_sorter *list);
-/* Likewise for any contents, which it frees. */
+/* Writes `contents` into the archive as the internal member `name`, and frees the buffer. */
 void copy_contents_as(struct copier *copier, const char *name, struct buf *contents);
-/* Writes an open file of `size` bytes as the private member `name`. After a failure, `cause` has
- * the reason, and the member is taken back if the output allows that, and otherwise padded. */
+/* Archives an open file of `size` bytes as the internal member `name`. After a failure, `cause` has
+ * the reason, and the partial member is truncated away if possible, and otherwise padded. */
 int copy_open_file(struct copier *copier, const char *name, struct vfs_file *file, uint64_t size,
                    struct reply *cause);
 

@@ -33,8 +33,8 @@ void copy_entry_look_up(struct copy_entry *entry)
     vfs_stat(vfs_of(path.at), path, reply_store, &entry->found);
 }
 
-/* Queues the changed row at the cursor. All directories above it are changed too, and so have been
- * pushed. */
+/* Queues the changed entry at the cursor, and starts its lookup. Its ancestors count as changed
+ * too, so they are already in queue->directories. */
 static void start_entry(struct copy_queue *queue)
 {
     const struct row_cursor *at = &queue->cursor;

@@ -15,7 +15,7 @@ struct copy_entry {
     struct reply found;      /* its lookup, which may be in progress */
 };
 
-/* Starts zeroed, except for `scan` and `cursor.rows`. */
+/* The changed entries of a scan, prefetched. Starts zeroed, except for `scan` and `cursor.rows`. */
 struct copy_queue {
     const struct tree_scan *scan;
     struct row_cursor cursor;
@@ -31,7 +31,7 @@ struct copy_queue {
 /* Returns the next entry, which is valid until the next call, or NULL at the end. Leaves out the
  * entries below a directory that cannot be read. */
 struct copy_entry *copy_queue_next(struct copy_queue *queue);
-/* Starts the lookup of a file again. */
+/* Starts a new lookup of the entry's file, whose result arrives in entry->found. */
 void copy_entry_look_up(struct copy_entry *entry);
 /* Waits for the lookups in progress, and frees the queue. */
 void copy_queue_end(struct copy_queue *queue);

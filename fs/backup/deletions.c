@@ -44,8 +44,9 @@ struct obstacle {
     const char *path;
 };
 
-/* Walks the directory up to its first entry that is not listed, and with `removes` removes the
- * entries so far. Returns 0, -ENOTEMPTY at such an entry, or an error with its cause in `call`. */
+/* Walks the directory up to its first entry that is not in the deletion list, and with `removes`
+ * removes the entries so far. Returns 0, -ENOTEMPTY at such an entry, or an error with its cause in
+ * `call`. */
 static int walk_listed(const struct obstacle *obstacle, bool removes, struct reply *call)
 {
     struct walk walk;

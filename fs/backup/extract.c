@@ -235,7 +235,7 @@ void extract_enclosing_directory(struct extraction *extraction, const struct mem
 
 /* ---- the end of an archive ---- */
 
-/* Returns 0 or a negative errno, with the cause in `call`. */
+/* Sets the attributes of the directory `handle`. Returns 0 or -errno, with the cause in `call`. */
 static int set_directory(struct store_io *io, struct slice handle,
                          const struct vfs_attributes *attributes, struct reply *call)
 {

@@ -51,8 +51,8 @@ struct extraction {
 
 /* Returns false once the store or the scratch space has failed. */
 bool extraction_can_continue(const struct extraction *extraction);
-/* `reader` supplies the data, and may be NULL for a member that has none, or has a `file`. The
- * member may still be in progress on return. */
+/* Restores one archive member; its commit may still be in progress on return. `reader` supplies the
+ * data, and may be NULL for a member that has none, or has a `file`. */
 void extract_member(struct extraction *extraction, struct tar_reader *reader,
                     const struct member *member);
 /* Creates a directory from its member only if it is missing. */

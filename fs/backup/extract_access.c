@@ -1,4 +1,4 @@
-/* See extract_access.h. */
+/* Restricts the permissions of restored files; see extract_access.h. */
 #include "backup/extract_access.h"
 
 #include "client/access/parents.h"
@@ -14,7 +14,8 @@ static void announce(struct extraction *extraction, const char *path)
     extraction->has_narrowed = true;
 }
 
-/* Narrows the file that `call` has inspected. */
+/* Restricts an existing file, whose vfs_inspect() reply is `call`, to the users whom the parent
+ * permissions `barriers` admit. Returns 0 or a negative errno. */
 static int narrow_existing(struct extraction *extraction, const struct barriers *barriers,
                            const char *path, struct reply *call)
 {
@@ -40,7 +41,8 @@ static int narrow_existing(struct extraction *extraction, const struct barriers 
     return error;
 }
 
-/* Sets the barriers of the extraction to those of the label that the target does not replace. */
+/* Stores in `extraction` those access restrictions of the source's parents that the target's path
+ * does not enforce. Returns 0 or a negative errno. */
 static int compare_with_target(struct extraction *extraction, const struct label *label,
                                bool is_whole, struct reply *call)
 {
@@ -84,7 +86,7 @@ int extract_access_begin(struct extraction *extraction, const struct label *labe
     return client_exit_of_errno(error);
 }
 
-/* Returns the barriers that nothing above the member at `path` replaces, or NULL. */
+/* Returns the restrictions of the source's parents that `path` must enforce itself, or NULL. */
 static const struct barriers *barriers_of(struct extraction *extraction, const char *path)
 {
     const struct barriers *barriers =
@@ -96,7 +98,8 @@ static const struct barriers *barriers_of(struct extraction *extraction, const c
     return is_outermost && barriers->count > 0 ? barriers : NULL;
 }
 
-/* The file's first name may be in a directory that protects it, unlike this one. */
+/* Restricts the permissions of a hard link's target, because the new name may be in a less
+ * protected directory than the first. Prints the cause and returns false on failure. */
 static bool narrow_link_target(struct extraction *extraction, const struct barriers *barriers,
                                const struct member *member)
 {

@@ -190,7 +190,7 @@ static int write_from_archive(struct job *job, struct vfs_file *file, struct tar
     return error;
 }
 
-/* Skips holes itself, because a request covers at most 1 GiB of them. */
+/* Copies job->member->file into `file`. Seeks over holes, as a request covers at most 1 GiB. */
 static int write_from_file(struct job *job, struct vfs_file *file)
 {
     struct vfs_file *from = job->member->file;

@@ -34,11 +34,11 @@ int job_make_special(struct job *job);
  * success job->call.node is that directory. */
 int job_make_directory(struct job *job, enum vfs_existing existing);
 
-/* Both change job->attributes. The attribute is borrowed. */
+/* Adds an extended attribute, which is borrowed, to those that the job will set. */
 void job_add_xattr(struct job *job, struct vfs_xattr xattr);
 void job_drop_xattr(struct job *job, const char *name);
 
-/* Releases the directory that job_begin() keeps from one member to the next. */
+/* Releases the parent directory that job_begin() caches from one archive member to the next. */
 void job_forget_parent(struct extraction *extraction);
 
 const struct vfs_xattr *member_xattr(const struct member *member, const char *name); /* or NULL */

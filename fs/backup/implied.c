@@ -93,7 +93,8 @@ int implied_make(struct extraction *extraction, const char *path, bool known_mis
     return error;
 }
 
-/* Reads the mark again, because a member may have reached the directory by another path. */
+/* Gives default permissions to a directory that was created as a missing parent. Reads IMPLIED_MARK
+ * again first, because an archive member may have reached the directory by another path. */
 static int publish(struct extraction *extraction, const char *path, enum implied_state state,
                    struct reply *call)
 {

@@ -14,14 +14,14 @@
 /* Finds or creates the target directory extraction->top_path. Returns 0 or a negative errno; `call`
  * has the directory or the cause. */
 int implied_open_top(struct extraction *extraction, struct reply *call);
-/* Returns true if the target directory is an implied one. */
+/* Returns true if a restore has created the target directory, with provisional permissions. */
 bool implied_is_top(struct extraction *extraction);
 /* Creates the missing directories of `path`, itself included. `known_missing` says that at least
  * one is missing. Returns a negative errno, with the cause in `call`, if one cannot be created. */
 int implied_make(struct extraction *extraction, const char *path, bool known_missing,
                  struct reply *call);
-/* Call before extraction_finish(). The directories stay private unless every header of the archive
- * was read. */
+/* Gives default permissions to the created parent directories that the archive has no member for.
+ * They stay private unless `all_headers_read`. Call it before extraction_finish(). */
 void implied_finish(struct extraction *extraction, bool all_headers_read);
 
 #endif

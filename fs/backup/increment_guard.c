@@ -1,9 +1,10 @@
-/* See increment_guard.h. */
+/* Keeps an incremental backup from listing lost files as deleted; see increment_guard.h. */
 #include "backup/increment_guard.h"
 
 #include "client/loss_guard.h"
 
-/* A stamp without a kind says nothing about the old entry. */
+/* Returns true if an indexed path is gone, or is now another file type or another directory. An
+ * index entry with mode 0 has no known type, so it never counts as replaced. */
 static bool is_removed(const struct row *row)
 {
     const struct stamp *before = &row->known;

@@ -40,7 +40,7 @@ void index_free(struct index *index)
 
 /* ---- merging ---- */
 
-/* Either may be NULL. */
+/* Merges two index entries for one path, either of which may be NULL; see index_merge(). */
 static struct stamp merge_stamps(const struct stamp *mine, const struct stamp *theirs)
 {
     if (mine == NULL || theirs == NULL)
@@ -111,7 +111,8 @@ static int read_field(FILE *in, struct field *field)
     return size <= 0 ? 0 : field->text[size - 1] == '\0' ? 1 : -1;
 }
 
-/* Releases before 0.2.0 do not write the content version, and ignore it when they read. */
+/* Parses a file's index entry; false if malformed. The content version is optional: releases before
+ * 0.2.0 neither write nor read it. */
 static bool parse_stamp(const char *text, struct stamp *ret)
 {
     ret->content_version = 0;
@@ -195,7 +196,7 @@ enum index_verdict index_decode(FILE *in, struct scratch *scratch, char **ret_di
     return verdict;
 }
 
-/* `link` is NULL if it is not among the tags. */
+/* Writes the index's optional fields. `link` is the encoded index->next, or NULL to omit it. */
 static void encode_tags(FILE *out, const struct index *index, const char *link)
 {
     if (index->last_loss != 0)

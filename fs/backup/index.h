@@ -26,9 +26,9 @@ struct index {
     int64_t began_s;    /* when the backup began, if its confirmation is to record that; or 0 */
 };
 
-/* Returns the index of a new chain, whose stamps are to be in `scratch`. */
+/* Returns an empty backup index, which keeps its entries in `scratch`. */
 struct index index_new(struct scratch *scratch);
-/* Accepts a zeroed index. */
+/* Frees the entries of an index, which may be zeroed. */
 void index_free(struct index *index);
 /* Merges `other` into `index`, so that the result is valid whichever of the two describes the chain
  * of archives. A path on which they differ gets a stamp that matches nothing, so the next backup
@@ -42,8 +42,8 @@ enum index_verdict { INDEX_VALID, INDEX_NOT_AN_INDEX, INDEX_CORRUPT };
 enum index_verdict index_decode(FILE *in, struct scratch *scratch, char **ret_directory,
                                 struct index *ret);
 /* Writes the index, and the name of the directory that was backed up, to `out`. The caller checks
- * ferror(). The cluster and the link can be lost if the index has no stamp of "", which every
- * complete backup leaves. */
+ * ferror(). The cluster id and index->next can be lost if the index has no entry for "", which
+ * every complete backup leaves. */
 void index_encode(FILE *out, enum index_format format, const char *directory, struct index *index);
 
 #endif

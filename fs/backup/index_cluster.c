@@ -30,7 +30,7 @@ int index_cluster_read(struct store_client *client, struct index_cluster *ret)
     return EXIT_DONE;
 }
 
-/* 0 is unknown, and every cluster has the root. */
+/* Returns the row's index entry, or NULL if its inode is unknown or the root, as in any cluster. */
 static const struct stamp *known_inode(const struct row *row)
 {
     return row->is_known && row->known.inode > FS_ROOT ? &row->known : NULL;
@@ -80,7 +80,7 @@ static int find_inode(struct store_client *client, const char *directory, struct
     return status;
 }
 
-/* The chain of an empty store has nothing that another cluster could delete or replace. */
+/* Returns true for the index of an empty store, whose chain may safely continue in any cluster. */
 static bool is_of_empty_store(const char *directory, struct index *index)
 {
     struct row_cursor at = {.rows = &index->files};

@@ -90,7 +90,7 @@ static bool lock_draft(struct index_file *file)
     return true;
 }
 
-/* `name` is in the directory of the index. */
+/* Writes `index` to INDEX.new, and durably renames that to `name` in the same directory. */
 static bool publish_draft(struct index_file *file, struct index *index, const char *name)
 {
     int directory = file->path.directory;
@@ -183,7 +183,7 @@ static bool begin(struct index_file *file)
     return lock_draft(file);
 }
 
-/* A script that renames a copy of the index, as the manual once advised, never confirms one. */
+/* Warns that the last backup is unconfirmed, as when a script renames a copy of the index. */
 static void warn_of_unconfirmed(const struct index_file *file)
 {
     fprintf(stderr,

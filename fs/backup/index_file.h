@@ -30,15 +30,15 @@ struct index_file {
  * does not exist. Returns an exit status. The caller closes `file` and frees *ret in any case. */
 int index_file_open(struct index_file *file, const char *name, const struct index_cluster *cluster,
                     const char *directory, struct index *ret);
-/* Returns the exit status with which index_file_open() would accept the contents of the index
- * `name`, for its own directory. Changes nothing. */
+/* Checks that the index file `name` is missing, or is valid and from `cluster`. Changes nothing,
+ * and returns an exit status. */
 int index_file_check(const char *name, const struct index_cluster *cluster);
 /* True if `name` is another spelling of the index's own name, whether or not it exists. */
 bool index_file_is_named(const struct index_file *file, const char *name);
 bool index_file_prepare(struct index_file *file, struct index *index);
 bool index_file_commit(struct index_file *file);
-/* Takes the last step for the index `name`, whose last archive the user knows to be safe.
- * *ret is the confirmed index without its stamps, which the caller frees whatever the result. */
+/* Renames `name`.pending to `name`, once the user knows that the last archive is safe. *ret is the
+ * confirmed index without its entries; the caller frees it whatever the result. */
 bool index_file_confirm(const char *name, struct index *ret);
 /* Unlocks and removes INDEX.new if it is still open, and frees the struct's contents. Accepts a
  * zeroed struct. */

@@ -11,13 +11,13 @@
 
 #include "backup/copy.h"
 
-/* Marks the paths of the index that the scan lacks and that may be lost, with their directories.
- * `has_new_loss`: a loss that was acknowledged since the index's backup may have taken names. Names
- * all kept paths with copy_note_lost(). Does nothing if the scan had an error. */
+/* Flags the indexed paths that are missing but may be lost, so that they and their directories are
+ * not listed as deleted, and reports them. Does nothing if the scan had an error. `has_new_loss`: a
+ * loss that was acknowledged since the last backup may have removed names. */
 void kept_paths_mark(struct copier *copier, struct tree_scan *scan, bool has_new_loss);
-/* Marks the entries that were set back as ROW_LOST, names them with copy_note_lost(), and gives
- * the index their present stamps. `has_new_loss`: a loss that was acknowledged since the index's
- * backup may have set files back. */
+/* Marks as ROW_LOST the files that data loss has reverted to an older version, reports them, and
+ * records their present state in the index. `has_new_loss`: a loss that was acknowledged since the
+ * last backup may have reverted files. */
 void kept_paths_mark_set_back(struct copier *copier, struct tree_scan *scan, bool has_new_loss);
 
 #endif

@@ -34,7 +34,7 @@ bool directory_settings_are_empty(const struct directory_settings *settings)
 
 /* ---- JSON ---- */
 
-/* Takes over `json`. */
+/* Appends `prefix` and the compact text of `json` to `out`, and releases `json`. */
 static void dump(struct buf *out, const char *prefix, json_t *json)
 {
     char *text = json_dumps(json, JSON_COMPACT);
@@ -45,8 +45,7 @@ static void dump(struct buf *out, const char *prefix, json_t *json)
     json_decref(json);
 }
 
-/* Returns false if `text` lacks the prefix. Otherwise *ret is the rest, or NULL if it is no JSON.
- */
+/* Parses the JSON after `prefix` into *ret (NULL: invalid). False if `text` lacks the prefix. */
 static bool load(struct slice text, const char *prefix, json_t **ret)
 {
     size_t size = strlen(prefix);
@@ -114,7 +113,7 @@ static bool settings_of(json_t *json, struct directory_settings *ret)
     return true;
 }
 
-/* `json` is NULL if the label has no barriers. */
+/* Decodes the permissions of the source's parents from `json`, or NULL. False if malformed. */
 static bool barriers_of(json_t *json, struct label *ret)
 {
     ret->has_barriers = json != NULL;

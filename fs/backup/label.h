@@ -50,21 +50,22 @@ struct label {
 };
 
 bool chain_link_follows(const struct chain_link *link, uint64_t id);
-/* Adds an archive that the link may follow. If there are too many, the second oldest is forgotten;
- * the oldest is the only one that is known to exist. */
+/* Adds the archive `id` to the valid predecessors in link->follows. If there are too many, the
+ * second oldest is dropped; the oldest is the only one that is known to exist. */
 void chain_link_allow(struct chain_link *link, uint64_t id);
 bool directory_settings_are_empty(const struct directory_settings *settings);
 
-/* The encoders append text without NUL bytes. */
+/* Appends an archive's place in its chain as JSON. No encoder in this file appends a NUL byte. */
 void chain_link_encode(struct buf *out, const struct chain_link *link);
 bool chain_link_decode(struct slice text, struct chain_link *ret);
 void label_encode(struct buf *out, const struct label *label);
-/* Leaves *ret alone if the comment is that of another program. */
+/* Decodes a backup's label from a pax comment. Leaves *ret alone for another program's comment. */
 void label_decode(struct slice comment, struct label *ret);
 void directory_settings_encode(struct buf *out, const struct directory_settings *settings);
 /* Appends settings that directory_settings_decode() rejects in every release; see BACKUP_NOTICE. */
 void directory_settings_encode_unreadable(struct buf *out);
-/* Returns false if the comment is malformed; that of another program means no settings. */
+/* Decodes a directory's quota and storage class from a pax comment. Returns false if it is
+ * malformed. Another program's comment means no settings. */
 bool directory_settings_decode(struct slice comment, struct directory_settings *ret);
 
 #endif

@@ -11,17 +11,17 @@
 
 struct link_origins {
     struct sorter names;        /* of the archive that is being read */
-    bool has_links;             /* likewise */
+    bool has_links;             /* that archive has a hard link */
     struct scratch_map origins; /* the numbers of an archive and a link -> that of the origin */
 };
 
 void link_origins_init(struct link_origins *links);
 void link_origins_free(struct link_origins *links);
-/* Call for each file and hard link of an archive, and then end the archive with its number. */
+/* Records a file or hard link of the archive. After the last, call link_origins_end_archive(). */
 void link_origins_note(struct link_origins *links, const struct member *member);
 void link_origins_end_archive(struct link_origins *links, uint64_t file);
-/* Replaces *number, that of a hard link, by the number of its origin. Returns false if the archive
- * has none. */
+/* Replaces *number, the position of a hard link in archive `file`, by that of the member with its
+ * data. Returns false if the archive has no such member. */
 bool link_origins_find(struct link_origins *links, uint64_t file, uint64_t *number);
 
 #endif

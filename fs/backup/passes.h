@@ -8,8 +8,8 @@
 
 #include "backup/copy.h"
 
-/* Writes what differs from copier->index, and updates the index; a NULL index stands for an empty
- * one. The result is complete if copier_can_continue() and copier->failures is 0. */
+/* Archives the files below `top` that differ from copier->index (NULL: all), and updates the index.
+ * The archive is complete if copier_can_continue() and copier->failures is 0. */
 void passes_run(struct copier *copier, struct vfs_node *top);
 
 #endif

@@ -4,7 +4,7 @@
 #include "client/spill.h"
 #include "tree/paths.h"
 
-/* In the log, the path with its NUL and the value follow. */
+/* The header of a record in the log. The path with its NUL and the value follow. */
 struct change {
     uint32_t key_size, value_size, is_removal;
 };
@@ -16,7 +16,7 @@ static const char *text_of(const struct buf *key)
     return (const char *)key->blob->data;
 }
 
-/* Sets map->key. Returns false if the path sorts after all that the map has ever had. */
+/* Copies `path` to map->key. Returns false if it sorts after every path that was ever added. */
 static bool set_key(struct path_map *map, struct slice path)
 {
     map->key.size = 0;

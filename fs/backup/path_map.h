@@ -21,7 +21,7 @@ struct path_map {
     struct buf key, record;
 };
 
-/* `value` is not borrowed from this map. */
+/* Sets `path` to a copy of `value`, which must not point into this map. */
 void path_map_put(struct path_map *map, struct slice path, struct slice value);
 static inline void path_map_add(struct path_map *map, const char *path)
 {
@@ -32,14 +32,14 @@ void path_map_remove(struct path_map *map, const char *path);
 /* Returns true if the map has `path`. *ret, unless NULL, is its value until the map is used again.
  */
 bool path_map_get(struct path_map *map, struct slice path, struct slice *ret);
-/* Likewise, and copies the first `size` bytes of the value. */
+/* Copies the first `size` bytes of the value of `path`. Returns false if the map lacks the path. */
 bool path_map_read(struct path_map *map, struct slice path, void *ret, size_t size);
 static inline bool path_map_has(struct path_map *map, const char *path)
 {
     return path_map_get(map, slice_str(path), NULL);
 }
 
-/* Initializes *ret with the present contents. The caller clears it. */
+/* Initializes the sorter *ret with the map's paths and values. The caller clears it. */
 void path_map_sort(struct path_map *map, enum path_order order, struct path_sorter *ret);
 uint64_t path_map_count(struct path_map *map); /* costs a sort */
 /* Leaves the map empty and usable. */

@@ -16,7 +16,7 @@ void path_sorter_clear(struct path_sorter *paths)
     path_sorter_init(paths, paths->sorter.scratch, paths->order);
 }
 
-/* Turns a path and its NUL into a key, or a key back into these. */
+/* Converts paths->key in place from a path to a key that sorts bytewise, or back. */
 static void recode(struct path_sorter *paths)
 {
     uint8_t *bytes = paths->key.blob->data;

@@ -25,7 +25,7 @@ void path_sorter_init(struct path_sorter *paths, struct scratch *scratch, enum p
 /* Leaves the sorter empty and usable. */
 void path_sorter_clear(struct path_sorter *paths);
 
-/* Of several calls for one path, the last counts. None may follow path_sorter_next(). */
+/* Adds a path; the last value for a path counts. Must not be called after path_sorter_next(). */
 void path_sorter_put(struct path_sorter *paths, struct slice path, struct slice value);
 void path_sorter_remove(struct path_sorter *paths, struct slice path);
 static inline void path_sorter_add(struct path_sorter *paths, const char *path)

@@ -1,5 +1,5 @@
-/* The refusals that restores have reported; see refusal_store.h. The record only grows, because a
- * restore of another archive or path meets other refusals. */
+/* The changes refused by object locks that restores have reported; see refusal_store.h. The record
+ * only grows, because a restore of another archive or path meets other refusals. */
 #include "backup/refusal_store.h"
 
 #include "client/client.h"
@@ -40,7 +40,7 @@ static void read_record(struct store_io *io, struct vfs_path path, struct buf *r
     reply_clear(&call);
 }
 
-/* Leaves the result in `call`. */
+/* Replaces the file at `path` with the bytes of `record`. Leaves the result in `call`. */
 static void write_record(struct store_io *io, struct vfs_path path, struct slice record,
                          struct reply *call)
 {

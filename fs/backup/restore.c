@@ -131,7 +131,8 @@ static int require_settings(const struct restore_request *request, const struct 
     return EXIT_NO;
 }
 
-/* Reads the target's record when the first archive of a chain needs it. */
+/* If `label` is of an incremental backup, reads which archive was last restored into the target.
+ * Returns an exit status. */
 static int read_record(struct store_io *io, const struct restore_request *request,
                        struct chain *chain, const struct label *label)
 {
@@ -142,8 +143,8 @@ static int read_record(struct store_io *io, const struct restore_request *reques
     return request->accepts_loss ? EXIT_DONE : status;
 }
 
-/* Releases without labels leave no record, so only its files show that a target may have the base
- * of the increment `label`. --only needs all archives, whatever the target has. */
+/* Sets chain->position.target_has_files if the archive `label` follows one of an old release, whose
+ * restore leaves no other trace. Skipped with --only, which needs all archives anyway. */
 static int look_for_base(struct store_io *io, const struct restore_request *request,
                          struct chain *chain, const struct label *label)
 {
@@ -160,7 +161,7 @@ static int look_for_base(struct store_io *io, const struct restore_request *requ
     return client_exit_of_errno(error);
 }
 
-/* Checks the labels of all archives that can be read twice. */
+/* Checks the chain for gaps before the restore, except in pipes. Returns an exit status. */
 static int check_ahead(struct store_io *io, const struct restore_request *request,
                        struct chain *chain)
 {
@@ -201,7 +202,8 @@ static enum verification verification_of(const struct restore_request *request)
     return request->accepts_loss ? VERIFY_WARN : VERIFY_REQUIRE;
 }
 
-/* The root of a store that is in use does not take the settings of a restored directory. */
+/* Gives the target the archived quota and storage class of "./". The root of a store that is in use
+ * does not take those of a subdirectory. */
 static void restore_top_settings(struct extraction *extraction,
                                  const struct restore_request *request, const struct label *label)
 {
@@ -213,8 +215,8 @@ static void restore_top_settings(struct extraction *extraction,
                          "directory, give a DIR");
 }
 
-/* Admits the archive, and prepares the target for it. The target is created only after the first
- * file has turned out to be an archive. Returns an exit status. */
+/* Checks that the archive may come next, and prepares the target for it. The target is created only
+ * after the first file has turned out to be an archive. Returns an exit status. */
 static int begin_archive(struct extraction *extraction, const struct restore_request *request,
                          struct chain *chain, const struct label *label, const char *file)
 {
@@ -291,7 +293,7 @@ static int restore_all(struct extraction *extraction, const struct restore_reque
     return status == EXIT_DONE && extraction->failures > 0 ? EXIT_NO : status;
 }
 
-/* The last archive says which users the source has kept out. */
+/* Opens the target of restore --only, with the access restrictions in the last archive's label. */
 static int open_target_of_selection(struct extraction *extraction,
                                     const struct restore_request *request,
                                     const struct chain *chain)
@@ -329,8 +331,8 @@ static int restore_only(struct extraction *extraction, const struct restore_requ
     return status;
 }
 
-/* Returns an exit status. EXIT_INDETERMINATE: the cluster stopped answering after a part had been
- * restored. */
+/* Restores the archives of `chain`, and returns an exit status. EXIT_INDETERMINATE: the cluster
+ * stopped answering after a part had been restored. */
 static int restore_chain(struct store_client *client, const struct restore_request *request,
                          struct chain *chain)
 {

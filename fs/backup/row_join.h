@@ -5,7 +5,7 @@
 
 #include "backup/row_table.h"
 
-/* Returns the stamp with which the row takes part, or NULL if it does not. */
+/* Returns the row's join key (its indexed or scanned attributes), or NULL to leave the row out. */
 typedef const struct stamp *row_stamp_fn(const struct row *row);
 
 struct row_join {

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-/* In the table, the rest of the path follows. */
+/* A row as the table stores it. The rest of its path follows. */
 struct record {
     struct row row;
     uint32_t shared_size; /* of the beginning that the path has in common with the previous one */

@@ -29,7 +29,7 @@ struct row {
     bool is_candidate; /* for a decision that takes several passes, and false between these */
 };
 
-/* Starts zeroed, except for `scratch`. */
+/* Rows in the order of their paths. Starts zeroed, except for `scratch`. */
 struct row_table {
     struct scratch *scratch;
     uint64_t count;
@@ -47,7 +47,7 @@ static inline bool row_is_missing(const struct row *row)
     return row->is_known && !row_is_present(row);
 }
 
-/* `path` sorts after that of the last row. */
+/* Appends a row. `path` must sort after the path of the last row. */
 void row_table_append(struct row_table *rows, const char *path, const struct row *row);
 /* Overwrites the row at a cursor's `position`. */
 void row_table_store(struct row_table *rows, uint64_t position, const struct row *row);
@@ -82,7 +82,7 @@ struct row *row_cursor_seek(struct row_cursor *at, const char *path);
 struct row *row_cursor_above(const struct row_cursor *at, size_t steps);
 /* Returns a second cursor, whose first row is the next one of `at`. */
 struct row_cursor row_cursor_fork(const struct row_cursor *at);
-/* Frees the space of the rows before the current one, none of which has been changed. */
+/* Frees the storage of the rows before the cursor. The caller must not have changed them. */
 void row_cursor_discard_passed(const struct row_cursor *at);
 /* Stores the changed rows, and frees the cursor, which is then at the end. */
 void row_cursor_end(struct row_cursor *at);

@@ -7,11 +7,11 @@
 
 struct settings {
     struct map by_file; /* FILEID -> struct directory_settings */
-    struct map by_path; /* likewise, by the path at the time when they were set */
+    struct map by_path; /* the path at the time when they were set -> struct directory_settings */
 };
 
-/* Reads the current settings. Returns false after printing the cause. The caller frees *ret
- * whatever the result. */
+/* Reads all quotas and storage classes. Returns false after printing the cause. The caller frees
+ * *ret whatever the result. */
 bool settings_read(struct store_client *client, struct settings *ret);
 void settings_free(struct settings *settings);
 struct directory_settings settings_of_file(const struct settings *settings, struct op_id file);
@@ -21,7 +21,7 @@ struct directory_settings settings_of_node(const struct settings *settings,
 /* Finds the class that the directory `path` inherits. Returns false after printing the cause. */
 bool settings_inherited(struct store_client *client, const struct settings *settings,
                         const char *path, uint8_t ret_class[CLASS_SETTINGS]);
-/* Appends the pax record with a directory's settings, if it has any. */
+/* Appends a pax record with the directory's quota and storage class, unless it has neither. */
 void settings_record(const struct settings *settings, const struct vfs_node *directory,
                      struct buf *records);
 

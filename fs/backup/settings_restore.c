@@ -32,7 +32,7 @@ static char *store_path(const struct settings_restore *restore, const char *path
     return *path ? path_join(restore->top_path, path) : base_string(slice_str(restore->top_path));
 }
 
-/* Counts a change that has failed. Returns true if it has succeeded. */
+/* Counts a failure unless `status` is EXIT_DONE, and returns true if it is. */
 static bool count(struct settings_restore *restore, int status)
 {
     restore->client->exit_status = EXIT_DONE;
@@ -56,8 +56,8 @@ static bool read_current(struct settings_restore *restore, const char *path,
     return count(restore, status);
 }
 
-/* A change of a class leaves alone what it does not state, so the class is removed first if one of
- * its settings must go. */
+/* Changes the storage class of `path`; false on failure. class_change() cannot unset a single
+ * setting, so the whole class is removed first if one must go. */
 static bool change_class(struct settings_restore *restore, const char *path,
                          const uint8_t from[CLASS_SETTINGS], const uint8_t to[CLASS_SETTINGS])
 {

@@ -18,10 +18,12 @@ struct settings_restore {
     unsigned failures;      /* each was printed */
 };
 
-/* Returns false after printing the cause. The caller frees *ret whatever the result. */
+/* Reads the current quotas and storage classes for a restore into `top_path`. Returns false after
+ * printing the cause. The caller frees *ret whatever the result. */
 bool settings_restore_begin(struct settings_restore *ret, struct store_client *client,
                             const char *top_path);
-/* Call when the directory `node` has been restored at `path`, which is relative to the top. */
+/* Sets the archived layout and compression of the restored directory `node`, and saves its other
+ * settings for settings_restore_finish(). `path` is relative to the target. */
 void settings_restore_directory(struct settings_restore *restore, const char *path,
                                 const struct vfs_node *node,
                                 const struct directory_settings *archived);

@@ -1,4 +1,4 @@
-/* What the index of incremental backups knows of a file.
+/* A *stamp* is the set of attributes by which an incremental backup detects a changed file.
  *
  * A file is unchanged if its whole stamp is equal; times are never compared for order, so wrong
  * clocks do no harm. A stamp must be taken before the file is read: a stamp that is too old only

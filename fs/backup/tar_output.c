@@ -58,7 +58,8 @@ static int open_temporary(struct tar_output *output)
     return 0;
 }
 
-/* Opens the FIFO or device `seen`. The owner of a FIFO would receive all files of the store. */
+/* Opens the FIFO or device whose attributes are `seen`. Refuses one that another user may have put
+ * there, because its owner would receive all files of the store. */
 static int open_special(struct tar_output *output, const struct stat *seen)
 {
     const struct trusted_entry *path = &output->path;
@@ -75,8 +76,8 @@ static int open_special(struct tar_output *output, const struct stat *seen)
     return is_same ? 0 : TRUSTED_FOREIGN_FILE;
 }
 
-/* A symbolic link stays, and its target is replaced. A file that is already open, such as
- * /dev/stdout, is not replaced. */
+/* Opens the output, following a symbolic link. An open descriptor, such as /dev/stdout, is written
+ * directly instead of being replaced. */
 int tar_output_open(struct tar_output *output, const char *file)
 {
     const struct trusted_entry *path = &output->path;
@@ -219,8 +220,7 @@ static void inherit_permissions(const struct tar_output *output)
         close(replaced);
 }
 
-/* Returns how many bytes the reader has taken. A pipe keeps the others after the reader has left.
- */
+/* Returns how many bytes the reader has consumed: those written, less those still in the pipe. */
 static uint64_t bytes_taken(const struct tar_output *output)
 {
     struct stat st;

@@ -62,7 +62,7 @@ static void report(struct tar_reader *reader, const char *name, const char *why)
     reader->problems++;
 }
 
-/* For a truncated archive, libarchive has several messages, or none. */
+/* Describes a read error. Detects truncation itself, which libarchive reports inconsistently. */
 static const char *cause_of_failure(const struct tar_reader *reader)
 {
     static const char truncated[] = "is truncated, so files are missing; use another copy";
@@ -320,8 +320,8 @@ static void fail_verification(struct tar_reader *reader, const char *why)
     reader->problems += is_required;
 }
 
-/* A second backup, as `cat 1.tar 2.tar` makes, would be ignored in silence. Other data may follow a
- * backup on a device. */
+/* Reports an error if `rest`, the bytes after the end marker, begin another backup, as after `cat
+ * 1.tar 2.tar`. Other data may follow a backup on a device. */
 static void refuse_second_backup(struct tar_reader *reader, struct slice rest)
 {
     if (trailer_is_backup(rest))
@@ -349,7 +349,7 @@ static void end_labelled(struct tar_reader *reader)
         refuse_second_backup(reader, rest);
 }
 
-/* A backup of an earlier release has no checksum, but only zeros follow its end marker. */
+/* Verifies that only zeros follow the end marker of an old backup, which has no checksum. */
 static void end_unlabelled(struct tar_reader *reader)
 {
     if (reader->by_toystore && reader->verification != VERIFY_NOTHING &&
@@ -478,7 +478,7 @@ bool tar_reader_data(struct tar_reader *reader, uint64_t *ret_offset, struct sli
     return status == ARCHIVE_OK;
 }
 
-/* Passes on the name in `name`, and empties that buffer. */
+/* Calls `each` with the path in `name`, unless it is invalid, and empties that buffer. */
 static void end_listed_name(struct tar_reader *reader, struct buf *name,
                             void (*each)(void *arg, const char *path), void *arg)
 {

@@ -12,7 +12,7 @@ enum member_kind {
     MEMBER_FILE, /* of any kind: see attr.st_mode */
     MEMBER_HARD_LINK,
     MEMBER_DELETION_LIST, /* see format.h */
-    MEMBER_LOST_LIST,     /* likewise */
+    MEMBER_LOST_LIST,     /* see format.h */
     MEMBER_BUCKET         /* see bucket_member.h */
 };
 

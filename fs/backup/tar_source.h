@@ -38,8 +38,8 @@ uint64_t tar_source_checksum(const struct tar_source *source);
 struct slice tar_source_trailer(struct tar_source *source, struct archive *tar, size_t size);
 /* Returns how many bytes have been read, after decompression. */
 uint64_t tar_source_size(const struct tar_source *source);
-/* After tar_source_trailer(): returns false if a later byte is not zero. Reads no more of a device.
- */
+/* Reads the rest of the file after tar_source_trailer(), and returns true if it is all zeros. Reads
+ * no more of a device. */
 bool tar_source_ends_in_zeros(struct tar_source *source, struct archive *tar);
 /* Reads a compressed stream to its end. Returns false if it is corrupt or a read has failed; see
  * archive_error_string(tar). */

@@ -41,9 +41,8 @@ bool trailer_is_cut_header(struct slice bytes)
            begins_like(bytes, MAGIC_OFFSET, "ustar");
 }
 
-/* No checksum covers these blocks, so they are compared with what the writer makes of their
- * comment.
- */
+/* Takes the comment of a global header from *rest. No checksum covers that header, so it is
+ * verified by encoding the comment again. */
 struct slice trailer_take_comment(struct slice *rest)
 {
     struct slice comment = pax_records_first_comment(*rest);
@@ -60,7 +59,8 @@ struct slice trailer_take_comment(struct slice *rest)
     return comment;
 }
 
-/* bsdtar and Go write only the end marker. GNU tar, Python and our first releases pad it. */
+/* bsdtar and Go write an empty archive as an end marker. GNU tar, Python and our first releases pad
+ * that marker to a full block. */
 bool trailer_is_size_of_empty_archive(uint64_t size)
 {
     return size == TAR_END_MARKER_SIZE || size == TAR_OUTPUT_BLOCK;

@@ -13,9 +13,8 @@ bool trailer_is_backup(struct slice blocks);
 /* Returns true if `bytes`, which are less than a block, are the beginning of a backup or of another
  * tar header. */
 bool trailer_is_cut_header(struct slice bytes);
-/* If *rest begins with a global comment of ours in which every byte is as it was written, returns
- * the comment, and advances *rest past its blocks and the zeros behind them. Otherwise returns an
- * empty slice. */
+/* If *rest begins with an intact global pax header written by toystore, returns its comment, and
+ * advances *rest past its blocks and the zeros behind them. Otherwise returns an empty slice. */
 struct slice trailer_take_comment(struct slice *rest);
 /* Returns true if tar programs write an archive without members as this many zeros. */
 bool trailer_is_size_of_empty_archive(uint64_t size);

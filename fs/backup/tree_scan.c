@@ -10,7 +10,7 @@
 #include "vfs/vfs_handle.h"
 #include "vfs/vfs_snapshots.h"
 
-/* In scan->handles, the bytes of the handle follow. */
+/* The header of a directory's handle in scan->handles. The bytes of the handle follow. */
 struct handle_header {
     struct vfs *vfs;
     size_t size;
@@ -45,7 +45,7 @@ static void append(struct tree_scan *scan, const char *path, const struct row *r
     row_table_append(scan->rows, path, row);
 }
 
-/* Returns the current old row without the results of its scan, and frees the earlier ones. */
+/* Returns the old table's current row with only its index entry, and frees the earlier rows. */
 static struct row take_old_row(struct scanner *scanner)
 {
     const struct row *old = scanner->old.row;
@@ -56,7 +56,7 @@ static struct row take_old_row(struct scanner *scanner)
     return row;
 }
 
-/* Carries over the known paths before `path`, or all that remain if that is NULL. */
+/* Copies to the new table the indexed rows before `path` (NULL: all) that the walk did not find. */
 static void pass_unlisted(struct scanner *scanner, const char *path)
 {
     struct row_cursor *old = &scanner->old;
@@ -68,7 +68,7 @@ static void pass_unlisted(struct scanner *scanner, const char *path)
     }
 }
 
-/* Returns the row of a listed entry. */
+/* Returns a new row for the entry of `step`, with its scanned and any indexed attributes. */
 static struct row begin_row(struct scanner *scanner, const struct walk_step *step)
 {
     const struct vfs_entry *entry = step->entry;
@@ -89,8 +89,8 @@ static struct row begin_row(struct scanner *scanner, const struct walk_step *ste
 /* ---- directories ---- */
 
 /* Prints each topmost directory from which an automatic snapshot may omit files. These count as
- * errors: the archive must neither replace a complete one, nor record the files as deleted. The cut
- * of a mirror's receiver is a named snapshot, and has all files. */
+ * errors: the archive must neither replace a complete one, nor record the files as deleted. A
+ * mirror's receiver is read from a named snapshot, which has all files. */
 static void report_omissions(struct scanner *scanner, const struct walk_step *step)
 {
     const struct store_io *io = scanner->scan->io;

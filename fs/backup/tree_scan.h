@@ -20,7 +20,7 @@ struct tree_scan_options {
     bool is_first_pass;
 };
 
-/* A zeroed scan can be freed. */
+/* The result of one walk over the tree that is backed up. A zeroed scan can be freed. */
 struct tree_scan {
     struct store_io *io;
     struct row_table *rows; /* borrowed */
@@ -33,8 +33,8 @@ struct tree_scan {
     struct scratch_array handles;
 };
 
-/* Walks the tree below `top`, and replaces `rows` by a table that has the same known stamps, and
- * the marks of this scan. A file that the previous scan has left as ROW_LOST stays so. */
+/* Walks the tree below `top`, and merges the entries into `rows`, which keep their indexed
+ * attributes. A file that the previous scan has left as ROW_LOST stays so. */
 void tree_scan_run(struct tree_scan *scan, struct store_io *io, struct vfs_node *top,
                    struct row_table *rows, struct tree_scan_options options);
 /* Completes the zeroed `reply` like vfs_stat() of the row's directory, and returns its error. If
