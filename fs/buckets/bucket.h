@@ -9,7 +9,7 @@
 #include "buckets/saved_key.h"
 #include "client/store_io.h"
 
-/* Starts zeroed, except for the first three, which are borrowed. */
+/* An open S3 bucket. Starts zeroed, except for `io`, `node` and `path`, which are borrowed. */
 struct bucket {
     struct store_io *io;
     struct vfs_node *node;
@@ -26,14 +26,14 @@ int bucket_wait(struct bucket *bucket);
 /* Returns "BUCKET/KEY: version ID: TEXT", which the caller frees. `key` and `id` may be NULL. */
 char *bucket_message(const struct bucket *bucket, const char *key, const struct version_id *id,
                      const char *text);
-/* Prints such a message. */
+/* Prints "BUCKET/KEY: version ID: TEXT". `key` and `id` may be NULL. */
 void bucket_report(const struct bucket *bucket, const char *key, const struct version_id *id,
                    const char *text);
 
 /* Returns a new name for the directory `name`, which locked versions keep from being deleted, and
  * which must make way for another file. The caller frees it. */
 char *bucket_name_aside(const struct store_io *io, const char *name);
-/* Prints that the directory `path` has got such a name. */
+/* Prints that the directory `path` was renamed to `new_path` because it has locked versions. */
 void bucket_announce_aside(const char *path, const char *new_path);
 
 /* Reads the settings into bucket->settings, from which *ret borrows. */

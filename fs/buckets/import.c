@@ -18,7 +18,7 @@ void import_fail(struct import *import, const char *key, const struct version_id
     bucket_report(&import->bucket, key, id, text);
 }
 
-/* Records whether a lock keeps a change from a version. */
+/* Records that an object lock has refused a change to a version, or withdraws that record. */
 static void set_refused(struct import *import, enum refusal_kind kind, const char *key,
                         const struct version_id *id, bool is_refused)
 {
@@ -36,7 +36,7 @@ struct clock_call {
     int64_t *ret_ns;
 };
 
-/* If the clock has never been started, no lock has ended. */
+/* Stores the trusted clock's time. A clock that was never started gives 0, so no lock has ended. */
 static void clock_on_read(void *arg, int error, const char *why, const struct trusted_time *time)
 {
     const struct clock_call *call = arg;
@@ -58,8 +58,8 @@ static int read_clock(struct import *import)
     return bucket->call.error;
 }
 
-/* Makes a change, and returns its error. Reports every error as a failure, except that the version
- * is gone, and -EACCES of a change that a lock can forbid. */
+/* Applies `change` to a version of `key`, and returns 0 or a negative errno. Reports each error as
+ * a failure, except -ESRCH (the version is gone) and the -EACCES of an object lock. */
 static int change_key(struct import *import, const char *key, struct versions_change change)
 {
     struct bucket *bucket = &import->bucket;
@@ -86,7 +86,8 @@ bool import_remove(struct import *import, const char *key, const struct version_
     return error == 0 || error == -ESRCH;
 }
 
-/* Each run meets a locked version again, and an attempt would read the key's whole list. */
+/* Like import_remove(), but sends no request for a version that is known to be locked: the request
+ * would read the key's whole list of versions, in every run. */
 bool import_remove_version(struct import *import, const char *key,
                            const struct object_version *version)
 {
@@ -98,8 +99,8 @@ bool import_remove_version(struct import *import, const char *key,
 
 /* ---- a key ---- */
 
-/* A version that the bucket has already may have lost chunks, which only reading shows. That is
- * worth its cost if the wanted data is at hand. */
+/* Reads the key's existing versions to detect lost chunks, but only those whose data the import
+ * could supply again. Returns 0 or a negative errno. */
 static int verify_own(struct key_import *key)
 {
     int error = 0;
@@ -167,8 +168,8 @@ bool key_import_needs(const struct key_import *key, size_t at)
            !has_version(key, at) && !is_locked_out(key, at);
 }
 
-/* Adds a version, in the place of any other with its ID. Its data is staged by now. A version whose
- * data is lost only gets that back, so its lock is no obstacle, and stays. */
+/* Stores wanted->versions[at] with its staged data, replacing any other version with its ID. If the
+ * same version exists but has lost its data, repairs only the data, even under a lock. */
 static void add_version(struct key_import *key, size_t at)
 {
     struct saved_version *wanted = &key->wanted->versions[at];
@@ -264,8 +265,8 @@ void key_import_store(struct key_import *key)
     key_import_discard(key);
 }
 
-/* Inspects the visible file, and returns true if it is the one that the wanted key describes. Any
- * write would have changed its mtime. */
+/* Calls `look` on the file at the key's path. Returns true if it has the size and mtime of the
+ * source's file; any write would have changed the mtime. */
 static bool find_shown_file(struct key_import *key,
                             void (*look)(struct vfs *, struct vfs_path, vfs_done_fn *, void *))
 {
@@ -307,8 +308,8 @@ static bool same_retention(const struct version_lock *a, const struct version_lo
     return a->mode == b->mode && a->until_ms == b->until_ms;
 }
 
-/* If each retention is stronger in one respect, the own one stays. Combining them would make an
- * irrevocable lock that nobody has set. */
+/* Imports a version's retention and legal hold, but never weakens its lock `own`. If each retention
+ * is stronger in one respect, `own` stays: combining them would make a lock that nobody has set. */
 static void update_lock(struct import *import, const char *key, const struct version_lock *own,
                         const struct object_version *wanted)
 {
@@ -342,7 +343,7 @@ static void update_version(struct key_import *key, const struct saved_version *o
         change_key(key->import, name, change);
 }
 
-/* Returns true if no version that only the bucket has comes after the newest wanted one. */
+/* Returns true if the bucket has no version of the key that is newer than the imported ones. */
 static bool wanted_is_newest(const struct key_import *key)
 {
     const struct object_version *newest = &key->wanted->versions[0].version;

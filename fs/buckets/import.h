@@ -34,7 +34,7 @@ enum import_authority {
  * it follows or `replaces_rules` is set. Returns true on success. */
 bool import_settings(struct import *import, const struct bucket_settings *wanted,
                      enum import_authority authority, bool replaces_rules);
-/* Lets paused lifecycle rules run, and prints and logs that. Returns false after a failure. */
+/* Enables the bucket's paused lifecycle rules, and prints and logs that. False on failure. */
 bool import_activate_rules(struct import *import);
 
 /* ---- versions (import.c) ---- */
@@ -49,36 +49,34 @@ struct key_import {
     uint64_t staged_size;
 };
 
-/* Reads what the bucket has of wanted->key. Returns false after a failure; the caller then calls
- * nothing else. `wanted` must last until key_import_end(). */
+/* Begins to import wanted->key by reading its existing versions. Returns false after a failure; the
+ * caller then calls nothing else. `wanted` must last until key_import_end(). */
 bool key_import_begin(struct key_import *ret, struct import *import,
                       const struct saved_key *wanted);
-/* Returns true if the data of wanted->versions[at] is needed, and no lock keeps it out. */
+/* Returns true if the bucket lacks the data of wanted->versions[at], and can import it. */
 bool key_import_needs(const struct key_import *key, size_t at);
-/* Imports the newest version from the visible file. Returns false, without counting a failure, if
- * that is not the file that the key describes. */
+/* Imports the newest version by copying the file at the key's path. Returns false, without counting
+ * a failure, if that file's size or mtime is not the expected one. */
 bool key_import_from_file(struct key_import *key);
 
-/* These import the data of one version: stage, any number of writes, and store. After a failure,
- * the later ones do nothing. */
+/* Begins to import the data of wanted->versions[at]. Continue with any number of key_import_write()
+ * and one key_import_store(); after a failure, these do nothing. */
 void key_import_stage(struct key_import *key, size_t at);
 void key_import_write(struct key_import *key, uint64_t offset, struct slice data);
 void key_import_store(struct key_import *key);
 void key_import_discard(struct key_import *key);
 
-/* Imports the delete markers, locks and tags. Of two retentions that both last, the version gets
- * the stronger mode and the later date. */
+/* Imports the key's delete markers, locks and tags. A version keeps its unexpired retention unless
+ * the imported one is at least as strong in both mode and date. */
 void key_import_complete(struct key_import *key);
 /* Deletes own.versions[at], unless it is locked. */
 void key_import_remove(struct key_import *key, size_t at);
-/* Lets the visible file count as the newest version, if it does so in the wanted key. The caller
- * guarantees that the file came from the same source. Returns false if the bucket has a newer
- * version.
- */
+/* Records that the file at the key's path is its newest version, if that is so at the source. The
+ * file must have come from the same source. Returns false if the bucket has a newer version. */
 bool key_import_tie(struct key_import *key);
 void key_import_end(struct key_import *key);
 
-/* Both delete a version, unless it is locked, and return true if it is gone. */
+/* Deletes version `id` of `key`, unless it is locked. Returns true if the version is gone. */
 bool import_remove(struct import *import, const char *key, const struct version_id *id);
 bool import_remove_version(struct import *import, const char *key,
                            const struct object_version *version);

@@ -18,7 +18,7 @@ bool bucket_xattr_grants_access(const char *name)
     return strcmp(name, S3_SETTING_ACL) == 0 || strcmp(name, S3_SETTING_POLICY) == 0;
 }
 
-/* Every policy that the endpoint honours grants something to everybody. */
+/* Returns true for a public-read ACL or any valid policy: all supported policies are public. */
 bool bucket_is_public(const char *name, const struct vfs_xattr *xattrs, size_t count)
 {
     const char *why;

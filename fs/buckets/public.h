@@ -15,7 +15,7 @@ bool bucket_xattr_grants_access(const char *name);
 bool bucket_is_public(const char *name, const struct vfs_xattr *xattrs, size_t count);
 /* Prints that the bucket is public, and how to change that. */
 void bucket_announce_public(const char *name);
-/* Does that if `path` is a public bucket now, or warns that it cannot be checked. */
+/* Prints a warning if `path` is a public bucket now, or if that cannot be checked. */
 void bucket_announce_if_public(struct store_client *client, const char *path);
 
 #endif

@@ -18,7 +18,7 @@ static const char *const texts[] = {
     [REFUSAL_HOLD] = "its legal hold here stays",
     [REFUSAL_OBJECT_LOCK] = "object lock stays on here, although it is off there"};
 
-/* The bucket counts by its FILEID: it may be renamed, and another one may get its name. */
+/* Hashes a refused change. Identifies the bucket by its FILEID, because it may be renamed. */
 static uint64_t hash_of(const struct refusal *refusal)
 {
     struct toystore_op bucket = bucket_id(refusal->bucket->node);
@@ -80,7 +80,7 @@ struct log_reader {
     struct buf room;
 };
 
-/* Reads the next current refusal. After the last one, frees the reader and returns false. */
+/* Reads the next change that a lock refuses. At the end, frees the reader and returns false. */
 static bool next_current(struct refusals *refusals, struct log_reader *reader)
 {
     while (reader->at < scratch_buf_size(&refusals->log) && refusals->log.scratch->error == 0) {

@@ -10,7 +10,7 @@
 #include "buckets/bucket.h"
 #include "tree/scratch_buf.h"
 
-/* The hashes depend on these numbers. */
+/* Stored hashes depend on these numbers: never renumber. */
 enum refusal_kind {
     REFUSAL_DELETION,
     REFUSAL_REPLACEMENT,
@@ -31,23 +31,24 @@ struct refusal_set {
     struct scratch_map states; /* hash -> a bool: it is a member now */
 };
 
-/* Starts zeroed, and uses spill_space(). The caller checks that space before it trusts a report. */
+/* The changes that object locks have refused. Starts zeroed, and uses spill_space(), which the
+ * caller checks for errors before it trusts a report. */
 struct refusals {
     struct refusal_set current, reported;
     struct scratch_buf log; /* the hash and the message of each that has ever been current */
 };
 
 void refusals_add(struct refusals *refusals, struct refusal refusal);
-/* Takes a refusal back, if there is one, because a later archive no longer asks for the change. */
+/* Forgets a change that a lock has refused, because a later archive no longer asks for it. */
 void refusals_withdraw(struct refusals *refusals, struct refusal refusal);
 
-/* Adds those of a record to the reported refusals. */
+/* Loads `record`, the hashes of the refused changes that earlier runs have reported. */
 void refusals_recall(struct refusals *refusals, struct slice record);
 bool refusals_have_reported(struct refusals *refusals, struct refusal refusal);
-/* Prints the first 20 current refusals that have not been reported, and appends the record of all
- * of them to `record`, unless that is NULL. Returns their number. */
+/* Returns the number of refused changes that no earlier run has reported, and prints the first 20.
+ * Appends the hashes of all of them to `record`, unless that is NULL. */
 size_t refusals_report(struct refusals *refusals, struct buf *record);
-/* Appends the record of all current refusals. */
+/* Appends to `record` the hash of each change that an object lock has refused in this run. */
 void refusals_record_current(struct refusals *refusals, struct scratch_buf *record);
 void refusals_free(struct refusals *refusals);
 

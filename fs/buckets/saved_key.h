@@ -10,7 +10,7 @@
 
 #define SAVED_XATTR_TAGS "user.s3.tags" /* the only attribute of a version that can change */
 
-/* Never renumber. */
+/* Where the data of a version is. Stored and sent: never renumber. */
 enum saved_data {
     SAVED_ELSEWHERE,  /* a marker has none; an earlier archive has it; or a receiver must ask */
     SAVED_FOLLOWS,    /* in the archive, after the key */
@@ -28,7 +28,7 @@ struct saved_version {
     size_t xattr_count;
 };
 
-/* The zero value has no versions, and can be freed. */
+/* An S3 key with its versions. A zeroed struct has none, and can be freed. */
 struct saved_key {
     const char *key;
     struct saved_version *versions; /* the newest first */
@@ -39,7 +39,7 @@ struct saved_key {
 };
 
 void saved_key_encode(const struct saved_key *saved, struct buf *out);
-/* Reads one key. Returns false if it is malformed. The caller frees *ret whatever the result. */
+/* Decodes a key and its versions; false if malformed. The caller frees *ret in either case. */
 bool saved_key_decode(struct cursor *cursor, struct saved_key *ret);
 void saved_key_free(struct saved_key *saved);
 /* Adds the versions to `ret`, which maps the bytes of an ID to its struct saved_version. */
@@ -47,11 +47,11 @@ void saved_key_index(const struct saved_key *saved, struct map *ret);
 
 /* Returns true if `path` can be a key, or with `may_be_empty`, the path of a directory. */
 bool saved_path_is_valid(struct slice path, bool may_be_empty);
-/* Returns true if both are the same version, perhaps in different clusters. The ID alone does not
- * tell, because null is used again. */
+/* Returns true if `a` and `b` are the same object version, perhaps in different clusters. The ID
+ * alone is not enough, because S3 reuses the ID "null". */
 bool saved_version_is(const struct saved_version *a, const struct saved_version *b);
 struct slice saved_version_tags(const struct saved_version *version);
-/* Hashes what an import makes equal. */
+/* Hashes a version's identity, locks, tags and readability, to detect that it has changed. */
 uint64_t saved_version_digest(const struct saved_version *version);
 uint64_t saved_key_digest(const struct saved_key *saved);
 
