@@ -48,7 +48,8 @@ const char *cut_text(const struct cut *cut)
 
 /* ---- parts ---- */
 
-/* Returns the cut of the run's mirror of which `text` names a part, or 0. */
+/* If `text` is a ".part" snapshot name (vfs/mirror_name.h) of the run's mirror, returns the id of
+ * the snapshot that it belongs to; otherwise 0. */
 static uint32_t cut_of_part(const struct run *run, const char *text, uint32_t *ret_receiver)
 {
     struct mirror_name name;
@@ -85,7 +86,7 @@ static bool is_offered(const struct run *run, const struct history_settings *set
     return false;
 }
 
-/* Releases the parts of cuts that are gone, or were never taken. Returns true if there were any. */
+/* Releases the mirror's ".part" snapshots that lack a main snapshot. True if there were any. */
 static bool release_stray_parts(const struct run *run, struct history_settings *settings)
 {
     bool changed = false;

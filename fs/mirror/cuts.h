@@ -18,20 +18,20 @@ struct cuts {
 
 /* Lists the readable snapshots of all mirrors from and to the run's directory. */
 void cuts_fetch(const struct run *run, struct cuts *ret);
-/* Returns the cut of `mirror` (0: any) in this state; its name.cut is 0 if there is none. */
+/* Returns the snapshot of `mirror` (0: any) in this state; its name.cut is 0 if there is none. */
 struct cut cuts_find(const struct cuts *cuts, uint32_t mirror, enum cut_state state);
 
-/* Takes the snapshot for a cut that is CUT_SENDING or CUT_RECEIVING. First releases the mirror's
- * snapshots in that state, so that there are never more than two. `parts` (or NULL) are the
- * receivers' cuts that belong to the new cut; they are kept until that is released. */
+/* Takes the mirror's snapshot `id`, as CUT_SENDING or CUT_RECEIVING. First releases its others in
+ * that state, so that there are never more than two. `parts` (or NULL) are snapshots received from
+ * other mirrors that are sent as part of this one; they are kept until it is released. */
 struct cut cut_take(const struct run *run, uint32_t id, enum cut_state state,
                     const struct received_cuts *parts);
-/* Lists the parts of a cut. */
+/* Lists the snapshots received from other mirrors that are sent as part of the snapshot `cut`. */
 void cut_fetch_parts(const struct run *run, const struct cut *cut, struct received_cuts *ret);
-/* Puts a cut into another state and into the run's epoch, and releases the mirror's other snapshots
- * in the same durable step. */
+/* Renames the snapshot `cut` to have `state` and the run's failover epoch, and releases the
+ * mirror's other snapshots in the same durable step. */
 void cut_confirm(const struct run *run, struct cut *cut, enum cut_state state);
-/* Gives a confirmed cut to another mirror, and releases the old mirror's other snapshots. */
+/* Reassigns the confirmed snapshot `cut` to `mirror`, and releases the old mirror's others. */
 void cut_change_mirror(const struct run *run, struct cut *cut, uint32_t mirror);
 /* Releases the mirror's snapshots in this state. */
 void cuts_release(const struct run *run, enum cut_state state);

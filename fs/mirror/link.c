@@ -82,7 +82,7 @@ static size_t queued(const struct link *link)
     return link->output.size - link->sent;
 }
 
-/* Removes the first *used bytes of a buffer, once that costs no more than they did. */
+/* Removes the consumed first *used bytes of a buffer, once they are at least half of it. */
 static void compact(struct buf *buf, size_t *used)
 {
     if (*used == 0 || *used < buf->size - *used)

@@ -11,16 +11,17 @@
 
 struct link;
 
-/* Both exchange the greetings. The sender starts `command`, and sends it at most `rate` bytes per
- * second (0: no limit). The receiver uses its standard input and output. */
+/* Starts the receiver with `command`, and exchanges greetings. The link sends at most `rate` bytes
+ * per second (0: no limit). */
 struct link *link_open_as_sender(const struct run *run, char **command, uint64_t rate);
+/* Exchanges greetings with the sender on standard input and output. */
 struct link *link_open_as_receiver(const struct run *run);
 /* Sends what is queued, closes the link, waits for the command, and frees the link. */
 void link_close(struct link *link);
 
-/* Queues a message, and waits while much is queued. */
+/* Queues a message for the other side, and blocks while the send queue is full. */
 void link_send(struct link *link, struct message message);
-/* Likewise for a long message (stream.h), whose bytes it frees. */
+/* Like link_send(), for a type that is message_is_long(). Frees `bytes`. */
 void link_send_long(struct link *link, enum message_type type, struct scratch_buf *bytes);
 /* Sends what is queued, and waits for the next message, which is valid until the next call. Returns
  * false if the link is broken; the caller then calls link_stop(). */
@@ -29,8 +30,8 @@ bool link_try_receive(struct link *link, struct message *ret);
 struct message link_receive(struct link *link);
 /* Like link_receive(), for a message of one type. */
 struct message link_expect(struct link *link, enum message_type type);
-/* Returns the bytes of the long message that was received last, which itself has none. The caller
- * frees them. */
+/* Returns the payload of the last received message, whose type must be message_is_long(). The
+ * caller frees it. */
 struct scratch_buf link_take_bytes(struct link *link);
 
 /* While this is on, SIGHUP, SIGINT and SIGTERM break the link instead of ending the process, so

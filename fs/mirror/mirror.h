@@ -25,7 +25,7 @@ struct receive_options {
     uint32_t overwrite; /* as for the sender */
 };
 
-/* Sends the directory's current state, after any cut that an earlier run has left unfinished. */
+/* Mirrors the directory's current state, after finishing any interrupted transfer. */
 void mirror_send(struct store_client *client, const struct send_options *options);
 /* Serves a sender on standard input and output, or promotes the directory. */
 void mirror_receive(struct store_client *client, const struct receive_options *options);

@@ -26,11 +26,11 @@ struct run {
 /* Fills in `run` for a directory, and checks that the cluster can mirror. */
 void run_begin(struct run *run, struct store_client *client, const char *directory);
 
-/* From now on, the end of the process is recorded as that of a run of the sender whose mirror has
- * the id *mirror by then. With NULLs, nothing is recorded. */
+/* Arranges for the sender's exit status to be recorded in the cluster, for `toystore status`.
+ * *mirror is read at the exit. NULL arguments turn the recording off. */
 void run_record_end_of(const struct store_client *client, const struct send_options *options,
                        const uint32_t *mirror);
-/* Records the end now, for a caller that does not end with run_exit(). */
+/* Records the sender's exit status in the cluster now, for a caller that skips run_exit(). */
 void run_record_end(int status);
 
 uint32_t run_random_id(void); /* never 0 */

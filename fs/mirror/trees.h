@@ -5,17 +5,18 @@
 #include "client/scan/scanned_tree.h"
 #include "mirror/run.h"
 
-/* Both open a scanned tree of the run's directory. */
+/* Opens the snapshot taken at `time_us`, for a scan of the mirrored directory. */
 void trees_open_snapshot(struct scanned_tree *scanned, const struct run *run, uint64_t time_us,
                          enum scanned_tree_damage damage);
 void trees_open_live(struct scanned_tree *scanned, const struct run *run, enum vfs_quotas quotas);
-/* Makes an open scanned tree of the source show receivers' directories as in `cuts` (overlay.h).
- * NULL stands for the cuts that are confirmed now. */
+/* Makes `scanned` read directories that other mirrors write to from their snapshots in `cuts`
+ * (overlay.h). NULL stands for the snapshots that are confirmed now. */
 void trees_overlay(struct scanned_tree *scanned, const struct received_cuts *cuts);
-/* Makes the directory `path` the top. Returns false if nothing has that name. With an overlay,
- * `path` must be the mirrored directory. */
+/* Makes the directory `path` the root of `scanned`. Returns false if nothing has that name. With an
+ * overlay, `path` must be the mirrored directory. */
 bool trees_find_directory(struct scanned_tree *scanned, const char *path);
-/* The `on_failure` of these trees. */
+/* Handles a failed call on a scanned tree: exits with advice if the snapshot being sent is
+ * unreadable, or if space has run out. Returns for any other failure. */
 void trees_on_failure(struct scanned_tree *scanned, const char *path, const struct reply *reply);
 
 static inline const struct run *run_of(const struct scanned_tree *scanned)

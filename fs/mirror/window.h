@@ -7,7 +7,7 @@
 
 enum { WINDOW_SIZE = 32 };
 
-/* Changes whose results are only checked. Starts zeroed, except for `scanned`. */
+/* Concurrent calls whose results are only checked for errors. Zeroed, except for `scanned`. */
 struct window {
     struct scanned_tree *scanned;
     struct {
@@ -22,8 +22,8 @@ struct window {
  * first, because that may block. If the call fails, the run stops with a message that names `entry`
  * of `tree`. */
 struct reply *window_add(struct window *window, const struct tree *tree, uint32_t entry);
-/* Like window_add(), for a call that changes a name of the object of `entry`. It first waits for
- * such calls on the same object of `tree`, with which it would conflict. */
+/* Like window_add(), for a link, rename or unlink of `entry`. First waits for such calls on the
+ * same file of `tree`, with which it would conflict. */
 struct reply *window_add_name_change(struct window *window, const struct tree *tree,
                                      uint32_t entry);
 void window_drain(struct window *window);

@@ -25,9 +25,9 @@ struct bucket_list {
 };
 
 void bucket_list_append(struct buf *out, uint32_t entry, struct slice settings);
-/* Returns false if it is malformed. The caller frees *ret whatever the result. */
+/* Decodes a BUCKETS message; false if malformed. The caller frees *ret whatever the result. */
 bool bucket_list_decode(struct slice bytes, struct bucket_list *ret);
-/* Gives each item its path from the bytes of PATHS. Returns false if they are malformed. */
+/* Sets each bucket's path from a PATHS message. Returns false if the message is malformed. */
 bool bucket_list_take_paths(struct bucket_list *list, struct slice bytes);
 void bucket_list_free(struct bucket_list *list);
 
@@ -35,8 +35,8 @@ void bucket_list_free(struct bucket_list *list);
 
 size_t bucket_slot_count(size_t key_count);
 size_t bucket_slot_of(struct slice key, size_t slot_count);
-/* The digests of the slots are sent as little-endian numbers of 8 bytes. Returns the number of
- * slots in so many bytes, or 0 if that is malformed. */
+/* Returns the number of slot digests (8 bytes each, little-endian) in a HOLDINGS message of `size`
+ * bytes, or 0 if that size is invalid. */
 size_t bucket_slots_in(uint64_t size);
 
 /* ---- KEYS and WANTED ---- */
@@ -46,7 +46,7 @@ struct key_batch {
     size_t count;
 };
 
-/* Returns false if it is malformed. The caller frees the keys whatever the result. */
+/* Decodes a KEYS message; false if malformed. The caller frees the keys whatever the result. */
 bool key_batch_decode(struct slice bytes, struct key_batch *ret);
 void key_batch_clear(struct key_batch *batch);
 
@@ -55,7 +55,8 @@ struct wanted_version {
 };
 
 void wanted_version_append(struct buf *out, struct wanted_version wanted);
-/* Reads the next one. Returns false if it is malformed, or names no version with data. */
+/* Decodes the next item of a WANTED message. Returns false if it is malformed, or names no version
+ * in `batch` that has data. */
 bool wanted_version_take(struct cursor *cursor, const struct key_batch *batch,
                          struct wanted_version *ret);
 

@@ -101,13 +101,14 @@ static inline struct plan_item plan_item_of(const struct plan *plan, struct plan
     return plan_items_get(&plan->items, object.at);
 }
 
-/* Returns the object of the base that has the same contents, or base_none(). */
+/* Returns the file or directory in the receiver's snapshot that `object` reuses, or base_none(). */
 static inline struct base_id plan_origin(const struct plan *plan, struct plan_id object)
 {
     return (struct base_id){plan_item_of(plan, object).origin};
 }
 
-/* The inverse of plan_origin(). Accepts base_none(). */
+/* Returns the planned entry that reuses `origin` of the receiver's snapshot, or plan_none().
+ * Accepts base_none(). */
 static inline struct plan_id plan_successor(const struct plan *plan, struct base_id origin)
 {
     struct plan_id object = {entry_map_get(&plan->successors, origin.at)};

@@ -15,8 +15,8 @@ void needs_add(struct needs *needs, uint32_t entry, uint64_t offset);
 uint64_t needs_offset_at(const struct needs *needs, size_t index);
 void needs_free(struct needs *needs);
 void needs_encode(const struct needs *needs, struct scratch_buf *out);
-/* Returns false unless the bytes name regular files of `tree`, and offsets within them. The caller
- * frees *ret whatever the result. */
+/* Decodes a NEEDS message. Returns false unless it names regular files of `tree`, and offsets
+ * within them. The caller frees *ret whatever the result. */
 bool needs_decode(const struct scratch_buf *bytes, const struct tree *tree, struct needs *ret);
 
 #endif

@@ -22,13 +22,13 @@
 #include "tree/scratch_buf.h"
 #include "tree/tree.h"
 
-/* A range of the `texts` of some items. */
+/* A range of bytes in plan_items.texts. */
 struct plan_text {
     uint64_t at;
     uint32_t size;
 };
 
-/* What a plan says about an object. Only the items of primaries are used. */
+/* How the receiver obtains one file or directory. Of hard links, only the first uses its item. */
 struct plan_item {
     uint32_t origin;         /* a primary of the base; TREE_NONE: the object is created */
     uint32_t basis;          /* a regular file of the base whose ranges a created file may keep */
@@ -48,38 +48,38 @@ struct plan_items plan_items_new(struct scratch *scratch);
 void plan_items_free(struct plan_items *items);
 struct plan_item plan_items_get(const struct plan_items *items, uint32_t entry);
 void plan_items_set(struct plan_items *items, uint32_t entry, struct plan_item item);
-/* Sets an item to a copy of one of `from`, with its texts. */
+/* Copies item `from_entry` of `from` to `entry`, with its extended attributes and link target. */
 void plan_items_copy(struct plan_items *items, uint32_t entry, const struct plan_items *from,
                      uint32_t from_entry);
 struct plan_text plan_items_add_text(struct plan_items *items, struct slice text);
 /* Sets the extended attributes of an item. */
 void plan_items_set_xattrs(struct plan_items *items, uint32_t entry, const struct vfs_xattr *xattrs,
                            size_t count);
-/* Reads a text, with a NUL after it, into `room`. */
+/* Reads the range `text` of items->texts into the buffer `room`, and returns it. A NUL follows. */
 struct slice plan_items_text(const struct plan_items *items, struct plan_text text,
                              struct buf *room);
 /* Appends the encoding of extended attributes, which are sorted by name. */
 void plan_xattrs_encode(const struct vfs_xattr *xattrs, size_t count, struct buf *out);
 
-/* A zeroed plan can be freed. */
+/* The tree that a mirror's receiver is to have, and how to build it. A zeroed plan can be freed. */
 struct plan {
     struct tree tree;
     struct plan_items items;     /* their `texts` are the whole encoded plan */
     struct entry_map successors; /* for each primary of the base: its primary in `tree` */
 };
 
-/* Appends the plan that leads from `base` to `tree`. No two items may have the same origin. */
+/* Encodes the changes from `base` to `tree`. No two items may reuse the same entry of `base`. */
 void plan_encode(const struct tree *base, const struct tree *tree, const struct plan_items *items,
                  struct scratch_buf *out);
 /* Appends the plan that leaves `base` as it is. */
 void plan_encode_unchanged(const struct tree *base, struct scratch_buf *out);
-/* Decodes a plan for `base`, and takes its bytes over. Returns false if it is malformed or is for
- * another base. The caller frees *ret whatever the result. */
+/* Decodes the changes to `base`, and takes ownership of `bytes`. Returns false if they are
+ * malformed or are for another base. The caller frees *ret whatever the result. */
 bool plan_decode(const struct tree *base, struct scratch_buf bytes, struct plan *ret);
 void plan_free(struct plan *plan);
 
-/* Like plan_encode() and plan_decode(), for a tree without contents, targets and extended
- * attributes, as a plan for the empty tree. */
+/* Encodes all names and attributes of `tree`, without link targets and extended attributes, as a
+ * plan that starts from the empty tree. */
 void plan_encode_listing(const struct tree *tree, struct scratch_buf *out);
 bool plan_decode_listing(struct scratch_buf bytes, struct plan *ret);
 
@@ -89,8 +89,8 @@ static inline bool plan_creates(const struct plan *plan, uint32_t entry)
            tree_get(&plan->tree, entry).primary == entry;
 }
 
-/* Returns all attributes of a described object, for vfs_set() and the like. They borrow from the
- * arena. */
+/* Returns the attributes that the plan sets on `entry`, whose item must be `described`, for
+ * vfs_set(). They are allocated in `arena`. */
 struct vfs_attributes plan_attributes(const struct plan *plan, uint32_t entry, struct arena *arena);
 
 #endif

@@ -45,7 +45,7 @@ static void take_head(struct decoder *decoder)
     decoder->name.text[name.size] = '\0';
 }
 
-/* Returns where bytes that have just been taken are in the plan. */
+/* Returns the offset and size, within the encoded plan, of `bytes`, which were just decoded. */
 static struct plan_text text_of(const struct decoder *decoder, struct slice bytes)
 {
     if (bytes.size == 0)
@@ -85,7 +85,7 @@ static struct tree_attributes take_attributes(struct decoder *decoder)
     return attr;
 }
 
-/* Reads new attributes for an entry that has an origin. */
+/* Decodes new attributes for the entry `number`, which reuses a file that the receiver has. */
 static void take_update(struct decoder *decoder, uint32_t number)
 {
     struct plan *plan = decoder->plan;
@@ -169,7 +169,7 @@ static void take_record(struct decoder *decoder, bool inherited)
     take_head(decoder);
 }
 
-/* Merges the entries of the directory's origin with the directory's records. */
+/* Builds the entries of `directory` by merging its old entries with the plan's change records. */
 static void fill_directory(struct decoder *decoder, uint32_t directory)
 {
     struct tree_range old =

@@ -22,7 +22,7 @@ struct state {
 
 /* Appends the state as text. The size depends only on the directory. */
 void state_encode(const struct state *state, struct buf *out);
-/* Returns false unless `bytes` are exactly what state_encode() writes. */
+/* Decodes a state file. Returns false unless `bytes` are exactly as state_encode() writes them. */
 bool state_decode(struct slice bytes, struct state *ret);
 
 #endif

@@ -103,7 +103,7 @@ struct stream_decoder {
     enum message_type type; /* of an incomplete message; otherwise MESSAGE_PING */
 };
 
-/* A *long* message grows with the tree, has no limit, and is never in memory as a whole. */
+/* Returns true for message types whose size grows with the tree. They are never whole in memory. */
 static inline bool message_is_long(enum message_type type)
 {
     return type == MESSAGE_PLAN || type == MESSAGE_LISTING || type == MESSAGE_NEEDS ||
@@ -133,15 +133,15 @@ struct hello {
     bool narrows_top; /* see send/top_access.h */
 };
 
-/* Returns the message, whose bytes are appended to `out`, an empty buffer. */
+/* Encodes a HELLO message into the empty buffer `out`, from which the result borrows. */
 struct message hello_encode(const struct hello *hello, struct buf *out);
 bool hello_decode(struct message message, struct hello *ret);
-/* Returns true if the sender has a snapshot of this mirror, and of this cut unless `cut` is 0. */
+/* Returns true if the sender has the snapshot with the id `cut` (0: any) of this mirror. */
 bool hello_offers(const struct hello *hello, uint32_t mirror, uint32_t cut);
-/* Returns the sender's epoch in this mirror, or 0 if it has no snapshot of it. */
+/* Returns the sender's failover count for this mirror, or 0 if it has no snapshot of the mirror. */
 uint32_t hello_epoch(const struct hello *hello, uint32_t mirror);
-/* Returns true if the sender may continue this mirror: it is the one of its state file, or that one
- * has not begun and the sender has a snapshot of this one. */
+/* Returns true if the sender may continue `mirror`: either its state file names that mirror, or it
+ * has a snapshot of `mirror` and none of the mirror in its state file. */
 bool hello_may_continue(const struct hello *hello, uint32_t mirror);
 
 #endif

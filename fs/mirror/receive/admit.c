@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-/* Returns the cut that this directory, as a source, shares with the sender, or else its last
+/* Returns the snapshot that this directory, as a source, shares with the sender, or else its last
  * confirmed one. Its name.cut is 0 if the directory is not the source of the sender's mirror. */
 static struct cut cut_of_former_source(const struct cuts *cuts, const struct hello *hello)
 {
@@ -91,7 +91,8 @@ static void require_empty(struct scanned_tree *scanned)
     reply_clear(&removal);
 }
 
-/* Returns the mirror that has begun in a directory without a cut, or 0 if that is new or empty. */
+/* For a directory without a confirmed snapshot, returns the mirror whose first run has begun there,
+ * or 0 if the directory is missing or empty. Exits if it has unrelated files. */
 static uint32_t find_first_run(const struct receiver *receiver, const struct hello *hello,
                                uint32_t recorded)
 {
@@ -105,8 +106,8 @@ static uint32_t find_first_run(const struct receiver *receiver, const struct hel
     return begun;
 }
 
-/* Checks that `mirror` may begin here. If the sender has a confirmed cut of it, this is probably
- * the wrong receiver, and sending to it would release the cut that the right one has. */
+/* Exits if the sender has a confirmed snapshot of `mirror`, which is new here. This is then
+ * probably the wrong receiver, and the run would release the snapshot that the right one needs. */
 static void require_unconfirmed(const struct run *run, const struct hello *hello, uint32_t mirror)
 {
     for (size_t i = 0; i < hello->offer_count; i++)
@@ -134,7 +135,8 @@ static void change_mirror(struct receiver *receiver, uint32_t mirror)
     run->name.mirror = mirror;
 }
 
-/* An older sender describes its top directory as it is, even if the parents of that are private. */
+/* Creates the mirrored directory's parent for root alone if it is missing, because a sender before
+ * 0.3.0 ignores the permissions of its source's parents. */
 static void protect_unnarrowed_top(const struct run *run)
 {
     struct scanned_tree live;

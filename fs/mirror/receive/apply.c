@@ -82,14 +82,14 @@ static void set_spare(struct applier *applier, struct plan_id object, struct fou
     set_supply(applier, object, supply);
 }
 
-/* `name` may be NULL for the directory itself. */
+/* Returns the path of `name` in a scanned directory, or with NULL that of the directory itself. */
 static struct vfs_path path_in(const struct applier *applier, struct found_id directory,
                                const char *name)
 {
     return scanned_tree_child(applier->comparison->found, directory.at, name);
 }
 
-/* Returns the name that a file had in the comparison, or that a directory has now. */
+/* Returns the path of an entry: for a file as it was scanned, for a directory as it is now. */
 static struct vfs_path name_of(const struct applier *applier, struct found_id entry)
 {
     assert(!found_same(entry, found_top()));
@@ -101,7 +101,7 @@ static struct vfs_path in_staging(const struct applier *applier, const struct sh
     return path_in(applier, applier->comparison->staging, slot->text);
 }
 
-/* Call it when a rename has ended, so that later paths lead through the new name. */
+/* Records the completed rename of a directory, so that later paths lead through its new name. */
 static void note_move(struct applier *applier, struct found_id entry, struct found_id parent,
                       const char *name)
 {
@@ -109,7 +109,7 @@ static void note_move(struct applier *applier, struct found_id entry, struct fou
         scanned_tree_note_move(applier->comparison->found, entry.at, parent.at, name);
 }
 
-/* Both return the reply for one more call, whose failure names the entry. */
+/* Returns the reply for one more concurrent call, whose error message names `entry`. */
 static struct reply *call_for_found(struct applier *applier, struct found_id entry)
 {
     return window_add(&applier->window, applier->found.tree, entry.at);
@@ -120,7 +120,7 @@ static struct reply *call_for_wanted(struct applier *applier, struct plan_id ent
     return window_add(&applier->window, applier->wanted.tree, entry.at);
 }
 
-/* The same for a link, rename or removal. Calls for different files overlap. */
+/* Like call_for_found(), for a link, rename or unlink. Only calls for different files overlap. */
 static struct reply *name_call_for_found(struct applier *applier, struct found_id entry)
 {
     return window_add_name_change(&applier->window, applier->found.tree, entry.at);
@@ -131,8 +131,7 @@ static struct reply *name_call_for_wanted(struct applier *applier, struct plan_i
     return window_add_name_change(&applier->window, applier->wanted.tree, entry.at);
 }
 
-/* Waits for the calls so far if the next or the last one must run alone. Changes of directories
- * depend on their order. */
+/* Waits for all calls in progress if `alone`. Changes of directories must not be reordered. */
 static void settle_if(struct applier *applier, bool alone)
 {
     if (alone)
@@ -141,7 +140,7 @@ static void settle_if(struct applier *applier, bool alone)
 
 /* ---- gather ---- */
 
-/* Returns true if an entry neither stays where it is nor moves. */
+/* Returns true if the scanned entry neither has a planned name nor will be renamed to one. */
 static bool is_spare(const struct applier *applier, struct found_id entry)
 {
     return !plan_exists(comparison_of_found(applier->comparison, entry).place) &&
@@ -159,9 +158,8 @@ static void assign_slot(struct applier *applier, struct found_id entry, struct p
     fill(applier, slot);
 }
 
-/* Chooses an entry for each slot: the one that is there, or one that has a name that it must lose.
- * Fills the other slots with new hard links, while all entries still have their compared names.
- */
+/* Chooses a file for each planned name that is missing: one already staged for it, or one that must
+ * lose its present name. Stages hard links for the rest, before any entry is renamed. */
 static void assign_slots(struct applier *applier)
 {
     const struct comparison *comparison = applier->comparison;
@@ -266,7 +264,8 @@ static void remove_surplus(struct applier *applier, bool directories)
     window_drain(&applier->window);
 }
 
-/* Moves a kept bucket to the top, by way of the staging directory, which needs no rename lock. */
+/* Moves a removed bucket that has locked versions to the mirror's root, under a new name. It goes
+ * through the staging directory, which needs no rename lock. */
 static void move_aside(struct applier *applier, struct found_id id)
 {
     const struct comparison *comparison = applier->comparison;
@@ -287,7 +286,7 @@ static void move_aside(struct applier *applier, struct found_id id)
     free(to);
 }
 
-/* Moves the kept buckets whose parent goes, or whose name another object gets. */
+/* Renames each removed bucket with locked versions whose parent is deleted or name is reused. */
 static void make_way(struct applier *applier)
 {
     const struct comparison *comparison = applier->comparison;
@@ -303,7 +302,8 @@ static void make_way(struct applier *applier)
 
 /* ---- attach ---- */
 
-/* Lets a directory take a transient file. `backup --at` then knows that it may omit files. */
+/* If automatic snapshots omit the file `id`, flags its new `directory` as having such files, so
+ * that `backup --at` can report the omission. */
 static void admit_transient(struct applier *applier, struct plan_id id, struct found_id directory)
 {
     struct tree_entry instance =
@@ -316,8 +316,8 @@ static void admit_transient(struct applier *applier, struct plan_id id, struct f
     window_drain(&applier->window);
 }
 
-/* Returns true if a rename to `name` takes a name from a file that stays, and whose other names may
- * be changing. */
+/* Returns true if a rename to `name` overwrites a hard link of a file that the plan keeps, whose
+ * other names may be changing. */
 static bool replaces_link(const struct applier *applier, struct found_id directory,
                           const char *name)
 {
@@ -353,8 +353,8 @@ static void attach(struct applier *applier, bool directories)
 
 /* ---- attributes ---- */
 
-/* Returns the path of an object of the plan. `attached` says whether the slots have been emptied.
- * The result may borrow from `name` and `slot`. */
+/* Returns the current path of a planned file or directory. `attached`: the staged entries have been
+ * renamed into place. The result may borrow from `name` and `slot`. */
 static struct vfs_path object_path(const struct applier *applier, struct plan_id object,
                                    bool attached, struct tree_name *name, struct short_name *slot)
 {
@@ -391,8 +391,8 @@ static void set_attributes(struct applier *applier, struct plan_id object, bool 
     arena_free(&arena);
 }
 
-/* Sets the new attributes of the objects that stay, before anything gets a new name. Children come
- * before their directories, so a directory never opens while something in it is still too open. */
+/* Sets the new attributes of existing entries, before anything gets a new name. Children come
+ * first, so a directory never becomes accessible before the permissions inside it are tightened. */
 static void update_attributes(struct applier *applier)
 {
     struct plan_tree wanted = applier->wanted;

@@ -14,8 +14,8 @@
 
 #include "mirror/receive/comparison.h"
 
-/* Applies the plan of a comparison of the live directory, in mode COMPARISON_UNDER_WAY. Removes or
- * reverts whatever local changes the comparison has found. */
+/* Changes the receiver's live directory into the planned tree, reverting any local changes.
+ * `comparison` must have compared the two in mode COMPARISON_UNDER_WAY. */
 void apply_plan(const struct comparison *comparison);
 
 #endif

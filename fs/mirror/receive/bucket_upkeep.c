@@ -1,4 +1,4 @@
-/* What a receiver does with its buckets without a sender; see receive_buckets.h. */
+/* Reports or activates the buckets' lifecycle rules after a failover; see receive_buckets.h. */
 #include "mirror/receive/receive_buckets.h"
 
 #include "buckets/import.h"

@@ -95,7 +95,7 @@ static bool has_base(const struct comparer *comparer)
     return comparer->comparison->goal->base->top != NULL;
 }
 
-/* The journal must have the entry's FILEID. */
+/* Returns the journal's record of a scanned entry, which must be one that the receiver staged. */
 static struct staged staged_as(const struct comparer *comparer, struct found_id entry)
 {
     return journal_staged_at(&comparer->comparison->goal->journal,
@@ -213,7 +213,8 @@ static bool xattrs_fit(const struct comparer *comparer, struct found_id entry,
     return fit;
 }
 
-/* Judges the attributes in the listing, and lists the objects that must be read. */
+/* Checks the scanned attributes for local changes. Adds the entries that must be read to decide to
+ * `unread`, and their counterparts in the last snapshot to `origins`. */
 static void judge_listed(struct comparer *comparer, struct entry_list *unread,
                          struct entry_list *origins)
 {
@@ -270,7 +271,7 @@ static void judge_objects(struct comparer *comparer)
 
 /* ---- names ---- */
 
-/* Returns the name of the plan's `object` that an entry has already, or plan_none(). */
+/* Returns the planned name of `object` that the scanned entry `id` already has, or plan_none(). */
 static struct plan_id find_place(const struct comparer *comparer, struct found_id id,
                                  struct plan_id object)
 {
@@ -310,8 +311,8 @@ static void record_instance(struct comparer *comparer, struct found_id id, enum 
     set_of_plan(comparer, place, row);
 }
 
-/* Returns true if an application of the plan explains why an entry is not in its place: it is in a
- * slot, or still has its name of the base. */
+/* Returns true if a partly applied plan explains why an entry lacks its planned name: it is in the
+ * staging directory, or still has its name from the last snapshot. */
 static bool is_on_its_way(const struct comparer *comparer, struct found_id id)
 {
     struct found_id parent = found_parent(comparer->found, id);
@@ -345,7 +346,7 @@ static void check_name(struct comparer *comparer, struct found_id id)
     }
 }
 
-/* Checks an entry of the plan that is not in its place. */
+/* Records a local change for a missing planned entry, unless a partly applied plan explains it. */
 static void check_missing(struct comparer *comparer, struct plan_id id)
 {
     struct comparison *comparison = comparer->comparison;

@@ -20,7 +20,7 @@ enum comparison_mode {
     COMPARISON_UNDER_WAY /* it may be anywhere between the base and the plan's tree */
 };
 
-/* What the directory should become. */
+/* The state that the receiver's directory is to reach. */
 struct goal {
     struct scanned_tree *base; /* it has no top if the receiver has no cut yet */
     struct plan plan;
@@ -53,7 +53,7 @@ struct comparison {
     char *changes[COMPARISON_NAMED_MAX]; /* messages */
 };
 
-/* Compares the scanned tree `found` with the goal. The caller frees *ret. */
+/* Compares the scanned tree `found` with the plan to find local changes. The caller frees *ret. */
 void comparison_run(const struct goal *goal, struct scanned_tree *found, enum comparison_mode mode,
                     struct comparison *ret);
 /* Prints the local changes. */
@@ -65,7 +65,7 @@ struct comparison_of_found comparison_of_found(const struct comparison *comparis
 struct comparison_of_plan comparison_of_plan(const struct comparison *comparison,
                                              struct plan_id entry);
 
-/* Returns the plan's primary whose contents an entry of the directory has, or plan_none(). */
+/* Returns the planned file or directory whose contents the scanned `entry` has, or plan_none(). */
 static inline struct plan_id comparison_object(const struct comparison *comparison,
                                                struct found_id entry)
 {

@@ -9,7 +9,7 @@
 #include "mirror/receive/receiver_lock.h"
 #include "tree/file_join.h"
 
-/* The note is the keys of the map, one after the other. */
+/* Returns the size of one FILEID in the state file NOTE_KEPT, which is an array of them. */
 static size_t key_size(void)
 {
     struct op_key room;
@@ -67,7 +67,7 @@ static void clear_key(void *arg, const struct saved_key *saved)
     }
 }
 
-/* Returns true if no version is left. */
+/* Deletes the unlocked object versions of the bucket `entry`. Returns true if none is left. */
 static bool clear_bucket(struct scanned_tree *found, uint32_t entry)
 {
     struct import_outcome outcome = {0};

@@ -21,7 +21,8 @@ struct kept_buckets {
     size_t new_count; /* of those that this run was the first to keep */
 };
 
-/* Reads NOTE_KEPT. Call it once, with the receiver's lock. */
+/* Loads the set of removed buckets that remain because of locked versions. Call it once, with the
+ * receiver's lock. */
 void kept_buckets_load(struct kept_buckets *kept, const struct run *run);
 bool kept_buckets_have(const struct kept_buckets *kept, const struct tree *tree, uint32_t entry);
 /* Deletes the unlocked versions of the buckets that the compared plan removes, and keeps those

@@ -37,7 +37,7 @@ static void write_settled(const struct run *run, uint64_t number)
     buf_free(&bytes);
 }
 
-/* Appends the paths of a loss that lie below `top`. Returns false if it may have taken others. */
+/* Appends the lost paths of `loss` that lie below `top`. Returns false if there may be others. */
 static bool collect_paths(const struct loss *loss, const char *top, struct buf *paths)
 {
     uint64_t listed = 0;
@@ -149,7 +149,7 @@ void lost_select(struct scanned_tree *scanned, const struct entry_list *files,
     inspector_end(&inspector);
 }
 
-/* Appends the unreadable ones of the regular files that are `marked`, or of all if that is NULL. */
+/* Reads the regular files in `marked` (NULL: all), and appends the unreadable ones to `ret`. */
 static void select_marked(struct scanned_tree *scanned, const struct entry_map *marked,
                           struct entry_list *ret)
 {
@@ -164,8 +164,8 @@ static void select_marked(struct scanned_tree *scanned, const struct entry_map *
     entry_list_free(&files);
 }
 
-/* Reads the files at these paths. Returns false unless each is a lost file of the cut: otherwise
- * the file that was meant may have another name there. */
+/* Reads the files at `paths` in the snapshot `base`, and appends the unreadable ones. Returns false
+ * if one is missing or readable, because the lost file may then have another name there. */
 static bool find_at_paths(struct scanned_tree *base, const struct buf *paths,
                           struct entry_list *ret)
 {

@@ -12,32 +12,33 @@
 
 enum suspicion { SUSPECT_NOTHING, SUSPECT_PATHS, SUSPECT_EVERYTHING };
 
-/* What the unsettled losses may have taken from the mirrored directory. */
+/* The mirrored files that data loss on the receiver may have affected, and that need a check. */
 struct suspects {
     enum suspicion scope;
     struct buf paths; /* SUSPECT_PATHS: relative to the directory; each ends with a NUL */
     uint64_t last_loss;
 };
 
-/* Reads the record of losses, and stops the run if it cannot. The caller frees ret->paths. */
+/* Finds the files to check, from the cluster's record of data losses. Exits if that record is
+ * unreadable. The caller frees ret->paths. */
 void suspects_fetch(const struct run *run, struct suspects *ret);
-/* Records durably that these losses are settled, and empties *suspects. */
+/* Records durably that later runs need not check these data losses again, and empties *suspects. */
 void suspects_settle(const struct run *run, struct suspects *suspects);
-/* Makes the next run read all files, after a loss that the record may not have. */
+/* Makes the next run read all mirrored files, after data loss that may not have been recorded. */
 void suspects_add_everything(const struct run *run);
 
-/* Reads these regular files of a scanned tree with DAMAGE_HIDES, and appends those that cannot be
- * read although the cluster answers. */
+/* Reads the regular files in `files`, and appends to `ret` those that are unreadable although the
+ * cluster answers. `scanned` must have DAMAGE_HIDES. */
 void lost_select(struct scanned_tree *scanned, const struct entry_list *files,
                  struct entry_list *ret);
-/* Lists and reports the primaries of the lost files of the cut `base`. Removes the staging
- * directory if that has a lost file. The caller frees *ret. */
+/* Reads the suspected files of the receiver's snapshot `base`, and lists and prints the lost ones.
+ * Removes the staging directory if that has a lost file. The caller frees *ret. */
 void lost_find(struct scanned_tree *base, const struct suspects *suspects, struct entry_list *ret);
-/* Reports the files of base->corrupt, and removes those that are still unreadable. The cut does not
- * list them, so they would count as local changes. */
+/* Reports the files of base->corrupt, and removes those that are still unreadable. The scanned
+ * snapshot does not list them, so they would count as local changes. */
 void lost_remove_names(struct scanned_tree *base);
-/* Call this before a promotion. If the cut `base` may lack files, records a loss without paths. No
- * run can then delete the former source's copies until that is acknowledged (loss_guard.h). */
+/* Before a failover, records a data loss if the receiver's snapshot `base` may lack files. No run
+ * can then delete the former source's copies until the loss is acknowledged (loss_guard.h). */
 void lost_guard_former_source(const struct scanned_tree *base, const struct suspects *suspects);
 /* Prints that the receiver has lost this file, and what follows from that. */
 void lost_report(const struct scanned_tree *base, uint32_t entry);

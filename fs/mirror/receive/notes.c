@@ -1,4 +1,4 @@
-/* The receiver's own files; see notes.h. */
+/* The receiver's state files; see notes.h. */
 #include "mirror/receive/notes.h"
 
 #include "mirror/receive/receiver_lock.h"
@@ -16,7 +16,8 @@ struct note {
     struct reply reply;
 };
 
-/* Returns false if the hidden directory does not exist. The caller ends the note in either case. */
+/* Opens the hidden directory of the receiver's state file `kind`. Returns false if the directory
+ * does not exist. The caller calls note_end() in either case. */
 static bool note_begin(struct note *note, const struct run *run, const char *kind,
                        enum vfs_missing missing)
 {

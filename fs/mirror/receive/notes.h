@@ -1,5 +1,5 @@
-/* The receiver's own files about a directory. They are kept in a hidden directory of the cluster,
- * so they are in no cut, and a receiver on any machine finds them. */
+/* *Notes* are the receiver's state files for a mirrored directory. They are in a hidden directory
+ * of the cluster, outside the mirrored tree, so a receiver on any machine finds them. */
 #ifndef TOYSTORE_FS_MIRROR_RECEIVE_NOTES_H
 #define TOYSTORE_FS_MIRROR_RECEIVE_NOTES_H
 
@@ -8,15 +8,15 @@
 #include "mirror/run.h"
 #include "tree/scratch_buf.h"
 
-/* Returns the contents of a note, or NULL if there is none. */
+/* Returns the contents of the receiver's state file `kind`, or NULL if it does not exist. */
 struct blob *note_read(const struct run *run, const char *kind);
-/* Both are atomic and durable. */
+/* Replaces the receiver's state file `kind`. Atomic and durable, as is note_remove(). */
 void note_write(const struct run *run, const char *kind, struct slice bytes);
 void note_remove(const struct run *run, const char *kind);
 
-/* The same for notes that grow with the tree. The first returns false and leaves *ret empty if
- * there is none; the caller frees it otherwise. The second frees `bytes`. */
+/* Reads a large state file into *ret, which the caller frees. Returns false if it is missing. */
 bool note_read_long(const struct run *run, const char *kind, struct scratch_buf *ret);
+/* Like note_write(), for a state file that grows with the tree. Frees `bytes`. */
 void note_write_long(const struct run *run, const char *kind, struct scratch_buf *bytes);
 
 #endif

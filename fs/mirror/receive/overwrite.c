@@ -63,7 +63,8 @@ static bool has_entries(struct scanned_tree *scanned, const char *path, const ch
     return found;
 }
 
-/* Staged files count: after the loss of the source, they may be the only copies. */
+/* Returns true if the mirror has live, staged or snapshot files. Staged files count because, after
+ * the loss of the source, they may be the only copies. */
 static bool has_files(const struct receiver *receiver)
 {
     const struct run *run = &receiver->run;
@@ -83,8 +84,8 @@ static bool has_files(const struct receiver *receiver)
 
 /* ---- the decision ---- */
 
-/* Returns the cut whose files the directory shows: the confirmed one, or else the one that a first
- * run has begun to apply. Returns 0 if files were at most staged. */
+/* Returns the id of the snapshot whose files the directory shows: the confirmed one, or else the
+ * one that a first run has begun to apply. Returns 0 if files were at most staged. */
 static uint32_t cut_at_stake(const struct receiver *receiver)
 {
     uint32_t mirror;

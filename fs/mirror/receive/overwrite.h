@@ -1,4 +1,4 @@
-/* The guard against a run that would replace a mirror's files on the word of another source.
+/* The guard against a run that would replace a mirror's files with those of another source.
  *
  * A run continues a mirror if it comes from the recorded source, and that source has the receiver's
  * cut. Any other run into a mirror that has files needs the user's confirmation, --overwrite CODE.
@@ -10,14 +10,14 @@
 #include "mirror/format/stream.h"
 #include "mirror/receive/receiver.h"
 
-/* Reads the record of the directory's source. Its mirror is 0 if there is none. */
+/* Reads which source the directory is mirrored from. ret->mirror is 0 if none is recorded. */
 void overwrite_read_record(const struct run *run, struct source_record *ret);
 
 /* Stops the run unless the sender continues the mirror run.name.mirror, or may overwrite it.
  * Returns the record that the receiver must store for this sender. */
 struct source_record overwrite_check(const struct receiver *receiver, const struct hello *hello,
                                      const struct source_record *known);
-/* Stores `record` as the record of the run's mirror, unless it equals `known`. */
+/* Stores `record` as the source of the run's mirror, unless it equals the stored record `known`. */
 void overwrite_store_record(const struct run *run, struct source_record record,
                             const struct source_record *known);
 

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-/* Returns true if an entry of the base, which may be TREE_NONE, is public under the name `name`. */
+/* Returns true if `entry` (or TREE_NONE) of the snapshot `base` is public as the bucket `name`. */
 static bool is_public_in_base(struct scanned_tree *base, uint32_t entry, const char *name)
 {
     struct reply reply = {0};
@@ -18,7 +18,7 @@ static bool is_public_in_base(struct scanned_tree *base, uint32_t entry, const c
     return is_public;
 }
 
-/* `before` is the entry of the base that has the name now. */
+/* Warns if the plan's `entry` makes bucket `name` public. `before` has that name in goal->base. */
 static void check_bucket(const struct goal *goal, uint32_t entry, uint32_t before, const char *name)
 {
     struct plan_item item = plan_items_get(&goal->plan.items, entry);
@@ -36,7 +36,7 @@ static void check_bucket(const struct goal *goal, uint32_t entry, uint32_t befor
     arena_free(&arena);
 }
 
-/* The bucket's ACL or policy covers a mirror inside it, whatever the permissions of its files. */
+/* Warns if the mirrored directory is inside a public bucket, which exposes all its files. */
 static void check_enclosing_bucket(const struct run *run)
 {
     struct scanned_tree live;

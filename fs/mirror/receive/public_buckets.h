@@ -4,7 +4,8 @@
 
 #include "mirror/receive/comparison.h"
 
-/* Call before the plan is applied, so that a run that is killed has said it too. */
+/* Prints the S3 buckets that the plan makes public. Call it before applying the plan, in case the
+ * run is killed. */
 void public_buckets_announce(const struct goal *goal);
 
 #endif

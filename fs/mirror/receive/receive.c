@@ -64,9 +64,9 @@ static void refuse_name(const struct run *run, const struct plan *plan, const ch
                  quote_name(name));
 }
 
-/* Makes a copy of the last cut that shows the `lost` files with another modification time. A sender
- * of any version then takes them for other files, and sends its own without a basis. The entries
- * keep their numbers, so the plan fits the real cut. */
+/* Copies the tree `base`, with a false mtime for the `lost` files. A sender of any version then
+ * takes them for other files, and sends them whole. The entries keep their numbers, so the sender's
+ * plan fits the real tree. */
 static void disguise_lost(const struct tree *base, const struct entry_list *lost, struct tree *ret)
 {
     size_t next = 0;
@@ -85,7 +85,7 @@ static void disguise_lost(const struct tree *base, const struct entry_list *lost
     assert(next == entry_list_count(lost));
 }
 
-/* Describes the last cut to the sender, and returns the message that follows. */
+/* Sends the digest of the tree `base`, and on request its listing. Returns the next message. */
 static struct message describe_base(struct link *link, const struct tree *base,
                                     const struct entry_list *lost)
 {
@@ -149,7 +149,8 @@ static void receive_cut(struct receiver *receiver, struct link *link, struct mes
     }
 }
 
-/* `postponed` is an interrupted cut whose buckets need the sender, or 0. */
+/* Receives and confirms snapshots until the sender's BYE. `postponed` is the id of an interrupted
+ * one whose bucket import needs the sender, or 0. */
 static void serve_cuts(struct receiver *receiver, struct link *link, bool takes_buckets,
                        uint32_t postponed, struct suspects *suspects)
 {
@@ -209,9 +210,9 @@ static void serve_sender(struct receiver *receiver)
     link_close(link);
 }
 
-/* Undoes an interrupted cut before a promotion. One whose files are all in place and whose versions
- * have begun to arrive is kept instead, because locked versions cannot be taken back; `time` is
- * then its. */
+/* Rolls back the interrupted update to snapshot `cut` before a failover. If object versions have
+ * begun to arrive, completes it instead, because locked versions cannot be deleted, and sets `time`
+ * to the time of that snapshot. */
 static void end_interrupted_cut(struct receiver *receiver, uint32_t cut,
                                 char time[SNAPSHOT_TEXT_SIZE])
 {
@@ -225,7 +226,7 @@ static void end_interrupted_cut(struct receiver *receiver, uint32_t cut,
         "here, but some of its versions and locks may be missing");
 }
 
-/* Fails over: returns the directory to its last confirmed cut, and makes it the mirror's source. */
+/* Fails over: rolls the directory back to its last confirmed snapshot, and makes it the source. */
 static void promote(struct receiver *receiver)
 {
     struct run *run = &receiver->run;

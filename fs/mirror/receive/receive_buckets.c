@@ -1,4 +1,4 @@
-/* Imports the buckets of a cut; see receive_buckets.h. */
+/* Imports the S3 buckets of a received snapshot; see receive_buckets.h. */
 #include "mirror/receive/receive_buckets.h"
 
 #include "buckets/import.h"
@@ -92,7 +92,7 @@ void receive_buckets_suspect_loss(const struct cut_buckets *buckets, const struc
 
 /* ---- keys ---- */
 
-/* Call before each change. A failure has been printed, and keeps the cut from being confirmed. */
+/* Exits if an import has failed or the receiver's lock is lost. Call it before each change. */
 static void check(const struct bucket_receiver *receiver)
 {
     const struct bucket *bucket = &receiver->import.bucket;
@@ -110,10 +110,9 @@ static bool is_lost_on_source(const struct bucket_receiver *receiver,
     return map_get(&receiver->lost, slice_of((const void *)&own, sizeof(void *))) != NULL;
 }
 
-/* Appends the own versions that the wanted key lacks, or has an earlier one in place of, to
- * `question`, and their addresses to `asked`. The question needs only what saved_version_is()
- * compares. A deletion that a lock has refused before needs no question, and the source's base
- * could no longer prove it. */
+/* Encodes into `question` the receiver's versions that the sender lacks, or has an older one in
+ * place of, and appends their addresses to `asked`. Skips a version whose deletion a lock has
+ * refused before, because the source's snapshot could no longer prove that deletion. */
 static void list_surplus(const struct key_import *key, struct buf *question, struct buf *asked)
 {
     struct map wanted = {0};
@@ -138,7 +137,7 @@ static void list_surplus(const struct key_import *key, struct buf *question, str
     saved_key_free(&surplus);
 }
 
-/* Fills receiver->lost for the keys of the batch, which have been begun. */
+/* Asks the sender which of the batch's versions it has lost, not deleted; fills receiver->lost. */
 static void ask_about_surplus(struct bucket_receiver *receiver)
 {
     struct buf question = {0}, asked = {0};
@@ -162,8 +161,8 @@ static void ask_about_surplus(struct bucket_receiver *receiver)
     buf_free(&asked);
 }
 
-/* The ID null is used again, so a loss can set it back to an earlier version. That one counts as
- * unreadable, and so does not replace the receiver's. */
+/* Marks a version in `wanted` as unreadable if the source has lost a later one with its ID ("null"
+ * is reused), so that it does not replace the receiver's copy. */
 static void keep_later_versions(const struct bucket_receiver *receiver,
                                 const struct key_import *key, struct saved_key *wanted)
 {
@@ -176,8 +175,8 @@ static void keep_later_versions(const struct bucket_receiver *receiver,
     }
 }
 
-/* Deletes the versions that the source has deleted. One that the last cut lacks too was written
- * on the receiver, and is a local change. */
+/* Deletes the key's versions that the source has deleted. One that the last confirmed snapshot
+ * lacks too was written on the receiver, and is a local change. */
 static void remove_surplus(struct bucket_receiver *receiver, struct key_import *key)
 {
     struct map wanted = {0}, confirmed = {0};
@@ -279,7 +278,8 @@ static void receive_batch(struct bucket_receiver *receiver, struct slice bytes)
     buf_free(&wanted);
 }
 
-/* A key in a slot that differs, which the sender has not described, has no versions there. */
+/* Deletes the versions of the keys that the source no longer has: those that the sender has not
+ * sent, although their hash slot is set in the bitmap of differences, `slots`. */
 static void remove_undescribed(struct bucket_receiver *receiver, struct slice slots,
                                size_t slot_count)
 {
@@ -398,8 +398,8 @@ static void recall_refusals(const struct run *run, struct refusals *refusals)
     scratch_buf_free(&record);
 }
 
-/* The source repeats a refused change in every run until the lock ends. Prints and logs the new
- * refusals, and returns their number. */
+/* Prints and logs the changes that object locks have newly refused, and returns their number. The
+ * source repeats such a change in every run until the lock ends. */
 static size_t report_refusals(const struct run *run, struct refusals *refusals)
 {
     struct scratch_buf record = {.scratch = spill_space()};

@@ -11,7 +11,7 @@
 #include "mirror/link.h"
 #include "mirror/receive/comparison.h"
 
-/* The buckets of the cut that is being received. */
+/* The S3 buckets of the snapshot that is being received. */
 struct cut_buckets {
     struct link *link;
     uint32_t cut;
@@ -27,19 +27,19 @@ enum bucket_progress {
 };
 enum bucket_progress receive_buckets_progress(const struct run *run, uint32_t cut);
 
-/* Receives BUCKETS and PATHS. The caller frees buckets->list. */
+/* Receives the sender's list of buckets (BUCKETS and PATHS). The caller frees buckets->list. */
 void receive_buckets_list(struct cut_buckets *buckets);
-/* Checks the list against the plan, and notes that the cut has buckets. Call before the journal is
- * written. */
+/* Checks the list of buckets against the plan, and records durably that their import is pending.
+ * Call it before the journal is written. */
 void receive_buckets_expect(const struct cut_buckets *buckets, const struct goal *goal);
-/* Makes imports read the data of all versions, until one finds none lost. */
+/* Makes later bucket imports read the data of all versions, until an import finds no loss. */
 void receive_buckets_suspect_loss(const struct cut_buckets *buckets, const struct run *run);
-/* Imports the buckets, if the goal is their cut. */
+/* Imports the listed buckets' settings and versions, unless `goal` is for another snapshot. */
 void receive_buckets(struct cut_buckets *buckets, const struct goal *goal);
 
 /* ---- bucket_upkeep.c ---- */
 
-/* After a promotion: names the buckets whose lifecycle rules are paused, or with --lifecycle
+/* After a promotion: prints the buckets whose lifecycle rules are paused, or with --lifecycle
  * activates them. */
 void buckets_promote(const struct run *run);
 

@@ -38,8 +38,7 @@ void goal_free(struct goal *goal)
     scratch_rows_free(&goal->journal.staged);
 }
 
-/* Makes a goal of the last confirmed cut. `comparison` says what must be restored; NULL: nothing.
- */
+/* Plans a rollback of the changes in `comparison` (NULL: none) to the last confirmed snapshot. */
 static void goal_of_cut(struct receiver *receiver, const struct comparison *comparison,
                         struct goal *ret)
 {
@@ -56,7 +55,8 @@ static void goal_of_cut(struct receiver *receiver, const struct comparison *comp
         run_stop(EXIT_NO, cut_text(&receiver->cut), "this snapshot's tree is inconsistent");
 }
 
-/* Scans the live directory. Returns true if `skipped` is there; a missing directory is empty. */
+/* Scans the live directory without its entry `skipped`, and returns true if that entry exists. A
+ * missing directory counts as empty. */
 static bool scan_live(struct receiver *receiver, const char *skipped, struct scanned_tree *ret)
 {
     trees_open_live(ret, &receiver->run, VFS_QUOTAS_COUNT);
@@ -81,7 +81,7 @@ static _Noreturn void stop_for_changes(const struct receiver *receiver,
               "receive with --discard-changes");
 }
 
-/* Stops at local changes, or announces that they are discarded. Returns true if there are any. */
+/* Returns true if there are local changes, and prints them. Exits unless they may be discarded. */
 static bool has_changes_to_discard(const struct receiver *receiver,
                                    const struct comparison *comparison)
 {
@@ -127,7 +127,8 @@ static struct cut take_and_scan(struct receiver *receiver, uint32_t id, struct s
     return cut;
 }
 
-/* Takes a snapshot, and confirms it if it is the goal. Returns false if only times differ. */
+/* Takes a snapshot, and confirms it if it equals the planned tree. Returns false if only times
+ * differ, and exits at any other difference. */
 static bool verify_and_confirm(struct receiver *receiver, const struct goal *goal)
 {
     struct inspection taken;
@@ -177,7 +178,7 @@ static void inspect_under_way(struct receiver *receiver, const struct goal *goal
     comparison_run(goal, &ret->scanned, COMPARISON_UNDER_WAY, &ret->comparison);
 }
 
-/* Applies the goal to the inspected directory, confirms it, and ends the inspection. */
+/* Applies the plan to the scanned directory `live`, confirms its snapshot, and frees `live`. */
 static void apply_and_confirm(struct receiver *receiver, const struct goal *goal,
                               struct inspection *live)
 {
@@ -199,8 +200,7 @@ static void apply_and_confirm(struct receiver *receiver, const struct goal *goal
     scanned_tree_close(&receiver->base);
 }
 
-/* Scans the live directory, records the identities of the staged objects in the goal, and compares.
- */
+/* Scans the live directory, adds the staged files to goal->journal, and compares with the plan. */
 static void inspect_staged(struct receiver *receiver, struct goal *goal, struct inspection *ret)
 {
     const struct tree *tree = &ret->scanned.tree;
@@ -343,7 +343,7 @@ void receiver_require_cut(struct receiver *receiver, bool exactly)
 /* ---- after an interrupted application ---- */
 
 /* Reads the journal, and appends its plan to `plan` unless that is NULL. Returns false if there is
- * none that begins at the last cut. The caller frees ret->staged whatever the result. */
+ * none that starts from the last snapshot. The caller frees ret->staged whatever the result. */
 static bool read_journal(const struct receiver *receiver, struct journal *ret,
                          struct scratch_buf *plan)
 {

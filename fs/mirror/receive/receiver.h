@@ -24,26 +24,26 @@ struct receiver {
     struct kept_buckets kept;
 };
 
-/* Returns the scanned snapshot of the last confirmed cut, or an empty tree. */
+/* Returns the scanned tree of the receiver's last confirmed snapshot, or an empty tree. */
 struct scanned_tree *receiver_base(struct receiver *receiver);
 void goal_free(struct goal *goal);
 
-/* Applies a plan whose objects have all been staged, and confirms it as goal->journal.cut. */
+/* Applies a fully staged plan, and confirms the result as the snapshot goal->journal.cut. */
 void receiver_advance(struct receiver *receiver, struct goal *goal);
-/* Confirms the directory as the cut `id` if it has not changed since the last one. Costs one scan.
- * Returns false if it has changed, or if that is unknown. */
+/* Confirms a new snapshot `id` of the directory if it equals the last confirmed one. Costs one
+ * scan. Returns false if the directory has changed, or if that is unknown. */
 bool receiver_confirm_unchanged(struct receiver *receiver, uint32_t id);
 
-/* Returns the cut whose application was interrupted, and its mirror; or 0. */
+/* Returns the id of the snapshot that an interrupted run was applying, and its mirror; or 0. */
 uint32_t receiver_interrupted_cut(const struct receiver *receiver, uint32_t *ret_mirror);
 
-/* The following stop at local changes, unless --discard-changes was given. */
+/* The next two functions exit at local changes, unless --discard-changes was given. */
 
-/* Ends an interrupted application: finishes it if `wanted` and there are no local changes, and
- * otherwise returns to the last confirmed cut. */
+/* Finishes an interrupted update of the directory if `wanted` and there are no local changes.
+ * Otherwise rolls back to the last confirmed snapshot. */
 void receiver_recover(struct receiver *receiver, bool wanted);
-/* Makes sure that the directory equals the last confirmed cut, apart from staged objects and the
- * times of directories. With `exactly`, these are removed and corrected too. */
+/* Makes sure that the directory equals the last confirmed snapshot, apart from staged objects and
+ * the times of directories. With `exactly`, these are removed and corrected too. */
 void receiver_require_cut(struct receiver *receiver, bool exactly);
 
 #endif

@@ -57,7 +57,8 @@ static int bind_token(const char *token)
     return -1;
 }
 
-/* Chooses the value that stands for this process. MACHINE is "-" if others cannot check on it. */
+/* Sets lock->own to "MACHINE TOKEN", which identifies this process as the holder. MACHINE is "-" if
+ * other processes cannot check whether this one is alive. */
 static void identify(struct receiver_lock *lock)
 {
     char boot[40], token[20];

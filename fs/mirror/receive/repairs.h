@@ -8,9 +8,9 @@
 
 #include "mirror/receive/comparison.h"
 
-/* Appends the encoded plan. `comparison` compares the live directory with the unchanged cut. A
- * regular file that the plan creates is a copy of its basis, or without one, the live file of its
- * name. */
+/* Encodes a plan that rolls the live directory back to the last confirmed snapshot; `comparison`
+ * compares the two. A regular file that the plan creates is a copy of the snapshot's file `basis`,
+ * or without one, the live file of its name. */
 void repairs_encode(const struct comparison *comparison, struct scratch_buf *out);
 
 #endif

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* Opens and scans the staging directory. Returns true if it is marked for this plan, or empty. */
+/* Opens and scans the staging directory. Returns true if it is empty or has the file `mark`. */
 static bool open_staging(struct stage *stage, const char *mark)
 {
     const struct run *run = stage->run;
@@ -19,8 +19,8 @@ static bool open_staging(struct stage *stage, const char *mark)
            tree_child(&stage->scanned.tree, TREE_TOP, mark) != TREE_NONE;
 }
 
-/* Makes the staging directory one that has nothing of another plan. The mark is not subject to the
- * quota, so that a full receiver still accepts deletions. */
+/* Clears the staging directory if it belongs to another plan, and creates this plan's marker file.
+ * That file is exempt from the quota, so that a full receiver still accepts deletions. */
 static void claim_directory(struct stage *stage, uint32_t cut)
 {
     const struct run *run = stage->run;
@@ -44,7 +44,7 @@ static void claim_directory(struct stage *stage, uint32_t cut)
     free(path);
 }
 
-/* Returns the new directory in which a new object is staged, or TREE_TOP if that has a slot. */
+/* Returns the parent of `entry` if that is new too, or else TREE_TOP for the staging directory. */
 static uint32_t staged_parent_of(void *arg, uint32_t entry)
 {
     const struct stage *stage = arg;

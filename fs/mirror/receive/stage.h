@@ -23,8 +23,8 @@ struct stage {
     struct vfs_file *writing; /* the file that is open for writing, or NULL */
 };
 
-/* Stages everything except the contents of regular files, which stage->needs then lists. `cut`
- * tells this plan from earlier ones. */
+/* Creates the plan's new entries in the staging directory, except for file contents, which
+ * stage->needs then lists. The snapshot id `cut` distinguishes this plan from earlier ones. */
 void stage_open(struct stage *stage, struct scanned_tree *base, const struct plan *plan,
                 uint32_t cut);
 /* Waits until everything that was staged is durable, and frees the stage. */
@@ -33,7 +33,7 @@ void stage_close(struct stage *stage);
 /* Stages a file of stage->needs as a hard link to the live file that has its name. */
 void stage_existing_file(struct stage *stage, uint32_t entry);
 
-/* Returns where a new object is staged, and may block for that. The result borrows from `name`. */
+/* Returns the staging path of the plan's new `entry`. May block. The result borrows from `name`. */
 struct vfs_path stage_place(struct stage *stage, uint32_t entry, struct tree_name *name);
 /* Returns the existing directory whose storage class and snapshot setting a new object gets. */
 struct vfs_node *stage_home(struct stage *stage, uint32_t entry);
@@ -49,13 +49,14 @@ struct stage_file {
     uint64_t unsaved_bytes, saved_ms;
 };
 
-/* Begins the file of stage->needs at this index. */
+/* Opens the file at `index` of stage->needs for writing in the staging directory. */
 void stage_file_begin(struct stage_file *file, struct stage *stage, size_t index);
-/* Both add a range, and return false if it is not after the previous one and within the file. */
+/* Writes a range. Returns false unless it is after the previous range and within the file. */
 bool stage_file_write(struct stage_file *file, uint64_t offset, struct slice bytes);
+/* Like stage_file_write(), but copies the range from the receiver's old version of the file. */
 bool stage_file_keep(struct stage_file *file, uint64_t offset, uint64_t size);
 void stage_file_end(struct stage_file *file);
-/* Closes an incomplete file, and keeps what it has if it is large. */
+/* Closes an incomplete staged file. A large one is saved, so that the next run can resume it. */
 void stage_file_suspend(struct stage_file *file);
 
 #endif

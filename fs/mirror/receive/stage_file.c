@@ -24,7 +24,7 @@ static bool is_large(const struct stage_file *file)
     return file->size > SMALL_SIZE_MAX;
 }
 
-/* Waits for a call, and returns the file that it has opened, if any. */
+/* Waits for a call and clears its reply. Returns the file that the call has opened, or NULL. */
 static struct vfs_file *wait_for(struct stage_file *file, struct reply *reply)
 {
     scanned_tree_wait(&file->stage->scanned, reply, &file->stage->plan->tree, file->entry);
@@ -113,8 +113,8 @@ static bool is_lost(struct scanned_tree *base, uint32_t entry)
     return has_lost;
 }
 
-/* Waits for a call that reads the basis. If that is lost, every run would fail in the same way. A
- * copy reports a lost chunk like an outage, so only reading the basis gives the cause. */
+/* Waits for a call that reads the file's old version. If that version is lost, exits, and makes the
+ * next run avoid it. A copy reports a lost chunk like an outage, so only a read can decide. */
 static void wait_for_basis(struct stage_file *file, struct scanned_tree *scanned,
                            struct reply *reply)
 {

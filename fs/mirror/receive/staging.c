@@ -28,7 +28,7 @@ char *staging_path(const struct run *run)
     return path_join(run->directory, staging_name(run->name.mirror).text);
 }
 
-/* Creates the mirrored directory if it is missing. It gets the source's attributes with the cut. */
+/* Creates the mirrored directory if it is missing. It gets the source's attributes later. */
 static void create_top(const struct run *run, const struct vfs_attributes *private)
 {
     struct scanned_tree scanned;
@@ -97,7 +97,7 @@ static bool rescue_buckets(struct scanned_tree *scanned)
     return has_moved;
 }
 
-/* Returns false if there is no staging directory. The caller closes *ret in either case. */
+/* Scans the staging directory; false if it is missing. The caller closes *ret in either case. */
 static bool scan_staging(const struct run *run, const char *path, struct scanned_tree *ret)
 {
     trees_open_live(ret, run, VFS_QUOTAS_COUNT);

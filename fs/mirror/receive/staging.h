@@ -26,9 +26,9 @@ void staging_create(const struct run *run);
  * which an interrupted run was moving, is put into the mirrored directory instead. */
 void staging_remove(const struct run *run);
 
-/* Returns the entry of `tree` for each object that the plan creates, or TREE_NONE where it has not
- * been staged yet. `staging` is the staging directory in `tree`. A new object is staged under its
- * final name if its directory is new too, and otherwise in its slot. The caller frees the map. */
+/* Maps each entry that the plan creates to its staged entry in `tree`, or to TREE_NONE. `staging`
+ * is the staging directory in `tree`. An entry is staged under its final name if its directory is
+ * new too, and otherwise under its number. The caller frees the map. */
 struct entry_map staging_locate(const struct plan *plan, const struct tree *tree, uint32_t staging);
 
 #endif

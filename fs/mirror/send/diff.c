@@ -25,7 +25,7 @@ static struct old_id earlier_of(const struct differ *differ, struct plan_id entr
     return (struct old_id){entry_map_get(&differ->earlier, plan_row(differ->new, entry))};
 }
 
-/* Accepts old_none(). */
+/* Returns the receiver's copy of an entry of the old snapshot, or none. Accepts old_none(). */
 static struct base_id copy_of(const struct differ *differ, struct old_id entry)
 {
     if (old_exists(entry) && differ->theirs.tree == differ->old.tree)
@@ -33,7 +33,7 @@ static struct base_id copy_of(const struct differ *differ, struct old_id entry)
     return (struct base_id){entry_map_get(&differ->copies, entry.at)};
 }
 
-/* Fills `copies`, for a receiver whose tree is not the old one. */
+/* Fills differ->copies by path, size and mtime, if the receiver differs from the old snapshot. */
 static void find_copies(struct differ *differ)
 {
     entry_map_set(&differ->copies, TREE_TOP, TREE_TOP);
@@ -77,8 +77,8 @@ static void reuse(struct differ *differ, struct plan_id new, struct base_id orig
         (struct plan_item){.origin = origin.at, .basis = TREE_NONE, .described = described});
 }
 
-/* This comes first, so that no other item takes the origin of a kept one. A kept entry has no file
- * in the new snapshot, unless it is a directory that replaces a lost one. */
+/* Plans to reuse the receiver's copies of the entries that the source has lost. Runs first, so that
+ * no other entry takes them. Only a directory that replaces a lost one gets new attributes. */
 static void decide_kept(struct differ *differ)
 {
     for (struct plan_id id = plan_top(); id.at < plan_count(differ->new); id.at++) {
@@ -88,7 +88,8 @@ static void decide_kept(struct differ *differ)
     }
 }
 
-/* Decides what the listings can decide, and lists the pairs that must be read. */
+/* Decides from the scanned metadata which files the receiver reuses or creates. Appends the pairs
+ * whose versions differ, and which must be read, to `olds` and `news`. */
 static void decide_by_versions(struct differ *differ, struct entry_list *olds,
                                struct entry_list *news)
 {

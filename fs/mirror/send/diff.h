@@ -11,7 +11,7 @@
 
 struct diff {
     struct plan_items items; /* for each entry of the new tree */
-    struct entry_map bases;  /* likewise: the entry of the old tree that is its basis */
+    struct entry_map bases;  /* an entry of the new tree -> its basis in the old tree */
 };
 
 /* Compares `new` with `old`. `theirs` is the receiver's copy of old->tree, to which the items

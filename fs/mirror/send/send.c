@@ -1,8 +1,8 @@
 /* toystore mirror: the sender. stream.h has the order of the messages.
  *
  * Invariant: the source has a snapshot of the receiver's cut. It holds the last cut that it knows
- * to be confirmed, and the one that it is sending, and the receiver has one of these two. So the
- * receiver's word settles whatever a kill has left open. */
+ * to be confirmed, and the one that it is sending, and the receiver has one of these two. After a
+ * kill, the receiver reports which. A cut is one mirrored state of the source (cuts.h). */
 #include "client/access/parents.h"
 #include "client/loss_guard.h"
 #include "client/mirror_sources.h"
@@ -43,8 +43,8 @@ static uint64_t find_directory(struct scanned_tree *scanned)
     return source_directory_id(&identity.file);
 }
 
-/* Opens a scanned tree of one of the source's cuts, which may be none. A cut that is only compared
- * with needs no more than its parts: where it differs from the receiver's, files are sent again. */
+/* Opens the source's snapshot `cut` (name.cut 0: none) for a scan. Directories that other mirrors
+ * write to are read from the snapshots that cut_take() has kept with it. */
 static void open_cut(struct scanned_tree *scanned, const struct run *run, const struct cut *cut,
                      enum scanned_tree_damage damage)
 {
@@ -68,8 +68,8 @@ static void identify_source(struct sender *sender)
         run_stop(EXIT_NO, sender->run.directory, "no such directory; the mirror is left as it is");
 }
 
-/* Checks that the directory is the one of which the source has a cut, if it has any. If that one
- * was deleted or moved, any write below its path makes a new one, which is nearly empty. */
+/* Exits if the mirrored directory is not the one in the mirror's last snapshot. After that one was
+ * deleted or moved, any write below its path makes a new one, which is nearly empty. */
 static void require_same_directory(const struct sender *sender, const struct cuts *cuts)
 {
     struct scanned_tree then;
@@ -113,7 +113,7 @@ static void make_hello(const struct sender *sender, const struct cuts *cuts, str
     }
 }
 
-/* Begins a new mirror if another source has begun the first run of the state file's. An older
+/* Chooses a new mirror id if the state file is from another source's unfinished first run. An older
  * receiver would delete the files of that run as soon as it has read the HELLO. */
 static void forget_foreign_first_run(struct sender *sender, const struct cuts *cuts)
 {
@@ -128,8 +128,8 @@ static void forget_foreign_first_run(struct sender *sender, const struct cuts *c
     state->digest = source_digest(&sender->source);
 }
 
-/* Checks that a receiver whose cut the source does not have may be overwritten. The receiver
- * decides that, and says so with WAIVE; an older one would accept anything. */
+/* Exits unless a receiver without a common snapshot may be overwritten: it has sent WAIVE, or the
+ * user has given --overwrite. An older receiver would accept anything. */
 static void require_waiver(const struct sender *sender, uint32_t their_cut, bool waived)
 {
     const struct run *run = &sender->run;
@@ -141,7 +141,7 @@ static void require_waiver(const struct sender *sender, uint32_t their_cut, bool
                 "the source does not have the receiver's cut, so all files are sent again");
 }
 
-/* Starts the receiver, and learns which mirror and which cut it has. Returns the cut that an
+/* Starts the receiver, and learns which mirror and snapshot it has. Returns the snapshot that an
  * interrupted run has left to be sent; its name.cut is 0 if there is none. */
 static struct cut connect_to_receiver(struct sender *sender)
 {
@@ -218,8 +218,8 @@ static bool is_unchanged(struct sender *sender, uint64_t digest)
     return !top.is_narrowed;
 }
 
-/* Returns true if the receiver's top is known to be narrowed already. `digest` is that of the new
- * cut, whose top is narrowed. Releases before 0.3.0 narrowed no top. */
+/* Returns true if the last run is known to have sent restricted permissions for the root, which
+ * releases before 0.3.0 never did. `digest` is the new snapshot's top_access_digest(). */
 static bool base_was_narrowed(struct sender *sender, uint64_t digest)
 {
     const struct state *state = &sender->file.state;
@@ -267,8 +267,8 @@ static void send_changes(struct sender *sender, const struct sent_buckets *bucke
     diff_free(&diff);
 }
 
-/* Exchanges the messages from BEGIN to CONFIRM. A tree's digest says nothing about its versions, so
- * a cut with buckets never counts as unchanged. */
+/* Sends the snapshot `new`, from BEGIN to CONFIRM. `digest` does not cover S3 object versions, so a
+ * snapshot with buckets never counts as unchanged. */
 static void transfer_cut(struct sender *sender, struct scanned_tree *new, uint32_t cut,
                          uint64_t digest)
 {

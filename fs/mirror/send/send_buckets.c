@@ -24,7 +24,7 @@ struct bucket_sender {
     uint8_t buffer[STREAM_FRAME_BYTES_MAX];
 };
 
-/* Returns false if the settings are lost. The receiver's bucket then stays as it is. */
+/* Reads the bucket's settings. If they are lost, reports that and returns false. */
 static bool read_settings(struct bucket *bucket, const struct run *run)
 {
     struct bucket_settings settings;
@@ -109,7 +109,7 @@ static int send_data(struct bucket_sender *sender, struct vfs_file *file, uint64
     return 0;
 }
 
-/* A version whose loss is acknowledged does not fail the run. */
+/* Prints that a version is unreadable, and counts a failure unless its loss is acknowledged. */
 static void report_unreadable(struct bucket_sender *sender, const char *key,
                               const struct saved_version *version, bool is_acknowledged,
                               const char *why)
@@ -145,7 +145,7 @@ static void send_version(struct bucket_sender *sender, const char *key,
     link_send(sender->link, (struct message){.type = MESSAGE_FILE_END, .b = error < 0});
 }
 
-/* Returns the next message that is no SURPLUS. */
+/* Answers the receiver's SURPLUS messages, and returns the first message of another type. */
 static struct message receive_after_surplus(struct bucket_sender *sender)
 {
     struct message message;
@@ -199,8 +199,8 @@ static void survey_key(void *arg, const struct saved_key *saved)
     }
 }
 
-/* Seals `digests`, and returns a bit for each slot in which they differ from the receiver's. The
- * caller frees it. */
+/* Sorts `digests`, and returns a bitmap of the hash slots that differ from the receiver's digests,
+ * `theirs`. The caller frees it. */
 static uint8_t *compare_slots(struct key_digests *digests, const struct scratch_buf *theirs)
 {
     size_t slot_count = bucket_slots_in(scratch_buf_size(theirs));
@@ -217,8 +217,8 @@ static uint8_t *compare_slots(struct key_digests *digests, const struct scratch_
     return differs;
 }
 
-/* An older receiver deletes every version that the source lacks. This clears the slots in which it
- * differs from the base, and so may have lost ones. Returns true if any of them was set. */
+/* Clears in `differs` the hash slots where the receiver differs from the last common snapshot: an
+ * older receiver would delete its copies of lost versions there. Returns true if any was set. */
 static bool withhold_slots(struct bucket_sender *sender, const struct scratch_buf *theirs,
                            uint8_t *differs)
 {

@@ -5,7 +5,7 @@
 #include "mirror/link.h"
 #include "mirror/trees.h"
 
-/* The buckets of the cut that is being sent. The caller sets the first three members. */
+/* The S3 buckets of the snapshot that is being sent. The caller sets the first three fields. */
 struct sent_buckets {
     struct link *link;
     struct scanned_tree *cut;
@@ -17,14 +17,15 @@ struct sent_buckets {
     bool has_withheld; /* changes, because an older receiver might have deleted lost versions */
 };
 
-/* Lists the buckets, except those whose settings are lost. */
+/* Fills buckets->list with the snapshot's S3 buckets, except those whose settings are lost. */
 void sent_buckets_list(struct sent_buckets *buckets);
-/* Sends BUCKETS, and PATHS if the receiver knows it. */
+/* Sends the list of buckets (BUCKETS), and their paths (PATHS) if the receiver supports that. */
 void sent_buckets_announce(const struct sent_buckets *buckets);
-/* Stops the run if the cut's tree has been renumbered, and the receiver needs the old numbers. */
+/* Exits if keeping lost files has changed a bucket's entry number, and the receiver is too old to
+ * find buckets by path. */
 void sent_buckets_require_numbers(const struct sent_buckets *buckets);
-/* Answers a HOLDINGS, and returns the first message that does not concern that bucket. `base` is as
- * for surplus_judge_open(). */
+/* Sends the versions in which a bucket differs from the receiver's digests in `holdings`. Returns
+ * the first message not about that bucket. `base` is the last common snapshot, or NULL. */
 struct message sent_buckets_serve(struct sent_buckets *buckets, struct scanned_tree *base,
                                   struct message holdings);
 void sent_buckets_free(struct sent_buckets *buckets);

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-/* Checks and frees the removals. */
+/* Frees `removals`. If they may include lost files, releases the new snapshot and exits. */
 static void require_no_loss(const struct run *run, struct removals *removals)
 {
     int status = loss_guard_check_removals(run->client, "mirror", removals);

@@ -1,12 +1,11 @@
-/* Compares the names that a cut would remove from the receiver with the source's losses. */
+/* Keeps a mirror from deleting the receiver's copies of files that the source may have lost. */
 #ifndef TOYSTORE_FS_MIRROR_SEND_SEND_GUARD_H
 #define TOYSTORE_FS_MIRROR_SEND_SEND_GUARD_H
 
 #include "mirror/trees.h"
 
-/* Releases the cut `new` and stops the run if a loss forbids it (loss_guard.h). `theirs` is the
- * receiver's tree, and `old` is the source's own snapshot of that, which may have lost names too.
- */
+/* Releases the snapshot `new` and exits if sending it could delete the copies of lost files
+ * (loss_guard.h). `theirs` is the receiver's tree, and `old` is the source's snapshot of that. */
 void send_guard_require(const struct tree *theirs, const struct tree *old,
                         const struct scanned_tree *new);
 

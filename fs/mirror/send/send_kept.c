@@ -51,7 +51,7 @@ static void add_kept(struct keeper *keeper, const struct parent *parent, const c
     scratch_rows_add(&keeper->built, &(struct child){TREE_NONE, kept, TREE_NONE, TREE_NONE});
 }
 
-/* Adds the receiver's `copy`, if there is one, in place of the lost entry `name`. */
+/* Reports the entry `name` as lost, and adds the receiver's `copy` instead, unless TREE_NONE. */
 static void keep(struct keeper *keeper, const struct parent *parent, const char *name,
                  uint32_t copy)
 {
@@ -85,7 +85,7 @@ static struct child child_of(const struct keeper *keeper, const struct child *pa
     return child;
 }
 
-/* Returns true if only the name or other attributes of the file have changed since the base. */
+/* Returns true if the file has the same contents in `new` as in `old`, going by its metadata. */
 static bool has_content_of(const struct tree_entry *new, const struct tree_entry *old)
 {
     return op_equal(&new->identity.version, &old->identity.version) ||
@@ -94,9 +94,9 @@ static bool has_content_of(const struct tree_entry *new, const struct tree_entry
                 old->attr.mtime_ns &&new->attr.size == old->attr.size);
 }
 
-/* `copy` differs from a file that has not changed since the base. The receiver inverts the mtime of
- * a copy that it has lost itself. An older copy is either one that was kept while the file was
- * unreadable, or was written with an explicit mtime and then set back on the source. */
+/* Returns true if data loss may have reverted the source's `file`, which was not written since the
+ * last run but differs from the receiver's `copy`. The receiver inverts the mtime of a copy that it
+ * has lost itself. An older copy may just have been kept while the file was unreadable. */
 static bool is_set_back(const struct keeper *keeper, const struct tree_attributes *file,
                         const struct tree_attributes *copy)
 {
@@ -105,7 +105,8 @@ static bool is_set_back(const struct keeper *keeper, const struct tree_attribute
            (keeper->is_outdated || copy->mtime_ns > file->mtime_ns);
 }
 
-/* A file that the receiver has as it is needs no reading. */
+/* Returns true if data loss has reverted the source's file or made it unreadable. Does not read a
+ * file of which the receiver has an equal copy. */
 static bool is_lost_file(const struct keeper *keeper, const struct child *child, const char *name)
 {
     struct tree_entry file = tree_get(&keeper->new->tree, child->new);
@@ -146,7 +147,7 @@ static void note_tombstone(void *arg, const struct toystore_result *result)
     *(bool *)arg = result->status == TOYSTORE_NOT_FOUND && !op_none(&result->op);
 }
 
-/* history --forget also takes a deleted file out of the snapshots, but leaves its tombstone. */
+/* Returns true if `history --forget` may have removed `name`, which then has a tombstone. */
 static bool is_forgotten(const struct keeper *keeper, uint32_t directory, const char *name)
 {
     struct buf key = {0};
@@ -162,7 +163,7 @@ static bool is_forgotten(const struct keeper *keeper, uint32_t directory, const 
     return has_tombstone;
 }
 
-/* The scan of the old tree has also left out what it could not read. */
+/* Returns true if the old snapshot lacks `name`. Looks it up, as scans omit unreadable entries. */
 static bool old_tree_lacks(const struct keeper *keeper, uint32_t directory, const char *name)
 {
     struct reply reply = {0};
@@ -232,8 +233,8 @@ static bool replaces_lost_directory(const struct keeper *keeper, uint32_t entry,
            !entry_map_has(&keeper->originals, child.copy);
 }
 
-/* Fills `kept` and returns the result, for send_kept_apply(). Kept names of one object of the
- * receiver stay hard links. */
+/* Fills `kept` with the receiver's copies of lost entries, and preserves the hard links among them.
+ * Returns true if anything is lost. */
 static bool join_kept(struct keeper *keeper, struct entry_map *kept)
 {
     struct entry_map first = entry_map_new(spill_space());
@@ -272,7 +273,7 @@ static void report_uncopied(struct keeper *keeper)
     buf_free(&room);
 }
 
-/* Finds out why the source's snapshot may differ from the receiver's cut. */
+/* Records in `keeper` whether data loss or `history --forget` may have altered old snapshots. */
 static void read_history(struct keeper *keeper, struct store_client *client)
 {
     uint64_t last_loss;

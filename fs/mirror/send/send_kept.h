@@ -13,9 +13,9 @@
 
 #include "mirror/trees.h"
 
-/* Replaces new->tree, and names each lost entry. `theirs` is the receiver's tree, and `old` is the
- * source's snapshot of that, which counts only if `has_base`. Fills the empty map `kept` with the
- * entry of `theirs` that an entry of the new tree keeps. Returns true if anything is lost. */
+/* Rebuilds new->tree with the receiver's copy in place of each lost entry, which it prints. Returns
+ * true if anything is lost. `theirs` is the receiver's tree, and `old` the source's snapshot of
+ * that, valid only if `has_base`. The empty map `kept` gets each such entry's copy in `theirs`. */
 bool send_kept_apply(const struct tree *theirs, struct scanned_tree *old, bool has_base,
                      struct scanned_tree *new, struct entry_map *kept);
 

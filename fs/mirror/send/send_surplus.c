@@ -22,7 +22,7 @@ bool source_has_loss(const struct run *run)
     return number != 0 || is_acknowledged;
 }
 
-/* Returns the same bucket in the base, or else the one that it has replaced, or NULL. */
+/* Returns the bucket in the snapshot `base` with the FILEID of `now`, or else its path, or NULL. */
 static struct vfs_node *find_in_base(struct scanned_tree *base, const struct bucket *now)
 {
     struct toystore_op id = bucket_id(now->node);
@@ -56,7 +56,7 @@ void surplus_judge_close(struct surplus_judge *judge)
     vfs_node_unref(judge->base.node);
 }
 
-/* Returns false if the key's list is lost. Stops the run after any other failure. */
+/* Reads the versions of `key`. Returns false if their list is lost; exits at any other failure. */
 static bool read_key(struct bucket *bucket, const char *key, struct saved_key *ret)
 {
     if (bucket_read_key(bucket, key, ret, NULL) < 0 && !bucket_call_found_loss(bucket))

@@ -15,13 +15,15 @@ struct surplus_judge {
     bool may_be_lost;
 };
 
-/* `base` is the scanned snapshot of the receiver's cut, or NULL if there is no common cut. */
+/* Prepares to distinguish deleted versions from lost ones in the bucket `now` of the snapshot
+ * `cut`. `base` is the last snapshot in common with the receiver, or NULL. */
 void surplus_judge_open(struct surplus_judge *ret, struct bucket *now, struct scanned_tree *cut,
                         struct scanned_tree *base);
 void surplus_judge_close(struct surplus_judge *judge);
-/* Answers the bytes of a SURPLUS with DELETED, and names each version that the receiver keeps. */
+/* Answers a SURPLUS message, which lists versions that only the receiver has, with the ones to
+ * delete. Prints the others, which the source has lost. */
 void surplus_answer(struct surplus_judge *judge, struct link *link, struct slice bytes);
-/* Adds the readable keys of the base to `digests`. */
+/* Adds to `digests` the bucket's readable keys in the last snapshot in common with the receiver. */
 void surplus_survey_base(struct surplus_judge *judge, struct key_digests *digests);
 
 /* Returns true if the cluster has a loss of current files, whether or not it is acknowledged. */

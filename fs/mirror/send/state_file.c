@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Sets file->entry and file->fd. */
+/* Opens or creates the state file, setting file->entry and file->fd. Exits on failure. */
 static void open_file(struct state_file *file)
 {
     const struct trusted_entry *entry = &file->entry;

@@ -1,4 +1,4 @@
-/* See top_access.h. */
+/* Restricts the permissions that are sent for the mirrored directory; see top_access.h. */
 #include "mirror/send/top_access.h"
 
 #include "base/hash.h"

@@ -1,20 +1,20 @@
-/* Narrows the top directory of a cut by the barriers above it at the source (access/barrier.h). The
- * sender does that, so it works with any receiver, and wherever that keeps its directory. */
+/* Restricts (narrows) the permissions sent for the mirrored directory to the users whom its parents
+ * let in (client/access/barrier.h). The sender does that, so it works with any receiver. */
 #ifndef TOYSTORE_FS_MIRROR_SEND_TOP_ACCESS_H
 #define TOYSTORE_FS_MIRROR_SEND_TOP_ACCESS_H
 
 #include "mirror/trees.h"
 
-/* Starts zeroed. */
+/* The restricted permissions of the mirrored directory. Starts zeroed. */
 struct top_access {
     bool is_narrowed;
     struct buf xattrs; /* then those of the top, as in a plan. The caller frees them */
 };
 
-/* Changes the attributes of the tree's top, if it needs that. */
+/* Restricts the permissions of the scanned tree's root to the users whom its parents let in. */
 void top_access_narrow(struct scanned_tree *cut, struct top_access *ret);
-/* Returns the tree's version digest. It also covers a narrowed top, whose attributes change without
- * its version. */
+/* Returns tree_version_digest(), combined with the root's restricted permissions, which can change
+ * while its version does not. */
 uint64_t top_access_digest(const struct tree *tree, const struct top_access *access);
 
 #endif
